@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { renderDiffSummary } from '../../src/cli/log/diff-lines.ts';
 import { formatInspectRow, renderVerifyReport } from '../../src/cli/log/log-lines.ts';
 import { renderLogStats } from '../../src/cli/log/stats-lines.ts';
-import { inspectLog } from '../../src/inspect/entry/rows.ts';
+import { inspectLog } from '../../src/inspect/entry/output-rows.ts';
 import { diffLogs } from '../../src/inspect/report/diff.ts';
 import { computeLogStats } from '../../src/inspect/report/stats.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { formatInspectRow } from '../../src/cli/log/log-lines.ts';
-import { inspectLog } from '../../src/inspect/entry/rows.ts';
+import { inspectLog } from '../../src/inspect/entry/output-rows.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { fixturePath } from '../logfmt/logs.ts';
 

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { dumpLog } from '../../src/inspect/entry/rows.ts';
+import { dumpLog } from '../../src/inspect/entry/output-rows.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { decodeEntries, encodeFrames } from '../../src/logfmt/frame.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { createServer, httpPeer, httpTransport, KvMachine, type Server } from '../../src/index.ts';
-import { dumpLog } from '../../src/inspect/entry/rows.ts';
+import { dumpLog } from '../../src/inspect/entry/output-rows.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { decodePayload } from '../../src/raft/model/entry.ts';
 import { eventually } from '../support/eventually.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { readKeyHistory } from '../../src/inspect/replay/blame.ts';
 import type { KeyChange } from '../../src/inspect/replay/log-replay.ts';
+import { createLogSource } from '../../src/inspect/source/create-source.ts';
 import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
-import { createLogSource } from '../../src/inspect/source/source-of.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { type Content, entriesOf, NOOP, TIME_MS } from './entries.ts';
 import { collect, TempDir } from './temp-dir.ts';

@@ -1,7 +1,7 @@
 import { appendFile, mkdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { inspectLog } from '../../src/inspect/entry/rows.ts';
+import { inspectLog } from '../../src/inspect/entry/output-rows.ts';
 import { throwIfLogLost } from '../../src/inspect/source/commit-hint.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { verifyLog } from '../../src/inspect/source/verify.ts';

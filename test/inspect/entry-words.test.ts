@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { formatEntrySummary } from '../../src/inspect/entry/entry-words.ts';
+import { formatEntrySummary } from '../../src/inspect/entry/entry-summary.ts';
 import { decodePayload } from '../../src/raft/model/entry.ts';
 import { type Content, entriesOf, NOOP } from './entries.ts';
 

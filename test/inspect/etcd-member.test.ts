@@ -1,10 +1,10 @@
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { createLogSource } from '../../src/inspect/source/create-source.ts';
 import { checkStateFile } from '../../src/inspect/source/foreign/state-file.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
 import type { VerifySummary } from '../../src/inspect/source/log-source.ts';
-import { createLogSource } from '../../src/inspect/source/source-of.ts';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { WalWriter } from '../support/etcd-wal.ts';
 import { TempDir } from './temp-dir.ts';

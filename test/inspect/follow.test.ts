@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { followLog } from '../../src/inspect/source/follow.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
-import type { FollowEvent } from '../../src/inspect/source/own-follower.ts';
+import type { FollowEvent } from '../../src/inspect/source/native-follower.ts';
 import { verifyLog } from '../../src/inspect/source/verify.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { encodeFrame, encodeFrames } from '../../src/logfmt/frame.ts';

@@ -2,9 +2,9 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { renderLogStats, renderSpaceReport } from '../../src/cli/log/stats-lines.ts';
 import { computeLogStats } from '../../src/inspect/report/stats.ts';
-import { measureStateFile } from '../../src/inspect/source/foreign/space.ts';
+import { createLogSource } from '../../src/inspect/source/create-source.ts';
+import { measureStateFile } from '../../src/inspect/source/foreign/disk-usage.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
-import { createLogSource } from '../../src/inspect/source/source-of.ts';
 
 const FIXTURES = join(import.meta.dirname, '../fixtures');
 

@@ -2,15 +2,15 @@ import { readFileSync } from 'node:fs';
 import { cp, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { dumpLog } from '../../src/inspect/entry/rows.ts';
+import { dumpLog } from '../../src/inspect/entry/output-rows.ts';
+import { createLogSource } from '../../src/inspect/source/create-source.ts';
 import { followLog } from '../../src/inspect/source/follow.ts';
 import { createServerFiles } from '../../src/inspect/source/foreign/server-files.ts';
 import { verifyForeignLog } from '../../src/inspect/source/foreign/source.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
 import type { VerifySummary } from '../../src/inspect/source/log-source.ts';
-import { createLogSource } from '../../src/inspect/source/source-of.ts';
 import { suggestServerReplacement } from '../../src/inspect/systems/hashicorp/advice.ts';
-import { diagnoseHashicorpStartup } from '../../src/inspect/systems/hashicorp/would-start.ts';
+import { diagnoseHashicorpStartup } from '../../src/inspect/systems/hashicorp/diagnose-startup.ts';
 import { SegmentWriter, segmentFile } from '../support/raft-wal.ts';
 import { collect, TempDir } from './temp-dir.ts';
 

@@ -4,12 +4,12 @@ import { describe, expect, it } from 'vitest';
 import { SecretMasker } from '../../src/inspect/entry/secrets.ts';
 import { readKeyHistory } from '../../src/inspect/replay/blame.ts';
 import { readKeyState } from '../../src/inspect/replay/log-replay.ts';
+import { createLogSource } from '../../src/inspect/source/create-source.ts';
 import type { ForeignKeyChange } from '../../src/inspect/source/foreign/key-history.ts';
 import { readStateFileKeys } from '../../src/inspect/source/foreign/state-file.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
-import { createLogSource } from '../../src/inspect/source/source-of.ts';
 import { ForeignDetails, type KeyChange } from '../../src/inspect/systems/foreign-entry.ts';
-import { KeyReplay } from '../../src/inspect/systems/hashicorp/replay.ts';
+import { KeyReplay } from '../../src/inspect/systems/hashicorp/key-replay.ts';
 import { decodeUtf8 } from '../../src/lib/bytes.ts';
 import { collect, TempDir } from './temp-dir.ts';
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { type KeyChangeContext, KeyHistoryLoader } from '../../src/inspect/replay/key-story.ts';
+import { type KeyChangeContext, KeyHistoryLoader } from '../../src/inspect/replay/key-history-loader.ts';
+import { createLogSource } from '../../src/inspect/source/create-source.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import type { LogSource } from '../../src/inspect/source/log-source.ts';
-import { createLogSource } from '../../src/inspect/source/source-of.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { entriesOf } from './entries.ts';
 import { TempDir } from './temp-dir.ts';

@@ -1,9 +1,9 @@
 import { appendFile, readdir, rename, truncate, writeFile } from 'node:fs/promises';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { IndexedRow, RowIndex } from '../../src/inspect/browse/log-index.ts';
 import { LogIndexer } from '../../src/inspect/browse/log-indexer.ts';
-import { readSelectedItems } from '../../src/inspect/entry/rows.ts';
+import type { IndexedRow, RowIndex } from '../../src/inspect/browse/row-index.ts';
+import { readSelectedItems } from '../../src/inspect/entry/output-rows.ts';
 import { MatchCount, Selection } from '../../src/inspect/entry/selection.ts';
 import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
 import type { SegmentItem } from '../../src/inspect/source/log-file.ts';

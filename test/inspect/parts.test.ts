@@ -4,8 +4,8 @@ import { findNearestMatch } from '../../src/inspect/browse/search.ts';
 import { SecretMasker } from '../../src/inspect/entry/secrets.ts';
 import { ForeignIndexer } from '../../src/inspect/source/foreign/indexer.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
+import { decodeBoltEntry } from '../../src/inspect/systems/hashicorp/bolt-reader.ts';
 import { RAFT_BOLTDB } from '../../src/inspect/systems/hashicorp/format.ts';
-import { decodeBoltEntry } from '../../src/inspect/systems/hashicorp/log.ts';
 import { SegmentWriter, segmentFile } from '../support/raft-wal.ts';
 import { TempDir } from './temp-dir.ts';
 

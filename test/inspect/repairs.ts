@@ -1,7 +1,7 @@
 import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { dumpLog } from '../../src/inspect/entry/rows.ts';
+import { dumpLog } from '../../src/inspect/entry/output-rows.ts';
 import { applyRepair } from '../../src/inspect/repair/apply.ts';
 import { Donor } from '../../src/inspect/repair/donor.ts';
 import { planRepair, type RepairPlan } from '../../src/inspect/repair/plan.ts';

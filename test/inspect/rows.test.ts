@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { formatInspectRow } from '../../src/cli/log/log-lines.ts';
+import { dumpLog, inspectLog } from '../../src/inspect/entry/output-rows.ts';
 import { formatCommandPreview } from '../../src/inspect/entry/preview.ts';
-import { dumpLog, inspectLog } from '../../src/inspect/entry/rows.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { concatBytes, encodeUtf8, tryDecodeUtf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';

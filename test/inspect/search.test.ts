@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { RowIndex } from '../../src/inspect/browse/log-index.ts';
 import { LogIndexer } from '../../src/inspect/browse/log-indexer.ts';
+import type { RowIndex } from '../../src/inspect/browse/row-index.ts';
 import { findNearestMatch } from '../../src/inspect/browse/search.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';

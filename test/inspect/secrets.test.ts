@@ -6,16 +6,16 @@ import { createInspectorState, type InspectorState } from '../../src/cli/tui/ins
 import { readScreenContent } from '../../src/cli/tui/inspector/screen-content.ts';
 import { EntryEffectLoader } from '../../src/cli/tui/inspector/story-loader.ts';
 import { toPlainText } from '../../src/cli/tui/screen/line.ts';
-import { dumpLog } from '../../src/inspect/entry/rows.ts';
+import { dumpLog } from '../../src/inspect/entry/output-rows.ts';
 import { SecretMasker } from '../../src/inspect/entry/secrets.ts';
 import { Selection } from '../../src/inspect/entry/selection.ts';
 import { diffLogs } from '../../src/inspect/report/diff.ts';
 import { type ExportCount, exportTable } from '../../src/inspect/report/export.ts';
 import { computeLogStats } from '../../src/inspect/report/stats.ts';
+import { createLogSource } from '../../src/inspect/source/create-source.ts';
 import { ForeignIndexer } from '../../src/inspect/source/foreign/indexer.ts';
 import type { LogLocation } from '../../src/inspect/source/locate.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
-import { createLogSource } from '../../src/inspect/source/source-of.ts';
 import { collect } from './temp-dir.ts';
 
 const FIXTURES = join(import.meta.dirname, '../fixtures');

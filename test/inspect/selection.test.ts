@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { dumpLog } from '../../src/inspect/entry/rows.ts';
+import { dumpLog } from '../../src/inspect/entry/output-rows.ts';
 import { Selection, type SelectionRequest, Selector } from '../../src/inspect/entry/selection.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import type { LogItem } from '../../src/inspect/source/log-file.ts';

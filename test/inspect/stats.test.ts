@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { renderLogStats } from '../../src/cli/log/stats-lines.ts';
-import type { RowOptions } from '../../src/inspect/entry/rows.ts';
+import type { RowOptions } from '../../src/inspect/entry/output-rows.ts';
 import { Selection } from '../../src/inspect/entry/selection.ts';
 import { computeLogStats } from '../../src/inspect/report/stats.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';

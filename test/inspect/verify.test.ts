@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { inspectLog } from '../../src/inspect/entry/rows.ts';
+import { inspectLog } from '../../src/inspect/entry/output-rows.ts';
 import { Selection } from '../../src/inspect/entry/selection.ts';
 import { startReplay } from '../../src/inspect/replay/replay.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';

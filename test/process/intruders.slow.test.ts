@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import type { SecureContextOptions } from 'node:tls';
 import { expect, it, onTestFailed } from 'vitest';
-import { dumpLog } from '../../src/inspect/entry/rows.ts';
+import { dumpLog } from '../../src/inspect/entry/output-rows.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { PATHS } from '../../src/net/http/paths.ts';
 import { CertificateAuthority } from '../../src/net/tls/authority.ts';

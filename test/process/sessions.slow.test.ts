@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { type DumpRow, dumpLog } from '../../src/inspect/entry/rows.ts';
+import { type DumpRow, dumpLog } from '../../src/inspect/entry/output-rows.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { raft } from '../command-line/runner.ts';
 import { Counters } from '../support/counters.ts';

@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
 import type { WatchEvent } from '../../src/client/protocol/schema.ts';
 import type { WatchTarget } from '../../src/client/watch.ts';
-import { dumpLog } from '../../src/inspect/entry/rows.ts';
+import { dumpLog } from '../../src/inspect/entry/output-rows.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { findFreePorts } from '../../src/operate/local/free-ports.ts';

@@ -1,6 +1,6 @@
 import { createClient } from '../../src/client/client.ts';
 import type { RaftClient } from '../../src/client/client-types.ts';
-import { dumpLog } from '../../src/inspect/entry/rows.ts';
+import { dumpLog } from '../../src/inspect/entry/output-rows.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { eventually } from './eventually.ts';
 

@@ -6,7 +6,7 @@ import { expect, onTestFinished } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
 import type { RaftClient } from '../../src/client/client-types.ts';
 import type { NodeStatus } from '../../src/client/protocol/schema.ts';
-import { type DumpRow, dumpLog } from '../../src/inspect/entry/rows.ts';
+import { type DumpRow, dumpLog } from '../../src/inspect/entry/output-rows.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { requirePresent } from '../../src/lib/assert.ts';
 import type { CertificateAuthority } from '../../src/net/tls/authority.ts';

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { summarizeCommand } from '../../src/inspect/systems/hashicorp/describe-entry.ts';
 import { RAFT_BOLTDB } from '../../src/inspect/systems/hashicorp/format.ts';
-import { summarizeCommand } from '../../src/inspect/systems/hashicorp/words.ts';
 import { readForeign } from '../support/read-foreign.ts';
 
 const FIXTURES = join(import.meta.dirname, '../fixtures/raft-boltdb');

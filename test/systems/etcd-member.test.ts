@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
-import { diagnoseEtcdStartup } from '../../src/inspect/systems/etcd/would-start.ts';
+import { diagnoseEtcdStartup } from '../../src/inspect/systems/etcd/diagnose-startup.ts';
 import type { CheckedLog, ServerFiles } from '../../src/inspect/systems/log-format.ts';
 import { createPrng, nextInteger, type Prng } from '../../src/lib/prng.ts';
 import { scaled } from '../support/scale.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { createLogSource } from '../../src/inspect/source/create-source.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
-import { createLogSource } from '../../src/inspect/source/source-of.ts';
 import { EtcdEffects } from '../../src/inspect/systems/etcd/replay/effects.ts';
 import type { LogEntry } from '../../src/inspect/systems/foreign-entry.ts';
 import type { ForeignChange, ForeignEffect } from '../../src/inspect/systems/foreign-replay.ts';

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { createLogSource } from '../../src/inspect/source/create-source.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
-import { createLogSource } from '../../src/inspect/source/source-of.ts';
 import { KeyStore } from '../../src/inspect/systems/etcd/replay/key-store.ts';
 import { PartialKeyStore } from '../../src/inspect/systems/etcd/replay/partial-store.ts';
 import { AuthStore } from '../../src/inspect/systems/etcd/replay/permissions.ts';

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { createLogSource } from '../../src/inspect/source/create-source.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
-import { createLogSource } from '../../src/inspect/source/source-of.ts';
-import { findKubernetesWriter } from '../../src/inspect/systems/etcd/writer-of.ts';
+import { findKubernetesWriter } from '../../src/inspect/systems/etcd/kubernetes-writer.ts';
 import { concatBytes, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { field, message } from '../support/etcd-wal.ts';
 

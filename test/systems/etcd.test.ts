@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { ETCD } from '../../src/inspect/systems/etcd/format.ts';
-import { decodeRecordHead } from '../../src/inspect/systems/etcd/record.ts';
+import { decodeRecordHead } from '../../src/inspect/systems/etcd/wal-record.ts';
 import type { LogEntry } from '../../src/inspect/systems/foreign-entry.ts';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { createPrng, nextInteger } from '../../src/lib/prng.ts';

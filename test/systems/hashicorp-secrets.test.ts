@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ChunkAssembler } from '../../src/inspect/systems/hashicorp/parts.ts';
+import { ChunkAssembler } from '../../src/inspect/systems/hashicorp/chunk-assembler.ts';
 import { isSecretValue } from '../../src/inspect/systems/hashicorp/secret-values.ts';
 import { maskHashicorpSecrets } from '../../src/inspect/systems/hashicorp/secrets.ts';
 import { decodeUtf8, EMPTY_BYTES, encodeUtf8 } from '../../src/lib/bytes.ts';

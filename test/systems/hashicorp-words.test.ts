@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { ChunkAssembler } from '../../src/inspect/systems/hashicorp/parts.ts';
+import { ChunkAssembler } from '../../src/inspect/systems/hashicorp/chunk-assembler.ts';
+import { summarizeCommand } from '../../src/inspect/systems/hashicorp/describe-entry.ts';
 import { decodeGoTimeMs, type RaftLog } from '../../src/inspect/systems/hashicorp/raft-log.ts';
-import { summarizeCommand } from '../../src/inspect/systems/hashicorp/words.ts';
 import { EMPTY_BYTES } from '../../src/lib/bytes.ts';
 
 /** A map of MessagePack with one field, whose value is nil. */

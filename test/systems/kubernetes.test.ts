@@ -4,7 +4,7 @@ import {
   describeObjectDiff,
   formatKubernetesValue,
   summarizeKubernetesValue,
-} from '../../src/inspect/systems/etcd/kubernetes/kubernetes.ts';
+} from '../../src/inspect/systems/etcd/kubernetes/describe-object.ts';
 import { concatBytes, encodeUtf8, toBytes } from '../../src/lib/bytes.ts';
 
 type Fields = readonly (readonly [number: number, value: string | number | Fields | Uint8Array])[];

@@ -1,9 +1,9 @@
 // Output of `raft log diff`.
 
 import type { DiffEntry, DiffLogSummary, DiffRange, DiffSummary } from '../../inspect/report/diff.ts';
-import type { DeposedEntries } from '../../inspect/report/diff-verdict.ts';
-import { readLogIdentity } from '../../inspect/source/identity-of.ts';
+import type { DeposedEntries } from '../../inspect/report/log-standing.ts';
 import type { NamedLog } from '../../inspect/source/log-cursor.ts';
+import { readLogIdentity } from '../../inspect/source/node-identity.ts';
 import { maxBigInt } from '../../lib/math.ts';
 import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
 

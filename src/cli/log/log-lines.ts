@@ -1,7 +1,7 @@
 // Output of `raft log inspect` and `raft log verify`.
 
+import type { InspectRow } from '../../inspect/entry/output-rows.ts';
 import { PREVIEW_CHARACTERS_MAX } from '../../inspect/entry/preview.ts';
-import type { InspectRow } from '../../inspect/entry/rows.ts';
 import type { ForeignKeyChange } from '../../inspect/source/foreign/key-history.ts';
 import type { LogSummary, StateFileReport, VerifySummary } from '../../inspect/source/log-source.ts';
 import type { SnapshotReport } from '../../inspect/source/snapshot-file.ts';

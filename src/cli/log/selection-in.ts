@@ -1,8 +1,8 @@
 import { Selection, type SelectionRequest } from '../../inspect/entry/selection.ts';
+import { createLogSource } from '../../inspect/source/create-source.ts';
 import type { TimedIndexRange } from '../../inspect/source/foreign/log-times.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
-import { createLogSource } from '../../inspect/source/source-of.ts';
 import { formatZonedTime } from '../../lib/sys/format-time.ts';
 import { describeTimeFlags } from '../flags/time-flag.ts';
 import { createUsageError } from '../flags/values.ts';

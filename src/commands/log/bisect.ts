@@ -13,9 +13,9 @@ import {
   bisectLog,
   compileBisectCondition,
 } from '../../inspect/replay/bisect.ts';
+import { createLogSource } from '../../inspect/source/create-source.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';
-import { createLogSource } from '../../inspect/source/source-of.ts';
 import { RaftError } from '../../lib/errors.ts';
 
 export class LogBisect extends BaseCommand {

@@ -10,9 +10,9 @@ import { createSecretsFromFlags, getSecretsWarning, secretsFlags } from '../../c
 import { readKeyHistory } from '../../inspect/replay/blame.ts';
 import { toText } from '../../inspect/replay/key-state.ts';
 import { formatLockChange } from '../../inspect/replay/lock-changes.ts';
+import { createLogSource } from '../../inspect/source/create-source.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';
-import { createLogSource } from '../../inspect/source/source-of.ts';
 import { RaftError } from '../../lib/errors.ts';
 
 export class LogBlame extends BaseCommand {

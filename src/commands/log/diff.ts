@@ -10,12 +10,12 @@ import { addLegacyDiffKeys, renderDiffEntry, renderDiffSummary } from '../../cli
 import { findLog, findNearbyCluster } from '../../cli/log/find-log.ts';
 import { createSecretsFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
+import { type DiffEntry, type DiffSummary, diffLogs, isNothingCompared } from '../../inspect/report/diff.ts';
 import {
   chooseRecoverySource,
   type RecoveryChoice,
   verifyNamedLog,
-} from '../../inspect/report/continue-with.ts';
-import { type DiffEntry, type DiffSummary, diffLogs, isNothingCompared } from '../../inspect/report/diff.ts';
+} from '../../inspect/report/recovery-source.ts';
 import { throwIfDifferentClusters, throwIfDifferentPrograms } from '../../inspect/source/cluster-id.ts';
 import type { NamedLog } from '../../inspect/source/log-cursor.ts';
 import { createCombinedProgress } from '../../inspect/source/progress.ts';

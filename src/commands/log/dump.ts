@@ -4,7 +4,7 @@ import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { createSecretsFromFlags, getSecretsWarning, maskFlag } from '../../cli/log/secrets.ts';
 import { describeNoMatch, selectionFlags } from '../../cli/log/selection.ts';
 import { resolveSelection } from '../../cli/log/selection-in.ts';
-import { dumpLog } from '../../inspect/entry/rows.ts';
+import { dumpLog } from '../../inspect/entry/output-rows.ts';
 import { MatchCount } from '../../inspect/entry/selection.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';
 

@@ -10,7 +10,7 @@ import { findLog, findNativeLog, logArgument } from '../../cli/log/find-log.ts';
 import { createSecretsFromFlags, getSecretsWarning, maskFlag } from '../../cli/log/secrets.ts';
 import { createIndexFlag, describeSelection, selectionFlags } from '../../cli/log/selection.ts';
 import { resolveSelection } from '../../cli/log/selection-in.ts';
-import type { RowOptions } from '../../inspect/entry/rows.ts';
+import type { RowOptions } from '../../inspect/entry/output-rows.ts';
 import { type ExportCount, exportPeterbourgonLog, exportTable } from '../../inspect/report/export.ts';
 import { exportParquet } from '../../inspect/report/export-parquet.ts';
 import { readCommitHint } from '../../inspect/source/commit-hint.ts';

@@ -11,7 +11,12 @@ import { createSecretsFromFlags, getSecretsWarning, secretsFlags } from '../../c
 import { describeNoMatch, describeSelection, selectionFlags } from '../../cli/log/selection.ts';
 import { resolveSelection } from '../../cli/log/selection-in.ts';
 import type { InspectRequest } from '../../cli/tui/inspector/inspect-on-screen.ts';
-import { applySecretMasking, type InspectRow, inspectLog, toInspectRow } from '../../inspect/entry/rows.ts';
+import {
+  applySecretMasking,
+  type InspectRow,
+  inspectLog,
+  toInspectRow,
+} from '../../inspect/entry/output-rows.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import { MatchCount, Selector } from '../../inspect/entry/selection.ts';
 import { followLog } from '../../inspect/source/follow.ts';

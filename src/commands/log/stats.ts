@@ -10,10 +10,10 @@ import { describeSelection, selectionFlags } from '../../cli/log/selection.ts';
 import { resolveSelection } from '../../cli/log/selection-in.ts';
 import { renderLogStats, renderSpaceReport } from '../../cli/log/stats-lines.ts';
 import { computeLogStats } from '../../inspect/report/stats.ts';
-import { measureStateFile } from '../../inspect/source/foreign/space.ts';
+import { createLogSource } from '../../inspect/source/create-source.ts';
+import { measureStateFile } from '../../inspect/source/foreign/disk-usage.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';
-import { createLogSource } from '../../inspect/source/source-of.ts';
 import { KEY_BYTES_MAX } from '../../lib/limits.ts';
 
 export class LogStats extends BaseCommand {

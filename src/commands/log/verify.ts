@@ -13,9 +13,9 @@ import {
   toLogSummaryJson,
   toStateFileJson,
 } from '../../cli/log/log-lines.ts';
+import { createLogSource } from '../../inspect/source/create-source.ts';
 import { checkStateFile } from '../../inspect/source/foreign/state-file.ts';
 import type { CheckedState } from '../../inspect/source/log-source.ts';
-import { createLogSource } from '../../inspect/source/source-of.ts';
 import { getExitCode } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 

@@ -1,6 +1,6 @@
 import { createNumberColumn, findPartitionPoint } from './columns.ts';
-import type { IndexedRow, IndexMatch, RowExtent, RowIndex, RowLookup } from './log-index.ts';
 import { TimeLimitedPattern } from './pattern.ts';
+import type { IndexedRow, IndexMatch, RowExtent, RowIndex, RowLookup } from './row-index.ts';
 import { findMatchingRows, SEARCH_BATCH_ROWS } from './search.ts';
 
 /** The result of one `FilteredLog.scan`. It takes effect only when it is passed to `FilteredLog.add`. */

@@ -1,9 +1,9 @@
 import { RaftError } from '../../lib/errors.ts';
 import { decodeEntryPayload, getPayloadTime } from '../entry/payload.ts';
+import { createLogSource } from '../source/create-source.ts';
 import type { LogLocation } from '../source/locate.ts';
-import { createLogSource } from '../source/source-of.ts';
-import type { RowLookup } from './log-index.ts';
 import { decodeRowEntry, readEntryExcerpts } from './row-content.ts';
+import type { RowLookup } from './row-index.ts';
 
 export interface TimeRequest {
   /** Returns the time to search for, in Unix milliseconds. `nearMs` is the time of the selected entry, if known. */

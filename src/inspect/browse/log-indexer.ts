@@ -6,7 +6,7 @@ import { decodeFrameUnchecked, FRAME_HEADER_BYTES } from '../../logfmt/frame.ts'
 import { type ScanVisitor, scanLog } from '../../logfmt/scan.ts';
 import { type Selection, Selector } from '../entry/selection.ts';
 import { applyCommitHint, findMissingCommitted } from '../source/commit-hint.ts';
-import { readFrameHeader } from '../source/frame-at.ts';
+import { readFrameHeader } from '../source/frame-header.ts';
 import { type LogLocation, listSegmentsFrom, type SegmentFile } from '../source/locate.ts';
 import { LogFile } from '../source/log-file.ts';
 import { readFileSize } from '../source/progress.ts';
@@ -18,7 +18,7 @@ import {
   type ReadOptions,
   readSegmentHint,
 } from '../source/read-log.ts';
-import { RowIndex } from './log-index.ts';
+import { RowIndex } from './row-index.ts';
 
 export interface IndexOptions extends ReadOptions {
   /** The entries that become rows. Default: all. `Selector` decides which damage is included. */

@@ -4,14 +4,14 @@ import { concatBytes, EMPTY_BYTES } from '../../lib/bytes.ts';
 import { EXCERPT_BYTES_MAX, FRAME_COMMAND_BYTES_MAX } from '../../lib/limits.ts';
 import { decodeFrame, FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import type { PayloadKind } from '../../raft/model/entry.ts';
-import { formatEntrySummary } from '../entry/entry-words.ts';
+import { formatEntrySummary } from '../entry/entry-summary.ts';
 import { decodeEntryPayload, getPayloadKind, getPayloadTime } from '../entry/payload.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
-import { decodeFrameHeader } from '../source/frame-at.ts';
+import { decodeFrameHeader } from '../source/frame-header.ts';
 import type { SegmentFile } from '../source/locate.ts';
 import { readBytes } from '../source/log-file.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
-import type { IndexedEntry, IndexedRow, RecordLocation } from './log-index.ts';
+import type { IndexedEntry, IndexedRow, RecordLocation } from './row-index.ts';
 
 /** The columns that the inspector's list shows for an entry, besides its position. */
 export interface EntryRowContent {

@@ -1,9 +1,9 @@
 import { SEARCH_STEP_MS_MAX, SEARCH_TEXT_CHARACTERS_MAX } from '../../lib/limits.ts';
-import { listSearchableTexts } from '../entry/entry-words.ts';
+import { listSearchableTexts } from '../entry/entry-summary.ts';
 import { decodeEntryPayload } from '../entry/payload.ts';
-import type { RowLookup } from './log-index.ts';
 import { TimeLimitedPattern } from './pattern.ts';
 import { decodeRowEntry, readEntryExcerpts } from './row-content.ts';
+import type { RowLookup } from './row-index.ts';
 
 export interface SearchRequest {
   /** A JavaScript regular expression, as for `--grep`. */

@@ -6,7 +6,7 @@ import type { LogLocation } from '../source/locate.ts';
 import type { LogItem } from '../source/log-file.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { TimeHint } from '../systems/foreign-replay.ts';
-import { listSearchableTexts } from './entry-words.ts';
+import { listSearchableTexts } from './entry-summary.ts';
 import { EntryValues, WHERE_SUBJECT } from './expression/entry-values.ts';
 import { Expression } from './expression/expression.ts';
 import { decodeEntryPayload, getPayloadTime } from './payload.ts';

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import { assertNever } from '../../lib/assert.ts';
-import { type InspectRow, toInspectRow } from '../entry/rows.ts';
+import { type InspectRow, toInspectRow } from '../entry/output-rows.ts';
 import { type LogLocation, listSegments } from '../source/locate.ts';
 import { readLog } from '../source/read-log.ts';
 import type { RepairAction, RepairPlan } from './plan.ts';

@@ -1,5 +1,5 @@
 import { type RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
-import { TimeSlice } from '../browse/short-steps.ts';
+import { TimeSlice } from '../browse/time-slice.ts';
 
 /** The minimum time between two calls of `onProgress`. */
 const PROGRESS_INTERVAL_MS = 100;

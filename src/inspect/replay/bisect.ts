@@ -1,7 +1,7 @@
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { EntryValues } from '../entry/expression/entry-values.ts';
 import { Expression, type ExpressionSubject } from '../entry/expression/expression.ts';
-import { applySecretMasking, type InspectRow, toInspectRow } from '../entry/rows.ts';
+import { applySecretMasking, type InspectRow, toInspectRow } from '../entry/output-rows.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
 import { SECRET_MASK } from '../systems/foreign-entry.ts';
 import { formatAssumption } from '../systems/foreign-replay.ts';

@@ -9,8 +9,8 @@ import type { SegmentItem } from '../source/log-file.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import { BackgroundRun, isPermanentLogError } from './background-run.ts';
 import { formatLockChange } from './lock-changes.ts';
-import { type StateExcerpt, UndoableState } from './movable-state.ts';
 import { type ReplayStep, replayItems, startReplay } from './replay.ts';
+import { type StateExcerpt, UndoableState } from './undoable-state.ts';
 
 export type StateLookupResult =
   | ({ readonly type: 'state'; readonly index: bigint; readonly locks: StateExcerpt } & StateExcerpt)

@@ -3,12 +3,12 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { DIFF_RANGES_MAX } from '../../lib/limits.ts';
 import type { PayloadKind } from '../../raft/model/entry.ts';
+import { formatPayloadPreview, type RowOptions } from '../entry/output-rows.ts';
 import { decodeEntryPayload, getPayloadKind } from '../entry/payload.ts';
-import { formatPayloadPreview, type RowOptions } from '../entry/rows.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
 import { LogCursor, type NamedLog } from '../source/log-cursor.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
-import { computeStandings, type LogStanding, UNKNOWN_STANDING } from './diff-verdict.ts';
+import { computeStandings, type LogStanding, UNKNOWN_STANDING } from './log-standing.ts';
 
 /** One of the distinct entries that the logs have at an index. */
 export interface DiffVersion {

@@ -1,6 +1,6 @@
 import type { ByteWriter, ColumnSource, ParquetWriter, SchemaElement } from 'hyparquet-writer';
 import { EXPORT_GROUP_BYTES_MAX, EXPORT_GROUP_ROWS_MAX } from '../../lib/limits.ts';
-import type { RowOptions } from '../entry/rows.ts';
+import type { RowOptions } from '../entry/output-rows.ts';
 import type { LogLocation } from '../source/locate.ts';
 import { type ExportCount, exportRows } from './export.ts';
 import { EXPORT_COLUMNS, type ExportRow } from './export-row.ts';

@@ -1,7 +1,7 @@
 import type { PayloadKind } from '../../raft/model/entry.ts';
 import { EntryValues } from '../entry/expression/entry-values.ts';
 import { findEntryCaller, getCommandSize, getPayloadKind, getPayloadTime } from '../entry/payload.ts';
-import { findPayloadText } from '../entry/readable.ts';
+import { findPayloadText } from '../entry/payload-text.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 
 /** An entry as a row of a table. Columns that do not apply are null. */

@@ -3,10 +3,10 @@ import { quoteShellArg } from '../../lib/text/quote.ts';
 import { isPreallocated } from '../../logfmt/damage.ts';
 import { encodeRawFrame } from '../../logfmt/frame.ts';
 import { EntryValues } from '../entry/expression/entry-values.ts';
-import { type RowOptions, readSelectedItems } from '../entry/rows.ts';
+import { type RowOptions, readSelectedItems } from '../entry/output-rows.ts';
+import { createLogSource } from '../source/create-source.ts';
 import type { LogLocation } from '../source/locate.ts';
 import type { LogProgress } from '../source/progress.ts';
-import { createLogSource } from '../source/source-of.ts';
 import { EXPORT_COLUMNS, type ExportRow, toExportRow } from './export-row.ts';
 
 /** Counters that an export updates while it runs. */

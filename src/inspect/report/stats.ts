@@ -9,10 +9,10 @@ import {
 import { isPreallocated } from '../../logfmt/damage.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import type { PayloadKind } from '../../raft/model/entry.ts';
+import { formatPayloadPreview, type RowOptions, readSelectedItems } from '../entry/output-rows.ts';
 import { decodeEntryPayload, getCommandSize, getPayloadKind, getStoredSize } from '../entry/payload.ts';
-import { formatPayloadPreview, type RowOptions, readSelectedItems } from '../entry/rows.ts';
+import { createLogSource } from '../source/create-source.ts';
 import type { LogLocation, SegmentFile } from '../source/locate.ts';
-import { createLogSource } from '../source/source-of.ts';
 import type { EntryWrites, LogEntry } from '../systems/foreign-entry.ts';
 import { type HeavyHitter, HeavyHitters } from './heavy-hitters.ts';
 import {

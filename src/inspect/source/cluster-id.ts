@@ -1,9 +1,9 @@
 // Checks that logs which are compared or merged come from the same program and the same cluster.
 
 import { RaftError } from '../../lib/errors.ts';
+import { createLogSource } from './create-source.ts';
 import type { LogLocation } from './locate.ts';
 import type { LogWriter } from './log-source.ts';
-import { createLogSource } from './source-of.ts';
 
 /** Throws `usage` if the logs are known to have been written by different programs. */
 export async function throwIfDifferentPrograms(locations: readonly LogLocation[]): Promise<void> {

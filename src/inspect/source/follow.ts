@@ -1,7 +1,7 @@
 import { sleep } from '../../lib/sys/sleep.ts';
+import { createLogSource } from './create-source.ts';
 import type { LogLocation } from './locate.ts';
-import type { FollowEvent } from './own-follower.ts';
-import { createLogSource } from './source-of.ts';
+import type { FollowEvent } from './native-follower.ts';
 
 export interface FollowOptions {
   /** Ends the iteration without an error. */

@@ -11,7 +11,7 @@ import { createServerFiles } from './foreign/server-files.ts';
 import { type LogLocation, locateLog, type SegmentFile } from './locate.ts';
 import { readBytes } from './log-file.ts';
 import { readFileSize } from './progress.ts';
-import { createUnreadableLogError } from './unreadable.ts';
+import { createUnreadableLogError } from './read-error.ts';
 
 /** Locates a foreign log (etcd, Consul, Nomad, Vault) at `path`, or else a native one with `locateLog`. */
 export async function locateAnyLog(path: string): Promise<LogLocation> {

@@ -4,8 +4,8 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
 import { isNotFoundError } from '../../lib/fs-errors.ts';
 import type { ForeignFormat } from '../systems/log-format.ts';
+import { createUnreadableLogError } from './read-error.ts';
 import { listSnapshotFiles } from './snapshot-file.ts';
-import { createUnreadableLogError } from './unreadable.ts';
 
 export interface SegmentFile {
   readonly path: string;

@@ -8,7 +8,7 @@ import { type ScanOptions, type ScanResult, scanLog } from '../../logfmt/scan.ts
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { TimeHint } from '../systems/foreign-replay.ts';
 import type { SegmentFile } from './locate.ts';
-import { createUnreadableLogError } from './unreadable.ts';
+import { createUnreadableLogError } from './read-error.ts';
 
 /** An entry or a damaged region of a log file. */
 export type LogItem =

@@ -4,7 +4,7 @@ import type { WritesExtractor } from '../systems/foreign-entry.ts';
 import type { RestorableState, StateReport, StateSpace } from '../systems/log-format.ts';
 import type { LogTimes } from './foreign/log-times.ts';
 import type { SegmentItem } from './log-file.ts';
-import type { Follower } from './own-follower.ts';
+import type { Follower } from './native-follower.ts';
 import type { LogProgress, OnProgress } from './progress.ts';
 import type { ReadOptions } from './read-log.ts';
 import type { SnapshotReport } from './snapshot-file.ts';

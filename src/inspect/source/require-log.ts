@@ -1,8 +1,8 @@
 import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import { createLogSource } from './create-source.ts';
 import { checkStateFile, readStateFileKeys } from './foreign/state-file.ts';
 import type { LogLocation } from './locate.ts';
-import { createLogSource } from './source-of.ts';
 
 /**
  * Throws `damaged` if a single file contains no valid entry, since it is probably the wrong file. A data directory

@@ -4,7 +4,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { isNotFoundError } from '../../lib/fs-errors.ts';
 import { checkSnapshot, type ReadFile, readSnapshot } from '../../logfmt/snapshot.ts';
 import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
-import { createUnreadableLogError } from './unreadable.ts';
+import { createUnreadableLogError } from './read-error.ts';
 
 /** A snapshot file, which contains the state after the entry at `index`. */
 export interface SnapshotFile {

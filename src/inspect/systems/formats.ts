@@ -1,8 +1,8 @@
 import { ETCD, ETCD_STATE } from './etcd/format.ts';
 import { RAFT_BOLTDB } from './hashicorp/format.ts';
-import { VAULT_STATE } from './hashicorp/vault/state.ts';
+import { MISSING_RAFT_DB_CASES } from './hashicorp/missing-log.ts';
+import { VAULT_STATE } from './hashicorp/vault/database.ts';
 import { RAFT_WAL } from './hashicorp/wal/format.ts';
-import { MISSING_RAFT_DB_CASES } from './hashicorp/without-log.ts';
 import type { ForeignFormat, MissingLogCase, StateFormat } from './log-format.ts';
 
 /**

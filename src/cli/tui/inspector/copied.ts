@@ -1,9 +1,9 @@
-import type { IndexedRow } from '../../../inspect/browse/log-index.ts';
 import { decodeRowEntry, readRowBytes } from '../../../inspect/browse/row-content.ts';
+import type { IndexedRow } from '../../../inspect/browse/row-index.ts';
 import { parseKvPayload } from '../../../inspect/entry/expression/entry-values.ts';
 import { decodeEntryPayload } from '../../../inspect/entry/payload.ts';
+import { getLossyPayloadText } from '../../../inspect/entry/payload-text.ts';
 import { renderIndentedJson } from '../../../inspect/entry/preview.ts';
-import { getLossyPayloadText } from '../../../inspect/entry/readable.ts';
 import { SecretMasker } from '../../../inspect/entry/secrets.ts';
 import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { pluralizeNoun } from '../../../lib/text/pluralize.ts';

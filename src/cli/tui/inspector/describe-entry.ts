@@ -1,6 +1,6 @@
 // Renders the payload of a log entry for the inspector's detail pane.
 
-import { formatKvCommand } from '../../../inspect/entry/entry-words.ts';
+import { formatKvCommand } from '../../../inspect/entry/entry-summary.ts';
 import { parseKvPayload } from '../../../inspect/entry/expression/entry-values.ts';
 import { type AnyPayload, getPayloadTime } from '../../../inspect/entry/payload.ts';
 import { parseJsonContainer, renderIndentedJson, renderValueLines } from '../../../inspect/entry/preview.ts';

@@ -1,17 +1,17 @@
 // Renders the inspector's detail pane: the fields of the selected row, and its content as text or as a hex dump.
 
-import type {
-  IndexedDamage,
-  IndexedEntry,
-  IndexedRow,
-  RowLookup,
-} from '../../../inspect/browse/log-index.ts';
 import {
   decodeRowEntry,
   type RowBytes,
   type RowEntry,
   replaceCommand,
 } from '../../../inspect/browse/row-content.ts';
+import type {
+  IndexedDamage,
+  IndexedEntry,
+  IndexedRow,
+  RowLookup,
+} from '../../../inspect/browse/row-index.ts';
 import { decodeEntryPayload, findEntryCaller } from '../../../inspect/entry/payload.ts';
 import { SecretMasker } from '../../../inspect/entry/secrets.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';

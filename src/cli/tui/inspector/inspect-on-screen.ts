@@ -6,9 +6,9 @@ import { type FoundTime, findRowByTime } from '../../../inspect/browse/find-time
 import type { Indexer, IndexOptions, IndexProgress } from '../../../inspect/browse/log-indexer.ts';
 import { findNearestMatch } from '../../../inspect/browse/search.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
+import { createLogSource } from '../../../inspect/source/create-source.ts';
 import { FOLLOW_POLL_MS } from '../../../inspect/source/follow.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
-import { createLogSource } from '../../../inspect/source/source-of.ts';
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import { sleep } from '../../../lib/sys/sleep.ts';
 import { copyToClipboard, getTerminalSize } from '../screen/full-screen.ts';

@@ -1,6 +1,6 @@
 // Pure state transitions that move the inspector's cursor and scroll its panes.
 
-import type { RowLookup } from '../../../inspect/browse/log-index.ts';
+import type { RowLookup } from '../../../inspect/browse/row-index.ts';
 import { areRowsLoaded, computeInspectorLayout, type InspectorState } from './inspector-state.ts';
 
 /** Handles the keys that jump to damage or to a new term, and the key that toggles following. */

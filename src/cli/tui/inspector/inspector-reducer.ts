@@ -1,6 +1,6 @@
 // The inspector's pure reducer: computes the next state from a key press or from the result of background work.
 
-import type { RowLookup } from '../../../inspect/browse/log-index.ts';
+import type { RowLookup } from '../../../inspect/browse/row-index.ts';
 import type { SearchRequest } from '../../../inspect/browse/search.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import type { Key } from '../screen/keys.ts';

@@ -1,6 +1,6 @@
 // Renders a complete inspector screen from its state: title, list with minimap, lower pane and status line.
 
-import type { RowLookup } from '../../../inspect/browse/log-index.ts';
+import type { RowLookup } from '../../../inspect/browse/row-index.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
 import { pluralizeNoun } from '../../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';

@@ -1,6 +1,6 @@
-import type { StateExcerpt } from '../../../inspect/replay/movable-state.ts';
 import type { ReplayedChange } from '../../../inspect/replay/replay.ts';
 import type { StateLookupResult } from '../../../inspect/replay/state-timeline.ts';
+import type { StateExcerpt } from '../../../inspect/replay/undoable-state.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import { pluralizeNoun } from '../../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';

@@ -1,5 +1,5 @@
 import { FilteredLog } from '../../../inspect/browse/filtered-log.ts';
-import type { RowIndex, RowLookup } from '../../../inspect/browse/log-index.ts';
+import type { RowIndex, RowLookup } from '../../../inspect/browse/row-index.ts';
 import { RaftError } from '../../../lib/errors.ts';
 import { sleep } from '../../../lib/sys/sleep.ts';
 import type { InspectorEvent, InspectorState } from './inspector-state.ts';

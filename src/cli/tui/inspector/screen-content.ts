@@ -1,4 +1,3 @@
-import type { RowLookup } from '../../../inspect/browse/log-index.ts';
 import {
   ROW_PREVIEW_CHARACTERS_MAX,
   type RowBytes,
@@ -6,6 +5,7 @@ import {
   readRowBytes,
   readRowContents,
 } from '../../../inspect/browse/row-content.ts';
+import type { RowLookup } from '../../../inspect/browse/row-index.ts';
 import { SecretMasker } from '../../../inspect/entry/secrets.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
 import type { StateLookupResult } from '../../../inspect/replay/state-timeline.ts';

@@ -1,11 +1,11 @@
-import type { RowLookup } from '../../../inspect/browse/log-index.ts';
+import type { RowLookup } from '../../../inspect/browse/row-index.ts';
 import {
   type StateLookupResult,
   StateTimeline,
   type TimelineOptions,
 } from '../../../inspect/replay/state-timeline.ts';
+import { createLogSource } from '../../../inspect/source/create-source.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
-import { createLogSource } from '../../../inspect/source/source-of.ts';
 import { computeInspectorLayout, type InspectorState } from './inspector-state.ts';
 
 /**

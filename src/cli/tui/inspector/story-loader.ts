@@ -1,5 +1,5 @@
-import type { RowIndex, RowLookup } from '../../../inspect/browse/log-index.ts';
 import { decodeRowEntry, type RowBytes } from '../../../inspect/browse/row-content.ts';
+import type { RowIndex, RowLookup } from '../../../inspect/browse/row-index.ts';
 import { parseKvPayload } from '../../../inspect/entry/expression/entry-values.ts';
 import {
   type AnyPayload,
@@ -10,9 +10,9 @@ import {
   KeyHistoryLoader,
   type KeyHistoryLoaderOptions,
   type KeyHistoryResult,
-} from '../../../inspect/replay/key-story.ts';
+} from '../../../inspect/replay/key-history-loader.ts';
+import { createLogSource } from '../../../inspect/source/create-source.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
-import { createLogSource } from '../../../inspect/source/source-of.ts';
 import { computeInspectorLayout, hasPendingChangeJump, type InspectorState } from './inspector-state.ts';
 import { isSameRow } from './list-view.ts';
 

@@ -1,7 +1,7 @@
 // Renders the effect of an entry on its key for the detail pane: a summary, the neighbouring changes and a diff.
 
 import { renderValueLines } from '../../../inspect/entry/preview.ts';
-import type { KeyChangeContext } from '../../../inspect/replay/key-story.ts';
+import type { KeyChangeContext } from '../../../inspect/replay/key-history-loader.ts';
 import type { KeyChange } from '../../../inspect/replay/log-replay.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import { formatDuration } from '../../../lib/text/format.ts';

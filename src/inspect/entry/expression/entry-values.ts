@@ -15,7 +15,7 @@ import {
   getPayloadTime,
   listTransactionChanges,
 } from '../payload.ts';
-import { getLossyPayloadText } from '../readable.ts';
+import { getLossyPayloadText } from '../payload-text.ts';
 import type { ExpressionSubject } from './expression.ts';
 
 export const WHERE_SUBJECT: ExpressionSubject = {

@@ -1,6 +1,6 @@
 import { sum } from '../../../lib/math.ts';
-import { type RecordLocation, RowIndex } from '../../browse/log-index.ts';
 import type { Indexer, IndexOptions, UpdateOptions } from '../../browse/log-indexer.ts';
+import { type RecordLocation, RowIndex } from '../../browse/row-index.ts';
 import { Selector } from '../../entry/selection.ts';
 import type { LogLocation } from '../locate.ts';
 import type { SegmentItem } from '../log-file.ts';

@@ -5,7 +5,7 @@ import { isNotFoundError } from '../../../lib/fs-errors.ts';
 import type { Reading } from '../../../logfmt/window.ts';
 import type { ServerFiles } from '../../systems/log-format.ts';
 import { LogFile } from '../log-file.ts';
-import { createUnreadableLogError } from '../unreadable.ts';
+import { createUnreadableLogError } from '../read-error.ts';
 
 /**
  * Gives a format read access to the files around its log directory. Errors: `not-permitted`, `disk-failed`;

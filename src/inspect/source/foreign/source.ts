@@ -14,7 +14,7 @@ import {
 import type { LogLocation, SegmentFile } from '../locate.ts';
 import { readBytes, type SegmentItem } from '../log-file.ts';
 import type { LogSource, LogWriter, SpaceReport, VerifySummary } from '../log-source.ts';
-import type { FollowEvent, Follower } from '../own-follower.ts';
+import type { FollowEvent, Follower } from '../native-follower.ts';
 import { type LogProgress, type OnProgress, readFileSize, readLogSize } from '../progress.ts';
 import { isUnfinishedTail, type ReadOptions } from '../read-log.ts';
 import {
@@ -24,15 +24,15 @@ import {
   type VerifyProblem,
   type VerifyReport,
 } from '../verify.ts';
-import { ForeignChangeReplay } from './entry-replay.ts';
+import { ForeignChangeReplay } from './change-replay.ts';
+import { measureLogAndState } from './disk-usage.ts';
 import { ForeignIndexer } from './indexer.ts';
 import type { LogTimes } from './log-times.ts';
 import { readForeignLog } from './read.ts';
 import { readLogTimes } from './read-times.ts';
 import { ForeignScan } from './scan.ts';
 import { createServerFiles } from './server-files.ts';
-import { measureLogAndState } from './space.ts';
-import { openStateReplay } from './state-after.ts';
+import { openStateReplay } from './state-replay.ts';
 import { ForeignTail, type TailItem } from './tail.ts';
 
 /** The `LogSource` for a foreign log: one written by etcd, Consul, Nomad or Vault. */

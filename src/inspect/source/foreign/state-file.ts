@@ -17,12 +17,12 @@ import type { SavedReplay } from '../../systems/foreign-replay.ts';
 import { FOREIGN_FORMATS, STATE_FORMATS } from '../../systems/formats.ts';
 import { suggestBackupRestore } from '../../systems/hashicorp/advice.ts';
 import { BackupChecker } from '../../systems/hashicorp/backup.ts';
-import { SnapshotLoader } from '../../systems/hashicorp/saved-rows.ts';
+import { SnapshotLoader } from '../../systems/hashicorp/snapshot-loader.ts';
 import { findFact, type StateFormat } from '../../systems/log-format.ts';
 import { readBytes } from '../log-file.ts';
 import type { CheckedState } from '../log-source.ts';
 import { type OnProgress, readFileSize } from '../progress.ts';
-import { createUnreadableLogError } from '../unreadable.ts';
+import { createUnreadableLogError } from '../read-error.ts';
 import { runFileReader } from './server-files.ts';
 
 /** The log of hashicorp/raft. It is a bbolt file like the databases, but is not a state file. */

@@ -10,7 +10,7 @@ import {
   type ServerFiles,
   type StateReport,
 } from '../log-format.ts';
-import type { EtcdState } from './replay/state.ts';
+import type { EtcdState } from './replay/database.ts';
 
 /** Matches `member/wal` or `member/snap` at the end of a path. The part before it is the data directory. */
 const MEMBER_SUBDIRECTORY_PATTERN = /(^|\/)member\/(wal|snap)\/?$/;

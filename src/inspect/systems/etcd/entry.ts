@@ -2,8 +2,8 @@ import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
 import type { LogEntry } from '../foreign-entry.ts';
 import { ForeignDetails } from '../foreign-entry.ts';
-import type { RecordHead } from './record.ts';
-import { decodeEtcdPayload, ENTRY_CONF_CHANGE } from './words.ts';
+import { decodeEtcdPayload, ENTRY_CONF_CHANGE } from './describe-entry.ts';
+import type { RecordHead } from './wal-record.ts';
 
 /** Decodes the data of a WAL record of type `entry` (raftpb.Entry). Returns undefined if the data is invalid. */
 export function decodeWalEntry(

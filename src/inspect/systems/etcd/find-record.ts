@@ -4,7 +4,7 @@
 import { getUint32 } from '../../../lib/bytes.ts';
 import { crc32c } from '../../../logfmt/crc.ts';
 import type { FileWindow, Reading } from '../../../logfmt/window.ts';
-import { decodeRecordHead, RECORD_HEAD_BYTES, type RecordHead } from './record.ts';
+import { decodeRecordHead, RECORD_HEAD_BYTES, type RecordHead } from './wal-record.ts';
 
 const SECTOR_BYTES = 512;
 

@@ -3,19 +3,23 @@
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { ForeignFormat, QuorumLossRecovery, StateFormat } from '../log-format.ts';
 import { suggestOtherBackup, suggestRestoreWithoutHash } from './advice.ts';
-import { EtcdClock } from './clock.ts';
+import {
+  diagnoseEtcdStartup,
+  findRestorableWithoutWal,
+  suggestRecoveryWithoutWal,
+} from './diagnose-startup.ts';
 import { decodeWalEntry } from './entry.ts';
-import { formatKubernetesValue } from './kubernetes/kubernetes.ts';
-import { WalReader } from './log.ts';
-import { decodeRecordHead, isWalFile } from './record.ts';
+import { formatKubernetesValue } from './kubernetes/describe-object.ts';
+import { checkEtcdDatabase } from './replay/database.ts';
 import { EtcdEffects } from './replay/effects.ts';
 import { readSavedKeys } from './replay/saved-keys.ts';
-import { checkEtcdDatabase } from './replay/state.ts';
 import { createEtcdWritesExtractor } from './replay/writes.ts';
+import { EtcdClock } from './request-id.ts';
 import { maskEtcdSecrets } from './secrets.ts';
-import { decodeSnapshotMembers, decodeSnapshotPosition } from './snap.ts';
+import { decodeSnapshotMembers, decodeSnapshotPosition } from './snap-file.ts';
 import { readEtcdSpace } from './space.ts';
-import { diagnoseEtcdStartup, findRestorableWithoutWal, suggestRecoveryWithoutWal } from './would-start.ts';
+import { WalReader } from './wal-reader.ts';
+import { decodeRecordHead, isWalFile } from './wal-record.ts';
 
 /** Matches `SEQ-INDEX.wal`, both in hex. INDEX is the first entry that the file was created for. */
 const WAL_NAME_PATTERN = /^[0-9a-f]{16}-([0-9a-f]{16})\.wal$/;

@@ -2,9 +2,9 @@
 
 import type { Reading } from '../../../logfmt/window.ts';
 import type { ServerFiles } from '../log-format.ts';
-import { checkEtcdDatabase, type EtcdState } from './replay/state.ts';
-import { decodeSnapshotPosition } from './snap.ts';
-import { findLastEntryIndex, StartupWalReader, type StopPoint } from './start.ts';
+import { checkEtcdDatabase, type EtcdState } from './replay/database.ts';
+import { decodeSnapshotPosition } from './snap-file.ts';
+import { findLastEntryIndex, StartupWalReader, type StopPoint } from './startup-reader.ts';
 
 const SNAP_DIRECTORY = '../snap';
 

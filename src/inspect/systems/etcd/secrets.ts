@@ -1,8 +1,8 @@
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import { replaceProtoFields } from '../../../logfmt/replace-fields.ts';
 import { createMaskedEntry, type EntryContent, SECRET_MASK } from '../foreign-entry.ts';
-import { findKubernetesKind } from './kubernetes/kubernetes.ts';
-import { decodeEtcdPayload, ENTRY_NORMAL } from './words.ts';
+import { decodeEtcdPayload, ENTRY_NORMAL } from './describe-entry.ts';
+import { findKubernetesKind } from './kubernetes/describe-object.ts';
 
 /** Returns the entry with its secrets masked: the values of Kubernetes Secrets, passwords and tokens. */
 export function maskEtcdSecrets<Entry extends EntryContent>(entry: Entry): Entry {

@@ -2,10 +2,10 @@
 
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { findUnusedName, type QuorumLossRecovery } from '../log-format.ts';
+import type { Program } from './command-summary.ts';
 import { CONSUL_COMMANDS } from './consul/operator-commands.ts';
 import { NOMAD_COMMANDS } from './nomad/operator-commands.ts';
 import type { OperatorCommands } from './operator-commands.ts';
-import type { Program } from './value-words.ts';
 import { VAULT_COMMANDS } from './vault/operator-commands.ts';
 
 const COMMANDS_BY_PROGRAM: Readonly<Record<Program, OperatorCommands>> = {

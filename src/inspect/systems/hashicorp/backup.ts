@@ -2,7 +2,7 @@ import { concatBytes, decodeUtf8, EMPTY_BYTES, tryDecodeUtf8 } from '../../../li
 import { TarReader } from '../../../logfmt/containers/tar.ts';
 import { Sha256 } from '../../../logfmt/sha256.ts';
 import type { ForeignFact, StateReport } from '../log-format.ts';
-import type { Program } from './value-words.ts';
+import type { Program } from './command-summary.ts';
 
 /** A backup contains the two files of a snapshot, and their checksums. */
 const META_FILE = 'meta.json';

@@ -2,13 +2,13 @@ import { isBoltFile } from '../../../logfmt/containers/bbolt-pages.ts';
 import { measureMsgpack } from '../../../logfmt/containers/msgpack.ts';
 import type { ForeignFormat } from '../log-format.ts';
 import { PEERS_JSON_RECOVERY } from './advice.ts';
-import { BoltReader, decodeBoltEntry } from './log.ts';
-import { ChunkAssembler } from './parts.ts';
+import { BoltReader, decodeBoltEntry } from './bolt-reader.ts';
+import { ChunkAssembler } from './chunk-assembler.ts';
+import { diagnoseHashicorpStartup } from './diagnose-startup.ts';
 import { ProgramReplay } from './program-replay.ts';
 import { listSavedStates } from './saved-keys.ts';
 import { maskHashicorpSecrets } from './secrets.ts';
-import { VAULT_STATE } from './vault/state.ts';
-import { diagnoseHashicorpStartup } from './would-start.ts';
+import { VAULT_STATE } from './vault/database.ts';
 import { extractHashicorpWrites } from './writes.ts';
 
 /**

@@ -1,4 +1,4 @@
-import type { Program } from './value-words.ts';
+import type { Program } from './command-summary.ts';
 
 /** The shell commands and paths that the operators of one program use for recovery. */
 export interface OperatorCommands {

@@ -1,8 +1,8 @@
 import type { LogEntry } from '../foreign-entry.ts';
 import type { ForeignEffect, ForeignItem, ForeignReplay, ForeignReplayOptions } from '../foreign-replay.ts';
+import { decodeConsulRequest } from './consul/describe-command.ts';
 import { ConsulReplay } from './consul/replay.ts';
-import { decodeConsulRequest } from './consul/words.ts';
-import { KeyReplay } from './replay.ts';
+import { KeyReplay } from './key-replay.ts';
 
 /** The replays that were initialized from a snapshot. */
 interface RestoredReplays {

@@ -2,9 +2,9 @@ import { SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
 import type { Reading } from '../../../logfmt/window.ts';
 import type { ForeignReplay, SavedStateSource } from '../foreign-replay.ts';
 import type { ServerFiles } from '../log-format.ts';
-import { SnapshotLoader } from './saved-rows.ts';
+import { SnapshotLoader } from './snapshot-loader.ts';
 import { findSnapshotProblem, listHashicorpSnapshots } from './snapshots.ts';
-import { readVaultKeys, VAULT_DATABASE_FILE } from './vault/state.ts';
+import { readVaultKeys, VAULT_DATABASE_FILE } from './vault/database.ts';
 
 /**
  * Lists the states from which a replay can start: the snapshots of Consul or Nomad, and Vault's database.

@@ -6,9 +6,9 @@ import {
   measureMsgpack,
 } from '../../../logfmt/containers/msgpack.ts';
 import { createMaskedEntry, type EntryContent, SECRET_MASK } from '../foreign-entry.ts';
-import { isProtobufCommand } from './consul/words.ts';
+import { isProtobufCommand } from './consul/describe-command.ts';
+import { decodeHashicorpPayload } from './describe-entry.ts';
 import { isSecretValue } from './secret-values.ts';
-import { decodeHashicorpPayload } from './words.ts';
 
 /** The `LogType` of a command in hashicorp/raft. */
 const COMMAND_LOG_TYPE = 0;

@@ -7,7 +7,7 @@ import { Crc64 } from '../../../logfmt/containers/crc64.ts';
 import type { Position } from '../../../logfmt/frame.ts';
 import type { Reading } from '../../../logfmt/window.ts';
 import type { ServerFiles, StateReport } from '../log-format.ts';
-import { formatServerList } from './entries.ts';
+import { formatServerList } from './entry-decoder.ts';
 
 /**
  * `TERM-INDEX-MILLISECONDS`: a directory with the state after the entry at INDEX. Directories with other names are

@@ -10,17 +10,17 @@ import {
   type ForeignReplayOptions,
   UNKNOWN_CHANGE,
 } from '../../foreign-replay.ts';
-import { EtcdClock, RequestOrigins } from '../clock.ts';
+import { formatEtcdId } from '../describe-entry.ts';
 import {
   decodeKubernetesObject,
   describeObjectDiff,
   type KubernetesObject,
   summarizeKubernetesObject,
-} from '../kubernetes/kubernetes.ts';
+} from '../kubernetes/describe-object.ts';
+import { findKubernetesWriter } from '../kubernetes-writer.ts';
 import { type BinaryKey, decodeEtcdRequest, toBinaryKey, toKeyBytes } from '../request.ts';
+import { EtcdClock, RequestOrigins } from '../request-id.ts';
 import { isKubernetesSecret } from '../secrets.ts';
-import { formatEtcdId } from '../words.ts';
-import { findKubernetesWriter } from '../writer-of.ts';
 import { KeyStore, type StoreChange, UNKNOWN_VALUE } from './key-store.ts';
 import { PartialKeyStore } from './partial-store.ts';
 import { AuthStore } from './permissions.ts';

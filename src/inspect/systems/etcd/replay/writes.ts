@@ -1,10 +1,10 @@
 import { decodeUtf8, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { FieldReader } from '../../../../logfmt/containers/protobuf.ts';
 import type { EntryWrites, ForeignMember, KeyWrite, LogEntry, WritesExtractor } from '../../foreign-entry.ts';
-import { RequestOrigins } from '../clock.ts';
+import { findResourcePrefix } from '../describe-entry.ts';
+import { findKubernetesWriter } from '../kubernetes-writer.ts';
 import { decodeEtcdRequest, decodeLegacyRequestId } from '../request.ts';
-import { findResourcePrefix } from '../words.ts';
-import { findKubernetesWriter } from '../writer-of.ts';
+import { RequestOrigins } from '../request-id.ts';
 
 /**
  * Creates a function that extracts the writes and the client of each etcd entry. The client is the authenticated

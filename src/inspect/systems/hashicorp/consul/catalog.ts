@@ -1,7 +1,7 @@
 import { isMsgpackMap, type MsgpackMap } from '../../../../logfmt/containers/msgpack.ts';
-import { formatMsgpackValue } from '../value-words.ts';
+import { formatMsgpackValue } from '../command-summary.ts';
 import { getListField, getMapField, getTextField } from './fields.ts';
-import type { SessionBehavior } from './key-values.ts';
+import type { SessionBehavior } from './key-store.ts';
 import { type RowLookup, Table, type UndoJournal } from './tables.ts';
 
 interface CatalogNode {

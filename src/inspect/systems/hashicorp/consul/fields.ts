@@ -1,7 +1,7 @@
 // Typed getters for the fields of a Consul message.
 
 import { isMsgpackMap, type MsgpackMap, type MsgpackValue } from '../../../../logfmt/containers/msgpack.ts';
-import { formatMsgpackValue } from '../value-words.ts';
+import { formatMsgpackValue } from '../command-summary.ts';
 
 /** Returns a field as text, or an empty string if it is missing. */
 export function getTextField(fields: MsgpackMap, name: string): string {

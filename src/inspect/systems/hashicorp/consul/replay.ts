@@ -6,13 +6,13 @@ import type {
   ForeignItem,
   ForeignReplayOptions,
 } from '../../foreign-replay.ts';
+import { quote } from '../command-summary.ts';
+import { formatStoredValue } from '../key-replay.ts';
 import type { MsgpackCommand } from '../message.ts';
-import { formatStoredValue } from '../replay.ts';
 import { isSecretValue } from '../secret-values.ts';
-import { quote } from '../value-words.ts';
 import { ConsulCatalog, type ConsulSession } from './catalog.ts';
 import { getListField, getMapField, getTextField } from './fields.ts';
-import { type ConsulItem, ConsulKeyStore, type KeyEvent } from './key-values.ts';
+import { type ConsulItem, ConsulKeyStore, type KeyEvent } from './key-store.ts';
 import { type RowLookup, UndoJournal } from './tables.ts';
 
 /**

@@ -5,7 +5,7 @@ import { readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buc
 import { type BoltItem, readBoltMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
 import type { Reading } from '../../../../logfmt/window.ts';
 import type { ServerFiles } from '../../log-format.ts';
-import { formatWalSegmentName } from './frames.ts';
+import { formatWalSegmentName } from './segment.ts';
 
 export const CATALOG_FILE = 'wal-meta.db';
 

@@ -1,17 +1,17 @@
 import type { ForeignFormat } from '../../log-format.ts';
 import { PEERS_JSON_RECOVERY } from '../advice.ts';
-import { ChunkAssembler } from '../parts.ts';
+import { ChunkAssembler } from '../chunk-assembler.ts';
+import { diagnoseHashicorpStartup } from '../diagnose-startup.ts';
 import { ProgramReplay } from '../program-replay.ts';
 import { listSavedStates } from '../saved-keys.ts';
 import { maskHashicorpSecrets } from '../secrets.ts';
 import { parseSnapshotIndex } from '../snapshots.ts';
-import { VAULT_STATE } from '../vault/state.ts';
-import { diagnoseHashicorpStartup } from '../would-start.ts';
+import { VAULT_STATE } from '../vault/database.ts';
 import { extractHashicorpWrites } from '../writes.ts';
 import { findWalOpenFailure } from './catalog.ts';
 import { decodeRaftWalEntry } from './entry.ts';
-import { decodeWalFrame, isRaftWalSegment, measureWalFrame, parseWalSegmentName } from './frames.ts';
-import { RaftWalReader, readLastWalIndex } from './log.ts';
+import { decodeWalFrame, isRaftWalSegment, measureWalFrame, parseWalSegmentName } from './segment.ts';
+import { RaftWalReader, readLastWalIndex } from './wal-reader.ts';
 
 /**
  * The log of hashicorp/raft in raft-wal files: the default for new Consul servers, and an option in Nomad and Vault.

@@ -3,10 +3,10 @@ import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { Reading } from '../../../logfmt/window.ts';
 import { type CheckedLog, findFact, type ServerFiles, type StartupDiagnosis } from '../log-format.ts';
 import { type ServerDetails, suggestServerReplacement } from './advice.ts';
+import type { Program } from './command-summary.ts';
 import type { SavedState } from './snapshots.ts';
 import { checkSnapshots } from './snapshots.ts';
-import type { Program } from './value-words.ts';
-import { readVaultState, VAULT_DATABASE_FILE } from './vault/state.ts';
+import { readVaultState, VAULT_DATABASE_FILE } from './vault/database.ts';
 
 /** What the diagnosis needs to know about the log store, which is raft-boltdb or raft-wal. */
 export interface LogStoreDetails {

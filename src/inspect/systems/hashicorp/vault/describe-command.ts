@@ -1,6 +1,6 @@
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import type { KeyChange } from '../../foreign-entry.ts';
-import { type CommandSummary, formatTextOrSize, quote } from '../value-words.ts';
+import { type CommandSummary, formatTextOrSize, quote } from '../command-summary.ts';
 
 /** The names of the operations that change a key, by type. */
 const WRITE_OPERATIONS: Readonly<Record<number, string>> = { 1: 'delete', 2: 'put' };

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import type { Position } from '../../../logfmt/frame.ts';
-import { TimeSlice } from '../../browse/short-steps.ts';
+import { TimeSlice } from '../../browse/time-slice.ts';
 import type {
   ChangeHistoryRequest,
   LogReplay,

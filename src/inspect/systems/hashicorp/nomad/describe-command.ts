@@ -3,8 +3,8 @@
 import { EMPTY_BYTES } from '../../../../lib/bytes.ts';
 import { isMsgpackMap, type MsgpackMap, type MsgpackValue } from '../../../../logfmt/containers/msgpack.ts';
 import type { KeyChange } from '../../foreign-entry.ts';
+import { type CommandSummary, formatMsgpackValue, summarizeMessage } from '../command-summary.ts';
 import { decodeMsgpackCommand } from '../message.ts';
-import { type CommandSummary, formatMsgpackValue, summarizeMessage } from '../value-words.ts';
 
 /** Summarizes a Nomad command. Returns undefined if it is from another program. */
 export function summarizeNomadCommand(data: Uint8Array): CommandSummary | undefined {

@@ -4,14 +4,14 @@ import { formatUtcTime } from '../../lib/sys/format-time.ts';
 import type { ProblemKind } from '../../logfmt/damage.ts';
 import type { Configuration } from '../../raft/model/configuration.ts';
 import type { PayloadKind } from '../../raft/model/entry.ts';
+import { createLogSource } from '../source/create-source.ts';
 import type { LogLocation } from '../source/locate.ts';
 import type { SegmentItem } from '../source/log-file.ts';
 import type { LogProgress } from '../source/progress.ts';
 import type { ReadOptions } from '../source/read-log.ts';
-import { createLogSource } from '../source/source-of.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { TimeHint } from '../systems/foreign-replay.ts';
-import { formatConfigurationSummary } from './entry-words.ts';
+import { formatConfigurationSummary } from './entry-summary.ts';
 import {
   type AnyPayload,
   decodeEntryPayload,
@@ -20,8 +20,8 @@ import {
   getPayloadKind,
   getPayloadTime,
 } from './payload.ts';
+import { findPayloadText } from './payload-text.ts';
 import { formatCommandPreview, formatTextPreview } from './preview.ts';
-import { findPayloadText } from './readable.ts';
 import type { SecretMasker } from './secrets.ts';
 import { type MatchCount, type Selection, Selector } from './selection.ts';
 

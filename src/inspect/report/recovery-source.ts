@@ -6,16 +6,16 @@ import { dirname, join } from 'node:path';
 import { requirePresent } from '../../lib/assert.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Position } from '../../logfmt/frame.ts';
+import { createLogSource } from '../source/create-source.ts';
 import { createServerFiles } from '../source/foreign/server-files.ts';
 import { getDataDirectory } from '../source/locate.ts';
 import type { NamedLog } from '../source/log-cursor.ts';
 import type { VerifySummary } from '../source/log-source.ts';
 import type { OnProgress } from '../source/progress.ts';
-import { createLogSource } from '../source/source-of.ts';
 import { MISSING_LOG_CASES } from '../systems/formats.ts';
 import type { QuorumLossRecovery, RestorableState } from '../systems/log-format.ts';
 import type { DiffSummary } from './diff.ts';
-import { isNewerPosition } from './diff-verdict.ts';
+import { isNewerPosition } from './log-standing.ts';
 
 /** The data from which to recover a cluster that has lost a majority of its members. */
 export interface RecoverySource {

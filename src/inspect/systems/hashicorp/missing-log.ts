@@ -1,7 +1,7 @@
 import type { MissingLogCase, ServerFiles } from '../log-format.ts';
 import { describeOwnStateRecovery, suggestOwnStateRecovery, suggestServerReplacement } from './advice.ts';
+import { findQuotedDataDirectory } from './diagnose-startup.ts';
 import { checkSnapshots } from './snapshots.ts';
-import { findQuotedDataDirectory } from './would-start.ts';
 
 /**
  * Consul and Nomad write `peers.info` into `raft` on their first start. Consul has that directory in its data

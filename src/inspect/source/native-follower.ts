@@ -1,7 +1,7 @@
 import type { Problem } from '../../logfmt/damage.ts';
 import { FRAME_HEADER_BYTES, type Position } from '../../logfmt/frame.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
-import { readFrameHeader } from './frame-at.ts';
+import { readFrameHeader } from './frame-header.ts';
 import { type LogLocation, listSegmentsFrom, type SegmentFile } from './locate.ts';
 import { LogFile, type SegmentItem } from './log-file.ts';
 import { type Continuity, isUnfinishedTail } from './read-log.ts';

@@ -3,14 +3,14 @@
 import { isMsgpackMap, type MsgpackMap, type MsgpackValue } from '../../../../logfmt/containers/msgpack.ts';
 import { ProtoMessage as Protobuf } from '../../../../logfmt/containers/protobuf.ts';
 import type { KeyChange } from '../../foreign-entry.ts';
-import { decodeMsgpackCommand, getMessageType, type MsgpackCommand } from '../message.ts';
 import {
   buildBytesField,
   type CommandSummary,
   formatByteCount,
   formatMsgpackValue,
   summarizeMessage,
-} from '../value-words.ts';
+} from '../command-summary.ts';
+import { decodeMsgpackCommand, getMessageType, type MsgpackCommand } from '../message.ts';
 
 /** The fields that identify a Consul message. Each message has at least one of them. */
 const IDENTIFYING_FIELDS = [

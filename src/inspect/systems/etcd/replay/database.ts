@@ -9,7 +9,7 @@ import { readSha256 } from '../../../../logfmt/sha256.ts';
 import type { Reading } from '../../../../logfmt/window.ts';
 import type { ForeignMember } from '../../foreign-entry.ts';
 import type { StateReport } from '../../log-format.ts';
-import { parseMemberAttributes } from '../words.ts';
+import { parseMemberAttributes } from '../describe-entry.ts';
 import { decodeUint64BE, RevisionCounter } from './revisions.ts';
 
 const SHA256_BYTES = 32;

@@ -5,8 +5,8 @@ import { crc32c } from '../../../logfmt/crc.ts';
 import { findDataEnd } from '../../../logfmt/resync.ts';
 import { FileWindow, type Reading } from '../../../logfmt/window.ts';
 import type { ForeignFile } from '../log-format.ts';
+import { ENTRY_CONF_CHANGE, REMOVE_MEMBER } from './describe-entry.ts';
 import { isTornRecord } from './find-record.ts';
-import { ENTRY_CONF_CHANGE, REMOVE_MEMBER } from './words.ts';
 
 /** The size of a record header: the LENGTH and PADDING fields. */
 const LENGTH_BYTES = 8;

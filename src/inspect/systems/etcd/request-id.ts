@@ -4,9 +4,9 @@
 
 import type { ForeignMember, LogEntry } from '../foreign-entry.ts';
 import type { TimeHint } from '../foreign-replay.ts';
-import { findKubernetesWriteTime } from './kubernetes/kubernetes.ts';
+import { formatEtcdId } from './describe-entry.ts';
+import { findKubernetesWriteTime } from './kubernetes/describe-object.ts';
 import { decodeEtcdRequest, decodeLegacyRequestId, type EtcdRequest, type RequestHeader } from './request.ts';
-import { formatEtcdId } from './words.ts';
 
 const COUNTER_BITS = 8;
 

@@ -10,11 +10,11 @@ import type {
   ForeignVisitor,
   ServerFiles,
 } from '../../log-format.ts';
-import { EntryDecoder } from '../entries.ts';
+import { EntryDecoder } from '../entry-decoder.ts';
 import { listStableStoreFacts } from '../raft-log.ts';
 import { CATALOG_FILE, readWalCatalog, type WalCatalog } from './catalog.ts';
 import { decodeRaftWalEntry } from './entry.ts';
-import { parseWalSegmentName, readWalBatch, type WalBatch } from './frames.ts';
+import { parseWalSegmentName, readWalBatch, type WalBatch } from './segment.ts';
 
 /** Frames start at multiples of this offset. */
 const FRAME_ALIGNMENT_BYTES = 8;

@@ -2,8 +2,8 @@ import { concatBytes } from '../../../lib/bytes.ts';
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import type { ForeignPayload, LogEntry } from '../foreign-entry.ts';
 import { ForeignDetails } from '../foreign-entry.ts';
+import { decodeHashicorpPayload } from './describe-entry.ts';
 import type { RaftLog } from './raft-log.ts';
-import { decodeHashicorpPayload } from './words.ts';
 
 /** The limit on the buffered chunks of incomplete commands. The programs reject commands far below this size. */
 const BUFFERED_BYTES_MAX = 64 * 1024 * 1024;

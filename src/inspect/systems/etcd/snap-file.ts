@@ -4,7 +4,7 @@ import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import { crc32c } from '../../../logfmt/crc.ts';
 import type { ForeignMember } from '../foreign-entry.ts';
-import { parseMemberAttributes } from './words.ts';
+import { parseMemberAttributes } from './describe-entry.ts';
 
 /**
  * Returns the members listed in a snapshot file, or none if it is damaged. The file is two nested protobuf messages

@@ -1,7 +1,7 @@
 /** Adapts `Replay`, the key-value machine of a native log, to `LogReplay`. */
 
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
-import { TimeSlice } from '../browse/short-steps.ts';
+import { TimeSlice } from '../browse/time-slice.ts';
 import { EntryValues } from '../entry/expression/entry-values.ts';
 import { findEntryCaller, getPayloadTime } from '../entry/payload.ts';
 import type { LogLocation } from '../source/locate.ts';

@@ -6,6 +6,7 @@ import type { Position } from '../../../logfmt/frame.ts';
 import { findDataEnd } from '../../../logfmt/resync.ts';
 import { FileWindow, type Reading } from '../../../logfmt/window.ts';
 import type { ForeignFact, ForeignFile, ForeignReader, ForeignVisitor } from '../log-format.ts';
+import { formatEtcdId } from './describe-entry.ts';
 import { decodeWalEntry } from './entry.ts';
 import {
   findNextRecord,
@@ -15,9 +16,8 @@ import {
   readWalRecord,
   type WalRecord,
 } from './find-record.ts';
-import { RECORD_HEAD_BYTES, type RecordType } from './record.ts';
 import { decodeEtcdRequest } from './request.ts';
-import { formatEtcdId } from './words.ts';
+import { RECORD_HEAD_BYTES, type RecordType } from './wal-record.ts';
 
 /** The state of the reader after a valid record. */
 interface ReadProgress {

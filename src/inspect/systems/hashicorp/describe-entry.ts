@@ -3,11 +3,16 @@
 import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { decodeMsgpack, isMsgpackMap, type MsgpackMap } from '../../../logfmt/containers/msgpack.ts';
 import type { ForeignPayload } from '../foreign-entry.ts';
-import { summarizeConsulCommand } from './consul/words.ts';
-import { summarizeNomadCommand } from './nomad/words.ts';
+import {
+  type CommandSummary,
+  formatByteCount,
+  formatMsgpackValue,
+  formatTextOrSize,
+} from './command-summary.ts';
+import { summarizeConsulCommand } from './consul/describe-command.ts';
+import { summarizeNomadCommand } from './nomad/describe-command.ts';
 import type { RaftLog } from './raft-log.ts';
-import { type CommandSummary, formatByteCount, formatMsgpackValue, formatTextOrSize } from './value-words.ts';
-import { summarizeVaultCommand } from './vault/words.ts';
+import { summarizeVaultCommand } from './vault/describe-command.ts';
 
 /** The entry kind for each `LogType` of hashicorp/raft. Types 2 and 3 are no longer written. */
 const KINDS_BY_LOG_TYPE = [

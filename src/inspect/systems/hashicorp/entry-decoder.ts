@@ -1,9 +1,14 @@
 import type { LogEntry } from '../foreign-entry.ts';
 import type { ForeignFact } from '../log-format.ts';
-import { ChunkAssembler, type RecordLocation } from './parts.ts';
+import { ChunkAssembler, type RecordLocation } from './chunk-assembler.ts';
+import type { Program } from './command-summary.ts';
+import {
+  CONFIGURATION_LOG_TYPE,
+  type ConfiguredServer,
+  decodeServers,
+  summarizeCommand,
+} from './describe-entry.ts';
 import type { RaftLog } from './raft-log.ts';
-import type { Program } from './value-words.ts';
-import { CONFIGURATION_LOG_TYPE, type ConfiguredServer, decodeServers, summarizeCommand } from './words.ts';
 
 /** How many commands are examined to identify the program before giving up. */
 const COMMANDS_TRIED_MAX = 100;

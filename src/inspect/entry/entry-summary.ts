@@ -8,8 +8,8 @@ import type { Configuration, Member } from '../../raft/model/configuration.ts';
 import { describeCondition, type Transaction } from '../../raft/model/transaction.ts';
 import { parseKvPayload } from './expression/entry-values.ts';
 import type { AnyPayload } from './payload.ts';
+import { getLossyPayloadText } from './payload-text.ts';
 import { formatCommandPreview, formatTextPreview } from './preview.ts';
-import { getLossyPayloadText } from './readable.ts';
 
 /** Formats an entry as one line for a list. Control characters are replaced by dots. */
 export function formatEntrySummary(payload: AnyPayload, charactersMax: number): string {

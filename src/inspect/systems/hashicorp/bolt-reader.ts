@@ -11,7 +11,7 @@ import { decodeMsgpack, isMsgpackMap } from '../../../logfmt/containers/msgpack.
 import type { Position } from '../../../logfmt/frame.ts';
 import type { Reading } from '../../../logfmt/window.ts';
 import type { ForeignFact, ForeignFile, ForeignReader, ForeignVisitor } from '../log-format.ts';
-import { EntryDecoder } from './entries.ts';
+import { EntryDecoder } from './entry-decoder.ts';
 import { decodeGoTimeMs, decodeMsgpackTimeMs, listStableStoreFacts, type RaftLog } from './raft-log.ts';
 
 /** How many times in a row reading may restart without progress because the file changed. */

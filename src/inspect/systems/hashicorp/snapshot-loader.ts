@@ -8,10 +8,10 @@ import {
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import type { ForeignReplay, ForeignReplayOptions } from '../foreign-replay.ts';
 import { ConsulReplay } from './consul/replay.ts';
+import { KeyReplay } from './key-replay.ts';
 import { getMessageType } from './message.ts';
-import { decodeNomadVariable } from './nomad/words.ts';
+import { decodeNomadVariable } from './nomad/describe-command.ts';
 import { ProgramReplay } from './program-replay.ts';
-import { KeyReplay } from './replay.ts';
 
 /** A decoded row, whose `take` applies it, or else the number of bytes needed to decode it. */
 type RowResult = { readonly length: number; readonly take: () => void } | number;

@@ -14,9 +14,9 @@ import {
   suggestMemberRejoin,
   suggestStateRestore,
 } from './advice.ts';
-import { findStartupFailure, type StartupFailure } from './failure.ts';
 import { readMemberFiles, readStateFile, STATE_FILE } from './member-files.ts';
-import type { EtcdState } from './replay/state.ts';
+import type { EtcdState } from './replay/database.ts';
+import { findStartupFailure, type StartupFailure } from './startup-failure.ts';
 
 const MISSING_DATABASE_WARNING =
   'member/snap/db is missing or empty. etcd would make it again from its log, without what a restored backup had.';

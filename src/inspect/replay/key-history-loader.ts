@@ -1,5 +1,5 @@
 import type { RaftError } from '../../lib/errors.ts';
-import { TimeSlice } from '../browse/short-steps.ts';
+import { TimeSlice } from '../browse/time-slice.ts';
 import { SecretMasker } from '../entry/secrets.ts';
 import type { WriterStatus } from '../source/read-log.ts';
 import { BackgroundRun, isPermanentLogError } from './background-run.ts';

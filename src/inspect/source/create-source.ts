@@ -1,7 +1,7 @@
 import { ForeignSource } from './foreign/source.ts';
 import type { LogLocation } from './locate.ts';
 import type { LogSource } from './log-source.ts';
-import { NativeSource } from './own-source.ts';
+import { NativeSource } from './native-source.ts';
 
 /** Creates the native or foreign `LogSource` for a log, so that callers need not know which system wrote it. */
 export function createLogSource(location: LogLocation): LogSource {

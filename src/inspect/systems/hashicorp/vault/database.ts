@@ -17,8 +17,8 @@ import {
   type StateSpace,
 } from '../../log-format.ts';
 import { suggestServerReplacement } from '../advice.ts';
-import { formatServerList } from '../entries.ts';
-import { KeyReplay } from '../replay.ts';
+import { formatServerList } from '../entry-decoder.ts';
+import { KeyReplay } from '../key-replay.ts';
 import type { SavedState } from '../snapshots.ts';
 
 export const VAULT_DATABASE_FILE = 'vault.db';

@@ -6,7 +6,7 @@ import { pluralize } from '../../../lib/text/pluralize.ts';
 import { quoteValue } from '../../../lib/text/quote.ts';
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import type { ForeignMember, ForeignPayload, KeyChange } from '../foreign-entry.ts';
-import { formatKubernetesValue, summarizeKubernetesValue } from './kubernetes/kubernetes.ts';
+import { formatKubernetesValue, summarizeKubernetesValue } from './kubernetes/describe-object.ts';
 
 /** The types of entries (raftpb.EntryType). */
 export const ENTRY_NORMAL = 0;

@@ -3,7 +3,7 @@
 
 import { decodeUtf8, encodeUtf8, startsWith, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { FieldReader, ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
-import { decodeKubernetesTime, flattenKubernetesObject } from './kubernetes-tree.ts';
+import { decodeKubernetesTime, flattenKubernetesObject } from './kubernetes-fields.ts';
 
 /**
  * The prefix of a protobuf-encoded object. A runtime.Unknown envelope follows (type = 1, object = 2). Custom
