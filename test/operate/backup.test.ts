@@ -17,7 +17,6 @@ import {
   requireBackupOrEmpty,
   withBackup,
 } from '../../src/operate/backup/directory.ts';
-import { readResumePoint } from '../../src/operate/backup/end.ts';
 import type { BackupEvent } from '../../src/operate/backup/events.ts';
 import {
   writeAnchor,
@@ -25,10 +24,11 @@ import {
   writeEntriesFile,
   writeMarker,
 } from '../../src/operate/backup/files.ts';
+import { deleteLeftovers, isSnapshotDue, mergeSmallFiles } from '../../src/operate/backup/maintenance.ts';
 import { buildRestoreTransaction } from '../../src/operate/backup/restore-keys.ts';
+import { readResumePoint } from '../../src/operate/backup/resume-point.ts';
 import { type Clocks, Retention } from '../../src/operate/backup/retention.ts';
 import { findBackupIndexAt, restoreStateAt } from '../../src/operate/backup/state-at.ts';
-import { deleteLeftovers, isSnapshotDue, mergeSmallFiles } from '../../src/operate/backup/upkeep.ts';
 import { verifyBackup } from '../../src/operate/backup/verify.ts';
 import { KvMachine } from '../../src/raft/kv/kv-machine.ts';
 import { buildRestoredState } from '../../src/raft/kv/kv-snapshot.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../../src/operate/health/overview.ts';
-import { ClusterEventHistory } from '../../src/operate/monitor/seen-events.ts';
+import { ClusterEventHistory } from '../../src/operate/monitor/event-history.ts';
 import { HEALTHY } from '../tui/overviews.ts';
 
 const START_MS = HEALTHY.atMs;

@@ -8,7 +8,7 @@ import { readCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded } from '../../operate/local/names.ts';
 import type { Survivor } from '../../operate/recovery/read-survivor.ts';
-import { planRecovery, type RecoveryPlan } from '../../operate/recovery/survivors.ts';
+import { planRecovery, type RecoveryPlan } from '../../operate/recovery/recovery-plan.ts';
 import { createUsageError, parseDirectory } from '../flags/values.ts';
 import { renderTable } from '../io/table.ts';
 import { renderDiffSummary } from '../log/diff-lines.ts';

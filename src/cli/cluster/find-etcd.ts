@@ -51,7 +51,7 @@ export async function findAnyCluster(flags: EtcdFlags): Promise<FoundCluster> {
   const tlsOrError = await loadEtcdTls(flags, files).catch(toRaftError);
   // Invalid etcd TLS settings must not block access to native nodes, so defer the error.
   const tls = tlsOrError instanceof RaftError ? await loadNativeTls(flags) : tlsOrError;
-  const { detectEtcd } = await import('../../operate/etcd/recognise.ts');
+  const { detectEtcd } = await import('../../operate/etcd/detect-etcd.ts');
   // Users of Consul and Vault also pass `--cacert`, so reject unsupported systems here. The watcher explains all
   // other failures better.
   if (flags.cacert !== undefined && !(tlsOrError instanceof RaftError)) {

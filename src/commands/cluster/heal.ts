@@ -5,7 +5,7 @@ import { toFoundCluster } from '../../operate/found-cluster.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { setLinkFaults } from '../../operate/local/link-faults.ts';
-import { pollUntil } from '../../operate/local/until.ts';
+import { pollUntil } from '../../operate/local/poll-until.ts';
 import { fetchClusterOverview } from '../../operate/monitor/watch-cluster.ts';
 
 /** How long to wait for the nodes to reconnect to each other. */

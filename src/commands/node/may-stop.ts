@@ -5,7 +5,7 @@ import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { leaseTtlFlag, longDurationFlag, serverFlags } from '../../cli/flags/flags.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { formatDuration } from '../../lib/text/format.ts';
-import { releaseStopReservations, requestStopPermit } from '../../operate/may-stop.ts';
+import { releaseStopReservations, requestStopPermit } from '../../operate/stop-permit.ts';
 
 export class NodeMayStop extends BaseCommand {
   static override summary = 'Ask whether the cluster keeps its majority without a node.';

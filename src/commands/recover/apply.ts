@@ -14,7 +14,7 @@ import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { findNodeProcess } from '../../operate/local/node-process.ts';
 import type { Survivor } from '../../operate/recovery/read-survivor.ts';
 import { recoverNode } from '../../operate/recovery/recover-node.ts';
-import { isContradictory, type RecoveryPlan } from '../../operate/recovery/survivors.ts';
+import { isContradictory, type RecoveryPlan } from '../../operate/recovery/recovery-plan.ts';
 
 export class RecoverApply extends BaseCommand {
   static override summary = 'Start a new cluster from the best surviving node.';

@@ -2,7 +2,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
 import { type Backup, getLastBackupIndex, listRestoreChains, type RestoreChain } from './directory.ts';
 import { catchDamage, readBackupSnapshotInfo, readEntriesHeader } from './files.ts';
-import { sumFileSizes } from './upkeep.ts';
+import { sumFileSizes } from './maintenance.ts';
 
 export interface RestorePoint {
   readonly index: number;

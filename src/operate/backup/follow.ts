@@ -8,10 +8,10 @@ import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { FoundCluster } from '../found-cluster.ts';
 import { buildRestoreChain, getLastBackupIndex, listBackup, requireBackupOrEmpty } from './directory.ts';
 import type { BackupReporter } from './events.ts';
+import { deleteLeftovers, isSnapshotDue, mergeSmallFiles } from './maintenance.ts';
 import { Retention } from './retention.ts';
 import { BackupSource } from './source.ts';
 import { findRestoreProblem } from './state-at.ts';
-import { deleteLeftovers, isSnapshotDue, mergeSmallFiles } from './upkeep.ts';
 import { BackupWriter, catchOutage } from './writer.ts';
 
 /** How often new entries are fetched. This leaves time to try a second node within a second. */

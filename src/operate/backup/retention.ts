@@ -17,8 +17,8 @@ import {
   readEntriesHeader,
   writeMarker,
 } from './files.ts';
+import { statOrEmpty, sumFileSizes } from './maintenance.ts';
 import { findRestoreProblem } from './state-at.ts';
-import { statOrEmpty, sumFileSizes } from './upkeep.ts';
 
 /** A smaller difference between a file's age and its entries' age is not reported. */
 const CLOCK_SKEW_TOLERANCE_MS = 60_000;

@@ -11,8 +11,8 @@ import { encodeFrames } from '../../logfmt/frame.ts';
 import { ExpectedCluster, HttpAgents } from '../../net/http/agents.ts';
 import type { Entry } from '../../raft/model/entry.ts';
 import type { FoundCluster } from '../found-cluster.ts';
-import { findTail } from './end.ts';
 import { createDivergedHistoryError } from './identity.ts';
+import { findTail } from './resume-point.ts';
 
 /**
  * How long a node may send nothing before the next one is tried. The timeout doubles if no node can serve the

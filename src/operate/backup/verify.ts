@@ -14,8 +14,8 @@ import {
   readBackupSnapshot,
   readEntriesFile,
 } from './files.ts';
+import { sumFileSizes } from './maintenance.ts';
 import { BackupReplay } from './replay.ts';
-import { sumFileSizes } from './upkeep.ts';
 
 /** The output of `raft backup verify --json`. `ranges` contains only what could be replayed. */
 export interface BackupVerifyResult extends BackupContents {

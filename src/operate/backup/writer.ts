@@ -7,7 +7,6 @@ import { sum } from '../../lib/math.ts';
 import type { Entry } from '../../raft/model/entry.ts';
 import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
 import { buildRestoreChain, getGapMarkerPath, getLastBackupIndex, listBackup } from './directory.ts';
-import { advanceResumePoint, canTailPrecedeSnapshot, type ResumePoint, readResumePoint } from './end.ts';
 import type { BackupReporter } from './events.ts';
 import {
   catchDamagedOrMissing,
@@ -22,6 +21,12 @@ import {
   isClusterBehind,
   verifyAndRecordNodes,
 } from './identity.ts';
+import {
+  advanceResumePoint,
+  canTailPrecedeSnapshot,
+  type ResumePoint,
+  readResumePoint,
+} from './resume-point.ts';
 import type { BackupSource } from './source.ts';
 
 /** Largest tail that is refetched from an idle cluster on every poll, which is several times a second. */

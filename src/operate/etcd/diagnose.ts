@@ -3,7 +3,7 @@ import { DAY_MS } from '../../lib/time.ts';
 import { isDueForRenewal, type Validity } from '../../net/tls/validity.ts';
 import { type Finding, formatNodeNames } from '../health/finding.ts';
 import type { Problem } from '../health/overview.ts';
-import { findClockSkew } from '../health/rules/clock-rule.ts';
+import { findClockSkew } from '../health/rules/clock-rules.ts';
 import { runRules } from '../health/rules/run-rules.ts';
 import { type EtcdMember, type EtcdObservation, isMemberRunning } from './observation.ts';
 import type { EtcdRule, EtcdRuleContext } from './rule.ts';
@@ -32,7 +32,7 @@ import {
   findPromotableLearners,
   findSlowEtcdDisks,
   findSlowEtcdNetwork,
-} from './rules/speed-rules.ts';
+} from './rules/performance-rules.ts';
 
 const EXPIRY_WARNING_MS = 30 * DAY_MS;
 

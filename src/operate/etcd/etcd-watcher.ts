@@ -4,9 +4,8 @@ import { RaftError } from '../../lib/errors.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import type { ClusterOverview } from '../health/overview.ts';
-import { CERTIFICATE_REJECTED_REASON, needsLogin, pollMember, ROOT_ONLY_REASON } from './ask-member.ts';
 import { isDown } from './availability.ts';
-import { diagnoseClientCertificate, suggestServerCertificateFix } from './certificate-trouble.ts';
+import { diagnoseClientCertificate, suggestServerCertificateFix } from './certificate-problems.ts';
 import { addRootUser, type EtcdctlOptions, formatEtcdctlCommand } from './etcdctl.ts';
 import { collectEtcdEvents } from './events.ts';
 import { EtcdLogin } from './login.ts';
@@ -18,6 +17,7 @@ import {
   type MemberPollResult,
 } from './observation.ts';
 import { buildEtcdOverview } from './overview.ts';
+import { CERTIFICATE_REJECTED_REASON, needsLogin, pollMember, ROOT_ONLY_REASON } from './poll-member.ts';
 import { KEEP_ALIVE_WINDOW_MS } from './traffic.ts';
 
 /** A member that takes longer than this to respond counts as unresponsive. */

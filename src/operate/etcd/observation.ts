@@ -6,9 +6,9 @@ import { withoutScheme } from '../../lib/node-url.ts';
 import type { Validity } from '../../net/tls/validity.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
 import type { ClockOffset, ObservedNode, ProbeFailure } from '../health/observation.ts';
-import type { Alarm, EtcdStatus, ListedMember } from './answers.ts';
-import { parseAlarms } from './answers.ts';
 import { getGauge, getMetricLabel, type Metrics, type MetricsReading } from './metrics.ts';
+import type { Alarm, EtcdStatus, ListedMember } from './responses.ts';
+import { parseAlarms } from './responses.ts';
 import { hasHeardFromPeer, isMissingKeepAlives } from './traffic.ts';
 
 /** The hash of everything a member stores: its keys, and also the member list, which has no revision. */

@@ -4,7 +4,7 @@ import { diagnoseEtcd } from './diagnose.ts';
 import { collectGauges, computeCounterIncrease, getGauge } from './metrics.ts';
 import { type EtcdMember, type EtcdObservation, isMemberRunning } from './observation.ts';
 import type { EtcdRuleContext } from './rule.ts';
-import { computeFsyncHistogram, findMedianRoundTrip, getLastTwoReadings } from './rules/speed-rules.ts';
+import { computeFsyncHistogram, findMedianRoundTrip, getLastTwoReadings } from './rules/performance-rules.ts';
 
 /** What is known from earlier polls of the cluster. */
 export interface PollHistory {

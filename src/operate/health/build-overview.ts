@@ -2,18 +2,18 @@ import { SECOND_MS } from '../../lib/time.ts';
 import type { History } from '../../raft/stats.ts';
 import { mergeNodeEvents } from './cluster-events.ts';
 import { diagnose } from './diagnose.ts';
+import { countToleratedFailures } from './fault-tolerance.ts';
 import { listLeaderships } from './leaderships.ts';
 import { listCutLinks } from './links.ts';
 import { isRunning, type Observation, type ObservedNode } from './observation.ts';
 import type { ClusterOverview, NodeOverview } from './overview.ts';
-import { findLargestVoterGroup, isMajority } from './reach.ts';
 import { countFrequentElections, listUnreachableMajority } from './rules/availability-rules.ts';
-import { findSlowLink } from './rules/link-rule.ts';
-import { markLostLogsAsDown } from './rules/lost-data-rules.ts';
+import { markLostLogsAsDown } from './rules/data-integrity-rules.ts';
+import { findSlowLink } from './rules/network-rules.ts';
 import { isStateFull } from './rules/performance-rules.ts';
 import type { SuggestionContext } from './rules/run-rules.ts';
-import { countToleratedFailures } from './tolerance.ts';
 import { computeUpgradeProgress } from './upgrade.ts';
+import { findLargestVoterGroup, isMajority } from './voter-groups.ts';
 import { hasWriteQuorum, isNewlyElected, isQuorumKeepingUp } from './write-quorum.ts';
 
 /** Builds the overview that `raft status` and `raft top` show. `context` determines which commands are suggested. */

@@ -10,7 +10,7 @@ import {
   findOtherPrograms,
   findRejectedCertificates,
   findWrongLeaderAddresses,
-} from './rules/address-rules.ts';
+} from './rules/address-and-tls-rules.ts';
 import {
   findFrequentElections,
   findIncompatibleNodes,
@@ -23,14 +23,14 @@ import {
   findStuckMembershipChange,
   findUnresponsiveLeader,
 } from './rules/availability-rules.ts';
-import { findClockSkew, findClocksRejectingCertificates } from './rules/clock-rule.ts';
-import { findBrokenLinks, findSlowNetwork } from './rules/link-rule.ts';
+import { findClockSkew, findClocksRejectingCertificates } from './rules/clock-rules.ts';
 import {
   findDivergedStates,
   findLostLogs,
   findOutdatedMajority,
   findOutdatedNodes,
-} from './rules/lost-data-rules.ts';
+} from './rules/data-integrity-rules.ts';
+import { findBrokenLinks, findSlowNetwork } from './rules/network-rules.ts';
 import {
   findCpuStarvation,
   findFailingDisks,
@@ -42,7 +42,7 @@ import {
   findSlowDisks,
   findWatchOverload,
 } from './rules/performance-rules.ts';
-import { findRestartLoopsWhileDown, findRestartLoopsWhileUp } from './rules/restart-rule.ts';
+import { findRestartLoopsWhileDown, findRestartLoopsWhileUp } from './rules/restart-rules.ts';
 import { runRules, type SuggestionContext } from './rules/run-rules.ts';
 
 /**

@@ -5,8 +5,8 @@ import type { MemberStatus, NodeReport } from '../../client/protocol/schema.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
 import type { Observation, ObservedNode } from './observation.ts';
-import { canVote } from './reach.ts';
 import { STUCK_WRITE_MS } from './slow-writes.ts';
+import { canVote } from './voter-groups.ts';
 
 /** A leader that is short of CPU time may take this long to read a follower's messages. */
 const CONTACT_GRACE_MS = 2_000;

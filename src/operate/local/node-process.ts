@@ -12,7 +12,7 @@ import { createSystemProcessTable } from '../../raft/processes.ts';
 import { type LockDetails, readLock } from '../../raft/storage/lock.ts';
 import { isRunning } from '../../raft/storage/lock-holder.ts';
 import type { ClusterNode } from './cluster-format.ts';
-import { pollUntil } from './until.ts';
+import { pollUntil } from './poll-until.ts';
 
 /** Looks up locks and processes. Tests substitute their own. */
 export interface ProcessSource {

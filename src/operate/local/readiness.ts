@@ -10,7 +10,7 @@ import type { ClusterNode } from './cluster-format.ts';
 import { describeExit, type LaunchedNode, type ProcessExit } from './launch.ts';
 import { NodeNames } from './node-names.ts';
 import { readLastLines } from './output.ts';
-import { pollUntil } from './until.ts';
+import { pollUntil } from './poll-until.ts';
 
 interface StartOptions {
   readonly timeoutMs: number;

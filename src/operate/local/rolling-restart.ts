@@ -4,11 +4,11 @@ import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { toFoundCluster } from '../found-cluster.ts';
-import { releaseStopPermit, requestStopPermit, type StopOptions, type StopPermit } from '../may-stop.ts';
+import { releaseStopPermit, requestStopPermit, type StopOptions, type StopPermit } from '../stop-permit.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { startStoppedNodes } from './node-actions.ts';
+import { pollUntil } from './poll-until.ts';
 import { stopNodes } from './stop-nodes.ts';
-import { pollUntil } from './until.ts';
 
 /** With fewer voters, stopping any one of them loses the quorum. */
 const VOTERS_MIN = 3;

@@ -21,13 +21,13 @@ import {
 } from '../health/observation.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { type PeerProbeRequest, planPeerProbes } from '../health/peer-probes.ts';
-import { listRestartingNodes } from '../health/rules/restart-rule.ts';
-import { ProblemDebouncer } from '../health/steady-problems.ts';
+import { ProblemDebouncer } from '../health/problem-debouncer.ts';
+import { listRestartingNodes } from '../health/rules/restart-rules.ts';
 import { readLinkFaults } from '../local/link-faults.ts';
 import { TLS_DIR } from '../local/names.ts';
 import { findNodeProcess } from '../local/node-process.ts';
 import { readLastError } from '../local/output.ts';
-import { ClusterEventHistory } from './seen-events.ts';
+import { ClusterEventHistory } from './event-history.ts';
 import { computeLastMinuteHistory } from './timeline/cells.ts';
 import { Timeline } from './timeline/timeline.ts';
 

@@ -6,7 +6,7 @@ import { SECOND_MS } from '../../lib/time.ts';
 import { getField } from '../../net/http/json.ts';
 import { EVENTS_MAX } from '../health/cluster-events.ts';
 import type { ClusterOverview } from '../health/overview.ts';
-import { applyJsonDelta, computeJsonDelta, type Json } from './change.ts';
+import { applyJsonDelta, computeJsonDelta, type Json } from './json-delta.ts';
 
 /** The first line of a recording. */
 export interface RecordingHeader {

@@ -4,7 +4,7 @@ import { makeDirectories } from '../../lib/sys/owner.ts';
 import { moveDataAside, STAGING_DIRECTORY } from '../../node/recovery/move-data-aside.ts';
 import { readStartupSettings } from '../../node/startup-settings.ts';
 import { NODE_FILE } from '../../raft/storage/layout.ts';
-import { bootstrapFromSurvivor } from './begin-cluster.ts';
+import { bootstrapFromSurvivor } from './bootstrap-cluster.ts';
 import type { Survivor } from './read-survivor.ts';
 
 /**

@@ -6,7 +6,7 @@ import { INDEX_ZERO, logIndex } from '../../raft/model/brands.ts';
 import { createConfiguration, type PeerAddress } from '../../raft/model/configuration.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
-import { seedStoreWithSnapshot } from './begin-cluster.ts';
+import { seedStoreWithSnapshot } from './bootstrap-cluster.ts';
 
 /**
  * Added to the snapshot's index. The old cluster kept running after the snapshot, and the fencing tokens and ETags

@@ -12,7 +12,7 @@ import { createPrng, nextInteger } from '../../lib/prng.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { toFoundCluster } from '../../operate/found-cluster.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
-import { pollUntil } from '../../operate/local/until.ts';
+import { pollUntil } from '../../operate/local/poll-until.ts';
 import { systemClock } from '../../raft/clock.ts';
 import { type Action, History, type Operation } from '../check/history.ts';
 import { checkLinearizability, type LinearizabilityVerdict } from '../check/linearizability.ts';

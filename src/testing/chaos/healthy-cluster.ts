@@ -5,7 +5,7 @@ import { getStableMembership } from '../../client/protocol/membership-plan.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { toFoundCluster } from '../../operate/found-cluster.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
-import { pollUntil } from '../../operate/local/until.ts';
+import { pollUntil } from '../../operate/local/poll-until.ts';
 
 /** With two voters the quorum is two, so no node could fail. */
 const VOTERS_MIN = 3;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Problem, ProblemCode } from '../../../src/operate/health/overview.ts';
-import { ProblemDebouncer } from '../../../src/operate/health/steady-problems.ts';
+import { ProblemDebouncer } from '../../../src/operate/health/problem-debouncer.ts';
 
 const problem = (code: ProblemCode, message = ''): Problem => ({
   code,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { getVoterSets } from '../../../src/client/protocol/leadership.ts';
 import type { MemberStatus } from '../../../src/client/protocol/schema.ts';
-import { computeFaultTolerance, type PotentialLeader } from '../../../src/operate/health/tolerance.ts';
+import { computeFaultTolerance, type PotentialLeader } from '../../../src/operate/health/fault-tolerance.ts';
 import { getQuorumSize } from '../../../src/raft/model/configuration.ts';
 import { member } from '../../commands/statuses.ts';
 import { Dice } from '../../support/fuzz-dice.ts';

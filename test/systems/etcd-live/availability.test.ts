@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { EtcdStatus } from '../../../src/operate/etcd/answers.ts';
 import { parsePrometheusText } from '../../../src/operate/etcd/metrics.ts';
 import { buildEtcdObservation, type MemberPollResult } from '../../../src/operate/etcd/observation.ts';
 import { buildEtcdOverview } from '../../../src/operate/etcd/overview.ts';
+import type { EtcdStatus } from '../../../src/operate/etcd/responses.ts';
 
 const NAMES = ['m1', 'm2', 'm3'];
 const MEMBERS = NAMES.map((name) => {

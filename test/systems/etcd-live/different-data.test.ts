@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
-import { pollMember } from '../../../src/operate/etcd/ask-member.ts';
 import { buildEtcdObservation, type DataHash } from '../../../src/operate/etcd/observation.ts';
 import { buildEtcdOverview } from '../../../src/operate/etcd/overview.ts';
+import { pollMember } from '../../../src/operate/etcd/poll-member.ts';
 import { ETCD_REQUESTS } from '../../../src/operate/etcd/requests.ts';
 
 const NAMES = ['m1', 'm2', 'm3'];

@@ -2,10 +2,10 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import type { ExchangeResult } from '../../../src/net/http/exchange.ts';
-import { pollMember } from '../../../src/operate/etcd/ask-member.ts';
 import { formatEtcdctlCommand } from '../../../src/operate/etcd/etcdctl.ts';
 import { buildEtcdObservation, type MemberPollResult } from '../../../src/operate/etcd/observation.ts';
 import { buildEtcdOverview } from '../../../src/operate/etcd/overview.ts';
+import { pollMember } from '../../../src/operate/etcd/poll-member.ts';
 import type { MemberRequest } from '../../../src/operate/etcd/requests.ts';
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
 

@@ -9,7 +9,7 @@ import {
   type Suggestion,
 } from '../../health/finding.ts';
 import { classifyEtcdWrites, computeAvailability, isDown, isOutOfReach } from '../availability.ts';
-import { suggestServerCertificateFix } from '../certificate-trouble.ts';
+import { suggestServerCertificateFix } from '../certificate-problems.ts';
 import { type EtcdMember, type EtcdObservation, isMemberRunning } from '../observation.ts';
 import { type EtcdRule, pickCommandTarget } from '../rule.ts';
 import { hasNoPeerTraffic } from '../traffic.ts';

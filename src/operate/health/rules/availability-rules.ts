@@ -22,10 +22,10 @@ import {
   type ProbeFailure,
   type RunningNode,
 } from '../observation.ts';
-import { canVote, findLargestVoterGroup, isMajority } from '../reach.ts';
 import { detectSlowWrites } from '../slow-writes.ts';
+import { canVote, findLargestVoterGroup, isMajority } from '../voter-groups.ts';
 import { isNewlyElected } from '../write-quorum.ts';
-import { findOutdatedMajority } from './lost-data-rules.ts';
+import { findOutdatedMajority } from './data-integrity-rules.ts';
 
 /** Number of elections in one minute at which they are reported as a problem. */
 const FREQUENT_ELECTIONS_PER_MINUTE = 5;

@@ -5,11 +5,11 @@ import type { NodeReport } from '../../../client/protocol/schema.ts';
 import { suggestLargerHeap } from '../../../lib/state-limit.ts';
 import { formatBytes, formatDuration } from '../../../lib/text/format.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
+import { canTransferLeadership } from '../fault-tolerance.ts';
 import { type Finding, formatNodeNames, type Suggestion } from '../finding.ts';
 import { isRunning, type Observation, type ObservedNode } from '../observation.ts';
 import { isBusy, isCpuSaturated, isEventLoopDelayed, OVERLOAD_PROPOSALS } from '../process-load.ts';
 import { detectSlowWrites, STARTUP_GRACE_MS, STUCK_WRITE_MS } from '../slow-writes.ts';
-import { canTransferLeadership } from '../tolerance.ts';
 import { hasWriteQuorum, isReplicationStuck } from '../write-quorum.ts';
 import { suggestConnectionTest } from './availability-rules.ts';
 

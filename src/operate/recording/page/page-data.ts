@@ -5,7 +5,7 @@ import type { ThroughputStep } from '../../monitor/timeline/timeline.ts';
 import type { RecordingHeader } from '../format.ts';
 import { findWriteInterruptions, type TimeSpan } from '../interruptions.ts';
 import { buildRecordedTimeline } from '../lanes.ts';
-import { buildHeadline, buildNarrative, type NarrativeEvent } from '../story.ts';
+import { buildHeadline, buildNarrative, type NarrativeEvent } from '../narrative.ts';
 
 /**
  * The data embedded in the recording page for its script. All times except `fromMs` are milliseconds since `fromMs`.

@@ -8,7 +8,7 @@ import { classifyDiskError } from '../../../lib/fs-errors.ts';
 import { MACHINE_STATE_BYTES_MAX } from '../../../lib/limits.ts';
 import { decodeIdentity } from '../../../logfmt/identity.ts';
 import { recoverNode } from '../../../operate/recovery/recover-node.ts';
-import { planRecovery, type RecoveryPlan } from '../../../operate/recovery/survivors.ts';
+import { planRecovery, type RecoveryPlan } from '../../../operate/recovery/recovery-plan.ts';
 import { NODE_FILE } from '../../../raft/storage/layout.ts';
 import { AppliedCheck } from '../checks/applied-check.ts';
 import { describeNodes } from '../checks/liveness.ts';

@@ -1,6 +1,6 @@
 import type { PageCut, PageData, PagePeriod } from '../page-data.ts';
 import { createSvg } from './elements.ts';
-import { PHASE_LABELS } from './words.ts';
+import { PHASE_LABELS } from './labels.ts';
 
 const WIDTH = 400;
 const HEIGHT = 300;

@@ -1,6 +1,6 @@
 import type { PageData, PagePeriod } from '../page-data.ts';
 import { createHtml, createSvg } from './elements.ts';
-import { formatPageTime, PHASE_LABELS, WRITES_REFUSED_LABEL, WRITES_UNKNOWN_LABEL } from './words.ts';
+import { formatPageTime, PHASE_LABELS, WRITES_REFUSED_LABEL, WRITES_UNKNOWN_LABEL } from './labels.ts';
 
 /** Returns the position of a time on the timeline, as a CSS percentage. */
 export function toTimelinePercent({ spanMs }: PageData, atMs: number): string {

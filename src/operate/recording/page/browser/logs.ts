@@ -1,7 +1,7 @@
 import type { PageData, PageFrame, PagePeriod } from '../page-data.ts';
 import { createHtml } from './elements.ts';
-import { findLastLogStates } from './moment.ts';
-import { formatThousands } from './words.ts';
+import { formatThousands } from './labels.ts';
+import { findLastLogStates } from './time-lookup.ts';
 
 /** The bars show the last this many entries, or more if a node is further behind. */
 const ENTRIES_SHOWN_MIN = 20;

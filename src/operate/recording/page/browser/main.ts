@@ -4,6 +4,14 @@ import type { PageData } from '../page-data.ts';
 import { renderNodeCircle } from './circle.ts';
 import { createHtml, requireElement } from './elements.ts';
 import {
+  formatPageDate,
+  formatPageTime,
+  formatThousands,
+  PHASE_LABELS,
+  WRITES_REFUSED_LABEL,
+  WRITES_UNKNOWN_LABEL,
+} from './labels.ts';
+import {
   renderElectionMarks,
   renderInterruptions,
   renderLaneRows,
@@ -12,15 +20,7 @@ import {
   toTimelinePercent,
 } from './lanes.ts';
 import { renderLogBars } from './logs.ts';
-import { describeWritesAt, findFrameIndex, findPeriodsAt } from './moment.ts';
-import {
-  formatPageDate,
-  formatPageTime,
-  formatThousands,
-  PHASE_LABELS,
-  WRITES_REFUSED_LABEL,
-  WRITES_UNKNOWN_LABEL,
-} from './words.ts';
+import { describeWritesAt, findFrameIndex, findPeriodsAt } from './time-lookup.ts';
 
 const data: PageData = JSON.parse(requireElement('#data').textContent ?? '');
 const { spanMs, moments, lanes, header } = data;

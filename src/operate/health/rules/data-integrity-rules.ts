@@ -10,7 +10,7 @@ import {
   suggestRestarts,
 } from '../finding.ts';
 import { isRunning, type Observation, type ObservedNode } from '../observation.ts';
-import { canVote, hasLostData, isMajority } from '../reach.ts';
+import { canVote, hasLostData, isMajority } from '../voter-groups.ts';
 
 /** For when the nodes with an intact log are not a majority. */
 const BACKUP_SUGGESTIONS: readonly Suggestion[] = [

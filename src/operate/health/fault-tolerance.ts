@@ -6,9 +6,9 @@ import { getQuorumSize } from '../../raft/model/configuration.ts';
 import { isAcceptedBy } from './links.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import { isStalling } from './process-load.ts';
-import { canVote } from './reach.ts';
-import { listRestartingNodes } from './rules/restart-rule.ts';
+import { listRestartingNodes } from './rules/restart-rules.ts';
 import { STUCK_WRITE_MS } from './slow-writes.ts';
+import { canVote } from './voter-groups.ts';
 import { canAcknowledgeWrites } from './write-quorum.ts';
 
 /** A voter that could become leader. `followers` holds its own id and those of the voters that accept its messages. */

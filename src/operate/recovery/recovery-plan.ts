@@ -4,8 +4,14 @@
 import { type DiffSummary, diffLogs } from '../../inspect/report/diff.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { compareBigInts, maxBigInt, minBigInt } from '../../lib/math.ts';
-import { canVote, canVoteAfterRepair, canWinElection, isOutdated, mayHaveRunAlone } from './can-vote.ts';
 import { readSurvivor, type Survivor } from './read-survivor.ts';
+import {
+  canVote,
+  canVoteAfterRepair,
+  canWinElection,
+  isOutdated,
+  mayHaveRunAlone,
+} from './vote-eligibility.ts';
 
 export interface RecoveryPlan {
   /** All survivors, the best one first. */

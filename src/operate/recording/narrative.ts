@@ -14,7 +14,7 @@ import {
   formatPreciseDuration,
   joinWithAnd,
   type LeaderChange,
-} from './failure-words.ts';
+} from './describe-failure.ts';
 import { type AbsentPhase, findNodeFailures, isAbsentPhase, type NodeFailure } from './failures.ts';
 import {
   ELECTION_MS_MAX,

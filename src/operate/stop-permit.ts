@@ -20,7 +20,7 @@ import { nodeId } from '../raft/model/brands.ts';
 import type { LockHolder } from '../raft/model/lock.ts';
 import { parseReservationName, RESERVATION_PREFIX } from '../raft/model/lock.ts';
 import type { FoundCluster } from './found-cluster.ts';
-import { findStopBlocker } from './health/may-stop.ts';
+import { findStopBlocker } from './health/stop-safety.ts';
 import { observeCluster } from './monitor/watch-cluster.ts';
 
 const RETRY_MS = 250;

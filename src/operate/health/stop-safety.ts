@@ -2,9 +2,9 @@
 
 import { getVoterSets } from '../../client/protocol/leadership.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
+import { canSurviveWithout, listReliableVoters } from './fault-tolerance.ts';
 import type { Observation, ObservedNode } from './observation.ts';
-import { markLostLogsAsDown } from './rules/lost-data-rules.ts';
-import { canSurviveWithout, listReliableVoters } from './tolerance.ts';
+import { markLostLogsAsDown } from './rules/data-integrity-rules.ts';
 
 /** A follower that lags by at least this much counts as still catching up. */
 const CATCHING_UP_LAG_MS = 1_000;

@@ -6,11 +6,11 @@ import type { ExchangeResult } from '../../net/http/exchange.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import type { ProbeFailure } from '../health/observation.ts';
 import { estimateClockOffset } from '../health/observation.ts';
-import { parseAlarms, parseEtcdStatus, parseMemberList } from './answers.ts';
 import type { MemberClient } from './member-client.ts';
 import { getGauge, type MetricsReading, parsePrometheusText } from './metrics.ts';
 import type { DataHash, MemberPollResult } from './observation.ts';
 import { ETCD_REQUESTS } from './requests.ts';
+import { parseAlarms, parseEtcdStatus, parseMemberList } from './responses.ts';
 
 /** How long metrics readings are retained: one minute, plus one earlier reading. */
 const READINGS_RETENTION_MS = 65_000;

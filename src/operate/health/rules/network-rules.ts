@@ -3,13 +3,13 @@
 
 import { withoutScheme } from '../../../lib/node-url.ts';
 import { DEFAULT_TIMING } from '../../../raft/timing.ts';
+import { canReplaceLeader } from '../fault-tolerance.ts';
 import { type Finding, formatNodeNames, type Suggestion } from '../finding.ts';
 import { canReach } from '../links.ts';
 import { isRunning, type Observation, type ObservedNode, type RunningNode } from '../observation.ts';
 import { isStalling } from '../process-load.ts';
-import { canVote } from '../reach.ts';
 import { STARTUP_GRACE_MS } from '../slow-writes.ts';
-import { canReplaceLeader } from '../tolerance.ts';
+import { canVote } from '../voter-groups.ts';
 import { HEAL_SUGGESTION, isCutOffFromLeader, suggestConnectionTest } from './availability-rules.ts';
 
 /** Only the first few broken links are listed, because they are repaired one at a time. */
