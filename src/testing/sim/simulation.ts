@@ -22,32 +22,32 @@ import {
 import { SafetyChecks } from './checks/safety.ts';
 import type { ModelChange, StoreModel } from './checks/store-model.ts';
 import type { ReportViolation } from './checks/term-check.ts';
-import { EdgeCaseClient } from './clients/awkward-client.ts';
 import { SimCoordinator } from './clients/coordinator.ts';
+import { EdgeCaseClient } from './clients/edge-case-client.ts';
 import { SimOperator } from './clients/operator.ts';
 import { SimClient } from './clients/workload.ts';
 import { SimCluster } from './cluster.ts';
+import { CRITICAL_MOMENTS, MomentDetector } from './faults/critical-moments.ts';
 import {
   captureDisaster,
   checkDisasterRecovery,
   type Disaster,
   type DisasterOutcome,
 } from './faults/disaster.ts';
+import { FaultInjector } from './faults/fault-injector.ts';
 import { ALL_FAULTS, type FaultKind } from './faults/fault-kinds.ts';
 import { type PlannedFault, planFaults } from './faults/fault-plan.ts';
-import { FaultInjector } from './faults/faults.ts';
-import { CRITICAL_MOMENTS, MomentDetector } from './faults/moments.ts';
 import { createReleaseChooser, createReleaseMachine, NEXT_RELEASE } from './faults/releases.ts';
 import type { SimNode } from './node.ts';
 import type { SimulationReport, Violation } from './report.ts';
+import { generateRunConfig, type SimRunConfig } from './run-config.ts';
 import {
   captureState,
   createUserMachine,
   generateUserCommand,
   type UserMachineModule,
 } from './user-machine.ts';
-import { generateRunConfig, type SimRunConfig } from './variety.ts';
-import { classifyFailure, createNodeChooser, sendToNode } from './world/connection.ts';
+import { classifyFailure, createNodeChooser, sendToNode } from './world/client-requests.ts';
 
 export interface SimulationOptions {
   readonly seed: number;

@@ -6,7 +6,7 @@ import type { Server } from '../../../raft/server.ts';
 import type { CommandResult } from '../../../raft/service.ts';
 import type { SimCluster } from '../cluster.ts';
 import type { SimNode } from '../node.ts';
-import { sendToNode } from '../world/connection.ts';
+import { sendToNode } from '../world/client-requests.ts';
 
 /** The request timeout, in simulated time. */
 const TIMEOUT_MS = 1_000;

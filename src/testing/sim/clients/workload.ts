@@ -9,8 +9,8 @@ import type { SafetyChecks } from '../checks/safety.ts';
 import type { SimCluster } from '../cluster.ts';
 import { NEXT_RELEASE, OLD_RELEASE } from '../faults/releases.ts';
 import type { SimNode } from '../node.ts';
-import type { ClientLoad } from '../variety.ts';
-import { classifyFailure, createNodeChooser, sendToNode } from '../world/connection.ts';
+import type { ClientLoad } from '../run-config.ts';
+import { classifyFailure, createNodeChooser, sendToNode } from '../world/client-requests.ts';
 
 /** The maximum number of times that a client with a session sends one command. */
 const ATTEMPTS_MAX = 10;

@@ -5,7 +5,7 @@ import { LOG_DIRECTORY } from '../../../raft/storage/layout.ts';
 import { readRememberedCommitIndex } from '../clients/operator.ts';
 import { getNodeStatus, type SimNode } from '../node.ts';
 import type { DiskFiles } from '../world/data-directories.ts';
-import type { FaultDefinition, FaultInjector } from './faults.ts';
+import type { FaultDefinition, FaultInjector } from './fault-injector.ts';
 
 /**
  * The age of a restored disk copy, in simulated time: long enough for peers to remember what the node wrote after the

@@ -16,8 +16,8 @@ import type { ReportViolation } from '../checks/term-check.ts';
 import { SimOperator } from '../clients/operator.ts';
 import { SimCluster } from '../cluster.ts';
 import type { AppliedCommand, SimNode } from '../node.ts';
-import type { SimRunConfig } from '../variety.ts';
-import { classifyFailure, sendToNode } from '../world/connection.ts';
+import type { SimRunConfig } from '../run-config.ts';
+import { classifyFailure, sendToNode } from '../world/client-requests.ts';
 import { DataDirectories, type DiskFiles } from '../world/data-directories.ts';
 import { createReleaseMachine } from './releases.ts';
 

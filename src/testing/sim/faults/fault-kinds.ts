@@ -4,7 +4,7 @@
 import type { SimMembers } from '../clients/operator.ts';
 import { getNodeStatus, type SimNode } from '../node.ts';
 import { DATA_FAULTS, DATA_SEQUENCE_FAULTS, mayLoseData } from './data-faults.ts';
-import type { FaultDefinition, FaultInjector } from './faults.ts';
+import type { FaultDefinition, FaultInjector } from './fault-injector.ts';
 import { NEXT_RELEASE, OLD_RELEASE } from './releases.ts';
 
 /** The faults that any run can have: crashes, network and disk problems, membership changes and data loss. */

@@ -1,6 +1,6 @@
 import { createPrng, nextChance, nextInteger, nextUint32, type Prng, pickRandom } from '../../../lib/prng.ts';
+import { CRITICAL_MOMENTS, type CriticalMoment } from './critical-moments.ts';
 import { ALL_FAULTS, BASIC_FAULTS, type FaultKind, SEQUENCE_FAULTS, UPGRADE_FAULTS } from './fault-kinds.ts';
-import { CRITICAL_MOMENTS, type CriticalMoment } from './moments.ts';
 
 /** One fault in a run's plan. The same plan always has the same effect. */
 export interface PlannedFault {

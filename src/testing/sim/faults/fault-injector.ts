@@ -1,10 +1,10 @@
 import type { Request } from '../../../raft/core/messages.ts';
-import type { EdgeCaseClient } from '../clients/awkward-client.ts';
+import type { EdgeCaseClient } from '../clients/edge-case-client.ts';
 import type { SimOperator } from '../clients/operator.ts';
 import type { SimCluster } from '../cluster.ts';
 import type { SimNode } from '../node.ts';
 import type { Tap } from '../taps.ts';
-import type { CriticalMoment } from './moments.ts';
+import type { CriticalMoment } from './critical-moments.ts';
 
 /** Whether packets from one node to another are dropped. */
 type LinkFilter = (from: SimNode, to: SimNode) => boolean;

@@ -4,7 +4,7 @@ import { nextChance, nextInteger } from '../../../lib/prng.ts';
 import type { Server } from '../../../raft/server.ts';
 import type { StoreModel } from '../checks/store-model.ts';
 import type { SimNode } from '../node.ts';
-import { classifyFailure, sendToNode } from '../world/connection.ts';
+import { classifyFailure, sendToNode } from '../world/client-requests.ts';
 import type { SimClientOptions } from './workload.ts';
 
 /** The simulated time within which a leader notices an expired lease and commits the expiry. */
