@@ -15,7 +15,7 @@ import {
   type ServerFlags,
 } from './cluster/cluster-flags.ts';
 import { type Failure, getRequestedExitCode, renderFailure, toFailure, toFailureJson } from './failure.ts';
-import { rejectInvalidUtf8 } from './flags/values.ts';
+import { rejectInvalidUtf8 } from './flags/parse-values.ts';
 import { getSignalExitCode, onTerminationSignal, type TerminationSignal } from './io/signals.ts';
 import { withUsage } from './unknown-command.ts';
 

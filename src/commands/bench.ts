@@ -1,7 +1,7 @@
 import { BaseCommand, prose } from '../cli/base-command.ts';
 import { findCluster, withClient } from '../cli/cluster/find-cluster.ts';
 import { integerFlag, secondsFlag, serverFlags, sizeFlag } from '../cli/flags/flags.ts';
-import { createUsageError } from '../cli/flags/values.ts';
+import { createUsageError } from '../cli/flags/parse-values.ts';
 import { withLiveBar } from '../cli/io/progress-bar.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import {

@@ -2,7 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../cli/base-command.ts';
 import { createRecordingHeader, Recorder, recordingFileFlag } from '../cli/cluster/recording.ts';
 import { dirFlags, integerFlag, secondsFlag } from '../cli/flags/flags.ts';
-import { createUsageError, STDIO_PATH } from '../cli/flags/values.ts';
+import { createUsageError, STDIO_PATH } from '../cli/flags/parse-values.ts';
 import { LiveArea } from '../cli/io/live-area.ts';
 import { writeNewFile } from '../cli/io/new-file.ts';
 import { createChaosActions, renderChaosSummary } from '../cli/trials/chaos-report.ts';

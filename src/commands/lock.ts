@@ -10,7 +10,7 @@ import {
   serverFlags,
   timeoutFlags,
 } from '../cli/flags/flags.ts';
-import { createUsageError } from '../cli/flags/values.ts';
+import { createUsageError } from '../cli/flags/parse-values.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import { escapeLineIfTty } from '../cli/io/terminal.ts';
 import { type ExitStatus, runLocked } from '../cli/lock/run-locked.ts';

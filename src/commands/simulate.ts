@@ -3,7 +3,7 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../cli/base-command.ts';
 import { recordingFileFlag } from '../cli/cluster/recording.ts';
 import { integerFlag, secondsFlag } from '../cli/flags/flags.ts';
-import { createUsageError, parseRange } from '../cli/flags/values.ts';
+import { createUsageError, parseRange } from '../cli/flags/parse-values.ts';
 import { type LiveBar, withLiveBar } from '../cli/io/progress-bar.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import { loadMachineModule } from '../cli/trials/load-machine.ts';

@@ -4,7 +4,7 @@ import { renderNetworkFaults } from '../cli/cluster/cluster-rows.ts';
 import { etcdFlags, findAnyCluster } from '../cli/cluster/find-etcd.ts';
 import { renderClusterStatus, rewriteSuggestions } from '../cli/cluster/status-report.ts';
 import { serverFlags } from '../cli/flags/flags.ts';
-import { createUsageError } from '../cli/flags/values.ts';
+import { createUsageError } from '../cli/flags/parse-values.ts';
 import { escapeLinesIfTty } from '../cli/io/terminal.ts';
 import { getExitCode } from '../lib/errors.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';

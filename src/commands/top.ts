@@ -9,11 +9,11 @@ import {
 } from '../cli/cluster/recording.ts';
 import { rewriteSuggestions } from '../cli/cluster/status-report.ts';
 import { secondsFlag, serverFlags } from '../cli/flags/flags.ts';
-import { createUsageError } from '../cli/flags/values.ts';
+import { createUsageError } from '../cli/flags/parse-values.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import { canUseFullScreen } from '../cli/io/terminal.ts';
-import { createNodeLookup } from '../cli/node/look-up.ts';
-import type { TopExit } from '../cli/tui/top/top-on-screen.ts';
+import { createNodeLookup } from '../cli/node/node-lookup.ts';
+import type { TopExit } from '../cli/tui/top/run-top.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import { createTopActions } from '../operate/local/node-actions.ts';
 import { type WatchClusterOptions, watchCluster } from '../operate/monitor/watch-cluster.ts';
@@ -78,7 +78,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
       await recorder.recordWhile(async () => {
         if (canUseFullScreen() && !this.jsonEnabled() && !flags.once) {
           // Imported lazily, because Ink is slow to load.
-          const { runTop } = await import('../cli/tui/top/top-on-screen.ts');
+          const { runTop } = await import('../cli/tui/top/run-top.ts');
           const { cluster } = found;
           const actions = cluster === undefined || flags['read-only'] ? undefined : createTopActions(cluster);
           const tools = cluster && createNodeLookup(cluster);
@@ -123,7 +123,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
       return;
     }
     if (canUseFullScreen() && !this.jsonEnabled()) {
-      const { playRecording } = await import('../cli/tui/top/replay-on-screen.ts');
+      const { playRecording } = await import('../cli/tui/top/recording-player.ts');
       if ((await playRecording(recording)) === 'interrupted') this.exit(getSignalExitCode('SIGINT'));
       return;
     }

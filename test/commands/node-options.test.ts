@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { parsePeers } from '../../src/cli/flags/values.ts';
+import { parsePeers } from '../../src/cli/flags/parse-values.ts';
 import { type NodeFlags, resolveNodeSettings } from '../../src/cli/node/options.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 

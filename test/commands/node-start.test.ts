@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { checkTlsMismatch } from '../../src/cli/node/plain-address.ts';
-import { suggestStartCommand } from '../../src/cli/node/start.ts';
+import { suggestStartCommand } from '../../src/cli/node/suggest-start.ts';
+import { checkTlsMismatch } from '../../src/cli/node/tls-mismatch.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 
 describe('the command that starts a new node', () => {

@@ -8,7 +8,7 @@ import {
   parsePeers,
   parseWholeNumber,
   requireNodeId,
-} from '../../src/cli/flags/values.ts';
+} from '../../src/cli/flags/parse-values.ts';
 import { MEMBERS_MAX } from '../../src/lib/limits.ts';
 
 const refused = { code: 'usage', message: expect.stringMatching(/\.$/) };

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { readClipboardText } from '../../src/cli/tui/inspector/copied.ts';
+import { readClipboardText } from '../../src/cli/tui/inspector/clipboard-text.ts';
 import { renderDetailPane } from '../../src/cli/tui/inspector/detail-view.ts';
+import { EntryEffectLoader } from '../../src/cli/tui/inspector/history-loader.ts';
 import { createInspectorState, type InspectorState } from '../../src/cli/tui/inspector/inspector-state.ts';
 import { readScreenContent } from '../../src/cli/tui/inspector/screen-content.ts';
-import { EntryEffectLoader } from '../../src/cli/tui/inspector/story-loader.ts';
 import { toPlainText } from '../../src/cli/tui/screen/line.ts';
 import { dumpLog } from '../../src/inspect/entry/output-rows.ts';
 import { SecretMasker } from '../../src/inspect/entry/secrets.ts';

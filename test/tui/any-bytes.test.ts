@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { measureText } from '../../src/cli/tui/screen/width.ts';
+import { measureText } from '../../src/cli/tui/screen/text-width.ts';
 import { anyBytes } from '../inspect/any-bytes.ts';
 import { TempDir } from '../inspect/temp-dir.ts';
 import { scaled } from '../support/scale.ts';

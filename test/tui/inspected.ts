@@ -1,4 +1,5 @@
 import { parseTimeNear } from '../../src/cli/flags/time-flag.ts';
+import { EntryEffectLoader, findChangeJumpTarget } from '../../src/cli/tui/inspector/history-loader.ts';
 import { reduceInspector } from '../../src/cli/tui/inspector/inspector-reducer.ts';
 import {
   createInspectorState,
@@ -13,7 +14,6 @@ import {
   type ScreenContent,
 } from '../../src/cli/tui/inspector/screen-content.ts';
 import { StateLoader } from '../../src/cli/tui/inspector/state-loader.ts';
-import { EntryEffectLoader, findChangeJumpTarget } from '../../src/cli/tui/inspector/story-loader.ts';
 import type { TerminalSize } from '../../src/cli/tui/screen/line.ts';
 import { type Line, toPlainText } from '../../src/cli/tui/screen/line.ts';
 import { FilteredLog } from '../../src/inspect/browse/filtered-log.ts';

@@ -1,6 +1,6 @@
 import { rename } from 'node:fs/promises';
 import { expect, it } from 'vitest';
-import { keepIndexed } from '../../src/cli/tui/inspector/inspect-on-screen.ts';
+import { keepIndexed } from '../../src/cli/tui/inspector/run-inspector.ts';
 import { LogIndexer } from '../../src/inspect/browse/log-indexer.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';

@@ -1,5 +1,5 @@
 import type { Key } from '../../src/cli/tui/screen/keys.ts';
-import { parseKeys } from '../../src/cli/tui/screen/typed-keys.ts';
+import { parseKeys } from '../../src/cli/tui/screen/parse-keys.ts';
 
 /** Keys that have a name, as a test writes them, and what a terminal sends for them. */
 const NAMES: Readonly<Record<string, string>> = {

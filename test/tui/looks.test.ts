@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { STYLE_CODES } from '../../src/cli/tui/screen/looks.ts';
+import { STYLE_CODES } from '../../src/cli/tui/screen/ansi-styles.ts';
 
 type Rgb = readonly number[];
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { toPlainText } from '../../src/cli/tui/screen/line.ts';
-import { measureText } from '../../src/cli/tui/screen/width.ts';
+import { measureText } from '../../src/cli/tui/screen/text-width.ts';
 import { createTopState } from '../../src/cli/tui/top/top-state.ts';
 import { formatTopText, renderTopFrame } from '../../src/cli/tui/top/top-view.ts';
 import type { ClusterOverview } from '../../src/operate/health/overview.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { parseKeys } from '../../src/cli/tui/screen/typed-keys.ts';
+import { parseKeys } from '../../src/cli/tui/screen/parse-keys.ts';
 
 const ESC = '\u001b';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { renderSparkline } from '../../src/cli/tui/top/lane-lines.ts';
+import { renderSparkline } from '../../src/cli/tui/top/timeline-view.ts';
 import { formatRecentTime } from '../../src/lib/sys/format-time.ts';
 import { formatBytes, formatCount, formatDuration } from '../../src/lib/text/format.ts';
 

@@ -6,7 +6,7 @@ import {
   wrapCommand,
   wrapParagraph,
   wrapText,
-} from '../../src/cli/tui/screen/width.ts';
+} from '../../src/cli/tui/screen/text-width.ts';
 
 describe('the width of a text on a terminal', () => {
   it.each([

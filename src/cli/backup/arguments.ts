@@ -3,7 +3,7 @@ import * as Args from '@oclif/core/args';
 import { getDefaultScheme } from '../../lib/node-url.ts';
 import { getTlsVariable, type ServerFlags } from '../cluster/cluster-flags.ts';
 import { parseDurationMs } from '../flags/duration.ts';
-import { createUsageError, parseDirectory, parseNodeUrls } from '../flags/values.ts';
+import { createUsageError, parseDirectory, parseNodeUrls } from '../flags/parse-values.ts';
 
 export const backupArgument = {
   backup: Args.string({

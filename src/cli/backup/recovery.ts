@@ -9,7 +9,7 @@ import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded } from '../../operate/local/names.ts';
 import type { Survivor } from '../../operate/recovery/read-survivor.ts';
 import { planRecovery, type RecoveryPlan } from '../../operate/recovery/recovery-plan.ts';
-import { createUsageError, parseDirectory } from '../flags/values.ts';
+import { createUsageError, parseDirectory } from '../flags/parse-values.ts';
 import { renderTable } from '../io/table.ts';
 import { renderDiffSummary } from '../log/diff-lines.ts';
 

@@ -10,11 +10,11 @@ import { formatZonedTime } from '../../lib/sys/format-time.ts';
 import { createStreamReader, readSnapshot } from '../../logfmt/snapshot.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import { integerFlag } from '../flags/flags.ts';
+import { createUsageError, STDIO_PATH } from '../flags/parse-values.ts';
 import { describeTimeFlags } from '../flags/time-flag.ts';
-import { createUsageError, STDIO_PATH } from '../flags/values.ts';
+import { requireRedirectedInput } from '../io/binary-streams.ts';
 import { streamStandardInput } from '../io/standard-input.ts';
-import { requireRedirectedInput } from '../io/standard-streams.ts';
-import { createIndexOrTimeFlag } from '../log/selection.ts';
+import { createIndexOrTimeFlag } from '../log/selection-flags.ts';
 
 export const snapshotArgument = {
   file: Args.string({

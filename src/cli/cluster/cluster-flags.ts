@@ -5,7 +5,7 @@ import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { formatTlsFlag, quoteShellArg } from '../../lib/text/quote.ts';
 import { COMMAND_START, formatDirFlag, TLS_DIR } from '../../operate/local/names.ts';
-import { parseTlsFiles } from '../flags/values.ts';
+import { parseTlsFiles } from '../flags/parse-values.ts';
 
 /** The parsed values of `serverFlags`. */
 export interface ServerFlags {

@@ -7,7 +7,7 @@ import { getDefaultScheme, type Scheme } from '../../lib/node-url.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { type FoundCluster, toFoundCluster } from '../../operate/found-cluster.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
-import { createUsageError, parseNodeUrls } from '../flags/values.ts';
+import { createUsageError, parseNodeUrls } from '../flags/parse-values.ts';
 import { getServerVariable, getTlsVariable, type ServerFlags } from './cluster-flags.ts';
 
 /**

@@ -8,7 +8,7 @@ import type { FoundCluster } from '../../operate/found-cluster.ts';
 import { readCluster } from '../../operate/local/cluster-file.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import { serverFlags } from '../flags/flags.ts';
-import { createUsageError, parseNodeUrls } from '../flags/values.ts';
+import { createUsageError, parseNodeUrls } from '../flags/parse-values.ts';
 import { getServerVariable, getTlsVariable, type ServerFlags } from './cluster-flags.ts';
 import { findCluster, loadCredentials, parseServerVariable } from './find-cluster.ts';
 

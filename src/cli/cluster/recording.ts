@@ -14,7 +14,7 @@ import { OverviewDecoder, OverviewEncoder } from '../../operate/recording/format
 import { renderRecordingPage } from '../../operate/recording/page/page.ts';
 import { buildPageData } from '../../operate/recording/page/page-data.ts';
 import { RecordingWriter } from '../../operate/recording/write-recording.ts';
-import { createUsageError, STDIO_PATH } from '../flags/values.ts';
+import { createUsageError, STDIO_PATH } from '../flags/parse-values.ts';
 import { writeNewFile } from '../io/new-file.ts';
 
 /** A flag for the file of a recording. It rejects `-`, because standard output carries the screen or the report. */

@@ -13,7 +13,7 @@ import {
   parseNodeUrls,
   parseTlsFiles,
   parseWholeNumber,
-} from './values.ts';
+} from './parse-values.ts';
 
 export const integerFlag = Flags.custom<number, { readonly min: number; readonly max: number }>({
   parse: async (text, _context, { min, max }) => parseWholeNumber(text, { min, max }),

@@ -5,7 +5,7 @@ import { formatLocalTime, formatUtcTime, formatZonedTime } from '../../lib/sys/f
 import { getLocalZone } from '../../lib/sys/time-zone.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import { parseDurationMs } from './duration.ts';
-import { createUsageError } from './values.ts';
+import { createUsageError } from './parse-values.ts';
 
 const DATE_AND_TIME =
   /^(\d{4})([-/])(\d\d)\2(\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d+))?)?(?: ?(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?(?: [A-Z]{3,5})?))?)?$/;

@@ -19,7 +19,7 @@ import { readLineBatches } from '../../lib/text/lines.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { detectEncoding } from '../../lib/text/text-encoding.ts';
 import { SAVE_AS_UTF8 } from '../../raft/kv/normalize-command.ts';
-import { createUsageError, STDIO_PATH } from '../flags/values.ts';
+import { createUsageError, STDIO_PATH } from '../flags/parse-values.ts';
 
 const CARRIAGE_RETURN = 0x0d;
 const LINE_FEED = 0x0a;

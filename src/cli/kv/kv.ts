@@ -12,7 +12,7 @@ import { SAVE_AS_UTF8 } from '../../raft/kv/normalize-command.ts';
 import { encodeKvRequest, type KvAnswer, type KvRequest } from '../../raft/kv/protocol.ts';
 import { describeCondition, type Transaction } from '../../raft/model/transaction.ts';
 import type { Consistency } from '../../raft/service.ts';
-import { createUsageError, STDIO_PATH } from '../flags/values.ts';
+import { createUsageError, STDIO_PATH } from '../flags/parse-values.ts';
 import { readStandardInput } from '../io/standard-input.ts';
 
 export const keyArgument = Args.string({ description: 'The key.', required: true, ignoreStdin: true });

@@ -7,7 +7,7 @@ import { decodeTextFile } from '../../lib/text/text-encoding.ts';
 import { tryParseJsonBytes } from '../../net/http/json.ts';
 import { parseTxn } from '../../raft/kv/txn-command.ts';
 import type { Condition, Transaction, Write } from '../../raft/model/transaction.ts';
-import { createUsageError, parseWholeNumber } from '../flags/values.ts';
+import { createUsageError, parseWholeNumber } from '../flags/parse-values.ts';
 import { peekAtInput } from '../io/standard-input.ts';
 
 const REPEATED = { multiple: true, multipleNonGreedy: true } as const;

@@ -14,8 +14,8 @@ import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded } from '../../operate/local/names.ts';
 import { LOCK_FILE } from '../../raft/storage/layout.ts';
-import { STDIO_PATH } from '../flags/values.ts';
-import { getSeekableInputPath, requireRedirectedInput } from '../io/standard-streams.ts';
+import { STDIO_PATH } from '../flags/parse-values.ts';
+import { getSeekableInputPath, requireRedirectedInput } from '../io/binary-streams.ts';
 
 const LOG_DESCRIPTION =
   'A log file (- for standard input), a data directory (also of etcd, Consul, Nomad or Vault), or a node of the cluster in this directory.';

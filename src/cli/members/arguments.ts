@@ -9,7 +9,7 @@ import { findNode } from '../../lib/find-node.ts';
 import { getDefaultScheme } from '../../lib/node-url.ts';
 import { type NodeId, nodeId, parseNodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
-import { createUsageError, parseMemberUrl } from '../flags/values.ts';
+import { createUsageError, parseMemberUrl } from '../flags/parse-values.ts';
 import { splitNodeNames } from '../node/arguments.ts';
 
 /** Resolves node arguments to ids, without duplicates. Throws `usage` for an unknown node. */

@@ -12,7 +12,7 @@ import type { NodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import { NODE_FILE } from '../../raft/storage/layout.ts';
 import { DEFAULT_TIMING } from '../../raft/timing.ts';
-import { createUsageError, type HostPort, rejectPlaintextUrls, toHostPort } from '../flags/values.ts';
+import { createUsageError, type HostPort, rejectPlaintextUrls, toHostPort } from '../flags/parse-values.ts';
 
 /** The resolved settings of a node. `advertise` may be undefined if the user did not give it. */
 type Settings = StartupSettings & Pick<NodeOptions, 'peers'>;

@@ -3,7 +3,7 @@ import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
-import { createUsageError } from '../../cli/flags/values.ts';
+import { createUsageError } from '../../cli/flags/parse-values.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { CHANGE_TIMEOUT_MS, MEMBERS_MAX } from '../../lib/limits.ts';
 import { markEstablished, requireCluster } from '../../operate/local/cluster-file.ts';

@@ -1,7 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { createUsageError } from '../../cli/flags/values.ts';
+import { createUsageError } from '../../cli/flags/parse-values.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { requiredNodesArgument, splitNodeNames } from '../../cli/node/arguments.ts';
 import { changeMembers, type PlanMembers } from '../../client/admin/change-members.ts';

@@ -7,7 +7,7 @@ import {
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
-import { STDIO_PATH } from '../../cli/flags/values.ts';
+import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { describeIgnoredFlags } from '../../cli/node/ignored-flags.ts';
 import { formatOutputLine } from '../../cli/node/output-line.ts';

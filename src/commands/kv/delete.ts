@@ -1,7 +1,7 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
+import { onceFlag } from '../../cli/flags/deprecated-flags.ts';
 import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
-import { onceFlag } from '../../cli/flags/old-flags.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { keyArgument, sendKv } from '../../cli/kv/kv.ts';
 import { getField } from '../../net/http/json.ts';

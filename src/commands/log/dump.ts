@@ -1,9 +1,9 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
+import { resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { createSecretsFromFlags, getSecretsWarning, maskFlag } from '../../cli/log/secrets.ts';
-import { describeNoMatch, selectionFlags } from '../../cli/log/selection.ts';
-import { resolveSelection } from '../../cli/log/selection-in.ts';
+import { describeNoMatch, selectionFlags } from '../../cli/log/selection-flags.ts';
 import { dumpLog } from '../../inspect/entry/output-rows.ts';
 import { MatchCount } from '../../inspect/entry/selection.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';

@@ -1,16 +1,16 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
+import { createUsageError, STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { parseTimeNear } from '../../cli/flags/time-flag.ts';
-import { createUsageError, STDIO_PATH } from '../../cli/flags/values.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { canUseFullScreen } from '../../cli/io/terminal.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { computeCommandWidth, formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
+import { resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { createSecretsFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
-import { describeNoMatch, describeSelection, selectionFlags } from '../../cli/log/selection.ts';
-import { resolveSelection } from '../../cli/log/selection-in.ts';
-import type { InspectRequest } from '../../cli/tui/inspector/inspect-on-screen.ts';
+import { describeNoMatch, describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
+import type { InspectRequest } from '../../cli/tui/inspector/run-inspector.ts';
 import {
   applySecretMasking,
   type InspectRow,
@@ -101,7 +101,7 @@ and works while a node is writing: an unfinished write does not count as damage.
 
   async #runFullScreen(request: InspectRequest): Promise<void> {
     // Imported lazily: Ink is slow to load, and rewrites what it prints into a pipe.
-    const { runInspector } = await import('../../cli/tui/inspector/inspect-on-screen.ts');
+    const { runInspector } = await import('../../cli/tui/inspector/run-inspector.ts');
     if ((await runInspector(request)) === 'interrupted') this.exit(getSignalExitCode('SIGINT'));
   }
 

@@ -1,13 +1,13 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
-import { STDIO_PATH } from '../../cli/flags/values.ts';
+import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
+import { getSeekableInputPath, requireRedirectedInput } from '../../cli/io/binary-streams.ts';
 import { withProgressBar } from '../../cli/io/progress-bar.ts';
-import { getSeekableInputPath, requireRedirectedInput } from '../../cli/io/standard-streams.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
+import { resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { createSecretsFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
-import { describeSelection, selectionFlags } from '../../cli/log/selection.ts';
-import { resolveSelection } from '../../cli/log/selection-in.ts';
+import { describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
 import { renderLogStats, renderSpaceReport } from '../../cli/log/stats-lines.ts';
 import { computeLogStats } from '../../inspect/report/stats.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';

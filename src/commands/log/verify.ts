@@ -1,9 +1,9 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
+import { threadsFlag } from '../../cli/flags/deprecated-flags.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { threadsFlag } from '../../cli/flags/old-flags.ts';
-import { STDIO_PATH } from '../../cli/flags/values.ts';
+import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
+import { getSeekableInputPath, requireRedirectedInput } from '../../cli/io/binary-streams.ts';
 import { withProgressBar } from '../../cli/io/progress-bar.ts';
-import { getSeekableInputPath, requireRedirectedInput } from '../../cli/io/standard-streams.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import {
   formatLogSummary,

@@ -10,12 +10,12 @@ import {
   parseNodeUrls,
   parsePeers,
   requireNodeId,
-} from '../../cli/flags/values.ts';
+} from '../../cli/flags/parse-values.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { notifySystemdReady } from '../../cli/node/notify-ready.ts';
 import { resolveNodeSettings } from '../../cli/node/options.ts';
-import { checkTlsMismatch } from '../../cli/node/plain-address.ts';
-import { suggestRejoinCommand } from '../../cli/node/start.ts';
+import { suggestRejoinCommand } from '../../cli/node/suggest-start.ts';
+import { checkTlsMismatch } from '../../cli/node/tls-mismatch.ts';
 import { createSafeLogger, type Logger } from '../../lib/logger.ts';
 import { createLineLogger } from '../../lib/sys/line-logger.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';

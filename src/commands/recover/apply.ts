@@ -5,7 +5,7 @@ import * as Flags from '@oclif/core/flags';
 import { loadRecoveryPlan, suggestSalvageCommands } from '../../cli/backup/recovery.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { suggestJoinCommand } from '../../cli/node/start.ts';
+import { suggestJoinCommand } from '../../cli/node/suggest-start.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { moveDataAside } from '../../node/recovery/move-data-aside.ts';

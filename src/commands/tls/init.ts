@@ -1,6 +1,6 @@
 import * as Args from '@oclif/core/args';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
-import { parseDirectory } from '../../cli/flags/values.ts';
+import { parseDirectory } from '../../cli/flags/parse-values.ts';
 import { DEFAULT_TLS_DIR } from '../../cli/node/certificates.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { CertificateAuthority } from '../../net/tls/authority.ts';

@@ -2,7 +2,7 @@ import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { directoryFlag, integerFlag } from '../../cli/flags/flags.ts';
-import { createUsageError, parseHosts, requireNodeId } from '../../cli/flags/values.ts';
+import { createUsageError, parseHosts, requireNodeId } from '../../cli/flags/parse-values.ts';
 import {
   DEFAULT_VALIDITY_DAYS,
   readLeafCertificates,

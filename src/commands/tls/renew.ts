@@ -1,7 +1,7 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
-import { parseDirectory } from '../../cli/flags/values.ts';
+import { parseDirectory } from '../../cli/flags/parse-values.ts';
 import {
   DEFAULT_TLS_DIR,
   readLeafCertificates,

@@ -1,6 +1,6 @@
 import * as Args from '@oclif/core/args';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
-import { STDIO_PATH } from '../../cli/flags/values.ts';
+import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { readStandardInput } from '../../cli/io/standard-input.ts';
 import { listCertificateRows, renderCertificateTable } from '../../cli/node/certificates.ts';
 import { readPem, toPemFile } from '../../net/tls/pem.ts';

@@ -18,13 +18,13 @@ import { pluralize } from '../../../lib/text/pluralize.ts';
 import { isPreallocated } from '../../../logfmt/damage.ts';
 import { FRAME_FIELDS } from '../../../logfmt/frame.ts';
 import { EMPTY_LINE, type Line, line, type Span, type Style, span, wrapSpans } from '../screen/line.ts';
-import { wrapParagraph, wrapText } from '../screen/width.ts';
+import { wrapParagraph, wrapText } from '../screen/text-width.ts';
 import { hasJson, renderEntrySummary, renderEntryText } from './describe-entry.ts';
 import { highlightMatches } from './highlight.ts';
+import { renderEntryEffect } from './history-view.ts';
 import type { DetailFormat, InspectorState } from './inspector-state.ts';
 import { formatPaddedHex, isSameRow, renderDamage } from './list-view.ts';
 import type { InspectorData } from './screen-content.ts';
-import { renderEntryEffect } from './story-view.ts';
 
 /** The rendered detail pane for the selected row. */
 export interface DetailPane {

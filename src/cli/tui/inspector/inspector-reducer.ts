@@ -7,17 +7,6 @@ import type { Key } from '../screen/keys.ts';
 import type { TerminalSize } from '../screen/line.ts';
 import { getPageTopMax, scrollPage } from '../screen/page-view.ts';
 import {
-  handleNavigationKey,
-  jumpAndMark,
-  jumpIfFound,
-  jumpTo,
-  jumpToEnd,
-  jumpToIndex,
-  scrollDetail,
-  scrollToCursor,
-  setCursor,
-} from './inspector-moves.ts';
-import {
   areRowsLoaded,
   computeInspectorLayout,
   hasPendingChangeJump,
@@ -31,6 +20,17 @@ import {
   type TimeSearch,
 } from './inspector-state.ts';
 import { buildInspectorHelp } from './inspector-view.ts';
+import {
+  handleNavigationKey,
+  jumpAndMark,
+  jumpIfFound,
+  jumpTo,
+  jumpToEnd,
+  jumpToIndex,
+  scrollDetail,
+  scrollToCursor,
+  setCursor,
+} from './navigation.ts';
 import { addToPromptHistory, editPrompt } from './prompt-line.ts';
 
 const DIGIT = /^\d$/;

@@ -16,7 +16,7 @@ import {
   type TerminalSize,
 } from '../screen/line.ts';
 import { buildHelpPage, type Page, renderPage } from '../screen/page-view.ts';
-import { measureText, wrapParagraph } from '../screen/width.ts';
+import { measureText, wrapParagraph } from '../screen/text-width.ts';
 import {
   areRowsLoaded,
   computeInspectorLayout,

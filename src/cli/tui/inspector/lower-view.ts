@@ -5,7 +5,7 @@ import { assertNever } from '../../../lib/assert.ts';
 import { pluralizeNoun } from '../../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { EMPTY_LINE, fitLine, type Line, line, span, truncateLine } from '../screen/line.ts';
-import { wrapParagraph } from '../screen/width.ts';
+import { wrapParagraph } from '../screen/text-width.ts';
 import { type DetailPane, type PaneSize, renderDetailPane } from './detail-view.ts';
 import { computeInspectorLayout, type DetailFormat, type InspectorState } from './inspector-state.ts';
 import type { InspectorData } from './screen-content.ts';

@@ -2,7 +2,7 @@
 
 import type { Key } from '../screen/keys.ts';
 import { type Line, line, span } from '../screen/line.ts';
-import { measureText } from '../screen/width.ts';
+import { measureText } from '../screen/text-width.ts';
 import type { InspectorState, Prompt } from './inspector-state.ts';
 
 const PROMPT_SYMBOLS: Readonly<Record<Prompt['type'], string>> = {

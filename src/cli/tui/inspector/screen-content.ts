@@ -9,8 +9,8 @@ import type { RowLookup } from '../../../inspect/browse/row-index.ts';
 import { SecretMasker } from '../../../inspect/entry/secrets.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
 import type { StateLookupResult } from '../../../inspect/replay/state-timeline.ts';
+import type { EntryEffect } from './history-loader.ts';
 import { computeInspectorLayout, hasPendingChangeJump, type InspectorState } from './inspector-state.ts';
-import type { EntryEffect } from './story-loader.ts';
 
 /** The data read from the log for one inspector screen. */
 export interface ScreenContent {

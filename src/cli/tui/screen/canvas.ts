@@ -1,14 +1,14 @@
+import { toAnsiText } from './ansi-styles.ts';
 import { FullScreen } from './full-screen.ts';
+import type { InkRenderer } from './ink-renderer.tsx';
 import { type Line, toPlainText } from './line.ts';
-import { toAnsiText } from './looks.ts';
-import type { InkRenderer } from './screen-lines.tsx';
 
 /** Draws frames on the full screen with Ink. Ink is slow to load, so frames are written directly until it is ready. */
 export class Canvas {
   readonly #screen = new FullScreen(() => this.#drawing?.stop());
   readonly #hasColor = process.stdout.hasColors();
   readonly #onError: (error: unknown) => void;
-  #drawLines: typeof import('./screen-lines.tsx').startInkRenderer | undefined;
+  #drawLines: typeof import('./ink-renderer.tsx').startInkRenderer | undefined;
   #drawing: InkRenderer | undefined;
   #isClosed = false;
   #texts: readonly string[] = [];
@@ -56,7 +56,7 @@ export class Canvas {
    * written directly and look the same.
    */
   async loadInk(): Promise<void> {
-    const ink = await import('./screen-lines.tsx').catch(() => undefined);
+    const ink = await import('./ink-renderer.tsx').catch(() => undefined);
     this.#drawLines = ink?.startInkRenderer;
     this.#startInk();
   }

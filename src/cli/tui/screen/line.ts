@@ -1,6 +1,6 @@
 // Styled text for the full-screen views. A line is a list of spans, and a span is text in one style.
 
-import { measureText, truncateToWidth } from './width.ts';
+import { measureText, truncateToWidth } from './text-width.ts';
 
 /** A named text style. Colour never carries information that the text itself lacks. */
 export type Style =

@@ -1,7 +1,7 @@
 import type { Key, KeyHelp } from './keys.ts';
 import type { TerminalSize } from './line.ts';
 import { justifyLine, type Line, line, span } from './line.ts';
-import { wrapParagraph } from './width.ts';
+import { wrapParagraph } from './text-width.ts';
 
 /** A text that fills the screen, such as the help. It scrolls if it is too long. */
 export interface Page {

@@ -1,7 +1,7 @@
 import { StringDecoder } from 'node:string_decoder';
 import { Canvas } from './canvas.ts';
 import type { Key } from './keys.ts';
-import { parseKeys } from './typed-keys.ts';
+import { parseKeys } from './parse-keys.ts';
 
 export interface ScreenHandlers {
   /** Starts the view's background work. If it rejects, the session fails. */

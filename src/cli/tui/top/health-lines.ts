@@ -13,7 +13,7 @@ import {
 import type { ClusterEvent, ClusterOverview, Problem } from '../../../operate/health/overview.ts';
 import { describeUpgrade, isUpgrading } from '../../../operate/health/upgrade.ts';
 import { type Line, line, span, wrapSpans } from '../screen/line.ts';
-import { measureText, wrapCommand, wrapParagraph } from '../screen/width.ts';
+import { measureText, wrapCommand, wrapParagraph } from '../screen/text-width.ts';
 
 const INDENT = '  ';
 

@@ -13,7 +13,7 @@ import { formatNodeRole, getNodeLabel } from '../../../operate/health/describe-o
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
 import { findPhaseStart } from '../../../operate/monitor/timeline/phase.ts';
 import { EMPTY_LINE, fitLine, type Line, line, span } from '../screen/line.ts';
-import { wrapParagraph } from '../screen/width.ts';
+import { wrapParagraph } from '../screen/text-width.ts';
 import { renderAllProblems, renderClusterEvents } from './health-lines.ts';
 
 type Field = readonly [label: string, value: string];

@@ -8,7 +8,7 @@ import {
 import { formatNodeRole, getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview, ProblemCode } from '../../../operate/health/overview.ts';
 import { fitLine, highlightSelected, type Line, type Span, type Style, span } from '../screen/line.ts';
-import { measureText } from '../screen/width.ts';
+import { measureText } from '../screen/text-width.ts';
 
 interface Column {
   /** The priority of the column. A narrow screen drops the highest rank first, and rank 1 last. */

@@ -7,7 +7,7 @@ import type { KeyHelp } from '../screen/keys.ts';
 import { line } from '../screen/line.ts';
 import type { Page } from '../screen/page-view.ts';
 import { buildHelpPage } from '../screen/page-view.ts';
-import { wrapParagraph } from '../screen/width.ts';
+import { wrapParagraph } from '../screen/text-width.ts';
 import { renderAllProblems } from './health-lines.ts';
 import { renderNodeDetail } from './node-detail.ts';
 import { filterAndSortNodes, includesIgnoreCase } from './node-order.ts';

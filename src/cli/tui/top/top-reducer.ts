@@ -4,8 +4,8 @@ import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import type { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
 import type { Key } from '../screen/keys.ts';
 import { getPageTopMax, scrollPage } from '../screen/page-view.ts';
-import { adjustZoom } from './lane-lines.ts';
 import { filterAndSortNodes, getNextSortKey } from './node-order.ts';
+import { adjustZoom } from './timeline-view.ts';
 import { buildOpenPage, findSelectedNode } from './top-pages.ts';
 import type { ActionRequest, NodeOutput, TopEvent, TopState } from './top-state.ts';
 

@@ -30,9 +30,9 @@ import {
   renderSystemTitle,
   renderUpgradeStatus,
 } from './health-lines.ts';
-import { countTimelineRows, renderTimeline, selectVisibleNodes, type TimelineView } from './lane-lines.ts';
 import { filterAndSortNodes, includesIgnoreCase } from './node-order.ts';
 import { renderNodeTable } from './node-table.ts';
+import { countTimelineRows, renderTimeline, selectVisibleNodes, type TimelineView } from './timeline-view.ts';
 import { buildOpenPage, findSelectedNode } from './top-pages.ts';
 import type { ActionRequest, TopState } from './top-state.ts';
 

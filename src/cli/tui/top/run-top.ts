@@ -6,7 +6,7 @@ import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import type { TopActions } from '../../../operate/local/node-actions.ts';
 import { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
-import { type InspectorExit, type InspectRequest, runInspector } from '../inspector/inspect-on-screen.ts';
+import { type InspectorExit, type InspectRequest, runInspector } from '../inspector/run-inspector.ts';
 import { getTerminalSize } from '../screen/full-screen.ts';
 import { type Line, line } from '../screen/line.ts';
 import { ScreenSession } from '../screen/screen-session.ts';

@@ -13,7 +13,8 @@ import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import { sleep } from '../../../lib/sys/sleep.ts';
 import { copyToClipboard, getTerminalSize } from '../screen/full-screen.ts';
 import { ScreenSession } from '../screen/screen-session.ts';
-import { describeCopyResult, readClipboardText } from './copied.ts';
+import { describeCopyResult, readClipboardText } from './clipboard-text.ts';
+import { EntryEffectLoader, findChangeJumpTarget } from './history-loader.ts';
 import { reduceInspector } from './inspector-reducer.ts';
 import {
   areRowsLoaded,
@@ -27,7 +28,6 @@ import { measureFrame, renderInspectorFrame } from './inspector-view.ts';
 import { RowFilter } from './row-filter.ts';
 import { type InspectorData, readScreenContent, type ScreenContent } from './screen-content.ts';
 import { StateLoader } from './state-loader.ts';
-import { EntryEffectLoader, findChangeJumpTarget } from './story-loader.ts';
 
 export interface InspectRequest extends IndexOptions {
   readonly location: LogLocation;

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createWriteError } from '../../lib/fs-errors.ts';
-import { createUsageError } from '../flags/values.ts';
+import { createUsageError } from '../flags/parse-values.ts';
 
 /**
  * Throws `usage` if binary data would be written to a terminal. `command` is the suggested way to write it to a file.

@@ -5,8 +5,8 @@ import type { MatchCount, SelectionLabel, SelectionRequest } from '../../inspect
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
+import { createUsageError } from '../flags/parse-values.ts';
 import { createTimeFlag, parseTime } from '../flags/time-flag.ts';
-import { createUsageError } from '../flags/values.ts';
 
 const UINT64_MAX = 2n ** 64n - 1n;
 

@@ -1,6 +1,6 @@
 import type { NodeOptions } from '../../node/start-node.ts';
-import { createUsageError } from '../flags/values.ts';
-import { getNodeCertificatePath, isHttpsUrl, suggestCertificateCommands } from './start.ts';
+import { createUsageError } from '../flags/parse-values.ts';
+import { getNodeCertificatePath, isHttpsUrl, suggestCertificateCommands } from './suggest-start.ts';
 
 interface NodeStartInfo {
   readonly settings: Pick<NodeOptions, 'id' | 'tls' | 'insecure'>;

@@ -21,7 +21,7 @@ import {
   span,
   truncateLine,
 } from '../screen/line.ts';
-import { measureText } from '../screen/width.ts';
+import { measureText } from '../screen/text-width.ts';
 
 /** The symbol, label and style of each phase. The symbols differ, so that lanes are readable without colour. */
 const PHASE_APPEARANCE: Readonly<Record<Phase, readonly [sign: string, words: string, style: Style]>> = {

@@ -8,8 +8,8 @@ import { SecretMasker } from '../../../inspect/entry/secrets.ts';
 import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { pluralizeNoun } from '../../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
+import { listKeyOperations } from './history-loader.ts';
 import type { InspectorState } from './inspector-state.ts';
-import { listKeyOperations } from './story-loader.ts';
 
 /** Text to copy to the clipboard. `what` names it in the status line, such as "the command". */
 export interface ClipboardText {

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import { toHostPort } from '../flags/values.ts';
+import { toHostPort } from '../flags/parse-values.ts';
 import { resolveCaDirectory } from './certificates.ts';
 import { isLoopback } from './options.ts';
 

@@ -9,8 +9,8 @@ import { type ComparedLine, compareLines } from '../../../lib/text/line-diff.ts'
 import { quoteValue } from '../../../lib/text/quote.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { EMPTY_LINE, type Line, line, type Style, span, wrapSpans } from '../screen/line.ts';
-import { measureText, truncateToWidth, wrapParagraph } from '../screen/width.ts';
-import type { EntryEffect } from './story-loader.ts';
+import { measureText, truncateToWidth, wrapParagraph } from '../screen/text-width.ts';
+import type { EntryEffect } from './history-loader.ts';
 
 const LOADING_TEXT = 'reading the log…';
 

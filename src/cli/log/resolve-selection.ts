@@ -4,8 +4,8 @@ import type { TimedIndexRange } from '../../inspect/source/foreign/log-times.ts'
 import type { LogLocation } from '../../inspect/source/locate.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
 import { formatZonedTime } from '../../lib/sys/format-time.ts';
+import { createUsageError } from '../flags/parse-values.ts';
 import { describeTimeFlags } from '../flags/time-flag.ts';
-import { createUsageError } from '../flags/values.ts';
 import { withProgressBar } from '../io/progress-bar.ts';
 
 /**

@@ -9,7 +9,7 @@ import { getTerminalSize } from '../screen/full-screen.ts';
 import type { Key } from '../screen/keys.ts';
 import { type Line, line, span } from '../screen/line.ts';
 import { ScreenSession } from '../screen/screen-session.ts';
-import type { TopExit } from './top-on-screen.ts';
+import type { TopExit } from './run-top.ts';
 import { reduceTop } from './top-reducer.ts';
 import { createTopState, type TopState } from './top-state.ts';
 import { renderTopFrame } from './top-view.ts';
