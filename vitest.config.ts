@@ -28,7 +28,7 @@ export default defineConfig({
           name: 'unit',
           // Files share their modules: none of them keeps state there, and loading them anew takes a quarter of the time.
           isolate: false,
-          include: ['test/*.test.ts', 'test/!(command-line|process|releases)/**/*.test.ts'],
+          include: ['test/*.test.ts', 'test/!(e2e)/**/*.test.ts'],
         },
       },
       {
@@ -36,7 +36,7 @@ export default defineConfig({
         test: {
           ...PATIENT,
           name: 'command-line',
-          include: ['test/{command-line,releases}/**/*.test.ts'],
+          include: ['test/e2e/{commands,releases}/**/*.test.ts'],
           sequence: { groupOrder: 1 },
         },
       },
@@ -45,7 +45,7 @@ export default defineConfig({
         test: {
           ...PATIENT,
           name: 'process',
-          include: ['test/process/**/*.test.ts'],
+          include: ['test/e2e/clusters/**/*.test.ts'],
           sequence: { groupOrder: 1 },
         },
       },

@@ -5,7 +5,7 @@
  *   npx tsx scripts/inspector-picture.ts
  */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { withCurrentPicture } from '../test/tui/picture.ts';
+import { withCurrentPicture } from '../test/cli/tui/picture.ts';
 
 const DOCUMENT = new URL('../docs/LOG-TOOLS.md', import.meta.url);
 

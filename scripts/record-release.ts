@@ -6,9 +6,9 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { recordData } from '../test/releases/record-data.ts';
-import { dataSets, RELEASES } from '../test/releases/stored-data.ts';
-import { currentSurface, recordedSurfaces, surfaceFile } from '../test/releases/surface.ts';
+import { recordData } from '../test/e2e/releases/record-data.ts';
+import { dataSets, RELEASES } from '../test/e2e/releases/stored-data.ts';
+import { currentSurface, recordedSurfaces, surfaceFile } from '../test/e2e/releases/surface.ts';
 
 const { version } = JSON.parse(readFileSync(join(import.meta.dirname, '../package.json'), 'utf8'));
 const withData = dataSets().map((name) => name.slice(0, name.lastIndexOf('-')));

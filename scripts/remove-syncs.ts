@@ -14,9 +14,16 @@ import { renderTable } from '../src/cli/io/table.ts';
 const STORAGE = 'src/raft/storage';
 /** Only tests that look at what is left: one that compares the list of operations would notice any removal. */
 const TESTS = ['power-loss', 'recovery', 'disk-contract', 'snapshots', 'compaction'].map(
-  (name) => `test/storage/${name}.test.ts`,
+  (name) => `test/raft/storage/${name}.test.ts`,
 );
-const NEEDED = ['package.json', 'tsconfig.json', 'vitest.config.ts', 'src', 'test/storage', 'test/support'];
+const NEEDED = [
+  'package.json',
+  'tsconfig.json',
+  'vitest.config.ts',
+  'src',
+  'test/raft/storage',
+  'test/support',
+];
 const SYNC_NAMES: ReadonlySet<string> = new Set(['fdatasync', 'fsync', 'fsyncDir', 'pwriteDurably']);
 const TIMEOUT_MS = 600_000;
 

@@ -8,10 +8,10 @@ import { createSessionRefusalError, SessionMachine } from '../../src/raft/machin
 import { encodeSessions } from '../../src/raft/machine/session-snapshot.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import type { CommandOptions, CommandResult } from '../../src/raft/service.ts';
-import { Recorder, SMALL_LIMITS } from '../machine/sessions.ts';
+import { Recorder, SMALL_LIMITS } from '../raft/machine/sessions.ts';
+import { fakeService, IDLE_STATUS, identity, startNode } from '../raft/transport/nodes.ts';
 import { eventually } from '../support/eventually.ts';
 import { stateOf } from '../support/state-of.ts';
-import { fakeService, IDLE_STATUS, identity, startNode } from '../transport/nodes.ts';
 
 const closing: (() => unknown)[] = [];
 

@@ -9,9 +9,9 @@ import { COMMAND_BYTES_MAX, RESPONSE_BYTES_MAX } from '../../src/lib/limits.ts';
 import type { Role } from '../../src/raft/core/effects.ts';
 import { logIndex, type NodeId, nodeId, term } from '../../src/raft/model/brands.ts';
 import type { RaftService, ServiceMember } from '../../src/raft/service.ts';
+import { fakeService, IDLE_STATUS, identity, startNode } from '../raft/transport/nodes.ts';
 import { eventually } from '../support/eventually.ts';
 import { silentAddress } from '../support/silent-address.ts';
-import { fakeService, IDLE_STATUS, identity, startNode } from '../transport/nodes.ts';
 
 const COMMAND = encodeUtf8('put a 1');
 /** Ends a request that would otherwise hang, in milliseconds. */

@@ -7,8 +7,8 @@ import { createStreamReader, readSnapshot } from '../../src/logfmt/snapshot.ts';
 import { INDEX_ZERO, logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { createConfiguration } from '../../src/raft/model/configuration.ts';
 import type { RaftService } from '../../src/raft/service.ts';
+import { closeAfterEach, fakeService, IDLE_STATUS, identity, startNode } from '../raft/transport/nodes.ts';
 import { WatchedMachine } from '../support/watched-machine.ts';
-import { closeAfterEach, fakeService, IDLE_STATUS, identity, startNode } from '../transport/nodes.ts';
 
 const closing = closeAfterEach();
 

@@ -7,7 +7,7 @@ import {
   type ServerReport,
 } from '../../src/client/survey.ts';
 import { RaftError } from '../../src/lib/errors.ts';
-import { statusOf } from '../commands/statuses.ts';
+import { statusOf } from '../cli/statuses.ts';
 
 const answered = (server: string, id: string): ServerReport => ({
   server,

@@ -6,9 +6,9 @@ import type { WatchNotice, WatchOptions } from '../../src/client/watch.ts';
 import { assert } from '../../src/lib/assert.ts';
 import { WATCH_HEARTBEAT_MS } from '../../src/lib/limits.ts';
 import { EchoMachine } from '../../src/raft/machine/echo-machine.ts';
+import { fakeService, identity, startNode, type TestNode } from '../raft/transport/nodes.ts';
 import { eventually } from '../support/eventually.ts';
 import { WatchedMachine } from '../support/watched-machine.ts';
-import { fakeService, identity, startNode, type TestNode } from '../transport/nodes.ts';
 
 const closing: (() => unknown)[] = [];
 

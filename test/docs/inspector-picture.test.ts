@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { withCurrentPicture } from '../tui/picture.ts';
+import { withCurrentPicture } from '../cli/tui/picture.ts';
 import { readDocument } from './markdown.ts';
 
 it('docs/LOG-TOOLS.md shows the inspector as it is (npx tsx scripts/inspector-picture.ts makes it so)', async () => {

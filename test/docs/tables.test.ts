@@ -9,8 +9,7 @@ import { addOpenApiRoute } from '../../src/node/routes/openapi/document.ts';
 import { createClientRoutes } from '../../src/node/routes/routes.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import { createPeerRoutes } from '../../src/raft/transport/http-wire.ts';
-import { MAY_IMPORT, ROOMS, type Room } from '../support/rooms.ts';
-import { fakeService } from '../transport/nodes.ts';
+import { fakeService } from '../raft/transport/nodes.ts';
 import { codeIn, ROOT, readDocument, tableIn, tableUnder } from './markdown.ts';
 
 /** Every code of src/lib/errors.ts, read from the text of its union: a type leaves nothing behind at run time. */
@@ -90,18 +89,4 @@ it('the table of roles in docs/TLS.md has every request that a node serves', () 
   ]);
   const served = ['(none)', ...ROLES].map((role) => [role, requestsByRole().get(role)?.toSorted()]);
   expect(documented).toEqual(served);
-});
-
-describe('the table of modules in docs/ARCHITECTURE.md', () => {
-  it('says what the test of the layers enforces', () => {
-    const enforced = Object.entries(MAY_IMPORT).map(([room, others]) => [
-      room,
-      ROOMS[room as Room].join(', '),
-      others.join(', ') || 'nothing',
-    ]);
-    const rows = tableIn(readDocument('docs/ARCHITECTURE.md'), 'rooms');
-    const documented = rows.map(([room, where = '', , imports]) => [room, codeIn(where).join(', '), imports]);
-    expect(documented.length).toBeGreaterThan(10);
-    expect(documented).toEqual(enforced);
-  });
 });

@@ -3,7 +3,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import type { MemberStatus } from '../../src/client/protocol/schema.ts';
 import { type JoinContext, joinCluster } from '../../src/node/join-cluster.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
-import { member, statusOf } from '../commands/statuses.ts';
+import { member, statusOf } from '../cli/statuses.ts';
 
 /** Tests that run together share the hook that closes their servers. */
 const servers: Server[] = [];

@@ -1,5 +1,5 @@
 import { PATHS } from '../../src/net/http/paths.ts';
-import { readExchanges } from '../transport/exchanges.ts';
+import { readExchanges } from '../raft/transport/exchanges.ts';
 import { fuzzRequest, type Maker } from './fuzz-request.ts';
 
 /** Ids of the recorded nodes; in their place stands one that no member has, whatever happens to its digits. */

@@ -4,7 +4,7 @@ import { nodeId } from '../../src/raft/model/brands.ts';
 import { ENTRY_MARK } from '../../src/raft/model/entry.ts';
 import type { Hello } from '../../src/raft/ports.ts';
 import { encodeHello } from '../../src/raft/transport/hello-header.ts';
-import { helloOf } from '../transport/hellos.ts';
+import { helloOf } from '../raft/transport/hellos.ts';
 import type { Dice } from './fuzz-dice.ts';
 import { type Expectation, fuzzRequest, type Maker, type Situation } from './fuzz-request.ts';
 

@@ -29,7 +29,7 @@ export function getTlsVariable(): readonly string[] | undefined {
 
 /**
  * Commands that ask the nodes. They take every flag that finds a cluster. This list and `DIRECTORY_COMMANDS` are written out so that
- * start-up need not read the manifest; test/commands/cluster-flags.test.ts checks both against the flags of every command.
+ * start-up need not read the manifest; test/cli/cluster/cluster-flags.test.ts checks both against the flags of every command.
  */
 const ONLINE_COMMANDS =
   'backup(?! list| verify)|node may-stop|bench|command|config|kv|leader|lock(?!.* -- )|snapshot save|status(?! DIR)|top|upgrade';

@@ -1,6 +1,6 @@
 /**
  * Matchers for the messages that arrive without a code: responses of releases up to 0.2.0, and the output file of a node.
- * No other code may depend on the wording of a message. test/lib/legacy-messages.test.ts ties each matcher to its sentence.
+ * No other code may depend on the wording of a message. test/lib/text/legacy-messages.test.ts ties each matcher to its sentence.
  */
 import type { Denial } from '../denial.ts';
 

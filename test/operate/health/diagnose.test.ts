@@ -4,7 +4,7 @@ import { buildObservation, type ProbeResult } from '../../../src/operate/health/
 import type { Problem } from '../../../src/operate/health/overview.ts';
 import type { SuggestionContext } from '../../../src/operate/health/rules/run-rules.ts';
 import { nodeId, term } from '../../../src/raft/model/brands.ts';
-import { member } from '../../commands/statuses.ts';
+import { member } from '../../cli/statuses.ts';
 import { latency, statsWith, threeNodes } from './reports.ts';
 
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));

@@ -2,7 +2,7 @@ import type { MemberStatus, NodeReport, NodeStatus } from '../../../src/client/p
 import type { ProbeResult } from '../../../src/operate/health/observation.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import type { Latency, RecentLatency, ServiceStats } from '../../../src/raft/stats.ts';
-import { member, statusOf } from '../../commands/statuses.ts';
+import { member, statusOf } from '../../cli/statuses.ts';
 
 const NOTHING: RecentLatency = { count: 0, p50Ms: null, p99Ms: null, maxMs: null };
 

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
 import { buildObservation } from '../../../src/operate/health/observation.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
-import { member } from '../../commands/statuses.ts';
+import { member } from '../../cli/statuses.ts';
 import { latency, statsWith, threeNodes } from './reports.ts';
 
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));

@@ -1,0 +1,47 @@
+import { expect, it } from 'vitest';
+import {
+  rejectDuplicateMembers,
+  resolveMemberIds,
+  splitMemberArguments,
+} from '../../../src/cli/members/arguments.ts';
+import { splitNodeNames } from '../../../src/cli/node/arguments.ts';
+import type { ClusterView } from '../../../src/client/admin/cluster-view.ts';
+import { nodeId } from '../../../src/raft/model/brands.ts';
+
+const view: ClusterView = {
+  answers: [],
+  leader: undefined,
+  silentLeader: undefined,
+  source: undefined,
+  turnout: '0 of 3 nodes answered',
+  known: [
+    { id: '1', name: 'node1', url: 'http://a:1' },
+    { id: '2', name: 'node2', url: 'http://b:2' },
+    { id: '3', name: 'east,3', url: 'http://c:3' },
+  ],
+};
+
+it('nodes can be separated by commas, unless a comma belongs to a name', () => {
+  expect(splitMemberArguments(view, ['node1,node2', 'east,3'])).toEqual(['node1', 'node2', 'east,3']);
+  expect(splitNodeNames(['node1,', ' node2'])).toEqual(['node1', 'node2']);
+  // Without names, a command would take all nodes.
+  expect([splitNodeNames([]), splitNodeNames(['']), splitNodeNames([','])]).toEqual([[], [''], [',']]);
+});
+
+it('a node that is given by its name and its id is one node', () => {
+  expect(resolveMemberIds(view, ['node1', '1,2'])).toEqual(['1', '2']);
+});
+
+it('a complete list of members has each of them once', () => {
+  const [one, two] = [
+    { id: nodeId('1'), url: 'http://a:1' },
+    { id: nodeId('2'), url: 'http://b:2' },
+  ];
+  expect(() => rejectDuplicateMembers(view, { voters: [one, two], learners: [] })).not.toThrow();
+  expect(() => rejectDuplicateMembers(view, { voters: [one, one, two], learners: [] })).toThrow(
+    'node1 is listed twice.',
+  );
+  expect(() => rejectDuplicateMembers(view, { voters: [one, two], learners: [two] })).toThrow(
+    'node2 is listed twice.',
+  );
+});

@@ -1,0 +1,28 @@
+import { describe, expect, it } from 'vitest';
+import { suggestStartCommand } from '../../../src/cli/node/suggest-start.ts';
+import { checkTlsMismatch } from '../../../src/cli/node/tls-mismatch.ts';
+import { nodeId } from '../../../src/raft/model/brands.ts';
+
+describe('the command that starts a new node', () => {
+  const command = (url: string) => suggestStartCommand({ id: '1', url, dataDir: '/data' });
+
+  it('has the certificate that an https address needs', () => {
+    expect(command('https://10.0.0.1')).toMatch(/ --listen 10\.0\.0\.1:443 --tls \/\S+\/node-1\.pem$/);
+  });
+
+  it('says that other machines may connect without TLS, if the address is one for them', () => {
+    expect(command('http://[::1]:7600')).toMatch(/ --listen '\[::1\]:7600'$/);
+    expect(command('http://10.0.0.1:7600')).toMatch(/ --listen 10\.0\.0\.1:7600 --insecure$/);
+  });
+});
+
+it('a node behind a proxy that has run without a certificate still starts, with a warning', () => {
+  const settings = { id: nodeId('1'), tls: undefined, insecure: false };
+  const start = { settings, url: 'https://kv.example.com', command: 'raft node run' };
+
+  expect(checkTlsMismatch({ ...start, hasRun: true })).toContain('serves without TLS');
+  expect(() => checkTlsMismatch({ ...start, hasRun: false })).toThrow(
+    expect.objectContaining({ code: 'usage' }),
+  );
+  expect(checkTlsMismatch({ ...start, url: 'http://127.0.0.1:1', hasRun: false })).toBeUndefined();
+});

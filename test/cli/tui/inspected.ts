@@ -1,0 +1,194 @@
+import { parseTimeNear } from '../../../src/cli/flags/time-flag.ts';
+import { EntryEffectLoader, findChangeJumpTarget } from '../../../src/cli/tui/inspector/history-loader.ts';
+import { reduceInspector } from '../../../src/cli/tui/inspector/inspector-reducer.ts';
+import {
+  createInspectorState,
+  type InspectorEvent,
+  type InspectorState,
+} from '../../../src/cli/tui/inspector/inspector-state.ts';
+import { measureFrame, renderInspectorFrame } from '../../../src/cli/tui/inspector/inspector-view.ts';
+import { RowFilter } from '../../../src/cli/tui/inspector/row-filter.ts';
+import {
+  type InspectorData,
+  readScreenContent,
+  type ScreenContent,
+} from '../../../src/cli/tui/inspector/screen-content.ts';
+import { StateLoader } from '../../../src/cli/tui/inspector/state-loader.ts';
+import type { TerminalSize } from '../../../src/cli/tui/screen/line.ts';
+import { type Line, toPlainText } from '../../../src/cli/tui/screen/line.ts';
+import { FilteredLog } from '../../../src/inspect/browse/filtered-log.ts';
+import { findRowByTime } from '../../../src/inspect/browse/find-time.ts';
+import { LogIndexer } from '../../../src/inspect/browse/log-indexer.ts';
+import { findNearestMatch } from '../../../src/inspect/browse/search.ts';
+import type { Selection, SelectionLabel } from '../../../src/inspect/entry/selection.ts';
+import { type LogLocation, locateLog } from '../../../src/inspect/source/locate.ts';
+import { RaftError } from '../../../src/lib/errors.ts';
+import { keysFrom } from './keys-from.ts';
+
+/** Entries that alone are wanted. */
+export interface Chosen {
+  readonly selection: Selection;
+  readonly filter: SelectionLabel;
+}
+
+/** The inspector without a terminal: the reducer, the view, and a real log. */
+export class Inspected {
+  readonly #indexer: LogIndexer;
+  readonly #states: StateLoader;
+  readonly #stories: EntryEffectLoader;
+  readonly #rows: RowFilter;
+  readonly #location: LogLocation;
+  readonly #name: string;
+  readonly #filter: SelectionLabel | undefined;
+  #content: ScreenContent = { contents: [], bytes: undefined };
+  #hasNews: () => void = () => {};
+  state: InspectorState;
+
+  private constructor(location: LogLocation, name: string, size: TerminalSize, chosen: Chosen | undefined) {
+    this.#indexer = new LogIndexer(location, chosen);
+    this.#filter = chosen?.filter;
+    this.#states = new StateLoader(location, this.#indexer.index, { name, onUpdate: () => this.#hasNews() });
+    this.#stories = new EntryEffectLoader(location, this.#indexer.index, {
+      areSecretsMasked: true,
+      onUpdate: () => this.#hasNews(),
+    });
+    this.#rows = new RowFilter(this.#indexer.index, {
+      dispatch: (event) => {
+        this.#reduce(event);
+        this.#hasNews();
+      },
+      isPaused: () => false,
+      fail: (error) => {
+        throw error;
+      },
+    });
+    this.#name = name;
+    this.#location = location;
+    this.state = createInspectorState(size);
+  }
+
+  /** A log that is indexed as a whole. */
+  static async open(
+    path: string,
+    size: TerminalSize,
+    name = 'node.log',
+    chosen?: Chosen,
+  ): Promise<Inspected> {
+    const inspected = new Inspected(await locateLog(path), name, size, chosen);
+    await inspected.update();
+    return inspected;
+  }
+
+  /** Takes in what the log holds now. */
+  async update(): Promise<void> {
+    await this.#indexer.update();
+    await this.tell({ type: 'indexed', progress: undefined });
+  }
+
+  async tell(event: InspectorEvent): Promise<void> {
+    this.#reduce(event);
+    for (let next = this.#rows.sync(this.state); next !== undefined; next = this.#rows.sync(this.state))
+      this.#reduce(next);
+    while (this.#isFiltering()) await this.#news();
+    this.#content = await readScreenContent(this.state, this.#rows.rows);
+    while (this.#isReading()) await this.#news();
+    const place = findChangeJumpTarget(this.state, this.#shown().story);
+    if (place !== undefined) return await this.tell({ type: 'change-known', place });
+    this.#reduce({ type: 'drawn', drawn: measureFrame(this.state, this.#shown()) });
+  }
+
+  #reduce(event: InspectorEvent): void {
+    this.state = reduceInspector(this.state, event, this.#rows.rows);
+  }
+
+  #news(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#hasNews = resolve;
+    });
+  }
+
+  #isFiltering(): boolean {
+    const { rows } = this.#rows;
+    return rows instanceof FilteredLog && !rows.isFullyScanned;
+  }
+
+  #isReading(): boolean {
+    const { state, story } = this.#shown();
+    const answer = story?.answer;
+    return (
+      state?.type === 'replaying' ||
+      answer?.type === 'reading' ||
+      (answer?.type === 'story' && answer.isReading)
+    );
+  }
+
+  /** Presses keys, one after the other: letters, and names in angle brackets. */
+  async press(keys: string): Promise<void> {
+    for (const key of keysFrom(keys)) await this.tell({ type: 'key', key });
+  }
+
+  /** Ends a search that is under way as it would end. */
+  async search(): Promise<void> {
+    const { search } = this.state;
+    if (search === undefined) return;
+    const { number } = search;
+    try {
+      const { signal } = new AbortController();
+      const found =
+        'time' in search
+          ? await findRowByTime(
+              this.#location,
+              this.#rows.rows,
+              { timeMs: (near) => parseTimeNear(search.time, near), fromRow: search.fromRow },
+              signal,
+            )
+          : await findNearestMatch(this.#rows.rows, search, { signal }).then((row) =>
+              row === undefined ? undefined : { row },
+            );
+      const outcome =
+        found === undefined ? ({ type: 'nothing' } as const) : ({ type: 'found', ...found } as const);
+      await this.tell({ type: 'search-ended', number, outcome });
+    } catch (error) {
+      if (!(error instanceof RaftError)) throw error;
+      await this.tell({ type: 'search-ended', number, outcome: { type: 'refused', reason: error.message } });
+    }
+  }
+
+  get rowCount(): number {
+    return this.#rows.rows.rowCount;
+  }
+
+  get lines(): readonly Line[] {
+    return renderInspectorFrame(this.state, this.#shown());
+  }
+
+  #shown(): InspectorData {
+    const log = this.#rows.rows;
+    const inWhole = { ...this.state, cursor: log.toUnfilteredRow(this.state.cursor) };
+    return {
+      log,
+      name: this.#name,
+      filter: this.#filter,
+      ...this.#content,
+      state: this.#states.getState(inWhole),
+      story: this.#stories.getEffect(inWhole, this.#content.bytes),
+    };
+  }
+
+  /** Applies the log no more. */
+  close(): void {
+    this.#states.close();
+    this.#stories.close();
+    this.#rows.close();
+  }
+
+  get frame(): string {
+    return this.lines.map(toPlainText).join('\n');
+  }
+
+  /** The index of the entry that one is at, or the kind of damage. */
+  get at(): string {
+    const row = this.#rows.rows.getRow(this.state.cursor);
+    return row.type === 'entry' ? String(row.index) : row.kind;
+  }
+}

@@ -1,0 +1,56 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import {
+  measureText,
+  truncateToWidth,
+  wrapCommand,
+  wrapParagraph,
+  wrapText,
+} from '../../../../src/cli/tui/screen/text-width.ts';
+
+describe('the width of a text on a terminal', () => {
+  it.each([
+    ['plain', 5],
+    ['ключ', 4],
+    ['日本語', 6],
+    ['e\u0301', 1],
+    ['😀!', 3],
+    ['│░█', 3],
+  ])('%s: %d columns', (text, columns) => {
+    expect(measureText(text)).toBe(columns);
+  });
+
+  it('is never exceeded by what is cut, and nothing of a text is lost where it is wrapped', () => {
+    const text = fc.string({ unit: fc.constantFrom('a', ' ', '語', '😀', 'e\u0301', '…'), maxLength: 60 });
+    fc.assert(
+      fc.property(text, fc.integer({ min: 2, max: 20 }), (whole, columns) => {
+        expect(measureText(truncateToWidth(whole, columns))).toBeLessThanOrEqual(columns);
+        const pieces = wrapText(whole, columns);
+        expect(pieces.join('')).toBe(whole);
+        for (const piece of [...pieces, ...wrapParagraph(whole, columns)]) {
+          expect(measureText(piece)).toBeLessThanOrEqual(columns);
+        }
+        expect(wrapParagraph(whole, columns).join('').replaceAll(' ', '')).toBe(whole.replaceAll(' ', ''));
+      }),
+    );
+  });
+
+  it('breaks a sentence between words, and a word only where it is too long', () => {
+    expect(wrapParagraph('a node refuses checksum-mismatch', 10)).toEqual([
+      'a node',
+      'refuses',
+      'checksum-m',
+      'ismatch',
+    ]);
+  });
+
+  it('breaks a command so that a shell joins it again', () => {
+    const command = "raft cluster start node2 --dir '/home/ann/Ann'\\''s own cluster'   # starts it";
+    expect(wrapCommand(command, 30)).toEqual([
+      'raft cluster start node2 \\',
+      ' --dir \\',
+      " '/home/ann/Ann'\\''s own cluster'   # starts it",
+    ]);
+    expect(wrapCommand(command, 65)).toEqual([command]);
+  });
+});

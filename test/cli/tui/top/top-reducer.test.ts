@@ -1,0 +1,281 @@
+import { describe, expect, it } from 'vitest';
+import { toPlainText } from '../../../../src/cli/tui/screen/line.ts';
+import { reduceTop } from '../../../../src/cli/tui/top/top-reducer.ts';
+import { createTopState, type TopEvent, type TopState } from '../../../../src/cli/tui/top/top-state.ts';
+import { renderTopFrame } from '../../../../src/cli/tui/top/top-view.ts';
+import type { ClusterOverview } from '../../../../src/operate/health/overview.ts';
+import { keysFrom } from '../keys-from.ts';
+import { HEALTHY, JOINT, LEADER_DIED, MAJORITY_LOST } from '../overviews.ts';
+
+/** `raft top` without a terminal: the reducer and the view. */
+class Screen {
+  state: TopState;
+  overview: ClusterOverview;
+
+  constructor(overview: ClusterOverview, { mayAct = true, columns = 80, rows = 24 } = {}) {
+    this.overview = overview;
+    this.state = createTopState({ columns, rows }, { mayAct });
+  }
+
+  press(keys: string): void {
+    for (const key of keysFrom(keys)) this.tell({ type: 'key', key });
+  }
+
+  tell(event: TopEvent): void {
+    this.state = reduceTop(this.state, event, this.overview);
+  }
+
+  get lines(): readonly string[] {
+    return renderTopFrame(this.state, this.overview).map(toPlainText);
+  }
+
+  get text(): string {
+    return this.lines.join('\n');
+  }
+
+  /** The name of the node with the marker. */
+  get selected(): string | undefined {
+    return /^> (\S+)/m.exec(this.text)?.[1];
+  }
+
+  get lastLine(): string | undefined {
+    return this.lines.at(-1);
+  }
+}
+
+describe('the selection', () => {
+  it('moves with j, k and the arrows, and stays within the table', () => {
+    const screen = new Screen(HEALTHY);
+    expect(screen.selected).toBe('node1');
+    screen.press('j<down>');
+    expect(screen.selected).toBe('node3');
+    screen.press('jjk');
+    expect(screen.selected).toBe('node2');
+    screen.press('<up>kkk');
+    expect(screen.selected).toBe('node1');
+    screen.press('G');
+    expect(screen.selected).toBe('node3');
+  });
+
+  it('stays on its node when the table is sorted or the cluster grows', () => {
+    const screen = new Screen(HEALTHY);
+    screen.press('j');
+    screen.overview = JOINT;
+    screen.press('s');
+    expect(screen.selected).toBe('node2');
+    expect(screen.lastLine).toBe('Sorted by lag.');
+    expect(screen.text).toMatch(/node4 .*\n.*node2 /);
+  });
+
+  it('goes to the first node if its own is gone', () => {
+    const screen = new Screen(JOINT);
+    screen.press('G');
+    expect(screen.selected).toBe('node4');
+    screen.overview = HEALTHY;
+    expect(screen.selected).toBe('node1');
+  });
+
+  it('is on the screen even if the table is longer', () => {
+    const screen = new Screen(JOINT, { columns: 40, rows: 10 });
+    screen.press('G');
+    expect(screen.selected).toBe('node4');
+  });
+});
+
+describe('an action', () => {
+  it('runs only after y, and shows its result until the next key', () => {
+    const screen = new Screen(HEALTHY);
+    screen.press('jK');
+    expect(screen.lastLine).toBe('Kill node2? y/n');
+    screen.press('y');
+    expect(screen.state.request).toEqual({ action: 'kill', node: 'node2', phase: 'running' });
+    expect(screen.lastLine).toBe('Killing node2...');
+    screen.tell({ type: 'acted', text: 'node2 was killed.', isFailure: false });
+    expect(screen.lastLine).toBe('node2 was killed.');
+    screen.press('k');
+    expect(screen.lastLine).toContain('? help');
+  });
+
+  it.each(['n', '<enter>', '<esc>', 'q'])('is given up by %s', (key) => {
+    const screen = new Screen(HEALTHY);
+    screen.press(`T${key}`);
+    expect(screen.state).toMatchObject({ request: undefined, end: undefined });
+  });
+
+  it('is about the node that was selected when it was asked for', () => {
+    const screen = new Screen(HEALTHY);
+    screen.press('S');
+    screen.overview = { ...HEALTHY, nodes: HEALTHY.nodes.slice(1) };
+    screen.press('y');
+    expect(screen.state.request).toMatchObject({ action: 'stop', node: 'node1' });
+  });
+
+  it('waits for the one before', () => {
+    const screen = new Screen(HEALTHY);
+    screen.press('SyjK');
+    expect(screen.state.request).toEqual({ action: 'stop', node: 'node1', phase: 'running' });
+  });
+
+  it('does not exist where the cluster can only be looked at', () => {
+    const screen = new Screen(HEALTHY, { mayAct: false });
+    for (const key of 'SRKT') {
+      screen.press(key);
+      expect(screen.state.request).toBeUndefined();
+    }
+    screen.press('?');
+    expect(screen.text).toContain('select a node');
+    expect(screen.text).not.toMatch(/^[SRKT] /m);
+  });
+});
+
+describe('a page', () => {
+  it('of a node has its fields, problems and events; j shows the next one, Esc goes back', () => {
+    const screen = new Screen(JOINT);
+    screen.press('G<enter>');
+    expect(screen.text).toMatch(/^node4 {2}joining$[\s\S]*The disk of node4 is slow/m);
+    expect(screen.text).toMatch(/disk write, p99 +340 ms/);
+    screen.press('k');
+    expect(screen.text).toMatch(/^node3 {2}follower$/m);
+    expect(screen.text).toContain('started with 48,002 entries');
+    screen.press('<esc>');
+    expect(screen.selected).toBe('node3');
+  });
+
+  it('of a node scrolls to its end on a small screen, and takes actions', () => {
+    const screen = new Screen(HEALTHY, { columns: 40, rows: 10 });
+    screen.press('<enter><end>');
+    expect(screen.text).toContain('became leader');
+    screen.press('S');
+    expect(screen.lastLine).toBe('Stop node1? y/n');
+  });
+
+  it('of all problems has every command', () => {
+    const problems = [...JOINT.problems, ...MAJORITY_LOST.problems];
+    const screen = new Screen({ ...MAJORITY_LOST, problems });
+    expect(screen.text).toContain('2 more problems: press !');
+    expect(screen.text).not.toContain('resume');
+    screen.press('!');
+    expect(screen.text).toMatch(/^ +raft cluster resume node3$/m);
+    screen.press('x');
+    expect(screen.state.page).toBeUndefined();
+  });
+
+  it('keeps its end at the end of the screen when that changes', () => {
+    const screen = new Screen(HEALTHY, { columns: 40, rows: 10 });
+    screen.press('?G');
+    screen.tell({ type: 'resized', size: { columns: 80, rows: 60 } });
+    expect(screen.lines[0]).toContain('select a node');
+  });
+});
+
+describe('from a row to its cause', () => {
+  const lines = [
+    '2026-05-12T14:03:00.000Z info stopping: SIGTERM',
+    '2026-05-12T14:03:00.100Z info node1 has stopped',
+  ];
+
+  it('Enter on a node that is down says since when and why', () => {
+    const screen = new Screen(LEADER_DIED);
+    screen.press('<enter>');
+    expect(screen.text).toContain('Last sign of life at 14:03:00, 12 s ago.');
+    expect(screen.text).not.toMatch(/ -( |$)/m);
+    screen.tell({ type: 'output', output: { node: 'node1', lines } });
+    expect(screen.text).toContain('It was stopped: SIGTERM.');
+    screen.tell({ type: 'output', output: { node: 'node1', lines: lines.slice(0, 1) } });
+    expect(screen.text).toContain('It ended without a word');
+  });
+
+  it('l shows the end of the output, / filters it, and Esc goes back', () => {
+    const screen = new Screen(HEALTHY);
+    screen.press('jl');
+    expect(screen.text).toContain('Reading...');
+    const long = Array.from({ length: 50 }, (_, i) => `line ${i}`);
+    screen.tell({ type: 'output', output: { node: 'node2', lines: long } });
+    expect(screen.text).toContain('line 49');
+    screen.press('/line 4');
+    expect(screen.lines.slice(0, 11)).toEqual(['line 4', ...long.slice(40)]);
+    screen.press('<enter><esc>');
+    expect(screen.selected).toBe('node2');
+  });
+
+  it('i leaves for the inspector, and / shows only what fits', () => {
+    const screen = new Screen(HEALTHY);
+    screen.press('/node3');
+    expect(screen.selected).toBe('node3');
+    expect(screen.text).not.toContain('became leader');
+    screen.press('<enter>');
+    expect(screen.lastLine).toBe('Only "node3": Esc shows all');
+    screen.press('i');
+    expect(screen.state.end).toBe('inspect');
+  });
+
+  it('is on the machine of the node if the cluster is not local', () => {
+    const screen = new Screen(HEALTHY, { mayAct: false });
+    screen.press('l');
+    expect(screen.lastLine).toBe('On the machine of node1: journalctl -u raft -n 100');
+    screen.press('i');
+    expect(screen.lastLine).toBe('On the machine of node1: raft log inspect /var/lib/raft');
+  });
+
+  it('has other names for a member of etcd', () => {
+    const system = { title: 'etcd 3.5.30', answers: [] };
+    const screen = new Screen({ ...HEALTHY, system }, { mayAct: false });
+    screen.press('l');
+    expect(screen.lastLine).toBe('On the machine of node1: journalctl -u etcd -n 100');
+    screen.press('i');
+    expect(screen.lastLine).toBe('On the machine of node1: raft log inspect /var/lib/etcd');
+  });
+});
+
+it('counts the problems that a low screen hides', () => {
+  expect(new Screen(MAJORITY_LOST, { columns: 40, rows: 12 }).lastLine).toContain('! 1 more problem');
+  expect(new Screen(HEALTHY, { columns: 40, rows: 12 }).lastLine).not.toContain('!');
+});
+
+it('names the system that runs there, and says how many lanes a low screen has', () => {
+  const system = { title: 'etcd 3.5.21', answers: [] };
+  expect(new Screen({ ...HEALTHY, system }).lines[0]).toMatch(/^etcd 3\.5\.21 +14:03:12$/);
+  expect(new Screen(HEALTHY, { columns: 60, rows: 10 }).text).toContain('2 of 3 nodes');
+});
+
+it('zooms the lanes with + and -', () => {
+  const screen = new Screen(HEALTHY);
+  expect(screen.text).toContain('1 s a column');
+  screen.press('--');
+  expect(screen.text).toContain('5 s a column');
+  screen.press('+');
+  expect(screen.text).toContain('2 s a column');
+  screen.press('+++++-');
+  expect(screen.text).toContain('2 s a column');
+});
+
+it('shows a result until the next key, or until it was there for some seconds', () => {
+  const screen = new Screen(HEALTHY);
+  screen.tell({ type: 'acted', text: 'node3 is running.', isFailure: false });
+  const { message } = screen.state;
+  expect(screen.lastLine).toBe('node3 is running.');
+  screen.press('s');
+  screen.tell({ type: 'read', message });
+  expect(screen.lastLine).toBe('Sorted by lag.');
+  screen.tell({ type: 'read', message: screen.state.message });
+  expect(screen.lastLine).toContain('? help');
+});
+
+it('freezes and goes on with p or Space', () => {
+  const screen = new Screen(HEALTHY);
+  screen.press('p');
+  expect(screen.lastLine).toBe('Frozen at 14:03:12: p goes on');
+  screen.press(' ');
+  expect(screen.state.isPaused).toBe(false);
+});
+
+it('ends with q, and with Ctrl-C wherever one is', () => {
+  const quit = new Screen(HEALTHY);
+  quit.press('q');
+  expect(quit.state.end).toBe('quit');
+  for (const keys of ['', '?', 'K', '<enter>']) {
+    const screen = new Screen(HEALTHY);
+    screen.press(`${keys}<ctrl-c>`);
+    expect(screen.state.end).toBe('interrupted');
+  }
+});

@@ -1,0 +1,45 @@
+import { describe, expect, it } from 'vitest';
+import { encodeFrames } from '../../../src/logfmt/frame.ts';
+import { entriesOf } from '../../inspect/entries.ts';
+import { TempDir } from '../../inspect/temp-dir.ts';
+import { Inspected } from './inspected.ts';
+
+async function inspected(dir: TempDir, text: string, columns: number): Promise<Inspected> {
+  const path = await dir.write('a.log', encodeFrames(entriesOf([[1, { session: 1, sequence: 1, text }]])));
+  return Inspected.open(path, { columns, rows: 24 });
+}
+
+describe('the list', () => {
+  it('has more than half of 120 columns for the commands', async () => {
+    await using dir = await TempDir.make();
+    const screen = await inspected(dir, `put k ${'v'.repeat(200)}`, 120);
+    const [, heading = '', row = ''] = screen.frame.split('\n');
+    expect(heading).toHaveLength(heading.indexOf('command') + 'command'.length);
+    expect(heading.indexOf('command')).toBeLessThan(60);
+    expect(row).toHaveLength(120);
+    screen.close();
+  });
+
+  it('shows long commands to their end, half a screen at a time', async () => {
+    await using dir = await TempDir.make();
+    const screen = await inspected(dir, `put k ${'a'.repeat(1000)}END`, 80);
+    await screen.press('<right>');
+    expect(screen.frame).toContain('command from column 41 (←)');
+    await screen.press('<right>'.repeat(50));
+    expect(screen.frame).toMatch(/a+END"$/m);
+    await screen.press('<left>'.repeat(50));
+    expect(screen.frame).toContain('put "k" = "aaa');
+    screen.close();
+  });
+});
+
+it('the detail has JSON indented, unless the user wants the bytes', async () => {
+  await using dir = await TempDir.make();
+  const screen = await inspected(dir, JSON.stringify({ op: 'put', key: 'k', value: '{"a":{"b":1}}' }), 80);
+  expect(screen.frame).toMatch(/^k:\n\{\n {2}"a": \{\n {4}"b": 1\n/m);
+  await screen.press('x');
+  expect(screen.frame).toMatch(/^00000000 {2}/m);
+  await screen.press('x');
+  expect(screen.frame).toMatch(/^k:$/m);
+  screen.close();
+});

@@ -1,0 +1,81 @@
+import { execFileSync, spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { requirePresent } from '../../../src/lib/assert.ts';
+import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
+import { watchCluster } from '../../../src/operate/monitor/watch-cluster.ts';
+import { eventually } from '../../support/eventually.ts';
+import { RealCluster } from '../../support/real-cluster.ts';
+
+const DEPLOY = join(import.meta.dirname, '../../../deploy/prometheus');
+
+/** Debian has it in its package `prometheus`. */
+const hasPromtool = spawnSync('promtool', ['--version']).status === 0;
+
+/** The first overview that is as wanted. */
+async function shown(
+  overviews: AsyncIterator<ClusterOverview>,
+  isWanted: (overview: ClusterOverview) => boolean,
+): Promise<ClusterOverview> {
+  return eventually('the overview is as wanted', async () => {
+    const { value } = await overviews.next();
+    return isWanted(value) ? value : undefined;
+  });
+}
+
+describe('the overview of three real nodes', () => {
+  it('names what is wrong as faults come and go, and none of them once all is well', async () => {
+    const cluster = await RealCluster.start(3);
+    const leader = await cluster.leader();
+    const servers = cluster.nodes.map(({ url }) => url);
+    const options = { servers, cluster: undefined, credentials: undefined };
+    const overviews = watchCluster({ ...options, intervalMs: 100 });
+    onTestFinished(() => void overviews.return(undefined));
+    const first = (code: string) => shown(overviews, ({ problems }) => problems[0]?.code === code);
+    const healthy = await shown(overviews, ({ toleratedFailures }) => toleratedFailures === 1);
+    expect(healthy).toMatchObject({ leader: leader.id, canWrite: true });
+
+    leader.process.kill('SIGSTOP');
+    const paused = await first('node-paused');
+    expect(paused.problems[0]?.message).toContain(
+      `${leader.name}, the previous leader, accepts connections, but does not answer`,
+    );
+    leader.process.kill('SIGCONT');
+    await cluster.leader();
+
+    await cluster.kill(leader);
+    expect((await first('node-down')).problems[0]?.nodes).toEqual([leader.name]);
+    expect(await shown(overviews, ({ canWrite }) => canWrite)).toMatchObject({ toleratedFailures: 0 });
+
+    const other = requirePresent(cluster.running()[0], 'a node that runs');
+    await cluster.kill(other);
+    expect(await first('no-quorum')).toMatchObject({ leader: null, canWrite: false });
+
+    cluster.restart(leader);
+    cluster.restart(other);
+    const whole = await shown(overviews, ({ toleratedFailures }) => toleratedFailures === 1);
+    expect(whole.problems.map(({ code }) => code)).not.toContain('node-down');
+  });
+});
+
+describe.skipIf(!hasPromtool)('what Prometheus is given', () => {
+  it('are metrics in its format, by its conventions', async () => {
+    const cluster = await RealCluster.start(1);
+    const text = await (await fetch(`${cluster.nodes[0]?.url}/metrics`)).text();
+
+    expect(text).toContain('\nraft_is_leader 1\n');
+    expect(execFileSync('promtool', ['check', 'metrics'], { input: text, encoding: 'utf8' })).toBe('');
+  });
+
+  it('are alert rules that fire when they should', () => {
+    const { status, stdout } = spawnSync(
+      'promtool',
+      ['test', 'rules', join(DEPLOY, 'raft-alerts.test.yml')],
+      {
+        encoding: 'utf8',
+      },
+    );
+
+    expect({ status, stdout }).toMatchObject({ status: 0 });
+  });
+});

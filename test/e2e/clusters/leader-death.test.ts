@@ -1,0 +1,36 @@
+import { expect, it } from 'vitest';
+import { Counters } from '../../support/counters.ts';
+import { RealCluster } from '../../support/real-cluster.ts';
+import { scaled } from '../../support/scale.ts';
+
+const CLIENTS = 4;
+const NODES = scaled(3, 5);
+
+/** How often the leader is killed, and the writes acknowledged before each time. */
+const ROUNDS = scaled(3, 20);
+const WRITES = 100;
+
+it('a cluster loses no write and applies none twice while its leader is killed again and again', async () => {
+  const cluster = await RealCluster.start(NODES);
+  const counters = Counters.start(
+    cluster,
+    CLIENTS,
+    cluster.nodes.map(({ url }) => url),
+  );
+  for (let round = 0; round < ROUNDS; round++) {
+    await counters.more(WRITES);
+    const leader = await cluster.leader();
+    await cluster.kill(leader);
+    await counters.more(1);
+    cluster.restart(leader);
+  }
+  await counters.stop();
+  await cluster.settle();
+
+  expect(await counters.total()).toBe(counters.acknowledged);
+  const { commands, repeated } = await counters.copies();
+  expect(commands).toBe(counters.acknowledged);
+  // Requests that died with a leader were sent again.
+  expect(repeated).toBeGreaterThan(0);
+  await cluster.expectEqualLogs();
+});

@@ -1,0 +1,53 @@
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
+import { TestCluster } from './cluster-runner.ts';
+
+it('a cluster starts without the node whose certificate has expired, and says what helps', async () => {
+  await using cluster = await TestCluster.create();
+  await cluster.do('cluster up -n 3 --tls --base-port 0 --detach', 'cluster down');
+  const tls = join(cluster.dir, 'tls');
+  const expire = async (node: string) => {
+    const { id } = await cluster.node(node);
+    const expired = { name: id, role: 'peer', hosts: [], days: -0.01 } as const;
+    await CertificateAuthority.open(tls).issueFile(`node-${id}`, expired);
+  };
+  await expire('node3');
+  const why =
+    /node3 runs, but cannot take part\. .*: its certificate has expired, by the clock of this machine \(\S+\)\.\n.*\n {2}raft tls renew \S+tls /;
+
+  expect(await cluster.run('cluster', 'up', '--detach')).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/^node3 +no answer /m),
+    stderr: expect.stringMatching(why),
+  });
+  await cluster.do('kv put color blue', 'cluster stop node3');
+  expect(await cluster.run('cluster', 'start', 'node3')).toMatchObject({
+    code: 69,
+    stderr: expect.stringMatching(why),
+  });
+
+  const { stdout } = await cluster.run('status');
+  expect(stdout).toContain(`its certificate has expired.\n  raft tls renew ${tls}\n`);
+  expect(stdout).not.toContain('config add');
+
+  await cluster.do('cluster down');
+  await expire('node2');
+  expect(await cluster.run('cluster', 'up', '--detach')).toMatchObject({
+    code: 69,
+    stderr: expect.stringMatching(/^Error: node2 runs, but cannot take part\. .*\n.*\n {2}raft tls renew /),
+  });
+});
+
+it('a cluster starts without the node that has lost its data, and does not call it a follower', async () => {
+  await using cluster = await TestCluster.up(3);
+  await cluster.do('kv put color blue', 'cluster down');
+  await rm((await cluster.node('node2')).dataDir, { recursive: true });
+
+  expect(await cluster.run('cluster', 'up', '--detach')).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/^node2 +stopped +- /m),
+    stderr: expect.stringMatching(/^node2 ended with exit code 65 .*\n.*node2 is empty, but/),
+  });
+});

@@ -1,0 +1,164 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { NodeStatus } from '../../../src/client/protocol/schema.ts';
+import { parseNodeStatus } from '../../../src/client/survey.ts';
+import { requirePresent } from '../../../src/lib/assert.ts';
+import { readCluster } from '../../../src/operate/local/cluster-file.ts';
+import type { Cluster, ClusterNode } from '../../../src/operate/local/cluster-format.ts';
+import { findNodeProcess, type NodeProcess } from '../../../src/operate/local/node-process.ts';
+import { createSystemProcessTable } from '../../../src/raft/processes.ts';
+import { type Ended, patient, type RunningCommand, raft, startRaft, temporaryDirectory } from './runner.ts';
+
+const POLL_MS = 20;
+/** Ends a test that hangs. */
+const WAIT_MS = 60_000;
+
+/** A cluster in a temporary directory. The test changes it with commands, and checks files and nodes. */
+export class TestCluster {
+  readonly dir: string;
+  readonly #remove: () => Promise<void>;
+  readonly #started: RunningCommand[] = [];
+
+  private constructor(dir: string, remove: () => Promise<void>) {
+    this.dir = dir;
+    this.#remove = remove;
+  }
+
+  /** A directory for a cluster that the test starts itself. */
+  static async create(name = 'cluster'): Promise<TestCluster> {
+    const { path, remove } = await temporaryDirectory();
+    return new TestCluster(join(path, name), remove);
+  }
+
+  /** A running cluster of `size` nodes, detached. */
+  static async up(size: number): Promise<TestCluster> {
+    const cluster = await TestCluster.create();
+    const up = await cluster.run('cluster', 'up', '-n', String(size), '--base-port', '0', '--detach');
+    if (up.code === 0) return cluster;
+    await cluster[Symbol.asyncDispose]();
+    throw new Error(`The cluster did not start: ${up.stderr}`);
+  }
+
+  /** Runs a command on this cluster to its end. */
+  run(...args: readonly string[]): Promise<Ended> {
+    return raft([...patient(args), '--dir', this.dir]);
+  }
+
+  /** Runs commands one after the other. Rejects if one fails. */
+  async do(...commands: readonly string[]): Promise<void> {
+    for (const command of commands) {
+      const { code, stdout, stderr } = await this.run(...command.split(' '));
+      if (code !== 0) throw new Error(`raft ${command} ended with ${code}: ${stdout}${stderr}`);
+    }
+  }
+
+  /** Starts a command on this cluster, as the leader of its process group. */
+  start(...args: readonly string[]): RunningCommand {
+    const command = startRaft([...args, '--dir', this.dir], { group: 'own' });
+    this.#started.push(command);
+    return command;
+  }
+
+  async read(): Promise<Cluster> {
+    return requirePresent(await readCluster(this.dir), 'the cluster of the test');
+  }
+
+  async node(name: string): Promise<ClusterNode> {
+    return requirePresent(
+      (await this.read()).nodes.find((node) => node.name === name),
+      name,
+    );
+  }
+
+  async process(name: string): Promise<NodeProcess> {
+    return findNodeProcess(await this.node(name));
+  }
+
+  /** What a node reports over HTTP; undefined if it does not answer. */
+  async status(name: string): Promise<NodeStatus | undefined> {
+    const { url } = await this.node(name);
+    const status: unknown = await fetch(`${url}/raft/status`).then(
+      (response) => response.json(),
+      () => undefined,
+    );
+    return parseNodeStatus(status);
+  }
+
+  /** Waits for a leader with a majority, and returns its status. */
+  async leader(): Promise<NodeStatus> {
+    let leader: NodeStatus | undefined;
+    await eventually('a node leads', async () => {
+      leader = (await this.#statuses())
+        .filter(({ role, members }) => {
+          const heard = members.filter(({ isHeard }) => isHeard);
+          return role === 'leader' && heard.length * 2 > members.length;
+        })
+        .sort((one, other) => other.term - one.term)[0];
+      return leader !== undefined;
+    });
+    return requirePresent(leader, 'a leader');
+  }
+
+  /** Sends SIGKILL to a node, and waits until it is gone. */
+  async kill(name: string): Promise<void> {
+    const found = await this.process(name);
+    if (found.state === 'stopped') throw new Error(`${name} does not run`);
+    await end([found.identity.pid]);
+  }
+
+  /** The pids of the nodes that run or are paused now. */
+  async pids(): Promise<readonly number[]> {
+    const cluster = await readCluster(this.dir);
+    const processes = await Promise.all((cluster?.nodes ?? []).map((node) => findNodeProcess(node)));
+    return processes.flatMap((process) => (process.state === 'stopped' ? [] : [process.identity.pid]));
+  }
+
+  /** What a node has printed. */
+  async output(name: string): Promise<string> {
+    return readFile((await this.node(name)).output, 'utf8');
+  }
+
+  /** Kills all processes and removes the directory. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const { child, ended } of this.#started) {
+      child.kill('SIGKILL');
+      await ended;
+    }
+    await end(await this.pids().catch(() => []));
+    await this.#remove();
+  }
+
+  /** The statuses of the running nodes. A paused one would not answer. */
+  async #statuses(): Promise<readonly NodeStatus[]> {
+    const statuses = (await this.read()).nodes.map(async ({ name }) =>
+      (await this.process(name)).state === 'running' ? this.status(name) : undefined,
+    );
+    return (await Promise.all(statuses)).filter((status) => status !== undefined);
+  }
+}
+
+/** Kills processes, and waits until they are gone. */
+async function end(pids: readonly number[]): Promise<void> {
+  for (const pid of pids) if (!areGone([pid])) process.kill(pid, 'SIGKILL');
+  await eventually('the processes have ended', async () => areGone(pids));
+}
+
+/** Waits until `condition` holds. Rejects with `what` if it does not within a minute. */
+export async function eventually(what: string, condition: () => Promise<boolean>): Promise<void> {
+  const deadlineMs = performance.now() + WAIT_MS;
+  while (!(await condition())) {
+    if (performance.now() > deadlineMs) throw new Error(`This did not come true: ${what}`);
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+  }
+}
+
+/** Whether no process has any of these pids. */
+export function areGone(pids: readonly number[]): boolean {
+  const processes = createSystemProcessTable();
+  return pids.every((pid) => processes.find(pid) === undefined);
+}
+
+/** Sends SIGINT to the command's process group, like a terminal at Ctrl-C. */
+export function pressControlC(command: RunningCommand): void {
+  process.kill(-requirePresent(command.child.pid, 'the pid of the command'), 'SIGINT');
+}

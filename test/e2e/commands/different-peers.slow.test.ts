@@ -1,0 +1,38 @@
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
+import { patient, raft, startRaft, temporaryDirectory } from './runner.ts';
+
+it('new nodes that agree on --peers form their cluster, and the one with others ends and can be corrected', async () => {
+  const directory = await temporaryDirectory();
+  const ports = await findFreePorts(4);
+  const [one = '', two = '', three = '', four = ''] = ports.map(
+    (port, at) => `${at + 1}=http://127.0.0.1:${port}`,
+  );
+  const dirOf = (id: string) => join(directory.path, id);
+  const start = (id: string, ...peers: readonly string[]) =>
+    startRaft(['node', 'run', '--id', id, '--data-dir', dirOf(id), '--peers', peers.join()]);
+  const right = [start('1', one, two, three), start('2', one, two, three)];
+  const wrong = start('3', one, two, three, four);
+  onTestFinished(async () => {
+    for (const { child } of right) child.kill('SIGKILL');
+    await Promise.all(right.map(({ ended }) => ended));
+    await directory.remove();
+  });
+
+  const put = patient(['kv', 'put', 'color', 'blue', '--server', one.slice(2)]);
+  await right[0]?.line(/ listens on /);
+  expect(await raft(put)).toMatchObject({ code: 0 });
+  expect(await wrong.ended).toMatchObject({
+    code: 78,
+    stderr: expect.stringContaining(`the members differ: only this node has ${four}.`),
+  });
+
+  const unused = await start('3', one, two, three).ended;
+  expect(unused).toMatchObject({ code: 78, stderr: expect.stringContaining(`  rm -r ${dirOf('3')}   #`) });
+  await rm(dirOf('3'), { recursive: true });
+  const corrected = start('3', one, two, three);
+  right.push(corrected);
+  await corrected.line(/ is the leader of term /);
+});

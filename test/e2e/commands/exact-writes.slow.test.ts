@@ -1,0 +1,115 @@
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { writeFile } from 'node:fs/promises';
+import { type AddressInfo, connect, createServer } from 'node:net';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { createClient } from '../../../src/client/client.ts';
+import type { RaftClient } from '../../../src/client/client-types.ts';
+import { LIST_ITEMS_MAX } from '../../../src/lib/limits.ts';
+import { THIS_PROGRAM } from '../../support/real-cluster.ts';
+import { TestCluster } from './cluster-runner.ts';
+import { raft } from './runner.ts';
+
+let cluster: TestCluster;
+let client: RaftClient;
+let url: string;
+
+beforeAll(async () => {
+  cluster = await TestCluster.up(1);
+  ({ url } = await cluster.node('node1'));
+  client = createClient({ servers: url, timeoutMs: 60_000 });
+});
+
+afterAll(async () => {
+  client.close();
+  await cluster[Symbol.asyncDispose]();
+});
+
+function put(keys: readonly string[], value: string) {
+  return client.transaction({ changes: keys.map((key) => ({ op: 'put', key, value })) });
+}
+
+async function get(key: string): Promise<string> {
+  return (await fetch(`${url}/kv/${key}`)).text();
+}
+
+/** A proxy to the node, which calls `before` before it passes on any bytes of a client. */
+async function startProxy(before: () => Promise<unknown>): Promise<string> {
+  const server = createServer(async (socket) => {
+    const node = connect(Number(new URL(url).port), '127.0.0.1').on('error', () => socket.destroy());
+    node.pipe(socket.on('error', () => {}));
+    try {
+      for await (const bytes of socket) await before().then(() => node.write(bytes));
+    } catch {
+      // The command has exited.
+    }
+    node.destroy();
+  }).listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+describe('a restore of keys', () => {
+  const accounts = Array.from({ length: LIST_ITEMS_MAX + 1 }, (_, i) => `account/${1_000 + i}`);
+  const file = () => join(cluster.dir, 'saved.snapshot');
+  const restore = (...flags: readonly string[]) =>
+    raft(['snapshot', 'restore', file(), '--timeout', '60', ...flags], { env: { TZ: 'AAA-2' } });
+
+  beforeAll(async () => {
+    await put(accounts, '0');
+    await cluster.do(`snapshot save ${file()} --timeout 60`);
+  });
+
+  it('compares them with one state, while transactions change the first and the last', async () => {
+    let round = 0;
+    const proxy = await startProxy(() => put(['account/1000', 'account/2000'], String(++round)));
+
+    const { stdout } = await restore('--prefix', 'account/', '--to', proxy, '--dry-run', '--json');
+
+    const [first, last] = JSON.parse(stdout).changes;
+    expect(last).toEqual({ ...first, key: 'account/2000' });
+  });
+
+  it('warns how many keys an empty prefix deletes, and names the time zone', async () => {
+    await put(['new/1', 'new/2'], '1');
+
+    expect(await restore('--prefix', '', '--to', url)).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/Restored .* of [\d-]+ [\d:]+ \+02:00, /),
+      stderr: 'Warning: The empty prefix selects all keys. The restore will delete 2 keys.\n',
+    });
+  });
+});
+
+describe('a transaction from flags', () => {
+  /** Runs a script in which `txn` is the command, and the file `input` has a text. */
+  async function shell(script: string, input: string) {
+    await writeFile(join(cluster.dir, 'input'), input);
+    const txn = `txn() { "${process.execPath}" "${THIS_PROGRAM}" kv txn --timeout 60 --server ${url} "$@"; }`;
+    return promisify(execFile)('sh', ['-c', `${txn}; ${script}`], { cwd: cluster.dir });
+  }
+
+  const JSON_LINE = '{"conditions":[{"key":"absent","exists":true}],"changes":[]}\n';
+
+  it.each([JSON_LINE, 'value("a") = "1"\n\nput b 2\n\n'])(
+    'is refused beside the unread file %j',
+    async (input) => {
+      await expect(shell('txn --put refused=1 < input', input)).rejects.toMatchObject({ code: 2 });
+    },
+  );
+
+  it('leaves the input of a loop alone', async () => {
+    await shell('while read -r line; do txn --put "line=$line" || exit; done < input', `one\n${JSON_LINE}`);
+    expect(await get('line')).toBe(JSON_LINE.trim());
+  });
+
+  it('reports no change if it has none, and leaves a pipe alone', async () => {
+    expect(await shell('cat input | { txn --if-absent absent; cat; }', 'kept')).toEqual({
+      stdout: expect.stringMatching(/^All conditions hold at index \d+. Nothing was changed.\nkept$/),
+      stderr: expect.stringContaining('Standard input is not read.'),
+    });
+  });
+});

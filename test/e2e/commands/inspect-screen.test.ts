@@ -1,0 +1,109 @@
+import { describe, expect, it } from 'vitest';
+import { fixturePath } from '../../logfmt/logs.ts';
+import { at, damagedLog, inspect, RESTORED } from './inspect-terminal.ts';
+
+/** What the terminal was asked to put on the clipboard. */
+function copiedIn({ raw }: { readonly raw: string }): string | undefined {
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: It is a control sequence.
+  const [, base64] = /\u001b\]52;c;([^\u0007]*)\u0007/.exec(raw) ?? [];
+  return base64 && Buffer.from(base64, 'base64').toString();
+}
+
+describe('raft log inspect on a terminal of 80x24', () => {
+  it('shows the log at once, takes keys, and gives the terminal back', async () => {
+    const terminal = inspect(damagedLog());
+    await terminal.shows(/299 entries, 1 damage$/m);
+    await terminal.shows(/noop/);
+    // Anything on the last line would have the screen scroll.
+    expect(terminal.lines.at(-1)).toBe('');
+    expect(terminal.lines.at(-2)).toMatch(/^row 1 of 300/);
+
+    for (const [keys, shown] of [
+      ['jj', at(3)],
+      ['\u001b[A', at(2)],
+      ['\u001b[B', at(3)],
+      ['g', at(1)],
+      ['\u001b[6~', at(10)],
+      ['\u001b[5~', at(1)],
+      [' ', at(10)],
+      ['b', at(1)],
+      ['\u001b[F', at(300)],
+      ['\u001b[H', at(1)],
+      ['G', at(300)],
+      [':222\r', at(222)],
+      ['T', at(201)],
+      ['E', />.*!! checksum-mismatch/],
+      ['t', at(201)],
+      ['/key27[0-9]\r', at(270)],
+      ['n', at(271)],
+      ['N', at(270)],
+      ['m', /marked/],
+      ['@0\r', at(1)],
+      ["''", at(270)],
+      ['?', /other keys go back/],
+      ['z', at(270)],
+      ['&key1\\d9 \r', /10 of 299 entries, 1 damage$/m],
+      ['&\r', /^\S+ +299 entries, 1 damage$/m],
+      ['f', /following/],
+    ] as const) {
+      terminal.type(keys);
+      await terminal.shows(shown);
+    }
+    terminal.type('q');
+
+    expect(await terminal.left()).toMatchObject({ ...RESTORED, code: 0 });
+  });
+
+  it('shows bytes, text and the key-value state of an entry; Ctrl-C leaves it too', async () => {
+    const terminal = inspect(damagedLog());
+    await terminal.shows(at(1));
+    terminal.type(':7\r');
+    await terminal.shows(/key-value: put "key7" = "value"/);
+    terminal.type('y');
+    await terminal.shows(/^Copied 5 characters: the value of key7 /m);
+    expect(copiedIn(terminal)).toBe('value');
+    expect(terminal.text).toMatch(/CRC \d+\.\.\d+ [0-9a-f]{8} ok/);
+    expect(terminal.text).toMatch(/^[0-9a-f]{8} {2}.*\.put key7$/m);
+    terminal.type('\r');
+    await terminal.shows((text) => text.includes('put "key7"') && !/index +term/.test(text));
+    terminal.type('x');
+    await terminal.shows(/^put key7 value$/m);
+    terminal.type('s');
+    await terminal.shows(/after index 7: 6 keys [\s\S]*new "key7" = "value"[\s\S]*\* key7 = value/);
+    terminal.type('s');
+    await terminal.shows((text) => /^put key7 value$/m.test(text) && !text.includes('after index'));
+    terminal.type('\r');
+    await terminal.shows(at(7));
+    terminal.type('\u0003');
+
+    expect(await terminal.left()).toMatchObject({ ...RESTORED, code: 130 });
+  });
+
+  it('tells what happened to a key, and goes from change to change', async () => {
+    const terminal = inspect(fixturePath('etcd/kubernetes'));
+    await terminal.shows(/61 entries, no damage$/m);
+    for (const [keys, shown] of [
+      [
+        ':12\r',
+        /^created: Pod, nginx:1.25, Pending\nno earlier change in the log {3}next \(c\): index 13, <1 s after$/m,
+      ],
+      [
+        ']',
+        /^phase: Pending -> Running\nprevious change \(C\): index 12, <1 s before {3}next \(c\): index 28/m,
+      ],
+      ['c', /^DELETED\nprevious change \(C\): index 13, ~3.5 s before {3}no later change$/m],
+      ['c', /^No later change of this key in the log\.$/m],
+      ['C', at(13)],
+      ['[', at(12)],
+      [':26\r', /^not changed: its condition was false$/m],
+      [':1999-01-01\r', at(1)],
+      [':5\rc', /^This row changes no key\.$/m],
+    ] as const) {
+      terminal.type(keys);
+      await terminal.shows(shown);
+    }
+    terminal.type('q');
+
+    expect(await terminal.left()).toMatchObject({ ...RESTORED, code: 0 });
+  });
+});

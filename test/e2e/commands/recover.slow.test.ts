@@ -1,0 +1,76 @@
+import { cp, readFile, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { createLog } from '../../support/survivor-log.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { eventually, TestCluster } from './cluster-runner.ts';
+import { raft } from './runner.ts';
+
+it('a cluster that has lost two of three disks goes on with the third, and without the old nodes', async () => {
+  const cluster = await TestCluster.up(3);
+  onTestFinished(() => cluster[Symbol.asyncDispose]());
+  await cluster.do('kv put color blue', 'cluster down');
+  const refused = await cluster.run('recover', 'apply');
+  expect(refused).toMatchObject({ code: 3, stderr: expect.stringContaining('are a majority') });
+
+  for (const name of ['node1', 'node3']) await rm((await cluster.node(name)).dataDir, { recursive: true });
+  const plan = await cluster.run('recover', 'plan', '--json');
+  expect(JSON.parse(plan.stdout)).toMatchObject({ startFrom: 'node2', isMajority: false });
+  await cluster.do('recover apply', 'cluster start');
+  expect(await cluster.run('kv', 'get', 'color')).toMatchObject({ code: 0, stdout: 'blue' });
+  // `cluster start` does not wait until the empty nodes have joined.
+  await eventually('all three vote', async () => {
+    const { members } = await cluster.leader();
+    return members.filter(({ part }) => part === 'voter').length === 3;
+  });
+  await cluster.do('kv put color green', 'cluster kill node2', 'kv put color red');
+  expect(await cluster.run('kv', 'get', 'color')).toMatchObject({ code: 0, stdout: 'red' });
+});
+
+it('a damaged log and an old copy cost nothing: the plan names the commands that bring back a majority', async () => {
+  const cluster = await TestCluster.up(3);
+  onTestFinished(() => cluster[Symbol.asyncDispose]());
+  const [damaged, old] = [(await cluster.node('node1')).dataDir, (await cluster.node('node2')).dataDir];
+  await cluster.do('kv put color blue', 'cluster stop node2');
+  await cp(old, `${old}.copy`, { recursive: true });
+  await cluster.do('cluster start node2', 'kv put color green', 'kv put size big', 'cluster down');
+  await rm(old, { recursive: true });
+  await cp(`${old}.copy`, old, { recursive: true });
+  const log = join(damaged, 'log', '00000000000000000001.log');
+  const bytes = await readFile(log);
+  const at = bytes.indexOf('green');
+  bytes[at] = (bytes[at] ?? 0) ^ 1;
+  await writeFile(log, bytes);
+
+  expect(await cluster.run('recover', 'apply')).toMatchObject({
+    code: 3,
+    stderr: expect.stringContaining('can be repaired'),
+  });
+  expect(await cluster.run('recover', 'apply', 'node1', '--force')).toMatchObject({
+    code: 65,
+    stderr: expect.stringContaining('Nothing was changed'),
+  });
+  const { stdout } = await cluster.run('recover', 'plan');
+  const next = stdout.slice(stdout.indexOf('Next:')).match(/(?<=^ {2}raft ).*/gm) ?? [];
+  expect(next).toHaveLength(4);
+  for (const command of next) expect(await raft(command.split(' '))).toMatchObject({ code: 0 });
+
+  expect(await cluster.run('kv', 'get', 'color')).toMatchObject({ code: 0, stdout: 'green' });
+  expect((await cluster.leader()).members.map(({ part }) => part)).toEqual(['voter', 'voter', 'voter']);
+});
+
+it('logs that contradict each other are recovered only with --force', async () => {
+  const parent = temporaryDirectory();
+  await createLog(parent, '1', [1, 3, 3, 3], 4);
+  await createLog(parent, '2', [1, 2, 2], 3);
+  const directories = ['1', '2'].map((name) => join(parent, name));
+
+  const plan = await raft(['recover', 'plan', ...directories]);
+  expect(plan.stdout).toContain('The logs contradict each other.');
+  expect(plan.stdout).not.toContain('All acknowledged writes');
+  expect(await raft(['recover', 'apply', ...directories])).toMatchObject({
+    code: 3,
+    stderr: expect.stringContaining('The logs contradict each other'),
+  });
+  expect(await raft(['recover', 'apply', ...directories, '--force'])).toMatchObject({ code: 0 });
+});

@@ -1,0 +1,53 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
+import { eventually, TestCluster } from './cluster-runner.ts';
+import { raft, startRaft, temporaryDirectory } from './runner.ts';
+
+it('a node of a local cluster that has lost its data rejoins with one command', async () => {
+  await using cluster = await TestCluster.up(3);
+  await cluster.do('kv put color blue');
+  const { dataDir } = await cluster.node('node3');
+  await cluster.kill('node3');
+  rmSync(dataDir, { recursive: true });
+  expect(await cluster.run('cluster', 'start', 'node3')).toMatchObject({
+    code: 65,
+    stderr: expect.stringContaining('raft node rejoin --data-dir'),
+  });
+
+  await cluster.do('node rejoin node3');
+
+  const { members } = await cluster.leader();
+  expect(members.map(({ part }) => part)).toEqual(['voter', 'voter', 'voter']);
+  await cluster.do('cluster stop node3', 'cluster start node3');
+  await eventually(
+    'it is up to date',
+    async () => (await cluster.status('node3'))?.lastApplied === (await cluster.leader()).lastApplied,
+  );
+  expect((await cluster.run('kv', 'get', 'color')).stdout).toBe('blue');
+});
+
+it('a removed node prints the command that adds it again', async () => {
+  const { path, remove } = await temporaryDirectory();
+  onTestFinished(remove);
+  const [first, second] = (await findFreePorts(2)).map((port) => `http://127.0.0.1:${port}`);
+  const start = async (id: string) => {
+    const place = ['--id', id, '--data-dir', join(path, id), '--peers', `1=${first},2=${second}`];
+    const node = startRaft(['node', 'run', ...place]);
+    onTestFinished(() => void node.child.kill('SIGKILL'));
+    await node.line(/ listens on /);
+    return node;
+  };
+  const [, removed] = [await start('1'), await start('2')];
+  const servers = ['--server', `${first},${second}`, '--timeout', '60'];
+  expect(await raft(['config', 'remove', '2', '--force', ...servers])).toMatchObject({ code: 0 });
+  const { code, stdout } = await removed.ended;
+  expect(code).toBe(0);
+
+  const [, command = ''] = /To add it again: raft (.*)$/m.exec(stdout) ?? [];
+  const again = startRaft(command.split(' '));
+  await again.line(/this node is now a voter/);
+  again.child.kill('SIGTERM');
+  expect((await again.ended).code).toBe(0);
+});

@@ -1,0 +1,87 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { encodeFrames } from '../../../src/logfmt/frame.ts';
+import { entriesOf } from '../../inspect/entries.ts';
+import { PtyTerminal } from '../../support/pty-terminal.ts';
+import { raft, startNode, type TestNode, temporaryDirectory } from './runner.ts';
+
+const KEY = 'evil\u001b[2J';
+const VALUE = '\u001b[31mred\nx\ty\u009b1A';
+
+let directory: Awaited<ReturnType<typeof temporaryDirectory>>;
+let kv: TestNode;
+let echo: TestNode;
+
+/** Two clusters of one node, with a name that would clear the screen. */
+beforeAll(async () => {
+  directory = await temporaryDirectory();
+  const start = (machine: string) =>
+    startNode(join(directory.path, machine), '--machine', machine, '--name', 'node\u001b[2J');
+  [kv, echo] = await Promise.all([start('kv'), start('echo')]);
+  expect(await kv.run('kv', 'put', KEY, VALUE)).toMatchObject({ code: 0 });
+});
+
+afterAll(async () => {
+  for (const node of [kv, echo]) await node.stop('SIGKILL');
+  await directory.remove();
+});
+
+/** The output of a command on a terminal. */
+async function onTerminal(...args: readonly string[]): Promise<string> {
+  const terminal = new PtyTerminal(args, { columns: 200, rows: 60 });
+  try {
+    const { text } = await terminal.left();
+    return text.slice(0, text.indexOf('ended with')).replaceAll('\r\n', '\n');
+  } finally {
+    terminal.close();
+  }
+}
+
+describe('keys and values with control characters', () => {
+  it('are replaced by dots on a terminal', async () => {
+    const server = ['--server', kv.url];
+
+    expect(await onTerminal('kv', 'list', ...server)).toBe('evil.[2J\t.[31mred.x.y.1A\n');
+    expect(await onTerminal('kv', 'watch', KEY, '--from', '1', '--count', '1', ...server)).toMatch(
+      /^Watching evil\.\[2J from .*\n\d+ put evil\.\[2J \.\[31mred\.x\.y\.1A\n$/,
+    );
+    // A single value keeps its line breaks.
+    expect(await onTerminal('kv', 'get', KEY, ...server)).toBe('.[31mred\nx\ty.1A\n');
+    expect(await onTerminal('kv', 'cas', KEY, 'other', 'new', ...server)).toMatch(
+      /^Error: Nothing was changed: the key "evil\.\[2J" is ".*red\\nx\\ty\.1A"\.\n$/,
+    );
+  });
+
+  it('are unchanged in a pipe', async () => {
+    expect((await kv.run('kv', 'list')).stdout).toBe(`${KEY}\t${VALUE}\n`);
+    expect((await kv.run('kv', 'get', 'no\u001b[2J')).stderr).toContain('"no\u001b[2J"');
+  });
+});
+
+describe('on a terminal', () => {
+  it('the response of a state machine has no control characters, and binary data is hexadecimal', async () => {
+    const file = join(directory.path, 'bytes');
+    writeFileSync(file, Buffer.from('1b5b324aff', 'hex'));
+
+    expect(await onTerminal('command', VALUE, '--server', echo.url)).toBe('.[31mred\nx\ty.1A\n');
+    expect(await onTerminal('command', '--file', file, '--server', echo.url)).toBe('0x1b5b324aff\n');
+    expect((await echo.run('command', VALUE)).stdout).toBe(`${VALUE}\n`);
+  });
+
+  it('an export has dots for control characters, but not in a pipe', async () => {
+    const log = join(directory.path, 'x.log');
+    writeFileSync(log, encodeFrames(entriesOf([[1, `put k ${VALUE}`]])));
+    const args = ['log', 'export', log, '--format', 'csv'];
+
+    expect(await onTerminal(...args)).not.toMatch(/(?![\n\t])\p{Cc}/u);
+    expect((await raft(args)).stdout).toContain('\u009b1A');
+  });
+
+  it('the name of a node has no control characters', async () => {
+    const shown = await onTerminal('status', '--server', kv.url);
+
+    expect(shown).toContain('node.[2J');
+    expect(shown).not.toContain('\u001b');
+  });
+});

@@ -1,0 +1,71 @@
+import { mkdir, symlink } from 'node:fs/promises';
+import { delimiter, join } from 'node:path';
+import { execa } from 'execa';
+import { expect, it } from 'vitest';
+import { blocksOf, ROOT, readDocument } from '../../docs/markdown.ts';
+import { raft, temporaryDirectory } from './runner.ts';
+
+/** A command of the tutorial, with the output that the tutorial shows for it, if any. */
+interface Step {
+  readonly line: string;
+  readonly output: string | undefined;
+}
+
+/** The commands. A text block shows the output of the command before it. */
+function stepsOf(markdown: string): readonly Step[] {
+  const blocks = blocksOf(markdown);
+  return blocks.flatMap(({ language, text }, at) => {
+    if (language !== 'sh') return [];
+    const lines = text.trimEnd().split('\n');
+    const next = blocks[at + 1];
+    const output = next?.language === 'text' ? next.text : undefined;
+    return lines.map((line, i) => ({ line, output: i === lines.length - 1 ? output : undefined }));
+  });
+}
+
+/** The lines of an output without what differs from run to run: numbers, the leader, and the widths of columns. */
+function linesOf(output: string): readonly string[] {
+  return output
+    .replaceAll(/\d+/g, '0')
+    .replaceAll(/\b(leader|follower)\b/g, 'role')
+    .replaceAll(/ +/g, ' ')
+    .trimEnd()
+    .split('\n')
+    .map((line) => line.trim());
+}
+
+it('docs/TUTORIAL.md works as it is typed', async () => {
+  const directory = await temporaryDirectory();
+  const bin = join(directory.path, 'bin');
+  const cwd = join(directory.path, 'work');
+  try {
+    await Promise.all([mkdir(bin), mkdir(cwd)]);
+    await symlink(join(ROOT, 'bin/run.js'), join(bin, 'raft'));
+    const env = { PATH: [bin, process.env.PATH].join(delimiter), HOME: directory.path };
+    const steps = stepsOf(readDocument('docs/TUTORIAL.md'));
+    expect(steps.length).toBeGreaterThan(10);
+    for (const { line, output } of steps) {
+      // The default ports may be in use.
+      const typed = line.replace('cluster up', 'cluster up --base-port 0');
+      const { all, exitCode } = await execa(typed, {
+        cwd,
+        env,
+        extendEnv: false,
+        shell: 'bash',
+        stdin: 'ignore',
+        all: true,
+        reject: false,
+      });
+      const [, documented = '0'] = /# exit code (\d+)/.exec(line) ?? [];
+      expect(exitCode, `${line}\n${all}`).toBe(Number(documented));
+      if (output === undefined) continue;
+      // A busy machine may have more to report.
+      expect(linesOf(all.replaceAll(`${cwd}/`, './')), line).toEqual(
+        expect.arrayContaining([...linesOf(output)]),
+      );
+    }
+  } finally {
+    await raft(['cluster', 'down'], { cwd });
+    await directory.remove();
+  }
+});

@@ -1,0 +1,60 @@
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { createLogSource } from '../../../../src/inspect/source/create-source.ts';
+import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
+import { EtcdEffects } from '../../../../src/inspect/systems/etcd/replay/effects.ts';
+import type { LogEntry } from '../../../../src/inspect/systems/foreign-entry.ts';
+import type { ForeignChange, ForeignEffect } from '../../../../src/inspect/systems/foreign-replay.ts';
+import { decodeUtf8 } from '../../../../src/lib/bytes.ts';
+
+const FIXTURES = join(import.meta.dirname, '../../../fixtures/etcd');
+
+async function entriesIn(name: string): Promise<readonly LogEntry[]> {
+  const entries: LogEntry[] = [];
+  for await (const { item } of createLogSource(await locateAnyLog(join(FIXTURES, name))).read())
+    if (item.type === 'entry' && item.isOverwritten !== true) entries.push(item.frame);
+  return entries;
+}
+
+/** What is said of an entry, and is not so. */
+function mistakesIn(told: ForeignEffect, truth: ForeignEffect): readonly string[] {
+  const wrong = told.changes.filter((change) => isWrong(change, truth)).map(({ key }) => `${key} is wrong`);
+  const missing = truth.changes
+    .filter(({ key }) => !told.changes.some((change) => change.covers?.(key) ?? change.key === key))
+    .map(({ key }) => `${key} is missing`);
+  const isRefused = told.refusal !== undefined && truth.refusal === undefined;
+  return [...wrong, ...missing, ...(isRefused ? ['it was not refused'] : [])];
+}
+
+function isWrong(
+  { key, before, after, isUnsure, assumes, covers }: ForeignChange,
+  { changes }: ForeignEffect,
+): boolean {
+  if (isUnsure === true || covers !== undefined) return false;
+  const real = changes.find((change) => change.key === key);
+  if (real === undefined) return assumes === undefined;
+  return (before !== null && !isSame(before, real.before)) || !isSame(after, real.after);
+}
+
+function isSame(a: Uint8Array | null, b: Uint8Array | null): boolean {
+  return (a && decodeUtf8(a)) === (b && decodeUtf8(b));
+}
+
+it.each([5, 40, 200, 412, 700, 1000])('without the entries up to %i, nothing false is said', async (last) => {
+  const isWanted = () => true;
+  const whole = EtcdEffects.create({ isWhole: true, isWanted });
+  const partial = EtcdEffects.create({ isWhole: false, isWanted });
+  const mistakes: string[] = [];
+  let sureCount = 0;
+  for (const entry of await entriesIn('mixed')) {
+    const truth = whole.apply(entry);
+    if (entry.index <= last) continue;
+    const told = partial.apply(entry);
+    sureCount += told.changes.filter(({ isUnsure, assumes }) => !isUnsure && assumes === undefined).length;
+    // The keys on a lease are only known if they were written since.
+    if (!entry.foreign?.payload.words.startsWith('revoke lease'))
+      mistakes.push(...mistakesIn(told, truth).map((mistake) => `${entry.index}: ${mistake}`));
+  }
+  expect(mistakes).toEqual([]);
+  expect(sureCount).toBeGreaterThan(50);
+});

@@ -1,0 +1,31 @@
+import { expect, it } from 'vitest';
+import { ChunkAssembler } from '../../../../src/inspect/systems/hashicorp/chunk-assembler.ts';
+import { isSecretValue } from '../../../../src/inspect/systems/hashicorp/secret-values.ts';
+import { maskHashicorpSecrets } from '../../../../src/inspect/systems/hashicorp/secrets.ts';
+import { decodeUtf8, EMPTY_BYTES, encodeUtf8 } from '../../../../src/lib/bytes.ts';
+
+it('the messages of Consul for peerings, which are in Protocol Buffers, are masked as a whole', () => {
+  // PeeringWriteRequest: secrets = 2, generate_token = 2, establishment_secret = 1.
+  const data = Buffer.concat([Buffer.of(35, 0x12, 10, 0x12, 8, 0x0a, 6), encodeUtf8('hidden')]);
+  const log = { index: 1n, term: 1n, type: 0, data, extensions: EMPTY_BYTES, timeMs: undefined };
+  const { command, foreign } = maskHashicorpSecrets(
+    new ChunkAssembler().toEntry(log, { offset: 0, recordBytes: 1 }),
+  );
+  expect(decodeUtf8(command)).toBe('#(masked)');
+  expect(foreign?.payload.words).toBe('set peering: 12 bytes');
+});
+
+it.each([
+  ['app/db_password', 'hunter2', true],
+  ['DB_PWD', 'hunter2', true],
+  ['x-vault-token', 'hunter2', true],
+  ['db', 'postgres://admin:hunter2@db/app', true],
+  ['config', 'user = a\npassword = hunter2', true],
+  ['config', '{"apiKey":"hunter2"}', true],
+  ['config/db', 'postgres://db/app', false],
+  ['bypass', 'on', false],
+  ['NomadTokenID', 'dc8c2b9f', false],
+  ['Rules', 'key_prefix "secret/" { policy = "read" }', false],
+])('%s = %j', (name, value, isSecret) => {
+  expect(isSecretValue(encodeUtf8(value), '.DirEnt.Value', name)).toBe(isSecret);
+});

@@ -1,0 +1,46 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { compareLines } from '../../../src/lib/text/line-diff.ts';
+
+describe('the lines of two texts', () => {
+  it('that differ are marked, and the others stand once', () => {
+    const signs = { same: ' ', removed: '-', added: '+' };
+    const shown = compareLines(['a', 'b', 'c', 'd'], ['a', 'x', 'c', 'y', 'd']).map(
+      ({ is, text }) => `${signs[is]}${text}`,
+    );
+    expect(shown).toEqual([' a', '-b', '+x', ' c', '+y', ' d']);
+  });
+
+  it('lead back to both texts, with as many the same as in any other comparison', () => {
+    const lines = fc.array(fc.constantFrom('a', 'b', 'c'), { maxLength: 8 });
+    fc.assert(
+      fc.property(lines, lines, (before, after) => {
+        const compared = compareLines(before, after);
+        const without = (is: string) => compared.filter((line) => line.is !== is).map(({ text }) => text);
+        expect(without('added')).toEqual(before);
+        expect(without('removed')).toEqual(after);
+        const same = compared.filter(({ is }) => is === 'same').length;
+        expect(same).toBe(commonLength(before, after));
+      }),
+    );
+  });
+
+  it('are not compared one by one if there are too many', () => {
+    const texts = ['a', 'b'].map((name) => Array.from({ length: 2_000 }, (_, i) => `${name}${i}`));
+    const [before = [], after = []] = texts;
+    const compared = compareLines(['head', ...before], ['head', ...after]);
+    expect(compared.map(({ is }) => is)).toEqual([
+      'same',
+      ...before.map(() => 'removed'),
+      ...after.map(() => 'added'),
+    ]);
+  });
+});
+
+/** Of the longest common subsequence, by its definition. */
+function commonLength(before: readonly string[], after: readonly string[]): number {
+  if (before.length === 0 || after.length === 0) return 0;
+  const [rest, others] = [before.slice(1), after.slice(1)];
+  if (before[0] === after[0]) return 1 + commonLength(rest, others);
+  return Math.max(commonLength(rest, after), commonLength(before, others));
+}

@@ -1,0 +1,161 @@
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { createClient } from '@hey-api/openapi-ts';
+import { Validator } from '@seriousme/openapi-schema-validator';
+import { expect, it, onTestFinished } from 'vitest';
+import { addOpenApiRoute, renderOpenApiDocument } from '../../../src/node/routes/openapi/document.ts';
+import { OPERATIONS } from '../../../src/node/routes/openapi/operations.ts';
+import { createClientRoutes } from '../../../src/node/routes/routes.ts';
+import { type RunningNode, startNode } from '../../../src/node/start-node.ts';
+import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
+import { nodeId } from '../../../src/raft/model/brands.ts';
+import { DEFAULT_TIMING } from '../../../src/raft/timing.ts';
+import { createPeerRoutes } from '../../../src/raft/transport/http-wire.ts';
+import { fakeService } from '../../raft/transport/nodes.ts';
+import { eventually } from '../../support/eventually.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { DescribedAnswers, type Description, requestsIn } from './described-answers.ts';
+
+/** The routes of a node with this state machine. */
+function routesOf(machine: string) {
+  const node = { clusterId: '', incarnation: '', version: '', pid: 0, machine };
+  const users = createClientRoutes({ service: fakeService({}), node });
+  return addOpenApiRoute([...createPeerRoutes(nodeId('1'), () => {}), ...users], '0.2.7');
+}
+
+function descriptionOf(machine: string): Description {
+  return JSON.parse(renderOpenApiDocument(routesOf(machine), '0.2.7'));
+}
+
+it('the description is valid OpenAPI, and does not tell strangers which patch is installed', async () => {
+  const description = descriptionOf('kv');
+  expect(await new Validator().validate({ ...description })).toEqual({ valid: true });
+  expect(description.info.version).toBe('0.2.0');
+});
+
+it('the description has each request that a node serves, but for those between nodes', () => {
+  const served = routesOf('kv').filter(({ role }) => role !== 'peer');
+  // `/kv/` serves two paths of the description.
+  const described = Object.keys(OPERATIONS).map((request) => request.replace(/\/kv(\/\{key\})?$/, '/kv/'));
+  expect(new Set(described)).toEqual(new Set(served.map(({ method, path }) => `${method} ${path}`)));
+  expect(requestsIn(descriptionOf('kv')).toSorted()).toEqual(Object.keys(OPERATIONS).toSorted());
+  const items = requestsIn(descriptionOf('kv')).filter((request) => request.includes('/kv'));
+  expect(requestsIn(descriptionOf('echo')).concat(items).toSorted()).toEqual(
+    Object.keys(OPERATIONS).toSorted(),
+  );
+});
+
+/** Starts a node with a store: the only voter of a cluster, or a learner in that of another node. */
+async function startStore(id: string, leader?: RunningNode): Promise<RunningNode> {
+  const [port = 0] = await findFreePorts(1);
+  const node = await startNode({
+    id: nodeId(id),
+    name: `node${id}`,
+    dataDir: temporaryDirectory(),
+    machine: 'kv',
+    electionTimeoutMs: DEFAULT_TIMING.electionTimeoutMsMin,
+    heartbeatMs: DEFAULT_TIMING.heartbeatMs,
+    clusterId: undefined,
+    peers: leader === undefined ? [{ id: nodeId(id), url: `http://127.0.0.1:${port}` }] : undefined,
+    advertise: undefined,
+    listen: { host: '127.0.0.1', port },
+    join: leader && { servers: [leader.url], part: 'learner' },
+    logger: { info: () => {}, warn: () => {} },
+  });
+  onTestFinished(() => node.stop());
+  await node.joined;
+  await eventually('the node is ready', async () => (await fetch(`${node.url}/readyz`)).ok || undefined);
+  return node;
+}
+
+const SESSION = {
+  'raft-session': 'ab'.repeat(16),
+  'raft-sequence': '1',
+  'raft-acknowledged': '1',
+  'raft-session-opened': '1',
+};
+
+/** Each request with the status that it gets, and what is sent with it. */
+const REQUESTS: readonly (readonly [request: string, status: number, init?: RequestInit])[] = [
+  ['PUT /kv/color', 200, { body: 'blue' }],
+  ['PUT /kv/color', 412, { body: 'green', headers: { 'if-none-match': '*' } }],
+  ['PUT /kv/color', 400, { body: 'green', headers: { 'if-match': '*', 'if-none-match': '*' } }],
+  ['PUT /kv/color', 413, { body: 'x'.repeat(2 ** 20 + 1) }],
+  ['GET /kv/color', 200],
+  ['GET /kv/color', 304, { headers: { 'if-none-match': '*' } }],
+  ['GET /kv/color', 412, { headers: { 'if-match': '"1"' } }],
+  ['GET /kv/nothing', 404],
+  ['GET /kv?prefix=c&limit=1', 200],
+  ['GET /kv?limit=many', 400],
+  ['DELETE /kv/nothing', 404],
+  ['DELETE /kv/color', 412, { headers: { 'if-match': '"1"' } }],
+  ['DELETE /kv/color', 200],
+  ['POST /raft/command', 200, { body: 'put k v' }],
+  ['POST /raft/command', 400],
+  ['POST /raft/sessioncommand', 200, { body: 'put k w', headers: SESSION }],
+  ['POST /raft/sessioncommand', 400, { body: 'put k w' }],
+  ['POST /raft/commands', 200, { body: 'get k\nput "a b" c\n' }],
+  ['POST /raft/query', 200, { body: 'get k' }],
+  ['POST /raft/query', 400, { body: 'nonsense' }],
+  ['GET /raft/watch?key=k&from=1', 200],
+  ['GET /raft/watch', 400],
+  ['GET /raft/snapshot', 200],
+  ['GET /raft/status', 200],
+  ['GET /raft/status', 403, { headers: { origin: 'http://page' } }],
+  ['GET /raft/stats', 200],
+  ['GET /raft/peer?id=1', 200],
+  ['GET /raft/peer?id=2', 200],
+  ['GET /raft/peer?id=9', 400],
+  ['GET /raft/id', 200],
+  ['GET /metrics', 200],
+  ['GET /livez', 200],
+  ['GET /readyz', 200],
+  ['GET /openapi.json', 200],
+  ['POST /raft/upgrade', 200],
+  ['GET /raft/log', 200],
+  ['GET /raft/log?from=0', 400],
+  ['POST /raft/reserve', 400, { body: '{}' }],
+  ['POST /raft/configuration', 400, { body: '{}' }],
+  ['POST /raft/setconfiguration', 400, { body: '{}' }],
+  ['POST /raft/transfer', 400, { body: '{"target":null}' }],
+];
+
+it('a node answers each request as it says', async () => {
+  const node = await startStore('1');
+  const other = await startStore('2', node);
+  const description: Description = JSON.parse(await (await fetch(`${node.url}/openapi.json`)).text());
+  const answers = new DescribedAnswers(description);
+  for (const [request, status, init] of REQUESTS)
+    expect([request, await answers.ask(node.url, request, init)]).toEqual([request, status]);
+  const [first, second] = [node, other].map(({ id, url }) => ({ id, url }));
+  const members = JSON.stringify({ voters: [first], learners: [second] });
+  expect(await answers.ask(node.url, 'POST /raft/configuration', { body: members })).toBe(200);
+  const peers = JSON.stringify({ peers: [first, second] });
+  expect(await answers.ask(node.url, 'POST /raft/setconfiguration', { body: peers })).toBe(200);
+  const stop = JSON.stringify({ id: '2', ttlMs: 1_000, owner: 'ann' });
+  expect(await answers.ask(node.url, 'POST /raft/reserve', { body: stop })).toBe(200);
+  // On a busy machine, the other node may not take over in time.
+  await eventually('another node leads', async () => {
+    const status = await answers.ask(node.url, 'POST /raft/transfer', { body: '{"target":"2"}' });
+    return status === 200 || undefined;
+  });
+  expect([...answers.successes].toSorted()).toEqual(Object.keys(OPERATIONS).toSorted());
+});
+
+it('a generated client writes, reads, replaces and lists items', async () => {
+  const { url } = await startStore('1');
+  const output = temporaryDirectory();
+  await createClient({ input: `${url}/openapi.json`, output, logs: { level: 'silent', file: false } });
+  const { putItem, getItem, listItems } = await import(pathToFileURL(join(output, 'sdk.gen.ts')).href);
+  const item = { baseUrl: url, path: { key: 'user/1 ü?' } };
+  const written = await putItem({ ...item, body: 'ann' });
+  expect(written.data).toEqual({ index: expect.any(Number) });
+  expect((await getItem(item)).data).toBe('ann');
+  const headers = { 'If-Match': written.response.headers.get('etag') };
+  expect((await putItem({ ...item, headers, body: 'bob' })).error).toBeUndefined();
+  expect((await putItem({ ...item, headers, body: 'eve' })).error).toMatchObject({
+    error: { code: 'answered-no' },
+  });
+  const { data } = await listItems({ baseUrl: url, query: { prefix: 'user/' } });
+  expect(data).toMatchObject({ items: [{ key: 'user/1 ü?', value: 'bob' }], next: null });
+});

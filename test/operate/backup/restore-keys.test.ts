@@ -1,0 +1,27 @@
+import { expect, it } from 'vitest';
+import { concatBytes, encodeUtf8 } from '../../../src/lib/bytes.ts';
+import { compareKeys } from '../../../src/operate/backup/restore-keys.ts';
+import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
+import { SessionMachine } from '../../../src/raft/machine/session-machine.ts';
+import { INDEX_ZERO, logIndex, term } from '../../../src/raft/model/brands.ts';
+import { createConfiguration } from '../../../src/raft/model/configuration.ts';
+import type { Snapshot } from '../../../src/raft/model/snapshot.ts';
+
+function stateAfter(commands: readonly string[], clusterId = 'a'): Snapshot {
+  const machine = new SessionMachine(new KvMachine());
+  for (const [i, command] of commands.entries()) machine.apply(logIndex(i + 1), encodeUtf8(command));
+  const configuration = { index: INDEX_ZERO, configuration: createConfiguration({ voters: [] }) };
+  const info = { clusterId, index: logIndex(commands.length), term: term(1), timeMs: null, configuration };
+  return { info, state: concatBytes([...(machine.snapshot() ?? [])]), bytes: 0 };
+}
+
+const SAVED = ['put a 1', 'put b 2'];
+
+it.each([
+  ['a later state', stateAfter([...SAVED, 'delete a', 'put c 3']), false],
+  ['another id', stateAfter(SAVED, 'b'), true],
+  ['the same id and a shorter log', stateAfter(['put a 1']), true],
+  ['the same id and other writes', stateAfter(['put a 1', 'put x 2', 'put c 3']), true],
+])('a restore knows whether the live cluster is another one: %s', (_, live, isOtherCluster) => {
+  expect(compareKeys(stateAfter(SAVED), live, 'c')).toMatchObject({ isOtherCluster });
+});

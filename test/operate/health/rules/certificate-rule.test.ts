@@ -1,0 +1,48 @@
+import { describe, expect, it } from 'vitest';
+import { diagnose } from '../../../../src/operate/health/diagnose.ts';
+import { buildObservation } from '../../../../src/operate/health/observation.ts';
+import type { SuggestionContext } from '../../../../src/operate/health/rules/run-rules.ts';
+import { statsWith, threeNodes } from '../reports.ts';
+
+const DAY_MS = 86_400_000;
+const { atMs } = statsWith();
+
+/** The problems of three nodes whose certificates were issued for `days`, and have so many left; null without one. */
+function problems(days: number, left: readonly (number | null)[], place: Partial<SuggestionContext> = {}) {
+  const answers = threeNodes().map(({ url, answer }, at) => {
+    const leftDays = left[at] ?? null;
+    if (answer.type !== 'report' || leftDays === null) return { url, answer };
+    const endsMs = atMs + leftDays * DAY_MS;
+    const certificate = { startsMs: endsMs - days * DAY_MS, endsMs };
+    return { url, answer: { ...answer, report: { ...answer.report, certificate } } };
+  });
+  return diagnose(buildObservation(answers, { known: [] }, 0), { isLocal: false, ...place });
+}
+
+describe('a certificate', () => {
+  it('of a year is reported in its last month, with the command that renews it', () => {
+    expect(problems(365, [31, 31, null])).toEqual([]);
+    expect(problems(365, [31, 12.5, null])).toMatchObject([
+      {
+        code: 'certificate-expires',
+        message: expect.stringMatching(/^The certificate of \S+ expires in 12 days\.$/),
+        suggestions: [expect.stringMatching(/^raft tls renew {3}# /)],
+      },
+    ]);
+  });
+
+  it('that is renewed every few days is reported in its last third', () => {
+    expect(problems(9, [4, 4, 4])).toEqual([]);
+    expect(problems(9, [4, 2, 4])).toHaveLength(1);
+  });
+
+  it('is one problem together with those that expire at the same time', () => {
+    const [problem, ...others] = problems(365, [0.5, 1, 1], { tlsDirectory: '/my data/tls' });
+
+    expect(others).toEqual([]);
+    expect(problem?.nodes).toHaveLength(3);
+    expect(problem?.message).toMatch(/^The certificates of .* expire soon: the first expires today\.$/);
+    expect(problem?.suggestions).toEqual(["raft tls renew '/my data/tls'"]);
+    expect(problems(365, [-1, null, null])[0]?.message).toMatch(/ has expired\.$/);
+  });
+});

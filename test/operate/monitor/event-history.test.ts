@@ -1,0 +1,49 @@
+import { expect, it } from 'vitest';
+import type { ClusterEvent, ClusterOverview, NodeOverview } from '../../../src/operate/health/overview.ts';
+import { ClusterEventHistory } from '../../../src/operate/monitor/event-history.ts';
+import { HEALTHY } from '../../cli/tui/overviews.ts';
+
+const START_MS = HEALTHY.atMs;
+
+function at(
+  second: number,
+  events: readonly ClusterEvent[],
+  node3: Partial<NodeOverview> = {},
+): ClusterOverview {
+  const nodes = HEALTHY.nodes.map((node) => (node.name === 'node3' ? { ...node, ...node3 } : node));
+  return { ...HEALTHY, atMs: START_MS + 1000 * second, events, nodes };
+}
+
+function elected(second: number, term: number): ClusterEvent {
+  const message = `became leader in term ${term}`;
+  return { atMs: START_MS + 1000 * second, node: 'node1', type: 'role', message, term };
+}
+
+/** An event as `SECOND NODE MESSAGE`. */
+function told(events: readonly ClusterEvent[]): readonly string[] {
+  return events.map(({ atMs, node, message }) => `${(atMs - START_MS) / 1000} ${node} ${message}`);
+}
+
+it('an election keeps its first time when the nodes that saw it have restarted, and is not forgotten', () => {
+  const seen = new ClusterEventHistory();
+  seen.update(at(0, [elected(-20, 3)]));
+
+  expect(told(seen.update(at(1, [elected(0, 3)])))).toEqual(['-20 node1 became leader in term 3']);
+  expect(told(seen.update(at(2, [])))).toEqual(['-20 node1 became leader in term 3']);
+});
+
+it('tells when a node stopped to answer, and why as soon as that is known', () => {
+  const seen = new ClusterEventHistory();
+  const last = { lastContactMs: null, answeredAtMs: START_MS + 500 };
+  seen.update(at(0, []));
+
+  expect(told(seen.update(at(1, [], { ...last, state: 'silent' })))).toEqual(['0.5 node3 does not answer']);
+  expect(told(seen.update(at(2, [], { ...last, state: 'stopped' })))).toEqual(['0.5 node3 went down']);
+  expect(told(seen.update(at(9, [])))).toEqual(['0.5 node3 went down']);
+  seen.update(at(20, [], { ...last, answeredAtMs: START_MS + 19_000, state: 'unreachable' }));
+  expect(told(seen.update(at(30, [])))).toEqual([
+    '30 node3 answers again',
+    '19 node3 does not answer',
+    '0.5 node3 went down',
+  ]);
+});

@@ -1,0 +1,60 @@
+import { createPrng } from '../../../../src/lib/prng.ts';
+import { createFlowControl } from '../../../../src/raft/core/flow-control.ts';
+import type { CoreState } from '../../../../src/raft/core/state.ts';
+import { INDEX_ZERO, TERM_ZERO } from '../../../../src/raft/model/brands.ts';
+
+const PRNG = createPrng(0);
+
+/**
+ * Resets what would distinguish equivalent states. Any other field, even a future one, is part of the state.
+ *
+ * The clock returns to 0, and timers expire only when the search says so. No contact counts as recent, so no vote is
+ * refused because there is a leader: safety must not depend on that.
+ */
+export function normalize(core: CoreState): void {
+  for (const peer of core.peers.values()) {
+    const pausedUntilMs = Math.max(0, peer.pausedUntilMs - core.nowMs);
+    reset(peer, { pausedUntilMs, contactMs: null, lastSentMs: 0 });
+    // These matter only for large entries, reads and removals.
+    reset(peer, { flow: createFlowControl(), confirmedRequestId: 0, knownCommitIndex: INDEX_ZERO });
+    for (const flight of peer.flights.values())
+      reset(flight, { sentAtMs: 0, delivered: { bytes: 0, sinceMs: 0 }, leaderCommit: INDEX_ZERO });
+  }
+  reset(core, { nowMs: 0, leaderContactMs: null, electionDeadlineMs: 100, quorumGraceUntilMs: 100 });
+  reset(core, { prng: copy(PRNG), nextRequestId: 1 });
+  // These matter only for responses to clients, which the search does not check.
+  reset(core, { proposals: [], pendingProposalBytes: 0, leaderCommit: INDEX_ZERO });
+  if (core.role !== 'leader') reset(core, { termStartIndex: INDEX_ZERO, leaderId: null });
+  if (core.abstainThrough === 0) reset(core, { startTerm: TERM_ZERO });
+  // The oldest unfinished write becomes number 1.
+  const finished = core.lastSequence - core.pendingPersists.length;
+  core.lastSequence -= finished;
+  for (const write of core.pendingPersists) reset(write, { sequence: write.sequence - finished });
+  if (core.ballot?.ownVoteSequence)
+    reset(core.ballot, { ownVoteSequence: Math.max(0, core.ballot.ownVoteSequence - finished) });
+}
+
+function reset<T extends object>(target: T, fields: Partial<T>): void {
+  Object.assign(target, fields);
+}
+
+/** Like `structuredClone`, but faster, and it shares bytes and frozen objects. */
+export function copy<T>(value: T): T {
+  if (typeof value !== 'object' || value instanceof Uint8Array || Object.isFrozen(value)) return value;
+  if (Array.isArray(value)) return value.map(copy) as T;
+  if (value instanceof Map) return new Map(copy([...value])) as T;
+  if (value instanceof Set) return new Set(value) as T;
+  const result = { ...value };
+  for (const name in result) result[name] = copy(result[name]);
+  return result;
+}
+
+/** Equal for equal data, in whatever order its maps and sets were filled. */
+export function keyOf(value: unknown): string {
+  if (typeof value !== 'object' || value === null) return String(value);
+  if (value instanceof Uint8Array) return Buffer.from(value).toString('hex');
+  if (value instanceof Map || value instanceof Set) return `{${[...value].map(keyOf).sort()}}`;
+  let key = '[';
+  for (const item of Array.isArray(value) ? value : Object.values(value)) key += `${keyOf(item)},`;
+  return `${key}]`;
+}

@@ -1,0 +1,53 @@
+import { expect, it } from 'vitest';
+import { logIndex, nodeId, term } from '../../../../src/raft/model/brands.ts';
+import { StatsRecorder } from '../../../../src/raft/runtime/telemetry/stats-recorder.ts';
+import { SimClock } from '../../../../src/testing/sim/world/clock.ts';
+import { restoredCore } from '../../../support/restored-core.ts';
+
+it('a node measures its disk, its peers and its own pauses, each in the time that it took', async () => {
+  const clock = new SimClock();
+  const pass = (ms: number) => {
+    clock.after(ms, () => {});
+    return clock.run(clock.nowMs() + ms);
+  };
+  const recorder = new StatsRecorder(clock, () => null);
+  recorder.recordWriteStart();
+  recorder.recordRequestSent(7);
+  await pass(120);
+  const entry = { index: logIndex(1), term: term(1), command: new Uint8Array(700) };
+  recorder.recordWriteEnd({ entries: [entry, entry] });
+  recorder.recordPeerMessage(nodeId('2'), 7);
+  await pass(2_000);
+  recorder.recordTick(1_500, logIndex(9));
+
+  const { latencies, writes, peers, events } = recorder.report(
+    restoredCore({ size: 1, entries: 0 }),
+    logIndex(0),
+    {
+      logBytes: 0,
+      freeBytes: null,
+      isAlmostFull: false,
+    },
+  );
+
+  expect(latencies.disk.recent).toMatchObject({ count: 1, maxMs: 120 });
+  expect(writes).toEqual({ count: 1, entries: 2, bytes: 1_400 });
+  expect(latencies.loopDelay.recent.maxMs).toBe(1_500);
+  expect(peers).toMatchObject([{ id: '2', lastContactMs: 2_000, roundTrip: { maxMs: 120 } }]);
+  expect(events).toMatchObject([{ type: 'started' }, { type: 'slow', what: 'process', tookMs: 1_500 }]);
+});
+
+it('the three syncs of a vote count as one write of the disk', async () => {
+  const clock = new SimClock();
+  const recorder = new StatsRecorder(clock, () => null);
+  recorder.recordWriteStart();
+  clock.after(1_200, () => {});
+  await clock.run(clock.nowMs() + 1_200);
+  recorder.recordWriteEnd({
+    entries: [],
+    hardState: { currentTerm: term(2), votedFor: null, abstainThrough: logIndex(0) },
+  });
+  const disk = { logBytes: 0, freeBytes: null, isAlmostFull: false };
+  const { latencies } = recorder.report(restoredCore({ size: 1, entries: 0 }), logIndex(0), disk);
+  expect(latencies.disk.recent).toMatchObject({ count: 1, maxMs: 400 });
+});

@@ -1,0 +1,74 @@
+import { describe, expect, it } from 'vitest';
+import { encodeUtf8 } from '../../../src/lib/bytes.ts';
+import { decodePeers, encodePeers } from '../../../src/logfmt/peers-record.ts';
+import { logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
+import { DiskPeerMemory } from '../../../src/raft/storage/peer-memory.ts';
+import { FakeDisk } from '../../../src/testing/sim/world/disk.ts';
+
+const ONE = nodeId('1');
+const TWO = nodeId('18446744073709551615');
+
+const FIRST = {
+  incarnation: 'first',
+  startCount: 1,
+  run: 'a',
+  term: term(1),
+  commitIndex: logIndex(5),
+};
+const SECOND = { ...FIRST, incarnation: 'second' };
+
+async function memoryOn(disk: FakeDisk): Promise<DiskPeerMemory> {
+  return await DiskPeerMemory.open(disk.mount());
+}
+
+describe('what a node remembers of its peers', () => {
+  it('is there again after a loss of power, once it was saved', async () => {
+    const disk = new FakeDisk({ seed: 1 });
+    const memory = await memoryOn(disk);
+    memory.remember(ONE, FIRST);
+    memory.remember(TWO, SECOND);
+    await memory.close();
+    disk.powerLoss();
+    const again = await memoryOn(disk);
+    expect([again.recall(ONE), again.recall(TWO)]).toEqual([FIRST, SECOND]);
+    expect(again.warning).toBeUndefined();
+  });
+
+  it('is kept for the members and the last 32 former ones', async () => {
+    const disk = new FakeDisk({ seed: 1 });
+    const memory = await memoryOn(disk);
+    const former = Array.from({ length: 33 }, (_, i) => nodeId(String(i + 1)));
+    for (const id of former) memory.remember(id, { ...FIRST, commitIndex: logIndex(10 + Number(id)) });
+    memory.remember(TWO, SECOND);
+    memory.retain(new Set([TWO]));
+    await memory.close();
+    const again = await memoryOn(disk);
+    expect([...former, TWO].filter((id) => again.recall(id) === undefined)).toEqual([ONE]);
+  });
+
+  it('begins anew where the file is damaged, and says so', async () => {
+    const disk = new FakeDisk({ seed: 1 });
+    const mounted = disk.mount();
+    const file = await mounted.open('peers', { create: true });
+    await file?.pwrite(0, encodeUtf8('{"peers":{"1":"forged"},"checksum":"00000000"}'));
+    const memory = await DiskPeerMemory.open(mounted);
+    expect(memory.recall(ONE)).toBeUndefined();
+    expect(memory.warning).toContain('its checksum does not match');
+  });
+});
+
+describe('the file of peers', () => {
+  it('is read as it was written', () => {
+    const peers = new Map([
+      [ONE, FIRST],
+      [TWO, SECOND],
+    ]);
+    expect(decodePeers(encodePeers(peers))).toEqual({ type: 'value', value: peers });
+  });
+
+  it('is damaged where anything else stands in it', () => {
+    for (const text of ['', '{', '[]', '{"peers":[]}', '{"peers":{"1":{}},"checksum":""}'])
+      expect(decodePeers(encodeUtf8(text)), text).toMatchObject({ type: 'damaged' });
+    expect(decodePeers(Uint8Array.of(0xff))).toMatchObject({ type: 'damaged' });
+  });
+});

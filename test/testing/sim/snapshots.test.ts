@@ -1,0 +1,101 @@
+import { expect, it } from 'vitest';
+import { requirePresent } from '../../../src/lib/assert.ts';
+import { createPrng, nextInteger } from '../../../src/lib/prng.ts';
+import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
+import type { Disk } from '../../../src/raft/storage/disk.ts';
+import { SNAPSHOT_DIRECTORY } from '../../../src/raft/storage/layout.ts';
+import { SnapshotFiles } from '../../../src/raft/storage/snapshots.ts';
+import { SimCluster } from '../../../src/testing/sim/cluster.ts';
+import { getNodeStatus, type SimNode } from '../../../src/testing/sim/node.ts';
+import { seeds } from '../../support/scale.ts';
+import { nextLeader, outcomeOf, runUntil, serverOf, valueAt } from '../../support/sim-scenario.ts';
+
+const COMMANDS = 200;
+
+/** Three nodes that take snapshots often, and delete the log before them. */
+function snapshotCluster(seed: number): SimCluster {
+  return new SimCluster({
+    seed,
+    size: 3,
+    network: { delayMsMin: 0, delayMsMax: 2, lossProbability: 0 },
+    diskMsMax: 1,
+    limits: { segmentBytesMax: 1024, segmentFillBytes: 1024 },
+    snapshotLogBytesMin: 500,
+    createMachine: () => new KvMachine(),
+  });
+}
+
+async function writeAll(cluster: SimCluster, leader: SimNode): Promise<void> {
+  for (let n = 0; n < COMMANDS; n++)
+    await outcomeOf(cluster, serverOf(leader).command(Buffer.from(`put key-${n % 10} ${n}`)));
+}
+
+it('a node that starts again applies only what its last snapshot lacks', async () => {
+  const cluster = snapshotCluster(1);
+  for (const node of cluster.nodes) cluster.start(node);
+  await writeAll(cluster, await nextLeader(cluster));
+  await cluster.clock.run(cluster.clock.nowMs() + 1_000);
+  for (const node of cluster.nodes) cluster.powerLoss(node);
+  const appliedBefore = cluster.applied.length;
+
+  for (const node of cluster.nodes) cluster.start(node);
+  await nextLeader(cluster);
+  await runUntil(cluster, 10_000, () =>
+    cluster.nodes.every((node) => (getNodeStatus(node)?.lastApplied ?? 0) > COMMANDS),
+  );
+
+  expect(cluster.applied.length - appliedBefore).toBeLessThan(COMMANDS);
+  for (const node of cluster.nodes)
+    expect([await valueAt(node, 'key-9'), await valueAt(node, 'key-0')]).toEqual(['199', '190']);
+});
+
+it('a node that finds its newest snapshot damaged saves another one', async () => {
+  const cluster = snapshotCluster(1);
+  for (const node of cluster.nodes) cluster.start(node);
+  const leader = await nextLeader(cluster);
+  await writeAll(cluster, leader);
+  await cluster.clock.run(cluster.clock.nowMs() + 1_000);
+  const disk = leader.disk.mount();
+  const warnings: string[] = [];
+  const newest = () => outcomeOf(cluster, new SnapshotFiles(disk).newest(warnings));
+  await outcomeOf(cluster, damageNewest(disk));
+  await newest();
+  expect(warnings).toHaveLength(1);
+
+  await cluster.clock.run(cluster.clock.nowMs() + 30_000);
+  expect(await newest()).toMatchObject({ info: { index: getNodeStatus(leader)?.lastApplied } });
+  expect(warnings).toHaveLength(1);
+});
+
+async function damageNewest(disk: Disk): Promise<void> {
+  const newest = requirePresent((await disk.list(SNAPSHOT_DIRECTORY)).at(-1), 'snapshot');
+  const file = await disk.open(`${SNAPSHOT_DIRECTORY}/${newest}`, { create: false });
+  await file?.pwrite(100, new Uint8Array(8));
+}
+
+for (const seed of seeds(3, 300))
+  it(`a node that was away returns through a snapshot, even if its power fails again and again: SEED=${seed} npx vitest run --project unit test/testing/sim/snapshots`, async () => {
+    const prng = createPrng(`snapshots ${seed}`);
+    const cluster = snapshotCluster(seed);
+    const [away, ...others] = cluster.nodes as [SimNode, ...SimNode[]];
+    for (const node of others) cluster.start(node);
+    const leader = await nextLeader(cluster);
+    await writeAll(cluster, leader);
+
+    for (let attempt = 0; attempt < 5; attempt++) {
+      cluster.start(away);
+      await cluster.clock.run(cluster.clock.nowMs() + nextInteger(prng, 0, 80));
+      cluster.powerLoss(away);
+    }
+    cluster.start(away);
+    await outcomeOf(cluster, serverOf(leader).command(Buffer.from('put key-0 last')));
+    await runUntil(
+      cluster,
+      10_000,
+      () => getNodeStatus(away)?.lastApplied === getNodeStatus(leader)?.lastApplied,
+    );
+
+    expect([await valueAt(away, 'key-9'), await valueAt(away, 'key-0')]).toEqual(['199', 'last']);
+    const applied = new Set(cluster.applied.filter(({ node }) => node === away.id).map(({ index }) => index));
+    expect(applied.size).toBeLessThan(COMMANDS / 2);
+  });

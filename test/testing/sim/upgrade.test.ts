@@ -1,0 +1,192 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { encodeUtf8 } from '../../../src/lib/bytes.ts';
+import { logIndex, nodeId } from '../../../src/raft/model/brands.ts';
+import { AppliedCheck } from '../../../src/testing/sim/checks/applied-check.ts';
+import { SimCluster } from '../../../src/testing/sim/cluster.ts';
+import { createReleaseMachine, NEXT_RELEASE, OLD_RELEASE } from '../../../src/testing/sim/faults/releases.ts';
+import { type AppliedCommand, getNodeStatus, type SimNode } from '../../../src/testing/sim/node.ts';
+import { nextLeader, outcomeOf, runUntil, serverOf, valueAt } from '../../support/sim-scenario.ts';
+
+const SET = encodeUtf8('{"op":"set","key":"color","value":"blue"}');
+
+const SETTLE_MS_MAX = 20_000;
+
+describe('a cluster that is upgraded node by node', () => {
+  let cluster: SimCluster;
+
+  beforeEach(() => start(1, () => OLD_RELEASE));
+
+  /** Starts a new cluster, and resolves with its first leader. */
+  async function start(seed: number, programOf: (node: SimNode) => SimNode['release']): Promise<SimNode> {
+    cluster = new SimCluster({
+      seed,
+      size: 3,
+      network: { delayMsMin: 0, delayMsMax: 2, lossProbability: 0 },
+      diskMsMax: 1,
+      limits: { segmentBytesMax: 4_096, segmentFillBytes: 1_024 },
+      snapshotLogBytesMin: 750,
+      createMachine: (program) => createReleaseMachine(program),
+    });
+    for (const node of cluster.nodes) {
+      node.release = programOf(node);
+      cluster.start(node);
+    }
+    return nextLeader(cluster);
+  }
+
+  async function restart(node: SimNode | undefined, program: SimNode['release']): Promise<void> {
+    if (node === undefined) return;
+    cluster.kill(node);
+    node.release = program;
+    cluster.start(node);
+    await runUntil(cluster, SETTLE_MS_MAX, () => node.failure !== undefined || isCurrent(node));
+  }
+
+  /** Whether a node has applied what the leader has. */
+  function isCurrent(node: SimNode): boolean {
+    const leader = cluster.findLeader();
+    const last = leader === undefined ? undefined : getNodeStatus(leader)?.lastIndex;
+    return last !== undefined && getNodeStatus(node)?.lastApplied === last;
+  }
+
+  async function finish() {
+    await runUntil(cluster, SETTLE_MS_MAX, () => cluster.findLeader() !== undefined);
+    return await outcomeOf(cluster, serverOf(await nextLeader(cluster)).finishUpgrade());
+  }
+
+  it('takes new commands once the upgrade is finished, and not before', async () => {
+    const [first, second, third] = cluster.nodes;
+    await restart(first, NEXT_RELEASE);
+    await restart(second, NEXT_RELEASE);
+    await outcomeOf(cluster, serverOf(cluster.findLeader() as SimNode).transferLeadership(nodeId('1')));
+    expect(await finish()).toBe('unsupported');
+    expect(await outcomeOf(cluster, serverOf(await nextLeader(cluster)).command(SET))).toBe('unsupported');
+
+    await restart(third, NEXT_RELEASE);
+    expect(await finish()).toMatchObject({ level: NEXT_RELEASE });
+    await outcomeOf(cluster, serverOf(await nextLeader(cluster)).command(SET));
+    await runUntil(cluster, SETTLE_MS_MAX, () => cluster.nodes.every(isCurrent));
+    for (const node of cluster.nodes) expect(await valueAt(node, 'color')).toBe('blue');
+  });
+
+  it('can go back even if its first leader had the new release from the beginning', async () => {
+    const isNew = (node: SimNode) => node === cluster.nodes[0];
+    let seed = 1;
+    // Chance decides who leads first.
+    while (!isNew(await start(seed, (node) => (isNew(node) ? NEXT_RELEASE : OLD_RELEASE)))) seed++;
+    const leader = cluster.findLeader();
+    for (const node of cluster.nodes) if (!isNew(node)) await restart(node, NEXT_RELEASE);
+    await cluster.clock.run(cluster.clock.nowMs() + 10_000);
+    expect(cluster.findLeader()).toBe(leader);
+    expect(cluster.nodes.map((node) => getNodeStatus(node)?.level)).toEqual([0, 0, 0]);
+  });
+
+  it('can go back until somebody finishes the upgrade', async () => {
+    const first = await nextLeader(cluster);
+    for (const node of cluster.nodes) if (node !== first) await restart(node, NEXT_RELEASE);
+    expect(await finish()).toBe('unsupported');
+    await restart(first, NEXT_RELEASE);
+    await cluster.clock.run(cluster.clock.nowMs() + 10_000);
+    expect(cluster.nodes.map((node) => getNodeStatus(node)?.level)).toEqual([0, 0, 0]);
+  });
+
+  it('is not upgraded while a member is down, not even one that ran a moment ago', async () => {
+    for (const node of cluster.nodes) await restart(node, NEXT_RELEASE);
+    const other = cluster.nodes.find((node) => node !== cluster.findLeader()) as SimNode;
+    cluster.kill(other);
+    expect(await finish()).toBe('unsupported');
+  });
+
+  it('no longer takes back the old release, which leaves the data as it is', async () => {
+    for (const node of cluster.nodes) await restart(node, NEXT_RELEASE);
+    await finish();
+    await runUntil(cluster, SETTLE_MS_MAX, () => cluster.nodes.every(isCurrent));
+    const [node] = cluster.nodes as [SimNode];
+    cluster.kill(node);
+    const files = node.disk.copyFiles();
+
+    await restart(node, OLD_RELEASE);
+
+    expect(node.failure?.code).toBe('unsupported');
+    expect(node.disk.copyFiles()).toEqual(files);
+    await restart(node, NEXT_RELEASE);
+    expect(getNodeStatus(node)?.level).toBe(NEXT_RELEASE);
+  });
+
+  it("gives a node that is behind the new level with the leader's snapshot", async () => {
+    for (const node of cluster.nodes) await restart(node, NEXT_RELEASE);
+    await runUntil(cluster, SETTLE_MS_MAX, () => cluster.nodes.every(isCurrent));
+    const behind = cluster.nodes.find((node) => node !== cluster.findLeader()) as SimNode;
+    // The leader hears it, but it gets nothing.
+    cluster.isCut = (_, to) => to === behind;
+    expect(await finish()).toMatchObject({ level: NEXT_RELEASE });
+    cluster.kill(behind);
+    cluster.isCut = () => false;
+    for (let i = 0; i < 200; i++) await outcomeOf(cluster, serverOf(await nextLeader(cluster)).command(SET));
+
+    await restart(behind, OLD_RELEASE);
+    await runUntil(cluster, SETTLE_MS_MAX, () => behind.failure !== undefined);
+    expect(behind.failure?.code).toBe('unsupported');
+
+    await restart(behind, NEXT_RELEASE);
+    expect(getNodeStatus(behind)?.level).toBe(NEXT_RELEASE);
+    expect(await valueAt(behind, 'color')).toBe('blue');
+    expect(cluster.applied.filter(({ node }) => node === behind.id).length).toBeLessThan(200);
+  });
+});
+
+it('a new cluster has everything as soon as its nodes run', async () => {
+  const cluster = new SimCluster({
+    seed: 1,
+    size: 3,
+    network: { delayMsMin: 0, delayMsMax: 2, lossProbability: 0 },
+    diskMsMax: 1,
+    limits: {},
+    createMachine: (program) => createReleaseMachine(program),
+  });
+  for (const node of cluster.nodes) {
+    node.release = NEXT_RELEASE;
+    cluster.start(node);
+  }
+  const leader = await nextLeader(cluster);
+  expect(await outcomeOf(cluster, serverOf(leader).command(SET))).toMatchObject({ term: 1 });
+});
+
+describe('the check of what nodes apply', () => {
+  const applied = (changes: Partial<AppliedCommand> = {}): AppliedCommand => ({
+    node: nodeId('1'),
+    index: logIndex(5),
+    command: encodeUtf8('put a b'),
+    level: 0,
+    response: encodeUtf8('{"ok":true}'),
+    ...changes,
+  });
+  const broken = (...all: readonly AppliedCommand[]) => {
+    const check = new AppliedCheck();
+    return all.map((each) => check.add(each)?.property);
+  };
+
+  it('accepts a level that rises, also on a node that applies its log again', () => {
+    const all = [applied(), applied({ index: logIndex(6), level: 1 })];
+    expect(broken(...all, ...all)).toEqual([undefined, undefined, undefined, undefined]);
+  });
+
+  it.each([
+    { what: 'another command', change: { command: encodeUtf8('put a c') } },
+    { what: 'another response', change: { response: encodeUtf8('{"ok":false}') } },
+    { what: 'the rules of another level', change: { level: 1 } },
+  ])('finds $what at the same index', ({ change }) => {
+    expect(broken(applied(), applied(change))).toEqual([undefined, 'State Machine Safety']);
+  });
+
+  it('finds a level that falls, in whichever order the nodes apply', () => {
+    expect(broken(applied({ level: 1 }), applied({ index: logIndex(6) }))).toEqual([undefined, 'upgrades']);
+    expect(broken(applied({ index: logIndex(6) }), applied({ level: 1 }))).toEqual([undefined, 'upgrades']);
+  });
+
+  it('finds a command that has an effect below its level', () => {
+    expect(broken(applied({ command: SET }))).toEqual(['upgrades']);
+    expect(broken(applied({ command: SET, response: encodeUtf8('{"ok":false}') }))).toEqual([undefined]);
+    expect(broken(applied({ command: SET, level: NEXT_RELEASE }))).toEqual([undefined]);
+  });
+});
