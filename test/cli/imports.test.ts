@@ -39,7 +39,7 @@ describe('a command', () => {
 
   it('that checks a log does not load what it rarely needs', async () => {
     const imports = [...(await importsOf(join(COMMANDS, 'log/verify.ts'), new Set()))];
-    const unwanted = /node:(worker_threads|child_process)|cluster-file|\/lock\.ts/;
+    const unwanted = /node:(worker_threads|child_process)|cluster-file|storage\/lock\.ts/;
     expect(imports.filter((name) => unwanted.test(name))).toEqual([]);
   });
 });

@@ -34,7 +34,7 @@ const NEXT: Plugin = {
       /LEVEL_MAX = (\d+)/,
       (_, level) => `LEVEL_MAX = ${Number(level) + 1}`,
     );
-    change(/src\/raft\/machine\/machines\.ts$/, /export class EchoMachine .*$/s, () => SHOUTING_ECHO);
+    change(/src\/raft\/machine\/echo-machine\.ts$/, /export class EchoMachine .*$/s, () => SHOUTING_ECHO);
   },
 };
 
