@@ -33,6 +33,8 @@ export interface ForeignChange {
 export interface ChangeDescription {
   /** The main text, such as `phase: Pending -> Running`. */
   readonly words: string;
+  /** Whether the key is known not to have existed before. */
+  readonly isCreation?: boolean;
   /** A suffix that contains no stored values, such as `because session 8f21c0de ended`. */
   readonly more?: string | undefined;
   /** The program that made the change, if the value names one. */

@@ -7,6 +7,25 @@ import type { Denial } from '../denial.ts';
 /** The limit of a certificate's validity in a rejection: the day, and for a start also the time, in UTC. */
 const VALIDITY_LIMIT = /(expired on|not valid before) (\d{4}-\d\d-\d\d)(?: (\d\d:\d\d))?/;
 
+/**
+ * Error messages of the key-value store that were worded differently in data format 1. Sessions store responses,
+ * so replaying an old entry must produce the old wording.
+ */
+const FORMAT_1_MESSAGES: readonly (readonly [now: string, before: string])[] = [
+  ['the command begins with { but is not valid JSON', 'the command begins like JSON but is none'],
+  [
+    'list takes an optional text "prefix", positive integer "limit" and text "after"',
+    'list takes a text "prefix", a positive integer "limit" and a text "after", each if wanted',
+  ],
+  ['a key must have 1 to ', 'a key has 1 to '],
+];
+
+/** Returns an error message of the key-value store as data format 1 worded it. */
+export function toFormat1Message(message: string): string {
+  const [current, original] = FORMAT_1_MESSAGES.find(([start]) => message.startsWith(start)) ?? ['', ''];
+  return original + message.slice(current.length);
+}
+
 /** Parses why a connection or a request was rejected, from a message without `denial`. */
 export function parseLegacyDenial(message: string): Denial | undefined {
   if (message.includes('does not use TLS')) return { cause: 'server-without-tls' };

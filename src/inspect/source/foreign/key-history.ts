@@ -161,7 +161,7 @@ function toForeignKeyChange(
       const found = getDescription();
       if (found === undefined) return `not changed: ${refusal}`;
       const summary =
-        areMasked && found.words !== '' ? describeMaskedChange(found.words, change?.after) : found.words;
+        areMasked && found.words !== '' ? describeMaskedChange(found, change?.after) : found.words;
       // A known revision, which the key's next change can supply, proves that this change was applied.
       const caveat = change === undefined || revision !== undefined ? '' : formatAssumption(change);
       return [summary, found.more, caveat].filter(Boolean).join(', ');
@@ -176,7 +176,10 @@ function toForeignKeyChange(
   };
 }
 
-function describeMaskedChange(description: string, after: Uint8Array | null | undefined): string {
-  const verb = after === null ? 'DELETED' : description.startsWith('created') ? 'created' : 'changed';
+function describeMaskedChange(
+  { isCreation }: ChangeDescription,
+  after: Uint8Array | null | undefined,
+): string {
+  const verb = after === null ? 'DELETED' : isCreation === true ? 'created' : 'changed';
   return `${verb} (masked)`;
 }

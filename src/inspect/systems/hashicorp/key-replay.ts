@@ -110,6 +110,7 @@ export class KeyReplay implements ForeignReplay {
         before === null
           ? `${verb}: ${formatStoredValue(bytes)}`
           : `${formatStoredValue(before)} -> ${formatStoredValue(bytes)}`,
+      isCreation: isKnown && before === null,
     });
     return { key, before, after: bytes, assumes: isAssumed ? CONDITION_HELD : undefined, describe };
   }

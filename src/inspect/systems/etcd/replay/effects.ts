@@ -123,7 +123,8 @@ function toForeignChange(change: StoreChange, reasonSuffix: string): ForeignChan
       if (isUnknown) return { words: '', more: UNKNOWN_CHANGE };
       const object = newValue === null ? undefined : decodeKubernetesObject(newValue);
       const program = newValue === null ? undefined : findKubernetesWriter(newValue);
-      return { words: `${describeChange(oldValue, newValue, object)}${reasonSuffix}`, program };
+      const words = `${describeChange(oldValue, newValue, object)}${reasonSuffix}`;
+      return { words, isCreation: oldValue === null && newValue !== UNKNOWN_VALUE, program };
     },
   };
 }

@@ -193,6 +193,7 @@ function describeKeyEvent(
   const lock = describeLockChange(event, after, describeHolder);
   return {
     words: words || (lock === '' ? 'written again' : ''),
+    isCreation: before === null,
     more: [lock, ...because].filter(Boolean).join(', '),
   };
 }
