@@ -13,9 +13,11 @@ export interface Block {
 /** The paths of all documents, from the root of the checkout. */
 export function documents(): readonly string[] {
   const top = readdirSync(ROOT).filter((name) => name.endsWith('.md'));
-  const docs = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.md'))
-    .map((name) => `docs/${name}`);
+  const docs = ['docs', 'src'].flatMap((folder) =>
+    readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' })
+      .filter((name) => name.endsWith('.md'))
+      .map((name) => `${folder}/${name}`),
+  );
   return [...top, ...docs].sort();
 }
 

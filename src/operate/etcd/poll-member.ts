@@ -20,7 +20,7 @@ export interface PollMemberOptions {
   readonly token?: string | undefined;
   /** Minimum time between two fetches of the metrics, which cost a member ten times as much as its status. */
   readonly metricsAfterMs: number;
-  /** While a `CORRUPT_ALARM` alarm is active, each member's data hash is fetched once per value of this counter. */
+  /** While a `CORRUPT` alarm is active, each member's data hash is fetched once per value of this counter. */
   readonly hashRound: number;
 }
 

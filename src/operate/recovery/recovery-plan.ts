@@ -118,7 +118,7 @@ function rankSurvivors(survivors: readonly Survivor[]): readonly Survivor[] {
   );
 }
 
-/** Whether a survivor certainly lacks an entry that `pickMostCommitted` knows to be committed. */
+/** Whether a survivor certainly lacks an entry that `mostCommitted` knows to be committed. */
 function lacksCommitted(survivor: Survivor, mostCommitted: Survivor): boolean {
   const index = minBigInt(mostCommitted.committedThrough, mostCommitted.lastIndex);
   const [own, known] = [findTermRun(survivor, index), findTermRun(mostCommitted, index)];

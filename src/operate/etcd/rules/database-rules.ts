@@ -114,7 +114,7 @@ export const findFragmentedDatabases: EtcdRule = (observation, { explained, etcd
   return [{ code: 'unused-space', nodes: unused, message, next: [{ text }] }];
 };
 
-/** Reports a `CORRUPT_ALARM` alarm: etcd has found that the members' data differs. */
+/** Reports a `CORRUPT` alarm: etcd has found that the members' data differs. */
 export const findDivergedData: EtcdRule = (observation, { etcdctl }) => {
   const alarms = observation.alarms.filter(({ type }) => type === 'CORRUPT');
   if (alarms.length === 0) return [];
