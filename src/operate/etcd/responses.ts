@@ -71,7 +71,7 @@ export function parseMemberList(json: unknown): readonly ListedMember[] | undefi
   });
 }
 
-/** An etcd alarm (`NOSPACE` or `CORRUPT_ALARM`) and, if known, the member that raised it. */
+/** An etcd alarm (`NOSPACE` or `CORRUPT`) and, if known, the member that raised it. */
 export interface Alarm {
   readonly type: string;
   readonly memberId: string | null;
