@@ -15,7 +15,7 @@ export class OverwriteTracker {
   /** Records an entry. Call it for every entry, in order. Positions can be any ascending numbers. */
   observe(position: number, index: bigint): void {
     if (index <= this.#lastIndex) {
-      while ((this.#rollbacks.at(-1)?.index ?? 0n) >= index) this.#rollbacks.pop();
+      while ((this.#rollbacks.at(-1)?.index ?? -1n) >= index) this.#rollbacks.pop();
       this.#rollbacks.push({ position, index });
     }
     this.#lastIndex = index;
