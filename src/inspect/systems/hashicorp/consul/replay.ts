@@ -179,7 +179,7 @@ function isSecretKeyValue(key: string, value: Uint8Array): boolean {
 function describeKeyEvent(
   event: KeyEvent,
   describeHolder: () => string,
-): Pick<ChangeDescription, 'words' | 'more'> {
+): Omit<ChangeDescription, 'program'> {
   const { before, after, cause, assumes } = event;
   const because = cause === undefined ? [] : [`because ${cause}`];
   if (after === undefined)
