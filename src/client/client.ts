@@ -2,11 +2,11 @@ import { hostname } from 'node:os';
 import { encodeUtf8, toBytes } from '../lib/bytes.ts';
 import { createNotUpgradedError, type RaftError } from '../lib/errors.ts';
 import {
-  CHANGE_TIMEOUT_MS,
   CLIENT_CONNECTIONS_MAX,
   CLIENT_TIMEOUT_MS,
   IDLE_CONNECTION_TIMEOUT_MS,
-  SESSION_TRY_TIMEOUT_MS,
+  MEMBERSHIP_CHANGE_TIMEOUT_MS,
+  SESSION_ATTEMPT_TIMEOUT_MS,
 } from '../lib/limits.ts';
 import { getDefaultScheme, parseBaseUrl, parseBaseUrls } from '../lib/node-url.ts';
 import { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
@@ -143,7 +143,7 @@ class HttpClient extends Coordinator implements RaftClient {
     );
     this.#timeoutMs = options.timeoutMs ?? CLIENT_TIMEOUT_MS;
     this.#statusTimeoutMs = options.serverTimeoutMs ?? STATUS_TIMEOUT_MS;
-    this.#attemptTimeoutMs = options.serverTimeoutMs ?? SESSION_TRY_TIMEOUT_MS;
+    this.#attemptTimeoutMs = options.serverTimeoutMs ?? SESSION_ATTEMPT_TIMEOUT_MS;
   }
 
   async command(bytesOrText: Uint8Array | string, options: CallOptions = {}): Promise<CommandResult> {
@@ -220,7 +220,7 @@ class HttpClient extends Coordinator implements RaftClient {
   }
 
   async changeConfiguration(change: MembershipRequest, options: CallOptions = {}): Promise<MembershipResult> {
-    const optionsWithTimeout = { timeoutMs: CHANGE_TIMEOUT_MS, ...options };
+    const optionsWithTimeout = { timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS, ...options };
     const json = toMembershipJson(change);
     const result = await this.#sendAdminRequest(
       'change',

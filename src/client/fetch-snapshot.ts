@@ -1,5 +1,5 @@
 import { RaftError, toRaftError } from '../lib/errors.ts';
-import { WATCH_SILENCE_MS } from '../lib/limits.ts';
+import { WATCH_IDLE_TIMEOUT_MS } from '../lib/limits.ts';
 import { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
 import { parseErrorBody } from '../net/http/error-body.ts';
 import { PATHS } from '../net/http/paths.ts';
@@ -98,7 +98,7 @@ async function requestSnapshot(
       path: PATHS.snapshot,
       headers: {},
       answerMs: responseTimeoutMs,
-      silenceMs: WATCH_SILENCE_MS,
+      silenceMs: WATCH_IDLE_TIMEOUT_MS,
     };
     const response = await openStream(agents, call);
     if (response.status === 200) return wrapStreamErrors(response.readChunks(), server);

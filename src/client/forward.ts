@@ -3,9 +3,9 @@ import { requirePresent } from '../lib/assert.ts';
 import { encodeUtf8 } from '../lib/bytes.ts';
 import { RaftError } from '../lib/errors.ts';
 import {
-  CHANGE_WAIT_MS_MAX,
   FORWARD_COMMANDS_MAX,
   FORWARD_CONNECTIONS_MAX,
+  MEMBERSHIP_CHANGE_WAIT_MS_MAX,
   REQUEST_TIMEOUT_MS,
   RESPONSE_BYTES_MAX,
 } from '../lib/limits.ts';
@@ -190,7 +190,7 @@ export class HttpForward implements Forwarder {
       headers: {},
       body,
       signal,
-      timeoutMs: CHANGE_WAIT_MS_MAX,
+      timeoutMs: MEMBERSHIP_CHANGE_WAIT_MS_MAX,
     });
     if (outcome.type === 'failed') {
       // The leader may have just crashed. Report `no-leader`, so that the client retries after the election.

@@ -1,7 +1,7 @@
 import { requirePresent } from '../lib/assert.ts';
 import { encodeUtf8 } from '../lib/bytes.ts';
 import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
-import { WATCH_HEARTBEAT_MS, WATCH_SILENCE_MS, WATCH_STALE_MS } from '../lib/limits.ts';
+import { WATCH_HEARTBEAT_MS, WATCH_IDLE_TIMEOUT_MS, WATCH_STALE_MS } from '../lib/limits.ts';
 import { sleep } from '../lib/sys/sleep.ts';
 import type { HttpAgents } from '../net/http/agents.ts';
 import { parseErrorBody } from '../net/http/error-body.ts';
@@ -186,13 +186,13 @@ class ResumableWatch {
     if (this.#nextIndex !== undefined) query.set('from', String(this.#nextIndex));
     if (this.#client.together) query.set('together', 'true');
     const remainingMs =
-      this.#phase === 'starting' ? this.#timeoutMs - this.#getMsSinceProgress() : WATCH_SILENCE_MS;
+      this.#phase === 'starting' ? this.#timeoutMs - this.#getMsSinceProgress() : WATCH_IDLE_TIMEOUT_MS;
     return openStream(this.#client.agents, {
       server,
       path: `${PATHS.watch}?${query}`,
       headers: {},
-      answerMs: Math.max(1, Math.min(WATCH_SILENCE_MS, remainingMs)),
-      silenceMs: WATCH_SILENCE_MS,
+      answerMs: Math.max(1, Math.min(WATCH_IDLE_TIMEOUT_MS, remainingMs)),
+      silenceMs: WATCH_IDLE_TIMEOUT_MS,
       signal: this.#signal,
     });
   }

@@ -16,12 +16,12 @@ export function assert(
 }
 
 /** Marks the default branch of an exhaustive switch. The compiler proves that it is unreachable. */
-export function assertNever(value: never, what = 'case'): never {
-  throw new AssertionFailure(`Unknown ${what}: ${JSON.stringify(value)}`);
+export function assertNever(value: never, description = 'case'): never {
+  throw new AssertionFailure(`Unknown ${description}: ${JSON.stringify(value)}`);
 }
 
 /** Returns `value`, or throws an `AssertionFailure` if it is null or undefined. */
-export function requirePresent<T>(value: T | undefined | null, what: string): T {
-  if (value === undefined || value === null) throw new AssertionFailure(`Missing ${what}`);
+export function requirePresent<T>(value: T | undefined | null, description: string): T {
+  if (value === undefined || value === null) throw new AssertionFailure(`Missing ${description}`);
   return value;
 }

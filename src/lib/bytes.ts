@@ -50,39 +50,39 @@ export function tryDecodeUtf8(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** Reads the little-endian uint32 at offset `at`. */
-export function getUint32(bytes: Uint8Array, at: number): number {
-  const low = (bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8) | ((bytes[at + 2] ?? 0) << 16);
-  return (low | ((bytes[at + 3] ?? 0) << 24)) >>> 0;
+/** Reads the little-endian uint32 at `offset`. Bytes beyond the end count as 0. */
+export function getUint32(bytes: Uint8Array, offset: number): number {
+  const low = (bytes[offset] ?? 0) | ((bytes[offset + 1] ?? 0) << 8) | ((bytes[offset + 2] ?? 0) << 16);
+  return (low | ((bytes[offset + 3] ?? 0) << 24)) >>> 0;
 }
 
 /**
- * Reads the little-endian uint64 at offset `at`, rounded if it is not a safe integer. Many times faster than a
+ * Reads the little-endian uint64 at `offset`, rounded if it is not a safe integer. Many times faster than a
  * `DataView`.
  */
-export function getUint64(bytes: Uint8Array, at: number): number {
-  return getUint32(bytes, at + 4) * 2 ** 32 + getUint32(bytes, at);
+export function getUint64(bytes: Uint8Array, offset: number): number {
+  return getUint32(bytes, offset + 4) * 2 ** 32 + getUint32(bytes, offset);
 }
 
-export function setUint32(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value;
-  bytes[at + 1] = value >>> 8;
-  bytes[at + 2] = value >>> 16;
-  bytes[at + 3] = value >>> 24;
+export function setUint32(bytes: Uint8Array, offset: number, value: number): void {
+  bytes[offset] = value;
+  bytes[offset + 1] = value >>> 8;
+  bytes[offset + 2] = value >>> 16;
+  bytes[offset + 3] = value >>> 24;
 }
 
 /** Writes a safe integer as a little-endian uint64. */
-export function setUint64(bytes: Uint8Array, at: number, value: number): void {
-  setUint32(bytes, at, value >>> 0);
-  setUint32(bytes, at + 4, Math.floor(value / 2 ** 32));
+export function setUint64(bytes: Uint8Array, offset: number, value: number): void {
+  setUint32(bytes, offset, value >>> 0);
+  setUint32(bytes, offset + 4, Math.floor(value / 2 ** 32));
 }
 
 /**
  * Allocates uninitialized bytes, which the caller must overwrite. Short arrays come from a shared pool, because a
  * separate allocation for each command or message takes longer than filling it.
  */
-export function allocateUnsafe(bytes: number): Uint8Array {
-  const { buffer, byteOffset, length } = Buffer.allocUnsafe(bytes);
+export function allocateUnsafe(byteCount: number): Uint8Array {
+  const { buffer, byteOffset, length } = Buffer.allocUnsafe(byteCount);
   return new Uint8Array(buffer, byteOffset, length);
 }
 

@@ -1,10 +1,14 @@
 /**
- * Why a client and a server did not accept each other, as a code beside the message. A cause that begins with `server` is
- * found by the client during the TLS handshake. One that begins with `client` is sent by the node that rejects a request.
+ * A machine-readable reason why a client and a server rejected each other over TLS; it accompanies the error message.
+ * The client detects the `server-…` causes during the handshake. The node that rejects a request sends the `client-…`
+ * causes.
  */
 export interface Denial {
   readonly cause: DenialCause;
-  /** For `client-expired` and `client-not-yet-valid`: when the validity ends or begins, in milliseconds since 1970. */
+  /**
+   * For `client-expired` and `client-not-yet-valid`: when the certificate's validity ends or begins, in Unix
+   * milliseconds.
+   */
   readonly limitMs?: number;
 }
 

@@ -9,6 +9,7 @@ export type RaftErrorCode =
   | 'method-not-allowed'
   | 'not-permitted'
   | 'too-large'
+  // Too many requests are in progress.
   | 'too-many'
   | 'no-leader'
   | 'not-leader'
@@ -16,9 +17,11 @@ export type RaftErrorCode =
   | 'outcome-unknown'
   | 'session-expired'
   | 'lease-lost'
+  // The request was valid, but the result is negative: for example, no such key or a failed comparison.
   | 'answered-no'
   | 'quorum-at-risk'
   | 'change-in-progress'
+  // The state machine failed or does not support the request.
   | 'machine-error'
   | 'compacted'
   | 'damaged'
@@ -27,8 +30,10 @@ export type RaftErrorCode =
   | 'address-in-use'
   | 'cannot-create'
   | 'configuration'
+  // This node has been removed from its cluster.
   | 'removed'
   | 'unsupported'
+  // The state machine has reached its size limit, and accepts only deletes.
   | 'state-full'
   | 'disk-full'
   | 'disk-failed'
@@ -141,9 +146,9 @@ export function toRaftError(error: unknown): RaftError {
 }
 
 /**
- * Creates the error for a client whose command made `apply` fail. The code is `outcome-unknown`, because the command
- * is committed: servers whose `apply` works have applied it, and the others will. `reason` (a `machine-error`)
- * becomes the cause.
+ * Creates the error for a client whose command made the state machine's `apply` fail. The code is `outcome-unknown`,
+ * because the command is already committed and can still take effect on any node where `apply` succeeds. `reason` (a
+ * `machine-error`) becomes the cause.
  */
 export function createApplyError(reason: RaftError): RaftError {
   return new RaftError('outcome-unknown', reason.message, {
@@ -153,8 +158,8 @@ export function createApplyError(reason: RaftError): RaftError {
 }
 
 /**
- * Creates the error for a feature that needs a higher cluster feature level. It names the nodes that run an older
- * release, and those that do not respond.
+ * Creates the error for a feature that every node must support before it is used. It names the nodes that run an
+ * older release, and those that do not respond.
  */
 export function createNotUpgradedError(
   oldNodes: readonly string[],
@@ -172,10 +177,10 @@ export function createNotUpgradedError(
 
 /**
  * Creates the error for data that is intact, but in a format that this version does not know. This is not damage: the
- * node stops, changes nothing and stays a member. `what` is a clause without a full stop.
+ * node stops, changes nothing and stays a member. `problem` is a clause without a full stop.
  */
-export function createOtherVersionError(what: string): RaftError {
-  return new RaftError('unsupported', `${what}: another version of raft wrote it. Nothing was changed.`, {
+export function createOtherVersionError(problem: string): RaftError {
+  return new RaftError('unsupported', `${problem}: another version of raft wrote it. Nothing was changed.`, {
     suggestions: ['Start the node with the version that wrote its data, or with a newer one.'],
   });
 }

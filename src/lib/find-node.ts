@@ -1,6 +1,6 @@
 import { RaftError } from './errors.ts';
 
-/** What is known about a node from the cluster directory or an earlier response. */
+/** What is known about a node from a local cluster's directory or from an earlier response. */
 export interface KnownNode {
   readonly id: string;
   readonly name: string | null;
@@ -18,10 +18,10 @@ export function findNode<T extends KnownNode>(nodes: readonly T[], text: string)
     ({ name, url }) => name === text || matchesAddress(url, text, (a, b) => a === b),
     ({ url }) => matchesAddress(url, text, areLocalhostAliases),
   ];
-  const found =
+  const matchingNodes =
     matchersByPriority.map((matches) => nodes.filter(matches)).find(({ length }) => length > 0) ?? [];
-  if (found.length <= 1) return found[0];
-  const candidates = found.map(({ id, url }) => (url === '' ? id : `${id} at ${url}`));
+  if (matchingNodes.length <= 1) return matchingNodes[0];
+  const candidates = matchingNodes.map(({ id, url }) => (url === '' ? id : `${id} at ${url}`));
   throw new RaftError('usage', `"${text}" could be ${candidates.join(' or ')}. Nothing was done.`, {
     suggestions: ['Use the id of the node that you mean.'],
   });
@@ -30,9 +30,9 @@ export function findNode<T extends KnownNode>(nodes: readonly T[], text: string)
 function matchesAddress(url: string, text: string, isSameHost: (a: string, b: string) => boolean): boolean {
   if (!URL.canParse(url)) return false;
   const nodeAddress = new URL(url);
-  const full = text.includes('://') ? text : `${nodeAddress.protocol}//${text}`;
-  if (!URL.canParse(full)) return false;
-  const { protocol, hostname, port, pathname } = new URL(full);
+  const textWithScheme = text.includes('://') ? text : `${nodeAddress.protocol}//${text}`;
+  if (!URL.canParse(textWithScheme)) return false;
+  const { protocol, hostname, port, pathname } = new URL(textWithScheme);
   // The host must appear literally: `URL` parses 010.0.0.1 as 8.0.0.1, which is not what the user wrote.
   const isLiteral = text.toLowerCase().includes(hostname);
   const isSameEndpoint =

@@ -3,8 +3,8 @@
 
 import { crc32 } from 'node:zlib';
 
-/** The initial hash value (the FNV offset basis). */
-export const HASH_START = 0x811c9dc5;
+/** The FNV offset basis. */
+export const INITIAL_HASH = 0x811c9dc5;
 const FNV_PRIME = 0x01000193;
 
 /** Mixes `bytes` into a 32-bit hash. */
@@ -14,7 +14,10 @@ export function hashBytes(hash: number, bytes: Uint8Array): number {
   return next >>> 0;
 }
 
-/** From this length on, the native `crc32` is faster: 5 µs instead of 31 µs for 16 KiB. */
+/**
+ * Text of at least this length is hashed with the native `crc32` instead, which is faster: 5 µs against 31 µs for 16
+ * KiB.
+ */
 const LONG_TEXT_LENGTH_MIN = 128;
 
 /**

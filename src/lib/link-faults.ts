@@ -20,7 +20,10 @@ export function isLinkBlocked({ cuts }: LinkFaults, from: string, to: string): b
   return cuts.some((link) => link.from === from && link.to === to);
 }
 
-/** Parses the content of `network.json`. Returns undefined if it is malformed. */
+/**
+ * Parses a local cluster's `network.json`, the file from which its nodes read the faults. Returns undefined if it is
+ * malformed.
+ */
 export function parseLinkFaults(text: string): LinkFaults | undefined {
   try {
     const { cuts, delayMs }: LinkFaults = JSON.parse(text);

@@ -4,7 +4,7 @@ export function sum(numbers: Iterable<number>): number {
   return total;
 }
 
-/** `Math.max`, `Math.min` and `a - b` as a comparator do not work with bigints. */
+/** Returns the larger bigint. `Math.max` and `Math.min` do not accept bigints. */
 
 export function maxBigInt(a: bigint, b: bigint): bigint {
   return a > b ? a : b;

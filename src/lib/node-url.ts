@@ -27,13 +27,13 @@ export function getDefaultScheme(certificate: object | undefined): Scheme {
 export function tryParseBaseUrl(text: string, scheme: Scheme = 'http'): string | undefined {
   const address = cleanAddress(text);
   throwIfAmbiguousIp(address);
-  // `URL` is too lenient: it drops line breaks, keeps quotes in a host name, parses the port 7600 as the host
-  // 0.0.29.176, and assumes port 80 for `host:$PORT` with an unset PORT.
+  // Reject what `URL` would accept too leniently: it drops line breaks, keeps quotes in a host name, parses a bare
+  // port such as 7600 as the host 0.0.29.176, and assumes port 80 for `host:$PORT` with an unset PORT.
   if (/[\s"'`,;*\\]|:\/*$/.test(address) || PORT_ONLY.test(address)) return undefined;
-  const full = address.includes('://') ? address : `${scheme}://${address}`;
-  const url = URL.canParse(full) ? new URL(full) : undefined;
-  const isBase = /^https?:$/.test(url?.protocol ?? '') && !/[?#@]/.test(full);
-  return isBase ? full.replace(/\/+$/, '') : undefined;
+  const withScheme = address.includes('://') ? address : `${scheme}://${address}`;
+  const url = URL.canParse(withScheme) ? new URL(withScheme) : undefined;
+  const isHttpBaseUrl = /^https?:$/.test(url?.protocol ?? '') && !/[?#@]/.test(withScheme);
+  return isHttpBaseUrl ? withScheme.replace(/\/+$/, '') : undefined;
 }
 
 /** Strips the scheme: `http://127.0.0.1:7600` becomes `127.0.0.1:7600`. */
@@ -62,7 +62,8 @@ export function suggestAddress(text: string): string {
 
 /**
  * Throws `usage` for an IPv4 address that systems would read as a different one. Zero padding means octal: 010.0.0.1
- * is 8.0.0.1. A missing part is filled in: 10.0.1 is 10.0.0.1. Only forms like 127.1 are shortened on purpose.
+ * is 8.0.0.1. A missing part is filled in: 10.0.1 is 10.0.0.1. Short loopback addresses such as 127.1 are allowed,
+ * because people write them on purpose.
  */
 export function throwIfAmbiguousIp(address: string): void {
   const [, host = ''] = /^(?:https?:\/\/)?([\d.]+)(?:[:/]|$)/i.exec(address) ?? [];

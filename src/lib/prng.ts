@@ -1,8 +1,8 @@
 import { requirePresent } from './assert.ts';
 
 /**
- * A small seeded random number generator (sfc32) whose state is plain data. The core and the simulator take all
- * randomness from it, so a seed reproduces a run.
+ * A small seeded random number generator (sfc32) whose state is plain data: the algorithm's four 32-bit words. The
+ * Raft core and the simulator take all randomness from it, so a seed reproduces a run.
  */
 export interface Prng {
   a: number;
@@ -15,6 +15,7 @@ const WARM_UP_ROUNDS = 12;
 
 /** Creates a generator. The same seed, a number or a string such as a 64-bit id, gives the same sequence. */
 export function createPrng(seed: number | string): Prng {
+  // Reduce the seed to 32 bits with FNV-1a.
   let hash = 2166136261;
   for (const character of String(seed)) {
     hash = Math.imul(hash ^ (character.codePointAt(0) ?? 0), 16777619);

@@ -2,14 +2,16 @@
 const CHUNK_KEYS_MAX = 32_768;
 
 /** A chunk with more keys than this is split before it is searched or sorted. */
-const SORTED_KEYS_MAX = 512;
+const SMALL_CHUNK_KEYS_MAX = 512;
 
 /** Number of keys sampled to estimate the median at which a chunk is split. */
 const SAMPLE_KEYS = 15;
 
 interface Chunk {
-  /** Lower bound of this chunk's keys. All keys of earlier chunks are less. Ignored for the first chunk. */
-  readonly first: string;
+  /**
+   * Every key of this chunk is at least this, and every key of an earlier chunk is less. Ignored for the first chunk.
+   */
+  readonly lowerBound: string;
   /** The chunk's keys, not necessarily sorted. */
   readonly keys: string[];
 }
@@ -25,27 +27,27 @@ export class SortedKeys {
 
   /** Adds a key, which must not already be in the set. */
   add(key: string): void {
-    const at = this.#findChunk(key);
-    const chunk = this.#chunks[at];
-    if (chunk === undefined) this.#chunks.push({ first: key, keys: [key] });
-    else if (chunk.keys.push(key) > CHUNK_KEYS_MAX) this.#chunks.splice(at, 1, ...splitChunk(chunk));
+    const chunkIndex = this.#findChunk(key);
+    const chunk = this.#chunks[chunkIndex];
+    if (chunk === undefined) this.#chunks.push({ lowerBound: key, keys: [key] });
+    else if (chunk.keys.push(key) > CHUNK_KEYS_MAX) this.#chunks.splice(chunkIndex, 1, ...splitChunk(chunk));
   }
 
   remove(key: string): void {
-    const at = this.#findSmallChunk(key);
-    const keys = this.#chunks[at]?.keys ?? [];
+    const chunkIndex = this.#findSmallChunk(key);
+    const keys = this.#chunks[chunkIndex]?.keys ?? [];
     const position = keys.indexOf(key);
     if (position === -1) return;
     keys.splice(position, 1);
-    if (keys.length === 0) this.#chunks.splice(at, 1);
+    if (keys.length === 0) this.#chunks.splice(chunkIndex, 1);
   }
 
-  /** Iterates in order over the keys from `first` on. The set must not change during the iteration. */
-  *from(first: string): Generator<string> {
-    for (let next: string | undefined = first; next !== undefined; ) {
-      const at = this.#findSmallChunk(next);
-      for (const key of this.#chunks[at]?.keys.sort() ?? []) if (key >= first) yield key;
-      next = this.#chunks[at + 1]?.first;
+  /** Iterates in order over the keys from `startKey` on. The set must not change during the iteration. */
+  *from(startKey: string): Generator<string> {
+    for (let next: string | undefined = startKey; next !== undefined; ) {
+      const chunkIndex = this.#findSmallChunk(next);
+      for (const key of this.#chunks[chunkIndex]?.keys.sort() ?? []) if (key >= startKey) yield key;
+      next = this.#chunks[chunkIndex + 1]?.lowerBound;
     }
   }
 
@@ -55,32 +57,32 @@ export class SortedKeys {
     let high = this.#chunks.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if ((this.#chunks[middle]?.first ?? '') <= key) low = middle + 1;
+      if ((this.#chunks[middle]?.lowerBound ?? '') <= key) low = middle + 1;
       else high = middle;
     }
     return low - 1;
   }
 
-  /** Like `#findChunk`, but splits the chunk until it has at most `SORTED_KEYS_MAX` keys. */
+  /** Like `#findChunk`, but splits the chunk until it has at most `SMALL_CHUNK_KEYS_MAX` keys. */
   #findSmallChunk(key: string): number {
     for (;;) {
-      const at = this.#findChunk(key);
-      const chunk = this.#chunks[at];
-      if (chunk === undefined || chunk.keys.length <= SORTED_KEYS_MAX) return at;
-      this.#chunks.splice(at, 1, ...splitChunk(chunk));
+      const chunkIndex = this.#findChunk(key);
+      const chunk = this.#chunks[chunkIndex];
+      if (chunk === undefined || chunk.keys.length <= SMALL_CHUNK_KEYS_MAX) return chunkIndex;
+      this.#chunks.splice(chunkIndex, 1, ...splitChunk(chunk));
     }
   }
 }
 
 /** Splits a chunk at its approximate median. */
-function splitChunk({ first, keys }: Chunk): [Chunk, Chunk] {
+function splitChunk({ lowerBound, keys }: Chunk): [Chunk, Chunk] {
   const sample = Array.from(
     { length: SAMPLE_KEYS },
     (_, i) => keys[Math.floor((i * keys.length) / SAMPLE_KEYS)] ?? '',
   );
   const median = sample.sort()[SAMPLE_KEYS >> 1] ?? '';
-  const less: Chunk = { first, keys: [] };
-  const rest: Chunk = { first: median, keys: [] };
-  for (const key of keys) (key < median ? less : rest).keys.push(key);
-  return [less, rest];
+  const lower: Chunk = { lowerBound, keys: [] };
+  const upper: Chunk = { lowerBound: median, keys: [] };
+  for (const key of keys) (key < median ? lower : upper).keys.push(key);
+  return [lower, upper];
 }

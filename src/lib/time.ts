@@ -36,6 +36,7 @@ export function isWallTime(value: unknown): value is number {
   return Number.isInteger(value) && Number(value) >= 0 && Number(value) <= TIME_MS_MAX;
 }
 
+/** Writes a Unix time in milliseconds as a uint64 at offset `at`. */
 export function setWallTime(bytes: Uint8Array, at: number, timeMs: number): void {
   assert(isWallTime(timeMs), 'Not a time in whole milliseconds since 1970:', timeMs);
   setUint64(bytes, at, timeMs);

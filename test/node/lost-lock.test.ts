@@ -2,7 +2,7 @@ import { statSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createServer, KvMachine, LocalHub, localPeer, type Server } from '../../src/index.ts';
-import { LOCK_TRUST_MS, SEGMENT_FILL_BYTES } from '../../src/lib/limits.ts';
+import { DATA_LOCK_RECHECK_MS, SEGMENT_PREALLOCATION_BYTES } from '../../src/lib/limits.ts';
 import { eventually } from '../support/eventually.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
@@ -22,14 +22,14 @@ it('a server whose lock is deleted stops, and does not touch its files any more'
     message: expect.stringContaining('lock was deleted or replaced'),
   });
   // A clean stop would cut what is filled ahead: the file may be another process's by now.
-  expect(statSync(join(directory, 'log', '00000000000000000001.log')).size).toBe(SEGMENT_FILL_BYTES);
+  expect(statSync(join(directory, 'log', '00000000000000000001.log')).size).toBe(SEGMENT_PREALLOCATION_BYTES);
 });
 
 it('a server whose lock is deleted acknowledges nothing more, also before its next heartbeat', async () => {
   const { server, directory } = await startAlone();
   unlinkSync(join(directory, 'lock'));
   const { now } = Date;
-  vi.spyOn(Date, 'now').mockImplementation(() => now() + LOCK_TRUST_MS);
+  vi.spyOn(Date, 'now').mockImplementation(() => now() + DATA_LOCK_RECHECK_MS);
   onTestFinished(() => void vi.restoreAllMocks());
 
   await expect(server.command(Buffer.from('put after yes'))).rejects.toMatchObject({ name: 'RaftError' });

@@ -135,8 +135,8 @@ function toIsoOffset(zone = 'Z'): string {
  * daylight saving change skips or repeats it.
  */
 function resolveLocalTime(text: string, wallMs: number, { isStartOfDay }: { isStartOfDay: boolean }): number {
-  const { offsetAt, isKnown } = getLocalZone();
-  if (!isKnown)
+  const { offsetAt, isExact } = getLocalZone();
+  if (!isExact)
     throw createUsageError(`"${text}" is a local time, but the time zone TZ=${process.env.TZ} is unknown.`, [
       OFFSET_SUGGESTION,
     ]);

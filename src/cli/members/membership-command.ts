@@ -11,7 +11,7 @@ import { type ClusterView, getNodeNameOrId } from '../../client/admin/cluster-vi
 import type { RaftClient } from '../../client/client-types.ts';
 import type { Membership } from '../../client/protocol/membership-plan.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
-import { CHANGE_TIMEOUT_MS, INDEX_MAX } from '../../lib/limits.ts';
+import { INDEX_MAX, MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { getField } from '../../net/http/json.ts';
@@ -35,7 +35,7 @@ export const membershipChangeFlags = {
   force: Flags.boolean({ description: 'Allow the change even if the new voters have no live majority.' }),
   'dry-run': Flags.boolean({ description: 'Check whether the leader would accept the change.' }),
   timeout: secondsFlag({
-    description: `Wait at most this many seconds. Default: ${CHANGE_TIMEOUT_MS / 1000}.`,
+    description: `Wait at most this many seconds. Default: ${MEMBERSHIP_CHANGE_TIMEOUT_MS / 1000}.`,
   }),
   ...serverFlags,
 };
@@ -94,7 +94,7 @@ export abstract class MembershipCommand extends BaseCommand {
       isDryRun: flags['dry-run'],
       expect: flags.expect,
       isForced: flags.force,
-      timeoutMs: flags.timeout ?? CHANGE_TIMEOUT_MS,
+      timeoutMs: flags.timeout ?? MEMBERSHIP_CHANGE_TIMEOUT_MS,
     };
     const withProgress: WithProgress = flags['dry-run'] ? (_client, _view, ask) => ask() : this.withProgress;
     const change = await changeMembers(request, withProgress);

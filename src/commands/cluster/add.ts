@@ -5,7 +5,7 @@ import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { createUsageError } from '../../cli/flags/parse-values.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
-import { CHANGE_TIMEOUT_MS, MEMBERS_MAX } from '../../lib/limits.ts';
+import { MEMBERS_MAX, MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { markEstablished, requireCluster } from '../../operate/local/cluster-file.ts';
 import type { ClusterNode } from '../../operate/local/cluster-format.ts';
 import { readClusterDocument } from '../../operate/local/cluster-status.ts';
@@ -57,7 +57,7 @@ another terminal, it shows their output and stops them with the others.`;
         name: args.name,
         joins,
         withProgress: this.withProgress,
-        timeoutMs: CHANGE_TIMEOUT_MS,
+        timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS,
       } as const;
       added.push(await joinNode(current, options));
     }

@@ -6,7 +6,7 @@ import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { requiredNodesArgument, splitNodeNames } from '../../cli/node/arguments.ts';
 import { changeMembers, type PlanMembers } from '../../client/admin/change-members.ts';
 import { getStableMembership, planRemoval } from '../../client/protocol/membership-plan.ts';
-import { CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
+import { MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { toFoundCluster } from '../../operate/found-cluster.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
@@ -80,7 +80,7 @@ you add --purge, but the cluster cannot use it again.`;
       plan,
       isRelative: true,
       isForced,
-      timeoutMs: CHANGE_TIMEOUT_MS,
+      timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS,
     };
     return (await changeMembers(request, this.withProgress)).index;
   }

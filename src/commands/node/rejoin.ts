@@ -9,7 +9,7 @@ import { createUsageError } from '../../cli/flags/parse-values.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { suggestJoinCommand } from '../../cli/node/suggest-start.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import { CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
+import { MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { readNodeIdentity } from '../../node/data-directory.ts';
 import { moveDataAside } from '../../node/recovery/move-data-aside.ts';
@@ -76,7 +76,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     }));
     await startMember(updatedCluster, resetNode, {
       joins: part,
-      timeoutMs: CHANGE_TIMEOUT_MS,
+      timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS,
       withProgress: this.withProgress,
     });
     const document = await readClusterDocument(updatedCluster, [resetNode]);

@@ -128,7 +128,7 @@ async function replaceFile(
       );
     await beforeRename();
   };
-  await writeFileAtomic(path, chunks, { replaces: true, beforeRename: checkOwner });
+  await writeFileAtomic(path, chunks, { overwrite: true, beforeRename: checkOwner });
 }
 
 /**

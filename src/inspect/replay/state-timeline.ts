@@ -1,5 +1,5 @@
 import { RaftError } from '../../lib/errors.ts';
-import { STATE_BYTES_MAX } from '../../lib/limits.ts';
+import { INSPECTOR_STATE_BYTES_MAX } from '../../lib/limits.ts';
 import { decodePayload } from '../../raft/model/entry.ts';
 import { RunLengthColumn } from '../browse/columns.ts';
 import { parseKvPayload } from '../entry/expression/entry-values.ts';
@@ -197,10 +197,10 @@ function applyStep(run: ReplayRun, { frame, effect: { changes, lock } }: ReplayS
   if (!run.hasKvCommands) detectKvCommand(run, frame);
   if (lock !== undefined) run.locks.push(frame.index, formatLockChange(lock));
   for (const change of changes) run.state.push(frame.index, change);
-  if (run.state.bytes <= STATE_BYTES_MAX) return;
+  if (run.state.bytes <= INSPECTOR_STATE_BYTES_MAX) return;
   throw new RaftError(
     'too-large',
-    `The state after index ${frame.index} takes more than ${STATE_BYTES_MAX / 1024 / 1024} MiB. To print it, use raft log state.`,
+    `The state after index ${frame.index} takes more than ${INSPECTOR_STATE_BYTES_MAX / 1024 / 1024} MiB. To print it, use raft log state.`,
   );
 }
 

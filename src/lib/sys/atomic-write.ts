@@ -7,15 +7,15 @@ import { inheritDirectoryOwner, trySetOwner } from './owner.ts';
 
 export interface AtomicWriteOptions {
   /** Whether to replace an existing file, keeping its owner and mode. By default, an existing file causes EEXIST. */
-  readonly replaces?: boolean;
+  readonly overwrite?: boolean;
   readonly mode?: number;
   /** Called with the temporary path once the file is complete and fsynced. If it throws, the file is discarded. */
-  readonly beforeRename?: (temporary: string) => Promise<unknown>;
+  readonly beforeRename?: (temporaryPath: string) => Promise<unknown>;
   /**
    * For a new file whose name depends on its content: called with the temporary path, and returns the final path,
    * which must be in the same directory.
    */
-  readonly choosePath?: (temporary: string) => Promise<string>;
+  readonly choosePath?: (temporaryPath: string) => Promise<string>;
 }
 
 /**
@@ -31,20 +31,20 @@ const SYNC_UNSUPPORTED_CODES: ReadonlySet<string | undefined> = new Set(['EINVAL
 export async function writeFileAtomic(
   path: string,
   chunks: AsyncIterable<string | Uint8Array> | Iterable<string | Uint8Array>,
-  { replaces = false, mode, beforeRename, choosePath }: AtomicWriteOptions = {},
+  { overwrite = false, mode, beforeRename, choosePath }: AtomicWriteOptions = {},
 ): Promise<void> {
-  const before = await (replaces ? stat(path) : lstat(path)).catch(() => undefined);
-  if (before !== undefined && !replaces) throw createExistsError(path);
-  // A random name cannot be an existing link, or another command's file.
-  const temporary = `${path}.${randomBytes(4).toString('hex')}.new`;
-  const discard = (): void => rmSync(temporary, { force: true });
-  // On a signal, commands call `process.exit`, which skips the `finally` block.
+  const existing = await (overwrite ? stat(path) : lstat(path)).catch(() => undefined);
+  if (existing !== undefined && !overwrite) throw createExistsError(path);
+  // The name is random so that it does not collide with an existing link or with another command's temporary file.
+  const temporaryPath = `${path}.${randomBytes(4).toString('hex')}.new`;
+  const discard = (): void => rmSync(temporaryPath, { force: true });
+  // This program's signal handlers call `process.exit`, which skips the `finally` block.
   process.once('exit', discard);
   try {
-    await writeAndSync(temporary, chunks, { before, mode });
-    await beforeRename?.(temporary);
-    if (replaces) await rename(temporary, path);
-    else await linkWithoutReplacing(temporary, (await choosePath?.(temporary)) ?? path);
+    await writeAndSync(temporaryPath, chunks, { existing, mode });
+    await beforeRename?.(temporaryPath);
+    if (overwrite) await rename(temporaryPath, path);
+    else await linkWithoutReplacing(temporaryPath, (await choosePath?.(temporaryPath)) ?? path);
   } finally {
     process.off('exit', discard);
     discard();
@@ -55,13 +55,13 @@ export async function writeFileAtomic(
 async function writeAndSync(
   path: string,
   chunks: AsyncIterable<string | Uint8Array> | Iterable<string | Uint8Array>,
-  { before, mode }: { readonly before: Stats | undefined; readonly mode: number | undefined },
+  { existing, mode }: { readonly existing: Stats | undefined; readonly mode: number | undefined },
 ): Promise<void> {
-  const file = await open(path, 'wx', mode ?? (before === undefined ? undefined : 0o600));
+  const file = await open(path, 'wx', mode ?? (existing === undefined ? undefined : 0o600));
   try {
-    await (before === undefined ? inheritDirectoryOwner(file, path) : trySetOwner(file, before));
+    await (existing === undefined ? inheritDirectoryOwner(file, path) : trySetOwner(file, existing));
     // Set the mode after the owner, because `chown` can clear mode bits.
-    if (before !== undefined) await file.chmod(mode ?? before.mode & 0o7777);
+    if (existing !== undefined) await file.chmod(mode ?? existing.mode & 0o7777);
     for await (const chunk of chunks) await file.writeFile(chunk);
     await file.sync();
   } finally {
@@ -78,14 +78,14 @@ const NO_HARD_LINK_CODES: ReadonlySet<string | undefined> = new Set([
 ]);
 
 /** Gives the temporary file its final name. Unlike `rename`, fails with EEXIST if `path` exists. */
-async function linkWithoutReplacing(temporary: string, path: string): Promise<void> {
+async function linkWithoutReplacing(temporaryPath: string, path: string): Promise<void> {
   try {
-    await link(temporary, path);
+    await link(temporaryPath, path);
   } catch (error) {
     if (!NO_HARD_LINK_CODES.has(getSystemErrorCode(error))) throw error;
     // No hard links: claim the name with an empty file, so that the rename replaces only that.
     await (await open(path, 'wx')).close();
-    await rename(temporary, path).catch(async (cause: unknown) => {
+    await rename(temporaryPath, path).catch(async (cause: unknown) => {
       await rm(path);
       throw cause;
     });

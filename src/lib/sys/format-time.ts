@@ -18,14 +18,14 @@ export function formatLocalClock(timeMs: number): string {
   return formatClock(toWallClock(timeMs));
 }
 
-/** Formats the local time of day, `14:03:12`, or `2026-05-09 14:03` if `atMs` is a day or more before `nowMs`. */
-export function formatRecentTime(atMs: number, nowMs: number): string {
-  return nowMs - atMs < DAY_MS ? formatLocalClock(atMs) : formatLocalTime(atMs).slice(0, -':00'.length);
+/** Formats the local time of day, `14:03:12`, or `2026-05-09 14:03` if `timeMs` is a day or more before `nowMs`. */
+export function formatRecentTime(timeMs: number, nowMs: number): string {
+  return nowMs - timeMs < DAY_MS ? formatLocalClock(timeMs) : formatLocalTime(timeMs).slice(0, -':00'.length);
 }
 
 /**
- * Formats a local time with its zone, in a form that `--at` accepts: `2026-12-21 14:05:00 +01:00` or `2026-12-21
- * 13:05:00 UTC`.
+ * Formats a local time with its zone, in a form that the CLI's `--at` flag accepts:
+ * `2026-12-21 14:05:00 +01:00` or `2026-12-21 13:05:00 UTC`.
  */
 export function formatZonedTime(timeMs: number): string {
   const offsetMs = getLocalZone().offsetAt(timeMs);

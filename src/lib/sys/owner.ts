@@ -50,7 +50,8 @@ export async function createFileForOwner(path: string): Promise<void> {
 export async function makeDirectory(path: string): Promise<void> {
   await mkdir(path);
   if (process.geteuid?.() !== 0) return;
-  // Change the owner through a descriptor: with a path, the parent's owner could swap in another file first.
+  // Change the owner through a descriptor. With a path, the user who owns the parent directory could first replace
+  // the new directory with a link to another file.
   const directory = await open(path, constants.O_DIRECTORY | constants.O_NOFOLLOW);
   try {
     await inheritDirectoryOwner(directory, path);
@@ -72,7 +73,7 @@ export async function makeDirectories(path: string): Promise<string | undefined>
     if (code === 'EEXIST' && (await stat(path)).isDirectory()) return undefined;
     if (code !== 'ENOENT' || dirname(path) === path) throw error;
   }
-  const first = await makeDirectories(dirname(path));
+  const topmostCreated = await makeDirectories(dirname(path));
   await makeDirectory(path);
-  return first ?? path;
+  return topmostCreated ?? path;
 }

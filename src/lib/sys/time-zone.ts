@@ -9,7 +9,7 @@ import { DAY_MS, HOUR_MS } from '../time.ts';
 export interface TimeZone {
   readonly offsetAt: OffsetAt;
   /** False if the offsets are a guess: good enough to print a time, but not to interpret one that the user gives. */
-  readonly isKnown: boolean;
+  readonly isExact: boolean;
 }
 
 const SYSTEM_ZONE_FILE = '/etc/localtime';
@@ -21,7 +21,8 @@ const UTC_NAME = /^(|(Etc\/)?(UTC|GMT)|\/etc\/localtime)$/;
 /** The US daylight saving dates, which most C libraries assume if a rule has none. */
 const DEFAULT_DST_DATES = 'M3.2.0,M11.1.0';
 
-const HEADER_BYTES = 44;
+const TZIF_HEADER_BYTES = 44;
+/** The size of a "local time type" record in a TZif zone file. Its first four bytes are the UTC offset in seconds. */
 const TIME_TYPE_BYTES = 6;
 
 let cached: { readonly name: string; readonly zone: TimeZone } | undefined;
@@ -47,10 +48,10 @@ function findZone(name: string): TimeZone {
   const zone = readZoneFile(resolve(process.env.TZDIR || ZONE_DIRECTORY, name));
   if (zone !== undefined) return zone;
   const offsetAt = parseZoneRule(name);
-  if (offsetAt !== undefined) return { offsetAt, isKnown: true };
+  if (offsetAt !== undefined) return { offsetAt, isExact: true };
   return {
     offsetAt: parseZoneRule(`${name},${DEFAULT_DST_DATES}`) ?? (() => 0),
-    isKnown: UTC_NAME.test(name),
+    isExact: UTC_NAME.test(name),
   };
 }
 
@@ -71,35 +72,40 @@ function decodeZoneFile(file: Buffer): TimeZone | undefined {
   if (!/^TZif[2-9]/.test(file.toString('latin1', 0, 5))) return undefined;
   const block = file.subarray(decodeHeader(file, 4).blockBytes);
   const { changeCount, leapCount, blockBytes } = decodeHeader(block, 8);
-  const typesAt = HEADER_BYTES + 9 * changeCount;
-  const readTypeOffset = (type: number) => 1_000 * block.readInt32BE(typesAt + TIME_TYPE_BYTES * type);
+  // Each transition takes 9 bytes: all 8-byte times come first, then a 1-byte type index for each.
+  const typesStart = TZIF_HEADER_BYTES + 9 * changeCount;
+  const readTypeOffset = (type: number) => 1_000 * block.readInt32BE(typesStart + TIME_TYPE_BYTES * type);
   const transitions = Array.from({ length: changeCount }, (_, i) => ({
-    timeMs: 1_000 * Number(block.readBigInt64BE(HEADER_BYTES + 8 * i)),
-    offsetMs: readTypeOffset(block.readUInt8(typesAt - changeCount + i)),
+    timeMs: 1_000 * Number(block.readBigInt64BE(TZIF_HEADER_BYTES + 8 * i)),
+    offsetMs: readTypeOffset(block.readUInt8(typesStart - changeCount + i)),
   }));
   const firstOffsetMs = readTypeOffset(0);
-  const rule = parseZoneRule(block.toString('latin1', blockBytes).trim());
+  const ruleOffsetAt = parseZoneRule(block.toString('latin1', blockBytes).trim());
   const ruleFromMs = transitions.at(-1)?.timeMs ?? Number.POSITIVE_INFINITY;
   return {
     offsetAt: (timeMs) =>
-      rule !== undefined && timeMs >= ruleFromMs
-        ? rule(timeMs)
+      ruleOffsetAt !== undefined && timeMs >= ruleFromMs
+        ? ruleOffsetAt(timeMs)
         : (transitions.findLast((change) => change.timeMs <= timeMs)?.offsetMs ?? firstOffsetMs),
     // In a zone that counts leap seconds, `date` is about half a minute behind these offsets.
-    isKnown: leapCount === 0,
+    isExact: leapCount === 0,
   };
 }
 
+/**
+ * Decodes a TZif header, which ends with six 32-bit counts. `changeCount` is the number of transitions between UTC
+ * offsets. `timeBytes` is the size of a time in the block.
+ */
 function decodeHeader(block: Buffer, timeBytes: number) {
   const readCount = (position: number) => block.readUInt32BE(20 + 4 * position);
   const [leapCount, changeCount] = [readCount(2), readCount(3)];
   const tableBytes =
     leapCount * (timeBytes + 4) + changeCount * (timeBytes + 1) + readCount(4) * TIME_TYPE_BYTES;
-  // The other three counts are byte lengths: two kinds of indicators, and the zone abbreviations.
+  // Counts 0, 1 and 5 are byte lengths: of two arrays of indicators, and of the zone abbreviations.
   return {
     leapCount,
     changeCount,
-    blockBytes: HEADER_BYTES + tableBytes + readCount(0) + readCount(1) + readCount(5),
+    blockBytes: TZIF_HEADER_BYTES + tableBytes + readCount(0) + readCount(1) + readCount(5),
   };
 }
 

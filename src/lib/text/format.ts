@@ -1,4 +1,4 @@
-/** Formats durations, sizes and counts for people. A null amount is unknown, and is shown as `UNKNOWN`. */
+/** Formats durations, sizes and counts for people. A null amount is unknown, and is shown as `UNKNOWN_VALUE`. */
 
 import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../time.ts';
 import { pluralize } from './pluralize.ts';
@@ -15,7 +15,7 @@ const DURATION_STYLES = {
 
 /**
  * Formats a duration in one of these styles:
- * - `sentence`: in the largest unit that fits twice: `90 s`, `5 minutes`, `36 hours`.
+ * - `sentence`: in the largest unit of which there are at least two: `90 s`, `5 minutes`, `36 hours`.
  * - `precise`: like `sentence`, but short durations are precise enough to compare: `740 ms`, `1.4 s`, `14 s`.
  * - `exact`: spelled out without rounding: `1 hour 30 minutes`.
  * - `compact`: at most six characters, for tables: `0.8 ms`, `340 ms`, `1.2 s`, `4 min`.
@@ -40,9 +40,9 @@ export function formatBytes(bytes: number | null, style: keyof typeof BYTES_STYL
   return bytes === null ? UNKNOWN_VALUE : BYTES_STYLES[style](bytes);
 }
 
-/** Formats a share, where 1 is `100%`. */
-export function formatPercent(share: number | null): string {
-  return share === null ? UNKNOWN_VALUE : `${Math.round(share * 100)}%`;
+/** Formats a ratio, where 1 is `100%`. */
+export function formatPercent(ratio: number | null): string {
+  return ratio === null ? UNKNOWN_VALUE : `${Math.round(ratio * 100)}%`;
 }
 
 /** Formats a count with thousands separators, or a large count in thousands or millions: `1,204`, `230k`. */
@@ -100,6 +100,7 @@ function formatBinaryBytes(bytes: number): string {
 
 function formatCompactBytes(bytes: number): string {
   const units = ['B', 'kB', 'MB', 'GB', 'TB'];
+  // The factor 1.0005 moves a size that would round to `1000 kB` up to `1 MB`.
   const power = Math.min(units.length - 1, Math.floor(Math.log10(Math.max(1, bytes) * 1.0005) / 3));
   return `${formatShortNumber(bytes / 1000 ** power)} ${units[power]}`;
 }

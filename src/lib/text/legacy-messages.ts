@@ -1,10 +1,14 @@
 /**
- * Matchers for the messages that arrive without a code: responses of releases up to 0.2.0, and the output file of a node.
- * No other code may depend on the wording of a message. test/lib/text/legacy-messages.test.ts ties each matcher to its sentence.
+ * Recognizes messages by their wording when they come without an error code: responses from releases up to 0.2.0, and
+ * the lines that a node logs. No other code may depend on the wording of a message.
+ * test/lib/text/legacy-messages.test.ts checks each matcher against the real sentence.
  */
 import type { Denial } from '../denial.ts';
 
-/** The limit of a certificate's validity in a rejection: the day, and for a start also the time, in UTC. */
+/**
+ * Matches the certificate date in a rejection message, in UTC: the day of expiry, or the day and time from which it
+ * is valid.
+ */
 const VALIDITY_LIMIT = /(expired on|not valid before) (\d{4}-\d\d-\d\d)(?: (\d\d:\d\d))?/;
 
 /**
@@ -26,7 +30,9 @@ export function toFormat1Message(message: string): string {
   return original + message.slice(current.length);
 }
 
-/** Parses why a connection or a request was rejected, from a message without `denial`. */
+/**
+ * Parses why TLS rejected a connection or a request, for an error response that lacks the structured `denial` field.
+ */
 export function parseLegacyDenial(message: string): Denial | undefined {
   if (message.includes('does not use TLS')) return { cause: 'server-without-tls' };
   if (message.includes('requires TLS')) return { cause: 'client-without-tls' };
@@ -48,7 +54,10 @@ export function hasRepairSuggestion(suggestions: readonly string[]): boolean {
   return suggestions.some((text) => /\braft (log repair|node rejoin)\b/.test(text));
 }
 
-/** Parses why a node was asked to stop, from its last lines of output. Returns undefined if it did not shut down in order. */
+/**
+ * Parses why a node was asked to stop, from its last lines of output. Returns undefined if it did not shut down
+ * cleanly.
+ */
 export function parseStopReason(output: readonly string[]): string | undefined {
   if (!output.at(-1)?.endsWith(' has stopped')) return undefined;
   return output.findLast((text) => text.includes(' stopping: '))?.split(' stopping: ')[1];

@@ -1,31 +1,38 @@
 /** One line of a diff. */
 export interface ComparedLine {
-  readonly is: 'same' | 'removed' | 'added';
+  readonly kind: 'same' | 'removed' | 'added';
   readonly text: string;
 }
 
 /**
- * Limit for the product of the two line counts, excluding the common start and end. Above it, all other lines are
- * shown as removed and added.
+ * The limit for `before.length * after.length`, not counting the common prefix and suffix. Above it, every line
+ * between the prefix and the suffix is shown as removed and added.
  */
 const COMPARISONS_MAX = 1_000_000;
 
 /** Computes a line diff of two texts, with as many unchanged lines as possible. */
 export function compareLines(before: readonly string[], after: readonly string[]): readonly ComparedLine[] {
   const shorter = Math.min(before.length, after.length);
-  let head = 0;
-  while (head < shorter && before[head] === after[head]) head++;
-  let tail = 0;
-  while (tail < shorter - head && before.at(-1 - tail) === after.at(-1 - tail)) tail++;
+  let prefixLength = 0;
+  while (prefixLength < shorter && before[prefixLength] === after[prefixLength]) prefixLength++;
+  let suffixLength = 0;
+  while (
+    suffixLength < shorter - prefixLength &&
+    before.at(-1 - suffixLength) === after.at(-1 - suffixLength)
+  )
+    suffixLength++;
   return [
-    ...markLines('same', before.slice(0, head)),
-    ...compareMiddle(before.slice(head, before.length - tail), after.slice(head, after.length - tail)),
-    ...markLines('same', before.slice(before.length - tail)),
+    ...markLines('same', before.slice(0, prefixLength)),
+    ...compareMiddle(
+      before.slice(prefixLength, before.length - suffixLength),
+      after.slice(prefixLength, after.length - suffixLength),
+    ),
+    ...markLines('same', before.slice(before.length - suffixLength)),
   ];
 }
 
-function markLines(is: ComparedLine['is'], texts: readonly string[]): readonly ComparedLine[] {
-  return texts.map((text) => ({ is, text }));
+function markLines(kind: ComparedLine['kind'], texts: readonly string[]): readonly ComparedLine[] {
+  return texts.map((text) => ({ kind, text }));
 }
 
 /**
@@ -36,7 +43,7 @@ function compareMiddle(before: readonly string[], after: readonly string[]): rea
   const [rows, columns] = [before.length, after.length];
   if (rows * columns > COMPARISONS_MAX)
     return [...markLines('removed', before), ...markLines('added', after)];
-  // `common` holds the length of the longest common subsequence of `before.slice(i)` and `after.slice(j)`.
+  // `common[i * width + j]` is the length of the longest common subsequence of `before.slice(i)` and `after.slice(j)`.
   const width = columns + 1;
   const common = new Uint32Array((rows + 1) * width);
   const getCommonLength = (i: number, j: number) => common[i * width + j] ?? 0;
@@ -49,19 +56,19 @@ function compareMiddle(before: readonly string[], after: readonly string[]): rea
   const lines: ComparedLine[] = [];
   let [i, j] = [0, 0];
   while (i < rows || j < columns) {
-    const [old = '', now = ''] = [before[i], after[j]];
-    if (i < rows && j < columns && old === now) {
-      lines.push({ is: 'same', text: old });
+    const [beforeLine = '', afterLine = ''] = [before[i], after[j]];
+    if (i < rows && j < columns && beforeLine === afterLine) {
+      lines.push({ kind: 'same', text: beforeLine });
       i++;
       j++;
     } else if (i < rows && getCommonLength(i + 1, j) >= getCommonLength(i, j + 1)) {
-      lines.push({ is: 'removed', text: old });
+      lines.push({ kind: 'removed', text: beforeLine });
       i++;
     } else if (j < columns) {
-      lines.push({ is: 'added', text: now });
+      lines.push({ kind: 'added', text: afterLine });
       j++;
     } else {
-      lines.push({ is: 'removed', text: old });
+      lines.push({ kind: 'removed', text: beforeLine });
       i++;
     }
   }

@@ -16,18 +16,18 @@ export async function* readLineBatches(
   chunks: AsyncIterable<Uint8Array>,
   { bytesMax, createTooLongError }: LineLimit,
 ): AsyncGenerator<readonly Uint8Array[], void> {
-  let rest: Uint8Array = EMPTY_BYTES;
-  let count = 0;
+  let partialLine: Uint8Array = EMPTY_BYTES;
+  let lineCount = 0;
   for await (const chunk of chunks) {
-    const bytes = rest.length === 0 ? chunk : concatBytes([rest, chunk]);
+    const bytes = partialLine.length === 0 ? chunk : concatBytes([partialLine, chunk]);
     const end = bytes.lastIndexOf(LINE_FEED) + 1;
-    rest = bytes.subarray(end);
+    partialLine = bytes.subarray(end);
     const lines = [...splitLines(bytes.subarray(0, end))];
-    count += lines.length;
+    lineCount += lines.length;
     if (lines.length > 0) yield lines;
-    if (rest.length > bytesMax) throw createTooLongError(count + 1);
+    if (partialLine.length > bytesMax) throw createTooLongError(lineCount + 1);
   }
-  if (rest.length > 0) yield [rest];
+  if (partialLine.length > 0) yield [partialLine];
 }
 
 /** Yields the lines of `text`, without LF. */

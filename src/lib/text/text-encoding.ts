@@ -26,6 +26,7 @@ export function decodeTextFile(bytes: Uint8Array): string | undefined {
 /** Detects the encoding from the first bytes of a file. Anything that is not clearly UTF-16 counts as UTF-8. */
 export function detectEncoding(head: Uint8Array): Encoding {
   const [first, second, third = 0, fourth = 0] = head;
+  // A byte-order mark counts only if an ASCII character follows it.
   if (first === 0xff && second === 0xfe && isAsciiText(third) && fourth === 0) return 'utf-16le';
   if (first === 0xfe && second === 0xff && third === 0 && isAsciiText(fourth)) return 'utf-16be';
   if (isAsciiAsUtf16(head, 0)) return 'utf-16le';

@@ -9,10 +9,10 @@ import type { Socket } from 'node:net';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import {
-  BODIES_BYTES_MAX,
   BODY_TIMEOUT_MS,
   HEADERS_TIMEOUT_MS,
   IDLE_CONNECTION_TIMEOUT_MS,
+  PENDING_BODIES_BYTES_MAX,
 } from '../../lib/limits.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Caller } from '../tls/roles.ts';
@@ -125,7 +125,7 @@ export class HttpServer {
     this.#headers = options.headers;
     this.#logger = options.logger;
     this.#bodyTimeoutMs = options.bodyTimeoutMs ?? BODY_TIMEOUT_MS;
-    this.#bodies = new RequestBodies(options.bodiesBytesMax ?? BODIES_BYTES_MAX, this.#bodyTimeoutMs);
+    this.#bodies = new RequestBodies(options.bodiesBytesMax ?? PENDING_BODIES_BYTES_MAX, this.#bodyTimeoutMs);
     const openMax = options.connectionsMax ?? computeConnectionLimit();
     this.#connections = new ConnectionLimiter(openMax);
     this.#limitWarnings = new RateLimitedLog(options.logger);

@@ -1,4 +1,4 @@
-import { LIMIT_QUIET_MS } from '../../lib/limits.ts';
+import { LIMIT_WARNING_QUIET_MS } from '../../lib/limits.ts';
 import type { Logger } from '../../lib/logger.ts';
 
 /**
@@ -21,6 +21,6 @@ export class RateLimitedLog {
     const nowMs = performance.now();
     const lastMs = this.#lastMs.get(message) ?? Number.NEGATIVE_INFINITY;
     this.#lastMs.set(message, nowMs);
-    if (nowMs - lastMs > LIMIT_QUIET_MS) this.#logger?.warn(message);
+    if (nowMs - lastMs > LIMIT_WARNING_QUIET_MS) this.#logger?.warn(message);
   }
 }

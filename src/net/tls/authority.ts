@@ -219,7 +219,7 @@ function toPem(key: KeyObject): string {
 
 /** Replaces a file atomically and returns its path. Throws `cannot-create`, `disk-full` or `disk-failed`. */
 async function writePemFile(path: string, text: string, mode = 0o600): Promise<string> {
-  await writeFileAtomic(path, [text], { replaces: true, mode }).catch((cause: unknown) => {
+  await writeFileAtomic(path, [text], { overwrite: true, mode }).catch((cause: unknown) => {
     throw createWriteError(path, cause);
   });
   return path;

@@ -11,8 +11,8 @@ import { getStableMembership, planRemoval } from '../../client/protocol/membersh
 import type { MemberStatus, NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError } from '../../lib/errors.ts';
 import {
-  CHANGE_TIMEOUT_MS,
   CLIENT_TIMEOUT_MS,
+  MEMBERSHIP_CHANGE_TIMEOUT_MS,
   PEER_RESPONSE_BYTES_MAX,
   PEER_TIMEOUT_MS,
 } from '../../lib/limits.ts';
@@ -91,7 +91,7 @@ export async function removeStoppedMember(
     found,
     isRelative: true,
     isForced: false,
-    timeoutMs: CHANGE_TIMEOUT_MS,
+    timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS,
     plan: async (_view: unknown, status: NodeStatus) => planRemoval(getStableMembership(status), nodeId(id)),
   };
   await changeMembers(change, withProgress);

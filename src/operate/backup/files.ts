@@ -136,7 +136,7 @@ export async function writeBackupSnapshot(
 
 /** Saves the last entries up to a snapshot's index, to compare them with the cluster's log later. */
 export function writeAnchor(dir: string, index: number, entries: readonly Entry[]): Promise<void> {
-  return writeBackupFile(getAnchorPath(dir, index), [encodeFrames(entries)], { replaces: true });
+  return writeBackupFile(getAnchorPath(dir, index), [encodeFrames(entries)], { overwrite: true });
 }
 
 /** Reads the anchor of the snapshot at `index`. Returns no entries if the file is missing or damaged. */

@@ -96,7 +96,7 @@ export async function editCluster(
     );
     const after = await edit(before);
     if (after !== before)
-      await writeFileAtomic(join(dir, CLUSTER_FILE), [encodeClusterFile(after)], { replaces: true });
+      await writeFileAtomic(join(dir, CLUSTER_FILE), [encodeClusterFile(after)], { overwrite: true });
     return after === before ? before : await withClusterCredentials(after);
   } finally {
     await lock.release();

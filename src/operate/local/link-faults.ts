@@ -16,7 +16,7 @@ import { NETWORK_FILE } from './names.ts';
 export async function setLinkFaults({ dir }: Pick<Cluster, 'dir'>, faults: LinkFaults): Promise<void> {
   const file = join(dir, NETWORK_FILE);
   if (faults.cuts.length === 0 && faults.delayMs === 0) await clearLinkFaults({ dir });
-  else await writeFileAtomic(file, [`${JSON.stringify(faults, null, 2)}\n`], { replaces: true });
+  else await writeFileAtomic(file, [`${JSON.stringify(faults, null, 2)}\n`], { overwrite: true });
   await delay(2 * LINK_FAULTS_POLL_MS);
 }
 

@@ -2,7 +2,7 @@
 // retries.
 
 import { assert, requirePresent } from '../../lib/assert.ts';
-import { transferTimeoutMs } from '../../lib/limits.ts';
+import { computeTransferTimeoutMs } from '../../lib/limits.ts';
 import { INDEX_ZERO, type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
 import type { Draft } from './draft.ts';
@@ -92,7 +92,8 @@ export function expireInFlightRequests(draft: Draft): void {
     for (const [requestId, flight] of progress.flights) {
       // A request queues behind earlier ones, so its timeout also allows for their bytes.
       bytes += flight.bytes;
-      if (state.nowMs - flight.sentAtMs < transferTimeoutMs(state.options.requestTimeoutMs, bytes)) continue;
+      if (state.nowMs - flight.sentAtMs < computeTransferTimeoutMs(state.options.requestTimeoutMs, bytes))
+        continue;
       progress.flights.delete(requestId);
       rewindProgress(state, progress, flight);
     }

@@ -1,6 +1,6 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { HASH_START, hashBytes } from '../../lib/hash.ts';
+import { hashBytes, INITIAL_HASH } from '../../lib/hash.ts';
 import type { BuiltInMachine } from '../built-in-machine.ts';
 import type { LogIndex, Term } from '../model/brands.ts';
 import { FORMAT_1_LEVEL, type Format1Place } from '../model/format-1.ts';
@@ -139,7 +139,7 @@ export class SessionMachine {
     if (this.#machine.hash !== undefined) return this.#machine.hash();
     if (this.#isTooLargeToHash || !this.#canBeRestored) return undefined;
     const snapshot = this.#machine.snapshot?.() ?? [];
-    let hash = HASH_START;
+    let hash = INITIAL_HASH;
     let bytes = 0;
     for (const chunk of snapshot instanceof Uint8Array ? [snapshot] : snapshot) {
       bytes += chunk.length;

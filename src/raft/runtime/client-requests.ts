@@ -1,6 +1,6 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import { CHANGE_WAIT_MS_MAX } from '../../lib/limits.ts';
+import { MEMBERSHIP_CHANGE_WAIT_MS_MAX } from '../../lib/limits.ts';
 import type { MachineService } from '../built-in-machine.ts';
 import { getLatestConfiguration } from '../core/configuration-log.ts';
 import { previewChange } from '../core/membership-change.ts';
@@ -205,7 +205,7 @@ export class ClientRequests {
    */
   async changeConfiguration(request: MembershipRequest, options: RequestOptions): Promise<MembershipResult> {
     validateMembershipRequest(request);
-    const limits = toWaitLimits(options, CHANGE_WAIT_MS_MAX);
+    const limits = toWaitLimits(options, MEMBERSHIP_CHANGE_WAIT_MS_MAX);
     return await this.#runOrForward(
       options,
       limits,

@@ -7,7 +7,7 @@ import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { getSystemErrorCode } from '../../lib/fs-errors.ts';
-import { LOCK_SILENCE_MS } from '../../lib/limits.ts';
+import { DATA_LOCK_STALE_MS } from '../../lib/limits.ts';
 import type { ProcessIdentity, ProcessTable } from '../ports.ts';
 import { LOCK_FILE } from './layout.ts';
 
@@ -86,7 +86,7 @@ export function isRunning(
  * if the file is changed or deleted.
  */
 export async function waitForHeartbeat(path: string, content: Buffer): Promise<boolean> {
-  const deadlineMs = performance.now() + LOCK_SILENCE_MS;
+  const deadlineMs = performance.now() + DATA_LOCK_STALE_MS;
   try {
     const { mtimeMs } = await stat(path);
     while (performance.now() < deadlineMs) {

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
 import { getSystemErrorCode } from '../../lib/fs-errors.ts';
 import { tryParseJson } from '../../lib/json.ts';
-import { LOCK_HEARTBEAT_MS, LOCK_SILENCE_MS, LOCK_TRUST_MS } from '../../lib/limits.ts';
+import { DATA_LOCK_HEARTBEAT_MS, DATA_LOCK_RECHECK_MS, DATA_LOCK_STALE_MS } from '../../lib/limits.ts';
 import { createFileForOwner } from '../../lib/sys/owner.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { ProcessTable } from '../ports.ts';
@@ -99,7 +99,7 @@ export async function readLiveLock(
   });
   if (liveness !== 'unknown') return liveness === 'alive' ? content : undefined;
   const { mtimeMs } = await stat(path);
-  return Date.now() - mtimeMs < LOCK_SILENCE_MS ? content : undefined;
+  return Date.now() - mtimeMs < DATA_LOCK_STALE_MS ? content : undefined;
 }
 
 /** A lock that this process holds. */
@@ -122,7 +122,7 @@ export class HeldLock {
     this.lost = new Promise((resolve) => {
       this.#resolveLost = resolve;
     });
-    this.#heartbeat = setInterval(() => void this.#sendHeartbeat(), LOCK_HEARTBEAT_MS).unref();
+    this.#heartbeat = setInterval(() => void this.#sendHeartbeat(), DATA_LOCK_HEARTBEAT_MS).unref();
   }
 
   get content(): LockContent {
@@ -131,7 +131,7 @@ export class HeldLock {
 
   /** Whether the lock was verified within the last `LOCK_TRUST_MS`, and has not been lost since. */
   get isTrusted(): boolean {
-    return !this.#isLost && Math.abs(Date.now() - this.#verifiedMs) < LOCK_TRUST_MS;
+    return !this.#isLost && Math.abs(Date.now() - this.#verifiedMs) < DATA_LOCK_RECHECK_MS;
   }
 
   /** Whether this process still holds the lock. Reads the lock file unless `isTrusted` is true. */

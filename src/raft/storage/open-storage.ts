@@ -1,5 +1,5 @@
 import { createOtherVersionError } from '../../lib/errors.ts';
-import { BATCH_BYTES_MAX, SEGMENT_BYTES_MAX, SEGMENT_FILL_BYTES } from '../../lib/limits.ts';
+import { BATCH_BYTES_MAX, SEGMENT_BYTES_MAX, SEGMENT_PREALLOCATION_BYTES } from '../../lib/limits.ts';
 import type { NodeIdentity } from '../../logfmt/identity.ts';
 import { logIndex } from '../model/brands.ts';
 import { LEVEL_MAX } from '../model/level.ts';
@@ -96,7 +96,7 @@ function computeDefaultLimits(freeBytes: number): LogLimits {
   const scale = Math.min(1, Math.max(freeBytes / SEGMENTS_ON_DISK_MIN / SEGMENT_BYTES_MAX, 1 / 32));
   return {
     segmentBytesMax: Math.round(scale * SEGMENT_BYTES_MAX),
-    segmentFillBytes: Math.round(scale * SEGMENT_FILL_BYTES),
+    segmentFillBytes: Math.round(scale * SEGMENT_PREALLOCATION_BYTES),
     batchBytesMax: BATCH_BYTES_MAX,
   };
 }

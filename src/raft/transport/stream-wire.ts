@@ -1,11 +1,11 @@
 import { decodeUtf8, EMPTY_BYTES, encodeUtf8 } from '../../lib/bytes.ts';
 import {
+  computeTransferTimeoutMs,
   MEMBERS_MAX,
   PEER_FRAME_BYTES_MAX,
   PEER_REQUESTS_MAX,
   PEER_TIMEOUT_MS,
   SMALL_BODY_BYTES_MAX,
-  transferTimeoutMs,
 } from '../../lib/limits.ts';
 import { cacheFrames, decodeEntries, encodeFramesCached } from '../../logfmt/frame.ts';
 import type { Request, Response } from '../core/messages.ts';
@@ -160,7 +160,7 @@ class PeerStream {
     const bytes = next.data.length;
     // The request queues behind earlier ones, so its timeout grows with all pending bytes.
     this.#pendingBytes += bytes;
-    const deadlineMs = sentMs + transferTimeoutMs(PEER_TIMEOUT_MS, this.#pendingBytes);
+    const deadlineMs = sentMs + computeTransferTimeoutMs(PEER_TIMEOUT_MS, this.#pendingBytes);
     this.#pending.set(id, { onReply, deadlineMs, type: message?.type, bytes });
     this.#writer.write(hello, next);
   }

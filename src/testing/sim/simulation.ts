@@ -4,7 +4,7 @@
 import { createHash } from 'node:crypto';
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import { WATCH_SILENCE_MS } from '../../lib/limits.ts';
+import { WATCH_IDLE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sum } from '../../lib/math.ts';
 import { createPrng, nextChance, nextInteger, nextUint32, type Prng, pickRandom } from '../../lib/prng.ts';
 import { logIndex } from '../../raft/model/brands.ts';
@@ -533,12 +533,12 @@ class SimWatcher {
     const lastIndexAtStart = model.changes.at(-1)?.index ?? 0;
     const from = this.#seenThrough === undefined ? {} : { from: logIndex(this.#seenThrough + 1) };
     const selector = { type: 'prefix', prefix: this.#prefix } as const;
-    const watch = await sendToNode(cluster, node, WATCH_SILENCE_MS, (server) =>
+    const watch = await sendToNode(cluster, node, WATCH_IDLE_TIMEOUT_MS, (server) =>
       server.watch(selector, { ...from, together: true }),
     );
     try {
       for (let pages = nextInteger(prng, 1, 15); pages > 0 && !stop.aborted; pages--) {
-        const update = await sendToNode(cluster, node, WATCH_SILENCE_MS, () => watch.next());
+        const update = await sendToNode(cluster, node, WATCH_IDLE_TIMEOUT_MS, () => watch.next());
         if (update === undefined) return;
         const [first] = update.changes;
         if (this.#seenThrough === undefined && first !== undefined && first.index <= lastIndexAtStart)

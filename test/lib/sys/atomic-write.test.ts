@@ -15,7 +15,7 @@ it('a file has its name only when it is whole, and the other one stays until the
   }
 
   await writeFileAtomic(path, pieces('second'));
-  await writeFileAtomic(path, pieces('third'), { replaces: true });
+  await writeFileAtomic(path, pieces('third'), { overwrite: true });
 
   expect(seen).toEqual(['nothing', 'first second']);
   expect(await readFile(path, 'utf8')).toBe('first third');
@@ -47,7 +47,7 @@ it('a replaced file keeps its mode', async () => {
   await writeFile(path, 'a');
   await chmod(path, 0o640);
 
-  await writeFileAtomic(path, ['b'], { replaces: true });
+  await writeFileAtomic(path, ['b'], { overwrite: true });
 
   expect((await stat(path)).mode & 0o777).toBe(0o640);
 });

@@ -6,7 +6,7 @@ describe('the lines of two texts', () => {
   it('that differ are marked, and the others stand once', () => {
     const signs = { same: ' ', removed: '-', added: '+' };
     const shown = compareLines(['a', 'b', 'c', 'd'], ['a', 'x', 'c', 'y', 'd']).map(
-      ({ is, text }) => `${signs[is]}${text}`,
+      ({ kind, text }) => `${signs[kind]}${text}`,
     );
     expect(shown).toEqual([' a', '-b', '+x', ' c', '+y', ' d']);
   });
@@ -16,10 +16,10 @@ describe('the lines of two texts', () => {
     fc.assert(
       fc.property(lines, lines, (before, after) => {
         const compared = compareLines(before, after);
-        const without = (is: string) => compared.filter((line) => line.is !== is).map(({ text }) => text);
+        const without = (is: string) => compared.filter((line) => line.kind !== is).map(({ text }) => text);
         expect(without('added')).toEqual(before);
         expect(without('removed')).toEqual(after);
-        const same = compared.filter(({ is }) => is === 'same').length;
+        const same = compared.filter(({ kind }) => kind === 'same').length;
         expect(same).toBe(commonLength(before, after));
       }),
     );
@@ -29,7 +29,7 @@ describe('the lines of two texts', () => {
     const texts = ['a', 'b'].map((name) => Array.from({ length: 2_000 }, (_, i) => `${name}${i}`));
     const [before = [], after = []] = texts;
     const compared = compareLines(['head', ...before], ['head', ...after]);
-    expect(compared.map(({ is }) => is)).toEqual([
+    expect(compared.map(({ kind }) => kind)).toEqual([
       'same',
       ...before.map(() => 'removed'),
       ...after.map(() => 'added'),

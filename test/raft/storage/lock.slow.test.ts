@@ -20,7 +20,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
-import { LOCK_TRUST_MS } from '../../../src/lib/limits.ts';
+import { DATA_LOCK_RECHECK_MS } from '../../../src/lib/limits.ts';
 import type { ProcessIdentity, ProcessTable } from '../../../src/raft/ports.ts';
 import {
   createPsProcessTable,
@@ -319,7 +319,7 @@ describe('a lock', () => {
     await writeLock(identityOf(child));
     // The next heartbeat is far: whoever asks must look at the file.
     const nowMs = Date.now();
-    vi.spyOn(Date, 'now').mockReturnValue(nowMs + LOCK_TRUST_MS);
+    vi.spyOn(Date, 'now').mockReturnValue(nowMs + DATA_LOCK_RECHECK_MS);
     expect(await lock.isHeld()).toBe(false);
     await expect(lock.update({ url: 'http://127.0.0.1:9' })).rejects.toMatchObject({
       code: 'already-running',

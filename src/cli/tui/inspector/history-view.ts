@@ -138,7 +138,7 @@ function renderValueDiff(change: KeyChange, fitsInSummary: boolean): readonly Li
   return renderDiffHunks(lines);
 }
 
-const DIFF_APPEARANCE: Readonly<Record<ComparedLine['is'], readonly [sign: string, style: Style]>> = {
+const DIFF_APPEARANCE: Readonly<Record<ComparedLine['kind'], readonly [sign: string, style: Style]>> = {
   same: [' ', 'dim'],
   removed: ['-', 'removed'],
   added: ['+', 'added'],
@@ -148,10 +148,10 @@ const DIFF_APPEARANCE: Readonly<Record<ComparedLine['is'], readonly [sign: strin
 function renderDiffHunks(lines: readonly ComparedLine[]): readonly Line[] {
   const shown: Line[] = [];
   let isSkipping = false;
-  lines.forEach(({ is, text }, i) => {
+  lines.forEach(({ kind, text }, i) => {
     const around = lines.slice(Math.max(0, i - CONTEXT_LINES), i + CONTEXT_LINES + 1);
-    const isNear = around.some((each) => each.is !== 'same');
-    const [sign, style] = DIFF_APPEARANCE[is];
+    const isNear = around.some((each) => each.kind !== 'same');
+    const [sign, style] = DIFF_APPEARANCE[kind];
     if (isNear) shown.push(line(`${sign} ${text}`, style));
     else if (!isSkipping) shown.push(line('  …', 'dim'));
     isSkipping = !isNear;

@@ -1,5 +1,5 @@
 import { createOtherVersionError, RaftError } from '../../../lib/errors.ts';
-import { SNAPSHOT_PART_BYTES } from '../../../lib/limits.ts';
+import { SNAPSHOT_CHUNK_BYTES } from '../../../lib/limits.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import type { InstallSnapshot } from '../../core/messages.ts';
 import { containsEntry } from '../../core/snapshots.ts';
@@ -33,7 +33,7 @@ export class SnapshotTransfer {
   }
 
   /** Fills an outgoing InstallSnapshot with its chunk of the snapshot file. */
-  async loadChunk(message: InstallSnapshot, bytesMax = SNAPSHOT_PART_BYTES): Promise<InstallSnapshot> {
+  async loadChunk(message: InstallSnapshot, bytesMax = SNAPSHOT_CHUNK_BYTES): Promise<InstallSnapshot> {
     const { lastIncludedIndex: index, offset } = message;
     const data = await this.#parts.snapshots.read(index, offset, bytesMax);
     if (data.length === 0 && offset === 0) throw new RaftError('damaged', `snapshot ${index} is missing`);
