@@ -139,7 +139,7 @@ class HttpClient extends Coordinator implements RaftClient {
     this.#longPollAgents = new HttpAgents(
       { ...connections, maxSockets: Number.POSITIVE_INFINITY },
       options.credentials,
-      this.#agents.cluster,
+      this.#agents.expectedCluster,
     );
     this.#timeoutMs = options.timeoutMs ?? CLIENT_TIMEOUT_MS;
     this.#statusTimeoutMs = options.serverTimeoutMs ?? STATUS_TIMEOUT_MS;
@@ -393,7 +393,7 @@ class HttpClient extends Coordinator implements RaftClient {
    */
   async #surveyCluster(deadline: Deadline): Promise<readonly ServerReport[]> {
     const timeoutMs = Math.min(this.#statusTimeoutMs, deadline.getRemainingMs());
-    const isFirst = this.#agents.cluster?.isKnown === false;
+    const isFirst = this.#agents.expectedCluster?.isKnown === false;
     const fetchReport = (server: string) => this.#fetchReport(server, timeoutMs, deadline.signal);
     const configuredReports = await surveyServers(this.#servers, fetchReport);
     // The other members are only a fallback: their addresses may not be reachable from this host.

@@ -43,7 +43,7 @@ export async function* fetchClusterSnapshot(
   let members: readonly string[] = [];
   try {
     yield* await retryUntilDone<AsyncIterable<Uint8Array>>('read', deadline, async () => {
-      const isFirst = agents.cluster?.isKnown === false;
+      const isFirst = agents.expectedCluster?.isKnown === false;
       const reports = await surveyServers([...new Set([...servers, ...members])], fetchReport);
       const counts = computeResponseCounts(reports, { servers, members });
       deadline.recordResponseCounts(counts);

@@ -11,7 +11,7 @@ import { describeTlsError } from '../net/http/tls-problem.ts';
  * undici, which takes longer to load than most commands take to run.
  */
 export function sendHttpRequest(
-  agents: Pick<HttpAgents, 'findAgent' | 'cluster'>,
+  agents: Pick<HttpAgents, 'findAgent' | 'expectedCluster'>,
   server: string,
   call: ExchangeRequest,
 ): Promise<ExchangeResult> {
@@ -23,13 +23,13 @@ export function sendHttpRequest(
     request = openRequest(`${server}${call.path}`, {
       agent,
       method,
-      headers: { ...addContentLength(headers, body), ...agents.cluster?.headers },
+      headers: { ...addContentLength(headers, body), ...agents.expectedCluster?.headers },
     });
   } catch (error) {
     // Another node may have returned an invalid address.
     return Promise.resolve({ type: 'failed', sent: false, cause: 'connection', reason: String(error) });
   }
-  return sendAndAwaitResponse(request, call, agents.cluster);
+  return sendAndAwaitResponse(request, call, agents.expectedCluster);
 }
 
 const NO_CERTIFICATE_FAILURE: ExchangeResult = {

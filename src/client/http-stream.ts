@@ -43,7 +43,7 @@ export function openStream(agents: HttpAgents, call: StreamOptions): Promise<Str
     const request = openRequest(`${server}${path}`, {
       agent,
       method: 'GET',
-      headers: { ...headers, ...agents.cluster?.headers },
+      headers: { ...headers, ...agents.expectedCluster?.headers },
       signal,
     });
     const timer = setTimeout(() => request.destroy(createIdleTimeoutError(answerMs)), answerMs);
@@ -57,7 +57,7 @@ export function openStream(agents: HttpAgents, call: StreamOptions): Promise<Str
     });
     request.once('response', (response) => {
       clearTimeout(timer);
-      const otherClusterId = agents.cluster?.findOtherClusterId(response.headers);
+      const otherClusterId = agents.expectedCluster?.findOtherClusterId(response.headers);
       if (otherClusterId !== undefined) {
         request.destroy();
         return reject(new OtherClusterError(server, `it belongs to the cluster ${otherClusterId}`));

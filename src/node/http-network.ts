@@ -82,7 +82,7 @@ export class HttpNetwork implements Network {
       headers: {},
       logger: options.logger,
       tls: options.tls,
-      quick: options.quickHttp,
+      isFastPathEnabled: options.quickHttp,
     });
   }
 

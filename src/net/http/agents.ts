@@ -9,11 +9,15 @@ export class HttpAgents {
   readonly #plain: Agent;
   readonly #secure: Agent | undefined;
   /** The cluster that responses must come from; undefined if any cluster is accepted. */
-  readonly cluster: ExpectedCluster | undefined;
+  readonly expectedCluster: ExpectedCluster | undefined;
 
-  constructor(agentOptions: AgentOptions, credentials: Credentials | undefined, cluster?: ExpectedCluster) {
+  constructor(
+    agentOptions: AgentOptions,
+    credentials: Credentials | undefined,
+    expectedCluster?: ExpectedCluster,
+  ) {
     const options = { ...agentOptions, lookup: lookUpHost };
-    this.cluster = cluster;
+    this.expectedCluster = expectedCluster;
     this.#plain = new Agent(options);
     this.#secure = credentials?.agent(options);
   }
@@ -52,8 +56,8 @@ export class ExpectedCluster {
   }
 
   /**
-   * Returns the cluster id of a response if it is not the expected one. Pins the first id that it sees. Starting
-   * nodes and other programs send no id.
+   * Returns the cluster id in a response's headers if it is not the expected one. If no id is expected yet, pins this
+   * one. Responses without an id, from starting nodes and other programs, are accepted.
    */
   findOtherClusterId(headers: IncomingHttpHeaders): string | undefined {
     const id = headers[HEADERS.clusterId];

@@ -20,7 +20,8 @@ export type AccessTarget = Pick<AnyRoute, 'path' | 'role'> &
   Partial<Pick<Route, 'asksForToken'>> & { readonly method: string };
 
 /**
- * Thrown if a route with `asksForToken` is called without a valid certificate or token. The server responds with 401.
+ * Thrown if a route that is marked `asksForToken` is called without a valid certificate or token. The server responds
+ * with 401 instead of 403.
  */
 export class TokenMissingError extends DeniedError {}
 
@@ -31,7 +32,7 @@ export class Authorizer {
   readonly #certificateCallers = new WeakMap<Socket, Caller | null>();
   /** Cached, because verifying a signature takes as long as processing a command. */
   readonly #verifiedTokens = new Map<string, TokenCaller>();
-  /** The identity whose CAs verified the cached tokens. The cache is cleared when it changes. */
+  /** This node's TLS identity, whose CAs verified the cached tokens. The cache is cleared when it changes. */
   #identity: Identity | undefined;
 
   constructor(tls: TlsOptions | undefined) {
@@ -58,16 +59,16 @@ export class Authorizer {
       return undefined;
     const token = /^Bearer +(.+)$/i.exec(headers.authorization ?? '')?.[1];
     const verified = token === undefined ? undefined : this.#verifyToken(token);
-    const bearer = verified !== undefined && verified.expiresMs > Date.now() ? verified : undefined;
-    const caller = token === undefined ? (certificateCaller ?? undefined) : bearer;
+    const tokenCaller = verified !== undefined && verified.expiresMs > Date.now() ? verified : undefined;
+    const caller = token === undefined ? (certificateCaller ?? undefined) : tokenCaller;
     if (role === null || (caller !== undefined && includesRole(caller.role, role))) return caller;
-    const { what, suggestion, denial }: CallerProblem =
+    const { description, suggestion, denial }: CallerProblem =
       caller !== undefined
-        ? { what: `${caller.name} has the role ${caller.role}`, suggestion: suggestIssueCommand(role) }
+        ? { description: `${caller.name} has the role ${caller.role}`, suggestion: suggestIssueCommand(role) }
         : token !== undefined
           ? diagnoseToken(verified, role)
           : diagnoseCertificate(socket, role);
-    const message = `${what}, and ${method} ${path} needs the role ${role}.`;
+    const message = `${description}, and ${method} ${path} needs the role ${role}.`;
     if (caller === undefined && asksForToken === true)
       throw new TokenMissingError(message, denial, [suggestion]);
     throw new DeniedError(message, denial, [suggestion]);
@@ -79,17 +80,18 @@ export class Authorizer {
     if (identity !== this.#identity || this.#verifiedTokens.size >= CACHED_TOKENS_MAX)
       this.#verifiedTokens.clear();
     this.#identity = identity;
-    const signed = this.#verifiedTokens.get(token) ?? verifyBearerToken(token, identity?.roots ?? []);
-    if (signed !== undefined) this.#verifiedTokens.set(token, signed);
-    return signed;
+    const claims = this.#verifiedTokens.get(token) ?? verifyBearerToken(token, identity?.roots ?? []);
+    if (claims !== undefined) this.#verifiedTokens.set(token, claims);
+    return claims;
   }
 }
 
 /** Why a request does not have the role that it needs. */
 export interface CallerProblem {
   /** A clause that describes the caller or its credentials. */
-  readonly what: string;
+  readonly description: string;
   readonly suggestion: string;
+  /** The machine-readable cause, which is sent with the error. */
   readonly denial?: Denial;
 }
 
@@ -102,19 +104,24 @@ function suggestIssueCommand(role: Role): string {
  * Explains why a token was rejected. `verified` holds its claims if a trusted CA signed it, which means that it has
  * expired.
  */
-function diagnoseToken(verified: TokenCaller | undefined, needed: Role): CallerProblem {
-  const suggestion = `${suggestIssueCommand(needed)}${needed === 'peer' ? '' : ' --token'}`;
+function diagnoseToken(verified: TokenCaller | undefined, requiredRole: Role): CallerProblem {
+  const suggestion = `${suggestIssueCommand(requiredRole)}${requiredRole === 'peer' ? '' : ' --token'}`;
   if (verified !== undefined)
     return { ...describeExpiry(`The token of ${verified.name}`, verified.expiresMs), suggestion };
-  return { what: 'The token is not from an authority that this node trusts', suggestion, denial: UNTRUSTED };
+  return {
+    description: 'The token is not from an authority that this node trusts',
+    suggestion,
+    denial: UNTRUSTED,
+  };
 }
 
 /** Explains why a connection's client certificate identifies no caller, or that there is none. */
-function diagnoseCertificate(socket: Socket, needed: Role): CallerProblem {
-  const suggestion = suggestIssueCommand(needed);
+function diagnoseCertificate(socket: Socket, requiredRole: Role): CallerProblem {
+  const suggestion = suggestIssueCommand(requiredRole);
   const tls = socket instanceof TLSSocket ? socket : undefined;
   const certificate = tls?.getPeerX509Certificate();
-  if (certificate === undefined) return { what: 'The request has no certificate or token', suggestion };
+  if (certificate === undefined)
+    return { description: 'The request has no certificate or token', suggestion };
   const { subject } = certificate.toLegacyObject();
   const label = `The certificate of ${parseCertificateSubject({ ...subject })?.name ?? 'the client'}`;
   const { startsMs, endsMs } = getCertificateValidity(certificate);
@@ -126,22 +133,26 @@ function diagnoseCertificate(socket: Socket, needed: Role): CallerProblem {
     };
   if (startsMs > nowMs)
     return {
-      what: `${label} is not valid before ${formatUtcMinute(startsMs)}`,
+      description: `${label} is not valid before ${formatUtcMinute(startsMs)}`,
       suggestion: `Check the clocks: the clock of the node shows ${formatUtcMinute(nowMs)}.`,
       denial: { cause: 'client-not-yet-valid', limitMs: startsMs },
     };
-  if (tls?.authorized === true) return { what: `${label} does not name a role`, suggestion };
+  if (tls?.authorized === true) return { description: `${label} does not name a role`, suggestion };
   // Despite its declared type, `authorizationError` is an error code, not an `Error`.
   return String(tls?.authorizationError) === 'INVALID_PURPOSE'
-    ? { what: `${label} is not for clients (clientAuth)`, suggestion }
-    : { what: `${label} is not from an authority that this node trusts`, suggestion, denial: UNTRUSTED };
+    ? { description: `${label} is not for clients (clientAuth)`, suggestion }
+    : {
+        description: `${label} is not from an authority that this node trusts`,
+        suggestion,
+        denial: UNTRUSTED,
+      };
 }
 
-/** Describes an expiry with the date on this node, because the clock of the node can be the one that is wrong. */
-function describeExpiry(what: string, endedMs: number): Omit<CallerProblem, 'suggestion'> {
+/** Describes an expired certificate or token. Includes this node's current date, in case the node's clock is wrong. */
+function describeExpiry(subject: string, expiredMs: number): Omit<CallerProblem, 'suggestion'> {
   return {
-    what: `${what} expired on ${formatUtcDate(endedMs)}, by the clock of the node (${formatUtcDate(Date.now())})`,
-    denial: { cause: 'client-expired', limitMs: endedMs },
+    description: `${subject} expired on ${formatUtcDate(expiredMs)}, by the clock of the node (${formatUtcDate(Date.now())})`,
+    denial: { cause: 'client-expired', limitMs: expiredMs },
   };
 }
 

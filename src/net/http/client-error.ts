@@ -15,8 +15,8 @@ export function respondToClientError(error: Error, socket: Duplex): void {
     socket.destroy();
     return;
   }
-  const { status, sentence } = describeClientError(getErrorCode(error));
-  respondAndClose(socket, buildErrorResponse(new RaftError('bad-request', sentence), status));
+  const { status, message } = describeClientError(getErrorCode(error));
+  respondAndClose(socket, buildErrorResponse(new RaftError('bad-request', message), status));
 }
 
 /** Creates the error that `node:http` raises for a client that is too slow. */
@@ -50,14 +50,14 @@ function respondAndClose(socket: Duplex, { status, contentType, body: text }: Ro
   closeWithLinger(socket);
 }
 
-function describeClientError(code: string): { readonly status: number; readonly sentence: string } {
+function describeClientError(code: string): { readonly status: number; readonly message: string } {
   switch (code) {
     case 'ERR_HTTP_REQUEST_TIMEOUT':
-      return { status: 408, sentence: 'The request did not arrive in time.' };
+      return { status: 408, message: 'The request did not arrive in time.' };
     case 'HPE_HEADER_OVERFLOW':
-      return { status: 431, sentence: 'The headers of the request are too large.' };
+      return { status: 431, message: 'The headers of the request are too large.' };
     default:
-      return { status: 400, sentence: 'This is not an HTTP request.' };
+      return { status: 400, message: 'This is not an HTTP request.' };
   }
 }
 

@@ -9,22 +9,23 @@ interface ConnectionState {
    * closed.
    */
   idleSince: number;
+  /** Whether the connection is from another node of the cluster. */
   isPeer: boolean;
 }
 
 /**
  * Limits the open connections of a server. At the limit, it closes the one that has been idle longest, so that idle
- * clients cannot lock out others. A connection counts as idle until its request has arrived completely. Peer
- * connections are exempt.
+ * clients cannot lock out others. A connection counts as idle until its request has arrived completely. Connections
+ * from other nodes (peers) are never closed.
  */
 export class ConnectionLimiter {
-  readonly #max: number;
+  readonly #connectionsMax: number;
   readonly #open = new Map<Socket, ConnectionState>();
   #peerCount = 0;
   #idleCounter = 0;
 
-  constructor(max: number) {
-    this.#max = max;
+  constructor(connectionsMax: number) {
+    this.#connectionsMax = connectionsMax;
   }
 
   /**
@@ -34,7 +35,7 @@ export class ConnectionLimiter {
   add(socket: Socket): boolean {
     socket.once('close', () => this.#remove(socket));
     this.#open.set(socket, { idleSince: this.#idleCounter++, isPeer: false });
-    if (this.#open.size <= this.#max) return true;
+    if (this.#open.size <= this.#connectionsMax) return true;
     const longestIdle = this.#findLongestIdle();
     this.#remove(longestIdle);
     longestIdle.destroy();
@@ -67,21 +68,21 @@ export class ConnectionLimiter {
    */
   markAsPeer(socket: Socket): void {
     const state = this.#open.get(socket);
-    if (state === undefined || state.isPeer || this.#peerCount >= this.#max / 2) return;
+    if (state === undefined || state.isPeer || this.#peerCount >= this.#connectionsMax / 2) return;
     this.#peerCount++;
     state.isPeer = true;
     state.idleSince = Number.POSITIVE_INFINITY;
   }
 
   #findLongestIdle(): Socket {
-    let found: Socket | undefined;
-    let since = Number.POSITIVE_INFINITY;
+    let longestIdle: Socket | undefined;
+    let earliestIdleSince = Number.POSITIVE_INFINITY;
     for (const [socket, { idleSince }] of this.#open) {
-      if (idleSince >= since) continue;
-      found = socket;
-      since = idleSince;
+      if (idleSince >= earliestIdleSince) continue;
+      longestIdle = socket;
+      earliestIdleSince = idleSince;
     }
-    return requirePresent(found, 'the connection that was just added');
+    return requirePresent(longestIdle, 'the connection that was just added');
   }
 
   #remove(socket: Socket): void {

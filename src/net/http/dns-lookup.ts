@@ -5,7 +5,7 @@ import { MEMBERS_MAX } from '../../lib/limits.ts';
 /** If a DNS lookup takes longer than this, the cached addresses are used. */
 const FALLBACK_AFTER_MS = 300;
 
-/** The cache is cleared at this size, which exceeds the host names of any cluster. */
+/** The cache is cleared when it holds this many names, which is more than any cluster uses. */
 const CACHED_NAMES_MAX = 4 * MEMBERS_MAX;
 
 type LookupCallback = (error: NodeJS.ErrnoException | null, addresses: LookupAddress[]) => void;
@@ -35,14 +35,14 @@ export function createCachingLookup(systemLookup: SystemLookup = lookup): Lookup
     if (waiting !== undefined) return void waiting.push(finish);
     const callbacks = [finish];
     inFlight.set(name, callbacks);
-    systemLookup(name, { ...options, all: true }, (error, found) => {
+    systemLookup(name, { ...options, all: true }, (error, resolved) => {
       inFlight.delete(name);
       if (cache.size >= CACHED_NAMES_MAX) cache.clear();
-      if (error === null) cache.set(name, found);
-      // DNS works and reports that the name no longer exists, so do not fall back.
+      if (error === null) cache.set(name, resolved);
+      // `ENOTFOUND` means that DNS works and the name no longer exists, so do not fall back to the cache.
       if (error?.code === 'ENOTFOUND') cache.delete(name);
       const addresses = cache.get(name);
-      for (const each of callbacks) each(addresses === undefined ? error : null, addresses ?? []);
+      for (const callback of callbacks) callback(addresses === undefined ? error : null, addresses ?? []);
     });
   };
 }

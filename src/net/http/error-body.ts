@@ -13,9 +13,12 @@ export interface ErrorBody {
   };
 }
 
-/** A `not-permitted` error. Its `denial` is sent with it, so that the caller need not parse the message. */
+/**
+ * A `not-permitted` error. Its `denial`, the machine-readable cause of a TLS or token problem, is sent with it, so
+ * that the caller need not parse the message.
+ */
 export class DeniedError extends RaftError {
-  /** Undefined if the cause has no code, such as a role that is not enough. */
+  /** Undefined if no `DenialCause` applies, for example if the caller's role is too low. */
   readonly denial: Denial | undefined;
 
   constructor(message: string, denial: Denial | undefined, suggestions: readonly string[] = []) {
@@ -24,13 +27,16 @@ export class DeniedError extends RaftError {
   }
 }
 
-/** Parses the key `denial` of an object. Returns undefined if it is missing, or has a cause of a later release. */
+/**
+ * Parses the `denial` property of `parent`. Returns undefined if it is missing, or has a cause that this release does
+ * not know.
+ */
 export function parseDenial(parent: unknown): Denial | undefined {
   const denial = getField(parent, 'denial');
-  const cause = DENIAL_CAUSES.find((each) => each === getField(denial, 'cause'));
+  const cause = DENIAL_CAUSES.find((knownCause) => knownCause === getField(denial, 'cause'));
   const limitMs = getField(denial, 'limitMs');
-  const isTime = typeof limitMs === 'number' && !Number.isNaN(new Date(limitMs).getTime());
-  return cause && { cause, ...(isTime && { limitMs }) };
+  const isValidTime = typeof limitMs === 'number' && !Number.isNaN(new Date(limitMs).getTime());
+  return cause && { cause, ...(isValidTime && { limitMs }) };
 }
 
 /**

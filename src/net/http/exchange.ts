@@ -14,7 +14,7 @@ export interface ExchangeRequest {
   readonly timeoutMs: number;
   readonly responseBytesMax: number;
   /** Whether a response longer than `responseBytesMax` is truncated instead of failing. */
-  readonly isCut?: boolean;
+  readonly truncatesResponse?: boolean;
   readonly signal?: AbortSignal;
 }
 
@@ -34,8 +34,11 @@ export type ExchangeResult =
       readonly reason: string;
       /** The OS or Node.js error code, such as `ECONNREFUSED`. */
       readonly code?: string | undefined;
-      /** What the request was still waiting for when it timed out; undefined if unknown. */
-      readonly missing?: 'address' | 'connection' | 'answer' | undefined;
+      /**
+       * What the request was still waiting for when it timed out: the DNS lookup, the connection or the response.
+       * Undefined if unknown.
+       */
+      readonly waitingFor?: 'address' | 'connection' | 'answer' | undefined;
     };
 
 /**
@@ -65,17 +68,17 @@ export function sendExchange(dispatcher: Dispatcher, request: ExchangeRequest): 
  */
 class ExchangeHandler implements Dispatcher.DispatchHandler {
   readonly #request: ExchangeRequest;
-  readonly #resolve: (outcome: ExchangeResult) => void;
+  readonly #resolve: (result: ExchangeResult) => void;
   readonly #timer: NodeJS.Timeout;
   readonly #onAbort = (): void => this.#fail('cancelled', 'the request was cancelled');
   readonly #chunks: Uint8Array[] = [];
-  #length = 0;
+  #receivedBytes = 0;
   #status = 0;
   #headers: IncomingHttpHeaders = {};
   #controller: Dispatcher.DispatchController | undefined;
   #failure: Error | undefined;
 
-  constructor(request: ExchangeRequest, resolve: (outcome: ExchangeResult) => void) {
+  constructor(request: ExchangeRequest, resolve: (result: ExchangeResult) => void) {
     this.#request = request;
     this.#resolve = resolve;
     this.#timer = setTimeout(
@@ -97,9 +100,9 @@ class ExchangeHandler implements Dispatcher.DispatchHandler {
   }
 
   onResponseData(controller: Dispatcher.DispatchController, chunk: Uint8Array): void {
-    this.#length += chunk.length;
-    if (this.#length <= this.#request.responseBytesMax) this.#chunks.push(chunk);
-    else if (this.#request.isCut === true) {
+    this.#receivedBytes += chunk.length;
+    if (this.#receivedBytes <= this.#request.responseBytesMax) this.#chunks.push(chunk);
+    else if (this.#request.truncatesResponse === true) {
       this.onResponseEnd();
       controller.abort(new Error('the rest is not needed'));
     } else this.#fail('too-long', `the response is longer than ${this.#request.responseBytesMax} bytes`);
@@ -107,7 +110,7 @@ class ExchangeHandler implements Dispatcher.DispatchHandler {
 
   onResponseEnd(): void {
     if (this.#failure !== undefined) return;
-    this.#release();
+    this.#cleanUp();
     const firstChunk = this.#chunks[0];
     const body = this.#chunks.length === 1 ? (firstChunk ?? EMPTY_BYTES) : concatBytes(this.#chunks);
     this.#resolve({ type: 'answered', status: this.#status, headers: this.#headers, body });
@@ -121,13 +124,13 @@ class ExchangeHandler implements Dispatcher.DispatchHandler {
 
   #fail(cause: FailureCause, reason: string): void {
     if (this.#failure !== undefined) return;
-    this.#release();
+    this.#cleanUp();
     this.#failure = new Error(reason);
     this.#resolve({ type: 'failed', sent: this.#controller !== undefined, cause, reason });
     this.#controller?.abort(this.#failure);
   }
 
-  #release(): void {
+  #cleanUp(): void {
     clearTimeout(this.#timer);
     this.#request.signal?.removeEventListener('abort', this.#onAbort);
   }

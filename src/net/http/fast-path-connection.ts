@@ -1,4 +1,5 @@
-// The HTTP fast path (docs/decisions/0021-quick-http.md). A "head" is the request line and headers of a request.
+// The HTTP fast path, which serves frequent, simple requests directly on the socket instead of through `node:http`
+// (docs/decisions/0021-quick-http.md). A "head" is the request line and headers of a request.
 
 import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
@@ -26,7 +27,7 @@ const SLOW_PATH_HEADERS: ReadonlySet<string> = new Set([
 
 export interface FastPathOptions {
   /** Returns the route for a path, or undefined if `node:http` must serve it. */
-  find(path: string): FastPathRoute | undefined;
+  findRoute(path: string): FastPathRoute | undefined;
   /** See `Authorizer.authorize`. */
   authorize(
     socket: Socket,
@@ -34,7 +35,7 @@ export interface FastPathOptions {
     route: FastPathRoute,
   ): Caller | undefined;
   /** Builds the response to a request that failed with `error`. */
-  refusal(route: FastPathRoute, error: unknown): RouteResponse;
+  buildRejection(route: FastPathRoute, error: unknown): RouteResponse;
   /** Called when a request has arrived. */
   onBusy(socket: Socket): void;
   /** Called when the connection is ready for the next request. */
@@ -57,26 +58,27 @@ interface RequestHead {
 }
 
 /**
- * Serves simple requests without `node:http`, which takes three times as long as all the rest of a node's work for a
- * command. A simple request is a POST to one of a few paths, with a short body, that arrives in one chunk. The first
- * other request hands the connection to `node:http` for good.
+ * Serves simple requests on one connection. For a command, `node:http` would take three times as long as all the
+ * node's other work. A simple request is a POST to one of a few paths, with a short body, that arrives in one chunk.
+ * The first request that is not simple hands the connection to `node:http` permanently.
  */
 export class FastPathConnection {
   readonly #socket: Socket;
   readonly #options: FastPathOptions;
-  #head: RequestHead | undefined;
+  #currentHead: RequestHead | undefined;
   #isBusy = false;
-  /** Whether a request has arrived since the idle check last reset this flag. */
+  /** Whether a request has arrived since `FastPath` last checked for idle connections. That check resets it. */
   wasUsed = false;
   /** Whether to close the connection after the current request. */
-  isLast = false;
+  closesAfterResponse = false;
 
   constructor(socket: Socket, options: FastPathOptions) {
     this.#socket = socket;
     this.#options = options;
     socket.on('data', this.#receive);
-    // Node.js calls `push` with each chunk that it reads. Serving a complete request right here saves 1 µs.
-    // Everything else goes through the stream to `#receive`, as all chunks would if Node.js stopped calling `push`.
+    // Node.js calls `push` with each chunk that it reads. Overriding it to serve a complete request at once skips the
+    // stream machinery and saves 1 µs. Any other chunk reaches `#receive` as a `data` event, so this stays correct
+    // even if Node.js stops calling `push`.
     socket.push = (chunk: unknown, encoding?: BufferEncoding): boolean =>
       (chunk instanceof Buffer && !this.#isBusy && socket.readableLength === 0 && this.#tryServe(chunk)) ||
       Readable.prototype.push.call(socket, chunk, encoding);
@@ -96,7 +98,8 @@ export class FastPathConnection {
       if (!this.#tryServe(chunk)) this.#fallBackToNode(chunk);
       return;
     }
-    // Few clients pipeline requests, so this case need not be fast.
+    // The client has pipelined a request. Put it back, and `node:http` takes over after the current response. Few
+    // clients pipeline, so this need not be fast.
     this.#socket.pause();
     this.#socket.unshift(chunk);
   };
@@ -109,7 +112,7 @@ export class FastPathConnection {
     if (!this.#socket.writable) return false;
     const head = this.#findHead(chunk);
     if (head === undefined || chunk.length !== head.bytes.length + head.bodyBytes) return false;
-    this.#head = head;
+    this.#currentHead = head;
     this.#isBusy = true;
     this.wasUsed = true;
     this.#options.onBusy(this.#socket);
@@ -119,15 +122,15 @@ export class FastPathConnection {
   }
 
   #findHead(chunk: Buffer): RequestHead | undefined {
-    const last = this.#head;
+    const previousHead = this.#currentHead;
     const isSame =
-      last !== undefined &&
-      chunk.length === last.bytes.length + last.bodyBytes &&
-      last.bytes.compare(chunk, 0, last.bytes.length) === 0;
-    if (isSame) return last;
+      previousHead !== undefined &&
+      chunk.length === previousHead.bytes.length + previousHead.bodyBytes &&
+      previousHead.bytes.compare(chunk, 0, previousHead.bytes.length) === 0;
+    if (isSame) return previousHead;
     const end = chunk.indexOf(HEAD_END);
     if (end === -1 || end > HEAD_BYTES_MAX) return undefined;
-    return parseHead(chunk.subarray(0, end + HEAD_END.length), (path) => this.#options.find(path));
+    return parseHead(chunk.subarray(0, end + HEAD_END.length), (path) => this.#options.findRoute(path));
   }
 
   #serve({ route, headers }: RequestHead, body: Uint8Array): void {
@@ -142,12 +145,14 @@ export class FastPathConnection {
   }
 
   readonly #replyWithError = (error: unknown): void => {
-    if (this.#head !== undefined) this.#reply(this.#options.refusal(this.#head.route, error));
+    if (this.#currentHead !== undefined)
+      this.#reply(this.#options.buildRejection(this.#currentHead.route, error));
   };
 
-  readonly #reply = (answer: RouteResponse): void => {
+  readonly #reply = (response: RouteResponse): void => {
     const isFlushed =
-      !this.#socket.writable || this.#socket.write(formatResponse(answer, this.isLast), 'latin1');
+      !this.#socket.writable ||
+      this.#socket.write(formatResponse(response, this.closesAfterResponse), 'latin1');
     if (isFlushed) {
       this.#finishRequest();
       return;
@@ -158,7 +163,7 @@ export class FastPathConnection {
   };
 
   readonly #finishRequest = (): void => {
-    if (this.isLast) this.#socket.end();
+    if (this.closesAfterResponse) this.#socket.end();
     this.#isBusy = false;
     this.#options.onIdle(this.#socket);
     if (this.#socket.readableEnded) this.#onClientEnd();
@@ -189,13 +194,13 @@ const NO_QUERY = new URLSearchParams();
 /** Parses the head of a simple request. Returns undefined for anything unusual, which `node:http` must handle. */
 function parseHead(
   bytes: Buffer,
-  find: (path: string) => FastPathRoute | undefined,
+  findRoute: (path: string) => FastPathRoute | undefined,
 ): RequestHead | undefined {
   const [requestLine = '', ...lines] = bytes
     .toString('latin1', 0, bytes.length - HEAD_END.length)
     .split('\r\n');
   const path = /^POST (\/[\w/]+) HTTP\/1\.1$/.exec(requestLine)?.[1];
-  const route = path === undefined ? undefined : find(path);
+  const route = path === undefined ? undefined : findRoute(path);
   if (route === undefined) return undefined;
   const headers: Record<string, string> = {};
   for (const line of lines) {
@@ -213,11 +218,14 @@ function parseHead(
 }
 
 /** Formats a complete response as one Latin-1 string, so that sending it takes one system call. */
-function formatResponse({ status, contentType, body, headers = {} }: RouteResponse, isLast: boolean): string {
+function formatResponse(
+  { status, contentType, body, headers = {} }: RouteResponse,
+  closesAfterResponse: boolean,
+): string {
   const text = typeof body === 'string' ? Buffer.from(body).toString('latin1') : toLatin1(body);
   let head = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\ncontent-type: ${contentType}\r\ncontent-length: ${text.length}\r\n`;
   for (const name in headers) head += `${name}: ${headers[name]}\r\n`;
-  if (isLast) head += 'connection: close\r\n';
+  if (closesAfterResponse) head += 'connection: close\r\n';
   return `${head}date: ${formatDateHeader()}\r\n\r\n${text}`;
 }
 

@@ -1,10 +1,14 @@
+// The server side of the HTTP fast path, which serves frequent, simple requests directly on the socket instead of
+// through `node:http`.
+
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { createRequestTimeoutError, respondToClientError } from './client-error.ts';
 import type { ConnectionLimiter } from './connection-limiter.ts';
 import { FastPathConnection, type FastPathOptions } from './fast-path-connection.ts';
 
-export interface FastPathServerOptions extends Pick<FastPathOptions, 'find' | 'authorize' | 'refusal'> {
+export interface FastPathServerOptions
+  extends Pick<FastPathOptions, 'findRoute' | 'authorize' | 'buildRejection'> {
   readonly connections: ConnectionLimiter;
   /** If false, every connection goes straight to `node:http`. */
   readonly isEnabled: boolean;
@@ -28,15 +32,15 @@ export class FastPath {
 
   constructor(server: Server, options: FastPathServerOptions) {
     this.#options = options;
-    const { find, authorize, refusal, connections } = options;
+    const { findRoute, authorize, buildRejection, connections } = options;
     const [serveWithNode] = server.listeners('connection');
     server.removeAllListeners('connection');
     this.#serveWithNode = (socket) => serveWithNode?.call(server, socket);
     this.#idleTimer = setInterval(() => this.#closeUnused(), options.idleTimeoutMs).unref();
     this.#connectionOptions = {
-      find,
+      findRoute,
       authorize,
-      refusal,
+      buildRejection,
       onBusy: (socket) => connections.markBusy(socket),
       onIdle: (socket) => this.#markIdle(socket),
       onBackpressure: (socket) => {
@@ -68,7 +72,7 @@ export class FastPath {
   close(): void {
     clearInterval(this.#idleTimer);
     for (const [socket, connection] of this.#open) {
-      if (connection.isBusy) connection.isLast = true;
+      if (connection.isBusy) connection.closesAfterResponse = true;
       else socket.destroy();
     }
   }
@@ -79,11 +83,15 @@ export class FastPath {
 
   #markIdle(socket: Socket): void {
     this.#options.connections.markIdle(socket);
-    // `#closeUnused` takes over from the socket timeout, whose timer Node.js would restart on every read and write.
+    // From now on, `#closeUnused` detects idleness. The socket timeout costs more: Node.js restarts its timer on
+    // every read and write.
     if (socket.timeout !== 0) socket.setTimeout(0);
   }
 
-  /** Closes the connections that have had no request since the last call. A request still in transit is not served. */
+  /**
+   * Closes the connections that have had no request since the last call. Skips those that still have a socket
+   * timeout, because they await their first request or a slow reader. A request still in transit is not served.
+   */
   #closeUnused(): void {
     for (const [socket, connection] of this.#open) {
       if (socket.timeout === 0 && !connection.isBusy && !connection.wasUsed) socket.destroy();

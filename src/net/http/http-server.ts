@@ -72,7 +72,7 @@ export interface HttpServerOptions {
    * Whether to serve simple requests on the fast path, without `node:http` (docs/decisions/0021-quick-http.md).
    * Default: true.
    */
-  readonly quick?: boolean | undefined;
+  readonly isFastPathEnabled?: boolean | undefined;
 }
 
 /** Takes over a peer's connection after a successful CONNECT. */
@@ -118,7 +118,7 @@ export class HttpServer {
   readonly #authorizer: Authorizer;
   readonly #tls: TlsAcceptor | undefined;
   readonly #limitWarnings: RateLimitedLog;
-  readonly #inProgress = new Set<AbortController>();
+  readonly #abortControllers = new Set<AbortController>();
 
   constructor(options: HttpServerOptions) {
     this.#routes = options.routes;
@@ -126,8 +126,8 @@ export class HttpServer {
     this.#logger = options.logger;
     this.#bodyTimeoutMs = options.bodyTimeoutMs ?? BODY_TIMEOUT_MS;
     this.#bodies = new RequestBodies(options.bodiesBytesMax ?? PENDING_BODIES_BYTES_MAX, this.#bodyTimeoutMs);
-    const openMax = options.connectionsMax ?? computeConnectionLimit();
-    this.#connections = new ConnectionLimiter(openMax);
+    const connectionsMax = options.connectionsMax ?? computeConnectionLimit();
+    this.#connections = new ConnectionLimiter(connectionsMax);
     this.#limitWarnings = new RateLimitedLog(options.logger);
     const headersTimeout = options.headersTimeoutMs ?? HEADERS_TIMEOUT_MS;
     const idleTimeoutMs = options.idleTimeoutMs ?? IDLE_CONNECTION_TIMEOUT_MS;
@@ -138,7 +138,8 @@ export class HttpServer {
       keepAliveTimeout: idleTimeoutMs,
       connectionsCheckingInterval: CONNECTIONS_CHECK_INTERVAL_MS,
       noDelay: true,
-      // Node's own rejection has an empty body. `validateRequestHeaders` explains what is missing.
+      // Node's own rejection of a missing Host header has an empty body. `validateRequestHeaders` explains what is
+      // missing.
       requireHostHeader: false,
     });
     // A client that has half-closed its connection still expects its response (RFC 9112, section 9.6). This Node.js
@@ -146,22 +147,22 @@ export class HttpServer {
     Object.assign(this.#server, { httpAllowHalfOpen: true });
     this.#fastPath = new FastPath(this.#server, {
       connections: this.#connections,
-      isEnabled: options.quick ?? true,
+      isEnabled: options.isFastPathEnabled ?? true,
       firstRequestTimeoutMs: headersTimeout,
       idleTimeoutMs,
       readTimeoutMs: this.#bodyTimeoutMs,
       disconnectSlowClient: (socket) => this.#disconnectSlowClient(socket),
-      find: (path) =>
+      findRoute: (path) =>
         this.#routes.find((route): route is FastPathRoute => route.path === path && 'isFrequent' in route),
       authorize: (socket, headers, route) => this.#authorizer.authorize(socket, headers, route),
-      refusal: ({ path }, error) => buildErrorResponse(this.#toClientError(`POST ${path}`, error)),
+      buildRejection: ({ path }, error) => buildErrorResponse(this.#toClientError(`POST ${path}`, error)),
     });
     this.#authorizer = new Authorizer(options.tls);
     this.#tls =
       options.tls &&
       new TlsAcceptor({
         ...options.tls,
-        handshakeMs: headersTimeout,
+        handshakeTimeoutMs: headersTimeout,
         onPlain: (socket) => this.#fastPath.add(socket),
         onSecure: (socket, raw) => {
           this.#connections.replace(raw, socket);
@@ -172,7 +173,7 @@ export class HttpServer {
     this.#server.on('connection', (socket) => {
       if (!this.#connections.add(socket))
         this.#limitWarnings.warn(
-          `limit reached: ${openMax} connections are open; the longest idle one is closed for each new one.`,
+          `limit reached: ${connectionsMax} connections are open; the longest idle one is closed for each new one.`,
         );
       if (!socket.destroyed) (this.#tls ?? this.#fastPath).add(socket);
     });
@@ -229,7 +230,7 @@ export class HttpServer {
     this.#isClosing = true;
     await new Promise<void>((resolve) => {
       const timer = setTimeout(() => {
-        for (const controller of this.#inProgress) controller.abort();
+        for (const controller of this.#abortControllers) controller.abort();
         this.#server.closeAllConnections();
         this.#fastPath.destroy();
       }, graceMs);
@@ -250,14 +251,20 @@ export class HttpServer {
     expectation: Expectation,
   ): Promise<void> {
     try {
-      const answer = await this.#dispatch(request, response, expectation);
-      if (answer === undefined) return;
-      if ('chunks' in answer) await this.#sendStreamed(request, response, answer);
-      else this.#send(request, response, answer);
+      const routeResponse = await this.#dispatch(request, response, expectation);
+      if (routeResponse === undefined) return;
+      if ('chunks' in routeResponse) await this.#sendStreamed(request, response, routeResponse);
+      else this.#send(request, response, routeResponse);
     } catch (error) {
-      const answer = buildErrorResponse(this.#toClientError(`${request.method} ${request.url}`, error));
+      const routeResponse = buildErrorResponse(
+        this.#toClientError(`${request.method} ${request.url}`, error),
+      );
       const needsToken = error instanceof TokenMissingError;
-      this.#sendError(request, response, needsToken ? { ...answer, ...BEARER_CHALLENGE } : answer);
+      this.#sendError(
+        request,
+        response,
+        needsToken ? { ...routeResponse, ...BEARER_CHALLENGE } : routeResponse,
+      );
     } finally {
       this.#connections.markIdle(request.socket);
     }
@@ -275,25 +282,30 @@ export class HttpServer {
     validateRequestHeaders(request);
     if (expectation === 'unknown') return buildErrorResponse(createExpectationError(), 417);
     const [path, query] = splitTarget(request.url ?? '/');
-    const found = this.#findRoute(path, request.method ?? 'GET');
-    if (found.type === 'refused') return found.answer;
-    const { route } = found;
+    const routeMatch = this.#findRoute(path, request.method ?? 'GET');
+    if (routeMatch.type === 'refused') return routeMatch.response;
+    const { route } = routeMatch;
     const caller = this.#authorizer.authorize(request.socket, request.headers, route);
     const rest = path.slice(route.path.length);
     if ('handleStream' in route) {
       if (expectation === '100-continue') response.writeContinue();
       return route.handleStream(
-        new NodeHttpRequest(request, response, { caller, query, rest, body: EMPTY_BYTES }, this.#inProgress),
+        new NodeHttpRequest(
+          request,
+          response,
+          { caller, query, rest, body: EMPTY_BYTES },
+          this.#abortControllers,
+        ),
       );
     }
     const body = await this.#bodies.read(request, response, route, expectation);
     if (body === undefined) return undefined;
     this.#connections.markBusy(request.socket);
-    const answer = await route.handle(
-      new NodeHttpRequest(request, response, { caller, query, rest, body }, this.#inProgress),
+    const routeResponse = await route.handle(
+      new NodeHttpRequest(request, response, { caller, query, rest, body }, this.#abortControllers),
     );
-    if (route.isForPeers && answer.status === 200) this.#connections.markAsPeer(request.socket);
-    return answer;
+    if (route.isForPeers && routeResponse.status === 200) this.#connections.markAsPeer(request.socket);
+    return routeResponse;
   }
 
   /** Authorizes a CONNECT request and hands its connection to the peer transport. */
@@ -320,7 +332,7 @@ export class HttpServer {
     method: string,
   ):
     | { readonly type: 'route'; readonly route: AnyRoute }
-    | { readonly type: 'refused'; readonly answer: RouteResponse } {
+    | { readonly type: 'refused'; readonly response: RouteResponse } {
     const routesAtPath = this.#routes.filter(
       (route) => route.path === path || (route.path.endsWith('/') && `${path}/`.startsWith(route.path)),
     );
@@ -334,7 +346,7 @@ export class HttpServer {
     );
     return {
       type: 'refused',
-      answer: { ...buildErrorResponse(error), headers: { allow: allowed.join(', ') } },
+      response: { ...buildErrorResponse(error), headers: { allow: allowed.join(', ') } },
     };
   }
 
@@ -346,29 +358,30 @@ export class HttpServer {
   }
 
   /** Returns the error to send to the client. The details of an unexpected failure are logged, not sent. */
-  #toClientError(request: string, error: unknown): RaftError {
+  #toClientError(requestLabel: string, error: unknown): RaftError {
     if (error instanceof RaftError) {
       if (error.code === 'too-many') this.#limitWarnings.warn(`limit reached: ${error.message}`);
       return error;
     }
     const details = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    this.#logger?.warn(`${request} failed unexpectedly: ${details}`);
+    this.#logger?.warn(`${requestLabel} failed unexpectedly: ${details}`);
     return new RaftError('unexpected', 'An unexpected error occurred on this node.');
   }
 
-  #send(request: IncomingMessage, response: ServerResponse, answer: RouteResponse): void {
+  #send(request: IncomingMessage, response: ServerResponse, routeResponse: RouteResponse): void {
     if (response.headersSent || response.destroyed) {
       // Destroy the connection, so that a broken stream does not look complete.
       response.destroy();
       return;
     }
-    const body = typeof answer.body === 'string' ? Buffer.from(answer.body) : answer.body;
-    response.writeHead(answer.status, {
-      'content-type': answer.contentType,
+    const body =
+      typeof routeResponse.body === 'string' ? Buffer.from(routeResponse.body) : routeResponse.body;
+    response.writeHead(routeResponse.status, {
+      'content-type': routeResponse.contentType,
       'content-length': body.length,
       ...(request.method === 'POST' ? undefined : this.#headers),
       ...(this.#isClosing ? { connection: 'close' } : undefined),
-      ...answer.headers,
+      ...routeResponse.headers,
     });
     if (request.complete) {
       response.end(body);
@@ -384,13 +397,13 @@ export class HttpServer {
   async #sendStreamed(
     request: IncomingMessage,
     response: ServerResponse,
-    answer: RouteStream,
+    routeResponse: RouteStream,
   ): Promise<void> {
-    const slow = {
+    const slowClient = {
       timeoutMs: this.#bodyTimeoutMs,
       disconnect: () => this.#disconnectSlowClient(request.socket),
     };
-    await sendResponseStream(response, answer, this.#headers, slow);
+    await sendResponseStream(response, routeResponse, this.#headers, slowClient);
     await discardUnreadBody(request);
     response.end();
   }
@@ -404,9 +417,9 @@ export class HttpServer {
   }
 
   /** Sends an error response, or closes the connection if that fails too. Never throws. */
-  #sendError(request: IncomingMessage, response: ServerResponse, answer: RouteResponse): void {
+  #sendError(request: IncomingMessage, response: ServerResponse, routeResponse: RouteResponse): void {
     try {
-      this.#send(request, response, answer);
+      this.#send(request, response, routeResponse);
     } catch (error) {
       this.#logger?.warn(`${request.method} ${request.url} could not be answered: ${String(error)}`);
       response.destroy();
@@ -463,19 +476,20 @@ class NodeHttpRequest implements RouteRequest, StreamRequest {
   readonly caller: Caller | undefined;
   readonly headersOnly: boolean;
   readonly body: Uint8Array;
+  /** The part of the request path after the route's own path. */
   readonly rest: string;
   readonly #request: IncomingMessage;
   readonly #query: string;
   readonly #response: ServerResponse;
-  readonly #inProgress: Set<AbortController>;
+  readonly #abortControllers: Set<AbortController>;
   #signal: AbortSignal | undefined;
 
-  /** `inProgress` collects the controllers that the server must abort when it closes. */
+  /** `abortControllers` collects the controllers of requests in progress, which the server aborts when it closes. */
   constructor(
     request: IncomingMessage,
     response: ServerResponse,
     content: Pick<NodeHttpRequest, 'caller' | 'body' | 'rest'> & { readonly query: string },
-    inProgress: Set<AbortController>,
+    abortControllers: Set<AbortController>,
   ) {
     this.#request = request;
     this.headers = request.headers;
@@ -485,7 +499,7 @@ class NodeHttpRequest implements RouteRequest, StreamRequest {
     this.rest = content.rest;
     this.#query = content.query;
     this.#response = response;
-    this.#inProgress = inProgress;
+    this.#abortControllers = abortControllers;
   }
 
   get query(): URLSearchParams {
@@ -505,9 +519,9 @@ class NodeHttpRequest implements RouteRequest, StreamRequest {
   #createSignal(): AbortSignal {
     const controller = new AbortController();
     if (this.#response.destroyed) controller.abort();
-    this.#inProgress.add(controller);
+    this.#abortControllers.add(controller);
     this.#response.once('close', () => {
-      this.#inProgress.delete(controller);
+      this.#abortControllers.delete(controller);
       // Aborting is expensive, because it creates an error with a stack trace. Skip it after a complete response.
       if (!this.#response.writableFinished) controller.abort();
     });

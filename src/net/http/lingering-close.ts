@@ -3,8 +3,8 @@ import type { Duplex } from 'node:stream';
 import { REFUSED_BODY_TIMEOUT_MS } from '../../lib/limits.ts';
 
 /**
- * Closes a connection once everything is sent, and discards further input for a limited time. Unread data would reset
- * the connection, and the client would lose its last responses.
+ * Closes a connection once everything is sent, and discards further input for a limited time. Closing a socket with
+ * unread input makes TCP reset the connection, and the client would lose its last responses.
  */
 export function closeWithLinger(socket: Duplex): void {
   socket.end();
@@ -14,9 +14,9 @@ export function closeWithLinger(socket: Duplex): void {
 }
 
 /**
- * Discards the rest of the body of a request that already has its response, for a limited time. Resolves when the
- * response can safely be ended: `node:http` may then close the connection, unread bytes would reset it, and the
- * client would lose the response.
+ * Discards, for a limited time, the rest of the body of a request that already has its response. Resolves when the
+ * response can safely be ended. Ending it earlier could make `node:http` close the connection with input unread, and
+ * the resulting TCP reset would lose the response.
  */
 export async function discardUnreadBody(request: IncomingMessage): Promise<void> {
   if (request.complete || request.destroyed) return;

@@ -3,12 +3,16 @@ import { PEER_TIMEOUT_MS } from '../../lib/limits.ts';
 import type { Credentials } from '../tls/credentials.ts';
 import { lookUpHost } from './dns-lookup.ts';
 
-/** Opens a connection pool to another node. Only connecting has a timeout here: each request brings its own. */
-export function openPool(url: string, connections: number, credentials: Credentials | undefined): Pool {
-  const common = { timeout: PEER_TIMEOUT_MS, lookup: lookUpHost };
-  const connect: buildConnector.connector | typeof common =
+/**
+ * Opens a connection pool to another node. The pool times out only while connecting; each request sets its own
+ * timeout.
+ */
+export function openPool(url: string, connectionsMax: number, credentials: Credentials | undefined): Pool {
+  const connectOptions = { timeout: PEER_TIMEOUT_MS, lookup: lookUpHost };
+  const connect: buildConnector.connector | typeof connectOptions =
     credentials === undefined
-      ? common
-      : (options, callback) => buildConnector({ ...common, ...credentials.client })(options, callback);
-  return new Pool(url, { connections, connect, headersTimeout: 0, bodyTimeout: 0 });
+      ? connectOptions
+      : (options, callback) =>
+          buildConnector({ ...connectOptions, ...credentials.client })(options, callback);
+  return new Pool(url, { connections: connectionsMax, connect, headersTimeout: 0, bodyTimeout: 0 });
 }

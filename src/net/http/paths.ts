@@ -5,6 +5,7 @@ export const PATHS = {
   appendEntries: '/raft/appendentries',
   command: '/raft/command',
   setConfiguration: '/raft/setconfiguration',
+  /** A handshake between nodes without a Raft message: they only exchange the `hello` header. */
   greeting: '/raft/greeting',
   preVote: '/raft/prevote',
   /** A command with session headers, which is applied at most once. */
@@ -12,14 +13,16 @@ export const PATHS = {
   installSnapshot: '/raft/installsnapshot',
   timeoutNow: '/raft/timeoutnow',
   configuration: '/raft/configuration',
+  /** Transfers leadership. */
   transfer: '/raft/transfer',
+  /** Finishes a rolling upgrade. */
   upgrade: '/raft/upgrade',
   /** Many commands, one per line. */
   commands: '/raft/commands',
   query: '/raft/query',
   snapshot: '/raft/snapshot',
   log: '/raft/log',
-  /** Reserves the right to stop a node. */
+  /** Reserves the right to stop a node, so that concurrent operators do not break the quorum. */
   reserve: '/raft/reserve',
   readIndex: '/raft/readindex',
   watch: '/raft/watch',
@@ -42,10 +45,13 @@ export const HEADERS = {
   /** Index and term of a command's log entry, in the response to `POST /raft/command`. */
   index: 'raft-index',
   term: 'raft-term',
-  /** This header and the next accompany the response to `GET /raft/log`: see `LogPage`. */
+  /** In the response to `GET /raft/log`, along with `stateHash`. See `LogPage`. */
   commitIndex: 'raft-commit-index',
   stateHash: 'raft-state-hash',
-  /** This header and the next three give a command's position in its session (`SessionPlace`). */
+  /**
+   * With the next three headers, a command's position in its client session (`SessionPlace`), by which retries are
+   * deduplicated.
+   */
   session: 'raft-session',
   sequence: 'raft-sequence',
   acknowledged: 'raft-acknowledged',
@@ -55,22 +61,26 @@ export const HEADERS = {
   /** The name of the original client of a forwarded request. */
   caller: 'raft-caller',
   /**
-   * Shows that the forwarding node has checked the request against its client's role. Version 0.2.0 does not send it.
+   * Shows that the forwarding node has checked the request against its client's access role. Release 0.2.0 does not
+   * send it.
    */
   roleChecked: 'raft-role-checked',
-  /** This header and the next two identify the responding node. A forwarded request also carries its cluster id. */
+  /**
+   * With the next two headers, identifies the responding node; its incarnation is the random id of its data
+   * directory. A forwarded request also carries the cluster id.
+   */
   clusterId: 'raft-cluster-id',
   nodeId: 'raft-node-id',
   incarnation: 'raft-incarnation',
-  /** The highest cluster feature level that the node's version supports. */
+  /** The highest cluster feature level (set of enabled features) that the node's release supports. */
   levelMax: 'raft-level-max',
   /** The handshake header between nodes: the sender's identity and the state of its data (`Hello` as JSON). */
   hello: 'raft-hello',
   /** Why a node rejects the sender's messages (`AdmissionProblem`). */
   refused: 'raft-refused',
   /**
-   * Identifies a node with data format 1, which cannot work with later versions. Only such nodes send it, with every
-   * request and response.
+   * Sent only by nodes of the first release (data format 1), with every request and response. It identifies them,
+   * because they cannot work with later releases.
    */
   firstRelease: 'raft-run',
 } as const;

@@ -18,18 +18,18 @@ export class PipelinedRequests {
   /** Each connection's requests, in order of arrival. */
   readonly #queues = new WeakMap<Socket, QueuedRequest[]>();
   /** Connections on which no further requests are served. */
-  readonly #ending = new WeakSet<Socket>();
+  readonly #endingSockets = new WeakSet<Socket>();
 
   /** Calls `serve` once the responses to all earlier requests are sent, or never if the connection closes first. */
   add(request: IncomingMessage, response: ServerResponse, serve: () => void): void {
     const { socket } = request;
-    if (this.#ending.has(socket) || !socket.writable) return;
+    if (this.#endingSockets.has(socket) || !socket.writable) return;
     const pending = this.#queues.get(socket) ?? this.#createQueue(socket);
     pending.push({ start: serve, request, response });
     response.once('close', () => advanceQueue(socket, pending));
     if (pending.length === 1) serve();
-    // `node:http` resumes the socket after each request that it reads. Keep it paused, so that at most one chunk is
-    // buffered.
+    // A request now has to wait, so pause the socket: at most one chunk is then buffered. `node:http` resumes the
+    // socket after each request that it reads, so pause it again on every `resume`.
     else if (pending.length === 2) socket.on('resume', pause).pause();
   }
 
@@ -47,8 +47,8 @@ export class PipelinedRequests {
    * responses to all complete requests are sent, or never if the connection closes first.
    */
   end(socket: Socket, finish: () => void): void {
-    if (this.#ending.has(socket)) return;
-    this.#ending.add(socket);
+    if (this.#endingSockets.has(socket)) return;
+    this.#endingSockets.add(socket);
     // If the client half-closes, `node:http` would close the connection with the last response, before `finish` runs.
     socket.removeAllListeners('end');
     const pending = this.#queues.get(socket) ?? [];
@@ -64,7 +64,8 @@ export class PipelinedRequests {
 
 function advanceQueue(socket: Socket, pending: QueuedRequest[]): void {
   if (pending.length > 1) {
-    // After the last response, drop the queued requests and discard further input.
+    // If the finished response has closed the connection, drop the queued requests. Resuming then discards further
+    // input.
     if (!socket.writable) pending.length = 1;
     if (pending.length <= 2) socket.off('resume', pause).resume();
   }

@@ -2,12 +2,12 @@ import { LIMIT_WARNING_QUIET_MS } from '../../lib/limits.ts';
 import type { Logger } from '../../lib/logger.ts';
 
 /**
- * Logs a warning once, and again only after it has not occurred for `LIMIT_QUIET_MS`. Otherwise clients could flood
+ * Logs a warning once, and again only after it has not occurred for `LIMIT_WARNING_QUIET_MS`. Otherwise clients could flood
  * the log.
  */
 export class RateLimitedLog {
   readonly #logger: Logger | undefined;
-  readonly #lastMs = new Map<string, number>();
+  readonly #lastOccurredMs = new Map<string, number>();
 
   constructor(logger: Logger | undefined) {
     this.#logger = logger;
@@ -19,8 +19,8 @@ export class RateLimitedLog {
    */
   warn(message: string): void {
     const nowMs = performance.now();
-    const lastMs = this.#lastMs.get(message) ?? Number.NEGATIVE_INFINITY;
-    this.#lastMs.set(message, nowMs);
-    if (nowMs - lastMs > LIMIT_WARNING_QUIET_MS) this.#logger?.warn(message);
+    const lastOccurredMs = this.#lastOccurredMs.get(message) ?? Number.NEGATIVE_INFINITY;
+    this.#lastOccurredMs.set(message, nowMs);
+    if (nowMs - lastOccurredMs > LIMIT_WARNING_QUIET_MS) this.#logger?.warn(message);
   }
 }

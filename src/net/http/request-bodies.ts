@@ -75,7 +75,7 @@ function collectBody(
   reject: (error: RaftError) => void,
 ): void {
   const chunks: Uint8Array[] = [];
-  let length = 0;
+  let receivedBytes = 0;
   let isRefused = false;
   const refuse = (error: RaftError): void => {
     isRefused = true;
@@ -85,8 +85,8 @@ function collectBody(
   };
   request.on('data', (chunk: Uint8Array) => {
     if (isRefused) return;
-    length += chunk.length;
-    if (length > route.bodyBytesMax) refuse(createBodyTooLargeError(route));
+    receivedBytes += chunk.length;
+    if (receivedBytes > route.bodyBytesMax) refuse(createBodyTooLargeError(route));
     else if (!budget.reserve(request, chunk.length, () => refuse(createBodyBudgetError())))
       refuse(createBodyBudgetError());
     else chunks.push(chunk);
@@ -109,7 +109,7 @@ class BodyBudget {
   readonly #bytesMax: number;
   readonly #bytesByRequest = new Map<object, number>();
   /** The abort callback of each body that is still arriving, longest stalled first. */
-  readonly #arriving = new Map<object, () => void>();
+  readonly #arrivingUploads = new Map<object, () => void>();
   #reservedBytes = 0;
 
   constructor(bytesMax: number) {
@@ -121,8 +121,8 @@ class BodyBudget {
    * bodies leave too little room.
    */
   reserve(request: object, bytes: number, abortUpload: () => void): boolean {
-    this.#arriving.delete(request);
-    for (const [stalled, abortStalled] of this.#arriving) {
+    this.#arrivingUploads.delete(request);
+    for (const [stalled, abortStalled] of this.#arrivingUploads) {
       if (this.#reservedBytes + bytes <= this.#bytesMax) break;
       this.release(stalled);
       abortStalled();
@@ -130,19 +130,19 @@ class BodyBudget {
     if (this.#reservedBytes + bytes > this.#bytesMax) return false;
     this.#reservedBytes += bytes;
     this.#bytesByRequest.set(request, (this.#bytesByRequest.get(request) ?? 0) + bytes);
-    this.#arriving.set(request, abortUpload);
+    this.#arrivingUploads.set(request, abortUpload);
     return true;
   }
 
   /** Protects a complete body from being aborted. Its memory stays reserved until `release`. */
   markComplete(request: object): void {
-    this.#arriving.delete(request);
+    this.#arrivingUploads.delete(request);
   }
 
   release(request: object): void {
     this.#reservedBytes -= this.#bytesByRequest.get(request) ?? 0;
     assert(this.#reservedBytes >= 0, 'More was released than taken');
     this.#bytesByRequest.delete(request);
-    this.#arriving.delete(request);
+    this.#arrivingUploads.delete(request);
   }
 }

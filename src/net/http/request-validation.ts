@@ -7,8 +7,8 @@ export function validateRequestHeaders({ headers, headersDistinct, httpVersion }
   // Browsers add `Origin` to requests from web pages. No web page may access a node, not even on loopback.
   if (headers.origin !== undefined)
     throw new RaftError('not-permitted', 'Requests from web pages are not allowed (Origin header).');
-  const hosts = headersDistinct.host?.length ?? 0;
-  if (hosts > 1 || (hosts === 0 && httpVersion === '1.1'))
+  const hostHeaderCount = headersDistinct.host?.length ?? 0;
+  if (hostHeaderCount > 1 || (hostHeaderCount === 0 && httpVersion === '1.1'))
     throw new RaftError('bad-request', 'An HTTP/1.1 request needs one Host header.');
   // With `gzip, chunked`, `node:http` would pass on the body still compressed.
   if (!/^(chunked)?$/i.test(headers['transfer-encoding'] ?? ''))

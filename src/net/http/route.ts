@@ -11,8 +11,7 @@ export interface Route {
   /** The role that a caller needs; null if anyone may call the route. See `Authorizer`. */
   readonly role: Role | null;
   /**
-   * Respond to an unauthenticated caller with 401 and `WWW-Authenticate`, as web clients expect. Other routes respond
-   * with 403.
+   * If set, an unauthenticated caller gets 401 and `WWW-Authenticate`, as web clients expect. Otherwise it gets 403.
    */
   readonly asksForToken?: true;
   /** Marks a route that other nodes call. Their connections are not closed to make room for others. */
@@ -42,7 +41,7 @@ export type AnyRoute = Route | FastPathRoute | StreamRoute;
 /** A request with its complete body. */
 export interface RouteRequest {
   readonly headers: IncomingHttpHeaders;
-  /** Undefined without TLS, or without a certificate or token. */
+  /** The authenticated sender. Undefined without TLS, or without a certificate or token. */
   readonly caller: Caller | undefined;
   readonly query: URLSearchParams;
   /** The part of the path after a prefix route's own path, not yet percent-decoded. */

@@ -8,7 +8,7 @@ import { DeniedError } from './error-body.ts';
 /** The first byte of a TLS connection. No HTTP request begins with it. */
 const TLS_HANDSHAKE_BYTE = 0x16;
 
-/** Disables session tickets, with which a session could be resumed after its CA is no longer trusted. */
+/** Disables session tickets. A ticket would let a client resume its TLS session after its CA is no longer trusted. */
 const secureOptions = constants.SSL_OP_NO_TICKET;
 
 export interface TlsOptions {
@@ -24,7 +24,7 @@ export function isPlaintextForbidden(url: string, tls: TlsOptions | undefined): 
 
 export interface TlsAcceptorOptions extends TlsOptions {
   /** Time for a client to finish the TLS handshake, in milliseconds. */
-  readonly handshakeMs: number;
+  readonly handshakeTimeoutMs: number;
   /** Called when the handshake is complete. `raw` is the underlying TCP socket. */
   onSecure(socket: TLSSocket, raw: Socket): void;
   onPlain(socket: Socket): void;
@@ -44,37 +44,37 @@ export class TlsAcceptor {
     this.#server = createServer({
       ...this.#identity.pem,
       secureOptions,
-      handshakeTimeout: options.handshakeMs,
+      handshakeTimeout: options.handshakeTimeoutMs,
       // A client certificate is optional: clients may send a token instead, and health probes need neither.
       requestCert: true,
       rejectUnauthorized: false,
     });
     this.#server.on('tlsClientError', (_, socket) => socket.destroy());
     this.#server.on('secureConnection', (socket) => {
-      const client = formatRemoteAddress(socket);
-      const raw = this.#handshaking.get(client);
+      const clientAddress = formatRemoteAddress(socket);
+      const raw = this.#handshaking.get(clientAddress);
       if (raw === undefined) return socket.destroy();
-      this.#untrack(client, raw);
+      this.#untrack(clientAddress, raw);
       return options.onSecure(socket, raw);
     });
   }
 
   add(socket: Socket): void {
-    const client = formatRemoteAddress(socket);
-    this.#handshaking.set(client, socket);
-    socket.once('close', () => this.#untrack(client, socket));
+    const clientAddress = formatRemoteAddress(socket);
+    this.#handshaking.set(clientAddress, socket);
+    socket.once('close', () => this.#untrack(clientAddress, socket));
     const destroy = () => socket.destroy();
-    socket.on('error', destroy).setTimeout(this.#options.handshakeMs, destroy);
+    socket.on('error', destroy).setTimeout(this.#options.handshakeTimeoutMs, destroy);
     const detectProtocol = (): void => {
-      const first: Buffer | null = socket.read(1);
-      if (first === null) {
+      const firstByte: Buffer | null = socket.read(1);
+      if (firstByte === null) {
         socket.once('readable', detectProtocol);
         return;
       }
-      socket.unshift(first);
+      socket.unshift(firstByte);
       socket.setTimeout(0, destroy).off('error', destroy);
-      if (first[0] === TLS_HANDSHAKE_BYTE) this.#startHandshake(socket);
-      else this.#servePlain(client, socket);
+      if (firstByte[0] === TLS_HANDSHAKE_BYTE) this.#startHandshake(socket);
+      else this.#servePlain(clientAddress, socket);
     };
     detectProtocol();
   }
@@ -85,8 +85,8 @@ export class TlsAcceptor {
   }
 
   /** Stops tracking `socket`, unless a newer connection has reused its remote address. */
-  #untrack(client: string, socket: Socket): void {
-    if (this.#handshaking.get(client) === socket) this.#handshaking.delete(client);
+  #untrack(clientAddress: string, socket: Socket): void {
+    if (this.#handshaking.get(clientAddress) === socket) this.#handshaking.delete(clientAddress);
   }
 
   #startHandshake(raw: Socket): void {
@@ -98,8 +98,8 @@ export class TlsAcceptor {
     this.#server.emit('connection', raw);
   }
 
-  #servePlain(client: string, socket: Socket): void {
-    this.#untrack(client, socket);
+  #servePlain(clientAddress: string, socket: Socket): void {
+    this.#untrack(clientAddress, socket);
     if (this.#options.acceptsPlain) this.#options.onPlain(socket);
     else
       refuseConnection(

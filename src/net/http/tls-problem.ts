@@ -1,10 +1,10 @@
 import type { DenialCause } from '../../lib/denial.ts';
 
-/** Why a client gave up a TLS handshake. */
+/** Why a client aborted a TLS handshake with a server. */
 export type TlsCause = Extract<DenialCause, `server-${string}`>;
 
-/** Errors of TLS, by their codes in Node. */
-const CAUSES: Readonly<Record<string, TlsCause>> = {
+/** The keys are the error codes of Node.js. */
+const CAUSES_BY_ERROR_CODE: Readonly<Record<string, TlsCause>> = {
   CERT_HAS_EXPIRED: 'server-expired',
   CERT_NOT_YET_VALID: 'server-not-yet-valid',
   DEPTH_ZERO_SELF_SIGNED_CERT: 'server-untrusted',
@@ -17,8 +17,8 @@ const CAUSES: Readonly<Record<string, TlsCause>> = {
   UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'server-untrusted',
 };
 
-/** Clauses about the server. */
-const DESCRIPTIONS_BY_CODE: Readonly<Record<TlsCause, string>> = {
+/** Each description is a clause for an error message, in which "it" is the server. */
+const DESCRIPTIONS_BY_CAUSE: Readonly<Record<TlsCause, string>> = {
   'server-expired': 'its certificate has expired',
   'server-not-yet-valid': 'its certificate is not valid yet: check the clocks',
   'server-untrusted': 'its certificate is from an authority that is not trusted here',
@@ -28,7 +28,7 @@ const DESCRIPTIONS_BY_CODE: Readonly<Record<TlsCause, string>> = {
 
 /** Classifies the `code` of a connection error. Returns undefined if the error is not about TLS. */
 export function classifyTlsError(code: string | undefined): TlsCause | undefined {
-  return CAUSES[code ?? ''];
+  return CAUSES_BY_ERROR_CODE[code ?? ''];
 }
 
 /**
@@ -37,10 +37,10 @@ export function classifyTlsError(code: string | undefined): TlsCause | undefined
  */
 export function describeTlsError(error: NodeJS.ErrnoException): string | undefined {
   const cause = classifyTlsError(error.code);
-  return cause && DESCRIPTIONS_BY_CODE[cause];
+  return cause && DESCRIPTIONS_BY_CAUSE[cause];
 }
 
-/** Whether a result of `describeTlsError` means that the server uses TLS, but its certificate was rejected. */
+/** Whether `cause` means that the server uses TLS, but the client rejected its certificate. */
 export function isCertificateProblem(cause: DenialCause | undefined): boolean {
-  return cause !== undefined && cause in DESCRIPTIONS_BY_CODE && cause !== 'server-without-tls';
+  return cause !== undefined && cause in DESCRIPTIONS_BY_CAUSE && cause !== 'server-without-tls';
 }

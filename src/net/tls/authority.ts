@@ -25,7 +25,7 @@ const CERTIFICATE_FILE = 'ca.crt';
 const KEY_FILE = 'ca.key';
 const ISSUED_FILE_PATTERN = /\.pem$/;
 
-const AUTHORITY_DAYS = 3_650;
+const AUTHORITY_LIFETIME_DAYS = 3_650;
 
 /** Every node certificate includes these hosts, for connections from the node's own host. */
 const LOCAL_HOSTS: readonly string[] = ['localhost', '127.0.0.1', '::1'];
@@ -47,9 +47,9 @@ export class CertificateAuthority {
   readonly #trustedPem: string;
   readonly #key: KeyObject;
 
-  private constructor(directory: string, trusted: string, key: KeyObject) {
+  private constructor(directory: string, trustedPem: string, key: KeyObject) {
     this.#directory = directory;
-    this.#trustedPem = trusted;
+    this.#trustedPem = trustedPem;
     this.#key = key;
   }
 
@@ -100,7 +100,7 @@ export class CertificateAuthority {
         ? ({ type: 'node', hosts: [...new Set([...LOCAL_HOSTS, ...hosts])] } as const)
         : ({ type: 'client' } as const);
     const certificate = await signCertificate(
-      { name, unit: toOrganizationalUnit(role), key, days, usage },
+      { name, organizationalUnit: toOrganizationalUnit(role), key, days, usage },
       this.#issuer,
     );
     return `${toPem(key)}${certificate}${this.#trustedPem}`;
@@ -151,9 +151,9 @@ export class CertificateAuthority {
     const name = String(certificate?.toLegacyObject().subject.CN);
     const content = {
       name,
-      unit: undefined,
+      organizationalUnit: undefined,
       key,
-      days: AUTHORITY_DAYS,
+      days: AUTHORITY_LIFETIME_DAYS,
       usage: { type: 'authority' },
     } as const;
     const crossSigned = await signCertificate(content, this.#issuer);
@@ -165,11 +165,11 @@ export class CertificateAuthority {
     return CertificateAuthority.#save(this.#directory, this.#certificate, this.#key);
   }
 
-  static async #save(directory: string, trusted: string, key: KeyObject): Promise<CertificateAuthority> {
+  static async #save(directory: string, trustedPem: string, key: KeyObject): Promise<CertificateAuthority> {
     // `ca.key` includes the certificates, so that a crash between the two writes cannot separate them from the key.
-    await writePemFile(join(directory, KEY_FILE), `${toPem(key)}${trusted}`);
-    await writePemFile(join(directory, CERTIFICATE_FILE), trusted, 0o644);
-    return new CertificateAuthority(directory, trusted, key);
+    await writePemFile(join(directory, KEY_FILE), `${toPem(key)}${trustedPem}`);
+    await writePemFile(join(directory, CERTIFICATE_FILE), trustedPem, 0o644);
+    return new CertificateAuthority(directory, trustedPem, key);
   }
 
   get #certificate(): string {
@@ -185,11 +185,11 @@ export class CertificateAuthority {
  * Creates the error for an encrypted `ca.key`. The suggested command appends the certificates, because `openssl`
  * writes only the key.
  */
-function createPassphraseError(file: string, certificates: string): RaftError {
-  const [key, next] = [quoteShellArg(file), quoteShellArg(`${file}.new`)];
-  return new RaftError('configuration', `${file} is protected by a passphrase.`, {
+function createPassphraseError(keyPath: string, certificatesPath: string): RaftError {
+  const [keyArg, newKeyArg] = [quoteShellArg(keyPath), quoteShellArg(`${keyPath}.new`)];
+  return new RaftError('configuration', `${keyPath} is protected by a passphrase.`, {
     suggestions: [
-      `(openssl pkey -in ${key}; cat ${quoteShellArg(certificates)}) > ${next} && mv ${next} ${key}   # removes it`,
+      `(openssl pkey -in ${keyArg}; cat ${quoteShellArg(certificatesPath)}) > ${newKeyArg} && mv ${newKeyArg} ${keyArg}   # removes it`,
     ],
   });
 }
@@ -197,7 +197,13 @@ function createPassphraseError(file: string, certificates: string): RaftError {
 function createRootCertificate(key: KeyObject): Promise<string> {
   // Two authorities of the same cluster must have different names.
   const name = `raft CA ${randomBytes(4).toString('hex')}`;
-  const content = { name, unit: undefined, key, days: AUTHORITY_DAYS, usage: { type: 'authority' } } as const;
+  const content = {
+    name,
+    organizationalUnit: undefined,
+    key,
+    days: AUTHORITY_LIFETIME_DAYS,
+    usage: { type: 'authority' },
+  } as const;
   return signCertificate(content, { certificate: undefined, key });
 }
 

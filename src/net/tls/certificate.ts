@@ -31,8 +31,8 @@ export interface Issuer {
 
 export interface CertificateContent {
   readonly name: string;
-  /** The subject's organizational unit (OU). */
-  readonly unit: string | undefined;
+  /** The subject's OU, which holds the access role of a node or client. Undefined for a CA. */
+  readonly organizationalUnit: string | undefined;
   readonly key: KeyObject;
   readonly days: number;
   readonly usage:
@@ -44,18 +44,22 @@ export interface CertificateContent {
 
 /** Creates a certificate and returns it as PEM. It expires no later than its issuer's certificate. */
 export async function createCertificate(content: CertificateContent, issuer: Issuer): Promise<string> {
-  const { name, unit, days } = content;
+  const { name, organizationalUnit, days } = content;
   const subject = new Name([
     { CN: [{ utf8String: name }] },
-    ...(unit === undefined ? [] : [{ OU: [{ utf8String: unit }] }]),
+    ...(organizationalUnit === undefined ? [] : [{ OU: [{ utf8String: organizationalUnit }] }]),
   ]);
-  const parent = issuer.certificate === undefined ? undefined : new X509Certificate(issuer.certificate);
+  const issuerCertificate =
+    issuer.certificate === undefined ? undefined : new X509Certificate(issuer.certificate);
   const nowMs = Date.now();
-  const endMs = Math.min(nowMs + days * DAY_MS, parent?.notAfter.getTime() ?? Number.POSITIVE_INFINITY);
+  const endMs = Math.min(
+    nowMs + days * DAY_MS,
+    issuerCertificate?.notAfter.getTime() ?? Number.POSITIVE_INFINITY,
+  );
   const publicKey = await importPublicKey(content.key);
   const certificate = await X509CertificateGenerator.create({
     subject,
-    issuer: parent?.subjectName ?? subject,
+    issuer: issuerCertificate?.subjectName ?? subject,
     publicKey,
     signingKey: await importSigningKey(issuer.key),
     notBefore: new Date(nowMs - CLOCK_SKEW_MS),
@@ -64,7 +68,9 @@ export async function createCertificate(content: CertificateContent, issuer: Iss
     signingAlgorithm: ALGORITHM,
     extensions: [
       await SubjectKeyIdentifierExtension.create(publicKey),
-      ...(parent === undefined ? [] : [await AuthorityKeyIdentifierExtension.create(parent)]),
+      ...(issuerCertificate === undefined
+        ? []
+        : [await AuthorityKeyIdentifierExtension.create(issuerCertificate)]),
       ...buildExtensions(content.usage),
     ],
   });

@@ -21,8 +21,8 @@ import { getCertificateValidity, isDueForRenewal, type Validity } from './validi
 const CHECK_INTERVAL_MS = 1_000;
 
 /**
- * With the other default curves, a handshake takes three times as long, and a burst of clients would delay
- * heartbeats. The preferred cipher is faster than the default's first choice, and no less secure.
+ * Only these curves are offered: with Node's other defaults, a handshake takes three times as long, and a burst of
+ * clients would delay heartbeats. The cipher listed first is faster than Node's first choice, and no less secure.
  */
 const FAST_TLS_OPTIONS = {
   ecdhCurve: 'X25519:P-256',
@@ -69,7 +69,7 @@ export class Credentials {
   readonly files: readonly string[];
   readonly #options: CredentialsOptions;
   #identity: Identity;
-  #fileStamp: string;
+  #filesFingerprint: string;
   #checkedMs = performance.now();
   #warnedMs = 0;
 
@@ -77,7 +77,7 @@ export class Credentials {
   constructor(files: readonly string[], options: CredentialsOptions = {}) {
     this.files = files;
     this.#options = options;
-    this.#fileStamp = readFileStamp(files);
+    this.#filesFingerprint = readFilesFingerprint(files);
     this.#identity = this.#read();
   }
 
@@ -87,9 +87,9 @@ export class Credentials {
     if (nowMs - this.#checkedMs < CHECK_INTERVAL_MS) return this.#identity;
     this.#checkedMs = nowMs;
     this.#warnIfExpiring();
-    const stamp = readFileStamp(this.files);
-    if (stamp === this.#fileStamp) return this.#identity;
-    this.#fileStamp = stamp;
+    const fingerprint = readFilesFingerprint(this.files);
+    if (fingerprint === this.#filesFingerprint) return this.#identity;
+    this.#filesFingerprint = fingerprint;
     try {
       this.#identity = this.#read();
     } catch (error) {
@@ -134,10 +134,11 @@ export class Credentials {
     )
       return;
     this.#warnedMs = nowMs;
-    const expires = getCertificateValidity(leaf).endsMs < nowMs ? 'expired' : 'expires';
-    this.#options.warn?.(`The certificate in ${this.files.join(', ')} ${expires} on ${leaf.validTo}.`);
+    const verb = getCertificateValidity(leaf).endsMs < nowMs ? 'expired' : 'expires';
+    this.#options.warn?.(`The certificate in ${this.files.join(', ')} ${verb} on ${leaf.validTo}.`);
   }
 
+  /** Creates an HTTPS agent that uses these credentials. */
   agent(options: AgentOptions): Agent {
     return new ReloadingAgent(options, this);
   }
@@ -168,7 +169,7 @@ function checkNodeIdentity(host: string, certificate: PeerCertificate): Error | 
 }
 
 /** Returns a string that changes whenever one of the files does. */
-function readFileStamp(files: readonly string[]): string {
+function readFilesFingerprint(files: readonly string[]): string {
   return files
     .map((file) => {
       try {
@@ -184,19 +185,20 @@ function readFileStamp(files: readonly string[]): string {
 
 /** Reads and validates PEM files. Throws `no-such-file`, `not-permitted` or `configuration`. */
 function readIdentity(files: readonly string[]): Identity {
-  const names = files.join(', ');
+  const fileNames = files.join(', ');
   const pems = files.map(readPem);
   const text = pems.map((pem) => pem.text).join('\n');
   const fileToShow = pems.find((pem) => pem.text.includes('BEGIN CERTIFICATE')) ?? pems[0];
   const createInvalidError = (problem: string): RaftError =>
-    new RaftError('configuration', `${names} ${problem}.`, {
+    new RaftError('configuration', `${fileNames} ${problem}.`, {
       suggestions: [`raft tls show ${quoteShellArg(fileToShow?.file ?? '')}`],
     });
   try {
     const certificates = parsePemCertificates(text);
     const roots = certificates.filter(isRootCertificate);
     const leaf = certificates.find((each) => !each.ca);
-    // The CA certificates may include one cross-signed by an earlier CA, even without a client certificate.
+    // These intermediates may include the cross-signed certificate of a rotated CA, so they can exist without a leaf.
+    // The chain is then empty.
     const issuers = certificates.filter((each) => each !== leaf && !isRootCertificate(each));
     const chain = leaf === undefined ? [] : [leaf, ...issuers];
     const key = findPemPrivateKey(text);

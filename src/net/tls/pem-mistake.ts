@@ -11,8 +11,8 @@ const ISSUE_SUGGESTION = 'raft tls issue --help   # creates a certificate';
 const ENCRYPTED_KEY_PATTERN = /BEGIN ENCRYPTED PRIVATE KEY|Proc-Type: 4,ENCRYPTED/;
 
 /**
- * Text that is mistaken for a usable certificate or key: its pattern, the problem, and the suggestion for a given
- * file.
+ * Kinds of text that users mistake for a usable certificate or key. Each entry is a pattern, a description of the
+ * problem, and a function that suggests a fix for a given file.
  */
 const TEXT_MISTAKES: readonly (readonly [RegExp, string, (file: string) => string])[] = [
   [
@@ -57,8 +57,8 @@ export function hasEncryptedKey(text: string): boolean {
 export function findPemMistake({ file, bytes, text }: PemFile): RaftError | undefined {
   if (bytes.length === 0 || (text !== '' && text.trim() === ''))
     return createMistakeError(file, 'is empty', ISSUE_SUGGESTION);
-  for (const [pattern, problem, advice] of TEXT_MISTAKES)
-    if (pattern.test(text)) return createMistakeError(file, problem, advice(file));
+  for (const [pattern, problem, suggestFix] of TEXT_MISTAKES)
+    if (pattern.test(text)) return createMistakeError(file, problem, suggestFix(file));
   // DER and PKCS#12 files both begin with an ASN.1 SEQUENCE tag.
   return bytes[0] === 0x30 ? findBinaryMistake(file, bytes) : undefined;
 }
@@ -92,8 +92,9 @@ function findBinaryMistake(file: string, bytes: Uint8Array): RaftError | undefin
 
 /** Whether an ASN.1 sequence begins with the PKCS#12 version number, 3. */
 function isPkcs12(bytes: Uint8Array): boolean {
-  const lengthBytes = (bytes[1] ?? 0) > 0x80 ? (bytes[1] ?? 0) - 0x80 : 0;
-  const [type, length, version] = bytes.subarray(2 + lengthBytes);
+  const extraLengthBytes = (bytes[1] ?? 0) > 0x80 ? (bytes[1] ?? 0) - 0x80 : 0;
+  const [type, length, version] = bytes.subarray(2 + extraLengthBytes);
+  // The first element must be an INTEGER (tag 2) of one byte.
   return type === 2 && length === 1 && version === 3;
 }
 
@@ -106,8 +107,8 @@ function canParse(parse: () => unknown): boolean {
   }
 }
 
-function createMistakeError(file: string, problem: string, advice: string): RaftError {
-  return new RaftError('configuration', `${file} ${problem}.`, { suggestions: [advice] });
+function createMistakeError(file: string, problem: string, suggestion: string): RaftError {
+  return new RaftError('configuration', `${file} ${problem}.`, { suggestions: [suggestion] });
 }
 
 function formatConvertedPath(file: string): string {

@@ -46,8 +46,8 @@ export function listCertificateHosts({ subjectAltName }: X509Certificate): reado
 }
 
 /**
- * Extracts the PEM blocks of one type and rewraps them as OpenSSL requires. A YAML file may have indented them, and a
- * variable may contain escaped line breaks.
+ * Extracts the PEM blocks of one type and rewraps them as OpenSSL requires. Blocks copied from a YAML file may be
+ * indented, and those from an environment variable may contain escaped line breaks.
  */
 function extractPemBlocks(text: string, type: string): readonly string[] {
   const blocks = text.matchAll(new RegExp(`(-----BEGIN ${type}-----)([^-]+)(-----END ${type}-----)`, 'g'));

@@ -22,10 +22,10 @@ export interface Caller {
  * A certificate's organizational unit (OU) is this prefix followed by the role. Its common name (CN) is the caller's
  * name.
  */
-const UNIT_PREFIX = 'raft-';
+const ORGANIZATIONAL_UNIT_PREFIX = 'raft-';
 
 export function toOrganizationalUnit(role: Role): string {
-  return `${UNIT_PREFIX}${role}`;
+  return `${ORGANIZATIONAL_UNIT_PREFIX}${role}`;
 }
 
 /** Returns the caller in a certificate's subject, or undefined if the name or role is missing or invalid. */
@@ -43,7 +43,7 @@ export function isCallerName(name: string): boolean {
   return name !== '' && encodeUtf8(name).length <= CALLER_NAME_BYTES_MAX;
 }
 
-/** Whether `role` grants at least the permissions of `needed`. */
-export function includesRole(role: Role, needed: Role): boolean {
-  return ROLES.indexOf(role) >= ROLES.indexOf(needed);
+/** Whether `role` grants at least the permissions of `requiredRole`. */
+export function includesRole(role: Role, requiredRole: Role): boolean {
+  return ROLES.indexOf(role) >= ROLES.indexOf(requiredRole);
 }

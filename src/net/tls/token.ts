@@ -24,10 +24,11 @@ export function verifyBearerToken(token: string, roots: readonly X509Certificate
   const [header, claims = '', signature = '', ...rest] = token.split('.');
   if (header !== JWT_HEADER || rest.length > 0) return undefined;
   const content = Buffer.from(`${header}.${claims}`);
-  const bytes = Buffer.from(signature, 'base64url');
+  const signatureBytes = Buffer.from(signature, 'base64url');
   const isSigned = roots.some(
     ({ publicKey: key }) =>
-      key.asymmetricKeyType === 'ec' && verify('sha256', content, { key, dsaEncoding: 'ieee-p1363' }, bytes),
+      key.asymmetricKeyType === 'ec' &&
+      verify('sha256', content, { key, dsaEncoding: 'ieee-p1363' }, signatureBytes),
   );
   // Parse the claims only after the signature is verified.
   if (!isSigned) return undefined;

@@ -5,7 +5,7 @@ import { DAY_MS } from '../../lib/time.ts';
  * Expiry warnings start 30 days ahead. For a certificate valid for less than three months, they start in the last
  * third of its lifetime.
  */
-const WARNING_MS_MAX = 30 * DAY_MS;
+const EXPIRY_WARNING_MS_MAX = 30 * DAY_MS;
 
 /** A certificate's validity period, in milliseconds since the Unix epoch. */
 export interface Validity {
@@ -19,5 +19,5 @@ export function getCertificateValidity({ validFrom, validTo }: X509Certificate):
 
 /** Whether a certificate has expired or expires soon. */
 export function isDueForRenewal({ startsMs, endsMs }: Validity, nowMs: number): boolean {
-  return endsMs - nowMs < Math.min(WARNING_MS_MAX, (endsMs - startsMs) / 3);
+  return endsMs - nowMs < Math.min(EXPIRY_WARNING_MS_MAX, (endsMs - startsMs) / 3);
 }

@@ -58,11 +58,11 @@ export class MemberClient {
       timeoutMs,
       responseBytesMax: bytesMax,
     };
-    const exchange = await sendHttpRequest({ findAgent: () => agent, cluster: undefined }, url, call);
+    const exchange = await sendHttpRequest({ findAgent: () => agent, expectedCluster: undefined }, url, call);
     // Retry a read once: the member may have closed the idle connection.
     const isBroken = exchange.type === 'failed' && exchange.code === 'ECONNRESET';
     return isBroken && request.writes !== true
-      ? sendHttpRequest({ findAgent: () => agent, cluster: undefined }, url, call)
+      ? sendHttpRequest({ findAgent: () => agent, expectedCluster: undefined }, url, call)
       : exchange;
   }
 

@@ -87,7 +87,7 @@ function failed(error: string): ExchangeResult {
   if (error.startsWith('ConnectionRefused'))
     return { type: 'failed', sent: false, cause: 'connection', reason: error, code: 'ECONNREFUSED' };
   if (error.startsWith('Timeout'))
-    return { type: 'failed', sent: true, cause: 'time', reason: error, missing: 'answer' };
+    return { type: 'failed', sent: true, cause: 'time', reason: error, waitingFor: 'answer' };
   return {
     type: 'failed',
     sent: true,
