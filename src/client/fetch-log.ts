@@ -49,8 +49,8 @@ async function readLogPage(response: StreamResponse, from: number): Promise<Fetc
   const chunks: Uint8Array[] = [];
   for await (const chunk of response.readChunks()) chunks.push(chunk);
   const frames = concatBytes(chunks);
-  const { entries, end } = decodeEntries(frames);
-  if (end !== 'complete' || entries.some(({ index }, offset) => index !== from + offset))
+  const { entries, stopReason } = decodeEntries(frames);
+  if (stopReason !== 'complete' || entries.some(({ index }, offset) => index !== from + offset))
     throw new Error('the entries arrived damaged');
   const { [HEADERS.commitIndex]: commit, [HEADERS.stateHash]: hash } = response.headers;
   return {

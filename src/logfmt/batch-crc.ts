@@ -1,3 +1,5 @@
+// Verifies the checksums of consecutive frames (the on-disk records of log entries) in bulk, with WebAssembly.
+
 import { crc32 } from './crc.ts';
 import { FOLD_MODULE } from './fold-module.ts';
 import { FRAME_HEADER_BYTES, type Position } from './frame.ts';
@@ -6,7 +8,8 @@ import { FRAME_HEADER_BYTES, type Position } from './frame.ts';
 export interface FrameBatch {
   /** The offset in the given bytes at which the last frame ends. */
   readonly end: number;
-  readonly entries: number;
+  readonly entryCount: number;
+  /** The index and term of the last frame. */
   readonly last: Position;
   /** Whether all checksums are valid. If several are wrong, the error is missed with a probability of 2^-32. */
   readonly isValid: boolean;
@@ -30,10 +33,18 @@ const TRAILING_PADDING_BYTES = 128;
 interface WasmExports {
   readonly memory: { readonly buffer: ArrayBuffer };
   readonly remainderBytes: { readonly value: number };
+  /** The address of the area for input frames. */
   readonly framesAt: { readonly value: number };
+  /**
+   * With `term`: the entry before the first frame when `check` is called, and the last entry checked when it returns.
+   */
   readonly index: { value: bigint };
   readonly term: { value: bigint };
-  readonly check: (start: number, until: number, length: number) => number;
+  /**
+   * Checks the frames from address `start` that begin before `startLimit` and end by `endLimit`. Returns where it
+   * stopped.
+   */
+  readonly check: (start: number, startLimit: number, endLimit: number) => number;
 }
 
 /** The WebAssembly global, which is undefined in a process started with `--jitless`. */
@@ -48,15 +59,15 @@ declare const WebAssembly:
  * Verifies the checksums of many frames at once, several times as fast as one by one.
  *
  * CRC-32 is the remainder of a polynomial division over GF(2). If the first four bytes of a message are inverted and
- * its inverted checksum is appended, the remainder is 0. The same holds for a sum of such codewords at any positions.
- * A frame starts with its checksum. Moving each checksum after its frame, into the first four bytes of the next
- * frame, turns a batch of frames into such a sum, so the batch is valid if its remainder is 0. One damaged frame
- * always changes the remainder. Damage to several frames is missed with a probability of 2^-32.
+ * its inverted checksum is appended, the result is a codeword: its remainder is 0. So is that of a sum of codewords
+ * at any positions. A frame starts with its checksum. Moving each checksum after its frame, into the first four bytes
+ * of the next frame, turns a batch of frames into such a sum, so the batch is valid if its remainder is 0. One
+ * damaged frame always changes the remainder. Damage to several frames is missed with a probability of 2^-32.
  *
- * Only the last 4018 bytes need a real division. 1 + y^1837 + y^2091 + y^4018, where y is eight bits, is a multiple
- * of the CRC-32 polynomial. So every earlier byte can be folded forward: it is replaced by the same byte 1927, 2181
- * and 4018 bytes later, with three additions of 16 bytes at a time (the idea of the Chorba CRC algorithm; Russell,
- * 2024). The working set is a few thousand bytes, which stay in the L1 cache.
+ * Only the last 4018 bytes need a real division. With y = x^8 (a shift by one byte), 1 + y^1837 + y^2091 + y^4018 is
+ * a multiple of the CRC-32 polynomial. So an earlier byte can be dropped, without changing the remainder, by XORing
+ * it into the bytes 1927, 2181 and 4018 positions later. This folding handles 16 bytes at a time (the idea of the
+ * Chorba CRC algorithm; Russell, 2024). The working set is a few thousand bytes, which stay in the L1 cache.
  */
 export class BatchCrcChecker {
   readonly #exports: WasmExports;
@@ -106,18 +117,18 @@ export class BatchCrcChecker {
    */
   check({ bytes, from, previous }: FrameBatchRequest): FrameBatch | undefined {
     const length = Math.min(bytes.length - from, this.#frames.length - TRAILING_PADDING_BYTES);
-    const until = length - FRAME_HEADER_BYTES + 1;
-    if (until <= 0) return undefined;
+    const startLimit = length - FRAME_HEADER_BYTES + 1;
+    if (startLimit <= 0) return undefined;
     const start = this.#ensureInMemory(bytes, from, length);
     const { index, term, check } = this.#exports;
     index.value = previous.index;
     term.value = previous.term;
-    const end = check(start, start + until, start + length);
+    const end = check(start, start + startLimit, start + length);
     if (end === start) return undefined;
     const last = { index: BigInt.asUintN(64, index.value), term: BigInt.asUintN(64, term.value) };
     return {
       end: from + end - start,
-      entries: Number(last.index - previous.index),
+      entryCount: Number(last.index - previous.index),
       last,
       isValid: crc32(this.#remainder) === this.#zeroRemainderCrc,
     };

@@ -3,8 +3,9 @@ import smallCrc32 from 'crc-32';
 import crc32cModule from 'crc-32/crc32c.js';
 
 /**
- * The input size from which the native CRC is used. Below it, JavaScript is faster than a call into native code. On
- * Node 20.20, JavaScript takes 41 ns for 24 bytes (native: 98 ns) and 28,600 ns for 64 KiB (native: 9,600 ns).
+ * Inputs of at least this size use the native CRC. For smaller ones, JavaScript is faster than a call into native
+ * code. On Node 20.20, JavaScript takes 41 ns for 24 bytes (native: 98 ns) and 28,600 ns for 64 KiB (native: 9,600
+ * ns).
  */
 const NATIVE_CRC_BYTES_MIN = 448;
 

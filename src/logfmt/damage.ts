@@ -1,5 +1,5 @@
-// Classifies the damage that a scan finds in a log file. TERM, INDEX and SIZE are the fields of a frame header (see
-// `frame.ts`).
+// Classifies the damage that a scan finds in a log file. A frame is the checksummed record of one entry. TERM, INDEX
+// and SIZE are the fields of its header (see `frame.ts`).
 
 import { assertNever } from '../lib/assert.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../lib/limits.ts';
@@ -63,8 +63,8 @@ export function isPreallocated({ kind, fatal }: Pick<Problem, 'kind' | 'fatal'>)
 }
 
 /**
- * Whether a file is known to be a log: `log` once it has a valid frame. Only in a known log does a header with a
- * wrong checksum count as a damaged frame.
+ * Whether a file is known to be a log. It is `'unknown'` until a valid frame is found. Only in a known log does a
+ * header with a wrong checksum count as a damaged frame.
  */
 export type LogTrust = 'log' | 'unknown';
 
@@ -78,7 +78,9 @@ export interface DamageEvidence {
   /** The offset just past the last nonzero byte of the file. Always greater than `offset`. */
   readonly dataEnd: number;
   readonly fileBytes: number;
+  /** Whether the file is the log's last segment, the one that is appended to. */
   readonly segment: 'last' | 'earlier';
+  /** The bytes at `offset`, read as a frame header. */
   readonly header: RawFrameHeader;
   readonly expected: ExpectedEntry;
   /** `log` if valid frames precede the damage. */
@@ -89,11 +91,11 @@ export interface DamageEvidence {
    */
   readonly sizeIfFlipped: number | undefined;
   /** Whether a sector in this region was written but never reached the disk. */
-  readonly lostSector: boolean;
-  /** Whether the data from `offset` on is small enough to be one unsynced batch. */
-  readonly withinBatch: boolean;
+  readonly hasLostSector: boolean;
+  /** Whether the data from `offset` on is small enough to be a single write that was never fsynced. */
+  readonly fitsInOneBatch: boolean;
   /** Whether the search for the next valid frame ran out of its work budget. */
-  readonly gaveUp: boolean;
+  readonly isSearchAbandoned: boolean;
 }
 
 export interface DamageVerdict {
@@ -104,14 +106,19 @@ export interface DamageVerdict {
 /** Classifies a damaged region. The checks follow the order of the table in docs/FORMAT.md. */
 export function classifyDamage(evidence: DamageEvidence): DamageVerdict {
   const frameLabel = describeFrame(evidence);
-  if (evidence.gaveUp) {
+  if (evidence.isSearchAbandoned) {
     return {
       kind: 'checksum-mismatch',
       detail:
         'the search for the next valid frame took too long: too many bytes after this look like frames but are not',
     };
   }
-  if (evidence.lostSector && evidence.withinBatch && evidence.segment === 'last' && mayBeLog(evidence)) {
+  if (
+    evidence.hasLostSector &&
+    evidence.fitsInOneBatch &&
+    evidence.segment === 'last' &&
+    mayBeLog(evidence)
+  ) {
     const detail =
       evidence.sizeIfFlipped === undefined
         ? `a sector of the last batch never reached the disk, so ${frameLabel} is incomplete`
@@ -162,8 +169,8 @@ export function countEntriesThatFit(offset: number, end: number): bigint {
 function classifyTail(evidence: DamageEvidence, frameLabel: string): DamageVerdict {
   const { header, expected, dataEnd, offset, fileBytes } = evidence;
   const writtenBytes = dataEnd - offset;
-  if (writtenBytes < FRAME_HEADER_BYTES || header.bytes < FRAME_HEADER_BYTES) {
-    if (isPlausiblePrefix(header, Math.min(header.bytes, writtenBytes), expected)) {
+  if (writtenBytes < FRAME_HEADER_BYTES || header.availableBytes < FRAME_HEADER_BYTES) {
+    if (isPlausiblePrefix(header, Math.min(header.availableBytes, writtenBytes), expected)) {
       return { kind: 'torn-tail', detail: `${frameLabel} is cut short inside its header` };
     }
     return createGarbageVerdict(evidence);
@@ -207,7 +214,7 @@ function createGarbageVerdict(evidence: DamageEvidence): DamageVerdict {
 
 /**
  * Whether the file may be a log, even one without a valid frame because its first write was torn. A file that starts
- * with zeros counts as a log only if the caller expects one.
+ * with zeros counts as a log only if the caller supplied the index that it expects there.
  */
 function mayBeLog(evidence: DamageEvidence): boolean {
   if (evidence.trust === 'log' || evidence.nextIndex !== undefined) return true;
@@ -223,19 +230,19 @@ function describeFrame(evidence: DamageEvidence): string {
     : `the frame of index ${evidence.expected.index}`;
 }
 
-export function describeDisorder(disorder: OrderViolation): string {
-  const { kind, previous, found } = disorder;
+export function describeOrderViolation(violation: OrderViolation): string {
+  const { kind, previous, current } = violation;
   switch (kind) {
     case 'index-gap': {
-      const missing = found.index - previous.index - 1n;
+      const missing = current.index - previous.index - 1n;
       const missingRange =
-        missing === 1n ? `${previous.index + 1n} is` : `${previous.index + 1n} to ${found.index - 1n} are`;
-      return `index ${found.index} follows ${previous.index}: ${missingRange} missing`;
+        missing === 1n ? `${previous.index + 1n} is` : `${previous.index + 1n} to ${current.index - 1n} are`;
+      return `index ${current.index} follows ${previous.index}: ${missingRange} missing`;
     }
     case 'index-repeat':
-      return `index ${found.index} (term ${found.term}) follows ${previous.index}: it is repeated`;
+      return `index ${current.index} (term ${current.term}) follows ${previous.index}: it is repeated`;
     case 'term-regression':
-      return `index ${found.index} has term ${found.term}, lower than term ${previous.term} before it`;
+      return `index ${current.index} has term ${current.term}, lower than term ${previous.term} before it`;
     default:
       return assertNever(kind, 'disorder');
   }

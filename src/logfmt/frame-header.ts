@@ -1,13 +1,14 @@
-// Reads frame headers that may be damaged, and judges whether their fields are plausible at their position in the log.
+// Reads the possibly damaged header of a frame (the record of one log entry), and judges whether its fields are
+// plausible at that position in the log.
 
 import { FRAME_COMMAND_BYTES_MAX, INDEX_MAX, TERM_JUMP_MAX } from '../lib/limits.ts';
 import { FRAME_FIELDS, FRAME_HEADER_BYTES } from './frame.ts';
-import type { FileWindow, Reading } from './window.ts';
+import type { FileWindow, ReadSteps } from './window.ts';
 
 /** The unverified fields of what should be a frame header. */
 export interface RawFrameHeader {
   /** How many bytes of the header exist in the file. Missing bytes are read as zeros. */
-  readonly bytes: number;
+  readonly availableBytes: number;
   readonly crc: number;
   readonly term: bigint;
   readonly index: bigint;
@@ -26,16 +27,16 @@ const INDEX_MAX_BIGINT = BigInt(INDEX_MAX);
 const TERM_MAX = BigInt(Number.MAX_SAFE_INTEGER);
 const TERM_JUMP_MAX_BIGINT = BigInt(TERM_JUMP_MAX);
 
-export function* readFrameHeader(window: FileWindow, position: number): Reading<RawFrameHeader> {
+export function* readFrameHeader(window: FileWindow, position: number): ReadSteps<RawFrameHeader> {
   const available = Math.max(0, Math.min(FRAME_HEADER_BYTES, window.fileBytes - position));
   const padded = new Uint8Array(FRAME_HEADER_BYTES);
   if (yield* window.load(position, available)) {
-    const at = position - window.base;
+    const at = position - window.chunkOffset;
     padded.set(window.bytes.subarray(at, at + available));
   }
   const view = new DataView(padded.buffer);
   return {
-    bytes: available,
+    availableBytes: available,
     crc: view.getUint32(FRAME_FIELDS.crc, true),
     term: view.getBigUint64(FRAME_FIELDS.term, true),
     index: view.getBigUint64(FRAME_FIELDS.index, true),
@@ -62,13 +63,18 @@ export function isPlausibleSize(size: number): boolean {
   return size >= 1 && size <= FRAME_COMMAND_BYTES_MAX;
 }
 
-/** Whether the first `bytes` bytes of a partly written header are plausible. */
-export function isPlausiblePrefix(header: RawFrameHeader, bytes: number, expected: ExpectedEntry): boolean {
-  const termBytes = Math.min(8, bytes - FRAME_FIELDS.term);
-  const indexBytes = Math.min(8, bytes - FRAME_FIELDS.index);
+/** Whether the first `prefixBytes` bytes of a partly written header are plausible. */
+export function isPlausiblePrefix(
+  header: RawFrameHeader,
+  prefixBytes: number,
+  expected: ExpectedEntry,
+): boolean {
+  const termBytes = Math.min(8, prefixBytes - FRAME_FIELDS.term);
+  const indexBytes = Math.min(8, prefixBytes - FRAME_FIELDS.index);
   if (termBytes === 8 && !isPlausibleTerm(header.term, expected.termMin)) return false;
   if (indexBytes <= 0) return true;
   if (expected.index === undefined) return header.index <= INDEX_MAX_BIGINT;
+  // The index is little-endian, so compare only the low bytes that were written.
   return BigInt.asUintN(8 * indexBytes, header.index) === BigInt.asUintN(8 * indexBytes, expected.index);
 }
 

@@ -55,9 +55,9 @@ export type DecodedFrame =
 export interface DecodedEntries {
   readonly entries: readonly Entry[];
   /** The total length of the decoded frames. */
-  readonly bytes: number;
+  readonly decodedBytes: number;
   /** Why decoding stopped: at the end of the input, inside a frame, or at a damaged frame. */
-  readonly end: 'complete' | 'incomplete' | 'damaged';
+  readonly stopReason: 'complete' | 'incomplete' | 'damaged';
 }
 
 /** Returns the length of an entry's frame, including the header. */
@@ -104,13 +104,13 @@ export function encodeRawFrame(frame: Omit<RawFrame, 'offset'>): Uint8Array {
 
 /**
  * Decodes the frame at `at` in `bytes`. `offset` is the frame's offset in the file, if that differs from `at`. Never
- * throws on damaged input, and never allocates based on SIZE.
+ * throws on damaged input, and never allocates memory based on SIZE, which may be damaged.
  */
 export function decodeFrame(bytes: Uint8Array, at = 0, offset: number = at): DecodedFrame {
-  const checked = checkFrame(bytes, at);
-  return typeof checked === 'number'
-    ? { type: 'frame', frame: decodeFrameUnchecked(bytes, at, offset), frameBytes: checked }
-    : checked;
+  const lengthOrError = checkFrame(bytes, at);
+  return typeof lengthOrError === 'number'
+    ? { type: 'frame', frame: decodeFrameUnchecked(bytes, at, offset), frameBytes: lengthOrError }
+    : lengthOrError;
 }
 
 /** Validates the frame at `at`. Returns its length, or the reason why it is not valid. */
@@ -153,16 +153,16 @@ export function decodeEntries(bytes: Uint8Array): DecodedEntries {
   let at = 0;
   while (at < bytes.length) {
     const length = checkFrame(bytes, at);
-    if (typeof length !== 'number') return { entries, bytes: at, end: length.type };
+    if (typeof length !== 'number') return { entries, decodedBytes: at, stopReason: length.type };
     const index = getUint64(bytes, at + FRAME_FIELDS.index);
     const entryTerm = getUint64(bytes, at + FRAME_FIELDS.term);
     if (index > Number.MAX_SAFE_INTEGER || entryTerm > Number.MAX_SAFE_INTEGER)
-      return { entries, bytes: at, end: 'damaged' };
+      return { entries, decodedBytes: at, stopReason: 'damaged' };
     const command = bytes.subarray(at + FRAME_FIELDS.command, at + length);
     entries.push({ index: logIndex(index), term: term(entryTerm), command });
     at += length;
   }
-  return { entries, bytes: at, end: 'complete' };
+  return { entries, decodedBytes: at, stopReason: 'complete' };
 }
 
 /**

@@ -1,29 +1,35 @@
-// Encodes and decodes the `outdated` file, which marks a node that runs on an older copy of its data.
+// Encodes and decodes the `outdated` file, which marks a node that runs on an older copy of its data, such as a
+// restored backup. An incarnation is the random ID of a data directory.
 
 import { type NodeId, parseNodeId } from '../raft/model/brands.ts';
 import { computeJsonChecksum, decodeJsonFile, encodeJsonFile } from './json-file.ts';
 import type { PeerRecord } from './peers-record.ts';
 
-/** Encodes the `outdated` file, which records that node `by` detected data loss in the data directory `incarnation`. */
-export function encodeOutdatedMark(incarnation: string, by: NodeId): Uint8Array {
-  return encodeJsonFile({ incarnation, by, checksum: computeJsonChecksum({ incarnation, by }) });
+/** Encodes the `outdated` file, which records that the node `reporterId` detected data loss in this data directory. */
+export function encodeOutdatedMark(incarnation: string, reporterId: NodeId): Uint8Array {
+  return encodeJsonFile({
+    incarnation,
+    by: reporterId,
+    checksum: computeJsonChecksum({ incarnation, by: reporterId }),
+  });
 }
 
 /**
- * Returns the ID of the node that reported this data directory as outdated, or undefined if none did. Returns the
- * node's own ID if the reporter is unknown: the `outdated` file is damaged, or the only mark is the one that earlier
- * releases write, an entry for the node itself in the `peers` file.
+ * Returns the ID of the node that reported this data directory as outdated, or undefined if none did. Returns
+ * `self.id` if the directory is outdated but the reporter is unknown. That happens if `outdatedFile` is damaged, or
+ * if an earlier release wrote the mark: it stored a record for the node itself in the `peers` file
+ * (`selfPeerRecord`).
  */
 export function findOutdatedReporter(
   self: { readonly id: NodeId; readonly incarnation: string },
-  file: Uint8Array | undefined,
-  ownPeerRecord: PeerRecord | undefined,
+  outdatedFile: Uint8Array | undefined,
+  selfPeerRecord: PeerRecord | undefined,
 ): NodeId | undefined {
-  if (file !== undefined) {
-    const decoded = decodeJsonFile(file);
+  if (outdatedFile !== undefined) {
+    const decoded = decodeJsonFile(outdatedFile);
     const { incarnation, by, checksum } = decoded.type === 'value' ? decoded.value : {};
     if (checksum !== computeJsonChecksum({ incarnation, by })) return self.id;
     if (incarnation === self.incarnation) return parseNodeId(String(by)) ?? self.id;
   }
-  return ownPeerRecord?.incarnation === self.incarnation ? self.id : undefined;
+  return selfPeerRecord?.incarnation === self.incarnation ? self.id : undefined;
 }

@@ -12,16 +12,18 @@ import { createDamagedResult, type Decoded } from './records.ts';
 
 /** What a node stores about a peer in its `peers` file, to detect that the peer has lost data. */
 export interface PeerRecord {
+  /** The random ID of the peer's data directory. It changes if the directory is wiped. */
   readonly incarnation: string;
   readonly startCount: number;
+  /** The random ID of the peer's process. It changes with every start. */
   readonly run: string;
   readonly term: Term;
   readonly commitIndex: LogIndex;
 }
 
 /** Encodes the `peers` file: JSON with a checksum. */
-export function encodePeers(record: ReadonlyMap<NodeId, PeerRecord>): Uint8Array {
-  const peers = Object.fromEntries(record);
+export function encodePeers(records: ReadonlyMap<NodeId, PeerRecord>): Uint8Array {
+  const peers = Object.fromEntries(records);
   return encodeJsonFile({ peers, checksum: computeJsonChecksum(peers) });
 }
 
@@ -31,16 +33,22 @@ export function decodePeers(bytes: Uint8Array): Decoded<ReadonlyMap<NodeId, Peer
   const { peers, checksum } = decoded.value;
   if (!isRecord(peers) || checksum !== computeJsonChecksum(peers))
     return createDamagedResult('its checksum does not match');
-  const known = new Map<NodeId, PeerRecord>();
+  const records = new Map<NodeId, PeerRecord>();
   for (const [key, peer] of Object.entries(peers)) {
     const id = parseNodeId(key);
     if (id === undefined) continue;
-    if (isPeerRecord(peer)) known.set(id, peer);
-    // Data format 1 stores only the incarnation, which is enough to detect a wiped peer.
+    if (isPeerRecord(peer)) records.set(id, peer);
+    // The first release (data format 1) stored only the incarnation, which is enough to detect a wiped peer.
     else if (typeof peer === 'string')
-      known.set(id, { incarnation: peer, startCount: 0, run: '', term: TERM_ZERO, commitIndex: INDEX_ZERO });
+      records.set(id, {
+        incarnation: peer,
+        startCount: 0,
+        run: '',
+        term: TERM_ZERO,
+        commitIndex: INDEX_ZERO,
+      });
   }
-  return { type: 'value', value: known };
+  return { type: 'value', value: records };
 }
 
 /** Whether `value` is a record in the current format. The checksum was verified, so testing one field is enough. */

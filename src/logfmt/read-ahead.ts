@@ -1,6 +1,6 @@
-// Wrappers that change how the read requests of a `Reading` are served.
+// Wrappers that change how the byte-range requests of a `ReadSteps` generator are served.
 
-import type { Reading } from './window.ts';
+import type { ReadSteps } from './window.ts';
 
 const CHUNK_BYTES = 256 * 1024;
 const CACHED_CHUNKS_MAX = 64;
@@ -9,14 +9,14 @@ const CACHED_CHUNKS_MAX = 64;
 const MMAP_PAGE_BYTES = 4096;
 
 /** Serves small read requests from a cache of larger chunks, because each disk read is slow. */
-export function* readAhead<T>(reading: Reading<T>): Reading<T> {
+export function* readAhead<T>(steps: ReadSteps<T>): ReadSteps<T> {
   const chunks = new Map<number, Uint8Array>();
-  let step = reading.next();
+  let step = steps.next();
   while (step.done !== true) {
     const { position, length } = step.value;
     const start = Math.floor(position / CHUNK_BYTES) * CHUNK_BYTES;
     if (position + length > start + CHUNK_BYTES) {
-      step = reading.next(yield step.value);
+      step = steps.next(yield step.value);
       continue;
     }
     const chunk = chunks.get(start) ?? (yield { position: start, length: CHUNK_BYTES });
@@ -25,7 +25,7 @@ export function* readAhead<T>(reading: Reading<T>): Reading<T> {
     chunks.set(start, chunk);
     const [oldest = 0] = chunks.keys();
     if (chunks.size > CACHED_CHUNKS_MAX) chunks.delete(oldest);
-    step = reading.next(chunk.subarray(position - start, position - start + length));
+    step = steps.next(chunk.subarray(position - start, position - start + length));
   }
   return step.value;
 }
@@ -34,8 +34,8 @@ export function* readAhead<T>(reading: Reading<T>): Reading<T> {
  * Serves read requests as if the file were memory-mapped: past the end of the file, the rest of the last page reads
  * as zeros.
  */
-export function* padLikeMmap<T>(reading: Reading<T>): Reading<T> {
-  let step = reading.next();
+export function* padLikeMmap<T>(steps: ReadSteps<T>): ReadSteps<T> {
+  let step = steps.next();
   while (step.done !== true) {
     const { position, length } = step.value;
     let bytes = yield step.value;
@@ -45,7 +45,7 @@ export function* padLikeMmap<T>(reading: Reading<T>): Reading<T> {
       mapped.set(bytes);
       bytes = mapped;
     }
-    step = reading.next(bytes);
+    step = steps.next(bytes);
   }
   return step.value;
 }

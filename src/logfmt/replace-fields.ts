@@ -11,18 +11,18 @@ export function replaceProtoFields(
 ): Uint8Array {
   const reader = new FieldReader(message);
   const pieces: Uint8Array[] = [];
-  let copiedTo = 0;
+  let copiedUntilOffset = 0;
   for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
     const lengthOffset = reader.offset;
     const value = reader.readValue();
     if (!(value instanceof Uint8Array) || !reader.isValid) continue;
     const replaced = replace(field, value);
     if (replaced === value) continue;
-    pieces.push(message.subarray(copiedTo, lengthOffset), encodeVarint(replaced.length), replaced);
-    copiedTo = reader.offset;
+    pieces.push(message.subarray(copiedUntilOffset, lengthOffset), encodeVarint(replaced.length), replaced);
+    copiedUntilOffset = reader.offset;
   }
   if (!reader.isValid || pieces.length === 0) return message;
-  return concatBytes([...pieces, message.subarray(copiedTo)]);
+  return concatBytes([...pieces, message.subarray(copiedUntilOffset)]);
 }
 
 function encodeVarint(value: number): Uint8Array {

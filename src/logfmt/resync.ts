@@ -1,11 +1,12 @@
-// Resynchronizes a log scan after damage: finds the next valid frame, within a bounded amount of work.
+// Resynchronizes a log scan after damage: finds the next valid frame, within a bounded amount of work. A frame is the
+// checksummed record of one entry, and SIZE is the header field with the length of its command (see `frame.ts`).
 
 import { BATCH_BYTES_MAX, FRAME_COMMAND_BYTES_MAX, INDEX_MAX } from '../lib/limits.ts';
 import { crc32 } from './crc.ts';
 import type { DamageEvidence } from './damage.ts';
 import { FRAME_BYTES_MIN, FRAME_FIELDS, FRAME_HEADER_BYTES } from './frame.ts';
 import { countPlausibleFields, isPlausibleSize, isPlausibleTerm, readFrameHeader } from './frame-header.ts';
-import type { FileWindow, Reading } from './window.ts';
+import type { FileWindow, ReadSteps } from './window.ts';
 
 /** The next valid frame after damage. */
 export interface NextFrame {
@@ -23,18 +24,18 @@ export type ResyncStart = Pick<
 const INDEX_JUMP_MAX = 2 ** 24;
 
 /**
- * The shortest prefix of a frame that can hold all its nonzero bytes. SIZE is never zero, but the command may be all
- * zeros.
+ * How far a valid frame's nonzero bytes reach at least: to the first byte of SIZE, which is never zero. Everything
+ * after that may be zeros.
  */
-const NONZERO_BYTES_MIN = FRAME_FIELDS.size + 1;
+const FRAME_DATA_BYTES_MIN = FRAME_FIELDS.size + 1;
 
 const UINT32_RANGE = 0x1_0000_0000;
 
 /**
- * Limits the work that damage can cause. A normal file costs about three times its length in reads, and once its
- * length in failed checksums. A malicious file can have a plausible header every few bytes, each with 2 MiB to read
- * and check. Once the work exceeds a limit that is linear in the file length, the search stops and the rest of the
- * file is reported as one damaged region.
+ * Limits the work that damage can cause. Scanning an ordinarily damaged file reads about three times its length, and
+ * computes failing checksums over about its length. A malicious file can have a plausible header every few bytes,
+ * each with 2 MiB to read and check. Once the work exceeds a limit that is linear in the file length, the search
+ * stops and the rest of the file is reported as one damaged region.
  */
 export class WorkBudget {
   readonly #window: FileWindow;
@@ -57,14 +58,18 @@ export class WorkBudget {
 }
 
 /** Returns the offset just past the last nonzero byte of the file, or `from` if only zeros follow `from`. */
-export function* findDataEnd(window: FileWindow, from: number): Reading<number> {
+export function* findDataEnd(window: FileWindow, from: number): ReadSteps<number> {
   let end = window.fileBytes;
   while (end > from) {
     const start = Math.max(from, end - window.chunkBytes);
     yield* window.load(start, end - start, 0);
     end = Math.min(end, window.fileBytes);
-    for (let at = Math.min(end - window.base, window.bytes.length) - 1; at >= start - window.base; at--) {
-      if (window.bytes[at] !== 0) return window.base + at + 1;
+    for (
+      let at = Math.min(end - window.chunkOffset, window.bytes.length) - 1;
+      at >= start - window.chunkOffset;
+      at--
+    ) {
+      if (window.bytes[at] !== 0) return window.chunkOffset + at + 1;
     }
     end = start;
   }
@@ -82,20 +87,20 @@ export function* findNextFrame(
   window: FileWindow,
   start: ResyncStart,
   budget: WorkBudget,
-): Reading<NextFrame | undefined> {
+): ReadSteps<NextFrame | undefined> {
   const adjacent = yield* findAdjacentFrame(window, start);
   if (adjacent !== undefined) return adjacent;
   let unconfirmed: Candidate | undefined;
   const { sizeIfFlipped } = start;
   let offset = start.offset + (sizeIfFlipped === undefined ? 1 : FRAME_HEADER_BYTES + sizeIfFlipped);
-  while (offset + NONZERO_BYTES_MIN <= start.dataEnd && !budget.isExhausted) {
+  while (offset + FRAME_DATA_BYTES_MIN <= start.dataEnd && !budget.isExhausted) {
     if (!(yield* window.load(offset, FRAME_HEADER_BYTES))) break;
-    const found = findPlausibleHeader(window, offset, start);
-    if (found === undefined) {
-      offset = window.base + window.bytes.length - FRAME_HEADER_BYTES + 1;
+    const headerOffset = findPlausibleHeader(window, offset, start);
+    if (headerOffset === undefined) {
+      offset = window.chunkOffset + window.bytes.length - FRAME_HEADER_BYTES + 1;
       continue;
     }
-    offset = found;
+    offset = headerOffset;
     const candidate = yield* checkCandidate(window, offset, budget);
     if (candidate !== undefined) {
       if (yield* isConfirmed(window, candidate, start.dataEnd)) {
@@ -108,22 +113,23 @@ export function* findNextFrame(
   return budget.isExhausted ? undefined : unconfirmed;
 }
 
+/** A frame with a valid checksum, which may still turn out to be part of another frame's command. */
 interface Candidate extends NextFrame {
   readonly term: bigint;
   readonly end: number;
 }
 
 /** Returns the frame that the damaged frame's SIZE points to, if all its header fields are plausible. */
-function* findAdjacentFrame(window: FileWindow, start: ResyncStart): Reading<NextFrame | undefined> {
+function* findAdjacentFrame(window: FileWindow, start: ResyncStart): ReadSteps<NextFrame | undefined> {
   const { header, expected, sizeIfFlipped } = start;
   const size = sizeIfFlipped ?? header.size;
   const offset = start.offset + FRAME_HEADER_BYTES + size;
-  const isFrame = start.trust === 'log' || sizeIfFlipped !== undefined;
-  if (!isFrame || expected.index === undefined || !isPlausibleSize(size)) return undefined;
-  if (offset + NONZERO_BYTES_MIN > start.dataEnd) return undefined;
+  const canTrustHeader = start.trust === 'log' || sizeIfFlipped !== undefined;
+  if (!canTrustHeader || expected.index === undefined || !isPlausibleSize(size)) return undefined;
+  if (offset + FRAME_DATA_BYTES_MIN > start.dataEnd) return undefined;
   const nextHeader = yield* readFrameHeader(window, offset);
-  const next = { index: expected.index + 1n, termMin: expected.termMin };
-  if (countPlausibleFields(nextHeader, next) < 3) return undefined;
+  const expectedNext = { index: expected.index + 1n, termMin: expected.termMin };
+  if (countPlausibleFields(nextHeader, expectedNext) < 3) return undefined;
   return offset + FRAME_HEADER_BYTES + nextHeader.size <= window.fileBytes
     ? { offset, index: nextHeader.index }
     : undefined;
@@ -134,12 +140,15 @@ function* findAdjacentFrame(window: FileWindow, start: ResyncStart): Reading<Nex
  * nearly every offset, so the search is about as fast as reading.
  */
 function findPlausibleHeader(window: FileWindow, offset: number, start: ResyncStart): number | undefined {
-  const { view, base } = window;
-  const last = Math.min(view.byteLength - FRAME_HEADER_BYTES, start.dataEnd - base - NONZERO_BYTES_MIN);
+  const { view, chunkOffset } = window;
+  const lastStart = Math.min(
+    view.byteLength - FRAME_HEADER_BYTES,
+    start.dataEnd - chunkOffset - FRAME_DATA_BYTES_MIN,
+  );
   const { expected } = start;
   const indexMin = expected.index === undefined ? 1 : Number(expected.index);
   const indexMax = expected.index === undefined ? INDEX_MAX : indexMin + INDEX_JUMP_MAX;
-  for (let at = offset - base; at <= last; at++) {
+  for (let at = offset - chunkOffset; at <= lastStart; at++) {
     const size = view.getUint32(at + FRAME_FIELDS.size, true);
     if (size === 0 || size > FRAME_COMMAND_BYTES_MAX) continue;
     // These comparisons are inexact above 2^53, but the checksum has the final say.
@@ -147,8 +156,9 @@ function findPlausibleHeader(window: FileWindow, offset: number, start: ResyncSt
       view.getUint32(at + FRAME_FIELDS.index + 4, true) * UINT32_RANGE +
       view.getUint32(at + FRAME_FIELDS.index, true);
     if (index < indexMin || index > indexMax) continue;
-    if (base + at + FRAME_HEADER_BYTES + size > window.fileBytes) continue;
-    if (isPlausibleTerm(view.getBigUint64(at + FRAME_FIELDS.term, true), expected.termMin)) return base + at;
+    if (chunkOffset + at + FRAME_HEADER_BYTES + size > window.fileBytes) continue;
+    if (isPlausibleTerm(view.getBigUint64(at + FRAME_FIELDS.term, true), expected.termMin))
+      return chunkOffset + at;
   }
   return undefined;
 }
@@ -157,11 +167,11 @@ function* checkCandidate(
   window: FileWindow,
   offset: number,
   budget: WorkBudget,
-): Reading<Candidate | undefined> {
+): ReadSteps<Candidate | undefined> {
   const header = yield* readFrameHeader(window, offset);
   const length = FRAME_HEADER_BYTES + header.size;
   if (!isPlausibleSize(header.size) || !(yield* window.load(offset, length))) return undefined;
-  const at = offset - window.base;
+  const at = offset - window.chunkOffset;
   if (crc32(window.bytes, at + FRAME_FIELDS.term, at + length) !== header.crc) {
     budget.chargeFailedChecksum(length);
     return undefined;
@@ -173,7 +183,7 @@ function* checkCandidate(
  * Whether a candidate is followed by a plausible header (one field may be damaged), by zeros, or by the end of the
  * data.
  */
-function* isConfirmed(window: FileWindow, candidate: Candidate, dataEnd: number): Reading<boolean> {
+function* isConfirmed(window: FileWindow, candidate: Candidate, dataEnd: number): ReadSteps<boolean> {
   if (candidate.end + FRAME_HEADER_BYTES > dataEnd) return true;
   const header = yield* readFrameHeader(window, candidate.end);
   if (header.crc === 0 && header.term === 0n && header.index === 0n && header.size === 0) return true;
@@ -185,10 +195,10 @@ function* isConfirmed(window: FileWindow, candidate: Candidate, dataEnd: number)
  * is really part of a command.
  */
 function canPrecede(earlier: Candidate, later: Candidate): boolean {
-  const between = later.index - earlier.index - 1n;
+  const missingEntries = later.index - earlier.index - 1n;
   return (
-    between >= 0n &&
+    missingEntries >= 0n &&
     earlier.term <= later.term &&
-    between * BigInt(FRAME_BYTES_MIN) <= later.offset - earlier.end
+    missingEntries * BigInt(FRAME_BYTES_MIN) <= later.offset - earlier.end
   );
 }

@@ -1,3 +1,6 @@
+// Scans a log file for valid entries and damage. A frame is the checksummed record of one entry; CRC, TERM and SIZE
+// are fields of its header (see `frame.ts`). A torn tail is a last write that a crash left unfinished.
+
 import { BATCH_BYTES_MAX, PROBLEMS_KEPT_MAX, SCAN_CHUNK_BYTES } from '../lib/limits.ts';
 import type { BatchCrcChecker } from './batch-crc.ts';
 import { crc32 } from './crc.ts';
@@ -5,7 +8,7 @@ import {
   classifyDamage,
   countEntriesThatFit,
   type DamageEvidence,
-  describeDisorder,
+  describeOrderViolation,
   getDeclaredFrameEnd,
   type Problem,
 } from './damage.ts';
@@ -18,7 +21,7 @@ import {
 } from './frame-header.ts';
 import { type FrameCallback, FrameWalker, type OrderViolation } from './frame-walker.ts';
 import { findDataEnd, findNextFrame, WorkBudget } from './resync.ts';
-import { FileWindow, type Reading } from './window.ts';
+import { FileWindow, type ReadSteps } from './window.ts';
 
 export interface ScanOptions {
   /** The length of the file in bytes. Bytes that are appended later are ignored. */
@@ -34,7 +37,10 @@ export interface ScanOptions {
   readonly previousTerm?: bigint;
   /** The offset to start at, which must be the end of a valid frame. Defaults to 0. */
   readonly startOffset?: number;
-  /** The maximum length of an unsynced batch. The default is `BATCH_BYTES_MAX`. */
+  /**
+   * The maximum length of one write to the log, and so of the data that a crash can leave unsynced. The default is
+   * `BATCH_BYTES_MAX`.
+   */
   readonly batchBytesMax?: number;
   /** The usual length of one read. The default is `SCAN_CHUNK_BYTES`. */
   readonly chunkBytes?: number;
@@ -42,7 +48,7 @@ export interface ScanOptions {
    * Verifies many checksums at once, which is several times as fast for short frames. It misses damage to several
    * frames of one batch with a probability of 2^-32. Node startup does not use it.
    */
-  readonly fold?: BatchCrcChecker | undefined;
+  readonly batchChecker?: BatchCrcChecker | undefined;
 }
 
 /** Callbacks that the scan invokes in file order. */
@@ -71,11 +77,11 @@ interface TornTail {
   /** The last index that truncation removes, if known. */
   readonly lastIndex?: bigint;
   /** The number of valid frames after the damage, which truncation also removes. */
-  readonly entriesCut: number;
+  readonly truncatedEntries: number;
 }
 
 export interface ScanResult {
-  /** The length of the file: less than `fileBytes` if it was truncated during the scan. */
+  /** The length of the file: less than `ScanOptions.fileBytes` if the file shrank during the scan. */
   readonly bytes: number;
   /** The number of valid frames, including those after damage. */
   readonly entries: number;
@@ -103,22 +109,22 @@ const CRC32_POLYNOMIAL = 0xedb88320;
 const SECTOR_BYTES = 512;
 
 /**
- * The minimum overlap between a frame and a sector for zeros to prove a lost write. A command may end in a few zeros
- * of its own.
+ * A sector of zeros proves a lost write only if it overlaps the frame by at least this much, because a command may
+ * itself end in a few zeros.
  */
 const SECTOR_OVERLAP_BYTES_MIN = 16;
 
 /** The length of a frame's CRC and TERM fields. Together they are never all zeros, because TERM is at least 1. */
 const NONZERO_PREFIX_BYTES = FRAME_FIELDS.index;
 
-/** The file offsets that bound a search for a lost sector. */
+/** The file offsets that bound a search for a lost sector: one that was written but never reached the disk. */
 interface SectorSearch {
   /** The start of the damaged frame. */
   readonly from: number;
   /** The start of the next valid frame, or the end of the damaged frame. */
   readonly to: number;
-  /** Only sectors that end before this offset count. */
-  readonly before: number;
+  /** Only sectors that end at or before this offset count. */
+  readonly sectorEndMax: number;
   /** The offset just past the last nonzero byte of the file. */
   readonly dataEnd: number;
 }
@@ -130,7 +136,7 @@ interface SectorSearch {
  * Memory use is limited to a chunk and a frame, and time is linear in the length of the file, whatever it contains.
  * It never throws on damaged bytes.
  */
-export function scanLog(options: ScanOptions, visitor: ScanVisitor = {}): Reading<ScanResult> {
+export function scanLog(options: ScanOptions, visitor: ScanVisitor = {}): ReadSteps<ScanResult> {
   return new LogScanner(options, visitor).scan();
 }
 
@@ -150,8 +156,9 @@ class LogScanner {
   readonly #budget: WorkBudget;
   readonly #walker: FrameWalker;
   readonly #problems: Problem[] = [];
-  #problemsLeftOut = 0;
-  #fatal = false;
+  #omittedProblemCount = 0;
+  #hasFatalProblem = false;
+  /** The offset just past the last nonzero byte of the file. Looked up when the first invalid frame is reached. */
   #dataEnd: number | undefined;
   /** Set at the first torn tail. Everything after that point is truncated too. */
   #truncation: TruncationPoint | undefined;
@@ -163,14 +170,18 @@ class LogScanner {
     this.#window = new FileWindow(options.fileBytes, options.chunkBytes ?? SCAN_CHUNK_BYTES);
     this.#keptBytes = options.startOffset ?? 0;
     this.#budget = new WorkBudget(this.#window);
-    this.#walker = new FrameWalker(visitor.frame, (disorder) => this.#reportDisorder(disorder), options.fold);
+    this.#walker = new FrameWalker(
+      visitor.frame,
+      (violation) => this.#reportOrderViolation(violation),
+      options.batchChecker,
+    );
     this.#walker.setExpected({
       ...(options.firstIndex === undefined ? {} : { index: options.firstIndex }),
       ...(options.previousTerm === undefined ? {} : { termMin: options.previousTerm }),
     });
   }
 
-  *scan(): Reading<ScanResult> {
+  *scan(): ReadSteps<ScanResult> {
     let position = this.#options.startOffset ?? 0;
     while (position < this.#window.fileBytes) {
       position = yield* this.#consumeValidFrames(position);
@@ -188,15 +199,15 @@ class LogScanner {
   }
 
   /** Consumes valid frames, and returns the offset at which they end. */
-  *#consumeValidFrames(start: number): Reading<number> {
+  *#consumeValidFrames(start: number): ReadSteps<number> {
     let position = start;
     for (;;) {
       if (!(yield* this.#window.load(position, FRAME_HEADER_BYTES))) return position;
       position = this.#walker.consume(this.#window, position);
-      const { base, bytes, view, fileBytes } = this.#window;
+      const { chunkOffset, bytes, view, fileBytes } = this.#window;
       // The chunk ends inside the next header, so load another chunk.
-      if (position - base + FRAME_HEADER_BYTES > bytes.length) continue;
-      const length = FRAME_HEADER_BYTES + view.getUint32(position - base + FRAME_FIELDS.size, true);
+      if (position - chunkOffset + FRAME_HEADER_BYTES > bytes.length) continue;
+      const length = FRAME_HEADER_BYTES + view.getUint32(position - chunkOffset + FRAME_FIELDS.size, true);
       if (!isPlausibleSize(length - FRAME_HEADER_BYTES) || position + length > fileBytes) return position;
       if (this.#window.contains(position, length)) {
         this.#budget.chargeFailedChecksum(length);
@@ -207,7 +218,7 @@ class LogScanner {
   }
 
   /** Reports the damage at `offset`, and returns the offset of the next valid frame. */
-  *#handleDamage(offset: number, dataEnd: number): Reading<number> {
+  *#handleDamage(offset: number, dataEnd: number): ReadSteps<number> {
     if (offset >= dataEnd) return this.#reportZeros(offset);
     const evidence = yield* this.#gatherEvidence(offset, dataEnd);
     const verdict = classifyDamage(evidence);
@@ -226,13 +237,13 @@ class LogScanner {
     return evidence.end;
   }
 
-  *#gatherEvidence(offset: number, dataEnd: number): Reading<DamageEvidence> {
+  *#gatherEvidence(offset: number, dataEnd: number): ReadSteps<DamageEvidence> {
     const header = yield* readFrameHeader(this.#window, offset);
     const expected = { index: this.#walker.expectedIndex, termMin: this.#walker.termMin };
-    const trust = this.#walker.entries > 0 || (this.#options.startOffset ?? 0) > 0 ? 'log' : 'unknown';
-    // Check only the first damage: it alone decides what a node truncates, and checking each would make the scan
-    // quadratic.
-    const isFirstDamage = this.#truncation === undefined && !this.#fatal;
+    const trust = this.#walker.entryCount > 0 || (this.#options.startOffset ?? 0) > 0 ? 'log' : 'unknown';
+    // Test only the first damage for a flipped bit: it alone decides what a node truncates, and testing each would
+    // make the scan quadratic.
+    const isFirstDamage = this.#truncation === undefined && !this.#hasFatalProblem;
     const sizeIfFlipped = isFirstDamage
       ? yield* findSizeIfBitFlipped(this.#window, offset, header)
       : undefined;
@@ -240,22 +251,22 @@ class LogScanner {
     const next = yield* findNextFrame(this.#window, start, this.#budget);
     const { fileBytes } = this.#window;
     const end = next?.offset ?? fileBytes;
-    const search = { from: offset, to: end, before: dataEnd, dataEnd };
+    const search = { from: offset, to: end, sectorEndMax: dataEnd, dataEnd };
     return {
       ...start,
       end,
       fileBytes,
       nextIndex: next?.index,
       segment: this.#options.segment,
-      lostSector: yield* hasLostSector(this.#window, search, header),
-      withinBatch: dataEnd - offset <= (this.#options.batchBytesMax ?? BATCH_BYTES_MAX),
-      gaveUp: next === undefined && this.#budget.isExhausted,
+      hasLostSector: yield* hasLostSector(this.#window, search, header),
+      fitsInOneBatch: dataEnd - offset <= (this.#options.batchBytesMax ?? BATCH_BYTES_MAX),
+      isSearchAbandoned: next === undefined && this.#budget.isExhausted,
     };
   }
 
   /**
-   * Expects the index found after the damage if the missing entries fit into the damaged bytes, so that the jump is
-   * not also reported as a gap.
+   * Tells the walker to expect the index found after the damage, if the missing entries fit into the damaged bytes.
+   * Otherwise the jump would also be reported as a gap.
    */
   #skipLostIndexes(evidence: DamageEvidence): void {
     const { nextIndex, expected } = evidence;
@@ -267,12 +278,12 @@ class LogScanner {
       this.#walker.setExpected({ index: nextIndex });
   }
 
-  *#recordTruncation(evidence: DamageEvidence): Reading<void> {
+  *#recordTruncation(evidence: DamageEvidence): ReadSteps<void> {
     const { offset, header, expected } = evidence;
     this.#truncation ??= {
       offset,
       firstIndex: expected.index,
-      entriesBefore: this.#walker.entries,
+      entriesBefore: this.#walker.entryCount,
       lastKept: this.#walker.last,
       // After a bit flip, zeros do not prove a torn write: they may be part of the command.
       maybeAcknowledged: evidence.sizeIfFlipped !== undefined,
@@ -281,7 +292,7 @@ class LogScanner {
     const search = {
       from: offset,
       to: end ?? offset,
-      before: this.#window.fileBytes,
+      sectorEndMax: this.#window.fileBytes,
       dataEnd: evidence.dataEnd,
     };
     if (end !== undefined && end <= evidence.end && countPlausibleFields(header, expected) >= 2)
@@ -296,31 +307,38 @@ class LogScanner {
     return fileBytes;
   }
 
-  #reportDisorder(disorder: OrderViolation): void {
-    const { kind, offset, found } = disorder;
+  #reportOrderViolation(violation: OrderViolation): void {
+    const { kind, offset, current } = violation;
     const fatal = this.#truncation === undefined;
-    this.#report({ kind, offset, length: 0, index: found.index, detail: describeDisorder(disorder), fatal });
+    this.#report({
+      kind,
+      offset,
+      length: 0,
+      index: current.index,
+      detail: describeOrderViolation(violation),
+      fatal,
+    });
   }
 
   #report(problem: Problem): void {
-    this.#fatal ||= problem.fatal;
+    this.#hasFatalProblem ||= problem.fatal;
     if (this.#problems.length < PROBLEMS_KEPT_MAX) this.#problems.push(problem);
-    else this.#problemsLeftOut++;
+    else this.#omittedProblemCount++;
     this.#visitor.problem?.(problem);
   }
 
   #buildResult(): ScanResult {
-    const { entries, first, last } = this.#walker;
+    const { entryCount, first, last } = this.#walker;
     return {
-      entries,
+      entries: entryCount,
       first,
       last,
       bytes: this.#window.fileBytes,
       lastKept: this.#truncation === undefined ? last : this.#truncation.lastKept,
       keptBytes: this.#keptBytes,
       problems: this.#problems,
-      problemsLeftOut: this.#problemsLeftOut,
-      fatal: this.#fatal,
+      problemsLeftOut: this.#omittedProblemCount,
+      fatal: this.#hasFatalProblem,
       tornTail: this.#buildTornTail(),
     };
   }
@@ -328,12 +346,12 @@ class LogScanner {
   #buildTornTail(): TornTail | undefined {
     if (this.#truncation === undefined) return undefined;
     const { offset, firstIndex, entriesBefore, maybeAcknowledged } = this.#truncation;
-    const entriesCut = this.#walker.entries - entriesBefore;
-    const lastIndex = entriesCut > 0 ? this.#walker.last?.index : firstIndex;
+    const truncatedEntries = this.#walker.entryCount - entriesBefore;
+    const lastIndex = truncatedEntries > 0 ? this.#walker.last?.index : firstIndex;
     return {
       offset,
       maybeAcknowledged,
-      entriesCut,
+      truncatedEntries,
       ...(firstIndex === undefined ? {} : { firstIndex }),
       ...(lastIndex === undefined ? {} : { lastIndex }),
     };
@@ -349,7 +367,7 @@ function* findSizeIfBitFlipped(
   window: FileWindow,
   offset: number,
   header: RawFrameHeader,
-): Reading<number | undefined> {
+): ReadSteps<number | undefined> {
   // Try flips in SIZE first. With a wrong SIZE, the check below would cover the wrong bytes, and an accidental match
   // would hide later frames.
   for (let bit = 0; bit < 32; bit++) {
@@ -369,20 +387,20 @@ function* copyFrameWithSize(
   window: FileWindow,
   offset: number,
   size: number,
-): Reading<Uint8Array | undefined> {
+): ReadSteps<Uint8Array | undefined> {
   const length = FRAME_HEADER_BYTES + size;
   if (!isPlausibleSize(size) || offset + length > window.fileBytes) return undefined;
   if (!(yield* window.load(offset, length))) return undefined;
-  const at = offset - window.base;
+  const at = offset - window.chunkOffset;
   const frame = new Uint8Array(window.bytes.subarray(at, at + length));
   new DataView(frame.buffer).setUint32(FRAME_FIELDS.size, size, true);
   return frame;
 }
 
 /**
- * Whether one flipped bit explains a wrong checksum. A CRC is linear: the difference between the stored and the computed
- * checksum is the CRC of the error alone. So running the register backwards from that difference leaves a single bit at
- * the byte where the error entered.
+ * Whether one flipped bit explains a wrong checksum. A CRC is linear: the XOR of the stored and the computed checksum
+ * is the CRC of the error alone. So the loop undoes the CRC computation on that XOR, byte by byte, and a single-bit
+ * error shows up as a single bit at the byte where it occurred.
  */
 function isExplainedByBitFlip(frame: Uint8Array, storedCrc: number): boolean {
   let register = crc32(frame, FRAME_FIELDS.term) ^ storedCrc;
@@ -404,17 +422,22 @@ function hasOneBitSet(value: number): boolean {
  * the disk. In the first sector, only the bytes from the damaged frame on count, because the older frames before it
  * survive.
  */
-function* hasLostSector(window: FileWindow, search: SectorSearch, header: RawFrameHeader): Reading<boolean> {
-  const { from, to, before } = search;
+function* hasLostSector(
+  window: FileWindow,
+  search: SectorSearch,
+  header: RawFrameHeader,
+): ReadSteps<boolean> {
+  const { from, to, sectorEndMax } = search;
   const firstAligned = Math.ceil(from / SECTOR_BYTES) * SECTOR_BYTES;
-  if (firstAligned > from && firstAligned <= before) {
+  if (firstAligned > from && firstAligned <= sectorEndMax) {
     if (yield* isRestOfSectorLost(window, from, firstAligned, header)) return true;
   }
   for (let sector = firstAligned; sector < to; sector += SECTOR_BYTES) {
     const end = Math.min(sector + SECTOR_BYTES, window.fileBytes);
-    if (end > before) return false;
+    if (end > sectorEndMax) return false;
     const overlapsFrame = Math.min(to, end) - sector >= SECTOR_OVERLAP_BYTES_MIN;
-    // If data follows the sector, another frame started inside it, and no frame starts with zeros.
+    // If the sector reaches well past this frame and data follows, the next frame started inside it. No frame starts
+    // with that many zeros, so zeros there prove a lost write too.
     const containedNextFrame = end < search.dataEnd && end - to >= NONZERO_PREFIX_BYTES;
     if ((overlapsFrame || containedNextFrame) && (yield* isAllZeros(window, sector, end))) return true;
   }
@@ -427,7 +450,7 @@ function* isRestOfSectorLost(
   from: number,
   to: number,
   header: RawFrameHeader,
-): Reading<boolean> {
+): ReadSteps<boolean> {
   if (!(yield* isAllZeros(window, from, to))) return false;
   if (to - from >= NONZERO_PREFIX_BYTES || header.term === 0n) return true;
   return yield* isOnlyChecksumLost(window, from, to - from, header);
@@ -442,10 +465,10 @@ function* isOnlyChecksumLost(
   from: number,
   zeroBytes: number,
   header: RawFrameHeader,
-): Reading<boolean> {
+): ReadSteps<boolean> {
   const length = FRAME_HEADER_BYTES + header.size;
   if (!isPlausibleSize(header.size) || !(yield* window.load(from, length))) return false;
-  const at = from - window.base;
+  const at = from - window.chunkOffset;
   const difference = (crc32(window.bytes, at + FRAME_FIELDS.term, at + length) ^ header.crc) >>> 0;
   const lostBits = 8 * Math.min(FRAME_FIELDS.term, zeroBytes);
   const differsOutsideLostBytes = lostBits < 32 && difference >>> lostBits !== 0;
@@ -453,9 +476,9 @@ function* isOnlyChecksumLost(
   return !differsOutsideLostBytes && !isSingleBit;
 }
 
-function* isAllZeros(window: FileWindow, from: number, to: number): Reading<boolean> {
+function* isAllZeros(window: FileWindow, from: number, to: number): ReadSteps<boolean> {
   if (!(yield* window.load(from, to - from))) return false;
-  const { bytes, base } = window;
-  for (let at = from - base; at < to - base; at++) if (bytes[at] !== 0) return false;
+  const { bytes, chunkOffset } = window;
+  for (let at = from - chunkOffset; at < to - chunkOffset; at++) if (bytes[at] !== 0) return false;
   return true;
 }

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { SCAN_CHUNK_BYTES } from '../lib/limits.ts';
-import type { Reading } from './window.ts';
+import type { ReadSteps } from './window.ts';
 
 /** Computes the SHA-256 of the first `fileBytes` bytes of a file. */
-export function* readSha256(fileBytes: number): Reading<Uint8Array> {
+export function* readSha256(fileBytes: number): ReadSteps<Uint8Array> {
   const hash = createHash('sha256');
   for (let position = 0; position < fileBytes; position += SCAN_CHUNK_BYTES)
     hash.update(yield { position, length: Math.min(SCAN_CHUNK_BYTES, fileBytes - position) });

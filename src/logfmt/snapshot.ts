@@ -42,18 +42,18 @@ export type ReadFile = (position: number, length: number) => Promise<Uint8Array>
 export async function readSnapshot(read: ReadFile): Promise<Snapshot | undefined> {
   const blocks: Uint8Array[] = [];
   const bytes = await readBlocks(read, (block) => blocks.push(block));
-  const [first, ...state] = blocks;
-  if (bytes === undefined || first === undefined) return undefined;
-  return { info: decodeInfo(first), state: concatBytes(state), bytes };
+  const [infoBlock, ...state] = blocks;
+  if (bytes === undefined || infoBlock === undefined) return undefined;
+  return { info: decodeInfo(infoBlock), state: concatBytes(state), bytes };
 }
 
 /** Verifies a snapshot file like `readSnapshot`, but does not keep the state in memory. */
 export async function checkSnapshot(read: ReadFile): Promise<SnapshotInfo | undefined> {
-  let first: Uint8Array | undefined;
-  const bytes = await readBlocks(read, (block) => {
-    first ??= block;
+  let infoBlock: Uint8Array | undefined;
+  const fileBytes = await readBlocks(read, (block) => {
+    infoBlock ??= block;
   });
-  return bytes === undefined || first === undefined ? undefined : decodeInfo(first);
+  return fileBytes === undefined || infoBlock === undefined ? undefined : decodeInfo(infoBlock);
 }
 
 /** Calls `visit` with the content of each block. Returns the size of the file, or undefined if it is damaged. */
@@ -75,19 +75,19 @@ async function readBlocks(read: ReadFile, visit: (block: Uint8Array) => void): P
 /** Regroups `chunks` into blocks of `BLOCK_BYTES_MAX`. The last block may be shorter. */
 function* splitIntoBlocks(chunks: Iterable<Uint8Array>): Generator<Uint8Array> {
   let pending: Uint8Array[] = [];
-  let length = 0;
+  let pendingBytes = 0;
   for (let chunk of chunks) {
-    while (length + chunk.length >= BLOCK_BYTES_MAX) {
-      const freeBytes = BLOCK_BYTES_MAX - length;
+    while (pendingBytes + chunk.length >= BLOCK_BYTES_MAX) {
+      const freeBytes = BLOCK_BYTES_MAX - pendingBytes;
       yield concatBytes([...pending, chunk.subarray(0, freeBytes)]);
       chunk = chunk.subarray(freeBytes);
       pending = [];
-      length = 0;
+      pendingBytes = 0;
     }
     if (chunk.length > 0) pending.push(chunk);
-    length += chunk.length;
+    pendingBytes += chunk.length;
   }
-  if (length > 0) yield concatBytes(pending);
+  if (pendingBytes > 0) yield concatBytes(pending);
 }
 
 function encodeBlock(blockNumber: number, content: Uint8Array): Uint8Array {
@@ -118,8 +118,9 @@ function decodeBlock(blockNumber: number, block: Uint8Array): Uint8Array | undef
 }
 
 /**
- * Encodes block 0. From cluster feature level 1 on, the key `index` is named `through`, so that release 0.1.0 rejects
- * the snapshot. That release would otherwise ignore the level and serve a different state than the other nodes.
+ * Encodes block 0. `level` is the cluster feature level, which says what newer behaviour the cluster has enabled.
+ * From level 1 on, the key `index` is written as `through`, so that release 0.1.0 rejects the snapshot. That release
+ * would otherwise ignore the level and serve a different state than the other nodes.
  */
 function encodeInfo({ clusterId, index, term, timeMs, configuration, level = 0 }: SnapshotInfo): Uint8Array {
   const position = level === 0 ? { index } : { level, through: index };
@@ -148,10 +149,10 @@ function parseSnapshotInfo({
 }: JsonObject): SnapshotInfo | undefined {
   if (!isRecord(configurationEntry) || typeof clusterId !== 'string') return undefined;
   const configuration = decodeConfiguration(encodeUtf8(JSON.stringify(configurationEntry.configuration)));
-  const isComplete = [level, index, entryTerm, configurationEntry.index].every((count) =>
-    Number.isSafeInteger(count),
+  const areIntegersValid = [level, index, entryTerm, configurationEntry.index].every((value) =>
+    Number.isSafeInteger(value),
   );
-  if (configuration === undefined || !isComplete || (timeMs !== null && !isWallTime(timeMs)))
+  if (configuration === undefined || !areIntegersValid || (timeMs !== null && !isWallTime(timeMs)))
     return undefined;
   return {
     clusterId,
@@ -166,19 +167,19 @@ function parseSnapshotInfo({
 /** Adapts a stream to the `ReadFile` interface. Positions must never decrease from one call to the next. */
 export function createStreamReader(stream: AsyncIterable<Uint8Array>): ReadFile {
   const chunks = stream[Symbol.asyncIterator]();
-  let start = 0;
+  let bufferStart = 0;
   let buffered = EMPTY_BYTES;
   return async (position, length) => {
-    buffered = buffered.subarray(position - start);
-    start = position;
-    const parts = [buffered];
+    buffered = buffered.subarray(position - bufferStart);
+    bufferStart = position;
+    const pieces = [buffered];
     for (let missing = length - buffered.length; missing > 0; ) {
       const { done, value } = await chunks.next();
       if (done === true) break;
-      parts.push(value);
+      pieces.push(value);
       missing -= value.length;
     }
-    if (parts.length > 1) buffered = concatBytes(parts);
+    if (pieces.length > 1) buffered = concatBytes(pieces);
     return buffered.subarray(0, length);
   };
 }

@@ -1,4 +1,4 @@
-// File reading without I/O. Parsers are generators (`Reading`) that yield read requests, so the same code runs on
+// File reading without I/O. Parsers are generators (`ReadSteps`) that yield read requests, so the same code runs on
 // files and on memory.
 
 import { EMPTY_BYTES } from '../lib/bytes.ts';
@@ -14,9 +14,12 @@ interface ReadRequest {
  * A computation that yields read requests and finally returns a `T`. The caller reads each range from a disk, a file
  * or memory, and passes the bytes to `next()`.
  */
-export type Reading<T> = Generator<ReadRequest, T, Uint8Array>;
+export type ReadSteps<T> = Generator<ReadRequest, T, Uint8Array>;
 
-/** Returns the length of the longest possible read request: a frame, the next header and a chunk. */
+/**
+ * Returns the length of the longest possible read request: a frame (the record of one log entry), the next header and
+ * a chunk.
+ */
 export function computeReadBytesMax(chunkBytes: number): number {
   return FRAME_BYTES_MAX + FRAME_HEADER_BYTES + chunkBytes;
 }
@@ -28,7 +31,7 @@ export function computeReadBytesMax(chunkBytes: number): number {
 export class FileWindow {
   readonly chunkBytes: number;
   #fileBytes: number;
-  #base = 0;
+  #chunkOffset = 0;
   #bytes: Uint8Array = EMPTY_BYTES;
   #view: DataView = toDataView(EMPTY_BYTES);
   #bytesRead = 0;
@@ -53,8 +56,8 @@ export class FileWindow {
   }
 
   /** The offset of the chunk in the file. */
-  get base(): number {
-    return this.#base;
+  get chunkOffset(): number {
+    return this.#chunkOffset;
   }
 
   /** The number of bytes requested so far. `WorkBudget` uses it to limit the work of a scan. */
@@ -63,22 +66,22 @@ export class FileWindow {
   }
 
   contains(position: number, length: number): boolean {
-    return position >= this.#base && position + length <= this.#base + this.#bytes.length;
+    return position >= this.#chunkOffset && position + length <= this.#chunkOffset + this.#bytes.length;
   }
 
   /**
    * Ensures that the chunk contains `length` bytes from `position`, and returns false if the file is too short. A
-   * read fetches `aheadBytes` extra. `length` is at most a frame and a header, so a damaged SIZE cannot cause a huge
-   * request. After a frame longer than a chunk, only the next header is read ahead: the next frame may be as long,
-   * and would be read twice.
+   * read fetches `aheadBytes` extra. Callers pass a `length` of at most a frame and a header, so a damaged size field
+   * cannot cause a huge request. After a frame longer than a chunk, only the next header is read ahead: the next
+   * frame may be just as long, and its start would then be read twice.
    */
-  *load(position: number, length: number, aheadBytes: number = this.chunkBytes): Reading<boolean> {
+  *load(position: number, length: number, aheadBytes: number = this.chunkBytes): ReadSteps<boolean> {
     if (length === 0 || this.contains(position, length)) return true;
     if (position + length > this.#fileBytes) return false;
     const extraBytes = length > this.chunkBytes ? Math.min(aheadBytes, FRAME_HEADER_BYTES) : aheadBytes;
     const request = { position, length: Math.min(length + extraBytes, this.#fileBytes - position) };
     const bytes = yield request;
-    this.#base = position;
+    this.#chunkOffset = position;
     this.#bytes = bytes.length > request.length ? bytes.subarray(0, request.length) : bytes;
     this.#view = toDataView(this.#bytes);
     this.#bytesRead += request.length;

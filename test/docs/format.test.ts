@@ -17,8 +17,8 @@ const TIME_MS = Date.parse('2026-12-21T14:05:00Z');
 describe('docs/FORMAT.md', () => {
   it('shows two frames that decode to what its text says, and encode to the same bytes', () => {
     const bytes = bytesOfHex(exampleIn(FORMAT, 'frames'));
-    const { entries, end } = decodeEntries(bytes);
-    expect(end).toBe('complete');
+    const { entries, stopReason } = decodeEntries(bytes);
+    expect(stopReason).toBe('complete');
     expect(entries.map(({ index, term }) => ({ index, term }))).toEqual([
       { index: 1, term: 1 },
       { index: 2, term: 1 },

@@ -131,7 +131,7 @@ describe('frames that are checked together', () => {
     const cut = (at: number, bytes: readonly number[]) => {
       const frames = encodeFrames(entries);
       frames.set(bytes, 4 * 54 + at);
-      return check(frames)?.entries;
+      return check(frames)?.entryCount;
     };
     expect(cut(0, [])).toBe(10);
     // Another index, a lower term, a SIZE of nothing, one beyond the limit, one beyond the bytes.
@@ -158,7 +158,7 @@ describe('frames that are checked together', () => {
           headerOfSize(size, entry),
           encodeFrames(entries.slice(at + 1)),
         ]);
-        expect(check(bytes)?.entries ?? 0, `SIZE ${size} in entry ${entry.index}`).toBe(at);
+        expect(check(bytes)?.entryCount ?? 0, `SIZE ${size} in entry ${entry.index}`).toBe(at);
       }
     }
   });

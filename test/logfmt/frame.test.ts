@@ -65,8 +65,8 @@ describe('frames of the original', () => {
 
   it('mixed.log is encoded again to the same bytes from entries, too', () => {
     const bytes = fixture('seed-log/mixed.log');
-    const { entries, end } = decodeEntries(bytes);
-    expect(end).toBe('complete');
+    const { entries, stopReason } = decodeEntries(bytes);
+    expect(stopReason).toBe('complete');
     expect(Buffer.compare(encodeFrames(entries), bytes)).toBe(0);
   });
 

@@ -15,7 +15,7 @@ const fold = makeFold();
 /** Sees that both ways to compare checksums find the same frames and the same problems, with the same requests. */
 function expectAgreement(bytes: Uint8Array, options: Partial<ScanOptions> = {}): void {
   const each = recordScan(bytes, options);
-  const together = recordScan(bytes, { ...options, fold });
+  const together = recordScan(bytes, { ...options, batchChecker: fold });
   expect(together.result).toEqual(each.result);
   expect(together.problems).toEqual(each.problems);
   expect(together.frames.map(describeFrame).join('\n')).toBe(each.frames.map(describeFrame).join('\n'));
@@ -67,7 +67,7 @@ describe('checksums that are compared together', () => {
         const rest = encodeFrames(entries.slice(at + 1));
         const bytes = concatBytes([encodeFrames(entries.slice(0, at)), ...header, rest]);
         expectAgreement(bytes);
-        expect(recordScan(bytes, { fold }).problems).not.toEqual([]);
+        expect(recordScan(bytes, { batchChecker: fold }).problems).not.toEqual([]);
       }),
       { numRuns: scaled(40, 200) },
     );
@@ -106,7 +106,7 @@ describe('checksums that are compared together', () => {
       term: term(2 ** 32 - 2 + Math.floor(i / 2)),
       command: Uint8Array.of(i + 1),
     }));
-    const { result } = recordScan(encodeFrames(entries), { fold });
+    const { result } = recordScan(encodeFrames(entries), { batchChecker: fold });
     expect(result).toMatchObject({ entries: 9, problems: [], last: { index: 2n ** 32n + 4n } });
     expectAgreement(fixture('seed-log/uint64-extremes.log'));
   });

@@ -122,7 +122,10 @@ export class LogIndexer implements Indexer {
     this.index.startSegment(segment);
     const last = { offset: 0, end: 0, rowCount };
     const visitor = this.#createVisitor(last, hint);
-    const scan = scanLog({ ...scanOptions, fold: this.#fold, startOffset, fileBytes: bytes }, visitor);
+    const scan = scanLog(
+      { ...scanOptions, batchChecker: this.#fold, startOffset, fileBytes: bytes },
+      visitor,
+    );
     let step = scan.next();
     while (!step.done) {
       const { position, length } = step.value;

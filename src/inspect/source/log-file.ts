@@ -72,7 +72,7 @@ export class LogFile {
   async scan(options: FileScanOptions, { fold, onBytes }: ScanHooks = {}): Promise<ScanResult> {
     const { bytes: fileBytes } = await this.readVersion();
     const chunk = fold === undefined ? {} : { chunkBytes: BATCH_CRC_CHUNK_BYTES };
-    const scan = scanLog({ ...options, fileBytes, fold, ...chunk });
+    const scan = scanLog({ ...options, fileBytes, batchChecker: crcChecker, ...chunk });
     let buffer = EMPTY_BYTES;
     let step = scan.next();
     while (!step.done) {

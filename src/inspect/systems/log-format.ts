@@ -3,7 +3,7 @@
 
 import type { Problem } from '../../logfmt/damage.ts';
 import type { Position } from '../../logfmt/frame.ts';
-import type { Reading } from '../../logfmt/window.ts';
+import type { ReadSteps } from '../../logfmt/window.ts';
 import type { EntryContent, ForeignMember, LogEntry, WritesExtractor } from './foreign-entry.ts';
 import type {
   ForeignClock,
@@ -41,9 +41,9 @@ export function findFact(facts: readonly ForeignFact[], name: string): string | 
  * after its last valid record, so that a growing log can be followed.
  */
 export interface ForeignReader {
-  read(file: ForeignFile): Reading<void>;
+  read(file: ForeignFile): ReadSteps<void>;
   /** A metadata file that lists which files belong to the log. If it exists, it is read before each log file. */
-  readonly catalog?: { readonly name: string; readonly read: () => Reading<void> };
+  readonly catalog?: { readonly name: string; readonly read: () => ReadSteps<void> };
   /** The index up to which entries are known to be committed; 0 if the log does not record it. */
   readonly committedThrough: bigint;
   readonly facts: readonly ForeignFact[];
@@ -78,7 +78,7 @@ export interface ServerFiles {
   /** Lists the names in a directory. Returns an empty list if it does not exist. */
   list(path: string): Promise<readonly string[]>;
   /** Runs a `Reading` over a file. Returns undefined if the file does not exist. */
-  read<T>(path: string, reading: (fileBytes: number) => Reading<T>): Promise<T | undefined>;
+  read<T>(path: string, reading: (fileBytes: number) => ReadSteps<T>): Promise<T | undefined>;
 }
 
 /** The result of reading a log to its end. */
@@ -146,14 +146,14 @@ export interface StateFormat {
   /** Whether a bbolt file with these buckets has this format. */
   isState(buckets: readonly string[]): boolean;
   /** Checks an entire file that no process is writing. */
-  check(fileBytes: number): Reading<StateReport>;
+  check(fileBytes: number): ReadSteps<StateReport>;
   /** Breaks down the space used by a file. Returns undefined if the file is damaged. */
-  readSpace(fileBytes: number): Reading<StateSpace | undefined>;
+  readSpace(fileBytes: number): ReadSteps<StateSpace | undefined>;
   /**
    * Loads the keys, as the starting point for replaying the log. Returns undefined if the file is damaged or the
    * server keeps writing to it.
    */
-  readKeys?(isWanted: (key: string) => boolean): Reading<SavedReplay | undefined>;
+  readKeys?(isWanted: (key: string) => boolean): ReadSteps<SavedReplay | undefined>;
   /**
    * Returns lines of advice for a damaged file. `path` is quoted for a shell. `siblingNames` lists the names in the
    * file's directory.

@@ -2,7 +2,7 @@
 // in the value of its parent's item, and has no page of its own.
 
 import { compareBytes, decodeUtf8, getUint64 } from '../../lib/bytes.ts';
-import type { Reading } from '../window.ts';
+import type { ReadSteps } from '../window.ts';
 import {
   type BoltItem,
   type BoltMeta,
@@ -29,7 +29,7 @@ export interface BucketVisitor {
   /**
    * Called for each damaged page. The subtree of an undecodable page is skipped. Page 0 stands for an inline bucket.
    */
-  readonly onDamage: (page: number, why: string) => void;
+  readonly onDamage: (pageId: number, reason: string) => void;
 }
 
 /** The bounds of the keys in a page: inclusive start, exclusive end. Undefined means unbounded. */
@@ -37,10 +37,10 @@ type KeyRange = readonly [Uint8Array | undefined, Uint8Array | undefined];
 
 /** Decodes the root of the bucket that an item holds as its value. */
 export function decodeBucketRoot({ value, valueOffset }: BoltItem): BucketRoot {
-  const page = getUint64(value, 0);
-  return page === 0
+  const pageId = getUint64(value, 0);
+  return pageId === 0
     ? decodeBoltPage(value.subarray(BUCKET_HEADER_BYTES), valueOffset + BUCKET_HEADER_BYTES)
-    : page;
+    : pageId;
 }
 
 /**
@@ -49,42 +49,42 @@ export function decodeBucketRoot({ value, valueOffset }: BoltItem): BucketRoot {
  */
 export function* readBuckets(
   onDamage: BucketVisitor['onDamage'],
-): Reading<{ readonly meta: BoltMeta; readonly buckets: ReadonlyMap<string, BucketRoot> } | undefined> {
+): ReadSteps<{ readonly meta: BoltMeta; readonly buckets: ReadonlyMap<string, BucketRoot> } | undefined> {
   const meta = yield* readBoltMeta();
   if (meta === undefined) return undefined;
   const buckets = new Map<string, BucketRoot>();
-  const collectBuckets = (found: readonly BoltItem[]) => {
-    for (const item of found) if (item.isBucket) buckets.set(decodeUtf8(item.key), decodeBucketRoot(item));
+  const collectBuckets = (items: readonly BoltItem[]) => {
+    for (const item of items) if (item.isBucket) buckets.set(decodeUtf8(item.key), decodeBucketRoot(item));
   };
   yield* readBucket(meta.rootPage, meta, { onItems: collectBuckets, onDamage });
   return { meta, buckets };
 }
 
 /**
- * Visits a bucket in key order. Each page is read at most once, so damage cannot cause an endless loop. Share `seen`
- * between calls to detect pages that several buckets refer to.
+ * Visits a bucket in key order. Each page is read at most once, so damage cannot cause an endless loop. Share
+ * `seenPageIds` between calls to detect pages that several buckets refer to.
  */
 export function* readBucket(
   root: BucketRoot,
   meta: BoltMeta,
   visitor: BucketVisitor,
-  seen: Set<number> = new Set(),
-): Reading<void> {
-  function* visit(node: BucketRoot, range: KeyRange, depth: number): Reading<void> {
+  seenPageIds: Set<number> = new Set(),
+): ReadSteps<void> {
+  function* visit(node: BucketRoot, range: KeyRange, depth: number): ReadSteps<void> {
     const pageId = typeof node === 'number' ? node : 0;
     const page = typeof node === 'number' ? yield* readUnseenPage(node, depth) : node;
-    if (page.type === 'damaged') return visitor.onDamage(pageId, page.why ?? 'it cannot be decoded');
+    if (page.type === 'damaged') return visitor.onDamage(pageId, page.reason ?? 'it cannot be decoded');
     const keys = page.type === 'leaf' ? page.items : page.children;
     if (!isInOrder(keys, range)) visitor.onDamage(pageId, 'its keys are not in order');
     if (page.type === 'leaf') return visitor.onItems(page.items);
-    for (const [i, { key, page: child }] of page.children.entries())
+    for (const [i, { key, pageId: child }] of page.children.entries())
       yield* visit(child, [key, page.children[i + 1]?.key ?? range[1]], depth + 1);
   }
-  function* readUnseenPage(pageId: number, depth: number): Reading<BoltPage> {
-    if (seen.has(pageId)) return { type: 'damaged', why: `page ${pageId}: multiple references` };
-    if (pageId >= meta.pageCount) return { type: 'damaged', why: `page ${pageId}: out of bounds` };
-    if (depth > DEPTH_MAX) return { type: 'damaged', why: 'it is too deep in the tree' };
-    seen.add(pageId);
+  function* readUnseenPage(pageId: number, depth: number): ReadSteps<BoltPage> {
+    if (seenPageIds.has(pageId)) return { type: 'damaged', reason: `page ${pageId}: multiple references` };
+    if (pageId >= meta.pageCount) return { type: 'damaged', reason: `page ${pageId}: out of bounds` };
+    if (depth > DEPTH_MAX) return { type: 'damaged', reason: 'it is too deep in the tree' };
+    seenPageIds.add(pageId);
     const page = yield* readBoltPage(pageId, meta);
     if (page.type !== 'damaged') visitor.onPage?.(page.bytes);
     return page;

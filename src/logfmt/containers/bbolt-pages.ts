@@ -3,7 +3,7 @@
 // B+ tree.
 
 import { getUint32, getUint64, startsWith } from '../../lib/bytes.ts';
-import type { Reading } from '../window.ts';
+import type { ReadSteps } from '../window.ts';
 
 /**
  * The size of a page header: id (uint64), flags (uint16), count (uint16) and overflow (uint32, the number of
@@ -19,7 +19,7 @@ const META_BYTES = 64;
 
 /**
  * The size of an element header. In a leaf: flags, position, key length, value length. In a branch: position, key
- * length, child page ID.
+ * length, child page ID. The position is the offset of the key from the element header.
  */
 const ELEMENT_BYTES = 16;
 
@@ -33,10 +33,10 @@ export interface BoltMeta {
   readonly pageSize: number;
   /** The ID of the root page, which lists all top-level buckets. */
   readonly rootPage: number;
-  readonly transaction: number;
+  readonly transactionId: number;
   /** The number of pages in the file, used or free. */
   readonly pageCount: number;
-  /** Whether both meta pages are intact. Only then is `transaction` certain to be the latest. */
+  /** Whether both meta pages are intact. Only then is `transactionId` certain to be the latest. */
   readonly areBothCopiesIntact: boolean;
 }
 
@@ -53,16 +53,17 @@ export interface BoltItem {
 /** A child of a branch page: its lowest possible key and its page ID. */
 interface BranchChild {
   readonly key: Uint8Array;
-  readonly page: number;
+  readonly pageId: number;
 }
 
+/** A decoded page. `bytes` is its size, including overflow pages. */
 export type BoltPage =
   | { readonly type: 'leaf'; readonly bytes: number; readonly items: readonly BoltItem[] }
   | { readonly type: 'branch'; readonly bytes: number; readonly children: readonly BranchChild[] }
   | {
       readonly type: 'damaged';
       /** The reason, worded like bbolt's own error if there is one. */
-      readonly why?: string;
+      readonly reason?: string;
     };
 
 const DAMAGED = { type: 'damaged' } as const;
@@ -88,26 +89,27 @@ function hasMagic(bytes: Uint8Array): boolean {
 }
 
 /** Reads the current metadata. Returns undefined if both meta pages are damaged. */
-export function* readBoltMeta(): Reading<BoltMeta | undefined> {
+export function* readBoltMeta(): ReadSteps<BoltMeta | undefined> {
   const first = decodeMeta(yield { position: 0, length: PAGE_HEADER_BYTES + META_BYTES });
-  // If the first meta page is damaged, the page size is unknown, so try each possible size.
+  // The second meta page starts at an offset of one page size. If the first is damaged, that size is unknown, so try
+  // each.
   const sizes = first === undefined ? listPowersOfTwo(PAGE_SIZE_MIN, PAGE_SIZE_MAX) : [first.pageSize];
   for (const position of sizes) {
     const second = decodeMeta(yield { position, length: PAGE_HEADER_BYTES + META_BYTES });
     if (second === undefined) continue;
     if (first === undefined) return second;
-    return { ...(second.transaction > first.transaction ? second : first), areBothCopiesIntact: true };
+    return { ...(second.transactionId > first.transactionId ? second : first), areBothCopiesIntact: true };
   }
   return first;
 }
 
-export function* readBoltPage(pageId: number, { pageSize }: BoltMeta): Reading<BoltPage> {
+export function* readBoltPage(pageId: number, { pageSize }: BoltMeta): ReadSteps<BoltPage> {
   const position = pageId * pageSize;
   let bytes = yield { position, length: pageSize };
   if (bytes.length < pageSize) return BEYOND_END_OF_FILE;
   const id = getUint64(bytes, 0);
   if (id !== pageId)
-    return { type: 'damaged', why: `Page expected to be: ${pageId}, but self identifies as ${id}` };
+    return { type: 'damaged', reason: `Page expected to be: ${pageId}, but self identifies as ${id}` };
   const length = pageSize * (1 + getUint32(bytes, 12));
   if (length > OVERFLOW_PAGE_BYTES_MAX) return DAMAGED;
   if (length > pageSize) bytes = yield { position, length };
@@ -120,23 +122,26 @@ export function decodeBoltPage(bytes: Uint8Array, position: number): BoltPage {
   const flags = getUint32(bytes, 8) & 0xffff;
   const count = getUint32(bytes, 8) >>> 16;
   if (PAGE_HEADER_BYTES + count * ELEMENT_BYTES > bytes.length) return DAMAGED;
-  const starts = Array.from({ length: count }, (_, i) => PAGE_HEADER_BYTES + i * ELEMENT_BYTES);
+  const elementOffsets = Array.from({ length: count }, (_, i) => PAGE_HEADER_BYTES + i * ELEMENT_BYTES);
   if (flags === BRANCH_FLAG) {
-    const children = starts.map((at) => {
+    const children = elementOffsets.map((at) => {
       const start = at + getUint32(bytes, at);
-      return { key: bytes.subarray(start, start + getUint32(bytes, at + 4)), page: getUint64(bytes, at + 8) };
+      return {
+        key: bytes.subarray(start, start + getUint32(bytes, at + 4)),
+        pageId: getUint64(bytes, at + 8),
+      };
     });
     return count > 0 ? { type: 'branch', bytes: bytes.length, children } : DAMAGED;
   }
   if (flags !== LEAF_FLAG) return DAMAGED;
   const items: BoltItem[] = [];
-  for (const at of starts) {
-    const start = at + getUint32(bytes, at + 4);
-    const valueStart = start + getUint32(bytes, at + 8);
+  for (const at of elementOffsets) {
+    const keyStart = at + getUint32(bytes, at + 4);
+    const valueStart = keyStart + getUint32(bytes, at + 8);
     const end = valueStart + getUint32(bytes, at + 12);
     if (end > bytes.length) return DAMAGED;
     items.push({
-      key: bytes.subarray(start, valueStart),
+      key: bytes.subarray(keyStart, valueStart),
       value: bytes.subarray(valueStart, end),
       valueOffset: position + valueStart,
       isBucket: (getUint32(bytes, at) & 1) === 1,
@@ -155,7 +160,7 @@ function decodeMeta(bytes: Uint8Array): BoltMeta | undefined {
   return {
     pageSize,
     rootPage: getUint64(meta, 16),
-    transaction: getUint64(meta, 48),
+    transactionId: getUint64(meta, 48),
     pageCount: getUint64(meta, 40),
     areBothCopiesIntact: false,
   };

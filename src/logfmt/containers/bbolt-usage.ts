@@ -1,6 +1,6 @@
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { readAhead } from '../read-ahead.ts';
-import type { Reading } from '../window.ts';
+import type { ReadSteps } from '../window.ts';
 import { decodeBucketRoot, readBucket } from './bbolt-buckets.ts';
 import { type BoltItem, readBoltMeta } from './bbolt-pages.ts';
 
@@ -8,8 +8,8 @@ import { type BoltItem, readBoltMeta } from './bbolt-pages.ts';
 export interface PageUsage {
   readonly used: number;
   readonly free: number;
-  /** Preallocated space after the last page. */
-  readonly unusedEnd: number;
+  /** The space after the last page. */
+  readonly preallocated: number;
   /** False if a page is damaged or the file was written to during the read. */
   readonly isExact: boolean;
 }
@@ -21,13 +21,14 @@ export interface PageUsage {
 export function* readPageUsage(
   fileBytes: number,
   onItems: (bucket: string, items: readonly BoltItem[]) => void,
-): Reading<PageUsage | undefined> {
+): ReadSteps<PageUsage | undefined> {
   const meta = yield* readBoltMeta();
   if (meta === undefined) return undefined;
+  // Start with the two meta pages.
   let used = 2 * meta.pageSize;
   let isExact = true;
   const buckets: BoltItem[] = [];
-  const createVisitor = (onItems: (found: readonly BoltItem[]) => void) => ({
+  const createVisitor = (onItems: (items: readonly BoltItem[]) => void) => ({
     onItems,
     onPage: (pageBytes: number) => {
       used += pageBytes;
@@ -36,8 +37,8 @@ export function* readPageUsage(
       isExact = false;
     },
   });
-  const root = createVisitor((items) => buckets.push(...items.filter(({ isBucket }) => isBucket)));
-  yield* readBucket(meta.rootPage, meta, root);
+  const rootVisitor = createVisitor((items) => buckets.push(...items.filter(({ isBucket }) => isBucket)));
+  yield* readBucket(meta.rootPage, meta, rootVisitor);
   for (const bucket of buckets) {
     const name = decodeUtf8(bucket.key);
     yield* readAhead(
@@ -53,8 +54,8 @@ export function* readPageUsage(
   return {
     used,
     free: Math.max(0, allPagesBytes - used),
-    // A remainder of less than a page is not unused space: a backup stores its hash there.
-    unusedEnd: fileBytes - allPagesBytes < meta.pageSize ? 0 : fileBytes - allPagesBytes,
-    isExact: isExact && metaAfter?.transaction === meta.transaction,
+    // Less than a page after the last page is not preallocated space: an etcd backup stores its hash there.
+    preallocated: fileBytes - allPagesBytes < meta.pageSize ? 0 : fileBytes - allPagesBytes,
+    isExact: isExact && metaAfter?.transactionId === meta.transactionId,
   };
 }

@@ -1,6 +1,6 @@
 /**
- * The number of entries in each lookup table. The table is split into upper and lower halves because JavaScript's
- * bitwise operators work on 32 bits.
+ * The number of entries in the lookup table. Each 64-bit entry is split over `highTable` and `lowTable`, because
+ * JavaScript's bitwise operators work on 32 bits.
  */
 const TABLE_SIZE = 256;
 const highTable = new Uint32Array(TABLE_SIZE);
@@ -18,15 +18,15 @@ export class Crc64 {
   #low = 0xffffffff;
 
   update(bytes: Uint8Array): void {
-    let upper = this.#high;
-    let lower = this.#low;
+    let high = this.#high;
+    let low = this.#low;
     for (let i = 0; i < bytes.length; i++) {
-      const at = (lower ^ (bytes[i] ?? 0)) & 0xff;
-      lower = ((lower >>> 8) | (upper << 24)) ^ (lowTable[at] ?? 0);
-      upper = (upper >>> 8) ^ (highTable[at] ?? 0);
+      const tableIndex = (low ^ (bytes[i] ?? 0)) & 0xff;
+      low = ((low >>> 8) | (high << 24)) ^ (lowTable[tableIndex] ?? 0);
+      high = (high >>> 8) ^ (highTable[tableIndex] ?? 0);
     }
-    this.#high = upper;
-    this.#low = lower;
+    this.#high = high;
+    this.#low = low;
   }
 
   get value(): bigint {

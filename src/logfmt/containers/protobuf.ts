@@ -64,7 +64,8 @@ export class FieldReader {
     const start = this.#offset;
     const rounded = this.readNumber();
     if (rounded <= Number.MAX_SAFE_INTEGER) return BigInt(rounded);
-    // Combining two exact halves is faster than one BigInt operation per byte.
+    // A varint above 2^53 is decoded in two exact parts, split after 5 bytes (35 bits). That is faster than one
+    // BigInt operation per byte.
     const middle = start + 5;
     return BigInt.asUintN(
       64,

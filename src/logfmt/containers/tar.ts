@@ -27,45 +27,47 @@ export class TarReader {
   isDamaged = false;
   /** The number of all-zero blocks seen. Two mark the end of an archive, and some programs write more. */
   emptyBlocks = 0;
-  #header: Uint8Array = EMPTY_BYTES;
+  #partialHeader: Uint8Array = EMPTY_BYTES;
   #name = '';
   #type = '';
-  #bytesLeft = 0;
-  #bytesToSkip = 0;
+  #contentBytesLeft = 0;
+  #paddingBytesLeft = 0;
   #paxRecords = '';
 
   *feed(chunk: Uint8Array): Generator<TarChunk, void> {
     for (let rest = chunk; rest.length > 0 && !this.isDamaged; ) {
-      const wanted = this.#bytesLeft || this.#bytesToSkip || BLOCK_BYTES - this.#header.length;
-      const bytes = rest.subarray(0, wanted);
-      rest = rest.subarray(wanted);
-      if (this.#bytesLeft > 0) {
-        this.#bytesLeft -= bytes.length;
+      const expectedBytes =
+        this.#contentBytesLeft || this.#paddingBytesLeft || BLOCK_BYTES - this.#partialHeader.length;
+      const bytes = rest.subarray(0, expectedBytes);
+      rest = rest.subarray(expectedBytes);
+      if (this.#contentBytesLeft > 0) {
+        this.#contentBytesLeft -= bytes.length;
         if (this.#type === PAX_HEADER_TYPE) this.#paxRecords += decodeUtf8(bytes);
         else yield { name: this.#name, bytes };
-      } else if (this.#bytesToSkip > 0) {
-        this.#bytesToSkip -= bytes.length;
+      } else if (this.#paddingBytesLeft > 0) {
+        this.#paddingBytesLeft -= bytes.length;
       } else {
-        this.#header = concatBytes([this.#header, bytes]);
-        if (this.#header.length === BLOCK_BYTES) this.#parseHeader(this.#header);
+        this.#partialHeader = concatBytes([this.#partialHeader, bytes]);
+        if (this.#partialHeader.length === BLOCK_BYTES) this.#parseHeader(this.#partialHeader);
       }
     }
   }
 
   #parseHeader(header: Uint8Array): void {
-    this.#header = EMPTY_BYTES;
+    this.#partialHeader = EMPTY_BYTES;
     if (header.every((byte) => byte === 0)) {
       this.emptyBlocks++;
       return;
     }
     const readField = ([from, to]: readonly [number, number]) =>
       decodeUtf8(header.subarray(from, to)).split('\0')[0];
-    const size = /(?:^|\n)\d+ size=(\d+)\n/.exec(this.#paxRecords)?.[1];
+    const paxSize = /(?:^|\n)\d+ size=(\d+)\n/.exec(this.#paxRecords)?.[1];
     this.#name = readField(NAME_RANGE) ?? '';
     this.#type = String.fromCharCode(header[TYPE_OFFSET] ?? 0);
     this.#paxRecords = '';
-    this.#bytesLeft = size === undefined ? Number.parseInt(readField(SIZE_RANGE) ?? '', 8) : Number(size);
-    this.isDamaged = readField(MAGIC_RANGE) !== 'ustar' || !(this.#bytesLeft >= 0);
-    this.#bytesToSkip = (BLOCK_BYTES - (this.#bytesLeft % BLOCK_BYTES)) % BLOCK_BYTES;
+    this.#contentBytesLeft =
+      paxSize === undefined ? Number.parseInt(readField(SIZE_RANGE) ?? '', 8) : Number(paxSize);
+    this.isDamaged = readField(MAGIC_RANGE) !== 'ustar' || !(this.#contentBytesLeft >= 0);
+    this.#paddingBytesLeft = (BLOCK_BYTES - (this.#contentBytesLeft % BLOCK_BYTES)) % BLOCK_BYTES;
   }
 }

@@ -93,9 +93,9 @@ export async function writeEntriesFile(
 /** Reads an entries file and checks it against its name. Throws `damaged`, `unsupported`, or a read error. */
 export async function readEntriesFile(file: EntriesFile): Promise<EntryBatch> {
   const { header, frames } = await decompressEntriesFile(file);
-  const { entries, end } = decodeEntries(frames);
+  const { entries, stopReason } = decodeEntries(frames);
   const isComplete =
-    end === 'complete' &&
+    stopReason === 'complete' &&
     entries.at(-1)?.index === file.last &&
     entries.every(({ index }, at) => index === file.first + at);
   if (!isComplete) throw createDamagedFileError(file, 'does not have the entries of its name');
@@ -141,8 +141,10 @@ export function writeAnchor(dir: string, index: number, entries: readonly Entry[
 
 /** Reads the anchor of the snapshot at `index`. Returns no entries if the file is missing or damaged. */
 export async function readAnchor(dir: string, index: number): Promise<readonly Entry[]> {
-  const { entries, end } = decodeEntries(await readFile(getAnchorPath(dir, index)).catch(() => EMPTY_BYTES));
-  return end === 'complete' && entries.at(-1)?.index === index ? entries : [];
+  const { entries, stopReason } = decodeEntries(
+    await readFile(getAnchorPath(dir, index)).catch(() => EMPTY_BYTES),
+  );
+  return stopReason === 'complete' && entries.at(-1)?.index === index ? entries : [];
 }
 
 /** Creates an empty marker file. Its name holds the information, so that no file ever has to change. */

@@ -222,7 +222,7 @@ export class SegmentedLog {
     const removals = this.#removalCount;
     const bytes = await this.#preadSegment(segment, start, length);
     if (removals !== this.#removalCount) return [];
-    const { entries, bytes: goodBytes } = decodeEntries(bytes);
+    const { entries, decodedBytes: goodBytes } = decodeEntries(bytes);
     const isExpected = (entry: Entry, position: number): boolean =>
       entry.index === from + position && entry.term === this.#terms.getTermAt(entry.index);
     if (entries.length === count && entries.every(isExpected)) return entries;

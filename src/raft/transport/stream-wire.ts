@@ -332,8 +332,8 @@ function decodeRequestFrame(
       return message?.type === kind ? { ...message, data } : undefined;
     }
     case 'appendEntries': {
-      const { entries, end } = decodeEntries(data);
-      if (end !== 'complete') return undefined;
+      const { entries, stopReason } = decodeEntries(data);
+      if (stopReason !== 'complete') return undefined;
       cacheFrames(entries, data);
       return decodeAppendHeader(text, sender, entries);
     }

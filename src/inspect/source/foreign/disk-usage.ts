@@ -1,7 +1,7 @@
 import { dirname, join } from 'node:path';
 import { RaftError } from '../../../lib/errors.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
-import type { Reading } from '../../../logfmt/window.ts';
+import type { ReadSteps } from '../../../logfmt/window.ts';
 import type { StateFormat } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
 import type { SpaceReport } from '../log-source.ts';
@@ -54,7 +54,7 @@ async function measureFile(
  * Wraps a reader to report its progress. Some ranges are read twice, so progress can reach 100% before the reader
  * finishes.
  */
-function* withProgress<T>(reading: Reading<T>, totalBytes: number, onProgress: OnProgress): Reading<T> {
+function* withProgress<T>(reading: ReadSteps<T>, totalBytes: number, onProgress: OnProgress): ReadSteps<T> {
   let doneBytes = 0;
   let step = reading.next();
   while (step.done !== true) {

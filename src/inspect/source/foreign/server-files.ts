@@ -2,7 +2,7 @@ import { readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { RaftError } from '../../../lib/errors.ts';
 import { isNotFoundError } from '../../../lib/fs-errors.ts';
-import type { Reading } from '../../../logfmt/window.ts';
+import type { ReadSteps } from '../../../logfmt/window.ts';
 import type { ServerFiles } from '../../systems/log-format.ts';
 import { LogFile } from '../log-file.ts';
 import { createUnreadableLogError } from '../read-error.ts';
@@ -40,7 +40,7 @@ export function createServerFiles(
  */
 export async function runFileReader<T>(
   path: string,
-  createReader: (fileBytes: number) => Reading<T>,
+  createReader: (fileBytes: number) => ReadSteps<T>,
 ): Promise<T | undefined> {
   const file = await LogFile.open(path).catch((error: unknown) => {
     if (error instanceof RaftError && error.code === 'no-such-file') return undefined;

@@ -3,7 +3,7 @@
 
 import { getUint32 } from '../../../lib/bytes.ts';
 import { crc32c } from '../../../logfmt/crc.ts';
-import type { FileWindow, Reading } from '../../../logfmt/window.ts';
+import type { FileWindow, ReadSteps } from '../../../logfmt/window.ts';
 import { decodeRecordHead, RECORD_HEAD_BYTES, type RecordHead } from './wal-record.ts';
 
 const SECTOR_BYTES = 512;
@@ -19,9 +19,9 @@ export interface WalRecord {
 }
 
 /** Reads the record at `offset`, without verifying its checksum. Returns undefined if it is malformed or incomplete. */
-export function* readWalRecord(window: FileWindow, offset: number): Reading<WalRecord | undefined> {
+export function* readWalRecord(window: FileWindow, offset: number): ReadSteps<WalRecord | undefined> {
   yield* window.load(offset, Math.min(RECORD_HEAD_BYTES, window.fileBytes - offset));
-  const head = decodeRecordHead(window.bytes, offset - window.base);
+  const head = decodeRecordHead(window.bytes, offset - window.chunkOffset);
   return head?.hasValidLength === true && (yield* window.load(offset, head.bytes))
     ? getBufferedRecord(window, offset)
     : undefined;
@@ -34,9 +34,9 @@ export function* readWalRecord(window: FileWindow, offset: number): Reading<WalR
 export function getBufferedRecord(window: FileWindow, offset: number): WalRecord | undefined {
   if (!window.contains(offset, RECORD_HEAD_BYTES) && !window.contains(offset, window.fileBytes - offset))
     return undefined;
-  const head = decodeRecordHead(window.bytes, offset - window.base);
+  const head = decodeRecordHead(window.bytes, offset - window.chunkOffset);
   if (head?.hasValidLength !== true || !window.contains(offset, head.bytes)) return undefined;
-  const start = offset - window.base + head.dataOffset;
+  const start = offset - window.chunkOffset + head.dataOffset;
   return { offset, head, data: window.bytes.subarray(start, start + head.dataBytes) };
 }
 
@@ -55,7 +55,7 @@ export function* findNextRecord(
   window: FileWindow,
   { from, dataEnd, previousCrcs }: RecordSearch,
   budget: { bytesLeft: number },
-): Reading<{ readonly offset: number; readonly before: number | undefined } | undefined> {
+): ReadSteps<{ readonly offset: number; readonly before: number | undefined } | undefined> {
   for (let offset = from; offset < dataEnd && budget.bytesLeft > 0; offset += 8) {
     const candidate = yield* readWalRecord(window, offset);
     if (candidate === undefined) continue;
@@ -81,9 +81,9 @@ export function* findNextRecord(
  * Whether the record at `offset` looks like a torn write, by etcd's rule (isTornEntry): it extends past the end of
  * the file, or one of its sectors is all zeros.
  */
-export function* isTornRecord(window: FileWindow, offset: number): Reading<boolean> {
+export function* isTornRecord(window: FileWindow, offset: number): ReadSteps<boolean> {
   if (!(yield* window.load(offset, LENGTH_BYTES))) return true;
-  const at = offset - window.base;
+  const at = offset - window.chunkOffset;
   // Mask out the highest byte, which is PADDING.
   const length = getUint32(window.bytes, at) + (getUint32(window.bytes, at + 4) & 0xffffff) * 2 ** 32;
   // A zero length is preallocated space.
@@ -98,7 +98,9 @@ export function* isTornRecord(window: FileWindow, offset: number): Reading<boole
   return false;
 }
 
-function* isAllZeros(window: FileWindow, from: number, to: number): Reading<boolean> {
+function* isAllZeros(window: FileWindow, from: number, to: number): ReadSteps<boolean> {
   if (!(yield* window.load(from, to - from))) return false;
-  return window.bytes.subarray(from - window.base, to - window.base).every((byte) => byte === 0);
+  return window.bytes
+    .subarray(from - window.chunkOffset, to - window.chunkOffset)
+    .every((byte) => byte === 0);
 }

@@ -1,6 +1,6 @@
 // Reads the WAL, the snapshots and the database of an etcd member as etcd does at startup.
 
-import type { Reading } from '../../../logfmt/window.ts';
+import type { ReadSteps } from '../../../logfmt/window.ts';
 import type { ServerFiles } from '../log-format.ts';
 import { checkEtcdDatabase, type EtcdState } from './replay/database.ts';
 import { decodeSnapshotPosition } from './snap-file.ts';
@@ -82,7 +82,7 @@ async function readWalUntilStable(files: ServerFiles, names: readonly string[]):
     const log = new StartupWalReader();
     for (const name of names) {
       const isLast = name === names.at(-1);
-      await files.read(name, (fileBytes): Reading<void> => log.read({ name, fileBytes, isLast }));
+      await files.read(name, (fileBytes): ReadSteps<void> => log.read({ name, fileBytes, isLast }));
     }
     const isStable = log.stop?.error === undefined || log.stop.offset === previous?.stop?.offset;
     if (isStable || rereads === REREADS_MAX) return log;

@@ -1,13 +1,13 @@
 import type { BoltItem } from '../../../logfmt/containers/bbolt-pages.ts';
 import { readPageUsage } from '../../../logfmt/containers/bbolt-usage.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
-import type { Reading } from '../../../logfmt/window.ts';
+import type { ReadSteps } from '../../../logfmt/window.ts';
 import type { StateSpace } from '../log-format.ts';
 import { decodeUint64BE, isTombstone } from './replay/revisions.ts';
 import { type BinaryKey, toBinaryKey } from './request.ts';
 
 /** Breaks down the space used by a member's database or a backup. Returns undefined if both meta pages are damaged. */
-export function* readEtcdSpace(fileBytes: number): Reading<StateSpace | undefined> {
+export function* readEtcdSpace(fileBytes: number): ReadSteps<StateSpace | undefined> {
   const records = new KeySpaceCounter();
   const usage = yield* readPageUsage(fileBytes, (bucket, items) => {
     if (bucket === 'key') for (const item of items) records.addRecord(item);
@@ -21,7 +21,7 @@ export function* readEtcdSpace(fileBytes: number): Reading<StateSpace | undefine
       { name: 'oldRevisions', bytes: oldBytes, freedBy: `etcdctl compact ${revision}` },
       { name: 'pageOverhead', bytes: Math.max(0, usage.used - currentBytes - oldBytes) },
       { name: 'freePages', bytes: usage.free, freedBy: 'etcdctl defrag' },
-      { name: 'unusedEnd', bytes: usage.unusedEnd },
+      { name: 'unusedEnd', bytes: usage.preallocated },
     ],
   };
 }

@@ -3,7 +3,7 @@ import { SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
 import { FieldReader, ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import { crc32c } from '../../../logfmt/crc.ts';
 import { findDataEnd } from '../../../logfmt/resync.ts';
-import { FileWindow, type Reading } from '../../../logfmt/window.ts';
+import { FileWindow, type ReadSteps } from '../../../logfmt/window.ts';
 import type { ForeignFile } from '../log-format.ts';
 import { ENTRY_CONF_CHANGE, REMOVE_MEMBER } from './describe-entry.ts';
 import { isTornRecord } from './find-record.ts';
@@ -61,7 +61,7 @@ export class StartupWalReader {
   }
 
   /** Reads one WAL file. Call it for each file in order. */
-  *read({ name, fileBytes, isLast }: ForeignFile): Reading<void> {
+  *read({ name, fileBytes, isLast }: ForeignFile): ReadSteps<void> {
     const window = new FileWindow(fileBytes, SCAN_CHUNK_BYTES);
     let offset = 0;
     while (this.stop === undefined) {
@@ -79,17 +79,17 @@ export class StartupWalReader {
    * Returns the next record, `end`, or the error of etcd's decoder. etcd repairs an `unexpected EOF` in the last
    * file.
    */
-  *#decode(window: FileWindow, offset: number, isLast: boolean): Reading<DecodedRecord | string> {
+  *#decode(window: FileWindow, offset: number, isLast: boolean): ReadSteps<DecodedRecord | string> {
     if (offset === window.fileBytes) return 'end';
     if (!(yield* window.load(offset, LENGTH_BYTES))) return 'unexpected EOF';
-    const low = getUint32(window.bytes, offset - window.base);
-    const high = getUint32(window.bytes, offset - window.base + 4);
+    const low = getUint32(window.bytes, offset - window.chunkOffset);
+    const high = getUint32(window.bytes, offset - window.chunkOffset + 4);
     if (low === 0 && high === 0) return 'end';
     const length = (high & 0xff_ffff) * 2 ** 32 + low;
     const padding = high >= 2 ** 31 ? (high >>> 24) & 7 : 0;
     const end = offset + LENGTH_BYTES + length + padding;
     if (end > window.fileBytes || !(yield* window.load(offset, end - offset))) return 'unexpected EOF';
-    const start = offset - window.base + LENGTH_BYTES;
+    const start = offset - window.chunkOffset + LENGTH_BYTES;
     const reader = new FieldReader(window.bytes, start, start + length);
     let type = 0;
     let crc = 0;

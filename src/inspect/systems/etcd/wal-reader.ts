@@ -4,7 +4,7 @@ import { crc32c } from '../../../logfmt/crc.ts';
 import type { Problem } from '../../../logfmt/damage.ts';
 import type { Position } from '../../../logfmt/frame.ts';
 import { findDataEnd } from '../../../logfmt/resync.ts';
-import { FileWindow, type Reading } from '../../../logfmt/window.ts';
+import { FileWindow, type ReadSteps } from '../../../logfmt/window.ts';
 import type { ForeignFact, ForeignFile, ForeignReader, ForeignVisitor } from '../log-format.ts';
 import { formatEtcdId } from './describe-entry.ts';
 import { decodeWalEntry } from './entry.ts';
@@ -85,7 +85,7 @@ export class WalReader implements ForeignReader {
     ];
   }
 
-  *read(file: ForeignFile): Reading<void> {
+  *read(file: ForeignFile): ReadSteps<void> {
     // The checksum chain of a log starts at 0.
     if (this.#progress === INITIAL_PROGRESS && FIRST_FILE_PATTERN.test(file.name))
       this.#progress = { ...INITIAL_PROGRESS, crc: 0 };
@@ -99,7 +99,7 @@ export class WalReader implements ForeignReader {
     } else if (file.isLast) this.#checkCommitted(offset);
   }
 
-  *#readRecords(file: ForeignFile, startOffset: number): Reading<void> {
+  *#readRecords(file: ForeignFile, startOffset: number): ReadSteps<void> {
     let window = new FileWindow(file.fileBytes, SCAN_CHUNK_BYTES);
     // Limit the work on files crafted to look like many long records.
     const budget = { bytesLeft: 16 * file.fileBytes + 64 * SCAN_CHUNK_BYTES };

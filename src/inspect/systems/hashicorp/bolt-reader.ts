@@ -9,7 +9,7 @@ import {
 } from '../../../logfmt/containers/bbolt-pages.ts';
 import { decodeMsgpack, isMsgpackMap } from '../../../logfmt/containers/msgpack.ts';
 import type { Position } from '../../../logfmt/frame.ts';
-import type { Reading } from '../../../logfmt/window.ts';
+import type { ReadSteps } from '../../../logfmt/window.ts';
 import type { ForeignFact, ForeignFile, ForeignReader, ForeignVisitor } from '../log-format.ts';
 import { EntryDecoder } from './entry-decoder.ts';
 import { decodeGoTimeMs, decodeMsgpackTimeMs, listStableStoreFacts, type RaftLog } from './raft-log.ts';
@@ -26,7 +26,7 @@ interface TreeWalk {
   /** The key at which the walk starts. Smaller keys are skipped. */
   readonly from: Uint8Array;
   /** Handles the items of a leaf. Returns false if they no longer belong to this transaction. */
-  readonly onLeaf: (items: readonly BoltItem[]) => Reading<boolean> | boolean;
+  readonly onLeaf: (items: readonly BoltItem[]) => ReadSteps<boolean> | boolean;
 }
 
 /**
@@ -58,7 +58,7 @@ export class BoltReader implements ForeignReader {
     return [...this.#entries.facts, ...listStableStoreFacts(this.#conf, decodeUint64BE)];
   }
 
-  *read({ fileBytes }: ForeignFile): Reading<void> {
+  *read({ fileBytes }: ForeignFile): ReadSteps<void> {
     this.#fileBytes = fileBytes;
     let meta: BoltMeta | undefined;
     for (let rereads = 0; rereads < REREADS_MAX; rereads++) {
@@ -80,14 +80,14 @@ export class BoltReader implements ForeignReader {
     });
   }
 
-  *#checkMeta(): Reading<void> {
+  *#checkMeta(): ReadSteps<void> {
     if ((yield* readBoltMeta())?.areBothCopiesIntact !== false) return;
     const detail = 'one of the two copies of the metadata is damaged, so the last entries may be missing';
     this.#visitor.onProblem({ kind: 'damaged-page', offset: 0, length: 0, detail, fatal: false });
   }
 
   /** Reads the buckets `conf` and `logs`. Returns false if a later transaction has superseded this one. */
-  *#readBuckets(meta: BoltMeta): Reading<boolean> {
+  *#readBuckets(meta: BoltMeta): ReadSteps<boolean> {
     // Pages with overflow are read twice, the first time to learn their length.
     this.#bytesLeft = 2 * this.#fileBytes + meta.pageSize;
     const buckets: BoltItem[] = [];
@@ -120,7 +120,7 @@ export class BoltReader implements ForeignReader {
   }
 
   /** Walks a page tree in key order. Returns false if a later transaction has superseded this one. */
-  *#walkTree(root: BucketRoot, walk: TreeWalk, depth = 0): Reading<boolean> {
+  *#walkTree(root: BucketRoot, walk: TreeWalk, depth = 0): ReadSteps<boolean> {
     const page = typeof root === 'number' ? yield* this.#readPage(root, walk.meta, depth) : root;
     switch (page.type) {
       case 'leaf': {
@@ -131,7 +131,7 @@ export class BoltReader implements ForeignReader {
         for (const [i, child] of page.children.entries()) {
           const next = page.children[i + 1];
           const isBefore = next !== undefined && compareBytes(next.key, walk.from) <= 0;
-          if (!isBefore && !(yield* this.#walkTree(child.page, walk, depth + 1))) return false;
+          if (!isBefore && !(yield* this.#walkTree(child.pageId, walk, depth + 1))) return false;
         }
         return true;
       case 'damaged':
@@ -141,7 +141,7 @@ export class BoltReader implements ForeignReader {
     }
   }
 
-  *#readPage(pageId: number, meta: BoltMeta, depth: number): Reading<BoltPage> {
+  *#readPage(pageId: number, meta: BoltMeta, depth: number): ReadSteps<BoltPage> {
     const reading = readBoltPage(pageId, meta);
     let step = reading.next();
     while (step.done !== true) {
@@ -152,7 +152,7 @@ export class BoltReader implements ForeignReader {
     return step.value;
   }
 
-  *#acceptEntries(items: readonly BoltItem[], meta: BoltMeta): Reading<boolean> {
+  *#acceptEntries(items: readonly BoltItem[], meta: BoltMeta): ReadSteps<boolean> {
     for (const { key, value, valueOffset } of items) {
       const index = decodeUint64BE(key);
       const entry = decodeBoltEntry(value);
@@ -199,8 +199,8 @@ export class BoltReader implements ForeignReader {
 }
 
 /** Whether no later transaction has been committed. */
-function* isLatestTransaction({ transaction }: BoltMeta): Reading<boolean> {
-  return (yield* readBoltMeta())?.transaction === transaction;
+function* isLatestTransaction({ transactionId }: BoltMeta): ReadSteps<boolean> {
+  return (yield* readBoltMeta())?.transactionId === transactionId;
 }
 
 function findBucketRoot(buckets: readonly BoltItem[], name: string): BucketRoot | undefined {

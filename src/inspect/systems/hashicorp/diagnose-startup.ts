@@ -1,6 +1,6 @@
 import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
-import type { Reading } from '../../../logfmt/window.ts';
+import type { ReadSteps } from '../../../logfmt/window.ts';
 import { type CheckedLog, findFact, type ServerFiles, type StartupDiagnosis } from '../log-format.ts';
 import { type ServerDetails, suggestServerReplacement } from './advice.ts';
 import type { Program } from './command-summary.ts';
@@ -181,6 +181,6 @@ export function findQuotedDataDirectory({ directory }: ServerFiles): string | un
     : undefined;
 }
 
-function* readText(fileBytes: number): Reading<string | undefined> {
+function* readText(fileBytes: number): ReadSteps<string | undefined> {
   return tryDecodeUtf8(yield { position: 0, length: fileBytes });
 }

@@ -1,5 +1,5 @@
 import { SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
-import type { Reading } from '../../../logfmt/window.ts';
+import type { ReadSteps } from '../../../logfmt/window.ts';
 import type { ForeignReplay, SavedStateSource } from '../foreign-replay.ts';
 import type { ServerFiles } from '../log-format.ts';
 import { SnapshotLoader } from './snapshot-loader.ts';
@@ -29,7 +29,7 @@ export async function listSavedStates(
   ];
 }
 
-function* readSnapshotRows(isWanted: (key: string) => boolean): Reading<ForeignReplay | undefined> {
+function* readSnapshotRows(isWanted: (key: string) => boolean): ReadSteps<ForeignReplay | undefined> {
   const rows = new SnapshotLoader(isWanted);
   for (let position = 0; ; ) {
     const chunk = yield { position, length: SCAN_CHUNK_BYTES };

@@ -5,7 +5,7 @@ import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
 import { Crc64 } from '../../../logfmt/containers/crc64.ts';
 import type { Position } from '../../../logfmt/frame.ts';
-import type { Reading } from '../../../logfmt/window.ts';
+import type { ReadSteps } from '../../../logfmt/window.ts';
 import type { ServerFiles, StateReport } from '../log-format.ts';
 import { formatServerList } from './entry-decoder.ts';
 
@@ -105,7 +105,7 @@ export async function findSnapshotProblem(
   return state.crc === crc ? undefined : 'the checksum of its state.bin does not match';
 }
 
-function* readSnapshotMeta(fileBytes: number): Reading<SnapshotMeta | undefined> {
+function* readSnapshotMeta(fileBytes: number): ReadSteps<SnapshotMeta | undefined> {
   const text = tryDecodeUtf8(yield { position: 0, length: fileBytes });
   try {
     const {
@@ -127,7 +127,7 @@ function* readSnapshotMeta(fileBytes: number): Reading<SnapshotMeta | undefined>
   }
 }
 
-function* computeStateChecksum(): Reading<Pick<SnapshotMeta, 'bytes' | 'crc'>> {
+function* computeStateChecksum(): ReadSteps<Pick<SnapshotMeta, 'bytes' | 'crc'>> {
   const sum = new Crc64();
   let bytes = 0;
   for (;;) {

@@ -6,7 +6,7 @@ import { type BoltItem, type BoltMeta, readBoltMeta } from '../../../../logfmt/c
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import { padLikeMmap, readAhead } from '../../../../logfmt/read-ahead.ts';
 import { readSha256 } from '../../../../logfmt/sha256.ts';
-import type { Reading } from '../../../../logfmt/window.ts';
+import type { ReadSteps } from '../../../../logfmt/window.ts';
 import type { ForeignMember } from '../../foreign-entry.ts';
 import type { StateReport } from '../../log-format.ts';
 import { parseMemberAttributes } from '../describe-entry.ts';
@@ -52,7 +52,7 @@ interface DatabaseContents {
 }
 
 /** Runs the checks that etcd makes when it opens its database, and verifies the hash of a backup. */
-export function* checkEtcdDatabase(fileBytes: number): Reading<EtcdState> {
+export function* checkEtcdDatabase(fileBytes: number): ReadSteps<EtcdState> {
   const isBackup = fileBytes % SECTOR_BYTES === SHA256_BYTES;
   const databaseBytes = fileBytes - (isBackup ? SHA256_BYTES : 0);
   let contents = yield* readAhead(padLikeMmap(readContents()));
@@ -103,14 +103,14 @@ function createFact(name: string, value: number | string) {
   return { name, value: String(value) };
 }
 
-function* readContents(): Reading<DatabaseContents> {
+function* readContents(): ReadSteps<DatabaseContents> {
   const problems: string[] = [];
   const onDamage = (page: number, why: string) => {
     problems.push(`page ${page} is damaged: ${why}`);
   };
   const found = yield* readBuckets(onDamage);
   const seen = new Set<number>();
-  function* checkBucket(name: string, checkItem: (item: BoltItem) => string | undefined): Reading<void> {
+  function* checkBucket(name: string, checkItem: (item: BoltItem) => string | undefined): ReadSteps<void> {
     const root: BucketRoot | undefined = found?.buckets.get(name);
     if (found === undefined || root === undefined) return;
     const onItems = (all: readonly BoltItem[]) => {
@@ -147,11 +147,11 @@ function* readContents(): Reading<DatabaseContents> {
  * Whether etcd committed a transaction since `meta` was read. etcd reuses freed pages, so the pages read may belong
  * to different transactions.
  */
-function* wasModifiedDuringRead({ meta }: DatabaseContents): Reading<boolean> {
-  return (yield* readBoltMeta())?.transaction !== meta?.transaction;
+function* wasModifiedDuringRead({ meta }: DatabaseContents): ReadSteps<boolean> {
+  return (yield* readBoltMeta())?.transactionId !== meta?.transactionId;
 }
 
-function* hasValidHash(databaseBytes: number): Reading<boolean> {
+function* hasValidHash(databaseBytes: number): ReadSteps<boolean> {
   const hash = yield* readSha256(databaseBytes);
   return areBytesEqual(hash, yield { position: databaseBytes, length: SHA256_BYTES });
 }

@@ -3,7 +3,7 @@ import { readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buc
 import { type BoltItem, readBoltMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
 import { FieldReader, ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import { readAhead } from '../../../../logfmt/read-ahead.ts';
-import type { Reading } from '../../../../logfmt/window.ts';
+import type { ReadSteps } from '../../../../logfmt/window.ts';
 import type { SavedReplay } from '../../foreign-replay.ts';
 import { type BinaryKey, NO_KEY, toBinaryKey } from '../request.ts';
 import { EtcdEffects } from './effects.ts';
@@ -19,17 +19,17 @@ const REREADS_MAX = 5;
  * Loads the keys from etcd's database or a backup of it, as the starting point for replaying the log. Returns
  * undefined if a page is damaged or etcd keeps writing to the file.
  */
-export function* readSavedKeys(isWanted: (key: string) => boolean): Reading<SavedReplay | undefined> {
+export function* readSavedKeys(isWanted: (key: string) => boolean): ReadSteps<SavedReplay | undefined> {
   for (let rereads = 0; rereads <= REREADS_MAX; rereads++) {
     const before = yield* readBoltMeta();
     const saved = yield* readAhead(readDatabase((key) => isWanted(decodeUtf8(Buffer.from(key, 'latin1')))));
     const after = yield* readBoltMeta();
-    if (before?.transaction === after?.transaction) return saved;
+    if (before?.transactionId === after?.transactionId) return saved;
   }
   return undefined;
 }
 
-function* readDatabase(isWanted: (key: BinaryKey) => boolean): Reading<SavedReplay | undefined> {
+function* readDatabase(isWanted: (key: BinaryKey) => boolean): ReadSteps<SavedReplay | undefined> {
   let isDamaged = false;
   const onDamage = () => {
     isDamaged = true;

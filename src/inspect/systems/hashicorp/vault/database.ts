@@ -7,7 +7,7 @@ import { type BoltItem, readBoltMeta } from '../../../../logfmt/containers/bbolt
 import { readPageUsage } from '../../../../logfmt/containers/bbolt-usage.ts';
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import { readAhead } from '../../../../logfmt/read-ahead.ts';
-import type { Reading } from '../../../../logfmt/window.ts';
+import type { ReadSteps } from '../../../../logfmt/window.ts';
 import type { SavedReplay } from '../../foreign-replay.ts';
 import {
   findFact,
@@ -112,23 +112,23 @@ export async function readVaultState(dataDirectory: string, files: ServerFiles):
  * Loads the keys in `vault.db`, as the starting point for a replay. Returns undefined if the file is damaged or Vault
  * keeps writing to it.
  */
-export function* readVaultKeys(isWanted: (key: string) => boolean): Reading<SavedReplay | undefined> {
+export function* readVaultKeys(isWanted: (key: string) => boolean): ReadSteps<SavedReplay | undefined> {
   for (let rereads = 0; rereads <= REREADS_MAX; rereads++) {
     const replay = new KeyReplay({ isWhole: true, isWanted });
     const state = yield* readAhead(
       readDatabase(({ key, value }) => replay.restore(decodeUtf8(key), value, 0n)),
     );
-    const wasModifiedDuringRead = (yield* readBoltMeta())?.transaction !== state.transaction;
+    const wasModifiedDuringRead = (yield* readBoltMeta())?.transactionId !== state.transaction;
     if (!wasModifiedDuringRead)
       return state.ok ? { replay, index: state.index, term: state.term } : undefined;
   }
   return undefined;
 }
 
-function* checkVaultDatabase(): Reading<VaultState> {
+function* checkVaultDatabase(): ReadSteps<VaultState> {
   for (let rereads = 0; ; rereads++) {
     const state = yield* readDatabase();
-    const wasModifiedDuringRead = !state.ok && (yield* readBoltMeta())?.transaction !== state.transaction;
+    const wasModifiedDuringRead = !state.ok && (yield* readBoltMeta())?.transactionId !== state.transaction;
     if (!wasModifiedDuringRead) return state;
     // A running Vault reuses freed pages, which can make them look damaged.
     if (rereads === REREADS_MAX) return { ...state, ok: true, problems: [] };
@@ -137,7 +137,7 @@ function* checkVaultDatabase(): Reading<VaultState> {
 
 function* readDatabase(
   onItem?: (item: BoltItem) => void,
-): Reading<VaultState & { readonly transaction: number | undefined }> {
+): ReadSteps<VaultState & { readonly transaction: number | undefined }> {
   const problems: string[] = [];
   const onDamage = (page: number) => {
     problems.push(`page ${page} is damaged`);
@@ -174,7 +174,7 @@ function* readDatabase(
     index,
     term,
     servers: formatServerList(servers),
-    transaction: found?.meta.transaction,
+    transaction: found?.meta.transactionId,
   };
 }
 
@@ -182,7 +182,7 @@ function* readDatabase(
  * Breaks down the space used by `vault.db`. The file has no old versions of keys, because the secrets engines store
  * those as separate keys.
  */
-function* readVaultSpace(fileBytes: number): Reading<StateSpace | undefined> {
+function* readVaultSpace(fileBytes: number): ReadSteps<StateSpace | undefined> {
   let keyBytes = 0;
   const usage = yield* readPageUsage(fileBytes, (_, items) => {
     for (const { key, value } of items) keyBytes += key.length + value.length;
@@ -198,7 +198,7 @@ function* readVaultSpace(fileBytes: number): Reading<StateSpace | undefined> {
         bytes: usage.free,
         freedBy: 'bbolt compact -o compacted.db vault.db   # while Vault is stopped',
       },
-      { name: 'unusedEnd', bytes: usage.unusedEnd },
+      { name: 'unusedEnd', bytes: usage.preallocated },
     ],
   };
 }

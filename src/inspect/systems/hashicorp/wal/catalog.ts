@@ -3,7 +3,7 @@
 import { decodeUtf8, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buckets.ts';
 import { type BoltItem, readBoltMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
-import type { Reading } from '../../../../logfmt/window.ts';
+import type { ReadSteps } from '../../../../logfmt/window.ts';
 import type { ServerFiles } from '../../log-format.ts';
 import { formatWalSegmentName } from './segment.ts';
 
@@ -34,7 +34,7 @@ export interface WalCatalog {
  * Reads `wal-meta.db`, a bbolt file. The bucket `wal-meta` contains the segment list as JSON, and `stable` the term
  * and the vote. Returns undefined if the file is damaged.
  */
-export function* readWalCatalog(): Reading<WalCatalog | undefined> {
+export function* readWalCatalog(): ReadSteps<WalCatalog | undefined> {
   for (let rereads = 0; rereads < REREADS_MAX; rereads++) {
     let isDamaged = false;
     const onDamage = () => {
@@ -49,7 +49,7 @@ export function* readWalCatalog(): Reading<WalCatalog | undefined> {
       const root = buckets.get(name);
       if (root !== undefined) yield* readBucket(root, meta, visitor);
     }
-    if ((yield* readBoltMeta())?.transaction !== meta.transaction) continue;
+    if ((yield* readBoltMeta())?.transactionId !== meta.transactionId) continue;
     const values = new Map(items.map(({ key, value }) => [decodeUtf8(key), value]));
     const segments = parseSegmentList(values.get('m'));
     return isDamaged || !buckets.has('wal-meta') || segments === undefined

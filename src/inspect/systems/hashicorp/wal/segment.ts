@@ -1,6 +1,6 @@
 import { getUint32, startsWith } from '../../../../lib/bytes.ts';
 import { crc32c } from '../../../../logfmt/crc.ts';
-import type { FileWindow, Reading } from '../../../../logfmt/window.ts';
+import type { FileWindow, ReadSteps } from '../../../../logfmt/window.ts';
 
 /**
  * The layout of a raft-wal segment (https://github.com/hashicorp/raft-wal), which is little-endian.
@@ -54,7 +54,7 @@ export function* readWalBatch(
   window: FileWindow,
   start: number,
   budget: { bytesLeft: number },
-): Reading<WalBatch | undefined> {
+): ReadSteps<WalBatch | undefined> {
   const entries: WalFrame[] = [];
   let offset = start;
   let crc = 0;
@@ -64,7 +64,7 @@ export function* readWalBatch(
     offset = SEGMENT_HEADER_BYTES;
   }
   while (budget.bytesLeft > 0 && (yield* window.load(offset, FRAME_HEADER_BYTES))) {
-    const at = offset - window.base;
+    const at = offset - window.chunkOffset;
     const type = getUint32(window.bytes, at);
     const value = getUint32(window.bytes, at + 4);
     if (type === COMMIT_FRAME)
@@ -73,7 +73,7 @@ export function* readWalBatch(
     const isFrame = (type === ENTRY_FRAME || type === INDEX_FRAME) && bytes <= FRAME_BYTES_MAX;
     if (!isFrame || !(yield* window.load(offset, bytes))) return undefined;
     budget.bytesLeft -= bytes;
-    const frame = window.bytes.subarray(offset - window.base, offset - window.base + bytes);
+    const frame = window.bytes.subarray(offset - window.chunkOffset, offset - window.chunkOffset + bytes);
     crc = crc32c(frame, crc);
     if (type === ENTRY_FRAME) entries.push({ offset, frameBytes: bytes, data: getFrameData(frame) });
     offset += bytes;

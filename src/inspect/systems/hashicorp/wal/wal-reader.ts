@@ -2,7 +2,7 @@ import { SCAN_CHUNK_BYTES } from '../../../../lib/limits.ts';
 import type { Problem } from '../../../../logfmt/damage.ts';
 import type { Position } from '../../../../logfmt/frame.ts';
 import { findDataEnd } from '../../../../logfmt/resync.ts';
-import { FileWindow, type Reading } from '../../../../logfmt/window.ts';
+import { FileWindow, type ReadSteps } from '../../../../logfmt/window.ts';
 import type {
   ForeignFact,
   ForeignFile,
@@ -49,11 +49,11 @@ export class RaftWalReader implements ForeignReader {
     ];
   }
 
-  *#readCatalog(): Reading<void> {
+  *#readCatalog(): ReadSteps<void> {
     this.#catalog = yield* readWalCatalog();
   }
 
-  *read(file: ForeignFile): Reading<void> {
+  *read(file: ForeignFile): ReadSteps<void> {
     const id = parseWalSegmentName(file.name)?.id;
     // A segment that the catalog does not list is left over from a crash. The server deletes it on startup.
     if (id !== undefined && this.#catalog?.segments.some((segment) => BigInt(segment.id) === id) === false)
@@ -149,7 +149,7 @@ interface BatchSearch {
 function* findNextBatch(
   window: FileWindow,
   { from, dataEnd, budget }: BatchSearch,
-): Reading<number | undefined> {
+): ReadSteps<number | undefined> {
   for (let offset = from; offset < dataEnd && budget.bytesLeft > 0; offset += FRAME_ALIGNMENT_BYTES) {
     budget.bytesLeft -= FRAME_ALIGNMENT_BYTES;
     const batch = yield* readWalBatch(window, offset, budget);
