@@ -75,7 +75,7 @@ export async function openDataDirectory(
     : (options.clusterId ?? (isNew ? deriveIdIfMembersKnown(members) : undefined));
   const { identity, ...opened } = await openStorage(disk, {
     directory,
-    identity: { id, name, incarnation: randomUUID(), joins, clusterId, peers },
+    identity: { id, name, incarnation: randomUUID(), isJoining: joins, clusterId, peers },
     blankDirectory,
     lock,
   });

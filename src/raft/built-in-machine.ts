@@ -21,13 +21,13 @@ import type { ServiceStats } from './stats.ts';
 export const ATTACH = Symbol('attach');
 
 /**
- * A state machine that ships with this package. Its commands can change between releases, so it is aware of the
- * cluster's feature level.
+ * A state machine that ships with this package. Its commands can change between releases, so it follows the cluster's
+ * feature level: a number in the log that selects the same rules on all nodes.
  */
 export interface BuiltInMachine extends StateMachine {
   /**
-   * Applies a command by the rules of a feature level (see `LEVEL_MAX`), which is -1 for data format 1. The rules of
-   * a level never change. `timeMs` is the timestamp of the command's entry.
+   * Applies a command by the rules of a feature level (see `LEVEL_MAX`). The level is -1 for entries of the first
+   * release (data format 1). The rules of a level never change. `timeMs` is the timestamp of the command's entry.
    */
   apply(index: LogIndex, command: Uint8Array, level?: number, timeMs?: number): Uint8Array;
   /**
@@ -59,8 +59,8 @@ export interface MachineHost {
   /** Returns an index that covers everything that was committed before the call. */
   readIndex(options: RequestOptions): Promise<LogIndex>;
   /**
-   * Runs a linearizable query. The leader awaits `onConfirmed` after a majority has confirmed it, and before it queries the
-   * machine. `term` is the term in which the query arrived.
+   * Runs a linearizable query. The leader awaits `onConfirmed` after a majority has confirmed its leadership, and
+   * before it queries the machine. `term` is the term in which the query arrived.
    */
   read(
     query: Uint8Array,
@@ -68,8 +68,8 @@ export interface MachineHost {
     onConfirmed?: (term: Term) => Promise<void>,
   ): Promise<Uint8Array>;
   /**
-   * Appends a command of the leader itself, in this term or not at all, and resolves when it is applied. The command is never
-   * forwarded, and may use reserved space.
+   * Appends a command of the leader itself, in this term or not at all, and resolves when it is applied. The command
+   * is never forwarded, and may use the disk space that is held in reserve.
    */
   propose(command: Uint8Array): Promise<CommandResult>;
   /** Throws `unsupported` if the cluster does not have the level that the command needs. */
@@ -92,9 +92,12 @@ export interface MachineService {
   maintain(): Promise<void>;
   /** See `RaftService.query`. */
   query(query: Uint8Array, consistency: Consistency, options: QueryOptions): Promise<Uint8Array>;
-  /** Whether `screen` must check this command of a client without the role admin. It is on the write path. */
+  /** Whether this command must go through `screen` if its client lacks the `admin` role. It is on the write path. */
   needsScreening(command: Uint8Array): boolean;
-  /** Returns the command to append for a client without the role admin. Errors: `not-permitted`, and those of a read. */
+  /**
+   * Authorizes the command of a client that lacks the `admin` role, and returns the command to append. Errors:
+   * `not-permitted`, and those of a read.
+   */
   screen(command: Uint8Array, options: RequestOptions): Promise<Uint8Array>;
   /** See `RaftService.reserveStop`. */
   reserveStop(request: ReservationRequest, options: RequestOptions): Promise<ReservationResult>;

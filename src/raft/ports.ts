@@ -35,13 +35,13 @@ export interface LogStore {
    */
   saveCommitHint(index: LogIndex): Promise<void>;
   /**
-   * Rewrites existing data unchanged, to test whether the disk accepts writes. Stores written for earlier releases
-   * lack this method.
+   * Rewrites existing data unchanged, to test whether the disk accepts writes. Optional, because implementations for
+   * earlier releases lack it.
    */
   writeAgain?(): Promise<void>;
   /**
-   * Whether the log files are still at the paths where the next start will look for them. Stores written for earlier
-   * releases lack this method.
+   * Whether the log files are still at the paths where the next start will look for them. Optional, because
+   * implementations for earlier releases lack it.
    */
   isFindable?(): Promise<boolean>;
   /**
@@ -125,8 +125,8 @@ export interface PeerMemory {
   /** Writes changes to disk. */
   save(): void;
   /**
-   * Drops all records except those of `peers` and the most recent other ones. Former members matter because a removed
-   * node that is restored from a copy still acts as a member.
+   * Drops all records except those of `peers` and the most recent other ones. Records of former members are useful,
+   * because a removed node that is restored from a copy still acts as a member.
    */
   retain(peers: ReadonlySet<NodeId>): void;
 }
@@ -172,8 +172,12 @@ export interface Hello extends LocalIdentity {
   readonly format: number;
   /** The name of the built-in state machine; null for a custom one. */
   readonly machine: string | null;
+  /** How many times the node has started with this data directory. */
   readonly startCount: number;
-  /** A random id of this process start. It distinguishes two processes that run on copies of the same data. */
+  /**
+   * The run id: a random id of this process start. It distinguishes two processes that run on copies of the same
+   * data.
+   */
   readonly run: string;
   /** The base URL at which the sender's identity can be queried; null for an in-process node. */
   readonly url: string | null;
@@ -184,8 +188,8 @@ export interface Hello extends LocalIdentity {
   /** The sender's most recent state hashes, in log order. */
   readonly stateHashes: readonly StateHash[];
   /**
-   * The highest feature level that the sender supports (see `LEVEL_MAX`). Version 0.1.0 omits it and supports level
-   * 0.
+   * The highest cluster feature level (version of the replicated rules) that the sender supports: see `LEVEL_MAX`.
+   * Release 0.1.0 omits it and supports level 0.
    */
   readonly levelMax?: number;
   /** The display name of the node. */
@@ -204,8 +208,8 @@ export interface Hello extends LocalIdentity {
    */
   readonly atStart?: Pick<Hello, 'term' | 'lastIndex'>;
   /**
-   * The sender's verdict on the receiver's data. Sent only to a receiver that is unproven or has lost data: that node
-   * may not know the sender, and so may never query it.
+   * The sender's verdict on the receiver's data. Sent only to a receiver that has reported `isUnproven` or has lost
+   * data: that node may not know the sender, and so may never query it.
    */
   readonly comparison?: Comparison;
   /** A summary of the sender's cluster. Sent only to nodes of another cluster. */
@@ -213,14 +217,14 @@ export interface Hello extends LocalIdentity {
 }
 
 /**
- * A node's verdict on whether a peer process (`run`) has lost data, and the voters in the judging node's
- * configuration.
+ * A node's verdict on whether a peer has lost data. `run` is the run id of the peer's process, and `voters` are those
+ * in the judging node's configuration.
  */
 export interface Comparison {
   readonly run: string;
   readonly finding: Finding;
   readonly voters: VoterGroups;
-  /** The sender's commit index at the time of the finding. Version 0.2.0 omits it. */
+  /** The sender's commit index at the time of the verdict. Optional, because nodes that run release 0.2.0 omit it. */
   readonly asOf?: LogIndex;
 }
 
@@ -276,6 +280,7 @@ export interface NetworkNode {
   isQuorum(includes: (id: NodeId) => boolean): boolean;
   voters(): VoterGroups;
   readonly memory: PeerMemory;
+  /** Returns the current state of this node's data, for its `Hello`. */
   progress(): NodeProgress;
 }
 
@@ -301,8 +306,8 @@ export interface Transport {
   /** Reports which members this node can reach. Absent if the transport does not track that. */
   links?(): readonly LinkStats[];
   /**
-   * Looks up whether a non-member has reported that it knows this node with a different data directory. Returns the
-   * basis of that finding, or undefined.
+   * Looks up whether `node`, a non-member, has reported that it knows the local node with a different data directory.
+   * Returns its voters and commit index at that time, or undefined.
    */
   findDispute?(node: Pick<Member, 'id' | 'incarnation'>): FindingBasis | undefined;
   /** Stops the transport. Resolves when no message is in flight. */

@@ -16,8 +16,8 @@ const START_TIME_FIELD_AFTER_NAME = 19;
 export function createSystemProcessTable(): ProcessTable {
   const bootId = tryReadText('/proc/sys/kernel/random/boot_id');
   if (bootId !== undefined) return createProcfsProcessTable(bootId.trim());
-  const table = createPsProcessTable();
-  return table.find(process.pid) === undefined ? createSignalProcessTable() : table;
+  const psTable = createPsProcessTable();
+  return psTable.find(process.pid) === undefined ? createSignalProcessTable() : psTable;
 }
 
 export function readProcessUsage(): ProcessUsage {
@@ -47,7 +47,7 @@ function createProcfsProcessTable(bootId: string): ProcessTable {
     const startTime = fields[START_TIME_FIELD_AFTER_NAME];
     return startTime === undefined || hasExited(state) ? undefined : { pid, startTime, bootId };
   };
-  return { self: () => findOwnProcess(find), find };
+  return { self: () => findSelfProcess(find), find };
 }
 
 /** Creates a process table that runs `ps`. Start times are text, with a resolution of one second. */
@@ -59,7 +59,7 @@ export function createPsProcessTable(): ProcessTable {
     const startTime = match?.[2];
     return startTime === undefined || hasExited(match?.[1]) ? undefined : { pid, startTime, bootId };
   };
-  return { self: () => findOwnProcess(find), find };
+  return { self: () => findSelfProcess(find), find };
 }
 
 /**
@@ -75,7 +75,7 @@ export function createSignalProcessTable(): ProcessTable {
     }
     return { pid, startTime: 'unknown', bootId: 'unknown' };
   };
-  return { self: () => findOwnProcess(find), find };
+  return { self: () => findSelfProcess(find), find };
 }
 
 /**
@@ -86,7 +86,7 @@ function hasExited(state: string | undefined): boolean {
   return state === undefined || state.startsWith('Z') || state.startsWith('X');
 }
 
-function findOwnProcess(find: (pid: number) => ProcessIdentity | undefined): ProcessIdentity {
+function findSelfProcess(find: (pid: number) => ProcessIdentity | undefined): ProcessIdentity {
   return find(process.pid) ?? { pid: process.pid, startTime: 'unknown', bootId: 'unknown' };
 }
 
@@ -99,9 +99,9 @@ function tryReadText(path: string): string | undefined {
   }
 }
 
-function tryRunCommand(command: string, parameters: readonly string[]): string | undefined {
+function tryRunCommand(command: string, args: readonly string[]): string | undefined {
   try {
-    const text = execFileSync(command, parameters, {
+    const text = execFileSync(command, args, {
       encoding: 'utf8',
       timeout: PS_TIMEOUT_MS,
       stdio: ['ignore', 'pipe', 'ignore'],

@@ -61,13 +61,14 @@ export class Server implements RaftService {
   readonly stopped: Promise<RaftError | null>;
   readonly #options: ServerOptions;
   readonly #recorder: StatsRecorder;
-  #members: readonly PeerAddress[] | undefined;
+  #initialMembers: readonly PeerAddress[] | undefined;
   #network: Network | undefined;
-  #running: RunningServer | undefined;
+  #runningServer: RunningServer | undefined;
+  /** Set by `start`, and also by a shutdown, so that a stopped server cannot be started. */
   #hasStarted = false;
-  #starting: Promise<void> | undefined;
-  #stopping: Promise<void> | undefined;
-  #gracefulStop: Promise<void> | undefined;
+  #startPromise: Promise<void> | undefined;
+  #shutdownPromise: Promise<void> | undefined;
+  #gracefulStopPromise: Promise<void> | undefined;
   #resolveStopped: (reason: RaftError | null) => void = () => {};
 
   constructor(options: ServerOptions) {
@@ -91,7 +92,7 @@ export class Server implements RaftService {
       });
     }
     validateInitialMembers(this.id, members);
-    this.#members = [...members];
+    this.#initialMembers = [...members];
   }
 
   /** Sets the network, which the server closes when it stops. Call it before `start`. */
@@ -115,8 +116,8 @@ export class Server implements RaftService {
       throw new RaftError('already-running', 'The server was already started. It can be started only once.');
     this.#hasStarted = true;
     try {
-      this.#starting = this.#openStoreAndRun(network);
-      await this.#starting;
+      this.#startPromise = this.#openStoreAndRun(network);
+      await this.#startPromise;
     } catch (error) {
       await network.close();
       this.#resolveStopped(toRaftError(error));
@@ -129,13 +130,13 @@ export class Server implements RaftService {
    * have to wait for an election timeout. May be called more than once.
    */
   stop(): Promise<void> {
-    this.#gracefulStop ??= this.#tryTransferLeadership().then(() => this.#shutDownOnce(null));
-    return this.#gracefulStop;
+    this.#gracefulStopPromise ??= this.#tryTransferLeadership().then(() => this.#shutDownOnce(null));
+    return this.#gracefulStopPromise;
   }
 
   async #tryTransferLeadership(): Promise<void> {
     try {
-      await this.#running?.requests.transferLeadershipIfLeader();
+      await this.#runningServer?.requests.transferLeadershipIfLeader();
     } catch (error) {
       // Stop anyway: there is no other voter that can lead, or this node lost leadership in the meantime.
       this.#options.logger.info(`stopping without a leadership transfer: ${toRaftError(error).message}`);
@@ -143,7 +144,7 @@ export class Server implements RaftService {
   }
 
   command(command: Uint8Array, options: CommandOptions = {}): Promise<CommandResult> {
-    // Not async, to save memory for each command: see `ClientRequests.submitCommand`.
+    // Not `async`, which would allocate another promise for each command: see `ClientRequests.submitCommand`.
     try {
       return this.#requireRunning().requests.submitCommand(command, options);
     } catch (error) {
@@ -203,17 +204,17 @@ export class Server implements RaftService {
 
   /** Whether `start` has completed and the server has not stopped since. */
   get isRunning(): boolean {
-    return this.#running !== undefined;
+    return this.#runningServer !== undefined;
   }
 
   /** Returns the current term; 0 while the server is not running. */
   currentTerm(): Term {
-    return this.#running?.core.currentTerm ?? TERM_ZERO;
+    return this.#runningServer?.core.currentTerm ?? TERM_ZERO;
   }
 
   /** Returns the term and index of the last log entry; zeros while the server is not running. */
   lastLogPosition(): { readonly term: Term; readonly index: LogIndex } {
-    const log = this.#running?.core.log;
+    const log = this.#runningServer?.core.log;
     return { term: log === undefined ? TERM_ZERO : getLastTerm(log), index: log?.lastIndex ?? INDEX_ZERO };
   }
 
@@ -231,22 +232,23 @@ export class Server implements RaftService {
   }
 
   async #openStoreAndRun(network: Network): Promise<void> {
-    const opened = await this.#options.openStore(this.#members);
+    const openedStore = await this.#options.openStore(this.#initialMembers);
     try {
-      await this.#run(opened, network);
+      await this.#run(openedStore, network);
     } catch (error) {
-      await opened.store.close();
+      await openedStore.store.close();
       throw error;
     }
   }
 
-  async #run(opened: OpenedStore, network: Network): Promise<void> {
-    const { recovered, self, members, peerMemory } = opened;
+  async #run(openedStore: OpenedStore, network: Network): Promise<void> {
+    const { recovered, self, members, peerMemory } = openedStore;
     // A node that joins an existing cluster has no initial members.
     if (members.length > 0) validateInitialMembers(this.id, members);
     for (const warning of recovered.warnings) this.#options.logger.warn(warning);
     const { levelMax = LEVEL_MAX } = this.#options;
     const core = restoreCore({ ...this.#options, levelMax }, recovered, self, members);
+    // `outdatedBy` is the peer that found this node running on an older copy of its data.
     if (core.outdatedBy !== undefined) this.#options.logger.warn(OUTDATED_DATA_WARNING);
     const machine = new SessionMachine(this.#options.machine);
     const { snapshot } = recovered;
@@ -256,7 +258,7 @@ export class Server implements RaftService {
       self,
       name: this.#options.name,
       levelMax,
-      level: () => this.#running?.level ?? snapshot?.info.level ?? 0,
+      level: () => this.#runningServer?.level ?? snapshot?.info.level ?? 0,
       memory: peerMemory,
       startCount: recovered.startCount,
       members: getKnownMembers(core),
@@ -264,38 +266,39 @@ export class Server implements RaftService {
       voters: () => getVoterGroups(core.configuration),
       progress: () => buildNodeProgress(core, stateHashes.recentHashes),
     });
-    this.#running = new RunningServer({
+    this.#runningServer = new RunningServer({
       options: this.#options,
       machine,
       recorder: this.#recorder,
       core,
-      opened,
+      storage: openedStore,
       connection,
       stateHashes,
       requestStop: (reason) => void this.#shutDownOnce(reason),
     });
-    this.#running.start();
-    void opened.lost?.then((reason) => this.#shutDownOnce(reason));
+    this.#runningServer.start();
+    // Stop if this process loses the lock on its data directory.
+    void openedStore.lost?.then((reason) => this.#shutDownOnce(reason));
   }
 
   #shutDownOnce(reason: RaftError | null): Promise<void> {
-    this.#stopping ??= this.#shutDown(reason);
-    return this.#stopping;
+    this.#shutdownPromise ??= this.#shutDown(reason);
+    return this.#shutdownPromise;
   }
 
   async #shutDown(reason: RaftError | null): Promise<void> {
     this.#hasStarted = true;
     // If the server is still opening its storage, wait for that, so that the storage is closed too.
-    if (this.#running === undefined) await this.#starting?.catch(() => {});
-    const running = this.#running;
-    this.#running = undefined;
+    if (this.#runningServer === undefined) await this.#startPromise?.catch(() => {});
+    const running = this.#runningServer;
+    this.#runningServer = undefined;
     await running?.stop(reason);
     await this.#network?.close();
     this.#resolveStopped(reason);
   }
 
   #requireRunning(): RunningServer {
-    if (this.#running === undefined) throw createServerNotRunningError();
-    return this.#running;
+    if (this.#runningServer === undefined) throw createServerNotRunningError();
+    return this.#runningServer;
   }
 }

@@ -1,4 +1,5 @@
-// The interface that a running node offers to clients (`RaftService`), with its request and result types.
+// The interface that a running node offers to clients (`RaftService`), with its request and result types. A cluster's
+// "feature level" is the version of the rules by which its nodes apply entries; an upgrade raises it.
 
 import type { LeaderHint, RaftError } from '../lib/errors.ts';
 import type { Role } from './core/effects.ts';
@@ -33,14 +34,14 @@ export interface RequestOptions {
   /** The client's name, which is recorded in the log entries of its commands. */
   readonly caller?: string | undefined;
   /**
-   * Whether the client lacks the admin role. If so, creating, renewing or releasing a stop reservation fails with
-   * `not-permitted`.
+   * Whether the client lacks the admin role. If so, creating, renewing or releasing a reservation to stop a node (see
+   * `reserveStop`) fails with `not-permitted`.
    */
   readonly lacksAdmin?: boolean;
 }
 
 export interface CommandOptions extends RequestOptions {
-  /** The command's position in its client's session. Commands with the same position are applied only once. */
+  /** The command's position in its client's session. A retry with the same position is applied only once. */
   readonly place?: SessionPlace | undefined;
 }
 
@@ -139,6 +140,7 @@ export interface LogPage {
 }
 
 export interface ReservationRequest {
+  /** The node to be stopped. */
   readonly id: NodeId;
   readonly ttlMs: number;
   /** The name of the requester. A repeated request with the same name gets the same reservation. */
@@ -151,13 +153,11 @@ export interface ReservationRequest {
 }
 
 export interface ReservationResult {
-  /** The log index of the reservation; null if it was rejected. */
+  /** The log index of the reservation; null if the request was rejected. */
   readonly index: number | null;
-  /**
-   * The reasons for a rejection: `reserved` lists the nodes that are already reserved, and `unready` the voters that
-   * are unresponsive or behind.
-   */
+  /** After a rejection, the ids of the nodes that are already reserved. */
   readonly reserved: readonly string[];
+  /** After a rejection, the ids of the voters that are unresponsive or behind. */
   readonly unready: readonly string[];
 }
 
@@ -168,7 +168,7 @@ export interface UpgradeResult {
   readonly isRaised: boolean;
 }
 
-/** The result of a command. For a retried command in a session, it is the result of the first copy. */
+/** The result of a command. A command that is retried in a session gets the result of the attempt that was applied. */
 export interface CommandResult {
   readonly index: LogIndex;
   readonly term: Term;
@@ -223,9 +223,9 @@ export interface OpenWatchOptions extends RequestOptions {
    */
   readonly from?: LogIndex;
   /**
-   * Whether the reader can handle several changes with the same index. If not, the watch fails with `unsupported` at
-   * the first entry that changes two watched keys: a reader that resumes after the index of the first change would
-   * miss the second.
+   * Whether the reader can handle several changes with the same index (one entry that changes several keys). If not,
+   * the watch fails with `unsupported` at the first entry that changes two watched keys: a reader that resumes after
+   * the index of the first change would miss the second.
    */
   readonly together?: boolean;
 }
@@ -264,14 +264,17 @@ export interface ServiceStatus {
   readonly lastIndex: LogIndex;
   readonly commitIndex: LogIndex;
   readonly lastApplied: LogIndex;
-  /** Equal to `lastApplied`. Clients of the first release (f11d6a8) use it as an opaque value to open a session. */
+  /**
+   * Equal to `lastApplied`, and not a time despite its name. Clients of the first release need the field: they use it
+   * as an opaque value to open a session.
+   */
   readonly logTimeMs?: LogIndex;
   /**
-   * Whether other nodes have seen votes or entries that this node no longer has. An outdated node does not vote, and
-   * must rejoin.
+   * Whether this node has lost data: other nodes have seen votes or entries that it no longer has. An outdated node
+   * does not vote, and must rejoin.
    */
   readonly isOutdated: boolean;
-  /** The node that detected the data loss, if known. It need not be a member. */
+  /** The node that detected this node's data loss, if known. It need not be a member. */
   readonly outdatedBy?: NodeId;
   /** The cluster's feature level, as far as this node has applied the log: see `LEVEL_MAX`. */
   readonly level?: number;
@@ -286,7 +289,7 @@ export interface ServiceConfiguration {
   /** The index of the configuration's log entry; 0 for the initial configuration. */
   readonly index: LogIndex;
   readonly phase: ConfigurationPhase;
-  /** The nodes that the phase waits for. Known only on the leader. */
+  /** The nodes that must respond or catch up before the change can leave this phase. Known only on the leader. */
   readonly waitsFor: readonly NodeId[];
 }
 
@@ -305,6 +308,7 @@ export type ConfigurationPhase =
 export interface ServiceMember {
   readonly id: NodeId;
   readonly url: string | null;
+  /** Whether the member is a voter or a learner, or is becoming one. */
   readonly part: MemberPart;
   /** Whether the leader heard from the member within the last election timeout. Null on nodes other than the leader. */
   readonly isHeard: boolean | null;
@@ -312,10 +316,16 @@ export interface ServiceMember {
   readonly matchIndex: LogIndex | null;
   /** The random id of the member's data directory. Null if this node has never been in contact with the member. */
   readonly incarnation: string | null;
-  /** A constant, like `mayBeOriginal`. Both exist because the first release (f11d6a8) reads them. */
+  /**
+   * `dialect` and `mayBeOriginal` are constants without meaning in this version. They are sent only because clients
+   * of the first release read them.
+   */
   readonly dialect?: 'extended';
   readonly mayBeOriginal?: false;
 }
 
-/** A member's role in the configuration. `joining` members vote only in C_new, `leaving` members only in C_old. */
+/**
+ * A member's voting rights. During joint consensus, `joining` members vote only in C_new, and `leaving` members only
+ * in C_old.
+ */
 export type MemberPart = 'voter' | 'learner' | 'joining' | 'leaving';

@@ -14,8 +14,8 @@ export interface StateMachine {
   /** Runs a query without changing the state. Throws a `RaftError` (`machine-error`) if the query is invalid. */
   query(query: Uint8Array): Uint8Array;
   /**
-   * The estimated memory usage of the state. If it exceeds the limit, the leader rejects commands that can grow the
-   * state.
+   * The estimated memory usage of the state. If it exceeds the node's limit on the state size, the leader rejects
+   * commands that can grow the state.
    */
   readonly stateBytes?: number;
   /** Whether a command can grow the state. A cluster that is low on memory or disk space rejects such commands. */

@@ -2,7 +2,10 @@ import type { CoreEvent } from './core/effects.ts';
 import type { LogIndex, NodeId } from './model/brands.ts';
 import type { LockSummary } from './model/lock.ts';
 
-/** The statistics that a node collects about itself and its peers. Times are in milliseconds. */
+/**
+ * The statistics that a node collects about itself and its peers. Times are in milliseconds. Fields that version
+ * 0.1.0 omits are optional, because a client may query a node of that version.
+ */
 export interface ServiceStats {
   /** The node's wall clock, in milliseconds since 1970. */
   readonly atMs: number;
@@ -27,12 +30,12 @@ export interface ServiceStats {
   /** The number of leases in the key-value store. Version 0.1.0 omits it. */
   readonly leases?: number;
   readonly locks?: LockSummary;
-  /** The peers whose state differs from that of this node. */
+  /** The peers whose state machine has diverged from this node's. */
   readonly differences: readonly StateDifference[];
-  /** Per-second values for the last minute, oldest first. */
+  /** Per-second throughput and commit latency for the last minute, oldest first. */
   readonly history: History;
   readonly disk: DiskStats;
-  /** The size of the state. Omitted by version 0.1.0, and for a state machine without `stateBytes`. */
+  /** The size of the state machine's data. Omitted by version 0.1.0, and for a state machine without `stateBytes`. */
   readonly state?: StateSize;
   /** CPU and memory usage; null in a simulation. */
   readonly process: ProcessStats | null;
@@ -139,10 +142,10 @@ export interface Restarts {
   readonly lastAwayMs?: number;
 }
 
-/** The connectivity from this node to another member's address, to which it sends a `Hello` every second. */
+/** The connectivity from this node to another member's address, to which it sends a greeting (a probe) every second. */
 export interface LinkStats {
   readonly id: NodeId;
-  /** How long this node has been sending `Hello`s to the member without a pause of its own process. */
+  /** How long this node has been sending greetings to the member. A pause of this process resets the time. */
   readonly greetedForMs: number;
   /** The time since this node last reached the member at its address; null if it never has. */
   readonly reachedMs: number | null;
@@ -154,8 +157,8 @@ export interface LinkStats {
 }
 
 /**
- * A peer whose state differs from this node's, because a command in the range (`after`, `through`] behaved
- * differently.
+ * A peer whose state differs from this node's, because a command with an index in (`after`, `through`] had different
+ * effects on the two nodes.
  */
 export interface StateDifference {
   readonly id: NodeId;
@@ -175,7 +178,7 @@ export interface DiskStats {
   readonly logBytes: number;
   /** The free space on the disk; null if unknown. */
   readonly freeBytes: number | null;
-  /** Whether only the reserve for the next snapshot and some log is left. */
+  /** Whether the free space is down to the reserve that is needed for the next snapshot and some more log entries. */
   readonly isAlmostFull: boolean;
   /**
    * Whether the log files were deleted or replaced while the node was running, so that its data will be lost when it

@@ -85,7 +85,7 @@ class Leader {
 
   /** Forgets all sessions, as if many others had been opened. */
   forget(): void {
-    const sessions = { forgotten: logIndex(this.#index), sessions: [] };
+    const sessions = { evictedThroughIndex: logIndex(this.#index), sessions: [] };
     const state = concatBytes([encodeSessions(sessions), stateOf(this.recorder)]);
     this.machine.restore(state, logIndex(this.#index));
   }

@@ -32,7 +32,7 @@ export class CommandValidator {
    */
   async validate(bytes: Uint8Array, messagePrefix = ''): Promise<Uint8Array | undefined> {
     const typed = parseCommandInput(bytes);
-    const isClean = typed.type === 'command' && typed.bytes === bytes && typed.note === undefined;
+    const isClean = typed.type === 'command' && typed.bytes === bytes && typed.warning === undefined;
     // Most commands need no correction, which saves the request for the name of the state machine.
     if (isClean) return bytes;
     this.#machineName ??= this.#fetchMachineName();
@@ -44,9 +44,9 @@ export class CommandValidator {
         suggestions,
       });
     }
-    if (typed.note !== undefined && !this.#hasNoted) {
+    if (typed.warning !== undefined && !this.#hasNoted) {
       this.#hasNoted = true;
-      this.#note(`${messagePrefix}${typed.note}`);
+      this.#note(`${messagePrefix}${typed.warning}`);
     }
     return typed.bytes;
   }

@@ -9,7 +9,7 @@ import { pluralizeNoun } from '../../lib/text/pluralize.ts';
 import { detectEncoding } from '../../lib/text/text-encoding.ts';
 import { getField } from '../../net/http/json.ts';
 import { SAVE_AS_UTF8 } from '../../raft/kv/normalize-command.ts';
-import { encodeKvRequest, type KvAnswer, type KvRequest } from '../../raft/kv/protocol.ts';
+import { encodeKvRequest, type KvRequest, type KvResponse } from '../../raft/kv/protocol.ts';
 import { describeCondition, type Transaction } from '../../raft/model/transaction.ts';
 import type { Consistency } from '../../raft/service.ts';
 import { createUsageError, STDIO_PATH } from '../flags/parse-values.ts';
@@ -21,9 +21,9 @@ export const keyArgument = Args.string({ description: 'The key.', required: true
 export async function sendKv<Command extends KvRequest>(
   client: RaftClient,
   command: Command,
-): Promise<{ readonly answer: KvAnswer<Command['op']>; readonly index: number }> {
+): Promise<{ readonly answer: KvResponse<Command['op']>; readonly index: number }> {
   const { index, response } = await client.command(encodeKvRequest(command));
-  return { answer: parseKvResponse(response) as KvAnswer<Command['op']>, index };
+  return { answer: parseKvResponse(response) as KvResponse<Command['op']>, index };
 }
 
 /** Applies a transaction. Throws `answered-no` if a condition does not hold. */
@@ -45,8 +45,8 @@ export async function queryKv<Query extends KvRequest>(
   client: RaftClient,
   query: Query,
   consistency: Consistency,
-): Promise<KvAnswer<Query['op']>> {
-  return parseKvResponse(await client.query(encodeKvRequest(query), { consistency })) as KvAnswer<
+): Promise<KvResponse<Query['op']>> {
+  return parseKvResponse(await client.query(encodeKvRequest(query), { consistency })) as KvResponse<
     Query['op']
   >;
 }

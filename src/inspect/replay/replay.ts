@@ -123,7 +123,7 @@ export class Replay {
     const level = getPayloadLevel(payload, this.#level);
     switch (payload.kind) {
       case 'noop':
-        this.#machine.beginTerm(index, level);
+        this.#machine.switchSessionRules(index, level);
         return NO_EFFECT;
       case 'level':
         this.#level = Math.max(this.#level, payload.level);

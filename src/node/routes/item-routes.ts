@@ -11,7 +11,7 @@ import {
   type RouteResponse,
   TEXT_TYPE,
 } from '../../net/http/route.ts';
-import type { KvAnswer, KvRequest } from '../../raft/kv/protocol.ts';
+import type { KvRequest, KvResponse } from '../../raft/kv/protocol.ts';
 
 /** Runs key-value commands and queries on behalf of an HTTP request, and returns the store's parsed JSON responses. */
 export interface ItemStore {
@@ -23,7 +23,7 @@ export interface ItemStore {
 }
 
 /** The response to an operation. Fields may be missing, because the leader may run another state machine. */
-type Answer<Op extends KvRequest['op']> = Partial<KvAnswer<Op>> | undefined;
+type Answer<Op extends KvRequest['op']> = Partial<KvResponse<Op>> | undefined;
 
 const NOT_FOUND = 404;
 const PRECONDITION_FAILED = 412;

@@ -22,7 +22,7 @@ export class BackupReplay {
     this.#start = start;
     this.#info = start.info;
     // Track the empty key, which never exists, so that `Replay` keeps no second copy of the values.
-    this.#replay = isKvSnapshot(decodeSessionSnapshot(start.state).machine)
+    this.#replay = isKvSnapshot(decodeSessionSnapshot(start.state).machineSnapshot)
       ? new Replay(start, '')
       : undefined;
   }

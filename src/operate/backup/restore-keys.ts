@@ -88,8 +88,8 @@ export function compareKeys(saved: Snapshot, live: Snapshot, prefix: string): Ke
 }
 
 function decodeKvState({ state }: Snapshot): ReturnType<typeof decodeKvSnapshot> | undefined {
-  const { machine } = decodeSessionSnapshot(state);
-  return isKvSnapshot(machine) ? decodeKvSnapshot(machine) : undefined;
+  const { machineSnapshot } = decodeSessionSnapshot(state);
+  return isKvSnapshot(machineSnapshot) ? decodeKvSnapshot(machineSnapshot) : undefined;
 }
 
 /**

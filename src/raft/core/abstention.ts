@@ -1,6 +1,7 @@
 // Keeps a node that may have lost data from voting. Raft assumes that votes and acknowledged entries survive, which
 // is false after a disk is replaced or an old copy is restored. So peers compare a starting node's data with what
-// they remember of it, and the node abstains until a majority has confirmed ("proven") that nothing is missing.
+// they remember of it, and the node abstains until a majority has confirmed ("proven") that nothing is missing. A
+// node that turns out to have lost data is "outdated".
 
 import { INDEX_ZERO, type LogIndex, type NodeId } from '../model/brands.ts';
 import { hasMajorities } from '../model/configuration.ts';
@@ -8,11 +9,12 @@ import type { Draft } from './draft.ts';
 import type { Input } from './inputs.ts';
 import { containsId, isQuorum } from './quorum.ts';
 import { becomeFollower } from './roles.ts';
-import { type CoreState, hasOwnIncarnation, isMember } from './state.ts';
+import { type CoreState, isMember, listsSelfIncarnation } from './state.ts';
 
 /**
- * Handles a peer's verdict on this node's data. The node votes only after a majority has found its data complete. If
- * a single peer detects a loss, the node does not vote until it rejoins (docs/decisions/0017-lost-data.md).
+ * Handles the verdict (`finding`) of peer `by` on this node's data. The node votes only after a majority has found
+ * its data complete. If a single peer detects a loss, the node does not vote until it rejoins
+ * (docs/decisions/0017-lost-data.md).
  */
 export function receiveComparison(
   draft: Draft,
@@ -34,23 +36,24 @@ export function receiveComparison(
 }
 
 /**
- * Whether this node has replaced the member with its id, given that a peer expects another data directory under that
- * id. False if the peer has only missed the change that added this directory, or if this node was never a member.
- * `asOf` is the peer's commit index.
+ * Whether this node runs on a new data directory under the id of a member, given that a peer expects another
+ * directory for that id. False if the peer has only missed the change that added this directory, or if this node was
+ * never a member.
  */
-export function isReplaced(state: CoreState, asOf: LogIndex = INDEX_ZERO): boolean {
+export function isReplaced(state: CoreState, peerCommitIndex: LogIndex = INDEX_ZERO): boolean {
   const membershipIndex = findMembershipIndex(state);
   return membershipIndex === undefined
     ? containsId(state.options.configuration.voters, state.options.id)
-    : asOf >= membershipIndex;
+    : peerCommitIndex >= membershipIndex;
 }
 
 /**
- * Returns the index of the latest configuration that lists this node's incarnation. Undefined if none does, as for an
- * initial member.
+ * Returns the index of the latest configuration that lists this node's incarnation (the id of its data directory).
+ * Undefined if none does, as for an initial member.
  */
 export function findMembershipIndex(state: CoreState): LogIndex | undefined {
-  return state.configurations.findLast(({ configuration }) => hasOwnIncarnation(state, configuration))?.index;
+  return state.configurations.findLast(({ configuration }) => listsSelfIncarnation(state, configuration))
+    ?.index;
 }
 
 /**
@@ -66,7 +69,7 @@ export function hasCompleteData(state: CoreState): boolean {
   return state.abstainThrough === 0 && !mustAbstain(state, state.options.id);
 }
 
-/** Whether a majority of this node's own configuration has found its data complete. */
+/** Whether a majority of this node's own configuration has found its data complete, or no confirmation is needed. */
 export function isProven({ provenBy, configuration, options }: CoreState): boolean {
   return provenBy === null || isQuorum(configuration, (id) => id === options.id || provenBy.has(id));
 }
@@ -78,8 +81,9 @@ export function isProven({ provenBy, configuration, options }: CoreState): boole
 function isProvenFor({ provenBy, options, log }: CoreState, candidate: NodeId): boolean {
   // An empty log may mean a new disk, and members that joined later may never have seen the lost data.
   if (log.lastIndex === 0) return false;
-  const voters = provenBy?.get(candidate);
+  const candidateVoters = provenBy?.get(candidate);
   return (
-    voters !== undefined && hasMajorities(voters, (id) => id === options.id || provenBy?.has(id) === true)
+    candidateVoters !== undefined &&
+    hasMajorities(candidateVoters, (id) => id === options.id || provenBy?.has(id) === true)
   );
 }

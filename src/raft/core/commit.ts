@@ -14,13 +14,13 @@ import { advanceReads } from './reads.ts';
 export function advanceCommitIndex(draft: Draft): void {
   const { state } = draft;
   if (state.role !== 'leader') return;
-  const replicated = logIndex(
+  const majorityIndex = logIndex(
     computeQuorumValue(state.configuration, (id) =>
       id === state.options.id ? state.durableIndex : (state.peers.get(id)?.matchIndex ?? 0),
     ),
   );
-  if (replicated <= state.commitIndex || getTermAt(state.log, replicated) !== state.currentTerm) return;
-  commitThrough(draft, replicated);
+  if (majorityIndex <= state.commitIndex || getTermAt(state.log, majorityIndex) !== state.currentTerm) return;
+  commitThrough(draft, majorityIndex);
   advanceReads(draft);
 }
 
@@ -30,8 +30,8 @@ export function advanceCommitIndex(draft: Draft): void {
  */
 export function followCommitIndex(draft: Draft, leaderCommit: LogIndex, matchedThrough: LogIndex): void {
   // The log's last index is not a safe limit, because the entries after `matchedThrough` may diverge.
-  const committed = logIndex(Math.min(leaderCommit, matchedThrough));
-  if (committed > draft.state.commitIndex) commitThrough(draft, committed);
+  const newCommitIndex = logIndex(Math.min(leaderCommit, matchedThrough));
+  if (newCommitIndex > draft.state.commitIndex) commitThrough(draft, newCommitIndex);
 }
 
 function commitThrough(draft: Draft, index: LogIndex): void {

@@ -31,19 +31,19 @@ export function recordConfigurations(state: CoreState, entries: readonly Entry[]
  * configuration changed.
  */
 export function rollBackConfigurations(state: CoreState, index: LogIndex): boolean {
-  const count = state.configurations.length;
+  const previousCount = state.configurations.length;
   while (state.configurations.length > 1 && getLatestConfiguration(state).index >= index)
     state.configurations.pop();
   state.configuration = getLatestConfiguration(state).configuration;
-  return state.configurations.length !== count;
+  return state.configurations.length !== previousCount;
 }
 
 /** Drops the configurations before the latest committed one. A truncation can no longer restore them. */
 export function dropOldConfigurations(state: CoreState): void {
   const { configurations, commitIndex } = state;
-  const [, ...later] = configurations;
-  const committed = later.findLastIndex(({ index }) => index <= commitIndex) + 1;
-  configurations.splice(0, committed);
+  const [, ...laterConfigurations] = configurations;
+  const obsoleteCount = laterConfigurations.findLastIndex(({ index }) => index <= commitIndex) + 1;
+  configurations.splice(0, obsoleteCount);
 }
 
 /** Whether the current configuration is committed. Only then may another one be appended (§6). */
@@ -52,7 +52,7 @@ export function isConfigurationCommitted(state: CoreState): boolean {
 }
 
 /** Returns the index of the committed configuration that removes this node; null if it was not removed. */
-export function findOwnRemovalIndex(state: CoreState): LogIndex | null {
+export function findSelfRemovalIndex(state: CoreState): LogIndex | null {
   if (!state.hasBeenMember || !isConfigurationCommitted(state) || isMember(state, state.configuration))
     return null;
   return getLatestConfiguration(state).index;

@@ -12,8 +12,8 @@ export interface RestoredCoreState {
   readonly hardState: HardState;
   readonly lastIndex: LogIndex;
   /**
-   * The terms of the log, in order. The first run begins at the last index before the log: index 0 with term 0 if
-   * nothing was compacted.
+   * The terms of the log, as runs of consecutive entries with the same term. The first run starts at the index just
+   * before the first entry: index 0 with term 0 if nothing was compacted.
    */
   readonly termRuns: readonly TermRun[];
   /** Entries up to this index are known to be committed. */
@@ -25,12 +25,12 @@ export interface RestoredCoreState {
    * Whether the data may be an old copy. If so, the node neither votes nor campaigns until a majority, including
    * itself, has found the data complete (the `compared` input). False by default.
    */
-  readonly isUnproven?: boolean;
+  readonly mayBeOldCopy?: boolean;
   /** How many times the node has started with this data, including this start. 1 by default. */
   readonly startCount?: number;
 }
 
-/** Creates the state of a starting node: a follower without a leader (§5.2). */
+/** Creates the state of a starting node: a follower without a leader (§5.2). `CoreState` documents the fields. */
 export function createCore(options: CoreOptions, restored: RestoredCoreState): CoreState {
   assert(options.electionTimeoutMsMin <= options.electionTimeoutMsMax, 'The election timeout range is empty');
   assert(
@@ -44,14 +44,17 @@ export function createCore(options: CoreOptions, restored: RestoredCoreState): C
     restored.hardState.currentTerm >= getLastTerm(log),
     'The log contains entries of a later term than currentTerm',
   );
-  const initial = { index: INDEX_ZERO, configuration: options.configuration };
-  const logged = [initial, ...restored.configurations];
-  const committed = logged.findLastIndex(({ index }) => index <= restored.commitIndex);
+  const initialConfiguration = { index: INDEX_ZERO, configuration: options.configuration };
+  const allConfigurations = [initialConfiguration, ...restored.configurations];
+  const committedPosition = allConfigurations.findLastIndex(({ index }) => index <= restored.commitIndex);
   const state: CoreState = {
     options,
     prng,
     configuration: restored.configurations.at(-1)?.configuration ?? options.configuration,
-    configurations: [logged[committed] ?? initial, ...logged.slice(committed + 1)],
+    configurations: [
+      allConfigurations[committedPosition] ?? initialConfiguration,
+      ...allConfigurations.slice(committedPosition + 1),
+    ],
     hasBeenMember: false,
     removalReportedMs: null,
     blocksCandidate: false,
@@ -64,7 +67,7 @@ export function createCore(options: CoreOptions, restored: RestoredCoreState): C
     durableIndex: restored.lastIndex,
     durableTerm: restored.hardState.currentTerm,
     isFirstStart: (restored.startCount ?? 1) === 1,
-    provenBy: restored.isUnproven === true ? new Map() : null,
+    provenBy: restored.mayBeOldCopy === true ? new Map() : null,
     role: 'follower',
     leaderId: null,
     commitIndex: restored.commitIndex,
@@ -92,7 +95,7 @@ export function createCore(options: CoreOptions, restored: RestoredCoreState): C
     heldProposals: [],
     heldProposalBytes: 0,
   };
-  state.hasBeenMember = logged.some(({ configuration }) => isMember(state, configuration));
+  state.hasBeenMember = allConfigurations.some(({ configuration }) => isMember(state, configuration));
   resetElectionTimer(state);
   return state;
 }

@@ -14,13 +14,13 @@ import { type CoreState, getApplicableIndex, isMember } from './state.ts';
 
 /**
  * The working context of one `step`: the core's state and the effects collected so far. `buildEffects` turns it into
- * `Effects`.
+ * `Effects`; that type and `Persist` document the fields.
  */
 export interface Draft {
   readonly state: CoreState;
   readonly sendBeforePersist: Outgoing[];
   readonly sendAfterPersist: Outgoing[];
-  readonly appended: Entry[];
+  readonly appendedEntries: Entry[];
   snapshot: SnapshotInfo | undefined;
   truncateFrom: LogIndex | undefined;
   compactThrough: LogIndex | undefined;
@@ -36,7 +36,7 @@ export function createDraft(state: CoreState): Draft {
     state,
     sendBeforePersist: [],
     sendAfterPersist: [],
-    appended: [],
+    appendedEntries: [],
     snapshot: undefined,
     truncateFrom: undefined,
     compactThrough: undefined,
@@ -57,7 +57,7 @@ export function reply(draft: Draft, to: NodeId, requestId: number, message: Mess
 export function appendEntries(draft: Draft, entries: readonly Entry[]): void {
   const { state } = draft;
   appendToLog(state.log, entries);
-  for (const entry of entries) draft.appended.push(entry);
+  for (const entry of entries) draft.appendedEntries.push(entry);
   if (recordConfigurations(state, entries)) onConfigurationChanged(draft);
 }
 
@@ -69,9 +69,10 @@ export function truncateLog(draft: Draft, index: LogIndex): void {
   const { state } = draft;
   truncateFrom(state.log, index);
   draft.truncateFrom = index;
-  const before = logIndex(index - 1);
-  if (state.durableIndex > before) state.durableIndex = before;
-  for (const pending of state.pendingPersists) if (pending.lastIndex > before) pending.lastIndex = before;
+  const newLastIndex = logIndex(index - 1);
+  if (state.durableIndex > newLastIndex) state.durableIndex = newLastIndex;
+  for (const pending of state.pendingPersists)
+    if (pending.lastIndex > newLastIndex) pending.lastIndex = newLastIndex;
   if (rollBackConfigurations(state, index)) onConfigurationChanged(draft);
 }
 
@@ -85,6 +86,7 @@ export function onConfigurationChanged(draft: Draft): void {
   draft.events.push(createConfigurationEvent(state));
 }
 
+/** Returns the sequence number that the disk write ("persist") of the current step will get. */
 export function getNextPersistSequence(state: CoreState): number {
   return state.lastSequence + 1;
 }
@@ -103,9 +105,10 @@ export function buildEffects(draft: Draft): Effects {
   };
 }
 
+/** Returns the disk write of this step and records it as pending; null if there is nothing to write. */
 function buildPersist(draft: Draft): Effects['persist'] {
   const { state, snapshot, truncateFrom, compactThrough } = draft;
-  const changesLog = [snapshot, truncateFrom, compactThrough, draft.appended[0]].some(
+  const changesLog = [snapshot, truncateFrom, compactThrough, draft.appendedEntries[0]].some(
     (it) => it !== undefined,
   );
   if (!changesLog && !draft.hardStateChanged) return null;
@@ -118,7 +121,7 @@ function buildPersist(draft: Draft): Effects['persist'] {
   });
   return {
     sequence: state.lastSequence,
-    entries: draft.appended,
+    entries: draft.appendedEntries,
     ...(draft.hardStateChanged ? { hardState: copyHardState(state) } : {}),
     ...(snapshot === undefined ? {} : { snapshot }),
     ...(truncateFrom === undefined ? {} : { truncateFrom }),

@@ -18,8 +18,8 @@ export interface HardState {
    */
   readonly abstainThrough: LogIndex;
   /**
-   * The peer that has seen votes or entries that this node no longer has; the node's own id if that peer is unknown.
-   * It is never cleared: the node never votes again with this data directory.
+   * The peer that detected that this node has lost votes or entries; the node's own id if that peer is unknown. It is
+   * never cleared: the node never votes again with this data directory.
    */
   readonly outdatedBy?: NodeId | undefined;
 }
@@ -33,7 +33,7 @@ export interface Outgoing {
   readonly dataBytesMax?: number;
 }
 
-/** The changes that must become durable, in the order of the fields. */
+/** One disk write: the changes that must become durable, in the order of the fields. */
 export interface Persist {
   /** Increases by one with every persist. The `persisted` input refers to it. */
   readonly sequence: number;
@@ -47,7 +47,10 @@ export interface Persist {
   readonly compactThrough?: LogIndex;
 }
 
-/** Why a proposal or read was rejected. A rejected request has had no effect and never will. */
+/**
+ * Why a proposal or read was rejected. `overwritten`: another leader's entry took its place. `too-many`: too many
+ * requests are pending. A rejected request has had no effect and never will.
+ */
 export type RejectReason = 'not-leader' | 'overwritten' | 'too-many' | 'disk-full';
 
 /** Why a membership change was rejected. In each case the configuration is unchanged. */
@@ -55,7 +58,7 @@ export type ChangeRefusal =
   | { readonly reason: 'not-leader' | 'change-in-progress' }
   /** The current configuration, at `index`, is not the one that the client expected. */
   | { readonly reason: 'expectation-failed'; readonly index: LogIndex }
-  /** The new voters would have no majority once the nodes in `reserved` use their stop reservations. */
+  /** The new voters would have no majority once the nodes in `reserved` stop, which they have permission to do. */
   | { readonly reason: 'stop-reserved'; readonly reserved: readonly NodeId[] }
   /** The new voters would have no majority, because the nodes in `silent` do not respond to the leader. */
   | { readonly reason: 'quorum-at-risk'; readonly silent: readonly NodeId[]; readonly quorum: number }
@@ -149,6 +152,7 @@ export type CoreEvent =
       readonly reason: string;
     }
   | { readonly type: 'leader'; readonly leaderId: NodeId; readonly term: Term }
+  // This node again has the entries through `index` that it had truncated: see `HardState.abstainThrough`.
   | { readonly type: 'caughtUp'; readonly index: LogIndex }
   /** Node `by` has seen votes or entries that this node no longer has. This node no longer votes. */
   | { readonly type: 'outdated'; readonly by: NodeId }

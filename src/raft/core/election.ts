@@ -5,7 +5,7 @@ import { INDEX_ZERO, type LogIndex, type NodeId, type Term, term } from '../mode
 import { listAllMembers } from '../model/configuration.ts';
 import { hasCompleteData, mustAbstain } from './abstention.ts';
 import {
-  findOwnRemovalIndex,
+  findSelfRemovalIndex,
   getLatestConfiguration,
   isConfigurationCommitted,
 } from './configuration-log.ts';
@@ -33,7 +33,7 @@ export function campaign(draft: Draft): void {
     // This node cannot campaign, so it keeps waiting. The previous leader has timed out.
     resetElectionTimer(state);
     state.leaderId = null;
-    checkOwnRemoval(draft);
+    checkSelfRemoval(draft);
     // Request pre-votes even though this node cannot be elected: the responses show whether it was removed.
     if (state.hasBeenMember) requestVotes(draft);
     return;
@@ -44,16 +44,16 @@ export function campaign(draft: Draft): void {
 }
 
 /** Reports this node's removal if its own log contains the committed configuration that removes it (§6). */
-function checkOwnRemoval(draft: Draft): void {
-  const index = findOwnRemovalIndex(draft.state);
+function checkSelfRemoval(draft: Draft): void {
+  const index = findSelfRemovalIndex(draft.state);
   if (index !== null) reportRemoval(draft, index);
 }
 
 /**
- * A node accepts that it was removed once no leader has contacted it for this many election timeouts after the first
- * report.
+ * How many election timeouts a node waits after the first report of its removal. If no leader contacts it in that
+ * time, it accepts the removal.
  */
-const REMOVAL_TIMEOUTS = 3;
+const REMOVAL_DELAY_TIMEOUTS = 3;
 
 /**
  * Emits the `removed` event, but only after a delay. The source of the report may be behind: if a later configuration
@@ -62,7 +62,7 @@ const REMOVAL_TIMEOUTS = 3;
 function reportRemoval(draft: Draft, index: LogIndex): void {
   const { state } = draft;
   state.removalReportedMs ??= state.nowMs;
-  const timeoutMs = REMOVAL_TIMEOUTS * state.options.electionTimeoutMsMax;
+  const timeoutMs = REMOVAL_DELAY_TIMEOUTS * state.options.electionTimeoutMsMax;
   if (state.nowMs - state.removalReportedMs >= timeoutMs) draft.events.push({ type: 'removed', index });
 }
 
@@ -99,7 +99,7 @@ export function receiveRequestVote(
  * After this many election timeouts without a leader, any leader is better than none: even a candidate that this node
  * cannot connect to, or a learner.
  */
-const LEADERLESS_TIMEOUTS = 3;
+const LEADERLESS_TIMEOUTS_MAX = 3;
 
 /**
  * Handles PreVote. A response is not a promise and changes no term (dissertation 9.6). Prefers candidates that this
@@ -110,7 +110,7 @@ export function receivePreVote(
   from: NodeId,
   requestId: number,
   request: PreVote,
-  isReachable: boolean,
+  isCandidateReachable: boolean,
 ): void {
   const { state } = draft;
   const voteGranted =
@@ -119,15 +119,15 @@ export function receivePreVote(
     state.hasBeenMember &&
     !hasRecentLeaderContact(state) &&
     !isLeaderWithQuorum(state) &&
-    (isReachable || isLeaderlessTooLong(state)) &&
+    (isCandidateReachable || isLeaderlessTooLong(state)) &&
     isUpToDate(state, request);
   state.blocksCandidate ||= isBlockingCandidate(state, request);
-  const removal = voteGranted ? undefined : findCandidateRemovalIndex(state, request);
+  const removalIndex = voteGranted ? undefined : findCandidateRemovalIndex(state, request);
   reply(draft, from, requestId, {
     type: 'preVoteResponse',
     term: state.currentTerm,
     voteGranted,
-    ...(removal === undefined ? {} : { removedAt: removal }),
+    ...(removalIndex === undefined ? {} : { removedAt: removalIndex }),
   });
 }
 
@@ -155,7 +155,10 @@ function findCandidateRemovalIndex(state: CoreState, request: PreVote): LogIndex
   return index;
 }
 
-/** Handles a response to RequestVote or PreVote. Responses to earlier rounds are ignored. */
+/**
+ * Handles a response to RequestVote or PreVote. `state.ballot` tracks the requests and votes of the current election
+ * or pre-vote; responses to earlier ones are ignored.
+ */
 export function receiveVoteResponse(
   draft: Draft,
   from: NodeId,
@@ -169,8 +172,8 @@ export function receiveVoteResponse(
     becomeFollower(draft, response.term, null, 'newer-term');
     return;
   }
-  const expected = state.role === 'candidate' ? 'requestVoteResponse' : 'preVoteResponse';
-  if (state.ballot?.requests.get(requestId) !== from || response.type !== expected) return;
+  const expectedType = state.role === 'candidate' ? 'requestVoteResponse' : 'preVoteResponse';
+  if (state.ballot?.requests.get(requestId) !== from || response.type !== expectedType) return;
   state.ballot.requests.delete(requestId);
   if (response.voteGranted) state.ballot.granted.add(from);
   countVotes(draft);
@@ -206,11 +209,14 @@ function receiveRemovalReport(draft: Draft, index: LogIndex): void {
   if (state.hasBeenMember && isCurrent) reportRemoval(draft, index);
 }
 
-/** Counts the candidate's own vote once it is durable. */
-export function countOwnVote(draft: Draft, durableSequence: number): void {
+/**
+ * Counts the candidate's vote for itself once it is durable. `durableSequence` is the number of the last completed
+ * disk write.
+ */
+export function countSelfVote(draft: Draft, durableSequence: number): void {
   const { ballot, options } = draft.state;
-  const sequence = ballot?.ownVoteSequence ?? null;
-  if (ballot === null || sequence === null || sequence > durableSequence) return;
+  const voteSequence = ballot?.ownVoteSequence ?? null;
+  if (ballot === null || voteSequence === null || voteSequence > durableSequence) return;
   ballot.granted.add(options.id);
   countVotes(draft);
 }
@@ -222,7 +228,7 @@ function countVotes(draft: Draft): void {
   if (state.role === 'pre-candidate') {
     becomeCandidate(draft, 'pre-vote-won');
     requestVotes(draft);
-  } else if (isOwnVoteDurable(ballot, state)) {
+  } else if (isSelfVoteDurable(ballot, state)) {
     becomeLeader(draft);
   }
 }
@@ -231,7 +237,7 @@ function countVotes(draft: Draft): void {
  * Whether the candidate's own vote is on disk. It must not lead before its new term is durable, even with a majority
  * of other votes.
  */
-function isOwnVoteDurable(ballot: Ballot, state: CoreState): boolean {
+function isSelfVoteDurable(ballot: Ballot, state: CoreState): boolean {
   return ballot.granted.has(state.options.id);
 }
 
@@ -241,7 +247,7 @@ function isOwnVoteDurable(ballot: Ballot, state: CoreState): boolean {
  */
 function requestVotes(draft: Draft): void {
   const { state } = draft;
-  const shared = {
+  const commonFields = {
     candidateId: state.options.id,
     lastLogIndex: state.log.lastIndex,
     lastLogTerm: getLastTerm(state.log),
@@ -255,10 +261,10 @@ function requestVotes(draft: Draft): void {
         ? ({
             type: 'requestVote',
             term: state.currentTerm,
-            ...shared,
+            ...commonFields,
             isTransfer: state.ballot?.isTransfer ?? false,
           } as const)
-        : ({ type: 'preVote', nextTerm: getNextTerm(state), ...shared } as const);
+        : ({ type: 'preVote', nextTerm: getNextTerm(state), ...commonFields } as const);
     draft.sendAfterPersist.push({ to, requestId, message });
   }
 }
@@ -276,15 +282,15 @@ function mayVoteFor(state: CoreState, request: RequestVote): boolean {
  */
 function isUpToDate(state: CoreState, request: RequestVote | PreVote): boolean {
   if (!coversTruncatedEntries(state, request)) return false;
-  const ownTerm = getLastTerm(state.log);
-  if (request.lastLogTerm !== ownTerm) return request.lastLogTerm > ownTerm;
+  const localLastTerm = getLastTerm(state.log);
+  if (request.lastLogTerm !== localLastTerm) return request.lastLogTerm > localLastTerm;
   return request.lastLogIndex >= state.log.lastIndex;
 }
 
 /**
- * Whether the candidate's log is as up to date as the entries that this node truncated at recovery
- * (`abstainThrough`). They are assumed to have the latest possible term, so the node grants no vote that it would
- * have refused with them.
+ * Whether the candidate's log is as up to date as the entries that this node truncated at recovery, through index
+ * `abstainThrough`. They are assumed to have the latest possible term, `startTerm`, so the node grants no vote that
+ * it would have refused with them.
  */
 function coversTruncatedEntries(
   { abstainThrough, startTerm }: CoreState,
@@ -303,7 +309,7 @@ function isLeaderWithQuorum(state: CoreState): boolean {
 }
 
 function isLeaderlessTooLong(state: CoreState): boolean {
-  return state.nowMs - state.lastLeaderMs >= LEADERLESS_TIMEOUTS * state.options.electionTimeoutMsMax;
+  return state.nowMs - state.lastLeaderMs >= LEADERLESS_TIMEOUTS_MAX * state.options.electionTimeoutMsMax;
 }
 
 function getNextTerm(state: CoreState): Term {

@@ -23,9 +23,8 @@ const SAMPLE_MS_MIN = 0.1;
 const MEASUREMENT_PERIOD_MS = 10_000;
 
 /**
- * The flow control state of one peer. The limit is what the link carries in the fastest round trip plus
- * `QUEUE_DELAY_MS`. It uses the highest measured rate, because the link always limits the rate, but a disk or CPU
- * only occasionally.
+ * The flow control state of one peer. The limit is `bytesPerMs * (quickestMs + QUEUE_DELAY_MS)`. It uses the highest
+ * measured rate, because that reflects the link; a disk or CPU slows down only some of the samples.
  */
 export interface FlowControl {
   /** The maximum number of unacknowledged bytes of entries and snapshots. */
@@ -33,9 +32,11 @@ export interface FlowControl {
   /** The total bytes that the peer has acknowledged. `deliveredMs` is the time of the last acknowledgement. */
   deliveredBytes: number;
   deliveredMs: number;
-  /** When the current measurement began. */
+  /** When the current measurement started. */
   sinceMs: number;
+  /** The shortest round-trip time of the current measurement. */
   quickestMs: number;
+  /** The highest throughput of the current measurement. */
   bytesPerMs: number;
 }
 
@@ -69,19 +70,19 @@ export function createFlowControl(): FlowControl {
 /** Returns the maximum size of the next request to a peer, in bytes; 0 if the request must wait. */
 export function computeSendableBytes(
   { limitBytes }: FlowControl,
-  flights: Iterable<Pick<SentRequest, 'bytes'>>,
+  inFlightRequests: Iterable<Pick<SentRequest, 'bytes'>>,
 ): number {
-  let spare = limitBytes;
-  for (const { bytes } of flights) spare -= bytes;
-  return spare < REQUEST_FRACTION_MIN * limitBytes ? 0 : spare;
+  let freeBytes = limitBytes;
+  for (const { bytes } of inFlightRequests) freeBytes -= bytes;
+  return freeBytes < REQUEST_FRACTION_MIN * limitBytes ? 0 : freeBytes;
 }
 
 export function captureDeliveryBaseline(
   flow: FlowControl,
-  flights: Iterable<Pick<SentRequest, 'bytes'>>,
+  inFlightRequests: Iterable<Pick<SentRequest, 'bytes'>>,
   nowMs: number,
 ): DeliveryBaseline {
-  const hasDataInFlight = [...flights].some(({ bytes }) => bytes > 0);
+  const hasDataInFlight = [...inFlightRequests].some(({ bytes }) => bytes > 0);
   return { bytes: flow.deliveredBytes, sinceMs: hasDataInFlight ? flow.deliveredMs : nowMs };
 }
 

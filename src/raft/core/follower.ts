@@ -85,6 +85,7 @@ function acceptEntries(draft: Draft, request: AppendEntries): AppendEntriesRespo
   const matchedThrough = logIndex(request.prevLogIndex + request.entries.length);
   followCommitIndex(draft, request.leaderCommit, matchedThrough);
   endAbstentionIfCaughtUp(draft, matchedThrough);
+  // The response also reports the number of committed entries that are not applied yet, and the free disk space.
   const { currentTerm: term, unapplied, spareBytes } = state;
   return {
     type: 'appendEntriesResponse',
@@ -113,29 +114,29 @@ function findConflict(state: CoreState, request: AppendEntries): Conflict | unde
  * older, shorter request may arrive late.
  */
 function countExistingEntries(state: CoreState, entries: readonly Entry[]): number {
-  const first = entries.findIndex(
+  const firstNewPosition = entries.findIndex(
     ({ index, term }) => index >= state.log.baseIndex && getTermAt(state.log, index) !== term,
   );
-  return first === -1 ? entries.length : first;
+  return firstNewPosition === -1 ? entries.length : firstNewPosition;
 }
 
 /**
- * Returns whether this version supports the kinds of `entries` and any cluster level that they set. If not, halts the
- * node, which must not acknowledge them.
+ * Returns whether this version supports the kinds of `entries` and any cluster feature level that they set. If not,
+ * halts the node, which must not acknowledge them.
  */
 function checkEntriesSupported(draft: Draft, entries: readonly Entry[]): boolean {
   for (const entry of entries) {
-    const kindByte = findUnknownKind(entry.command);
+    const unknownKind = findUnknownKind(entry.command);
     const level = decodeLevelEntry(entry.command) ?? 0;
     const { levelMax } = draft.state.options;
-    if (kindByte === undefined && level <= levelMax) continue;
-    const what =
-      kindByte === undefined
+    if (unknownKind === undefined && level <= levelMax) continue;
+    const description =
+      unknownKind === undefined
         ? `an entry that raises the level of the cluster to ${level}, and this program knows ${levelMax},`
-        : `an entry of an unknown kind (${kindByte})`;
+        : `an entry of an unknown kind (${unknownKind})`;
     draft.halt = {
       reason: 'unknown-entry-kind',
-      message: `The leader sent ${what} at index ${entry.index}`,
+      message: `The leader sent ${description} at index ${entry.index}`,
     };
     return false;
   }
@@ -156,9 +157,10 @@ function isWellFormed(request: AppendEntries): boolean {
 }
 
 /**
- * Clears `abstainThrough` once the log again has all truncated entries that this node may have acknowledged. They
- * must already be durable: hard state is written before entries, so after a crash between the two writes the node
- * would vote without them. The abstention therefore ends with the first heartbeat after they are written.
+ * Ends the restriction on voting (`abstainThrough`) once the log again has all truncated entries that this node may
+ * have acknowledged. They must already be durable: hard state is written before entries, so after a crash between the
+ * two writes the node would vote without them. The restriction therefore ends with the first heartbeat after they are
+ * written.
  */
 function endAbstentionIfCaughtUp(draft: Draft, matchedThrough: LogIndex): void {
   const { state } = draft;
@@ -170,8 +172,8 @@ function endAbstentionIfCaughtUp(draft: Draft, matchedThrough: LogIndex): void {
 }
 
 function createAppendRejection(state: CoreState, conflict?: Conflict): AppendEntriesResponse {
-  const refused = { type: 'appendEntriesResponse', term: state.currentTerm, success: false } as const;
-  return conflict === undefined ? refused : { ...refused, conflict };
+  const rejection = { type: 'appendEntriesResponse', term: state.currentTerm, success: false } as const;
+  return conflict === undefined ? rejection : { ...rejection, conflict };
 }
 
 /**

@@ -30,7 +30,10 @@ export type Input =
       readonly message: Message;
       readonly isReachable?: boolean;
     }
-  /** Node `by` has compared this node's data with what it remembers of it: see `receiveComparison`. */
+  /**
+   * Node `by` has checked this node's data for losses, against what it remembers of this node: see
+   * `receiveComparison`.
+   */
   | ({ readonly type: 'compared'; readonly by: NodeId; readonly finding: Finding } & FindingBasis)
   /** Clients propose commands, which are appended as one batch. */
   | { readonly type: 'propose'; readonly proposals: readonly Proposal[] }
@@ -40,7 +43,7 @@ export type Input =
   | { readonly type: 'changeConfiguration'; readonly request: ChangeRequest }
   /** A client requests a leadership transfer to `target`, or to the best voter if it is null (dissertation 3.10). */
   | { readonly type: 'transferLeadership'; readonly transferId: number; readonly target: NodeId | null }
-  /** Every persist up to and including this sequence number is durable. */
+  /** Every disk write (`Persist`) up to and including this sequence number is durable. */
   | { readonly type: 'persisted'; readonly sequence: number }
   /** The last part of a leader's snapshot has arrived, and the snapshot is intact. */
   | { readonly type: 'snapshotReceived'; readonly snapshot: SnapshotInfo }
@@ -53,7 +56,7 @@ export type Input =
       readonly snapshot: SnapshotInfo;
       readonly coveredThrough: LogIndex;
     }
-  /** Entries that the core requested from the log store. */
+  /** Entries that the core requested from the log store (`LogRead`), to send them to peer `to`. */
   | { readonly type: 'logRead'; readonly to: NodeId; readonly entries: readonly Entry[] }
   /**
    * The transport could not deliver a request or got no response. This is only a hint: the request may have been
@@ -66,7 +69,10 @@ export interface Proposal {
   readonly proposalId: number;
   /** The encoded payload of the future entry. */
   readonly command: Uint8Array;
-  /** Whether the command needs free disk space, and so must not use the reserve on each disk. False by default. */
+  /**
+   * Whether the command needs free disk space. If not, it may use the space that each node holds in reserve. False by
+   * default.
+   */
   readonly needsSpace?: boolean;
   /** Whether to reject this proposal if the previous one in the batch is rejected. */
   readonly isChained?: boolean;
@@ -82,13 +88,13 @@ export interface ChangeRequest {
   /** Whether to make the change even if the leader does not hear from a majority of the new voters. */
   readonly isForced: boolean;
   /**
-   * The ids of nodes that hold a stop reservation, and so may stop at any time. They do not count towards the
-   * majority of the new voters.
+   * The ids of nodes that hold a stop reservation (a lock that permits a planned stop), and so may stop at any time.
+   * They do not count towards the majority of the new voters.
    */
   readonly reserved?: readonly string[];
 }
 
-/** A request for entries from the log store, for a peer that is far behind. */
+/** A request to read entries from the log store, starting at index `from`, for peer `to`, which is far behind. */
 export interface LogRead {
   readonly to: NodeId;
   readonly from: LogIndex;

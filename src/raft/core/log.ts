@@ -64,14 +64,14 @@ export function getRunFirstIndex(log: CoreLog, index: LogIndex): LogIndex {
   return log.runs[findRunPosition(log, index)]?.firstIndex ?? index;
 }
 
-/** Returns the last index of term `wanted`; undefined if the log has no entry of that term. */
-export function findLastIndexOfTerm(log: CoreLog, wanted: Term): LogIndex | undefined {
+/** Returns the last index of `targetTerm`; undefined if the log has no entry of that term. */
+export function findLastIndexOfTerm(log: CoreLog, targetTerm: Term): LogIndex | undefined {
   for (let i = log.runs.length - 1; i >= 0; i--) {
     const run = log.runs[i];
-    if (run === undefined || run.term < wanted) return undefined;
-    if (run.term > wanted) continue;
-    const next = log.runs[i + 1];
-    return next === undefined ? log.lastIndex : logIndex(next.firstIndex - 1);
+    if (run === undefined || run.term < targetTerm) return undefined;
+    if (run.term > targetTerm) continue;
+    const nextRun = log.runs[i + 1];
+    return nextRun === undefined ? log.lastIndex : logIndex(nextRun.firstIndex - 1);
   }
   return undefined;
 }
@@ -103,9 +103,9 @@ export function truncateFrom(log: CoreLog, index: LogIndex): void {
     index > log.baseIndex && index <= log.lastIndex,
     `Truncation at ${index} of a log that ends at ${log.lastIndex}`,
   );
-  const kept = Math.max(0, index - log.windowFirstIndex);
-  for (const entry of log.window.slice(kept)) log.windowBytes -= estimateEntryBytes(entry);
-  log.window.length = Math.min(log.window.length, kept);
+  const retainedCount = Math.max(0, index - log.windowFirstIndex);
+  for (const entry of log.window.slice(retainedCount)) log.windowBytes -= estimateEntryBytes(entry);
+  log.window.length = Math.min(log.window.length, retainedCount);
   if (index < log.windowFirstIndex) log.windowFirstIndex = index;
   while ((log.runs.at(-1)?.firstIndex ?? 0) >= index) log.runs.pop();
   log.lastIndex = logIndex(index - 1);
@@ -133,15 +133,15 @@ export function isInWindow(log: CoreLog, index: LogIndex): boolean {
  * commands.
  */
 export function getWindowBatch(log: CoreLog, from: LogIndex, bytesMax: number, entriesMax: number): Entry[] {
-  const slice: Entry[] = [];
+  const batch: Entry[] = [];
   let bytes = 0;
-  for (let i = from - log.windowFirstIndex; i < log.window.length && slice.length < entriesMax; i++) {
+  for (let i = from - log.windowFirstIndex; i < log.window.length && batch.length < entriesMax; i++) {
     const entry = log.window[i];
-    if (entry === undefined || (slice.length > 0 && bytes + entry.command.length > bytesMax)) break;
+    if (entry === undefined || (batch.length > 0 && bytes + entry.command.length > bytesMax)) break;
     bytes += entry.command.length;
-    slice.push(entry);
+    batch.push(entry);
   }
-  return slice;
+  return batch;
 }
 
 /** Returns the entries from `from` to `through`, inclusive; null if some are no longer in the window. */
@@ -156,14 +156,14 @@ export function getWindowRange(log: CoreLog, from: LogIndex, through: LogIndex):
  */
 export function trimWindow(log: CoreLog, bytesMax: number, durableIndex: LogIndex): void {
   if (log.windowBytes <= 2 * bytesMax) return;
-  let dropped = 0;
+  let droppedCount = 0;
   for (const entry of log.window) {
     if (log.windowBytes <= bytesMax || entry.index > durableIndex) break;
     log.windowBytes -= estimateEntryBytes(entry);
-    dropped++;
+    droppedCount++;
   }
-  log.window.splice(0, dropped);
-  log.windowFirstIndex = logIndex(log.windowFirstIndex + dropped);
+  log.window.splice(0, droppedCount);
+  log.windowFirstIndex = logIndex(log.windowFirstIndex + droppedCount);
 }
 
 /**

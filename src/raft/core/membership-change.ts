@@ -24,7 +24,10 @@ import { handOverLeadership } from './transfer.ts';
 /** Catch-up fails if a learner makes no progress for this many election timeouts. */
 const CATCH_UP_STALL_TIMEOUTS = 20;
 
-/** Catch-up fails after this many rounds: the log grows faster than the learner receives it. */
+/**
+ * Catch-up fails after this many rounds, because the log grows faster than the learner receives it. In a round, the
+ * learner receives the entries that the leader had when the round started.
+ */
 const CATCH_UP_ROUNDS_MAX = 10;
 
 type CatchUpProgress =
@@ -52,6 +55,7 @@ export function previewChange(state: CoreState, request: ChangeRequest): ChangeR
   return step.type === 'fail' ? step.refusal : null;
 }
 
+/** Creates the state of a change. `before` is the configuration to restore if the change fails. */
 function createChange(state: CoreState, request: ChangeRequest): MembershipChange {
   const { changeId, isForced, reserved = [] } = request;
   return {
@@ -79,9 +83,9 @@ function findChangeRefusal(state: CoreState, request: ChangeRequest): ChangeRefu
 }
 
 /**
- * Whether the request keeps a voter's id but changes its incarnation. One id would then stand for two nodes, whose
- * votes and acknowledgements could not be told apart, so the voter must be removed first. Such a request is based on
- * an older configuration in which the node was not a voter.
+ * Whether the request keeps a voter's id but changes its incarnation (the id of its data directory). One id would
+ * then stand for two nodes, whose votes and acknowledgements could not be told apart, so the voter must be removed
+ * first. Such a request is based on an older configuration in which the node was not a voter.
  */
 function wouldReplaceVoter({ voters }: Configuration, request: ChangeRequest): boolean {
   return [...request.voters, ...request.learners].some(({ id, incarnation }) =>
@@ -103,12 +107,12 @@ export function advanceChange(draft: Draft): void {
     appendConfiguration(draft, { ...configuration, oldVoters: null });
     return;
   }
-  if (state.change !== null) advanceOwnChange(draft, state.change);
+  if (state.change !== null) advanceRequestedChange(draft, state.change);
   if (state.role === 'leader' && !isVotingMember(state)) stepDownAsNonVoter(draft);
 }
 
 /** Advances the change that was requested from this leader, or rolls it back if it has failed. */
-function advanceOwnChange(draft: Draft, change: MembershipChange): void {
+function advanceRequestedChange(draft: Draft, change: MembershipChange): void {
   const { configuration } = draft.state;
   const { target, before, refusal } = change;
   if (refusal !== null) {
@@ -122,16 +126,16 @@ function advanceOwnChange(draft: Draft, change: MembershipChange): void {
     draft.outcomes.push({ type: 'changed', changeId: change.changeId, index });
     return;
   }
-  const next = planNextStep(draft.state, change);
-  switch (next.type) {
+  const step = planNextStep(draft.state, change);
+  switch (step.type) {
     case 'append':
-      appendConfiguration(draft, next.configuration);
+      appendConfiguration(draft, step.configuration);
       return;
     case 'wait':
       return;
     case 'fail':
-      change.refusal = next.refusal;
-      advanceOwnChange(draft, change);
+      change.refusal = step.refusal;
+      advanceRequestedChange(draft, change);
   }
 }
 
@@ -147,8 +151,8 @@ function planNextStep(state: CoreState, change: MembershipChange): ChangeStep {
   if (areSameIds(configuration.voters, target.voters)) return { type: 'append', configuration: target };
   const newVoters = target.voters.filter(({ id }) => !containsId(configuration.voters, id));
   // Assume for now that the new voters are alive: they are checked after they have caught up.
-  const risk = checkQuorum(state, change, newVoters);
-  if (risk !== undefined) return risk;
+  const blockingStep = checkQuorum(state, change, newVoters);
+  if (blockingStep !== undefined) return blockingStep;
   // A voter with an empty log would delay commits until it has caught up (dissertation 4.2.1).
   if (!newVoters.every((member) => isLearner(configuration, member))) {
     return { type: 'append', configuration: addLearners(configuration, newVoters) };
@@ -190,8 +194,8 @@ function isLearner(configuration: Configuration, member: Member): boolean {
 }
 
 function addLearners(configuration: Configuration, newVoters: readonly Member[]): Configuration {
-  const others = configuration.learners.filter(({ id }) => !containsId(newVoters, id));
-  return createConfiguration({ voters: configuration.voters, learners: [...others, ...newVoters] });
+  const otherLearners = configuration.learners.filter(({ id }) => !containsId(newVoters, id));
+  return createConfiguration({ voters: configuration.voters, learners: [...otherLearners, ...newVoters] });
 }
 
 /**
@@ -202,13 +206,16 @@ function checkQuorum(
   change: MembershipChange,
   assumedAlive: readonly Member[],
 ): ChangeStep | undefined {
-  const risk = change.isForced ? undefined : findQuorumRisk(state, change, assumedAlive);
-  if (risk === undefined) return undefined;
+  const refusal = change.isForced ? undefined : findQuorumRisk(state, change, assumedAlive);
+  if (refusal === undefined) return undefined;
   // A new leader may not have heard from all nodes yet.
-  return state.nowMs < state.quorumGraceUntilMs ? { type: 'wait' } : { type: 'fail', refusal: risk };
+  return state.nowMs < state.quorumGraceUntilMs ? { type: 'wait' } : { type: 'fail', refusal: refusal };
 }
 
-/** Returns a refusal if C_new has no majority without its voters that are unresponsive or hold a stop reservation. */
+/**
+ * Returns a refusal if C_new has no majority without its voters that are unresponsive (`silent`) or have reserved a
+ * planned stop (`reserved`).
+ */
 function findQuorumRisk(
   state: CoreState,
   change: MembershipChange,

@@ -12,8 +12,9 @@ export interface MembershipChange {
   readonly target: Configuration;
   /** The configuration before the change, which is restored if the change fails. */
   readonly before: Configuration;
+  /** Whether to make the change even if the leader does not hear from a majority of the new voters. */
   readonly isForced: boolean;
-  /** The ids of nodes that hold a stop reservation. They do not count towards the majority of C_new. */
+  /** The ids of nodes that have reserved a planned stop. They do not count towards the majority of C_new. */
   readonly reserved: readonly string[];
   /** The catch-up progress of each new voter. Empty until the new voters have been added as learners. */
   readonly catchUps: Map<NodeId, CatchUp>;

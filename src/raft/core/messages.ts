@@ -59,7 +59,7 @@ export interface AppendEntriesResponse {
   readonly success: boolean;
   /** The number of committed entries that the follower's state machine has not applied; absent if 0. */
   readonly unapplied?: number;
-  /** The follower's free disk space for entries; absent if it has plenty. */
+  /** The follower's free disk space for entries; absent if it has plenty, and 0 if the disk accepts no more writes. */
   readonly spareBytes?: number;
   /**
    * Where the logs diverge, so that the leader can skip a whole term instead of one index at a time (§5.3). Sent only

@@ -5,19 +5,19 @@ import type { Draft } from './draft.ts';
 import { getTermAt } from './log.ts';
 
 /**
- * Settles the proposals that a commit decides: those up to `through`, and those of earlier terms. Terms never
- * decrease along the log, so no entry of an earlier term can be committed after the one at `through`. For the same
- * reason, the undecided proposals are at the end of the list.
+ * Settles the proposals that a commit decides: those up to `commitIndex`, and those of terms before the term at
+ * `commitIndex`. Terms never decrease along the log, so an entry of an earlier term can no longer be committed after
+ * that index. For the same reason, the undecided proposals are at the end of the list.
  */
-export function settleProposals(draft: Draft, through: LogIndex): void {
+export function settleProposals(draft: Draft, commitIndex: LogIndex): void {
   const { log, proposals } = draft.state;
-  const committedTerm = getTermAt(log, through) ?? 0;
+  const committedTerm = getTermAt(log, commitIndex) ?? 0;
   let settledCount = 0;
   for (const { proposalId, index, term, bytes } of proposals) {
-    if (index > through && term >= committedTerm) break;
+    if (index > commitIndex && term >= committedTerm) break;
     settledCount++;
     draft.state.pendingProposalBytes -= bytes;
-    const isCommitted = index <= through && getTermAt(log, index) === term;
+    const isCommitted = index <= commitIndex && getTermAt(log, index) === term;
     draft.outcomes.push(
       isCommitted
         ? { type: 'committed', proposalId, index, term }

@@ -1,4 +1,5 @@
-// Maintains the leader's set of tracked peers (`state.peers`) across elections and membership changes.
+// Maintains the leader's set of tracked peers (`state.peers`) across elections and membership changes. A removed peer
+// stays in the set, marked as `leaving`, until the leader has informed it or gives up.
 
 import { INDEX_ZERO, type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import { createFlowControl } from './flow-control.ts';
@@ -18,12 +19,12 @@ export function resetPeers(state: CoreState): void {
  * receive it up to the entry that removes them.
  */
 export function reconcilePeers(state: CoreState, index: LogIndex): void {
-  const members = new Set(listOtherMemberIds(state));
+  const memberIds = new Set(listOtherMemberIds(state));
   for (const [id, progress] of state.peers) {
-    if (members.has(id)) progress.leaving = null;
+    if (memberIds.has(id)) progress.leaving = null;
     else progress.leaving ??= { index, sinceMs: state.nowMs };
   }
-  for (const id of members) if (!state.peers.has(id)) state.peers.set(id, createPeerProgress(state));
+  for (const id of memberIds) if (!state.peers.has(id)) state.peers.set(id, createPeerProgress(state));
 }
 
 /**

@@ -57,8 +57,8 @@ export function appendProposals(draft: Draft, proposals: readonly Proposal[]): v
 }
 
 /**
- * Whether `spareBytes` of disk space may be too little for the maximum of pending commands. Each command is written
- * twice: to the log, and to the next snapshot.
+ * Whether the free disk space, `spareBytes`, may be too little for the largest allowed backlog of commands. Each
+ * command is written twice: to the log, and to the next snapshot.
  */
 export function isLowOnSpace({ options }: CoreState, spareBytes: number): boolean {
   return spareBytes < 2 * options.limits.pendingProposalBytesMax;
@@ -73,7 +73,8 @@ export function isAnyNodeLowOnSpace(state: CoreState): boolean {
 
 /**
  * Whether a quorum has disk space for a command, on top of the pending ones. A command without `needsSpace` may use
- * the reserve. An unresponsive node does not count, because the others must then store everything.
+ * the space that each node holds in reserve. An unresponsive node does not count, because the others must then store
+ * everything.
  */
 function hasQuorumWithSpace(state: CoreState, { command, needsSpace = false }: Proposal): boolean {
   // Each command is written twice: to the log, and to the next snapshot.
@@ -83,6 +84,7 @@ function hasQuorumWithSpace(state: CoreState, { command, needsSpace = false }: P
   return isQuorum(state.configuration, (id) => {
     const isSelf = id === state.options.id;
     const spareBytes = isSelf ? state.spareBytes : (state.peers.get(id)?.spareBytes ?? 0);
+    // A disk that accepts no more writes shows as -Infinity on this node, and as 0 in a peer's response.
     const canStore = needsSpace
       ? spareBytes >= neededBytes
       : spareBytes > (isSelf ? Number.NEGATIVE_INFINITY : 0);
@@ -95,11 +97,17 @@ interface Refusal {
 }
 
 /**
- * Returns why a proposal is rejected, or null. A chained proposal inherits `previous`, the refusal of the proposal
- * before it.
+ * Returns why a proposal is rejected, or null. A proposal with `isChained` depends on the one before it in the batch,
+ * and is rejected whenever that one was.
  */
-function findChainedRefusal(previous: Refusal | null, state: CoreState, proposal: Proposal): Refusal | null {
-  return previous !== null && proposal.isChained === true ? previous : findProposalRefusal(state, proposal);
+function findChainedRefusal(
+  previousRefusal: Refusal | null,
+  state: CoreState,
+  proposal: Proposal,
+): Refusal | null {
+  return previousRefusal !== null && proposal.isChained === true
+    ? previousRefusal
+    : findProposalRefusal(state, proposal);
 }
 
 function findProposalRefusal(state: CoreState, proposal: Proposal): Refusal | null {
@@ -107,8 +115,8 @@ function findProposalRefusal(state: CoreState, proposal: Proposal): Refusal | nu
   const { pendingProposalsMax, pendingProposalBytesMax } = state.options.limits;
   if (state.role !== 'leader') return { reason: 'not-leader' };
   const isFull = state.proposals.length + state.heldProposals.length >= pendingProposalsMax;
-  const waitingBytes = state.pendingProposalBytes + state.heldProposalBytes;
-  if (isFull || waitingBytes + proposal.command.length > pendingProposalBytesMax)
+  const backlogBytes = state.pendingProposalBytes + state.heldProposalBytes;
+  if (isFull || backlogBytes + proposal.command.length > pendingProposalBytesMax)
     return { reason: 'too-many' };
   if (isAnyNodeLowOnSpace(state) && !hasQuorumWithSpace(state, proposal)) return { reason: 'disk-full' };
   return null;

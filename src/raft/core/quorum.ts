@@ -26,8 +26,10 @@ export function computeQuorumValue(
   { voters, oldVoters }: Configuration,
   getValue: (id: NodeId) => number,
 ): number {
-  const reached = computeMajorityValue(voters, getValue);
-  return oldVoters === null ? reached : Math.min(reached, computeMajorityValue(oldVoters, getValue));
+  const majorityValue = computeMajorityValue(voters, getValue);
+  return oldVoters === null
+    ? majorityValue
+    : Math.min(majorityValue, computeMajorityValue(oldVoters, getValue));
 }
 
 /** Whether a node is a voter. In a joint configuration, C_old's voters are included. */
@@ -44,7 +46,10 @@ export function containsId(members: readonly Member[], id: NodeId): boolean {
   return members.some((member) => member.id === id);
 }
 
-/** Whether two lists have the same members in the same order, with equal addresses and incarnations. */
+/**
+ * Whether two lists have the same members in the same order, with equal addresses and incarnations (data directory
+ * ids).
+ */
 export function areSameMembers(a: readonly Member[], b: readonly Member[]): boolean {
   return a.length === b.length && a.every((member, position) => isSameMember(member, b[position]));
 }

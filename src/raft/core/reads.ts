@@ -1,6 +1,6 @@
 // Linearizable reads without a log entry, by the ReadIndex protocol (dissertation 6.4). The leader records its commit
-// index and confirms with a majority that it still leads. The read is served once the state machine has applied that
-// index.
+// index and confirms with a round of heartbeats that a majority still follows it. The read is served once the state
+// machine has applied that index.
 
 import type { Draft } from './draft.ts';
 import { computeQuorumValue } from './quorum.ts';
@@ -41,10 +41,10 @@ function finishReadRound(draft: Draft): void {
   if (round === null) return;
   // Request ids increase, so a response to a request after `sentAfterRequestId` shows that the peer still followed
   // this leader when the reads arrived.
-  const confirmed = computeQuorumValue(state.configuration, (id) =>
+  const quorumRequestId = computeQuorumValue(state.configuration, (id) =>
     id === state.options.id ? Number.POSITIVE_INFINITY : (state.peers.get(id)?.confirmedRequestId ?? 0),
   );
-  if (confirmed <= round.sentAfterRequestId) return;
+  if (quorumRequestId <= round.sentAfterRequestId) return;
   state.readRound = null;
   for (const readId of round.readIds) {
     draft.outcomes.push({ type: 'readReady', readId, readIndex: round.readIndex });

@@ -1,4 +1,5 @@
 // The receiving half of the leader's log replication (§5.3): updates a peer's progress from its responses.
+// `progress.flights` holds the peer's in-flight requests, by request id.
 
 import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import { advanceCommitIndex } from './commit.ts';
@@ -30,13 +31,13 @@ export function receiveFollowerResponse(
     return;
   }
   const progress = state.peers.get(from);
-  const flight = progress?.flights.get(requestId);
-  if (progress === undefined || flight === undefined || response.term !== state.currentTerm) return;
+  const request = progress?.flights.get(requestId);
+  if (progress === undefined || request === undefined || response.term !== state.currentTerm) return;
   progress.flights.delete(requestId);
-  progress.contactMs = Math.max(progress.contactMs ?? flight.sentAtMs, flight.sentAtMs);
+  progress.contactMs = Math.max(progress.contactMs ?? request.sentAtMs, request.sentAtMs);
   updateFlowControl(
     progress.flow,
-    { ...flight, bytes: countDeliveredBytes(response, progress, flight) },
+    { ...request, bytes: countDeliveredBytes(response, progress, request) },
     state.nowMs,
   );
   progress.confirmedRequestId = Math.max(progress.confirmedRequestId, requestId);
@@ -44,10 +45,10 @@ export function receiveFollowerResponse(
     progress.unapplied = response.unapplied ?? 0;
     progress.spareBytes = response.spareBytes ?? Number.POSITIVE_INFINITY;
   }
-  if (response.success) handleSuccess(state, progress, flight);
+  if (response.success) handleSuccess(state, progress, request);
   else if (response.type === 'installSnapshotResponse')
     continueSnapshot(state, progress, response.receivedBytes);
-  else handleAppendRejection(state, progress, flight, response.conflict);
+  else handleAppendRejection(state, progress, request, response.conflict);
   advanceCommitIndex(draft);
   advanceChange(draft);
   advanceTransfer(draft);
@@ -72,19 +73,19 @@ function countDeliveredBytes(
 }
 
 /**
- * Records that the entries up to `flight.lastIndex` are durable on the peer (§5.3). A late response never lowers
+ * Records that the entries up to `request.lastIndex` are durable on the peer (§5.3). A late response never lowers
  * matchIndex.
  */
-function handleSuccess(state: CoreState, progress: PeerProgress, flight: InFlightRequest): void {
-  if (flight.lastIndex > progress.matchIndex) {
-    progress.matchIndex = flight.lastIndex;
+function handleSuccess(state: CoreState, progress: PeerProgress, request: InFlightRequest): void {
+  if (request.lastIndex > progress.matchIndex) {
+    progress.matchIndex = request.lastIndex;
     if (progress.snapshot !== null) progress.snapshot.progressMs = state.nowMs;
   }
-  if (flight.leaderCommit > progress.knownCommitIndex) progress.knownCommitIndex = flight.leaderCommit;
+  if (request.leaderCommit > progress.knownCommitIndex) progress.knownCommitIndex = request.leaderCommit;
   if (progress.nextIndex <= progress.matchIndex) progress.nextIndex = logIndex(progress.matchIndex + 1);
-  if (!flight.isHeartbeat) progress.mode = 'replicate';
-  // Retain the entries after the peer's snapshot until it has reached the in-memory window. Otherwise it could need
-  // one snapshot after another.
+  if (!request.isHeartbeat) progress.mode = 'replicate';
+  // While `progress.snapshot` is set, compaction retains the entries after that snapshot. Clear it only when the peer
+  // has reached the entries in memory, or the peer could need one snapshot after another.
   if (progress.nextIndex >= state.log.windowFirstIndex) progress.snapshot = null;
 }
 
@@ -109,22 +110,25 @@ function continueSnapshot(state: CoreState, progress: PeerProgress, receivedByte
 function handleAppendRejection(
   state: CoreState,
   progress: PeerProgress,
-  flight: InFlightRequest,
+  request: InFlightRequest,
   conflict: Conflict | undefined,
 ): void {
-  if (flight.isPrevAcknowledged) {
-    if (conflict === undefined || flight.prevLogIndex === 0) {
+  if (request.isPrevAcknowledged) {
+    if (conflict === undefined || request.prevLogIndex === 0) {
       // The logs match at prevLogIndex, so the rejection has another cause. An immediate retry would be rejected again.
-      retryLater(state, progress, flight);
+      retryLater(state, progress, request);
       return;
     }
     // The peer has lost an entry that it acknowledged, so probe its log from scratch.
     progress.matchIndex = logIndex(0);
   }
   // A later response has shown that the logs match at prevLogIndex, so this rejection is stale.
-  if (flight.prevLogIndex <= progress.matchIndex) return;
-  const next = conflict === undefined ? flight.prevLogIndex : computeNextIndexAfterConflict(state, conflict);
-  progress.nextIndex = logIndex(Math.max(progress.matchIndex + 1, Math.min(next, flight.prevLogIndex)));
+  if (request.prevLogIndex <= progress.matchIndex) return;
+  const suggestedIndex =
+    conflict === undefined ? request.prevLogIndex : computeNextIndexAfterConflict(state, conflict);
+  progress.nextIndex = logIndex(
+    Math.max(progress.matchIndex + 1, Math.min(suggestedIndex, request.prevLogIndex)),
+  );
   progress.mode = 'probe';
   dropInFlightAppends(progress);
 }
@@ -134,12 +138,13 @@ function handleAppendRejection(
  * follower's entries of that term start.
  */
 function computeNextIndexAfterConflict(state: CoreState, conflict: Conflict): LogIndex {
-  const ownLast = conflict.term === undefined ? undefined : findLastIndexOfTerm(state.log, conflict.term);
-  return ownLast === undefined ? conflict.index : logIndex(ownLast + 1);
+  const leaderLastIndex =
+    conflict.term === undefined ? undefined : findLastIndexOfTerm(state.log, conflict.term);
+  return leaderLastIndex === undefined ? conflict.index : logIndex(leaderLastIndex + 1);
 }
 
 /** Drops the other in-flight requests with entries. The peer will reject them too, which adds no information. */
 function dropInFlightAppends(progress: PeerProgress): void {
-  for (const [requestId, flight] of progress.flights)
-    if (!flight.isHeartbeat) progress.flights.delete(requestId);
+  for (const [requestId, request] of progress.flights)
+    if (!request.isHeartbeat) progress.flights.delete(requestId);
 }

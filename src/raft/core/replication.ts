@@ -1,5 +1,6 @@
 // The sending half of the leader's log replication (§5.3): AppendEntries, heartbeats and snapshot chunks, with their
-// retries.
+// retries. `progress.flights` holds a peer's in-flight requests: one at a time in `probe` mode, pipelined in
+// `replicate` mode.
 
 import { assert, requirePresent } from '../../lib/assert.ts';
 import { computeTransferTimeoutMs } from '../../lib/limits.ts';
@@ -52,8 +53,8 @@ export function receiveLogRead(draft: Draft, peer: NodeId, entries: readonly Ent
   const progress = draft.state.peers.get(peer);
   if (progress === undefined) return;
   progress.readingSinceMs = null;
-  const isNext = entries[0]?.index === progress.nextIndex;
-  if (isNext && mayAppend(draft.state, progress) && areStillInLog(draft.state, entries)) {
+  const startsAtNextIndex = entries[0]?.index === progress.nextIndex;
+  if (startsAtNextIndex && mayAppend(draft.state, progress) && areStillInLog(draft.state, entries)) {
     sendNextEntries(draft, peer, progress, entries);
   }
   replicateTo(draft, peer, progress);
@@ -88,40 +89,43 @@ export function sendDueHeartbeats(draft: Draft): void {
 export function expireInFlightRequests(draft: Draft): void {
   const { state } = draft;
   for (const progress of state.peers.values()) {
-    let bytes = 0;
-    for (const [requestId, flight] of progress.flights) {
+    let queuedBytes = 0;
+    for (const [requestId, request] of progress.flights) {
       // A request queues behind earlier ones, so its timeout also allows for their bytes.
-      bytes += flight.bytes;
-      if (state.nowMs - flight.sentAtMs < computeTransferTimeoutMs(state.options.requestTimeoutMs, bytes))
+      queuedBytes += request.bytes;
+      if (
+        state.nowMs - request.sentAtMs <
+        computeTransferTimeoutMs(state.options.requestTimeoutMs, queuedBytes)
+      )
         continue;
       progress.flights.delete(requestId);
-      rewindProgress(state, progress, flight);
+      rewindProgress(state, progress, request);
     }
   }
 }
 
 /** Handles a lost request. After one heartbeat interval, the leader probes again for the point where the logs match. */
-export function receiveLost(draft: Draft, peer: NodeId, requestId: number): void {
+export function receiveLostRequest(draft: Draft, peer: NodeId, requestId: number): void {
   const progress = draft.state.peers.get(peer);
-  const flight = progress?.flights.get(requestId);
-  if (progress === undefined || flight === undefined) return;
+  const request = progress?.flights.get(requestId);
+  if (progress === undefined || request === undefined) return;
   progress.flights.delete(requestId);
-  retryLater(draft.state, progress, flight);
+  retryLater(draft.state, progress, request);
 }
 
 /** Schedules a failed request to be resent after a heartbeat interval. An immediate retry would probably fail again. */
-export function retryLater(state: CoreState, progress: PeerProgress, flight: InFlightRequest): void {
-  rewindProgress(state, progress, flight);
+export function retryLater(state: CoreState, progress: PeerProgress, request: InFlightRequest): void {
+  rewindProgress(state, progress, request);
   progress.pausedUntilMs = state.nowMs + state.options.heartbeatMs;
 }
 
 /** Moves nextIndex back to the first entry of a failed request, and returns the peer to `probe` mode. */
-function rewindProgress(state: CoreState, progress: PeerProgress, flight: InFlightRequest): void {
-  if (flight.isHeartbeat) return;
+function rewindProgress(state: CoreState, progress: PeerProgress, request: InFlightRequest): void {
+  if (request.isHeartbeat) return;
   restartFlowMeasurement(progress.flow, state.nowMs);
   progress.mode = 'probe';
   progress.nextIndex = logIndex(
-    Math.max(progress.matchIndex + 1, Math.min(progress.nextIndex, flight.prevLogIndex + 1)),
+    Math.max(progress.matchIndex + 1, Math.min(progress.nextIndex, request.prevLogIndex + 1)),
   );
   assert(progress.nextIndex <= state.log.lastIndex + 1, 'A peer was sent entries beyond the end of the log');
 }
@@ -234,6 +238,10 @@ function sendAppendEntries(
   });
 }
 
+/**
+ * Whether another request may be sent: no log read is pending, no retry delay is running, and the in-flight limits
+ * allow it.
+ */
 function mayAppend(state: CoreState, progress: PeerProgress): boolean {
   if (progress.readingSinceMs !== null || state.nowMs < progress.pausedUntilMs) return false;
   const inFlightMax = progress.mode === 'probe' ? 1 : state.options.appendsInFlightMax;
@@ -252,8 +260,8 @@ function sumCommandBytes(entries: readonly Entry[]): number {
 
 function countInFlight(progress: PeerProgress, purpose: 'append' | 'heartbeat'): number {
   let count = 0;
-  for (const flight of progress.flights.values())
-    if (flight.isHeartbeat === (purpose === 'heartbeat')) count++;
+  for (const request of progress.flights.values())
+    if (request.isHeartbeat === (purpose === 'heartbeat')) count++;
   return count;
 }
 

@@ -53,8 +53,8 @@ export function becomeFollower(
   rejectReads(draft);
   rejectHeldProposals(draft);
   abandonChange(draft);
-  // After any other step-down, proposals stay pending, because this node learns their outcome from the new leader. A
-  // removed node never hears from a leader again.
+  // Proposals normally stay pending, because this node learns their outcome from the new leader. It cannot count on
+  // that if it has lost its quorum, or if it was removed and so never hears from a leader again.
   const isNonMember = reason === 'removed' && !isMember(state, state.configuration);
   if (reason === 'quorum-lost' || isNonMember) abandonProposals(draft);
 }
@@ -69,11 +69,11 @@ export function becomePreCandidate(draft: Draft): void {
     enterRole(draft, 'pre-candidate', 'it did not hear from a leader for an election timeout');
   }
   resetPreVoteTimer(state);
-  // On a slow network, responses can take longer than the pre-vote retry interval. Keep a recent ballot, so that
-  // responses to earlier requests still count.
-  const isRecent =
+  // On a slow network, responses can take longer than the pre-vote retry interval. Keep a recent ballot (the tally of
+  // requests and votes), so that responses to earlier requests still count.
+  const hasRecentBallot =
     state.ballot !== null && state.nowMs - state.ballot.beganMs < state.options.electionTimeoutMsMin;
-  if (isRecent) return;
+  if (hasRecentBallot) return;
   state.ballot = {
     requests: new Map(),
     granted: new Set([state.options.id]),

@@ -25,7 +25,7 @@ export function containsEntry({ log, commitIndex }: CoreState, index: LogIndex, 
  */
 export function installSnapshot(draft: Draft, snapshot: SnapshotInfo): void {
   const { state } = draft;
-  const { index, term, configuration } = snapshot;
+  const { index, term, configuration: loggedConfiguration } = snapshot;
   if (containsEntry(state, index, term)) return;
   // Truncate in memory so that pending writes of uncommitted entries no longer count. The disk needs no truncation,
   // because the entire log is replaced.
@@ -35,23 +35,26 @@ export function installSnapshot(draft: Draft, snapshot: SnapshotInfo): void {
   resetLogToSnapshot(state.log, index, term);
   state.snapshot = snapshot;
   state.commitIndex = index;
-  state.configurations.splice(0, state.configurations.length, configuration);
-  state.configuration = configuration.configuration;
+  state.configurations.splice(0, state.configurations.length, loggedConfiguration);
+  state.configuration = loggedConfiguration.configuration;
   onConfigurationChanged(draft);
   abandonProposals(draft);
 }
 
-/** Records a snapshot of this node's own state machine, and compacts the part of the log that is no longer needed. */
+/**
+ * Records a snapshot of this node's own state machine, and compacts the log: at most through `coveredThrough`, the
+ * last index that a restart does not need, and less if a peer still needs the entries.
+ */
 export function receiveSnapshotSaved(draft: Draft, snapshot: SnapshotInfo, coveredThrough: LogIndex): void {
   const { state } = draft;
   // A newer snapshot from a leader may have been installed while this one was being saved.
   if (snapshot.index > (state.snapshot?.index ?? 0)) state.snapshot = snapshot;
-  const index = logIndex(
+  const compactThrough = logIndex(
     Math.min(coveredThrough, findLowestSnapshotInTransfer(state), findLowestLiveMatchIndex(state)),
   );
-  if (index <= state.log.baseIndex) return;
-  dropThrough(state.log, index);
-  draft.compactThrough = index;
+  if (compactThrough <= state.log.baseIndex) return;
+  dropThrough(state.log, compactThrough);
+  draft.compactThrough = compactThrough;
 }
 
 /**
@@ -67,11 +70,11 @@ export function isSendingSnapshot(state: CoreState): boolean {
  * none. Compaction stops there, so that a peer that is only a few entries behind does not need a snapshot.
  */
 function findLowestLiveMatchIndex(state: CoreState): number {
-  let index = Number.POSITIVE_INFINITY;
+  let lowestIndex = Number.POSITIVE_INFINITY;
   for (const [id, { mode, matchIndex }] of state.peers)
     if (mode === 'replicate' && matchIndex >= state.log.windowFirstIndex && hasRecentContact(state, id))
-      index = Math.min(index, matchIndex);
-  return index;
+      lowestIndex = Math.min(lowestIndex, matchIndex);
+  return lowestIndex;
 }
 
 /**
@@ -79,9 +82,9 @@ function findLowestLiveMatchIndex(state: CoreState): number {
  * still needs the entries after it.
  */
 function findLowestSnapshotInTransfer({ peers, nowMs }: CoreState): number {
-  let index = Number.POSITIVE_INFINITY;
+  let lowestIndex = Number.POSITIVE_INFINITY;
   for (const { snapshot } of peers.values())
     if (snapshot !== null && nowMs - snapshot.progressMs < SNAPSHOT_STALL_MS)
-      index = Math.min(index, snapshot.index);
-  return index;
+      lowestIndex = Math.min(lowestIndex, snapshot.index);
+  return lowestIndex;
 }

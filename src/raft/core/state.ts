@@ -16,7 +16,7 @@ export interface CoreOptions {
   readonly id: NodeId;
   /** Identifies this node's data directory, and so distinguishes it from an earlier node with the same id. */
   readonly incarnation: string;
-  /** The highest cluster level that this version supports: see `LEVEL_MAX`. */
+  /** The highest cluster feature level that this version supports: see `LEVEL_MAX`. */
   readonly levelMax: number;
   /** The initial configuration; empty if the node joins an existing cluster. */
   readonly configuration: Configuration;
@@ -39,8 +39,10 @@ export interface CoreOptions {
 }
 
 export interface CoreLimits {
+  /** The most data in one AppendEntries or InstallSnapshot request. */
   readonly appendBytesMax: number;
   readonly appendEntriesMax: number;
+  /** The size to which the window of recent entries in memory is trimmed. */
   readonly windowBytesMax: number;
   readonly pendingProposalsMax: number;
   readonly pendingProposalBytesMax: number;
@@ -59,6 +61,7 @@ export interface InFlightRequest {
   readonly lastIndex: LogIndex;
   readonly sentAtMs: number;
   readonly bytes: number;
+  /** The bytes that the peer had acknowledged when the request was sent, for measuring throughput. */
   readonly delivered: DeliveryBaseline;
   readonly isHeartbeat: boolean;
   /** The commit index that the follower learns from the request. */
@@ -97,7 +100,7 @@ export interface PeerProgress {
    * request was sent.
    */
   confirmedRequestId: number;
-  /** When the latest answered request was sent; null if not known. */
+  /** When the latest request that got a response was sent; null if not known. */
   contactMs: number | null;
   lastSentMs: number;
   /** Nothing is sent before this time, because the last request was lost. */
@@ -118,7 +121,7 @@ export interface SnapshotProgress {
   readonly index: LogIndex;
   readonly term: Term;
   receivedBytes: number;
-  /** When `receivedBytes` last changed. */
+  /** When the peer last made progress: it received a chunk, or its `matchIndex` increased. */
   progressMs: number;
 }
 
@@ -167,7 +170,7 @@ export interface Transfer {
   sentMs: number | null;
 }
 
-/** A write that is not durable yet. */
+/** A disk write ("persist") that is not durable yet. Writes are numbered by `sequence`. */
 export interface PendingPersist {
   readonly sequence: number;
   /**
@@ -209,6 +212,7 @@ export interface CoreState {
   // Persistent state. Changes are written with the next persist.
   currentTerm: Term;
   votedFor: NodeId | null;
+  /** The last index of truncated entries that this node may have acknowledged, or 0: see `HardState.abstainThrough`. */
   abstainThrough: LogIndex;
   /** The peer that detected a loss of data on this node: see `HardState.outdatedBy`. */
   outdatedBy: NodeId | undefined;
@@ -220,7 +224,7 @@ export interface CoreState {
    */
   readonly startTerm: Term;
 
-  // The progress of writes to disk.
+  // The progress of writes to disk. `lastSequence` is the number of the latest write.
   lastSequence: number;
   readonly pendingPersists: PendingPersist[];
   /** Entries up to this index are on this node's disk. */
@@ -274,6 +278,7 @@ export interface CoreState {
   /** The pending proposals, in log order. */
   proposals: PendingProposal[];
   pendingProposalBytes: number;
+  /** The ids of the reads that wait for the next `readRound`. */
   waitingReads: number[];
   readRound: ReadRound | null;
   /** The membership change that this leader is executing. */
@@ -300,10 +305,10 @@ export function isMember(state: CoreState, configuration: Configuration): boolea
 }
 
 /**
- * Whether a configuration lists this node's id with its incarnation. Initial members are listed without one, so they
- * never match.
+ * Whether a configuration lists this node's id with its incarnation (the id of its data directory). Initial members
+ * are listed without one, so they never match.
  */
-export function hasOwnIncarnation({ options }: CoreState, configuration: Configuration): boolean {
+export function listsSelfIncarnation({ options }: CoreState, configuration: Configuration): boolean {
   return listAllMembers(configuration).some(
     ({ id, incarnation }) => id === options.id && incarnation === options.incarnation,
   );

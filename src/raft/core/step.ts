@@ -8,7 +8,7 @@ import { advanceCommitIndex } from './commit.ts';
 import { buildEffects, createDraft, type Draft, reply } from './draft.ts';
 import type { Effects } from './effects.ts';
 import {
-  countOwnVote,
+  countSelfVote,
   receivePreVote,
   receiveRequestVote,
   receiveTimeoutNow,
@@ -21,7 +21,7 @@ import { advanceChange, receiveChange } from './membership-change.ts';
 import { isRequest, type Message, type Request, type TimeoutNowResponse } from './messages.ts';
 import { receiveProposals } from './proposals.ts';
 import { receiveReads } from './reads.ts';
-import { receiveLogRead, receiveLost } from './replication.ts';
+import { receiveLogRead, receiveLostRequest } from './replication.ts';
 import { receiveFollowerResponse } from './replication-responses.ts';
 import { becomeFollower } from './roles.ts';
 import { installSnapshot, receiveSnapshotSaved } from './snapshots.ts';
@@ -69,7 +69,7 @@ function dispatch(draft: Draft, input: Input): void {
     case 'transferLeadership':
       return receiveTransfer(draft, input.transferId, input.target);
     case 'lost':
-      return receiveLost(draft, input.to, input.requestId);
+      return receiveLostRequest(draft, input.to, input.requestId);
     default:
       return assertNever(input, 'input');
   }
@@ -105,11 +105,12 @@ function receiveMessage(draft: Draft, input: Extract<Input, { type: 'receive' }>
   }
 }
 
-/** From this term on, half of the safe integers are used up, and only small jumps are allowed. */
+/** Terms must stay below 2^53 to be safe integers. From this term on, half of that range is used up. */
 const HIGH_TERM_MIN = 2 ** 52;
 
 /**
- * The maximum jump from `HIGH_TERM_MIN` on. Even a flood of requests would need years to use up the remaining terms.
+ * The most that one message may raise a term that has reached `HIGH_TERM_MIN`. Even a flood of requests would then
+ * need years to use up the remaining terms.
  */
 const HIGH_TERM_JUMP_MAX = 1024;
 
@@ -144,7 +145,7 @@ function rejectRequest(draft: Draft, to: NodeId, requestId: number, request: Req
   }
 }
 
-/** Handles a completed write: its entries and votes count from now on. */
+/** Handles the completion of all disk writes up to number `sequence`: their entries and votes count from now on. */
 function receivePersisted(draft: Draft, sequence: number): void {
   const { state } = draft;
   for (;;) {
@@ -154,7 +155,7 @@ function receivePersisted(draft: Draft, sequence: number): void {
     if (pending.lastIndex > state.durableIndex) state.durableIndex = logIndex(pending.lastIndex);
     state.durableTerm = pending.term;
   }
-  countOwnVote(draft, sequence);
+  countSelfVote(draft, sequence);
   advanceCommitIndex(draft);
   advanceChange(draft);
 }

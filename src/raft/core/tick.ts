@@ -9,7 +9,7 @@ import { isQuorum } from './quorum.ts';
 import { expireInFlightRequests, sendDueHeartbeats } from './replication.ts';
 import { becomeFollower } from './roles.ts';
 import { type CoreState, resetElectionTimer } from './state.ts';
-import { expireTransfer, handOverLeadership } from './transfer.ts';
+import { handOverLeadership, tickTransfer } from './transfer.ts';
 
 /**
  * Advances the clock. A jump of more than the minimum election timeout means that this process was paused, so its
@@ -23,7 +23,7 @@ export function receiveTick(draft: Draft, elapsedMs: number): void {
     tickLeader(draft);
     return;
   }
-  expireTransfer(draft);
+  tickTransfer(draft);
   if (state.nowMs >= state.electionDeadlineMs) campaign(draft);
 }
 
@@ -53,7 +53,7 @@ function tickLeader(draft: Draft): void {
   }
   // This must follow the checks above: an expired transfer appends the buffered proposals, which a leader that steps
   // down must not do.
-  expireTransfer(draft);
+  tickTransfer(draft);
   expireInFlightRequests(draft);
   dropUnresponsiveRemovedPeers(state);
   advanceChange(draft);
@@ -77,9 +77,9 @@ function isDiskStalled(state: CoreState): boolean {
   const readCutoffMs = state.nowMs - READ_STALL_TIMEOUTS * state.options.electionTimeoutMsMax;
   for (const { readingSinceMs } of state.peers.values())
     if (readingSinceMs !== null && readingSinceMs < readCutoffMs) return true;
-  const oldest = state.pendingPersists[0];
-  if (oldest === undefined) return false;
-  return state.nowMs - oldest.sinceMs > WRITE_STALL_TIMEOUTS * state.options.electionTimeoutMsMax;
+  const oldestWrite = state.pendingPersists[0];
+  if (oldestWrite === undefined) return false;
+  return state.nowMs - oldestWrite.sinceMs > WRITE_STALL_TIMEOUTS * state.options.electionTimeoutMsMax;
 }
 
 /**

@@ -52,7 +52,7 @@ export function advanceTransfer(draft: Draft): void {
  * Aborts a transfer that has passed its deadline, and appends the buffered proposals. Before the deadline, advances
  * the transfer.
  */
-export function expireTransfer(draft: Draft): void {
+export function tickTransfer(draft: Draft): void {
   const { state } = draft;
   const { transfer } = state;
   if (transfer === null) return;
@@ -96,9 +96,9 @@ export function rejectHeldProposals(draft: Draft): void {
  */
 export function handOverLeadership(draft: Draft): void {
   const { state } = draft;
-  const target = state.transfer?.target;
-  const isStillVoter = target !== undefined && isVoter(state.configuration, target);
-  const successor = isStillVoter ? target : findBestTransferTarget(state, state.log.lastIndex);
+  const transferTarget = state.transfer?.target;
+  const isStillVoter = transferTarget !== undefined && isVoter(state.configuration, transferTarget);
+  const successor = isStillVoter ? transferTarget : findBestTransferTarget(state, state.log.lastIndex);
   if (successor !== null) sendTimeoutNow(draft, successor);
 }
 

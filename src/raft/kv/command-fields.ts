@@ -22,11 +22,11 @@ export function toRejectionResponse(error: KvProblem): KvRefusal {
 }
 
 /**
- * Whether `fields` contains no names other than `names`. An unknown field may be a typo, and ignoring it could change
- * the command's meaning.
+ * Whether `fields` contains only allowed names. An unknown field may be a typo, and ignoring it could change the
+ * command's meaning.
  */
-export function hasOnlyFields(fields: CommandFields, names: readonly string[]): boolean {
-  for (const name in fields) if (!names.includes(name)) return false;
+export function hasOnlyFields(fields: CommandFields, allowedNames: readonly string[]): boolean {
+  for (const name in fields) if (!allowedNames.includes(name)) return false;
   return true;
 }
 

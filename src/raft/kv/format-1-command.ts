@@ -1,3 +1,6 @@
+// Parses key-value commands that the first release (data format 1) logged. Replaying them must give the same results
+// as it did then. Their entries have the feature level `FORMAT_1_LEVEL`.
+
 import { concatBytes, encodeUtf8 } from '../../lib/bytes.ts';
 import { toFormat1Message } from '../../lib/text/legacy-messages.ts';
 import { FORMAT_1_LEVEL } from '../model/format-1.ts';

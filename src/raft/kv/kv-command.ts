@@ -1,3 +1,6 @@
+// Parses the commands of the key-value store. The rules depend on the cluster's feature level (`level`), a number in
+// the log that makes all nodes apply an entry the same way, whatever release they run.
+
 import { encodeUtf8, startsWith, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { LIST_ITEMS_MAX } from '../../lib/limits.ts';
 import { LEASE_LEVEL, LEVEL_MAX } from '../model/level.ts';
@@ -32,10 +35,12 @@ const REQUIRED_LEVELS: Readonly<Partial<Record<KvCommand['op'], number>>> = {
  * never change.
  */
 function describeValidCommands(level: number): string {
-  const added = Object.entries(REQUIRED_LEVELS).flatMap(([op, needed]) => (level < needed ? [] : `, ${op}`));
+  const addedOps = Object.entries(REQUIRED_LEVELS).flatMap(([op, requiredLevel]) =>
+    level < requiredLevel ? [] : `, ${op}`,
+  );
   return (
     'expected "put KEY VALUE", "get KEY", "delete KEY", or JSON such as {"op":"put","key":"k","value":"v"} ' +
-    `with op put, get, delete, cas${added.join('')} or list`
+    `with op put, get, delete, cas${addedOps.join('')} or list`
   );
 }
 
@@ -104,31 +109,31 @@ function tryParsePlainPut(bytes: Uint8Array): Extract<KvCommand, { op: 'put' }> 
   if (!startsWith(bytes, JSON_PUT_PREFIX)) return undefined;
   const keyEnd = findPlainTextEnd(bytes, JSON_PUT_PREFIX.length);
   if (!startsWith(bytes, JSON_PUT_MIDDLE, keyEnd)) return undefined;
-  const valueAt = keyEnd + JSON_PUT_MIDDLE.length;
-  const valueEnd = findPlainTextEnd(bytes, valueAt);
+  const valueStart = keyEnd + JSON_PUT_MIDDLE.length;
+  const valueEnd = findPlainTextEnd(bytes, valueStart);
   if (!startsWith(bytes, JSON_PUT_SUFFIX, valueEnd) || bytes.length !== valueEnd + JSON_PUT_SUFFIX.length)
     return undefined;
-  const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   return {
     op: 'put',
-    key: text.toString('latin1', JSON_PUT_PREFIX.length, keyEnd),
-    value: text.toString('latin1', valueAt, valueEnd),
+    key: buffer.toString('latin1', JSON_PUT_PREFIX.length, keyEnd),
+    value: buffer.toString('latin1', valueStart, valueEnd),
   };
 }
 
-/** Returns the position of the first quote, backslash or byte outside printable ASCII at or after `at`. */
-function findPlainTextEnd(bytes: Uint8Array, at: number): number {
-  for (let end = at; ; end++) {
+/** Returns the position of the first quote, backslash or byte outside printable ASCII at or after `start`. */
+function findPlainTextEnd(bytes: Uint8Array, start: number): number {
+  for (let end = start; ; end++) {
     const byte = bytes[end];
     if (byte === undefined || byte < 0x20 || byte > 0x7e || byte === 0x22 || byte === 0x5c) return end;
   }
 }
 
 /**
- * The key of a longer command is copied: a string slice keeps its entire source in memory, and a key outlives its
- * first value.
+ * If a command is longer than this, its key is copied instead of sliced. A string slice keeps the entire command in
+ * memory, and the store retains the key even after the value is overwritten.
  */
-const SLICED_LENGTH_MAX = 256;
+const KEY_COPY_THRESHOLD_LENGTH = 256;
 
 function copyText(text: string): string {
   return Buffer.from(text).toString();
@@ -140,12 +145,12 @@ function copyText(text: string): string {
 function parseTextCommand(text: string, level: number): ParsedKvCommand {
   const match = /^(put|get|delete) (\S+)/.exec(text);
   if (match === null) return rejectCommand(describeValidCommands(level));
-  const [head, op, key = ''] = match;
-  const rest = stripLineBreak(text.slice(head.length));
+  const [opAndKey, op, key = ''] = match;
+  const rest = stripLineBreak(text.slice(opAndKey.length));
   if (op === 'put' && rest.startsWith(' '))
     return validateKey({
       op,
-      key: text.length > SLICED_LENGTH_MAX ? copyText(key) : key,
+      key: text.length > KEY_COPY_THRESHOLD_LENGTH ? copyText(key) : key,
       value: rest.slice(1),
     });
   if ((op === 'get' || op === 'delete') && rest === '') return validateKey({ op, key });
@@ -205,10 +210,10 @@ function parseFields(fields: CommandFields, level: number): ParsedKvCommand {
 
 function parseCas(fields: CommandFields, key: unknown, value: unknown): ParsedKvCommand {
   const expect = fields.expect;
-  const isComplete = typeof key === 'string' && typeof value === 'string';
+  const hasKeyAndValue = typeof key === 'string' && typeof value === 'string';
   if (
     !hasOnlyFields(fields, ['op', 'key', 'expect', 'value']) ||
-    !isComplete ||
+    !hasKeyAndValue ||
     (typeof expect !== 'string' && expect !== null)
   ) {
     return rejectCommand(
@@ -220,9 +225,9 @@ function parseCas(fields: CommandFields, key: unknown, value: unknown): ParsedKv
 
 function parseReplace(fields: CommandFields, key: unknown, value: unknown): ParsedKvCommand {
   const index = fields.index;
-  const isComplete = typeof key === 'string' && (typeof value === 'string' || value === null);
-  const isIndex = index === null || (Number.isSafeInteger(index) && Number(index) > 0);
-  if (!hasOnlyFields(fields, ['op', 'key', 'index', 'value']) || !isComplete || !isIndex)
+  const hasKeyAndValue = typeof key === 'string' && (typeof value === 'string' || value === null);
+  const isIndexValid = index === null || (Number.isSafeInteger(index) && Number(index) > 0);
+  if (!hasOnlyFields(fields, ['op', 'key', 'index', 'value']) || !hasKeyAndValue || !isIndexValid)
     return rejectCommand(
       'replace takes a text "key", "index" (of the item, or null for any) and "value" (a text, or null to delete it)',
     );

@@ -40,15 +40,16 @@ export class KvHistory implements ChangeHistory {
   #head = 0;
   #count = 0;
   #bytes = 0;
-  /** The most recently dropped change, or the index of the snapshot from which the store was restored. */
-  #lastDropped: { readonly index: LogIndex } = { index: INDEX_ZERO };
+  /** The most recently evicted change, or the index of the snapshot from which the store was restored. */
+  #lastEvicted: { readonly index: LogIndex } = { index: INDEX_ZERO };
 
   constructor(limits: Partial<HistoryLimits> = {}) {
     this.#limits = { ...DEFAULT_LIMITS, ...limits };
   }
 
+  /** The lowest log index from which the history is complete. */
   get oldestIndex(): LogIndex {
-    return logIndex(this.#lastDropped.index + 1);
+    return logIndex(this.#lastEvicted.index + 1);
   }
 
   /** Appends a change. Indexes must not decrease. */
@@ -58,15 +59,15 @@ export class KvHistory implements ChangeHistory {
       'A change comes late:',
       change.index,
     );
-    if (this.#count === this.#limits.changesMax) this.#dropOldest();
+    if (this.#count === this.#limits.changesMax) this.#evictOldest();
     const slot = (this.#head + this.#count) % this.#limits.changesMax;
     const bytes = estimateChangeBytes(change);
     this.#slots[slot] = change;
     this.#sizes[slot] = bytes;
     this.#count++;
     this.#bytes += bytes;
-    // This drops even the new change if it alone exceeds the limit.
-    while (this.#bytes > this.#limits.bytesMax) this.#dropOldest();
+    // This evicts even the new change if it alone exceeds the limit.
+    while (this.#bytes > this.#limits.bytesMax) this.#evictOldest();
   }
 
   /** Clears the history after a restore from a snapshot taken at `index`. A snapshot contains no past changes. */
@@ -75,9 +76,13 @@ export class KvHistory implements ChangeHistory {
     this.#head = 0;
     this.#count = 0;
     this.#bytes = 0;
-    this.#lastDropped = { index };
+    this.#lastEvicted = { index };
   }
 
+  /**
+   * Returns one page of the selected changes from log index `from` on; `next` is the index at which the next page
+   * starts. The changes of one entry are never split across pages.
+   */
   read(from: LogIndex, selector: ChangeSelector): ChangePage {
     const { pageChangesMax, pageBytesMax } = this.#limits;
     const changes: Change[] = [];
@@ -100,10 +105,10 @@ export class KvHistory implements ChangeHistory {
     return position < 0 ? undefined : this.#slots[(this.#head + position) % this.#limits.changesMax];
   }
 
-  #dropOldest(): void {
+  #evictOldest(): void {
     const oldest = this.#getChange(0);
     assert(oldest !== undefined && this.#count > 0, 'The history has nothing to drop');
-    this.#lastDropped = oldest;
+    this.#lastEvicted = oldest;
     // Clear the slot, or the value would stay in memory until the buffer wraps around.
     this.#slots[this.#head] = undefined;
     this.#bytes -= this.#sizes[this.#head] ?? 0;

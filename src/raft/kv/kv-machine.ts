@@ -18,11 +18,11 @@ import { decodeKvSnapshot, encodeKvSnapshot, type KvItem } from './kv-snapshot.t
 import { type AppliedEntry, LeaseTable } from './lease-table.ts';
 import { type CommandInputProblem, normalizeCommand } from './normalize-command.ts';
 import type {
-  KvAnswer,
   KvCommand,
   KvListItem,
   KvProblem,
   KvRefusal,
+  KvResponse,
   LeaseCommand,
   LeaseQuery,
   LockCommand,
@@ -77,7 +77,7 @@ type KvQuery = Extract<KvCommand, { op: 'get' | 'list' }>;
  */
 export class KvMachine implements BuiltInMachine {
   #items = new Map<string, StoredItem>();
-  #keys = new SortedKeys();
+  #sortedKeys = new SortedKeys();
   #leaseTable = new LeaseTable();
   #stateBytes = 0;
   /** The sum of the hashes of all items, so that their order does not matter. */
@@ -122,6 +122,7 @@ export class KvMachine implements BuiltInMachine {
     throw new RaftError('bad-request', `The command was not applied: ${message}.`, { suggestions });
   }
 
+  /** Applies a command by the rules of the cluster's feature `level`. `timeMs` is the timestamp of its entry. */
   apply(index: LogIndex, command: Uint8Array, level = 0, timeMs = 0): Uint8Array {
     const parsed = parseKvCommandAtLevel(command, level);
     if (!parsed.ok) return encodeJson(toRejectionResponse(parsed.problem));
@@ -133,7 +134,7 @@ export class KvMachine implements BuiltInMachine {
   query(query: Uint8Array): Uint8Array {
     const leaseQuery = tryParseLeaseQuery(query);
     if (leaseQuery?.ok === false) throw createInvalidQueryError(leaseQuery.problem);
-    if (leaseQuery !== undefined) return encodeJson(answerLeaseQuery(this.#leaseTable, leaseQuery.command));
+    if (leaseQuery !== undefined) return encodeJson(runLeaseQuery(this.#leaseTable, leaseQuery.command));
     const normalized = normalizeCommand(query, true);
     if (!(normalized instanceof Uint8Array)) throw createInvalidQueryError(normalized);
     const parsed = parseKvCommand(normalized);
@@ -170,17 +171,17 @@ export class KvMachine implements BuiltInMachine {
     const keys = new SortedKeys();
     let stateBytes = 0;
     let hash = 0;
-    const saved = decodeKvSnapshot(snapshot);
-    for (const { index, key, value } of saved.items) {
+    const decoded = decodeKvSnapshot(snapshot);
+    for (const { index, key, value } of decoded.items) {
       const item = new StoredItem(index, key, value);
       hash = (hash + item.hash) >>> 0;
       stateBytes += item.bytes;
       items.set(key, item);
       keys.add(key);
     }
-    this.#leaseTable = new LeaseTable(saved.leases);
+    this.#leaseTable = new LeaseTable(decoded.leases);
     this.#items = items;
-    this.#keys = keys;
+    this.#sortedKeys = keys;
     this.#stateBytes = stateBytes;
     this.#hash = hash;
     this.#history.resetAfter(index);
@@ -190,7 +191,7 @@ export class KvMachine implements BuiltInMachine {
     index: LogIndex,
     command: Exclude<KvCommand, { op: 'put' }>,
     timeMs: number,
-  ): KvAnswer | KvRefusal {
+  ): KvResponse | KvRefusal {
     switch (command.op) {
       case 'get':
       case 'list':
@@ -210,7 +211,7 @@ export class KvMachine implements BuiltInMachine {
     }
   }
 
-  #read(query: KvQuery): KvAnswer<KvQuery['op']> {
+  #read(query: KvQuery): KvResponse<KvQuery['op']> {
     if (query.op === 'list') return this.#list(query);
     const item = this.#items.get(query.key);
     return item === undefined
@@ -229,7 +230,7 @@ export class KvMachine implements BuiltInMachine {
     if (lease === undefined) this.#leaseTable.detach(key);
     else this.#leaseTable.attach(key, lease);
     const previous = this.#items.get(key);
-    if (previous === undefined) this.#keys.add(key);
+    if (previous === undefined) this.#sortedKeys.add(key);
     else this.#subtractFromTotals(previous);
     // Reuse the existing key string, which the garbage collector has already promoted to the old generation.
     const item = new StoredItem(index, previous?.key ?? key, value);
@@ -245,7 +246,7 @@ export class KvMachine implements BuiltInMachine {
     this.#items.delete(key);
     this.#leaseTable.detach(key);
     this.#subtractFromTotals(item);
-    this.#keys.remove(key);
+    this.#sortedKeys.remove(key);
     this.#history.add({ index, type: 'delete', key, value: null });
     return true;
   }
@@ -256,7 +257,7 @@ export class KvMachine implements BuiltInMachine {
     this.#hash = (this.#hash - hash) >>> 0;
   }
 
-  #compareAndSet(index: LogIndex, command: Extract<KvCommand, { op: 'cas' }>): KvAnswer<'cas'> {
+  #compareAndSet(index: LogIndex, command: Extract<KvCommand, { op: 'cas' }>): KvResponse<'cas'> {
     const item = this.#items.get(command.key);
     if ((item?.value ?? null) === command.expect) {
       this.#write(command.key, command.value, index);
@@ -269,7 +270,7 @@ export class KvMachine implements BuiltInMachine {
   #replace(
     index: LogIndex,
     { key, value, ...expected }: Extract<KvCommand, { op: 'replace' }>,
-  ): KvAnswer<'replace'> {
+  ): KvResponse<'replace'> {
     const item = this.#items.get(key);
     if (item === undefined) return { ok: true, replaced: false, found: false };
     if (expected.index !== null && expected.index !== item.index)
@@ -283,15 +284,16 @@ export class KvMachine implements BuiltInMachine {
     index: LogIndex,
     { conditions, changes, ttlMs, lease }: TxnCommand,
     timeMs: number,
-  ): KvAnswer<'txn'> | KvRefusal {
+  ): KvResponse<'txn'> | KvRefusal {
     const putKeys = changes.filter(addsToState).map(({ key }) => key);
-    const problem = lease === undefined ? undefined : this.#leaseTable.whyNotAttach(putKeys, lease);
-    if (problem !== undefined) return toRejectionResponse(problem);
+    const leaseProblem = lease === undefined ? undefined : this.#leaseTable.whyNotAttach(putKeys, lease);
+    if (leaseProblem !== undefined) return toRejectionResponse(leaseProblem);
     const failed = conditions.flatMap((condition, position) =>
       this.#isConditionMet(condition) ? [] : position,
     );
     if (failed.length > 0) return { ok: true, applied: false, failed };
     const createsLease = ttlMs !== undefined && putKeys.length > 0;
+    // The new lease exists only to give these keys a TTL. Its id is `index`.
     if (createsLease) this.#leaseTable.begin({ ttlMs, isForKeys: true }, { index, timeMs });
     for (const change of changes) {
       if (change.op === 'put') this.#write(change.key, change.value, index, createsLease ? index : lease);
@@ -307,16 +309,16 @@ export class KvMachine implements BuiltInMachine {
     return 'index' in condition ? item?.index === condition.index : item?.value === condition.value;
   }
 
-  #list({ prefix, limit, after }: Extract<KvCommand, { op: 'list' }>): KvAnswer<'list'> {
+  #list({ prefix, limit, after }: Extract<KvCommand, { op: 'list' }>): KvResponse<'list'> {
     const items: KvListItem[] = [];
-    let length = 0;
-    for (const key of this.#keys.from(after !== null && after > prefix ? after : prefix)) {
+    let totalBytes = 0;
+    for (const key of this.#sortedKeys.from(after !== null && after > prefix ? after : prefix)) {
       if (key === after) continue;
       if (!key.startsWith(prefix)) break;
       const item = this.#items.get(key);
       if (item === undefined) continue;
-      length += encodeUtf8(key).length + encodeUtf8(item.value).length;
-      if (items.length === limit || (items.length > 0 && length > LIST_BYTES_MAX))
+      totalBytes += encodeUtf8(key).length + encodeUtf8(item.value).length;
+      if (items.length === limit || (items.length > 0 && totalBytes > LIST_BYTES_MAX))
         return { ok: true, items, more: true };
       items.push({ key, value: item.value, index: item.index, lease: this.#leaseTable.leaseOf(key) });
     }
@@ -324,6 +326,7 @@ export class KvMachine implements BuiltInMachine {
   }
 }
 
+/** Whether a command can make the store larger: it writes a value or creates a lease. */
 function addsToState(command: KvCommand): boolean {
   if (command.op === 'txn') return command.changes.some(addsToState);
   return 'ttlMs' in command || ('value' in command && command.value !== null);
@@ -348,7 +351,7 @@ function encodePutResponse(index: LogIndex): Uint8Array {
   return bytes;
 }
 
-function encodeJson(value: KvAnswer | KvRefusal): Uint8Array {
+function encodeJson(value: KvResponse | KvRefusal): Uint8Array {
   return encodeUtf8(JSON.stringify(value));
 }
 
@@ -358,7 +361,7 @@ function applyLeaseCommand(
   command: LeaseCommand,
   entry: AppliedEntry,
   deleteKey: (key: string) => void,
-): KvAnswer<LeaseCommand['op']> | KvRefusal {
+): KvResponse<LeaseCommand['op']> | KvRefusal {
   if (command.op === 'lock') return applyLockCommand(table, command, entry);
   if (command.op === 'grant') {
     table.begin({ ttlMs: command.ttlMs }, entry);
@@ -371,7 +374,7 @@ function applyLeaseCommand(
   return { ok: true, found: true };
 }
 
-function answerLeaseQuery(table: LeaseTable, query: LeaseQuery): KvAnswer<LeaseQuery['op']> {
+function runLeaseQuery(table: LeaseTable, query: LeaseQuery): KvResponse<LeaseQuery['op']> {
   switch (query.op) {
     case 'renew':
       return {
@@ -401,19 +404,19 @@ function applyLockCommand(
   table: LeaseTable,
   { lock, owner, slots, ttlMs, wait }: LockCommand,
   entry: AppliedEntry,
-): KvAnswer<'lock'> | KvRefusal {
-  const existing = table.lock(lock);
-  // The current holders rely on the number of slots that they requested.
-  if (existing !== undefined && existing.slots !== slots) {
-    const message = `the lock ${JSON.stringify(lock)} is held with ${pluralize(existing.slots, 'slot')}, not ${slots}`;
+): KvResponse<'lock'> | KvRefusal {
+  const existingLock = table.lock(lock);
+  // Reject a different number of slots (concurrent holders), because the current holders rely on theirs.
+  if (existingLock !== undefined && existingLock.slots !== slots) {
+    const message = `the lock ${JSON.stringify(lock)} is held with ${pluralize(existingLock.slots, 'slot')}, not ${slots}`;
     return toRejectionResponse({ code: 'other-slots', message });
   }
-  const isTaken = existing?.holders.length === slots;
-  if (isTaken && !wait) return { ok: true, taken: existing };
+  const areAllSlotsTaken = existingLock?.holders.length === slots;
+  if (areAllSlotsTaken && !wait) return { ok: true, taken: existingLock };
   table.begin({ ttlMs, claim: { lock, owner, slots } }, entry);
   return {
     ok: true,
     lease: entry.index,
-    ...(isTaken ? { taken: existing } : { holder: table.holder(entry.index) }),
+    ...(areAllSlotsTaken ? { taken: existingLock } : { holder: table.holder(entry.index) }),
   };
 }

@@ -8,28 +8,31 @@ import { LockWaits } from './lock-waits.ts';
 import { executeQuery } from './queries.ts';
 import { ReservationGuard, Reservations } from './reservations.ts';
 
-/** Creates the parts of the key-value store that are not replicated: lease expiry, waits for locks, and reservations. */
+/**
+ * Creates the parts of the key-value store that are not replicated: lease expiry, waits for locks, and stop
+ * reservations (locks that permit the planned stop of a node).
+ */
 export function createKvService(
   machine: LeaseStore & Pick<StateMachine, 'query'>,
   host: MachineHost,
 ): MachineService {
-  const parts = { ...host, machine };
-  const leaseExpiry = new LeaseExpiry(parts);
-  const lockWaits = new LockWaits(parts);
-  const reservations = new Reservations(parts);
-  const reservationGuard = new ReservationGuard(parts);
-  const queryParts = { ...parts, leaseExpiry, lockWaits, reservationGuard };
+  const deps = { ...host, machine };
+  const leaseExpiry = new LeaseExpiry(deps);
+  const lockWaits = new LockWaits(deps);
+  const reservations = new Reservations(deps);
+  const reservationGuard = new ReservationGuard(deps);
+  const queryDeps = { ...deps, leaseExpiry, lockWaits, reservationGuard };
   return {
     applied: (index) => leaseExpiry.onEntryApplied(index),
     progressed: () => {
       lockWaits.wake();
       leaseExpiry.syncWithLeadership();
     },
-    // The new state has other leases. The next `progressed` starts to count them.
+    // A snapshot has replaced the leases. On a leader, the next call of `progressed` starts tracking their TTLs.
     replaced: () => leaseExpiry.stop(),
     maintain: () => reservations.releaseFulfilled(),
-    query: (query, consistency, options) => executeQuery(queryParts, query, consistency, options),
-    // A put cannot touch a reservation, so it is not parsed again.
+    query: (query, consistency, options) => executeQuery(queryDeps, query, consistency, options),
+    // Screening protects reservations from clients without the `admin` role. A put cannot touch one, so skip it.
     needsScreening: (command) => !isPut(command),
     screen: (command, options) => reservationGuard.screen(command, options),
     reserveStop: (request, options) => reservations.reserve(request, options),

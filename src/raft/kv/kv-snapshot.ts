@@ -11,17 +11,17 @@ import type { SavedLease } from './lease-table.ts';
  */
 export type KvItem = Extract<Change, { readonly type: 'put' }>;
 
-const FORMAT = 'raft-kv';
-const VERSION = 1;
+const FORMAT_NAME = 'raft-kv';
+const VERSION_WITHOUT_LEASES = 1;
 /**
- * Written only if the store has leases, so that older releases can read the snapshots of any cluster that they can
- * join.
+ * Written only if the store has leases. A release that cannot read this version cannot join a cluster with leases
+ * anyway, and it can still read the snapshots of all other clusters.
  */
-const LEASES_VERSION = 2;
+const VERSION_WITH_LEASES = 2;
 const LINE_FEED = 0x0a;
 
 /** The minimum length of a chunk in UTF-16 code units, which keeps the number of chunks low. */
-const CHUNK_LENGTH = 64 * 1024;
+const CHUNK_LENGTH_MIN = 64 * 1024;
 
 /**
  * Encodes the store as JSON lines: `["raft-kv",1,COUNT]`, then `[KEY,VALUE,INDEX]` for each item. A single JSON
@@ -35,7 +35,7 @@ export function* encodeKvSnapshot(
   let text = '';
   for (const row of generateRows(items, leases)) {
     text += `${JSON.stringify(row)}\n`;
-    if (text.length < CHUNK_LENGTH) continue;
+    if (text.length < CHUNK_LENGTH_MIN) continue;
     yield encodeUtf8(text);
     text = '';
   }
@@ -47,8 +47,8 @@ function* generateRows(
   leases: readonly SavedLease[],
 ): Generator<readonly unknown[]> {
   yield leases.length === 0
-    ? [FORMAT, VERSION, items.length]
-    : [FORMAT, LEASES_VERSION, items.length, leases.length];
+    ? [FORMAT_NAME, VERSION_WITHOUT_LEASES, items.length]
+    : [FORMAT_NAME, VERSION_WITH_LEASES, items.length, leases.length];
   for (const lease of leases) yield [lease];
   for (const { key, value, index } of items) yield [key, value, index];
 }
@@ -62,9 +62,9 @@ export function decodeKvSnapshot(snapshot: Uint8Array): {
   readonly items: Iterable<KvItem>;
 } {
   const lines = splitLines(snapshot);
-  const [format, version, count, leaseCount = 0] = parseRow(lines.next().value);
-  if (format !== FORMAT) throw createDamagedError('it has no valid header');
-  if (version !== VERSION && version !== LEASES_VERSION)
+  const [format, version, itemCount, leaseCount = 0] = parseRow(lines.next().value);
+  if (format !== FORMAT_NAME) throw createDamagedError('it has no valid header');
+  if (version !== VERSION_WITHOUT_LEASES && version !== VERSION_WITH_LEASES)
     throw createOtherVersionError(`Could not read a store of version ${String(version)}`);
   const leases: SavedLease[] = [];
   while (leases.length < Number(leaseCount)) {
@@ -72,34 +72,41 @@ export function decodeKvSnapshot(snapshot: Uint8Array): {
     if (!isLease(lease)) throw createDamagedError(`lease ${leases.length + 1} is incomplete`);
     leases.push(lease);
   }
-  return { leases, items: decodeItems(lines, count) };
+  return { leases, items: decodeItems(lines, itemCount) };
 }
 
 export function isKvSnapshot(snapshot: Uint8Array): boolean {
-  return startsWith(snapshot, encodeUtf8(`["${FORMAT}",`));
+  return startsWith(snapshot, encodeUtf8(`["${FORMAT_NAME}",`));
 }
 
 /**
- * Converts a snapshot's state for a new cluster whose log continues after `index`, far beyond the old cluster's last
- * index. Invalidates everything that clients held in the old cluster: sessions, leases and locks.
+ * Converts a snapshot's state (client sessions, then the state machine) for a new cluster whose log continues after
+ * `index`, far beyond the old cluster's last index. Invalidates everything that clients held in the old cluster:
+ * sessions, leases and locks.
  */
 export function buildRestoredState(snapshot: Uint8Array, index: LogIndex): Uint8Array {
-  const { machine } = decodeSessionSnapshot(snapshot);
-  const sessions = encodeSessions({ forgotten: index, sessions: [] });
-  if (!isSnapshotWithLeases(machine)) return concatBytes([sessions, machine]);
-  const { leases, items } = decodeKvSnapshot(machine);
-  // Leased keys must not become permanent. Restart their TTL, under new lease ids that no client knows.
+  const { machineSnapshot } = decodeSessionSnapshot(snapshot);
+  const emptySessions = encodeSessions({ evictedThroughIndex: index, sessions: [] });
+  if (!isSnapshotWithLeases(machineSnapshot)) return concatBytes([emptySessions, machineSnapshot]);
+  const { leases, items } = decodeKvSnapshot(machineSnapshot);
+  // Leased keys must not become permanent. Restart their TTL, under new lease ids just below `index`, which no client
+  // knows.
   const keyLeases = leases
     .filter(({ keys }) => keys.length > 0)
     .map(
-      ({ ttlMs, keys }, at): SavedLease => ({ id: index - leases.length + at, ttlMs, isForKeys: true, keys }),
+      ({ ttlMs, keys }, position): SavedLease => ({
+        id: index - leases.length + position,
+        ttlMs,
+        isForKeys: true,
+        keys,
+      }),
     );
-  return concatBytes([sessions, ...encodeKvSnapshot([...items], keyLeases)]);
+  return concatBytes([emptySessions, ...encodeKvSnapshot([...items], keyLeases)]);
 }
 
 /** Whether a snapshot is of a key-value store with leases. False for other state machines. */
 function isSnapshotWithLeases(snapshot: Uint8Array): boolean {
-  return startsWith(snapshot, encodeUtf8(`["${FORMAT}",${LEASES_VERSION},`));
+  return startsWith(snapshot, encodeUtf8(`["${FORMAT_NAME}",${VERSION_WITH_LEASES},`));
 }
 
 function isLease(value: unknown): value is SavedLease {
@@ -107,17 +114,18 @@ function isLease(value: unknown): value is SavedLease {
   return Number.isSafeInteger(id) && Number.isSafeInteger(ttlMs) && Array.isArray(keys);
 }
 
-function* decodeItems(lines: Iterable<string>, count: unknown): Generator<KvItem> {
-  let seen = 0;
+function* decodeItems(lines: Iterable<string>, expectedCount: unknown): Generator<KvItem> {
+  let decodedCount = 0;
   for (const line of lines) {
     const [key, value, index] = parseRow(line);
     if (typeof key !== 'string' || typeof value !== 'string' || !Number.isSafeInteger(index)) {
-      throw createDamagedError(`item ${seen + 1} is incomplete`);
+      throw createDamagedError(`item ${decodedCount + 1} is incomplete`);
     }
-    seen++;
+    decodedCount++;
     yield { index: logIndex(Number(index)), type: 'put', key, value };
   }
-  if (seen !== count) throw createDamagedError(`it contains ${seen} items, not ${String(count)}`);
+  if (decodedCount !== expectedCount)
+    throw createDamagedError(`it contains ${decodedCount} items, not ${String(expectedCount)}`);
 }
 
 function* splitLines(bytes: Uint8Array): Generator<string, undefined> {

@@ -86,6 +86,7 @@ function parseLock(fields: CommandFields): ParseResult<LockCommand> {
   return { ok: true, command: { op: 'lock', lock, owner, ttlMs, slots, wait } };
 }
 
+/** Whether a value can be the name of a lock, or of a lock's owner. */
 function isValidLockName(value: unknown): value is string {
   return typeof value === 'string' && value !== '' && encodeUtf8(value).length <= LOCK_NAME_BYTES_MAX;
 }

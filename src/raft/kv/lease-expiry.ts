@@ -21,7 +21,7 @@ const TICK_GAP_MS_MAX = 500;
 const CHECK_DELAY_TICKS_MAX = 60_000 / TICK_MS;
 
 /** Released leases are swept from memory when they outnumber the live leases by more than this. */
-const SWEEP_LEASES_MIN = 1_000;
+const SWEEP_THRESHOLD = 1_000;
 
 /**
  * The limit of uncommitted expiry commands. Client commands must still get through if thousands of leases expire at
@@ -29,7 +29,7 @@ const SWEEP_LEASES_MIN = 1_000;
  */
 const PENDING_EXPIRIES_MAX = 1_000;
 
-export interface LeaseExpiryParts extends Pick<MachineHost, 'clock' | 'propose'> {
+export interface LeaseExpiryDeps extends Pick<MachineHost, 'clock' | 'propose'> {
   readonly core: Pick<CoreState, 'role' | 'currentTerm'>;
   readonly machine: LeaseStore;
 }
@@ -40,18 +40,18 @@ export interface LeaseExpiryParts extends Pick<MachineHost, 'clock' | 'propose'>
  * full TTL again.
  */
 export class LeaseExpiry {
-  readonly #parts: LeaseExpiryParts;
+  readonly #deps: LeaseExpiryDeps;
   #timerWheel: LeaseTimerWheel | undefined;
 
-  constructor(parts: LeaseExpiryParts) {
-    this.#parts = parts;
+  constructor(deps: LeaseExpiryDeps) {
+    this.#deps = deps;
   }
 
   /** Starts or stops tracking TTLs if this node has won or lost leadership. */
   syncWithLeadership(): void {
     if (this.#timerWheel?.isCurrent === true) return;
     this.stop();
-    if (this.#parts.core.role === 'leader') this.#timerWheel = new LeaseTimerWheel(this.#parts);
+    if (this.#deps.core.role === 'leader') this.#timerWheel = new LeaseTimerWheel(this.#deps);
   }
 
   /**
@@ -67,7 +67,7 @@ export class LeaseExpiry {
    */
   async renew(ids: readonly number[], term: Term): Promise<void> {
     this.syncWithLeadership();
-    // An expiry that this node proposed in `term` may still be committed.
+    // Only the wheel of `term` knows the expiries that this node proposed in it, and these may still be committed.
     if (this.#timerWheel?.term !== term) throw createRejectionError('not-leader');
     await this.#timerWheel.renew(ids);
   }
@@ -81,7 +81,7 @@ export class LeaseExpiry {
 /** Tracks the remaining TTL of each lease during one term. In a timing wheel, a lease costs nothing until it is due. */
 class LeaseTimerWheel {
   readonly term: Term;
-  readonly #parts: LeaseExpiryParts;
+  readonly #deps: LeaseExpiryDeps;
   /** The tick at which each lease expires, by lease id. */
   readonly #expiryTicks = new Map<number, number>();
   /**
@@ -94,33 +94,35 @@ class LeaseTimerWheel {
    * committed later.
    */
   readonly #expiryAttempts = new Map<number, Promise<unknown>>();
-  #pendingExpiries = 0;
+  #pendingExpiryCount = 0;
   #nextTick = 0;
   #elapsedMs = 0;
   #lastClockReadMs: number;
   #cancelTimer: (() => void) | undefined;
   #isStopped = false;
 
-  constructor(parts: LeaseExpiryParts) {
-    this.#parts = parts;
-    this.term = parts.core.currentTerm;
-    this.#lastClockReadMs = parts.clock.nowMs();
-    for (const id of parts.machine.leaseTable.leases.keys()) this.track(id);
+  constructor(deps: LeaseExpiryDeps) {
+    this.#deps = deps;
+    this.term = deps.core.currentTerm;
+    this.#lastClockReadMs = deps.clock.nowMs();
+    for (const id of deps.machine.leaseTable.leases.keys()) this.track(id);
   }
 
+  /** Whether the wheel is running and this node still leads in its term. */
   get isCurrent(): boolean {
-    const { role, currentTerm } = this.#parts.core;
+    const { role, currentTerm } = this.#deps.core;
     return role === 'leader' && currentTerm === this.term && !this.#isStopped;
   }
 
   track(id: number): void {
     const lease = this.#findLease(id);
-    if (lease !== undefined) this.#scheduleCheck(id, this.#extend(lease));
+    if (lease !== undefined) this.#scheduleCheck(id, this.#resetExpiry(lease));
   }
 
   async renew(ids: readonly number[]): Promise<void> {
     const leases = ids.flatMap((id) => this.#findLease(id) ?? []);
-    for (const lease of leases) if (!this.#expiryAttempts.has(lease.id)) this.#extend(lease);
+    for (const lease of leases) if (!this.#expiryAttempts.has(lease.id)) this.#resetExpiry(lease);
+    // A lease whose expiry is already proposed cannot be renewed. Wait for that outcome instead.
     await Promise.all(leases.flatMap(({ id }) => this.#expiryAttempts.get(id) ?? []));
   }
 
@@ -130,10 +132,11 @@ class LeaseTimerWheel {
   }
 
   #findLease(id: number): LeaseRecord | undefined {
-    return this.#parts.machine.leaseTable.leases.get(id);
+    return this.#deps.machine.leaseTable.leases.get(id);
   }
 
-  #extend({ id, ttlMs }: LeaseRecord): number {
+  /** Gives a lease its full TTL from now, and returns the tick at which it expires. */
+  #resetExpiry({ id, ttlMs }: LeaseRecord): number {
     const expiryTick = Math.ceil((this.#advanceTime() + ttlMs) / TICK_MS);
     this.#expiryTicks.set(id, expiryTick);
     return expiryTick;
@@ -141,7 +144,7 @@ class LeaseTimerWheel {
 
   /** Returns the elapsed time without long pauses. It never runs faster than the clock, so no lease expires early. */
   #advanceTime(): number {
-    const nowMs = this.#parts.clock.nowMs();
+    const nowMs = this.#deps.clock.nowMs();
     this.#elapsedMs += Math.min(nowMs - this.#lastClockReadMs, TICK_GAP_MS_MAX);
     this.#lastClockReadMs = nowMs;
     return this.#elapsedMs;
@@ -149,26 +152,26 @@ class LeaseTimerWheel {
 
   #scheduleCheck(id: number, targetTick: number): void {
     const tick = Math.min(targetTick, this.#nextTick + CHECK_DELAY_TICKS_MAX);
-    const due = this.#slots.get(tick);
-    if (due === undefined) this.#slots.set(tick, [id]);
-    else due.push(id);
+    const dueIds = this.#slots.get(tick);
+    if (dueIds === undefined) this.#slots.set(tick, [id]);
+    else dueIds.push(id);
     this.#scheduleTick();
   }
 
   #scheduleTick(): void {
-    if (this.isCurrent) this.#cancelTimer ??= this.#parts.clock.after(TICK_MS, () => this.#tick());
+    if (this.isCurrent) this.#cancelTimer ??= this.#deps.clock.after(TICK_MS, () => this.#tick());
   }
 
   #tick(): void {
     this.#cancelTimer = undefined;
     if (!this.isCurrent) return;
-    if (this.#expiryTicks.size > 2 * this.#parts.machine.leaseTable.leases.size + SWEEP_LEASES_MIN)
+    if (this.#expiryTicks.size > 2 * this.#deps.machine.leaseTable.leases.size + SWEEP_THRESHOLD)
       this.#sweep();
-    for (const now = this.#advanceTime() / TICK_MS; this.#nextTick <= now; this.#nextTick++) {
-      const due = this.#slots.get(this.#nextTick) ?? [];
-      while (due.length > 0 && this.#pendingExpiries < PENDING_EXPIRIES_MAX)
-        this.#expireIfDue(due.pop() ?? 0);
-      if (due.length > 0) break;
+    for (const currentTick = this.#advanceTime() / TICK_MS; this.#nextTick <= currentTick; this.#nextTick++) {
+      const dueIds = this.#slots.get(this.#nextTick) ?? [];
+      while (dueIds.length > 0 && this.#pendingExpiryCount < PENDING_EXPIRIES_MAX)
+        this.#expireIfDue(dueIds.pop() ?? 0);
+      if (dueIds.length > 0) break;
       this.#slots.delete(this.#nextTick);
     }
     if (this.#slots.size > 0) this.#scheduleTick();
@@ -178,15 +181,15 @@ class LeaseTimerWheel {
    * Drops leases that no longer exist. They do not count toward the state size limit, so they must not pile up here.
    */
   #sweep(): void {
-    for (const id of this.#expiryTicks.keys()) if (this.#findLease(id) === undefined) this.#forget(id);
+    for (const id of this.#expiryTicks.keys()) if (this.#findLease(id) === undefined) this.#untrack(id);
     for (const [tick, ids] of this.#slots) {
-      const live = ids.filter((id) => this.#expiryTicks.has(id));
-      if (live.length === 0) this.#slots.delete(tick);
-      else this.#slots.set(tick, live);
+      const liveIds = ids.filter((id) => this.#expiryTicks.has(id));
+      if (liveIds.length === 0) this.#slots.delete(tick);
+      else this.#slots.set(tick, liveIds);
     }
   }
 
-  #forget(id: number): void {
+  #untrack(id: number): void {
     this.#expiryTicks.delete(id);
     this.#expiryAttempts.delete(id);
   }
@@ -194,17 +197,17 @@ class LeaseTimerWheel {
   #expireIfDue(id: number): void {
     const lease = this.#findLease(id);
     const expiryTick = this.#expiryTicks.get(id) ?? 0;
-    if (lease === undefined) this.#forget(id);
+    if (lease === undefined) this.#untrack(id);
     else if (expiryTick > this.#nextTick) this.#scheduleCheck(id, expiryTick);
     else void this.#proposeExpiry(lease);
   }
 
   async #proposeExpiry({ id, claim }: LeaseRecord): Promise<void> {
-    const attempt = this.#parts.propose(encodeKvRequest({ op: 'expire', lease: id, lock: claim?.lock }));
+    const attempt = this.#deps.propose(encodeKvRequest({ op: 'expire', lease: id, lock: claim?.lock }));
     this.#expiryAttempts.set(id, attempt);
-    this.#pendingExpiries++;
+    this.#pendingExpiryCount++;
     await Promise.allSettled([attempt]);
-    this.#pendingExpiries--;
+    this.#pendingExpiryCount--;
     // The next check drops the lease if it has expired, and otherwise tries again.
     this.#scheduleCheck(id, this.#nextTick);
   }

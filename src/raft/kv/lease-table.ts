@@ -23,10 +23,11 @@ export interface LeaseRecord {
   readonly isForKeys?: true;
   /** The lock that the lease holds or waits for. */
   readonly claim?: Claim;
-  /** Set once the lease holds the lock that it claims. */
+  /** Set once the lease holds the lock that it claims: its slot, its fencing token, and since when. */
   readonly grant?: Pick<LockHolder, 'slot' | 'token' | 'sinceMs'>;
 }
 
+/** A request for a lock. `slots` is how many leases can hold the lock at once. */
 interface Claim {
   readonly lock: string;
   readonly owner: string;
@@ -51,7 +52,7 @@ export interface AppliedEntry {
 
 interface Lock {
   readonly slots: number;
-  /** The id of the lease that holds each taken slot. */
+  /** The id of the lease that holds each taken slot, by slot number (from 1). */
   readonly holders: Map<number, number>;
   /** The ids of the waiting leases, in order of arrival. */
   readonly queue: Set<number>;
@@ -70,10 +71,10 @@ export class LeaseTable {
   /** The lock name for each valid fencing token. */
   readonly #lockByToken = new Map<number, string>();
   /**
-   * The creation time of each lease, by id. Snapshots and the state hash of feature level 2 omit these times, so no
-   * command may depend on them.
+   * The creation time of each lease, by id. Snapshots and the state hash omit these times, and cannot include them
+   * without a new cluster feature level, so no command may depend on them.
    */
-  readonly #beganMs = new Map<number, number>();
+  readonly #createdMsByLease = new Map<number, number>();
   #hash = 0;
   #bytes = 0;
 
@@ -107,10 +108,10 @@ export class LeaseTable {
   }
 
   /** Creates a lease. If it claims a lock with a free slot, it acquires the lock immediately. */
-  begin(terms: Pick<LeaseRecord, 'ttlMs' | 'isForKeys' | 'claim'>, entry: AppliedEntry): void {
-    this.#add({ id: entry.index, ...terms });
-    this.#beganMs.set(entry.index, entry.timeMs);
-    if (terms.claim !== undefined) this.#grantNextWaiter(terms.claim.lock, entry);
+  begin(properties: Pick<LeaseRecord, 'ttlMs' | 'isForKeys' | 'claim'>, entry: AppliedEntry): void {
+    this.#add({ id: entry.index, ...properties });
+    this.#createdMsByLease.set(entry.index, entry.timeMs);
+    if (properties.claim !== undefined) this.#grantNextWaiter(properties.claim.lock, entry);
   }
 
   /** Removes a lease and passes its lock to the next waiter. Returns the lease's keys, which the caller must delete. */
@@ -133,9 +134,9 @@ export class LeaseTable {
     // A lease with `isForKeys` could be removed in the middle of a transaction.
     if (lease === undefined || lease.isForKeys)
       return { code: 'no-lease', message: `lease ${id} has ended, or was not granted to a client` };
-    const count =
+    const keyCount =
       (this.#keysByLease.get(id)?.size ?? 0) + keys.filter((key) => this.leaseOf(key) !== id).length;
-    return count > LEASE_KEYS_MAX
+    return keyCount > LEASE_KEYS_MAX
       ? { code: 'lease-full', message: `a lease has at most ${LEASE_KEYS_MAX} keys` }
       : undefined;
   }
@@ -170,11 +171,13 @@ export class LeaseTable {
     return claim && grant && { owner: claim.owner, lease: id, ...grant };
   }
 
-  /** Returns when a lease was created and when it acquired its lock, as far as they are known. */
+  /**
+   * Returns when a lease was created (`beganMs`) and when it acquired its lock (`sinceMs`), as far as they are known.
+   */
   times(id: number): LeaseTimes {
     const grant = this.#leases.get(id)?.grant;
     // If the lock was free, the entry that created the lease also granted the lock, so the two times are equal.
-    const beganMs = grant?.token === id ? grant.sinceMs : this.#beganMs.get(id);
+    const beganMs = grant?.token === id ? grant.sinceMs : this.#createdMsByLease.get(id);
     return { beganMs, sinceMs: grant?.sinceMs };
   }
 
@@ -222,7 +225,7 @@ export class LeaseTable {
     const { id, claim, grant } = lease;
     this.#leases.set(id, lease);
     this.#addToHash(hashLease(lease));
-    this.#bytes += estimateBytes(lease);
+    this.#bytes += estimateLeaseBytes(lease);
     if (claim === undefined) return;
     const lock = this.#locks.get(claim.lock) ?? this.#createLock(claim);
     if (grant === undefined) lock.queue.add(id);
@@ -235,9 +238,9 @@ export class LeaseTable {
   #remove(lease: LeaseRecord): void {
     const { id, claim, grant } = lease;
     this.#leases.delete(id);
-    this.#beganMs.delete(id);
+    this.#createdMsByLease.delete(id);
     this.#addToHash(-hashLease(lease));
-    this.#bytes -= estimateBytes(lease);
+    this.#bytes -= estimateLeaseBytes(lease);
     const lock = claim && this.#locks.get(claim.lock);
     if (grant === undefined) lock?.queue.delete(id);
     else {
@@ -257,20 +260,20 @@ export class LeaseTable {
   /** Grants a free slot to the first waiter. Deletes the lock if it has neither holders nor waiters. */
   #grantNextWaiter(name: string, { index, timeMs }: AppliedEntry): void {
     const { slots, holders, queue } = requirePresent(this.#locks.get(name), 'a claimed lock');
-    const [next] = queue;
-    if (next === undefined && holders.size === 0) {
+    const [nextLeaseId] = queue;
+    if (nextLeaseId === undefined && holders.size === 0) {
       this.#locks.delete(name);
       this.#lockNames.remove(name);
       this.#bytes -= LOCK_OVERHEAD_BYTES;
     }
-    if (next === undefined || holders.size === slots) return;
+    if (nextLeaseId === undefined || holders.size === slots) return;
     let slot = 1;
     while (holders.has(slot)) slot++;
-    const waiting = requirePresent(this.#leases.get(next), 'a waiting lease');
-    queue.delete(next);
-    this.#addToHash(-hashLease(waiting));
-    this.#bytes -= estimateBytes(waiting);
-    this.#add({ ...waiting, grant: { slot, token: index, sinceMs: timeMs } });
+    const waitingLease = requirePresent(this.#leases.get(nextLeaseId), 'a waiting lease');
+    queue.delete(nextLeaseId);
+    this.#addToHash(-hashLease(waitingLease));
+    this.#bytes -= estimateLeaseBytes(waitingLease);
+    this.#add({ ...waitingLease, grant: { slot, token: index, sinceMs: timeMs } });
   }
 
   #addToHash(delta: number): void {
@@ -279,7 +282,7 @@ export class LeaseTable {
 }
 
 /** Estimates a lease's memory. The lock name counts for every lease, because each has its own copy. */
-function estimateBytes({ claim }: LeaseRecord): number {
+function estimateLeaseBytes({ claim }: LeaseRecord): number {
   return LEASE_OVERHEAD_BYTES + (claim ? estimateTextBytes(claim.lock) + estimateTextBytes(claim.owner) : 0);
 }
 

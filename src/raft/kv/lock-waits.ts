@@ -3,7 +3,7 @@ import { LOCK_WAITS_MAX } from '../../lib/limits.ts';
 import type { MachineHost } from '../built-in-machine.ts';
 import type { LeaseStore } from './lease-table.ts';
 
-export interface LockWaitsParts extends Pick<MachineHost, 'clock' | 'getLastApplied'> {
+export interface LockWaitsDeps extends Pick<MachineHost, 'clock' | 'getLastApplied'> {
   readonly machine: LeaseStore;
 }
 
@@ -12,11 +12,11 @@ export interface LockWaitsParts extends Pick<MachineHost, 'clock' | 'getLastAppl
  * connection to the leader.
  */
 export class LockWaits {
-  readonly #parts: LockWaitsParts;
+  readonly #deps: LockWaitsDeps;
   readonly #waits = new Set<{ readonly lease: number; end(): void }>();
 
-  constructor(parts: LockWaitsParts) {
-    this.#parts = parts;
+  constructor(deps: LockWaitsDeps) {
+    this.#deps = deps;
   }
 
   /** Resolves when the lease has left the queue of its lock, or after `waitMs`. Errors: `too-many`. */
@@ -36,7 +36,7 @@ export class LockWaits {
         this.#waits.delete(wait);
         resolve();
       };
-      const cancelTimer = this.#parts.clock.after(waitMs, end);
+      const cancelTimer = this.#deps.clock.after(waitMs, end);
       const wait = { lease, end };
       this.#waits.add(wait);
     });
@@ -52,7 +52,8 @@ export class LockWaits {
   }
 
   #isQueued(lease: number): boolean {
-    const { getLastApplied, machine } = this.#parts;
+    const { getLastApplied, machine } = this.#deps;
+    // A lease's id is the index of its entry. Until this node has applied that entry, the lease counts as queued.
     return getLastApplied() < lease || machine.leaseTable.isWaiting(lease);
   }
 }

@@ -11,7 +11,7 @@ export type CommandInput =
       /** The normalized command. It is the input array itself if nothing needed correction. */
       readonly bytes: Uint8Array;
       /** A warning that the value contains something that the user may not have intended, such as quotes. */
-      readonly note?: string;
+      readonly warning?: string;
     }
   | { readonly type: 'blank' }
   | CommandInputProblem;
@@ -26,7 +26,7 @@ export interface CommandInputProblem {
 const KEY_STARTS_WITH_QUOTE = /^(put|get|delete) ["'`“”„‘’«]/;
 const QUOTED_COMMAND = /^(put|get|delete) (["'])(.*?)\2(?: (["']?)(.*)\4)?$/s;
 /** Longer commands are not repeated in a suggestion. */
-const EXAMPLE_LENGTH_MAX = 200;
+const SUGGESTED_COMMAND_LENGTH_MAX = 200;
 
 /** Matches a text-form put whose key is not quoted. */
 const PLAIN_PUT = /^put (?!["'`])[!-~]+ /;
@@ -45,25 +45,25 @@ const CARRIAGE_RETURN = 0x0d;
  * responses. A trailing CR is removed only if the command was a line of text (`isLine`).
  */
 export function normalizeCommand(bytes: Uint8Array, isLine: boolean): Uint8Array | CommandInputProblem {
-  if (isPlain(bytes)) return bytes;
-  const head = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, EXAMINED_PREFIX_BYTES));
-  if (QUOTED_SINGLE_WORD_KEY.test(head.toString('latin1'))) return bytes;
+  if (needsNoCorrection(bytes)) return bytes;
+  const prefix = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, EXAMINED_PREFIX_BYTES));
+  if (QUOTED_SINGLE_WORD_KEY.test(prefix.toString('latin1'))) return bytes;
   const input = parseCommandInput(bytes);
   if (input.type === 'command') return !isLine && bytes.at(-1) === CARRIAGE_RETURN ? bytes : input.bytes;
   return input.type === 'problem' && parseKvCommand(bytes).ok ? input : bytes;
 }
 
 /** Fast path: whether a command is in a common form that needs no correction. */
-function isPlain(bytes: Uint8Array): boolean {
+function needsNoCorrection(bytes: Uint8Array): boolean {
   if (bytes[0] === OPENING_BRACE) return true;
-  const head = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, EXAMINED_PREFIX_BYTES));
-  return PLAIN_PUT.test(head.toString('latin1')) && !bytes.includes(CARRIAGE_RETURN);
+  const prefix = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, EXAMINED_PREFIX_BYTES));
+  return PLAIN_PUT.test(prefix.toString('latin1')) && !bytes.includes(CARRIAGE_RETURN);
 }
 
 /**
- * Parses a command more leniently than the store, whose rules cannot change without a new feature level. Removes a
- * byte-order mark, insignificant whitespace and the CR of a Windows line ending, and accepts tabs between words.
- * Rejects what the store would misread.
+ * Parses a command more leniently than the store, whose rules must stay the same on all nodes and for stored entries.
+ * Removes a byte-order mark, insignificant whitespace and the CR of a Windows line ending, and accepts tabs between
+ * words. Rejects what the store would misread.
  */
 export function parseCommandInput(bytes: Uint8Array): CommandInput {
   const text = decodeTextFile(bytes);
@@ -82,25 +82,25 @@ export function parseCommandInput(bytes: Uint8Array): CommandInput {
   const parsed = parseKvCommand(command);
   if (!parsed.ok) return toInputProblem(parsed.problem.message, []);
   const value = !normalized.startsWith('{') && parsed.command.op === 'put' ? parsed.command.value : '';
-  const note = /^(["']).*\1$/s.test(value)
+  const warning = /^(["']).*\1$/s.test(value)
     ? 'The quotes are part of the value.'
     : /\S[ \t]+$/.test(value)
       ? 'The blanks at the end are part of the value.'
       : value.endsWith('\0')
         ? 'The NUL at the end is part of the value.'
         : undefined;
-  return { type: 'command', bytes: command, ...(note === undefined ? {} : { note }) };
+  return { type: 'command', bytes: command, ...(warning === undefined ? {} : { warning }) };
 }
 
 export const SAVE_AS_UTF8 = 'Save it as UTF-8, or convert it: iconv -f UTF-16 -t UTF-8 FILE';
 
 function normalizeWhitespace(text: string): string {
   // `trimStart` also removes a byte-order mark, which JavaScript treats as whitespace.
-  const start = stripTrailingReturns(text.trimStart());
-  const [head, op, key, separator] = /^(put|get|delete)[^\S\r\n]+(\S+)([^\S\r\n]?)/.exec(start) ?? [];
-  if (head === undefined) return start;
-  if (op !== 'put') return start.trimEnd();
-  const value = start.slice(head.length);
+  const trimmed = stripTrailingReturns(text.trimStart());
+  const [opAndKey, op, key, separator] = /^(put|get|delete)[^\S\r\n]+(\S+)([^\S\r\n]?)/.exec(trimmed) ?? [];
+  if (opAndKey === undefined) return trimmed;
+  if (op !== 'put') return trimmed.trimEnd();
+  const value = trimmed.slice(opAndKey.length);
   // A spreadsheet ends a row with a tab for each empty cell.
   return `${op} ${key}${separator === '' ? '' : ' '}${separator === '\t' ? value.replace(/\t+$/, '') : value}`;
 }
@@ -115,7 +115,7 @@ function stripTrailingReturns(text: string): string {
 /** Suggests the JSON command that the user probably meant by a command with quotes. */
 function suggestJsonForm(text: string): string {
   const [, op = 'put', , key = 'my key', , value = op === 'put' ? 'v' : undefined] =
-    text.length > EXAMPLE_LENGTH_MAX ? [] : (QUOTED_COMMAND.exec(text) ?? []);
+    text.length > SUGGESTED_COMMAND_LENGTH_MAX ? [] : (QUOTED_COMMAND.exec(text) ?? []);
   return `Use JSON: ${JSON.stringify({ op, key, value })}`;
 }
 

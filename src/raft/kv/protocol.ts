@@ -16,7 +16,7 @@ export type KvCommand =
   | { readonly op: 'cas'; readonly key: string; readonly expect: string | null; readonly value: string }
   /**
    * Replaces an item if it was last written at `index`; a null `index` matches any existing item. A null `value`
-   * deletes the item. Requires feature level 1: see `getRequiredLevel`.
+   * deletes the item. Requires cluster feature level 1: see `getRequiredLevel`.
    */
   | {
       readonly op: 'replace';
@@ -45,8 +45,8 @@ export type LeaseCommand =
   | { readonly op: 'release' | 'expire'; readonly lease: number; readonly lock?: string | undefined };
 
 /**
- * Creates a lease that acquires a lock. If all slots are taken, the lease joins the queue with `wait`, and the
- * command fails without it.
+ * Creates a lease that acquires a lock. `slots` is how many leases can hold the lock at once. If all slots are taken,
+ * the lease joins the lock's queue if `wait` is true; otherwise no lease is created.
  */
 export interface LockCommand {
   readonly op: 'lock';
@@ -79,9 +79,11 @@ export function encodeKvRequest(request: KvRequest): Uint8Array {
 }
 
 /** The store's response to an operation that it has accepted. */
-export type KvAnswer<Op extends KvRequest['op'] = KvRequest['op']> = { readonly ok: true } & AnswerFields[Op];
+export type KvResponse<Op extends KvRequest['op'] = KvRequest['op']> = {
+  readonly ok: true;
+} & ResponseFields[Op];
 
-interface AnswerFields {
+interface ResponseFields {
   readonly put: { readonly index: number };
   readonly get: { readonly found: false } | ({ readonly found: true } & Omit<KvListItem, 'key'>);
   readonly delete: { readonly found: boolean };
@@ -99,7 +101,10 @@ interface AnswerFields {
     | { readonly applied: true; readonly index: number }
     | { readonly applied: false; readonly failed: readonly number[] };
   readonly grant: { readonly lease: number };
-  /** Without `lease`, the command has not joined the queue. */
+  /**
+   * `holder` is set if the lock was acquired. Otherwise `taken` shows who holds it, and `lease` is set only if the
+   * command joined the queue.
+   */
   readonly lock: {
     readonly lease?: number;
     readonly holder?: LockHolder | undefined;
@@ -107,11 +112,15 @@ interface AnswerFields {
   };
   readonly release: { readonly found: boolean };
   readonly expire: { readonly found: boolean };
-  /** `times` is in the order of the request. A leader of 0.2.0 does not send it. */
+  /**
+   * `ended` lists the leases that no longer exist. `times` is in the order of the request; it is optional because a
+   * leader that runs release 0.2.0 does not send it.
+   */
   readonly renew: { readonly ended: readonly number[]; readonly times?: readonly LeaseTimes[] };
   readonly lease: {
     readonly found: boolean;
     readonly holder?: LockHolder | undefined;
+    // When the lease was created, if known.
     readonly beganMs?: number | undefined;
   };
   readonly locks: { readonly locks: readonly LockState[]; readonly more: boolean };

@@ -7,7 +7,7 @@ import type { LeaseExpiry } from './lease-expiry.ts';
 import type { LockWaits } from './lock-waits.ts';
 import type { ReservationGuard } from './reservations.ts';
 
-export interface QueryParts extends Pick<MachineHost, 'read'> {
+export interface QueryDeps extends Pick<MachineHost, 'read'> {
   readonly machine: Pick<StateMachine, 'query'>;
   readonly leaseExpiry: Pick<LeaseExpiry, 'renew'>;
   readonly lockWaits: Pick<LockWaits, 'waitWhileQueued'>;
@@ -19,7 +19,7 @@ export interface QueryParts extends Pick<MachineHost, 'read'> {
  * handled here because they need a clock, which a state machine must not have.
  */
 export async function executeQuery(
-  { machine, read, leaseExpiry, lockWaits, reservationGuard }: QueryParts,
+  { machine, read, leaseExpiry, lockWaits, reservationGuard }: QueryDeps,
   query: Uint8Array,
   consistency: Consistency,
   options: QueryOptions,
@@ -33,6 +33,7 @@ export async function executeQuery(
     if (options.lacksAdmin === true) await reservationGuard.checkLeaseAccess(leaseQuery.leases, options);
     return await read(query, options, (term) => leaseExpiry.renew(leaseQuery.leases, term));
   }
+  // Only the node that the client contacted waits, not the leader to which it forwards the query.
   if (leaseQuery?.op === 'lease' && options.forwarded !== true)
     await lockWaits.waitWhileQueued(leaseQuery.lease, leaseQuery.waitMs);
   return consistency === 'stale' ? machine.query(query) : await read(query, options);

@@ -1,6 +1,6 @@
 // Stop reservations: the leader's permission to stop one node, granted only if the other voters still form a quorum.
-// A reservation is stored as a lock in the key-value store, and is released when the node has restarted and caught
-// up.
+// A reservation is stored as a lock in the key-value store. It is released ("fulfilled") when the node has restarted
+// and caught up; a restart shows as a higher start count, the number of times that the node has started.
 
 import { RaftError } from '../../lib/errors.ts';
 import type { MachineHost } from '../built-in-machine.ts';
@@ -27,9 +27,9 @@ import { encodeKvRequest } from './protocol.ts';
  * A lock name that no reservation has. A release that names a lock affects only a lease of that lock, so this name
  * makes it miss every reservation.
  */
-const PLACEHOLDER_LOCK = 'raft/none';
+const NON_RESERVATION_LOCK_NAME = 'raft/none';
 
-export interface ReservationsParts extends MachineHost {
+export interface ReservationsDeps extends MachineHost {
   readonly machine: LeaseStore;
 }
 
@@ -40,7 +40,7 @@ type Reservation = ReservedNode & LockHolder;
  * that time.
  */
 interface FirstSeen {
-  readonly atMs: number;
+  readonly seenAtMs: number;
   readonly startCount: number;
 }
 
@@ -49,8 +49,8 @@ interface FirstSeen {
  * the last node that the quorum can spare.
  */
 export class Reservations {
-  readonly #parts: ReservationsParts;
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #deps: ReservationsDeps;
+  #decisionQueue: Promise<unknown> = Promise.resolve();
   /**
    * The commit index at the previous call of `releaseFulfilled`. Nodes are compared with this older index, because
    * under load no follower has the very last entry.
@@ -61,18 +61,19 @@ export class Reservations {
   /** When each reservation was first seen, by lease id. */
   readonly #firstSeen = new Map<number, FirstSeen>();
 
-  constructor(parts: ReservationsParts) {
-    this.#parts = parts;
+  constructor(deps: ReservationsDeps) {
+    this.#deps = deps;
   }
 
   /** Implements `RaftService.reserveStop`. */
   async reserve(request: ReservationRequest, options: RequestOptions): Promise<ReservationResult> {
-    const { core, clock, requireLevel } = this.#parts;
+    const { core, clock, requireLevel } = this.#deps;
     if (core.role !== 'leader') throw createRejectionError('not-leader');
     if (!containsId(listAllMembers(core.configuration), request.id))
       throw new RaftError('usage', `Node ${request.id} is not a member.`);
     await requireLevel(this.#buildLockCommand(request, UNKNOWN_START_COUNT), options);
-    // A node that has just crashed still counts as recently heard from, so each must respond to a new request.
+    // A node that has just crashed still counts as recently heard from, so wait for each node to respond to a new
+    // request.
     const { commitIndex, nextRequestId } = core;
     const isReady = (id: NodeId) => this.#isCaughtUp(id, commitIndex, nextRequestId);
     await pollUntil(
@@ -80,8 +81,8 @@ export class Reservations {
       () => [request.id, ...getVoterIds(core.configuration)].every(isReady),
       core.options.electionTimeoutMsMax,
     );
-    const result = this.#queue.then(() => this.#grantIfSafe(request, isReady, options));
-    this.#queue = result.catch(() => {});
+    const result = this.#decisionQueue.then(() => this.#grantIfSafe(request, isReady, options));
+    this.#decisionQueue = result.catch(() => {});
     return await result;
   }
 
@@ -97,8 +98,8 @@ export class Reservations {
    * periodically.
    */
   async releaseFulfilled(): Promise<void> {
-    const { core, propose } = this.#parts;
-    const index = this.#previousCommitIndex;
+    const { core, propose } = this.#deps;
+    const catchUpIndex = this.#previousCommitIndex;
     this.#previousCommitIndex = core.commitIndex;
     // Followers record this too, because they may be the leader by the time the node is back.
     this.#recordFirstSeen();
@@ -106,7 +107,8 @@ export class Reservations {
     for (const reservation of this.#listReservations()) {
       const id = this.#findMemberId(reservation);
       const isFulfilled =
-        id === undefined || (this.#isCaughtUp(id, index) && (await this.#hasRestarted(id, reservation)));
+        id === undefined ||
+        (this.#isCaughtUp(id, catchUpIndex) && (await this.#hasRestarted(id, reservation)));
       const release = {
         op: 'release',
         lease: reservation.lease,
@@ -122,29 +124,31 @@ export class Reservations {
     isReady: (id: NodeId) => boolean,
     options: RequestOptions,
   ): Promise<ReservationResult> {
-    const { core, getStartCount, propose, waitUntilApplied } = this.#parts;
+    const { core, getStartCount, propose, waitUntilApplied } = this.#deps;
     const term = core.currentTerm;
     if (core.role !== 'leader') throw createRejectionError('not-leader');
     // Apply the entire log first, to include reservations from earlier leaders and from clients that have given up.
     await waitUntilApplied(core.log.lastIndex, options);
     if (core.role !== 'leader' || core.currentTerm !== term) throw createRejectionError('not-leader');
-    const all = this.#listReservations();
-    const reserved = all.map(({ id }) => id);
+    const reservations = this.#listReservations();
+    const reserved = reservations.map(({ id }) => id);
     const isRemainingVoter = (id: NodeId) => id !== request.id && !reserved.includes(id) && isReady(id);
-    const isTaken = reserved.includes(request.id) && request.isShared !== true;
+    const isReservedAlready = reserved.includes(request.id) && request.isShared !== true;
     // A membership change in progress only knows the reservations that existed when it started, so check its target
-    // too.
+    // configuration too.
     const isSafe = () =>
       isQuorum(core.configuration, isRemainingVoter) &&
       (core.change === null || isQuorum(core.change.target, isRemainingVoter));
-    const existing = all.find(({ id, owner }) => id === request.id && owner === request.owner);
+    const ownersReservation = reservations.find(
+      ({ id, owner }) => id === request.id && owner === request.owner,
+    );
     // A reservation that a restart may have fulfilled is about to be released, so it cannot cover another stop.
     const isUnused = (reservation: Reservation) =>
       (isReady(request.id) || reservation.startCount === UNKNOWN_START_COUNT) &&
       !this.#hasHigherStartCount(request.id, reservation);
-    if (existing !== undefined && isUnused(existing) && isSafe())
-      return { index: existing.lease, reserved: [], unready: [] };
-    if (!isTaken && isSafe()) {
+    if (ownersReservation !== undefined && isUnused(ownersReservation) && isSafe())
+      return { index: ownersReservation.lease, reserved: [], unready: [] };
+    if (!isReservedAlready && isSafe()) {
       // An unresponsive node may have restarted without the leader's knowledge.
       const startCount = isReady(request.id) ? getStartCount(request.id) : UNKNOWN_START_COUNT;
       this.#proposedNodeId = request.id;
@@ -174,7 +178,7 @@ export class Reservations {
   }
 
   #listReservations(): readonly Reservation[] {
-    const { leaseTable } = this.#parts.machine;
+    const { leaseTable } = this.#deps.machine;
     return leaseTable.locks(leaseTable.lockCount, RESERVATION_PREFIX).flatMap(({ name, holders }) => {
       const node = parseReservationName(name);
       return node === undefined ? [] : holders.map((holder) => ({ ...node, ...holder }));
@@ -182,36 +186,37 @@ export class Reservations {
   }
 
   #recordFirstSeen(): void {
-    const { machine, clock, getStartCount } = this.#parts;
+    const { machine, clock, getStartCount } = this.#deps;
     for (const lease of this.#firstSeen.keys())
       if (!machine.leaseTable.leases.has(lease)) this.#firstSeen.delete(lease);
     for (const reservation of this.#listReservations()) {
       const id = this.#findMemberId(reservation);
       if (id !== undefined && !this.#firstSeen.has(reservation.lease))
-        this.#firstSeen.set(reservation.lease, { atMs: clock.nowMs(), startCount: getStartCount(id) });
+        this.#firstSeen.set(reservation.lease, { seenAtMs: clock.nowMs(), startCount: getStartCount(id) });
     }
   }
 
   /** Whether the node's process provably started after its reservation was made. */
   async #hasRestarted(id: NodeId, reservation: Reservation): Promise<boolean> {
-    const { clock, fetchUptimeMs } = this.#parts;
+    const { clock, fetchUptimeMs } = this.#deps;
     if (!this.#hasHigherStartCount(id, reservation)) return false;
     if (reservation.startCount !== UNKNOWN_START_COUNT) return true;
     // Both values are durations, so the clocks of the two nodes need not agree.
     const reservedForMs =
-      clock.nowMs() - (this.#firstSeen.get(reservation.lease)?.atMs ?? Number.POSITIVE_INFINITY);
+      clock.nowMs() - (this.#firstSeen.get(reservation.lease)?.seenAtMs ?? Number.POSITIVE_INFINITY);
     const uptimeMs = await fetchUptimeMs(id);
     return uptimeMs !== undefined && uptimeMs < reservedForMs;
   }
 
   #hasHigherStartCount(id: NodeId, { lease, startCount }: Reservation): boolean {
-    const known = startCount === UNKNOWN_START_COUNT ? this.#firstSeen.get(lease)?.startCount : undefined;
-    return this.#parts.getStartCount(id) > (known ?? startCount);
+    const firstSeenStartCount =
+      startCount === UNKNOWN_START_COUNT ? this.#firstSeen.get(lease)?.startCount : undefined;
+    return this.#deps.getStartCount(id) > (firstSeenStartCount ?? startCount);
   }
 
   /** Returns the id of the reserved node, or undefined if it is not a member. */
   #findMemberId({ id }: Reservation): NodeId | undefined {
-    return listAllMembers(this.#parts.core.configuration).find((member) => member.id === id)?.id;
+    return listAllMembers(this.#deps.core.configuration).find((member) => member.id === id)?.id;
   }
 
   /**
@@ -219,7 +224,7 @@ export class Reservations {
    * `requestId` or a later one.
    */
   #isCaughtUp(id: NodeId, index: number, requestId = 0): boolean {
-    const { core } = this.#parts;
+    const { core } = this.#deps;
     if (id === core.options.id) return core.durableIndex >= index;
     const peer = core.peers.get(id);
     if (peer === undefined || !hasRecentContact(core, id)) return false;
@@ -233,10 +238,10 @@ export class Reservations {
  * client's role. Errors: `not-permitted`, and those of a read.
  */
 export class ReservationGuard {
-  readonly #parts: ReservationsParts;
+  readonly #deps: ReservationsDeps;
 
-  constructor(parts: ReservationsParts) {
-    this.#parts = parts;
+  constructor(deps: ReservationsDeps) {
+    this.#deps = deps;
   }
 
   /**
@@ -249,23 +254,25 @@ export class ReservationGuard {
     const { command } = parsed;
     if ('lock' in command && command.lock !== undefined) throwIfReservation(command.lock);
     else if ('lease' in command && command.lease !== undefined) {
-      const areKnown = await this.checkLeaseAccess([command.lease], options);
-      // The lease does not exist yet, and a reservation could get its id before this release is applied.
-      if (!areKnown && command.op !== 'txn') return encodeKvRequest({ ...command, lock: PLACEHOLDER_LOCK });
+      const areApplied = await this.checkLeaseAccess([command.lease], options);
+      // The lease does not exist yet, and a reservation could get its id before this release is applied. Naming
+      // another lock keeps the release from affecting that reservation.
+      if (!areApplied && command.op !== 'txn')
+        return encodeKvRequest({ ...command, lock: NON_RESERVATION_LOCK_NAME });
     }
     return bytes;
   }
 
   /**
-   * Throws if one of the leases is a reservation. Returns false if an id is the index of an entry that is not applied
-   * yet.
+   * Throws if one of the leases is a reservation. A lease's id is the index of its entry; returns false if one of
+   * these entries is not applied yet, so that its lease could not be checked.
    */
   async checkLeaseAccess(ids: readonly number[], options: RequestOptions): Promise<boolean> {
-    const { machine, getLastApplied, readIndex, waitUntilApplied } = this.#parts;
-    const areKnown = () => ids.every((id) => id <= getLastApplied());
-    if (!areKnown()) await waitUntilApplied(await readIndex(options), options);
+    const { machine, getLastApplied, readIndex, waitUntilApplied } = this.#deps;
+    const areApplied = () => ids.every((id) => id <= getLastApplied());
+    if (!areApplied()) await waitUntilApplied(await readIndex(options), options);
     for (const id of ids) throwIfReservation(machine.leaseTable.leases.get(id)?.claim?.lock);
-    return areKnown();
+    return areApplied();
   }
 }
 

@@ -13,8 +13,8 @@ import type { TxnCommand } from './protocol.ts';
 
 export function parseTxn(fields: CommandFields): ParseResult<TxnCommand> {
   const { conditions = [], changes, ttlMs, lease } = fields;
-  const hasKnownFields = hasOnlyFields(fields, ['op', 'conditions', 'changes', 'ttlMs', 'lease']);
-  if (!hasKnownFields || !Array.isArray(conditions) || !Array.isArray(changes))
+  const hasOnlyKnownFields = hasOnlyFields(fields, ['op', 'conditions', 'changes', 'ttlMs', 'lease']);
+  if (!hasOnlyKnownFields || !Array.isArray(conditions) || !Array.isArray(changes))
     return rejectCommand(
       'txn takes a list of "changes", and optionally a list of "conditions", and "ttlMs" or "lease"',
     );
@@ -35,13 +35,13 @@ export function parseTxn(fields: CommandFields): ParseResult<TxnCommand> {
 }
 
 function rejectInvalidChanges(changes: readonly Write[]): ParseResult<never> | undefined {
-  const keys = new Set<string>();
+  const seenKeys = new Set<string>();
   for (const { key } of changes) {
-    const refusal = keys.has(key)
+    const refusal = seenKeys.has(key)
       ? rejectCommand(`the key ${JSON.stringify(key)} is changed twice`)
       : rejectInvalidKey(key);
     if (refusal !== undefined) return refusal;
-    keys.add(key);
+    seenKeys.add(key);
   }
   return undefined;
 }

@@ -4,7 +4,7 @@ import type { LogIndex } from '../model/brands.ts';
 /** Why a state machine's `apply` failed, and how to fix it. */
 interface ApplyFault {
   /** What `apply` did, such as "returned a string". */
-  readonly what: string;
+  readonly behavior: string;
   readonly advice: string;
   readonly cause?: unknown;
 }
@@ -16,10 +16,10 @@ interface ApplyFault {
 export class ApplyError extends RaftError {
   readonly index: LogIndex;
 
-  constructor(index: LogIndex, { what, advice, cause }: ApplyFault) {
+  constructor(index: LogIndex, { behavior, advice, cause }: ApplyFault) {
     super(
       'machine-error',
-      `apply ${what} for the command at index ${index}, so the node stopped. The command is committed, and fails again after a restart until apply is corrected.`,
+      `apply ${behavior} for the command at index ${index}, so the node stopped. The command is committed, and fails again after a restart until apply is corrected.`,
       {
         suggestions: [
           advice,
@@ -42,7 +42,7 @@ export class ApplyError extends RaftError {
 export function diagnoseApplyException(cause: unknown): ApplyFault {
   const text = cause instanceof Error ? cause.message : String(cause);
   return {
-    what: `threw "${text}"`,
+    behavior: `threw "${text}"`,
     advice:
       'Correct apply on every server. Report an invalid command in the response, not with an exception.',
     cause,
@@ -54,14 +54,17 @@ export function diagnoseApplyResult(value: unknown): ApplyFault {
   if (value instanceof Promise) {
     // An unhandled rejection would crash the whole process.
     value.catch(() => {});
-    return { what: 'returned a promise', advice: 'Make apply synchronous on every server: it cannot wait.' };
+    return {
+      behavior: 'returned a promise',
+      advice: 'Make apply synchronous on every server: it cannot wait.',
+    };
   }
   if (typeof value === 'string')
-    return { what: 'returned a string', advice: 'Return Buffer.from(text) on every server.' };
+    return { behavior: 'returned a string', advice: 'Return Buffer.from(text) on every server.' };
   if (value === undefined)
-    return { what: 'returned nothing', advice: 'Return a Uint8Array on every server. It may be empty.' };
+    return { behavior: 'returned nothing', advice: 'Return a Uint8Array on every server. It may be empty.' };
   return {
-    what: `returned ${value === null ? 'null' : `a value of type ${typeof value}`}`,
+    behavior: `returned ${value === null ? 'null' : `a value of type ${typeof value}`}`,
     advice: 'Return a Uint8Array on every server.',
   };
 }

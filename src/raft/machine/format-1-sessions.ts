@@ -1,9 +1,15 @@
+// The client sessions of the first release (data format 1), needed to replay its entries. A `place` is a command's
+// position in its session: the session id and a sequence number.
+
 import { INDEX_MAX } from '../../lib/limits.ts';
 import type { LogIndex, SessionId } from '../model/brands.ts';
 import type { Format1Place } from '../model/format-1.ts';
 import type { SessionDecision, SessionLimits, SessionTable, SessionTableState } from './session-table.ts';
 
-/** A session can be opened for this long after its client has read the log time. */
+/**
+ * A client reads the log time (the clock in the entries) to open a session. Its first command must follow within this
+ * time.
+ */
 const OPEN_WINDOW_MS = 2 * 60_000;
 
 /** A session expires if it is unused for longer than this. */
@@ -41,7 +47,7 @@ export class Format1Sessions {
     if (refusal !== undefined) return { type: 'refused', refusal: { reason: refusal } };
     this.#lastUsedMs.delete(session);
     this.#lastUsedMs.set(session, this.#logTimeMs);
-    // The time rules have admitted this session, so give it an `openedAt` that the table always accepts.
+    // The time rules have admitted this session, so give it an `openedAt` (a log index) that the table always accepts.
     return this.#table.decide({ ...place, openedAt: index - 1 }, index);
   }
 
@@ -50,17 +56,21 @@ export class Format1Sessions {
    * rules compare indexes, but a format 1 client that retries an old command sends a log time, which may look like a
    * recent index. So the state also includes the closed sessions, as if their clients had acknowledged every command.
    */
-  convert(index: LogIndex): SessionTableState {
-    const sessions = this.#table.exportState().sessions.map((session) => ({ ...session, lastUsed: index }));
-    const room = Math.max(0, this.#sessionsMax - sessions.length);
-    const ended = [...this.#closedSessions].slice(Math.max(0, this.#closedSessions.size - room));
-    const closed = ended.map((id) => ({
+  toTableState(index: LogIndex): SessionTableState {
+    const sessions = this.#table
+      .exportState()
+      .sessions.map((session) => ({ ...session, lastUsedIndex: index }));
+    const freeCount = Math.max(0, this.#sessionsMax - sessions.length);
+    const recentlyClosedIds = [...this.#closedSessions].slice(
+      Math.max(0, this.#closedSessions.size - freeCount),
+    );
+    const closedRecords = recentlyClosedIds.map((id) => ({
       id,
-      lastUsed: index,
+      lastUsedIndex: index,
       acknowledgedBelow: INDEX_MAX + 1,
-      answers: [],
+      cachedResponses: [],
     }));
-    return { forgotten: index, sessions: [...closed, ...sessions] };
+    return { evictedThroughIndex: index, sessions: [...closedRecords, ...sessions] };
   }
 
   /** Makes room for a new session, or returns why it cannot open. */
@@ -71,16 +81,17 @@ export class Format1Sessions {
       return 'no-session';
     }
     if (this.#lastUsedMs.size >= this.#sessionsMax) {
-      const [[, usedMs] = ['', 0]] = this.#lastUsedMs;
-      if (!this.#hasElapsed(OPEN_WINDOW_MS, usedMs)) return 'sessions-full';
+      // The first item of the map is the least recently used session.
+      const [[, oldestUsedMs] = ['', 0]] = this.#lastUsedMs;
+      if (!this.#hasElapsed(OPEN_WINDOW_MS, oldestUsedMs)) return 'sessions-full';
       this.#closeOldest();
     }
     this.#closedSessions.delete(session);
     return undefined;
   }
 
-  #hasElapsed(ms: number, sinceMs: number): boolean {
-    return this.#logTimeMs - sinceMs > ms;
+  #hasElapsed(durationMs: number, sinceMs: number): boolean {
+    return this.#logTimeMs - sinceMs > durationMs;
   }
 
   #closeExpired(): void {

@@ -33,14 +33,16 @@ export interface EntryPosition {
 /**
  * Adds client sessions to a state machine: a retried command gets its earlier response and is not applied again.
  * Sessions are replicated state, and are included in snapshots.
+ *
+ * `place` is a command's position in its session. `level` is the cluster feature level whose rules apply to an entry.
  */
 export class SessionMachine {
   readonly #machine: BuiltInMachine;
   readonly #limits: SessionLimits;
   #table: SessionTable;
   /**
-   * Set while the last applied entry has data format 1. Snapshots cannot store this state, so none is taken
-   * meanwhile.
+   * Set while the last applied entry is from the first release (data format 1). Snapshots cannot store this state, so
+   * none is taken meanwhile.
    */
   #format1Sessions: Format1Sessions | undefined;
   /** Set once a snapshot has exceeded `HASHED_BYTES_MAX`. */
@@ -58,11 +60,11 @@ export class SessionMachine {
   }
 
   /** Whether a restorable snapshot can be taken now. */
-  get hasSnapshots(): boolean {
-    return this.#format1Sessions === undefined && this.#canBeRestored;
+  get canSnapshot(): boolean {
+    return this.#format1Sessions === undefined && this.#supportsSnapshots;
   }
 
-  get #canBeRestored(): boolean {
+  get #supportsSnapshots(): boolean {
     return this.#machine.snapshot !== undefined && this.#machine.restore !== undefined;
   }
 
@@ -84,10 +86,10 @@ export class SessionMachine {
    * Switches to the session rules of a feature level. Call it for each no-op entry: every leader starts its term with
    * one, so the first entry after those of data format 1 is a no-op.
    */
-  beginTerm(index: LogIndex, level: number): void {
+  switchSessionRules(index: LogIndex, level: number): void {
     if (level === FORMAT_1_LEVEL) this.#format1Sessions ??= new Format1Sessions(this.#table, this.#limits);
     else if (this.#format1Sessions !== undefined) {
-      this.#table = new SessionTable(this.#limits, this.#format1Sessions.convert(index));
+      this.#table = new SessionTable(this.#limits, this.#format1Sessions.toTableState(index));
       this.#format1Sessions = undefined;
     }
   }
@@ -123,8 +125,9 @@ export class SessionMachine {
   }
 
   #decide(place: SessionPlace | Format1Place, index: LogIndex): SessionDecision {
+    // Only the entries of data format 1 lack `openedAt`.
     if ('openedAt' in place) return this.#table.decide(place, index);
-    this.beginTerm(index, FORMAT_1_LEVEL);
+    this.switchSessionRules(index, FORMAT_1_LEVEL);
     return requirePresent(this.#format1Sessions, 'the sessions of format 1').decide(place, index);
   }
 
@@ -137,7 +140,7 @@ export class SessionMachine {
    */
   hash(): number | undefined {
     if (this.#machine.hash !== undefined) return this.#machine.hash();
-    if (this.#isTooLargeToHash || !this.#canBeRestored) return undefined;
+    if (this.#isTooLargeToHash || !this.#supportsSnapshots) return undefined;
     const snapshot = this.#machine.snapshot?.() ?? [];
     let hash = INITIAL_HASH;
     let bytes = 0;
@@ -152,28 +155,31 @@ export class SessionMachine {
     return hash;
   }
 
-  /** Takes a snapshot of the sessions and the state machine. Returns undefined unless `hasSnapshots`. */
+  /** Takes a snapshot of the sessions and the state machine. Returns undefined unless `canSnapshot`. */
   snapshot(): Iterable<Uint8Array> | undefined {
-    const machine = this.hasSnapshots ? this.#machine.snapshot?.() : undefined;
-    if (machine === undefined) return undefined;
+    const machineSnapshot = this.canSnapshot ? this.#machine.snapshot?.() : undefined;
+    if (machineSnapshot === undefined) return undefined;
     return concatSnapshotParts(
       encodeSessions(this.#table.exportState()),
-      machine instanceof Uint8Array ? [machine] : machine,
+      machineSnapshot instanceof Uint8Array ? [machineSnapshot] : machineSnapshot,
     );
   }
 
   /** Throws a `RaftError` (`damaged`) if the snapshot is invalid. The state is then unchanged. */
   restore(snapshot: Uint8Array, index: LogIndex): void {
-    const { state, machine } = decodeSessionSnapshot(snapshot);
-    this.#machine.restore?.(machine, index);
-    this.#table = new SessionTable(this.#limits, state);
+    const { tableState, machineSnapshot } = decodeSessionSnapshot(snapshot);
+    this.#machine.restore?.(machineSnapshot, index);
+    this.#table = new SessionTable(this.#limits, tableState);
     this.#format1Sessions = undefined;
   }
 }
 
-function* concatSnapshotParts(sessions: Uint8Array, machine: Iterable<Uint8Array>): Generator<Uint8Array> {
-  yield sessions;
-  for (const chunk of machine) {
+function* concatSnapshotParts(
+  encodedSessions: Uint8Array,
+  machineChunks: Iterable<Uint8Array>,
+): Generator<Uint8Array> {
+  yield encodedSessions;
+  for (const chunk of machineChunks) {
     // A string would be saved as the wrong bytes, and the log that the snapshot replaces would be deleted.
     if (typeof chunk === 'string')
       throw new RaftError(

@@ -6,8 +6,9 @@ import type { CachedResponse, SessionRecord, SessionTableState } from './session
 
 /**
  * The start of a snapshot. The format, with little-endian numbers:
- * - Header: this magic string, version (uint32), `forgotten` (uint64), number of sessions (uint32).
- * - Each session: id (16 bytes), `lastUsed` and `acknowledgedBelow` (uint64), number of cached responses (uint32).
+ * - Header: this magic string, version (uint32), `evictedThroughIndex` (uint64), number of sessions (uint32).
+ * - Each session: id (16 bytes), `lastUsedIndex` and `acknowledgedBelow` (uint64), number of cached responses
+ *   (uint32).
  * - Each cached response: sequence, index and term (uint64), whether its body is retained (1 byte: 1 or 0), the
  *   body's length (uint32) and bytes.
  * - The rest is the state machine's own snapshot.
@@ -21,31 +22,31 @@ const SESSION_ID_BYTES = 16;
  * the same on every node.
  */
 export function encodeSessions(state: SessionTableState): Uint8Array {
-  const parts = [
+  const chunks = [
     MAGIC,
     encodeUint32(VERSION),
-    encodeUint64(state.forgotten),
+    encodeUint64(state.evictedThroughIndex),
     encodeUint32(state.sessions.length),
   ];
   for (const session of state.sessions) {
-    parts.push(
+    chunks.push(
       encodeSessionId(session.id),
-      encodeUint64(session.lastUsed),
+      encodeUint64(session.lastUsedIndex),
       encodeUint64(session.acknowledgedBelow),
     );
-    parts.push(encodeUint32(session.answers.length));
-    for (const { sequence, index, term, response } of session.answers) {
-      parts.push(
+    chunks.push(encodeUint32(session.cachedResponses.length));
+    for (const { sequence, index, term, response } of session.cachedResponses) {
+      chunks.push(
         encodeUint64(sequence),
         encodeUint64(index),
         encodeUint64(term),
         Uint8Array.of(response === null ? 0 : 1),
       );
-      parts.push(encodeUint32(response?.length ?? 0));
-      if (response !== null) parts.push(response);
+      chunks.push(encodeUint32(response?.length ?? 0));
+      if (response !== null) chunks.push(response);
     }
   }
-  return concatBytes(parts);
+  return concatBytes(chunks);
 }
 
 /**
@@ -53,25 +54,25 @@ export function encodeSessions(state: SessionTableState): Uint8Array {
  * incomplete, or `unsupported` for an unknown version.
  */
 export function decodeSessionSnapshot(bytes: Uint8Array): {
-  readonly state: SessionTableState;
-  readonly machine: Uint8Array;
+  readonly tableState: SessionTableState;
+  readonly machineSnapshot: Uint8Array;
 } {
   const reader = new SnapshotReader(bytes);
   if (!areBytesEqual(reader.readBytes(MAGIC.length), MAGIC))
     throw createDamagedError('it has no valid header');
   const version = reader.readUint32();
   if (version !== VERSION) throw createOtherVersionError(`Could not read sessions of version ${version}`);
-  const forgotten = logIndex(reader.readUint64());
+  const evictedThroughIndex = logIndex(reader.readUint64());
   const sessions = reader.readList(() => readSession(reader));
-  return { state: { forgotten, sessions }, machine: reader.readRest() };
+  return { tableState: { evictedThroughIndex, sessions }, machineSnapshot: reader.readRest() };
 }
 
 function readSession(reader: SnapshotReader): SessionRecord {
   return {
     id: decodeSessionId(reader.readBytes(SESSION_ID_BYTES)),
-    lastUsed: logIndex(reader.readUint64()),
+    lastUsedIndex: logIndex(reader.readUint64()),
     acknowledgedBelow: reader.readUint64(),
-    answers: reader.readList(() => readCachedResponse(reader)),
+    cachedResponses: reader.readList(() => readCachedResponse(reader)),
   };
 }
 
@@ -79,10 +80,10 @@ function readCachedResponse(reader: SnapshotReader): CachedResponse {
   const sequence = reader.readUint64();
   const index = logIndex(reader.readUint64());
   const entryTerm = term(reader.readUint64());
-  const isKept = reader.readBytes(1)[0] === 1;
+  const hasBody = reader.readBytes(1)[0] === 1;
   const response = reader.readBytes(reader.readUint32());
   // Copy the response, so that it does not keep the entire snapshot in memory.
-  return { sequence, index, term: entryTerm, response: isKept ? new Uint8Array(response) : null };
+  return { sequence, index, term: entryTerm, response: hasBody ? new Uint8Array(response) : null };
 }
 
 /** Reads the fields in order. Throws `damaged` if the bytes end too early. */
@@ -118,10 +119,10 @@ class SnapshotReader {
   }
 
   /** Reads the number of items, then the items. */
-  readList<T>(read: () => T): readonly T[] {
+  readList<T>(readItem: () => T): readonly T[] {
     const count = this.readUint32();
     const items: T[] = [];
-    while (items.length < count) items.push(read());
+    while (items.length < count) items.push(readItem());
     return items;
   }
 

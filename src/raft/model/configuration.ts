@@ -44,14 +44,14 @@ export function getVoterGroups({ voters, oldVoters }: Configuration): VoterGroup
   return (oldVoters === null ? [voters] : [voters, oldVoters]).map((group) => group.map(({ id }) => id));
 }
 
-/** Whether the nodes for which `includes` is true are a majority of every voter group. */
-export function hasMajorities(voters: VoterGroups, includes: (id: NodeId) => boolean): boolean {
-  return voters.every((group) => group.filter(includes).length >= getQuorumSize(group.length));
+/** Whether the nodes for which `isCounted` is true are a majority of every voter group. */
+export function hasMajorities(voterGroups: VoterGroups, isCounted: (id: NodeId) => boolean): boolean {
+  return voterGroups.every((group) => group.filter(isCounted).length >= getQuorumSize(group.length));
 }
 
 /** Whether node `id` is a quorum by itself. */
-export function isSoleVoter(voters: VoterGroups, id: NodeId): boolean {
-  return hasMajorities(voters, (each) => each === id);
+export function isSoleVoter(voterGroups: VoterGroups, id: NodeId): boolean {
+  return hasMajorities(voterGroups, (each) => each === id);
 }
 
 /** Creates a configuration, with its members sorted by id. */

@@ -1,4 +1,6 @@
-// Log entries, and the binary encoding of their payloads: client commands, no-ops, configurations and level changes.
+// Log entries, and the binary encoding of their payloads: client commands, no-ops, configurations and changes of the
+// cluster's feature level. "Data format 1" is the encoding of the first release, which existing logs may still
+// contain.
 
 import { assert } from '../../lib/assert.ts';
 import {
@@ -22,7 +24,10 @@ import { decodeSessionBody, encodeSessionBody, type SessionPlace } from './sessi
 export interface Entry {
   readonly index: LogIndex;
   readonly term: Term;
-  /** The COMMAND field of the log frame: at least one byte. `decodePayload` decodes it. */
+  /**
+   * The encoded payload, which is the COMMAND field of the record in the log file: at least one byte. `decodePayload`
+   * decodes it.
+   */
   readonly command: Uint8Array;
 }
 
@@ -35,7 +40,7 @@ export interface Entry {
  * no time.
  */
 export type Payload =
-  /** A client's command. Commands written by peterbourgon/raft have no time. */
+  /** A client's command. Commands written by peterbourgon/raft, the original Go implementation, have no time. */
   | {
       readonly kind: 'command';
       readonly timeMs?: number;
@@ -53,7 +58,7 @@ export type Payload =
   | Format1Session
   /** A new configuration. A node uses it as soon as the entry is in its log, committed or not (§6). */
   | { readonly kind: 'configuration'; readonly configuration: Configuration }
-  /** Sets the cluster level for all later entries: see `LEVEL_MAX`. */
+  /** Sets the cluster feature level for all later entries: see `LEVEL_MAX`. */
   | { readonly kind: 'level'; readonly timeMs: number; readonly level: number }
   | { readonly kind: 'unknown'; readonly kindByte: number; readonly body: Uint8Array };
 
@@ -72,8 +77,8 @@ const KIND_CONFIGURATION = 2;
 const KIND_SESSION = 3;
 
 /**
- * An entry that records its sender. Body: the length of the client's name (1 byte), the name, and then the wrapped
- * entry.
+ * An entry that records its caller, the client that sent it. Body: the length of the client's name (1 byte), the
+ * name, and then the wrapped entry.
  */
 const KIND_WITH_CALLER = 4;
 
@@ -140,9 +145,9 @@ function encodeWithoutCaller(payload: WritablePayload): Uint8Array {
  * `unknown`, and all nodes stop at that entry.
  */
 export function decodePayload(command: Uint8Array): Payload {
-  const start = findCallerNameEnd(command);
-  if (start === 0) return decodeWithoutCaller(command);
-  const payload = decodeWithoutCaller(command.subarray(start));
+  const nameEnd = findCallerNameEnd(command);
+  if (nameEnd === 0) return decodeWithoutCaller(command);
+  const payload = decodeWithoutCaller(command.subarray(nameEnd));
   return 'command' in payload && payload.command.length > 0
     ? payload
     : { kind: 'unknown', kindByte: KIND_WITH_CALLER, body: command.subarray(MARK_AND_KIND_BYTES) };
@@ -167,15 +172,15 @@ function decodeWithoutCaller(command: Uint8Array): Payload {
   const kindByte = command[ENTRY_MARK.length] ?? 0;
   if (kindByte === KIND_WRAPPED_COMMAND || kindByte === KIND_NOOP) {
     const timeMs = getWallTime(command, MARK_AND_KIND_BYTES);
-    const isNoop = command.length === TIMED_CONTENT_OFFSET;
-    if (timeMs !== undefined && isNoop === (kindByte === KIND_NOOP))
-      return isNoop
+    const hasNoContent = command.length === TIMED_CONTENT_OFFSET;
+    if (timeMs !== undefined && hasNoContent === (kindByte === KIND_NOOP))
+      return hasNoContent
         ? { kind: 'noop', timeMs }
         : { kind: 'command', timeMs, command: command.subarray(TIMED_CONTENT_OFFSET) };
   }
   const body = command.subarray(MARK_AND_KIND_BYTES);
-  // Data format 1 has no times, and wraps only commands that begin with the mark. Read as a time, the mark is out of
-  // range, so the two formats cannot be confused.
+  // Data format 1 has no times, and wraps only commands that begin with `ENTRY_MARK`. Those 8 bytes are not a valid
+  // time, so such an entry never matches the case above.
   if (kindByte === KIND_NOOP && body.length === 0) return { kind: 'noop' };
   if (kindByte === KIND_WRAPPED_COMMAND && isMarked(body)) return { kind: 'command', command: body };
   if (kindByte === KIND_CONFIGURATION) {
@@ -216,11 +221,11 @@ export function getPayloadTime(payload: Payload): number | undefined {
 }
 
 /**
- * Returns the cluster level whose rules apply to an entry: `current`, the level set by earlier entries. Entries of
+ * Returns the feature level whose rules apply to an entry: `clusterLevel`, which earlier entries have set. Entries of
  * data format 1, recognized by their missing time, keep their own rules.
  */
-export function getPayloadLevel(payload: Payload, current = 0): number {
-  return getPayloadTime(payload) === undefined ? FORMAT_1_LEVEL : current;
+export function getPayloadLevel(payload: Payload, clusterLevel = 0): number {
+  return getPayloadTime(payload) === undefined ? FORMAT_1_LEVEL : clusterLevel;
 }
 
 /** Decodes a configuration entry. Returns undefined for any other entry, without decoding it. */

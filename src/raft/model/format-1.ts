@@ -1,10 +1,10 @@
-// Decodes the session entries of data format 1, which existing logs may still contain. They use "log time" instead of
-// a wall clock: the sum of the milliseconds that successive leaders have counted.
+// Decodes the session entries of the first release (data format 1), which existing logs may still contain. They use
+// "log time" instead of a wall clock: the sum of the milliseconds that successive leaders have counted.
 
 import { getUint64 } from '../../lib/bytes.ts';
 import { decodeSessionId, type SessionPlace, validateSessionPlace } from './session-command.ts';
 
-/** The pseudo-level for entries of data format 1. All later entries have a level of at least 0. */
+/** Stands for the rules of data format 1 where a cluster feature level is expected. Real levels start at 0. */
 export const FORMAT_1_LEVEL = -1;
 
 /** A command's position in its session, in data format 1. */
@@ -23,8 +23,8 @@ export interface Format1Session {
 }
 
 /**
- * The body has the layout described in `session-command.ts`, but with two log times in place of `openedAt` and the
- * wall-clock time.
+ * The first byte of the body. The layout is the one described in `session-command.ts`, but with two log times in
+ * place of `openedAt` and the wall-clock time.
  */
 const VERSION = 1;
 const SESSION_ID_OFFSET = 1;
@@ -44,7 +44,7 @@ export function decodeFormat1Session(body: Uint8Array): Format1Session | undefin
     logTimeMs: getUint64(body, LOG_TIME_OFFSET),
     openedAtMs: getUint64(body, OPENED_AT_OFFSET),
   };
-  // Log times have the same range as indexes, so validate each as if it were `openedAt`.
+  // Log times have the same range as log indexes, so reuse the check of the index `openedAt` for each.
   const isValid = [place.logTimeMs, place.openedAtMs].every(
     (openedAt) => validateSessionPlace({ ...place, openedAt }) === undefined,
   );

@@ -1,6 +1,6 @@
-// The cluster level versions the rules of the replicated state: how entries and snapshots are encoded, and how each
-// entry is applied. A release that changes these rules has a higher level. A log entry raises the level of a cluster
-// for all later entries.
+// The cluster's feature level is the version of the rules for the replicated state: how entries and snapshots are
+// encoded, and how each entry is applied. A release that changes these rules supports a higher level. A log entry
+// raises the level of a cluster for all later entries.
 
 /** The highest cluster level that this version supports. docs/UPGRADE.md lists the level of each release. */
 export const LEVEL_MAX = 2;

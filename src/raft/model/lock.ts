@@ -32,7 +32,7 @@ export interface LeaseTimes {
   readonly sinceMs?: number | undefined;
 }
 
-/** An overview of a cluster's locks, for operators. */
+/** A summary of a cluster's locks, for operators. */
 export interface LockSummary {
   readonly count: number;
   /** The first locks in name order, at most `STATS_LOCKS_MAX`. */
@@ -44,14 +44,14 @@ const LISTED_HOLDERS_MAX = 3;
 
 /**
  * The name prefix of stop reservations. A stop reservation is the right to stop a node, stored as a lock that is
- * never renewed. Its name contains the node's id and start count, so that any later leader can tell when the node has
- * restarted.
+ * never renewed. Its name contains the node's id and start count (how often it has started), so that any later leader
+ * can tell when the node has restarted.
  */
 export const RESERVATION_PREFIX = 'raft/stop/';
 
 /**
- * The start count recorded for a node that did not respond to the leader. No real count exceeds it, so leaders
- * running 0.2.0 never release the reservation early.
+ * The start count recorded for a node that did not respond to the leader. A leader that runs release 0.2.0 ends a
+ * reservation when the node's count is higher; no real count is, so it never ends this one early.
  */
 export const UNKNOWN_START_COUNT = 999_999_999;
 
@@ -60,16 +60,13 @@ export interface ReservedNode {
   readonly startCount: number;
 }
 
-/**
- * Formats the holders of a lock, as in `held by a, b`. `describe` formats each holder; by default it returns the
- * owner.
- */
+/** Formats the holders of a lock, as in `held by a, b`. By default, a holder is shown as its owner. */
 export function formatLockHolders(
   { holders }: LockState,
-  describe = ({ owner }: LockHolder) => owner,
+  formatHolder = ({ owner }: LockHolder) => owner,
 ): string {
-  const more = holders.length - LISTED_HOLDERS_MAX;
-  return `held by ${holders.slice(0, LISTED_HOLDERS_MAX).map(describe).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+  const unlistedCount = holders.length - LISTED_HOLDERS_MAX;
+  return `held by ${holders.slice(0, LISTED_HOLDERS_MAX).map(formatHolder).join(', ')}${unlistedCount > 0 ? ` and ${unlistedCount} more` : ''}`;
 }
 
 export function formatReservationName({ id, startCount }: ReservedNode): string {

@@ -17,7 +17,7 @@ export interface SessionPlace {
   readonly sequence: number;
   /** The client no longer needs the responses to commands below this sequence number. At most `sequence`. */
   readonly acknowledgedBelow: number;
-  /** The highest applied index that a node had reported when the client opened the session. */
+  /** When the client opened the session, as a log index: the highest applied index that a node had reported to it. */
   readonly openedAt: number;
 }
 
@@ -45,7 +45,7 @@ const OPENED_AT_OFFSET = 33;
 const TIME_OFFSET = 41;
 const COMMAND_OFFSET = TIME_OFFSET + TIME_BYTES;
 
-const ID_BYTES = 16;
+const SESSION_ID_BYTES = 16;
 const HEX_RADIX = 16;
 const BYTE_TO_HEX: readonly string[] = Array.from({ length: 256 }, (_, byte) =>
   byte.toString(HEX_RADIX).padStart(2, '0'),
@@ -55,14 +55,14 @@ export function encodeSessionBody({ place, timeMs, command }: SessionBody): Uint
   const problem = validateSessionPlace(place);
   assert(problem === undefined, `Not a place in a session: ${problem}`);
   assert(command.length > 0, 'An empty command was put into a session');
-  const head = new Uint8Array(COMMAND_OFFSET);
-  head[0] = VERSION;
-  head.set(encodeSessionId(place.session), SESSION_ID_OFFSET);
-  setUint64(head, SEQUENCE_OFFSET, place.sequence);
-  setUint64(head, ACKNOWLEDGED_BELOW_OFFSET, place.acknowledgedBelow);
-  setUint64(head, OPENED_AT_OFFSET, place.openedAt);
-  setWallTime(head, TIME_OFFSET, timeMs);
-  return concatBytes([head, command]);
+  const header = new Uint8Array(COMMAND_OFFSET);
+  header[0] = VERSION;
+  header.set(encodeSessionId(place.session), SESSION_ID_OFFSET);
+  setUint64(header, SEQUENCE_OFFSET, place.sequence);
+  setUint64(header, ACKNOWLEDGED_BELOW_OFFSET, place.acknowledgedBelow);
+  setUint64(header, OPENED_AT_OFFSET, place.openedAt);
+  setWallTime(header, TIME_OFFSET, timeMs);
+  return concatBytes([header, command]);
 }
 
 /**
@@ -97,13 +97,17 @@ export function validateSessionPlace(place: SessionPlace): string | undefined {
 }
 
 export function encodeSessionId(session: SessionId): Uint8Array {
-  const bytes = new Uint8Array(ID_BYTES);
-  for (let i = 0; i < ID_BYTES; i++) bytes[i] = Number.parseInt(session.slice(2 * i, 2 * i + 2), HEX_RADIX);
+  const bytes = new Uint8Array(SESSION_ID_BYTES);
+  for (let i = 0; i < SESSION_ID_BYTES; i++)
+    bytes[i] = Number.parseInt(session.slice(2 * i, 2 * i + 2), HEX_RADIX);
   return bytes;
 }
 
 export function decodeSessionId(bytes: Uint8Array): SessionId {
-  assert(bytes.length === ID_BYTES, `A session id has ${ID_BYTES} bytes, not ${bytes.length}`);
+  assert(
+    bytes.length === SESSION_ID_BYTES,
+    `A session id has ${SESSION_ID_BYTES} bytes, not ${bytes.length}`,
+  );
   let digits = '';
   for (const byte of bytes) digits += BYTE_TO_HEX[byte] ?? '';
   const session = parseSessionId(digits);

@@ -8,11 +8,11 @@ export interface SnapshotInfo {
   readonly index: LogIndex;
   readonly term: Term;
   /**
-   * The highest entry time up to `index`; null if no entry has a time. Clocks can go backwards, so it may belong to
-   * an earlier entry.
+   * The highest timestamp of the entries up to `index`; null if none has one. Clocks can go backwards, so it need not
+   * be that of the last entry.
    */
   readonly timeMs: number | null;
-  /** The cluster level at `index` (see `LEVEL_MAX`). Absent means 0. */
+  /** The cluster's feature level at `index` (see `LEVEL_MAX`). Absent means 0. */
   readonly level?: number;
   /** The latest configuration up to `index`; index 0 means the initial one. */
   readonly configuration: { readonly index: LogIndex; readonly configuration: Configuration };

@@ -19,20 +19,20 @@ const APPLY_ENTRIES_MAX = 512;
 /** The bytes that an entry takes in the log in addition to its command. */
 const ENTRY_OVERHEAD_BYTES = 24;
 
-export interface ApplierParts {
+export interface ApplierDeps {
   readonly store: LogStore;
   readonly snapshots: SnapshotStore;
   readonly machine: SessionMachine;
   readonly clock: Clock;
   readonly stateHashes: Pick<StateHashes, 'onEntryApplied'>;
   /** The position of the state machine's initial state. */
-  readonly start: AppliedPosition;
+  readonly startPosition: AppliedPosition;
 }
 
 export interface ApplierHandlers {
   /**
-   * Receives the state machine's response to a committed command. Also called for an entry that raises the feature
-   * level, with an empty response, but not for other internal entries.
+   * Receives the state machine's response to a committed command. Also called, with an empty response, for an entry
+   * that raises the cluster's feature level, but not for other internal entries.
    */
   onEntryApplied(entry: Entry, result: ApplyResult): void;
   /** Called after each batch of entries is applied. */
@@ -53,7 +53,7 @@ export function createInitialPosition(configuration: Configuration): AppliedPosi
 
 /**
  * Applies committed entries to the state machine, in order and exactly once (figure 2: lastApplied). The state
- * machine begins with the state at `start`: empty, or restored from a snapshot.
+ * machine begins with the state at `startPosition`: empty, or restored from a snapshot.
  */
 export class Applier {
   readonly #store: LogStore;
@@ -62,7 +62,7 @@ export class Applier {
   readonly #clock: Clock;
   readonly #stateHashes: Pick<StateHashes, 'onEntryApplied'>;
   readonly #handlers: ApplierHandlers;
-  readonly #reads: Waiters<void>;
+  readonly #waitingReads: Waiters<void>;
   /** The index that each waiting read needs applied, by read id. */
   readonly #awaitedIndexes = new Map<number, LogIndex>();
   #position: AppliedPosition;
@@ -72,18 +72,18 @@ export class Applier {
   #isStopped = false;
 
   constructor(
-    { store, snapshots, machine, clock, stateHashes, start }: ApplierParts,
+    { store, snapshots, machine, clock, stateHashes, startPosition }: ApplierDeps,
     handlers: ApplierHandlers,
   ) {
-    this.#position = start;
-    this.#commitIndex = start.index;
+    this.#position = startPosition;
+    this.#commitIndex = startPosition.index;
     this.#store = store;
     this.#snapshots = snapshots;
     this.#machine = machine;
     this.#clock = clock;
     this.#stateHashes = stateHashes;
     this.#handlers = handlers;
-    this.#reads = new Waiters(clock);
+    this.#waitingReads = new Waiters(clock);
   }
 
   get lastApplied(): LogIndex {
@@ -125,15 +125,17 @@ export class Applier {
   /** Resolves when the entry at `index` is applied. Errors: `stopping`, `too-many`, `unreachable` (timeout). */
   async waitUntilApplied(index: LogIndex, limits: WaitLimits): Promise<void> {
     if (index <= this.lastApplied) return;
-    if (this.#reads.size >= PENDING_READS_MAX) throw createTooManyReadsError();
-    const createTimeoutError = (why: string) => createApplyTimeoutError(index, why);
-    await this.#reads.wait(limits, createTimeoutError, (readId) => this.#awaitedIndexes.set(readId, index));
+    if (this.#waitingReads.size >= PENDING_READS_MAX) throw createTooManyReadsError();
+    const createTimeoutError = (timeoutPhrase: string) => createApplyTimeoutError(index, timeoutPhrase);
+    await this.#waitingReads.wait(limits, createTimeoutError, (readId) =>
+      this.#awaitedIndexes.set(readId, index),
+    );
   }
 
   /** Rejects the waiting reads and stops applying entries. */
   stop(): void {
     this.#isStopped = true;
-    this.#reads.stop(new RaftError('stopping', 'The node stopped before the read was answered.'));
+    this.#waitingReads.stop(new RaftError('stopping', 'The node stopped before the read was answered.'));
   }
 
   /**
@@ -142,12 +144,13 @@ export class Applier {
    */
   async #applyCommitted(buffered: readonly Entry[]): Promise<void> {
     this.#isRunning = true;
-    let next = buffered;
+    let remaining = buffered;
     while (this.lastApplied < this.#commitIndex && !this.#isStopped) {
-      if (next.length === 0) next = await this.#readNextBatch();
+      if (remaining.length === 0) remaining = await this.#readNextBatch();
       if (this.#isStopped) return;
-      if (next.length === 0) await this.#restoreSnapshot();
-      next = this.#applyBatch(next);
+      // The log lacks the next entry, so a leader's snapshot has replaced it.
+      if (remaining.length === 0) await this.#restoreSnapshot();
+      remaining = this.#applyBatch(remaining);
       this.#resolveWaitingReads();
       // Yield between batches: a long backlog must not delay heartbeats.
       if (this.lastApplied < this.#commitIndex) await this.#yieldToEventLoop();
@@ -174,8 +177,8 @@ export class Applier {
   /** Applies one batch of `entries` and returns the remaining ones. */
   #applyBatch(entries: readonly Entry[]): readonly Entry[] {
     let bytes = 0;
-    for (const [position, entry] of entries.entries()) {
-      if (position === APPLY_ENTRIES_MAX || bytes > APPLY_BYTES_MAX) return entries.slice(position);
+    for (const [appliedCount, entry] of entries.entries()) {
+      if (appliedCount === APPLY_ENTRIES_MAX || bytes > APPLY_BYTES_MAX) return entries.slice(appliedCount);
       this.#applyEntry(entry);
       bytes += entry.command.length;
     }
@@ -195,20 +198,23 @@ export class Applier {
     );
     const payload = decodePayload(entry.command);
     const level = getPayloadLevel(payload, this.level);
-    const entryMs = getPayloadTime(payload);
+    const entryTimeMs = getPayloadTime(payload);
     let { configuration, level: nextLevel } = this.#position;
     switch (payload.kind) {
       case 'command':
-        this.#handlers.onEntryApplied(entry, this.#applyCommand(entry, payload.command, level, entryMs));
+        this.#handlers.onEntryApplied(entry, this.#applyCommand(entry, payload.command, level, entryTimeMs));
         break;
       case 'session':
-        this.#handlers.onEntryApplied(entry, this.#machine.applyInSession(entry, payload, level, entryMs));
+        this.#handlers.onEntryApplied(
+          entry,
+          this.#machine.applyInSession(entry, payload, level, entryTimeMs),
+        );
         break;
       case 'configuration':
         configuration = { index: entry.index, configuration: payload.configuration };
         break;
       case 'noop':
-        this.#machine.beginTerm(entry.index, level);
+        this.#machine.switchSessionRules(entry.index, level);
         break;
       case 'level':
         // Two leaders may each have appended a level entry, and the level must never drop.
@@ -230,7 +236,7 @@ export class Applier {
         assertNever(payload, 'payload');
     }
     const timeMs =
-      entryMs === undefined ? this.#position.timeMs : Math.max(this.#position.timeMs ?? 0, entryMs);
+      entryTimeMs === undefined ? this.#position.timeMs : Math.max(this.#position.timeMs ?? 0, entryTimeMs);
     this.#position = {
       index: entry.index,
       term: entry.term,
@@ -250,7 +256,7 @@ export class Applier {
     for (const [readId, index] of this.#awaitedIndexes) {
       if (index > this.lastApplied) continue;
       this.#awaitedIndexes.delete(readId);
-      this.#reads.resolve(readId);
+      this.#waitingReads.resolve(readId);
     }
     this.#handlers.onBatchApplied();
   }
@@ -262,8 +268,8 @@ function createTooManyReadsError(): RaftError {
   });
 }
 
-function createApplyTimeoutError(index: LogIndex, why: string): RaftError {
-  return new RaftError('unreachable', `The entry at index ${index} was not applied ${why}.`, {
+function createApplyTimeoutError(index: LogIndex, timeoutPhrase: string): RaftError {
+  return new RaftError('unreachable', `The entry at index ${index} was not applied ${timeoutPhrase}.`, {
     suggestions: ['raft top   # shows which disk or machine is slow'],
   });
 }

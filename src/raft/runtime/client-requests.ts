@@ -37,7 +37,7 @@ import {
 } from './validation.ts';
 import { toWaitLimits, type WaitLimits, withDeadline } from './waiting.ts';
 
-export interface ClientRequestsParts {
+export interface ClientRequestsDeps {
   readonly core: CoreState;
   readonly driver: CoreDriver;
   readonly applier: Applier;
@@ -63,19 +63,25 @@ interface RetryState {
   outcomeUnknownError?: RaftError;
 }
 
+/** The result of validating a series: commands of one client that must be applied in order. */
 interface AcceptedSeries {
   readonly accepted: readonly ClientCommand[];
   /** Why the first command after `accepted` was rejected; undefined if all were accepted. */
   readonly refusal?: RaftError;
 }
 
-/** Handles client requests. The leader processes them; every other node forwards them to the leader. */
+/**
+ * Handles client requests. The leader processes them; every other node forwards them to the leader.
+ *
+ * `place` is a command's position in its client session, if it has one. `options.forwarded` marks a request from
+ * another node. To "screen" a command is to check that a client without the `admin` role may send it.
+ */
 export class ClientRequests {
-  readonly #parts: ClientRequestsParts;
+  readonly #deps: ClientRequestsDeps;
   readonly #leaderChangeListeners = new Set<() => void>();
 
-  constructor(parts: ClientRequestsParts) {
-    this.#parts = parts;
+  constructor(deps: ClientRequestsDeps) {
+    this.#deps = deps;
   }
 
   /**
@@ -85,7 +91,8 @@ export class ClientRequests {
   submitCommand(rawCommand: Uint8Array, options: CommandOptions): Promise<CommandResult> {
     const { place, caller, forwarded } = options;
     validateClientCommand(rawCommand, place);
-    const { clusterLevel, machine, machineService } = this.#parts;
+    const { clusterLevel, machine, machineService } = this.#deps;
+    // Normalize the command. `false`: it is not a line of text, so a trailing CR is data.
     const command = machine.correctCommand(rawCommand, false);
     if (!clusterLevel.supportsCommand(command))
       return clusterLevel.requireSupport(command, options).then(() => this.submitCommand(command, options));
@@ -94,7 +101,7 @@ export class ClientRequests {
         .screen(command, options)
         .then((screened) => this.submitCommand(screened, { ...options, lacksAdmin: false }));
     const request = { command, place, caller };
-    if (this.#parts.core.role !== 'leader')
+    if (this.#deps.core.role !== 'leader')
       return this.#sendToLeader([request], options, {}).then(getFirstResult);
     return this.#propose(request, toWaitLimits(options)).catch((error: unknown) => {
       if (toRaftError(error).code !== 'not-leader' || forwarded === true) throw error;
@@ -107,26 +114,26 @@ export class ClientRequests {
     commands: readonly ClientCommand[],
     options: RequestOptions,
   ): AsyncGenerator<CommandResult, void> {
-    const { accepted, refusal } = await validateSeries(commands, options, this.#parts);
-    let rest = accepted;
+    const { accepted, refusal } = await validateSeries(commands, options, this.#deps);
+    let remaining = accepted;
     // One request may consist of many series, and a leadership transfer between them must not make it fail.
     const retryState: RetryState = { expectsLeaderChange: true };
-    while (rest.length > 0) {
-      const { results, failure } = await this.#sendToLeader(rest, options, retryState);
+    while (remaining.length > 0) {
+      const { results, failure } = await this.#sendToLeader(remaining, options, retryState);
       yield* results;
       if (failure !== undefined && !isLeaderChangeError(failure))
         throw retryState.outcomeUnknownError ?? failure;
-      rest = rest.slice(results.length);
+      remaining = remaining.slice(results.length);
     }
     if (refusal !== undefined) throw refusal;
   }
 
   /**
    * Proposes a command that the leader itself issues. Unlike a client's command, it is never forwarded and may use
-   * reserved space.
+   * the disk space that is held in reserve.
    */
   async submitInternalCommand(command: Uint8Array): Promise<CommandResult> {
-    return await this.#propose({ command, place: undefined, isOwn: true }, toWaitLimits({}));
+    return await this.#propose({ command, place: undefined, isInternal: true }, toWaitLimits({}));
   }
 
   /**
@@ -138,14 +145,14 @@ export class ClientRequests {
     options: RequestOptions,
     onConfirmed?: (term: Term) => Promise<void>,
   ): Promise<Uint8Array> {
-    const { machine, connection, core } = this.#parts;
+    const { machine, connection, core } = this.#deps;
     return await this.#retryAcrossLeaderChange(options, (limits) =>
       this.#runOrForward(
         options,
         limits,
         async () => {
           const term = core.currentTerm;
-          await this.#parts.applier.waitUntilApplied(await this.#confirmReadIndex(limits), limits);
+          await this.#deps.applier.waitUntilApplied(await this.#confirmReadIndex(limits), limits);
           await onConfirmed?.(term);
           return machine.query(query);
         },
@@ -162,7 +169,7 @@ export class ClientRequests {
    * the leader at any time.
    */
   async waitUntilReady(options: RequestOptions): Promise<void> {
-    const { core, applier } = this.#parts;
+    const { core, applier } = this.#deps;
     const limits = toWaitLimits(options);
     if (core.leaderId === null) throw createNoKnownLeaderError(getLeaderHint(core));
     const index =
@@ -174,7 +181,7 @@ export class ClientRequests {
 
   /** Implements `RaftService.readIndex`. */
   async readIndex(options: RequestOptions): Promise<LogIndex> {
-    const { forward } = this.#parts.connection;
+    const { forward } = this.#deps.connection;
     return await this.#retryAcrossLeaderChange(options, (limits) =>
       this.#runOrForward(
         options,
@@ -190,7 +197,7 @@ export class ClientRequests {
 
   /** Implements `RaftService.snapshot`. */
   async takeSnapshot(options: RequestOptions): Promise<StateSnapshot> {
-    const { applier, machine, self } = this.#parts;
+    const { applier, machine, self } = this.#deps;
     await applier.waitUntilApplied(await this.readIndex(options), toWaitLimits(options));
     // Nothing is applied between the next two lines, so the state matches the position.
     const { position } = applier;
@@ -210,12 +217,12 @@ export class ClientRequests {
       options,
       limits,
       () => this.#proposeMembershipChange(request, limits),
-      (leader, signal) => this.#parts.connection.forward.changeConfiguration(leader, request, signal),
+      (leader, signal) => this.#deps.connection.forward.changeConfiguration(leader, request, signal),
     );
   }
 
   async transferLeadership(target: NodeId | null, options: RequestOptions): Promise<TransferResult> {
-    const { pending, driver, connection } = this.#parts;
+    const { pending, driver, connection } = this.#deps;
     const limits = toWaitLimits(options);
     return await this.#runOrForward(
       options,
@@ -235,7 +242,7 @@ export class ClientRequests {
 
   /** Transfers leadership to another node if this one is the leader. Gives up after an election timeout. */
   async transferLeadershipIfLeader(): Promise<void> {
-    const { core } = this.#parts;
+    const { core } = this.#deps;
     const voters = getVoterIds(core.configuration);
     // There is no other voter to transfer to.
     if (core.role !== 'leader' || (voters.size === 1 && voters.has(core.options.id))) return;
@@ -246,7 +253,7 @@ export class ClientRequests {
 
   /** Returns the commit index, after a majority has confirmed that this node is still the leader. */
   #confirmReadIndex(limits: WaitLimits): Promise<LogIndex> {
-    const { pending, driver } = this.#parts;
+    const { pending, driver } = this.#deps;
     return pending.trackRead(limits, (readId) => driver.requestReadIndex(readId));
   }
 
@@ -255,14 +262,14 @@ export class ClientRequests {
    * core rejects it if it rejects the preceding proposal.
    */
   #propose(
-    { command, place, caller, isOwn }: ClientCommand & { readonly isOwn?: true },
+    { command, place, caller, isInternal }: ClientCommand & { readonly isInternal?: true },
     limits: WaitLimits,
     isChained = false,
   ): Promise<CommandResult> {
-    const { pending, driver, clock, core, machine, stateBytesMax } = this.#parts;
+    const { pending, driver, clock, core, machine, stateBytesMax } = this.#deps;
     const isStateFull = (machine.stateBytes ?? 0) > stateBytesMax;
     // Inspect the command only if the state is full or disk space is low.
-    const needsSpace = !isOwn && (isStateFull || isAnyNodeLowOnSpace(core)) && machine.canGrow(command);
+    const needsSpace = !isInternal && (isStateFull || isAnyNodeLowOnSpace(core)) && machine.canGrow(command);
     if (isStateFull && needsSpace) throw createStateFullError(stateBytesMax);
     const timeMs = clock.wallMs();
     const payload = encodePayload(
@@ -277,17 +284,18 @@ export class ClientRequests {
   }
 
   async #proposeSeries(commands: readonly ClientCommand[], limits: WaitLimits): Promise<SeriesResult> {
-    const pending: Promise<CommandResult>[] = [];
+    const pendingResults: Promise<CommandResult>[] = [];
     const results: CommandResult[] = [];
     try {
-      for (const command of commands) pending.push(this.#propose(command, limits, pending.length > 0));
+      for (const command of commands)
+        pendingResults.push(this.#propose(command, limits, pendingResults.length > 0));
     } catch (error) {
-      pending.push(Promise.reject(error));
+      pendingResults.push(Promise.reject(error));
     }
     // Only the first failure is reported. Later ones must not count as unhandled rejections.
-    for (const result of pending) result.catch(() => {});
+    for (const result of pendingResults) result.catch(() => {});
     try {
-      for (const result of pending) results.push(await result);
+      for (const result of pendingResults) results.push(await result);
       return { results };
     } catch (error) {
       if (results.length === 0) throw error;
@@ -296,9 +304,9 @@ export class ClientRequests {
   }
 
   async #proposeMembershipChange(request: MembershipRequest, limits: WaitLimits): Promise<MembershipResult> {
-    const { core, pending, driver, machineService } = this.#parts;
+    const { core, pending, driver, machineService } = this.#deps;
     const { expectIndex, isForced } = request;
-    const members = await identifyMembers(request, this.#parts);
+    const members = await identifyMembers(request, this.#deps);
     const change = { ...members, expectIndex, isForced, reserved: machineService.listReservedIds() };
     if (request.isDryRun === true) {
       const refusal = previewChange(core, { changeId: 0, ...change });
@@ -319,7 +327,7 @@ export class ClientRequests {
     options: RequestOptions,
     retryState: RetryState,
   ): Promise<SeriesResult> {
-    const first = requirePresent(commands[0], 'first command');
+    const firstCommand = requirePresent(commands[0], 'first command');
     const attempt = (limits: WaitLimits) =>
       this.#runOrForward<SeriesResult>(
         options,
@@ -327,9 +335,9 @@ export class ClientRequests {
         () => this.#proposeSeries(commands, limits),
         (leader, signal) => {
           const send = (abortSignal: AbortSignal) =>
-            this.#parts.connection.forward.commands(leader, commands, abortSignal);
+            this.#deps.connection.forward.commands(leader, commands, abortSignal);
           // Outside a session, a retried command may be applied twice, so do not abort it when the leader changes.
-          return first.place === undefined
+          return firstCommand.place === undefined
             ? send(signal)
             : this.#forwardUntilLeaderChanges(leader, signal, send);
         },
@@ -343,7 +351,7 @@ export class ClientRequests {
     runLocally: () => Promise<T>,
     forwardToLeader: (leader: NodeId, signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
-    const { core, clock } = this.#parts;
+    const { core, clock } = this.#deps;
     if (core.role === 'leader') return runLocally();
     const leader = core.leaderId;
     if (leader === null || leader === core.options.id || options.forwarded === true)
@@ -357,19 +365,19 @@ export class ClientRequests {
     signal: AbortSignal,
     send: (abortSignal: AbortSignal) => Promise<T>,
   ): Promise<T> {
-    const { core } = this.#parts;
-    const replaced = new AbortController();
-    const abortIfReplaced = (): void => {
-      if (core.leaderId !== null && core.leaderId !== leader) replaced.abort();
+    const { core } = this.#deps;
+    const leaderChanged = new AbortController();
+    const abortIfLeaderChanged = (): void => {
+      if (core.leaderId !== null && core.leaderId !== leader) leaderChanged.abort();
     };
-    this.#leaderChangeListeners.add(abortIfReplaced);
+    this.#leaderChangeListeners.add(abortIfLeaderChanged);
     try {
-      return await send(AbortSignal.any([signal, replaced.signal]));
+      return await send(AbortSignal.any([signal, leaderChanged.signal]));
     } catch (error) {
-      if (!replaced.signal.aborted) throw error;
+      if (!leaderChanged.signal.aborted) throw error;
       throw new RaftError('not-leader', 'Another node is the leader now.', { cause: error });
     } finally {
-      this.#leaderChangeListeners.delete(abortIfReplaced);
+      this.#leaderChangeListeners.delete(abortIfLeaderChanged);
     }
   }
 
@@ -383,10 +391,10 @@ export class ClientRequests {
     attempt: (limits: WaitLimits) => Promise<T>,
     retryState: RetryState = {},
   ): Promise<T> {
-    const { clock, core } = this.#parts;
+    const { clock, core } = this.#deps;
     const { timeoutMs, signal } = toWaitLimits(options);
     const startedMs = clock.nowMs();
-    const retryMs = LEADER_CHANGE_TIMEOUTS * core.options.electionTimeoutMsMax;
+    const retryWindowMs = LEADER_CHANGE_TIMEOUTS * core.options.electionTimeoutMsMax;
     let leaderChangeSinceMs = retryState.expectsLeaderChange === true ? startedMs : undefined;
     for (;;) {
       const remainingMs = Math.max(1, startedMs + timeoutMs - clock.nowMs());
@@ -400,7 +408,7 @@ export class ClientRequests {
         if (code === 'not-leader') leaderChangeSinceMs ??= clock.nowMs();
         const isOutOfTime =
           leaderChangeSinceMs === undefined ||
-          clock.nowMs() - leaderChangeSinceMs >= Math.min(retryMs, remainingMs);
+          clock.nowMs() - leaderChangeSinceMs >= Math.min(retryWindowMs, remainingMs);
         if (isOutOfTime || !isLeaderChangeError(failure) || options.forwarded === true)
           throw retryState.outcomeUnknownError ?? error;
       }
@@ -409,8 +417,8 @@ export class ClientRequests {
   }
 
   /**
-   * Resolves when this node learns of a new leader, or after `waitMs`, because the leader may have changed before
-   * this call.
+   * Resolves when this node learns of a new leader, or else after `waitMs`: the leader may already have changed
+   * before this call.
    */
   #waitForLeaderChange(waitMs: number): Promise<void> {
     return new Promise((resolve) => {
@@ -419,7 +427,7 @@ export class ClientRequests {
         stopTimer();
         resolve();
       };
-      const stopTimer = this.#parts.clock.after(waitMs, wakeUp);
+      const stopTimer = this.#deps.clock.after(waitMs, wakeUp);
       this.#leaderChangeListeners.add(wakeUp);
     });
   }
@@ -455,6 +463,7 @@ async function validateSeries(
   try {
     for (const { command: rawCommand, place } of commands) {
       validateClientCommand(rawCommand, place);
+      // Treat the command as a line of text, unless the node that forwarded it has already normalized it.
       let command = machine.correctCommand(rawCommand, options.forwarded !== true);
       if (!clusterLevel.supportsCommand(command)) await clusterLevel.requireSupport(command, options);
       if (options.lacksAdmin === true && machineService.needsScreening(command))

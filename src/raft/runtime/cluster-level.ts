@@ -1,3 +1,5 @@
+// The cluster's feature level is the version of the rules by which all nodes apply entries. A log entry raises it.
+
 import { createNotUpgradedError, RaftError } from '../../lib/errors.ts';
 import { isConfigurationCommitted } from '../core/configuration-log.ts';
 import { type CoreState, hasCommittedInTerm } from '../core/state.ts';
@@ -16,13 +18,16 @@ import { pollUntil, toWaitLimits, type WaitLimits } from './waiting.ts';
 /** How long a command that needs a higher feature level waits for a new cluster to raise its level. */
 const NEW_CLUSTER_WAIT_MS = 1_000;
 
-/** Members exchange a `Hello` every second. A member that has sent none for this long counts as stopped. */
+/**
+ * Members exchange a `Hello` (their handshake header) every second. A member that has sent none for this long counts
+ * as stopped.
+ */
 const HELLO_TIMEOUT_MS = 3_000;
 
 /** The log index at which the term of a new cluster's first leader starts. */
-const FIRST_INDEX = 1;
+const FIRST_TERM_START_INDEX = 1;
 
-export interface ClusterLevelParts {
+export interface ClusterLevelDeps {
   readonly core: CoreState;
   readonly driver: Pick<CoreDriver, 'propose'>;
   readonly pending: Pick<PendingRequests, 'trackCommand'>;
@@ -39,7 +44,7 @@ export interface ClusterLevelParts {
 interface PeerVersion {
   readonly levelMax: number;
   readonly name: string | undefined;
-  readonly heardMs: number;
+  readonly lastHelloMs: number;
 }
 
 /**
@@ -48,35 +53,35 @@ interface PeerVersion {
  * cluster does so on request, and until then the upgrade can be rolled back.
  */
 export class ClusterLevel {
-  readonly #parts: ClusterLevelParts;
+  readonly #deps: ClusterLevelDeps;
   readonly #peerVersions = new Map<NodeId, PeerVersion>();
   /** Whether a member has reported an older version, which means that this is an upgrade and not a new cluster. */
   #hasSeenOlderVersion = false;
   #isRaising = false;
 
-  constructor(parts: ClusterLevelParts) {
-    this.#parts = parts;
+  constructor(deps: ClusterLevelDeps) {
+    this.#deps = deps;
   }
 
   /** The cluster's feature level, as far as this node has applied the log. */
   get current(): number {
-    return this.#parts.applier.level;
+    return this.#deps.applier.level;
   }
 
   get #levelMax(): number {
-    return this.#parts.core.options.levelMax;
+    return this.#deps.core.options.levelMax;
   }
 
   /** Records the highest level that a member supports. Version 0.1.0 reports none, which means level 0. */
   onHello({ id, levelMax = 0, name }: Hello): void {
-    this.#peerVersions.set(id, { levelMax, name, heardMs: this.#parts.clock.nowMs() });
+    this.#peerVersions.set(id, { levelMax, name, lastHelloMs: this.#deps.clock.nowMs() });
     if (levelMax < this.#levelMax) this.#hasSeenOlderVersion = true;
     void this.raiseIfNewCluster();
   }
 
   /** Whether the cluster is known to have the feature level that `command` needs. */
   supportsCommand(command: Uint8Array): boolean {
-    return this.#parts.machine.neededLevel(command) <= this.current;
+    return this.#deps.machine.neededLevel(command) <= this.current;
   }
 
   /**
@@ -84,7 +89,7 @@ export class ClusterLevel {
    * nodes to upgrade or start, or explaining how to finish the upgrade.
    */
   async requireSupport(command: Uint8Array, options: RequestOptions): Promise<void> {
-    const { applier, machine, readIndex, clock } = this.#parts;
+    const { applier, machine, readIndex, clock } = this.#deps;
     const level = machine.neededLevel(command);
     // A node that has just started may not have applied the entry that raised the level.
     await applier.waitUntilApplied(await readIndex(options), toWaitLimits(options));
@@ -112,7 +117,7 @@ export class ClusterLevel {
    * member is not running, or runs an older version than another member.
    */
   async finishUpgrade(limits: WaitLimits): Promise<UpgradeResult> {
-    const { core, clock, name } = this.#parts;
+    const { core, clock, name } = this.#deps;
     const level = this.#levelMax;
     if (core.role !== 'leader') throw createRejectionError('not-leader');
     if ([...this.#peerVersions.values()].some(({ levelMax }) => levelMax > level))
@@ -131,12 +136,12 @@ export class ClusterLevel {
    * On the first leader of a new cluster, raises the feature level once all members are running. Called periodically.
    */
   async raiseIfNewCluster(): Promise<void> {
-    const { core } = this.#parts;
+    const { core } = this.#deps;
     const level = this.#levelMax;
-    const isNew = core.termStartIndex === FIRST_INDEX && !this.#hasSeenOlderVersion;
+    const isNewCluster = core.termStartIndex === FIRST_TERM_START_INDEX && !this.#hasSeenOlderVersion;
     const isReady = core.role === 'leader' && hasCommittedInTerm(core) && isConfigurationCommitted(core);
     if (
-      !isNew ||
+      !isNewCluster ||
       !isReady ||
       this.#isRaising ||
       this.current >= level ||
@@ -152,7 +157,7 @@ export class ClusterLevel {
 
   /** Proposes an entry that raises the level. Resolves when this node has applied it. */
   async #raise(level: number, limits: WaitLimits): Promise<void> {
-    const { driver, pending, clock } = this.#parts;
+    const { driver, pending, clock } = this.#deps;
     const command = encodePayload({ kind: 'level', timeMs: clock.wallMs(), level });
     await pending.trackCommand(limits, (proposalId) => driver.propose({ proposalId, command }));
   }
@@ -163,18 +168,20 @@ export class ClusterLevel {
    */
   #findUpgradeBlocker(
     level: number,
-    sinceMs = this.#parts.clock.nowMs() - HELLO_TIMEOUT_MS,
+    sinceMs = this.#deps.clock.nowMs() - HELLO_TIMEOUT_MS,
   ): RaftError | undefined {
-    const { core } = this.#parts;
+    const { core } = this.#deps;
     const others = listAllMembers(core.configuration).filter(({ id }) => id !== core.options.id);
     const isRunning = ({ id }: Member) =>
-      (this.#peerVersions.get(id)?.heardMs ?? Number.NEGATIVE_INFINITY) >= sinceMs;
+      (this.#peerVersions.get(id)?.lastHelloMs ?? Number.NEGATIVE_INFINITY) >= sinceMs;
     const supportsLevel = ({ id }: Member) => (this.#peerVersions.get(id)?.levelMax ?? 0) >= level;
     const getName = ({ id, url }: Member) => this.#peerVersions.get(id)?.name ?? url ?? id;
-    const needUpgrade = others.filter((member) => isRunning(member) && !supportsLevel(member)).map(getName);
-    const unresponsive = others.filter((member) => !isRunning(member)).map(getName);
-    return needUpgrade.length + unresponsive.length === 0
+    const namesToUpgrade = others
+      .filter((member) => isRunning(member) && !supportsLevel(member))
+      .map(getName);
+    const unresponsiveNames = others.filter((member) => !isRunning(member)).map(getName);
+    return namesToUpgrade.length + unresponsiveNames.length === 0
       ? undefined
-      : createNotUpgradedError(needUpgrade, unresponsive);
+      : createNotUpgradedError(namesToUpgrade, unresponsiveNames);
   }
 }

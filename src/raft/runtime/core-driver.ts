@@ -11,17 +11,19 @@ import type { StatsRecorder } from './telemetry/stats-recorder.ts';
 /** Callbacks for the core's effects that the driver does not handle itself. */
 export interface DriverHandlers {
   send(outgoing: Outgoing): void;
-  /** Receives entries that may be applied. Called after `onOutcome` for the outcomes of the same pass. */
+  /**
+   * Receives entries that may be applied. Called after `onOutcome` for the outcomes of the same pass over the inputs.
+   */
   onCommitted(committed: Committed): void;
   onOutcome(outcome: Outcome): void;
-  /** Returns the apply backlog and the spare disk space, which the core receives with each tick: see `Input`. */
+  /** Returns the apply backlog and the free disk space, which the core receives with each tick: see `Input`. */
   getBackpressure(): { readonly unapplied: number; readonly spareBytes: number };
   onEvent(event: CoreEvent): void;
   /** Reports that the node must stop: its disk failed, or it cannot safely continue. Called at most once. */
   onFailure(reason: RaftError): void;
 }
 
-export interface DriverParts {
+export interface DriverDeps {
   readonly core: CoreState;
   readonly store: LogStore;
   readonly clock: Clock;
@@ -35,13 +37,14 @@ export interface DriverParts {
  */
 interface NextWrite {
   persist: Persist | null;
-  readonly afterPersist: Outgoing[];
+  readonly sendAfterPersist: Outgoing[];
 }
 
 /**
  * Runs the pure Raft core. Each pass steps the core through the queued inputs, merges the effects, and executes them
  * in the order that `Effects` requires. Only one disk write runs at a time. Everything that arrives meanwhile shares
- * the next write and its fdatasync (group commit).
+ * the next write and its fdatasync (group commit). Proposals enter the core in batches called rounds; `Rounds`
+ * decides when one starts.
  */
 export class CoreDriver {
   readonly #core: CoreState;
@@ -54,22 +57,22 @@ export class CoreDriver {
   #inputs: Input[] = [];
   #proposals: Proposal[] = [];
   #readIds: number[] = [];
-  #isScheduled = false;
+  #isPassScheduled = false;
   #isStopped = false;
   #lastPassMs: number;
   #cancelTick: () => void = () => {};
   #nextWrite: NextWrite | null = null;
-  #writing: Promise<void> | null = null;
+  #currentWrite: Promise<void> | null = null;
 
-  constructor(parts: DriverParts, handlers: DriverHandlers) {
-    this.#core = parts.core;
-    this.#store = parts.store;
-    this.#clock = parts.clock;
-    this.#recorder = parts.recorder;
-    this.#tickMs = parts.tickMs;
+  constructor(deps: DriverDeps, handlers: DriverHandlers) {
+    this.#core = deps.core;
+    this.#store = deps.store;
+    this.#clock = deps.clock;
+    this.#recorder = deps.recorder;
+    this.#tickMs = deps.tickMs;
     this.#handlers = handlers;
-    this.#lastPassMs = parts.clock.nowMs();
-    this.#rounds = new Rounds(parts.core, parts.clock, () => this.#schedulePass());
+    this.#lastPassMs = deps.clock.nowMs();
+    this.#rounds = new Rounds(deps.core, deps.clock, () => this.#schedulePass());
   }
 
   start(): void {
@@ -84,13 +87,13 @@ export class CoreDriver {
     this.#isStopped = true;
     this.#cancelTick();
     this.#nextWrite = null;
-    if (this.#writing === null) return 'ended';
-    let cancel = (): void => {};
+    if (this.#currentWrite === null) return 'ended';
+    let cancelTimer = (): void => {};
     const timeout = new Promise<'timed out'>((resolve) => {
-      cancel = this.#clock.after(waitMs, () => resolve('timed out'));
+      cancelTimer = this.#clock.after(waitMs, () => resolve('timed out'));
     });
-    const outcome = await Promise.race([this.#writing.then(() => 'ended' as const), timeout]);
-    cancel();
+    const outcome = await Promise.race([this.#currentWrite.then(() => 'ended' as const), timeout]);
+    cancelTimer();
     return outcome;
   }
 
@@ -122,10 +125,10 @@ export class CoreDriver {
   }
 
   #schedulePass(): void {
-    if (this.#isScheduled || this.#isStopped) return;
-    this.#isScheduled = true;
+    if (this.#isPassScheduled || this.#isStopped) return;
+    this.#isPassScheduled = true;
     this.#clock.soon(() => {
-      this.#isScheduled = false;
+      this.#isPassScheduled = false;
       this.#runPass();
     });
   }
@@ -159,7 +162,7 @@ export class CoreDriver {
     this.#rounds.updateEstimates();
     // Start the next round in a later pass: clients that get their response in this pass may send more commands.
     const committedCount = batch.outcomes.filter(({ type }) => type === 'committed').length;
-    if (committedCount > 0) this.#rounds.onClientsAnswered(committedCount, this.#proposals.length);
+    if (committedCount > 0) this.#rounds.onResponsesSent(committedCount, this.#proposals.length);
     if (this.#rounds.mayStart(this.#proposals.length)) this.#schedulePass();
     this.#executeEffects(batch);
   }
@@ -187,8 +190,8 @@ export class CoreDriver {
       return;
     }
     const sendNow = this.#queueWrite(batch);
-    // The disk, the peers and the state machine work in parallel. On a busy host, the OS may run a local receiver
-    // before a send returns. So the first peer gets its message before the write starts, and the others afterward.
+    // The disk, the peers and the state machine work in parallel. But on a busy host, a send can be slow, because the
+    // OS may run a local receiver before it returns. So only the first peer gets its message before the write starts.
     const [first, ...others] = sendNow;
     if (first !== undefined) this.#handlers.send(first);
     this.#startNextWrite();
@@ -210,28 +213,28 @@ export class CoreDriver {
     const deferred = mustDeferAll
       ? [...batch.sendBeforePersist, ...batch.sendAfterPersist]
       : batch.sendAfterPersist;
-    const isIdle = this.#writing === null && this.#nextWrite === null;
+    const isIdle = this.#currentWrite === null && this.#nextWrite === null;
     if (isIdle && batch.persist === null) return [...sendNow, ...deferred];
     if (deferred.length === 0 && batch.persist === null) return sendNow;
-    this.#nextWrite ??= { persist: null, afterPersist: [] };
-    this.#nextWrite.afterPersist.push(...deferred);
+    this.#nextWrite ??= { persist: null, sendAfterPersist: [] };
+    this.#nextWrite.sendAfterPersist.push(...deferred);
     if (batch.persist !== null)
       this.#nextWrite.persist = mergePersist(this.#nextWrite.persist, batch.persist);
     return sendNow;
   }
 
   #startNextWrite(): void {
-    if (this.#writing !== null || this.#isStopped) return;
+    if (this.#currentWrite !== null || this.#isStopped) return;
     const write = this.#nextWrite;
     this.#nextWrite = null;
     if (write === null) return;
-    this.#writing = this.#write(write).then(
+    this.#currentWrite = this.#write(write).then(
       () => {
-        this.#writing = null;
+        this.#currentWrite = null;
         this.#startNextWrite();
       },
       (error: unknown) => {
-        this.#writing = null;
+        this.#currentWrite = null;
         this.#fail(toRaftError(error));
       },
     );
@@ -244,7 +247,7 @@ export class CoreDriver {
       this.#recorder.recordWriteEnd(write.persist);
     }
     if (this.#isStopped) return;
-    for (const outgoing of write.afterPersist) this.#handlers.send(outgoing);
+    for (const outgoing of write.sendAfterPersist) this.#handlers.send(outgoing);
     if (write.persist !== null) this.enqueue({ type: 'persisted', sequence: write.persist.sequence });
   }
 

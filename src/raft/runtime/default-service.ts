@@ -2,7 +2,10 @@ import { RaftError } from '../../lib/errors.ts';
 import type { MachineHost, MachineService } from '../built-in-machine.ts';
 import type { StateMachine } from '../state-machine.ts';
 
-/** Creates the service for a state machine that supplies none. It only answers queries. */
+/**
+ * Creates the service (the part of a state machine that is not replicated) for a machine that supplies none. It only
+ * serves queries; `MachineService` documents the other hooks.
+ */
 export function createDefaultService(
   machine: Pick<StateMachine, 'query'>,
   host: Pick<MachineHost, 'read'>,

@@ -18,15 +18,17 @@ export interface TargetMembers {
 
 /** Validates a requested membership. Throws a `RaftError` (`usage`). */
 export function validateMembershipRequest({ voters, learners }: MembershipRequest): void {
-  const all = [...voters, ...learners];
+  const allMembers = [...voters, ...learners];
   if (voters.length === 0) {
     throw new RaftError('usage', 'A cluster needs at least one voter.', {
       suggestions: ['Name all voters: raft config set NODE NODE NODE'],
     });
   }
-  if (all.length > MEMBERS_MAX)
-    throw new RaftError('usage', `A cluster has at most ${MEMBERS_MAX} members, not ${all.length}.`);
-  const duplicate = all.find(({ id }, position) => all.findIndex((other) => other.id === id) !== position);
+  if (allMembers.length > MEMBERS_MAX)
+    throw new RaftError('usage', `A cluster has at most ${MEMBERS_MAX} members, not ${allMembers.length}.`);
+  const duplicate = allMembers.find(
+    ({ id }, position) => allMembers.findIndex((other) => other.id === id) !== position,
+  );
   if (duplicate !== undefined) {
     throw new RaftError('usage', `Node ${duplicate.id} is listed twice.`, {
       suggestions: ['Name each node once, as a voter or as a learner.'],
@@ -49,25 +51,30 @@ export async function identifyMembers(
     readonly clusterLevel: Pick<ClusterLevel, 'current'>;
   },
 ): Promise<TargetMembers> {
-  const known = new Map(listAllMembers(context.core.configuration).map((member) => [member.id, member]));
+  const currentMembers = new Map(
+    listAllMembers(context.core.configuration).map((member) => [member.id, member]),
+  );
   const identify = async (address: PeerAddress): Promise<Member> => {
     const url = address.url ?? null;
-    const member = known.get(address.id);
+    const member = currentMembers.get(address.id);
     if (member !== undefined && member.url === url) return member;
     // Check new addresses only: one that is already stored must not block other changes.
     if (url !== null) throwIfWildcardUrl(url);
-    const found = await context.connection.identify(address);
-    const incarnation = member === undefined ? null : findKnownIncarnation(member, context);
-    verifyIdentity(address, found, context.self, incarnation);
-    const dispute = context.connection.transport.findDispute?.(found);
-    // As a member, this node would cause every peer to stop that it remembers with a different data directory.
+    const reportedIdentity = await context.connection.identify(address);
+    const expectedIncarnation = member === undefined ? null : findKnownIncarnation(member, context);
+    verifyIdentity(address, reportedIdentity, context.self, expectedIncarnation);
+    const dispute = context.connection.transport.findDispute?.(reportedIdentity);
+    // The new node remembers this node with a different data directory, so its data is from an earlier cluster. As a
+    // member, it would cause every peer that it remembers that way to stop.
     if (dispute !== undefined && isReplaced(context.core, dispute.asOf))
       throw createEarlierClusterDataError(address);
-    if ((found.levelMax ?? 0) < context.clusterLevel.current) throw createVersionTooOldError(address);
+    // The node must support the cluster's current feature level.
+    if ((reportedIdentity.levelMax ?? 0) < context.clusterLevel.current)
+      throw createVersionTooOldError(address);
     return {
       id: address.id,
       url,
-      incarnation: member === undefined ? found.incarnation : member.incarnation,
+      incarnation: member === undefined ? reportedIdentity.incarnation : member.incarnation,
     };
   };
   return {
@@ -97,8 +104,8 @@ function createVersionTooOldError({ id, url }: PeerAddress): RaftError {
 }
 
 /**
- * Returns the incarnation of a member's data directory, from the configuration or as the member reported it. Returns
- * null if this node has never been in contact with the member.
+ * Returns the incarnation (id) of a member's data directory, from the configuration or as the member reported it.
+ * Returns null if this node has never been in contact with the member.
  */
 export function findKnownIncarnation(
   { id, incarnation }: Member,
@@ -114,33 +121,43 @@ export function findKnownIncarnation(
  */
 function verifyIdentity(
   expected: PeerAddress,
-  found: LocalIdentity,
+  reportedIdentity: LocalIdentity,
   self: LocalIdentity,
   expectedIncarnation: string | null,
 ): void {
-  const where = expected.url ?? 'in this process';
-  if (found.id !== expected.id) {
-    throw new RaftError('configuration', `The node at ${where} is ${found.id}, not ${expected.id}.`, {
-      suggestions: [`Check the address, or use the right id: ${found.id}=${expected.url ?? 'URL'}`],
-    });
-  }
-  if (found.clusterId !== self.clusterId) {
+  const location = expected.url ?? 'in this process';
+  if (reportedIdentity.id !== expected.id) {
     throw new RaftError(
       'configuration',
-      `Node ${found.id} at ${where} belongs to another cluster (${found.clusterId}, not ${self.clusterId}).`,
+      `The node at ${location} is ${reportedIdentity.id}, not ${expected.id}.`,
       {
         suggestions: [
-          `Start it with an empty data directory: raft node run --id ${found.id} --data-dir DIR --listen HOST:PORT --join URL-OF-A-MEMBER`,
+          `Check the address, or use the right id: ${reportedIdentity.id}=${expected.url ?? 'URL'}`,
         ],
       },
     );
   }
-  if (expectedIncarnation !== null && expectedIncarnation !== found.incarnation) {
-    throw new RaftError('configuration', `Node ${found.id} has lost its data, including its votes.`, {
-      suggestions: [
-        'Restore its data directory, if it was moved or not mounted.',
-        `Or remove it: raft config remove ${found.id}   # then start it with an empty data directory and --join`,
-      ],
-    });
+  if (reportedIdentity.clusterId !== self.clusterId) {
+    throw new RaftError(
+      'configuration',
+      `Node ${reportedIdentity.id} at ${location} belongs to another cluster (${reportedIdentity.clusterId}, not ${self.clusterId}).`,
+      {
+        suggestions: [
+          `Start it with an empty data directory: raft node run --id ${reportedIdentity.id} --data-dir DIR --listen HOST:PORT --join URL-OF-A-MEMBER`,
+        ],
+      },
+    );
+  }
+  if (expectedIncarnation !== null && expectedIncarnation !== reportedIdentity.incarnation) {
+    throw new RaftError(
+      'configuration',
+      `Node ${reportedIdentity.id} has lost its data, including its votes.`,
+      {
+        suggestions: [
+          'Restore its data directory, if it was moved or not mounted.',
+          `Or remove it: raft config remove ${reportedIdentity.id}   # then start it with an empty data directory and --join`,
+        ],
+      },
+    );
   }
 }

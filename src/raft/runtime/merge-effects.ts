@@ -13,7 +13,7 @@ import type {
 import type { LogRead } from '../core/inputs.ts';
 import type { LogIndex } from '../model/brands.ts';
 
-/** The merged effects of all core steps in one pass of the driver. */
+/** The merged `Effects` of the core steps that the driver runs together. */
 export interface EffectsBatch {
   readonly sendBeforePersist: Outgoing[];
   persist: Persist | null;
@@ -70,16 +70,16 @@ export function mergePersist(earlier: Persist | null, later: Persist): Persist {
   if (later.snapshot !== undefined)
     return { ...later, ...toHardStateField(later.hardState ?? earlier.hardState) };
   const { truncateFrom } = later;
-  const kept =
+  const retainedEntries =
     truncateFrom === undefined ? earlier.entries : earlier.entries.filter((e) => e.index < truncateFrom);
-  const truncation = mergeTruncation(earlier, truncateFrom);
+  const mergedTruncateFrom = mergeTruncation(earlier, truncateFrom);
   const compactThrough = later.compactThrough ?? earlier.compactThrough;
   return {
     sequence: later.sequence,
-    entries: later.entries.length === 0 ? kept : [...kept, ...later.entries],
+    entries: later.entries.length === 0 ? retainedEntries : [...retainedEntries, ...later.entries],
     ...toHardStateField(later.hardState ?? earlier.hardState),
     ...(earlier.snapshot === undefined ? {} : { snapshot: earlier.snapshot }),
-    ...(truncation === undefined ? {} : { truncateFrom: truncation }),
+    ...(mergedTruncateFrom === undefined ? {} : { truncateFrom: mergedTruncateFrom }),
     ...(compactThrough === undefined ? {} : { compactThrough }),
   };
 }
@@ -90,9 +90,9 @@ function toHardStateField(hardState: HardState | undefined): Pick<Persist, 'hard
 
 function mergeTruncation(earlier: Persist, truncateFrom: LogIndex | undefined): LogIndex | undefined {
   if (truncateFrom === undefined) return earlier.truncateFrom;
-  const firstAppended = earlier.entries[0]?.index;
+  const firstAppendedIndex = earlier.entries[0]?.index;
   // The later truncation only drops entries that have not been written yet.
-  if (firstAppended !== undefined && truncateFrom >= firstAppended) return earlier.truncateFrom;
+  if (firstAppendedIndex !== undefined && truncateFrom >= firstAppendedIndex) return earlier.truncateFrom;
   if (earlier.truncateFrom !== undefined && earlier.truncateFrom < truncateFrom) return earlier.truncateFrom;
   return truncateFrom;
 }

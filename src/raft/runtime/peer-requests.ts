@@ -16,13 +16,13 @@ import type { StatsRecorder } from './telemetry/stats-recorder.ts';
 /** The maximum number of peer requests that wait for the core's response. */
 const PENDING_REPLIES_MAX = 1_024;
 
-export interface PeerRequestsParts {
+export interface PeerRequestsDeps {
   readonly core: CoreState;
   readonly driver: Pick<CoreDriver, 'enqueue'>;
   readonly transport: Transport;
   readonly logger: Logger;
   readonly recorder: StatsRecorder;
-  readonly snapshots: SnapshotTransfer;
+  readonly snapshotTransfer: SnapshotTransfer;
   readonly stateHashes: Pick<StateHashes, 'compare'>;
   readonly clusterLevel: Pick<ClusterLevel, 'onHello'>;
   /** Reports that the node must stop. */
@@ -34,75 +34,81 @@ export interface PeerRequestsParts {
  * an id that is unique on this server, because the senders' ids may collide.
  */
 export class PeerRequests implements TransportHandlers {
-  readonly #parts: PeerRequestsParts;
-  readonly #replies = new Map<number, (response: Response) => void>();
-  readonly #warnings = new Set<string>();
+  readonly #deps: PeerRequestsDeps;
+  readonly #pendingReplies = new Map<number, (response: Response) => void>();
+  readonly #loggedWarnings = new Set<string>();
   #nextRequestId = 1;
 
-  constructor(parts: PeerRequestsParts) {
-    this.#parts = parts;
+  constructor(deps: PeerRequestsDeps) {
+    this.#deps = deps;
   }
 
   request(from: NodeId, message: Request, reply: (response: Response) => void, isReachable: boolean): void {
-    const { driver, recorder, snapshots } = this.#parts;
+    const { driver, recorder, snapshotTransfer } = this.#deps;
     recorder.recordPeerMessage(from);
     // The sender treats a dropped request as lost.
-    if (this.#replies.size >= PENDING_REPLIES_MAX) return;
+    if (this.#pendingReplies.size >= PENDING_REPLIES_MAX) return;
     const requestId = this.#nextRequestId++;
-    this.#replies.set(requestId, reply);
+    this.#pendingReplies.set(requestId, reply);
     const receive = (request: Request) =>
       driver.enqueue({ type: 'receive', from, requestId, message: request, isReachable });
     if (message.type !== 'installSnapshot') return receive(message);
-    snapshots.storeChunk(message).then(receive, (thrown: unknown) => {
+    snapshotTransfer.storeChunk(message).then(receive, (thrown: unknown) => {
       const error = toRaftError(thrown);
-      this.#replies.delete(requestId);
-      if (error.code === 'unsupported') this.#parts.onFailure(error);
+      this.#pendingReplies.delete(requestId);
+      if (error.code === 'unsupported') this.#deps.onFailure(error);
       else this.#warnOnce(`A snapshot from node ${from} could not be stored: ${error.message}`);
     });
   }
 
   response(from: NodeId, requestId: number, message: Response): void {
-    this.#parts.recorder.recordPeerMessage(from, requestId);
-    this.#parts.driver.enqueue({ type: 'receive', from, requestId, message });
+    this.#deps.recorder.recordPeerMessage(from, requestId);
+    this.#deps.driver.enqueue({ type: 'receive', from, requestId, message });
   }
 
   lost(to: NodeId, requestId: number): void {
-    this.#parts.recorder.recordRequestLost(requestId);
-    this.#parts.driver.enqueue({ type: 'lost', to, requestId });
+    this.#deps.recorder.recordRequestLost(requestId);
+    this.#deps.driver.enqueue({ type: 'lost', to, requestId });
   }
 
+  /** Handles the `Hello` header of a peer's message, which reports its identity and progress. */
   progressed(hello: Hello): void {
-    this.#parts.recorder.recordHello(hello);
-    this.#parts.clusterLevel.onHello(hello);
-    this.#parts.stateHashes.compare(hello);
+    this.#deps.recorder.recordHello(hello);
+    this.#deps.clusterLevel.onHello(hello);
+    this.#deps.stateHashes.compare(hello);
   }
 
+  /** Passes on the verdict of peer `by` on whether this node has lost data. */
   compared(by: NodeId, finding: Finding, basis?: FindingBasis): void {
-    this.#parts.driver.enqueue({ type: 'compared', by, finding, ...basis });
+    this.#deps.driver.enqueue({ type: 'compared', by, finding, ...basis });
   }
 
+  /**
+   * Handles an identity conflict. `twin`: another process uses this node's id. `foreign`: the peer belongs to another
+   * cluster. `outnumbered`: likewise, and this node is probably the misconfigured one.
+   */
   mismatch(peer: NodeId, reason: string, kind: 'foreign' | 'outnumbered' | 'twin'): void {
-    if (kind === 'twin') this.#parts.onFailure(createDuplicateNodeError(reason));
+    if (kind === 'twin') this.#deps.onFailure(createDuplicateNodeError(reason));
     else this.#reportOtherCluster(peer, reason, kind === 'outnumbered');
   }
 
   /** Sends a message from the core: a request to a peer, or the response to a peer's request. */
   send({ to, requestId, message, dataBytesMax }: Outgoing): void {
     if (isRequest(message)) {
-      const { transport, recorder, snapshots } = this.#parts;
+      const { transport, recorder, snapshotTransfer } = this.#deps;
       recorder.recordRequestSent(requestId);
       if (message.type !== 'installSnapshot') return transport.send(to, { requestId, message });
-      snapshots.loadChunk(message, dataBytesMax).then(
+      snapshotTransfer.loadChunk(message, dataBytesMax).then(
         (loaded) => transport.send(to, { requestId, message: loaded }),
         (error: unknown) => {
           this.#warnOnce(`A snapshot could not be sent to node ${to}: ${toRaftError(error).message}`);
-          this.#parts.driver.enqueue({ type: 'lost', to, requestId });
+          this.#deps.driver.enqueue({ type: 'lost', to, requestId });
         },
       );
       return;
     }
-    const reply = this.#replies.get(requestId);
-    this.#replies.delete(requestId);
+    const reply = this.#pendingReplies.get(requestId);
+    this.#pendingReplies.delete(requestId);
     reply?.(message);
   }
 
@@ -111,7 +117,7 @@ export class PeerRequests implements TransportHandlers {
    * misconfigured one. A node with entries only warns, because an outsider must not stop a healthy cluster.
    */
   #reportOtherCluster(peer: NodeId, reason: string, isOutnumbered: boolean): void {
-    const { core, onFailure } = this.#parts;
+    const { core, onFailure } = this.#deps;
     const error = new RaftError('configuration', `This node cannot work with node ${peer}: ${reason}.`, {
       suggestions: [
         'If one of them runs an older version, upgrade it.',
@@ -123,9 +129,9 @@ export class PeerRequests implements TransportHandlers {
   }
 
   #warnOnce(warning: string): void {
-    if (this.#warnings.has(warning) || this.#warnings.size >= MEMBERS_MAX) return;
-    this.#warnings.add(warning);
-    this.#parts.logger.warn(warning);
+    if (this.#loggedWarnings.has(warning) || this.#loggedWarnings.size >= MEMBERS_MAX) return;
+    this.#loggedWarnings.add(warning);
+    this.#deps.logger.warn(warning);
   }
 }
 

@@ -17,7 +17,7 @@ import { Waiters, type WaitLimits } from './waiting.ts';
 interface CommittedCommand {
   readonly index: LogIndex;
   readonly proposalId: number;
-  readonly sinceMs: number;
+  readonly committedAtMs: number;
 }
 
 /**
@@ -32,7 +32,7 @@ export class PendingRequests {
   readonly #changes: Waiters<MembershipResult>;
   readonly #transfers: Waiters<TransferResult>;
   /** Commands that are committed but not yet applied, in log order. */
-  readonly #committed: CommittedCommand[] = [];
+  readonly #awaitingApply: CommittedCommand[] = [];
 
   constructor(clock: Clock, recorder: StatsRecorder) {
     this.#clock = clock;
@@ -49,28 +49,30 @@ export class PendingRequests {
   }
 
   /**
-   * Calls `readIndex` with a new read id. Resolves when a majority has confirmed the read, with the index that must
-   * be applied before the state machine is queried.
+   * Calls `submit` with a new read id. Resolves when a majority has confirmed the read, with the index that must be
+   * applied before the state machine is queried.
    */
-  trackRead(limits: WaitLimits, readIndex: (readId: number) => void): Promise<LogIndex> {
-    const createTimeoutError = (why: string): RaftError =>
-      new RaftError('no-leader', `No majority confirmed the read ${why}.`, { suggestions: ['raft status'] });
-    return this.#reads.wait(limits, createTimeoutError, readIndex);
+  trackRead(limits: WaitLimits, submit: (readId: number) => void): Promise<LogIndex> {
+    const createTimeoutError = (timeoutPhrase: string): RaftError =>
+      new RaftError('no-leader', `No majority confirmed the read ${timeoutPhrase}.`, {
+        suggestions: ['raft status'],
+      });
+    return this.#reads.wait(limits, createTimeoutError, submit);
   }
 
   trackMembershipChange(limits: WaitLimits, submit: (changeId: number) => void): Promise<MembershipResult> {
     return this.#changes.wait(
       limits,
-      (why) => createChangeOutcomeUnknownError(`was not finished ${why}`),
+      (timeoutPhrase) => createChangeOutcomeUnknownError(`was not finished ${timeoutPhrase}`),
       submit,
     );
   }
 
   trackTransfer(limits: WaitLimits, submit: (transferId: number) => void): Promise<TransferResult> {
-    const createTimeoutError = (why: string): RaftError =>
+    const createTimeoutError = (timeoutPhrase: string): RaftError =>
       new RaftError(
         'outcome-unknown',
-        `Leadership was not transferred ${why}. It may be transferred later.`,
+        `Leadership was not transferred ${timeoutPhrase}. It may be transferred later.`,
         {
           suggestions: ['raft leader show   # shows the current leader'],
         },
@@ -120,16 +122,16 @@ export class PendingRequests {
 
   /**
    * Settles the command at `entryIndex` with the state machine's response. For a retried command, `result` may be
-   * that of an earlier copy, with that copy's index.
+   * that of an earlier attempt, with that attempt's index.
    */
   onEntryApplied(entryIndex: LogIndex, result: ApplyResult): void {
     // Skip entries that a leader's snapshot has replaced: they are never applied individually.
-    while ((this.#committed[0]?.index ?? entryIndex) < entryIndex) this.#committed.shift();
-    const committed = this.#committed[0];
+    while ((this.#awaitingApply[0]?.index ?? entryIndex) < entryIndex) this.#awaitingApply.shift();
+    const committed = this.#awaitingApply[0];
     if (committed?.index !== entryIndex) return;
-    this.#committed.shift();
-    const { proposalId, sinceMs } = committed;
-    this.#recorder.recordApplyLatency(this.#clock.nowMs() - sinceMs);
+    this.#awaitingApply.shift();
+    const { proposalId, committedAtMs } = committed;
+    this.#recorder.recordApplyLatency(this.#clock.nowMs() - committedAtMs);
     if (result.type === 'refused')
       this.#commands.reject(proposalId, createSessionRefusalError(result.refusal));
     else
@@ -142,7 +144,7 @@ export class PendingRequests {
 
   /** Rejects the command at which the state machine failed, and all commands that wait behind it. */
   onApplyFailure(reason: ApplyError): void {
-    const committed = this.#committed.find(({ index }) => index === reason.index);
+    const committed = this.#awaitingApply.find(({ index }) => index === reason.index);
     if (committed !== undefined) this.#commands.reject(committed.proposalId, createApplyError(reason));
     const problem = `was not applied, because apply failed for the command at index ${reason.index}`;
     this.#commands.stop(createCommandOutcomeUnknownError(problem));
@@ -158,14 +160,14 @@ export class PendingRequests {
 
   #onCommitted(proposalId: number, index: LogIndex): void {
     const nowMs = this.#clock.nowMs();
-    this.#committed.push({ index, proposalId, sinceMs: nowMs });
+    this.#awaitingApply.push({ index, proposalId, committedAtMs: nowMs });
     const waitingSinceMs = this.#commands.getWaitStartMs(proposalId);
     if (waitingSinceMs !== undefined) this.#recorder.recordCommitLatency(nowMs - waitingSinceMs);
   }
 }
 
-function createNotCommittedError(why: string): RaftError {
-  return createCommandOutcomeUnknownError(`was not committed ${why}`);
+function createNotCommittedError(timeoutPhrase: string): RaftError {
+  return createCommandOutcomeUnknownError(`was not committed ${timeoutPhrase}`);
 }
 
 function createCommandOutcomeUnknownError(problem: string): RaftError {

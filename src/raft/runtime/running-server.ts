@@ -46,22 +46,25 @@ import { Watches } from './watches.ts';
 /** How long `stop` waits for a disk write in progress. */
 const WRITE_WAIT_MS = 2_000;
 
-/** How often the node runs its periodic checks of the disk, the feature level and the reservations. */
+/**
+ * How often the node runs its periodic checks of the disk, the cluster's feature level and the state machine's
+ * service.
+ */
 const CHECK_INTERVAL_MS = 1_000;
 
-export interface RunningServerParts {
+export interface RunningServerDeps {
   readonly options: ServerOptions;
   readonly machine: SessionMachine;
   readonly recorder: StatsRecorder;
   readonly core: CoreState;
-  readonly opened: OpenedStore;
+  readonly storage: OpenedStore;
   readonly connection: Connection;
   readonly stateHashes: StateHashes;
   /** Tells the owning `Server` that it must stop. */
   requestStop(reason: RaftError): void;
 }
 
-interface LogPageParts {
+interface LogPageDeps {
   readonly core: Pick<CoreState, 'durableIndex' | 'leaderId' | 'leaderCommit' | 'commitIndex'>;
   readonly applier: Pick<Applier, 'lastApplied'>;
   readonly machine: Pick<SessionMachine, 'hash'>;
@@ -78,7 +81,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly machineService: MachineService;
   readonly watches: Watches;
   readonly clusterLevel: ClusterLevel;
-  readonly #parts: RunningServerParts;
+  readonly #deps: RunningServerDeps;
   readonly #pending: PendingRequests;
   readonly #driver: CoreDriver;
   readonly #applier: Applier;
@@ -87,35 +90,49 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly #logMaintenance: LogMaintenance;
   readonly #diskCheck: DiskCheck;
   readonly #scrubber: Scrubber;
-  #stopChecks: readonly (() => void)[] = [];
+  #checkCancellers: readonly (() => void)[] = [];
 
-  constructor(parts: RunningServerParts) {
+  constructor(deps: RunningServerDeps) {
     const {
       options,
       machine,
       recorder,
       core,
-      opened,
+      storage,
       connection,
       stateHashes,
       requestStop: onFailure,
-    } = parts;
+    } = deps;
     const { clock, timing, logger } = options;
-    const { store, snapshots, self, peerMemory, recovered } = opened;
+    const { store, snapshots, self, peerMemory, recovered } = storage;
     const { clusterId } = self;
     const start = recovered.snapshot?.info ?? createInitialPosition(core.options.configuration);
     const driver = new CoreDriver({ core, store, clock, recorder, tickMs: timing.heartbeatMs / 2 }, this);
-    const applier = new Applier({ store, snapshots, machine, clock, stateHashes, start }, this);
+    const applier = new Applier(
+      { store, snapshots, machine, clock, stateHashes, startPosition: start },
+      this,
+    );
     const pending = new PendingRequests(clock, recorder);
-    const shared = { core, driver, applier, pending, machine, store, snapshots, clusterId, clock, logger };
-    const readIndex = (request: RequestOptions) => this.requests.readIndex(request);
-    const clusterLevel = new ClusterLevel({ ...shared, name: options.name, readIndex });
+    const sharedDeps = {
+      core,
+      driver,
+      applier,
+      pending,
+      machine,
+      store,
+      snapshots,
+      clusterId,
+      clock,
+      logger,
+    };
+    const readIndex = (requestOptions: RequestOptions) => this.requests.readIndex(requestOptions);
+    const clusterLevel = new ClusterLevel({ ...sharedDeps, name: options.name, readIndex });
     this.core = core;
     this.clusterLevel = clusterLevel;
-    const host = this.#createHost(parts, applier);
+    const host = this.#createHost(deps, applier);
     this.machineService = options.machine[ATTACH]?.(host) ?? createDefaultService(machine, host);
     this.requests = new ClientRequests({
-      ...shared,
+      ...sharedDeps,
       connection,
       self,
       peerMemory,
@@ -124,33 +141,33 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       stateBytesMax: getStateBytesMax(options),
     });
     this.watches = new Watches({
-      ...shared,
+      ...sharedDeps,
       machine: options.machine,
       readIndex,
       getLeader: () => getLeaderHint(core),
     });
-    this.#parts = parts;
+    this.#deps = deps;
     this.#driver = driver;
     this.#applier = applier;
     this.#pending = pending;
     this.#snapshotter = new Snapshotter({
-      ...shared,
-      freeSpace: new FreeSpace(opened, logger),
+      ...sharedDeps,
+      freeSpace: new FreeSpace(storage, logger),
       logBytesMin: options.snapshotLogBytesMin ?? SNAPSHOT_LOG_BYTES_MIN,
-      lastBytes: recovered.snapshot?.bytes ?? 0,
+      lastSnapshotBytes: recovered.snapshot?.bytes ?? 0,
     });
     this.#peerRequests = new PeerRequests({
-      ...shared,
+      ...sharedDeps,
       transport: connection.transport,
       recorder,
       stateHashes,
       clusterLevel,
-      snapshots: new SnapshotTransfer(shared),
+      snapshotTransfer: new SnapshotTransfer(sharedDeps),
       onFailure,
     });
     this.#logMaintenance = new LogMaintenance(core, store, logger);
-    this.#diskCheck = new DiskCheck(shared);
-    this.#scrubber = new Scrubber({ ...shared, snapshotter: this.#snapshotter, onFailure });
+    this.#diskCheck = new DiskCheck(sharedDeps);
+    this.#scrubber = new Scrubber({ ...sharedDeps, snapshotter: this.#snapshotter, onFailure });
   }
 
   /** The cluster's feature level, as far as this node has applied the log. */
@@ -159,7 +176,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   }
 
   start(): void {
-    const { connection, options } = this.#parts;
+    const { connection, options } = this.#deps;
     connection.transport.start(this.#peerRequests);
     this.#driver.start();
     const checks = [
@@ -169,14 +186,14 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       () => this.#logMaintenance.checkFiles(),
       () => this.machineService.maintain(),
     ];
-    this.#stopChecks = checks.map((check) => runPeriodically(options.clock, CHECK_INTERVAL_MS, check));
+    this.#checkCancellers = checks.map((check) => runPeriodically(options.clock, CHECK_INTERVAL_MS, check));
     void this.#scrubber.start();
   }
 
   /** Rejects the waiting requests and closes the store. `reason` is null if the stop was requested. */
   async stop(reason: RaftError | null): Promise<void> {
-    const { connection, options } = this.#parts;
-    for (const stop of this.#stopChecks) stop();
+    const { connection, options } = this.#deps;
+    for (const stop of this.#checkCancellers) stop();
     this.#scrubber.stop();
     this.#pending.stop();
     this.#applier.stop();
@@ -190,34 +207,34 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   }
 
   getStatus(): ServiceStatus {
-    const { options, core, opened } = this.#parts;
-    const { self, peerMemory } = opened;
+    const { options, core, storage } = this.#deps;
+    const { self, peerMemory } = storage;
     return buildServerStatus({ name: options.name, core, self, peerMemory, applier: this.#applier });
   }
 
   readLog(from: LogIndex): Promise<LogPage> {
     return readCommittedPage(
-      { ...this.#parts, store: this.#parts.opened.store, applier: this.#applier },
+      { ...this.#deps, store: this.#deps.storage.store, applier: this.#applier },
       from,
     );
   }
 
   /** Tests an idle disk, so that `getStats` can report whether it accepts writes. */
   async checkDisk(): Promise<void> {
-    await this.#diskCheck.run(this.#parts.recorder.diskIdleForMs);
+    await this.#diskCheck.run(this.#deps.recorder.diskIdleForMs);
   }
 
   getStats(): ServiceStats {
-    const { options, machine, recorder, core, opened, connection, stateHashes } = this.#parts;
+    const { options, machine, recorder, core, storage, connection, stateHashes } = this.#deps;
     const { failure, elapsedMs } = this.#diskCheck;
     const disk = {
-      logBytes: opened.store.logBytes(),
+      logBytes: storage.store.logBytes(),
       ...this.#snapshotter.diskStats,
       isLogLost: this.#logMaintenance.isLost,
       ...(failure === undefined ? {} : { failure }),
     };
     const links = connection.transport.links?.();
-    const bytes = machine.stateBytes;
+    const stateBytes = machine.stateBytes;
     const report = recorder.report(core, this.#applier.lastApplied, disk);
     return {
       ...report,
@@ -227,7 +244,9 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       watches: this.watches.count,
       ...this.machineService.getStats(),
       ...(links === undefined ? {} : { links }),
-      ...(bytes === undefined ? {} : { state: { bytes, bytesMax: getStateBytesMax(options) } }),
+      ...(stateBytes === undefined
+        ? {}
+        : { state: { bytes: stateBytes, bytesMax: getStateBytesMax(options) } }),
     };
   }
 
@@ -249,7 +268,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
 
   /** Logs and records an event of the core, and acts on it. */
   onEvent(event: CoreEvent): void {
-    const { options, recorder, connection, requestStop } = this.#parts;
+    const { options, recorder, connection, requestStop } = this.#deps;
     options.logger.info(describeCoreEvent(event));
     recorder.recordCoreEvent(event);
     switch (event.type) {
@@ -257,6 +276,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
         this.requests.onLeaderChange();
         return;
       case 'configuration':
+        // `inForce` are the current members; `all` adds the recently removed ones.
         connection.setMembers({ inForce: listAllMembers(event.configuration), all: event.members });
         return;
       case 'removed':
@@ -274,7 +294,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   }
 
   onEntryApplied(entry: Entry, result: ApplyResult): void {
-    this.#parts.recorder.recordAppliedEntry(entry.command.length);
+    this.#deps.recorder.recordAppliedEntry(entry.command.length);
     this.machineService.applied(entry.index);
     this.#pending.onEntryApplied(entry.index, result);
   }
@@ -293,27 +313,32 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   /** Stops the server because the disk or the state machine has failed, or the core cannot continue safely. */
   onFailure(reason: RaftError): void {
     if (reason instanceof ApplyError) {
-      this.#parts.options.logger.warn(reason.formatForLog());
+      this.#deps.options.logger.warn(reason.formatForLog());
       this.#pending.onApplyFailure(reason);
     }
-    this.#parts.requestStop(reason);
+    this.#deps.requestStop(reason);
   }
 
-  /** Creates the host of the machine's service. It looks up `requests` late, because `ClientRequests` needs the service. */
-  #createHost({ core, options, opened, connection }: RunningServerParts, applier: Applier): MachineHost {
+  /**
+   * Creates the interface through which the state machine's service (its non-replicated part) uses this node. It
+   * looks up `this.requests` only when called, because `ClientRequests` is created later and needs the service.
+   */
+  #createHost({ core, options, storage, connection }: RunningServerDeps, applier: Applier): MachineHost {
     return {
       core,
       clock: options.clock,
       getLastApplied: () => applier.lastApplied,
-      waitUntilApplied: (index, request) => applier.waitUntilApplied(index, toWaitLimits(request)),
-      readIndex: (request) => this.requests.readIndex(request),
-      read: (query, request, onConfirmed) => this.requests.readLinearizable(query, request, onConfirmed),
+      waitUntilApplied: (index, requestOptions) =>
+        applier.waitUntilApplied(index, toWaitLimits(requestOptions)),
+      readIndex: (requestOptions) => this.requests.readIndex(requestOptions),
+      read: (query, requestOptions, onConfirmed) =>
+        this.requests.readLinearizable(query, requestOptions, onConfirmed),
       propose: (command) => this.requests.submitInternalCommand(command),
-      requireLevel: (command, request) => this.clusterLevel.requireSupport(command, request),
+      requireLevel: (command, requestOptions) => this.clusterLevel.requireSupport(command, requestOptions),
       getStartCount: (id) =>
         id === core.options.id
-          ? opened.recovered.startCount
-          : (opened.peerMemory.recall(id)?.startCount ?? 0),
+          ? storage.recovered.startCount
+          : (storage.peerMemory.recall(id)?.startCount ?? 0),
       fetchUptimeMs: (id) => connection.askUptime?.(id),
     };
   }
@@ -323,10 +348,10 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
    * failure.
    */
   async #closeStore(reason: RaftError | null): Promise<void> {
-    const { opened, options } = this.#parts;
+    const { storage, options } = this.#deps;
     if (reason === null) await this.#logMaintenance.saveCommitHint();
     try {
-      await opened.store.close();
+      await storage.store.close();
     } catch (error) {
       // Everything acknowledged is already durable. Only the cleanup failed, and the next start repeats it.
       options.logger.warn(`The log was not closed cleanly: ${toRaftError(error).message}`);
@@ -337,45 +362,45 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
 /** Runs `work` now, and again `pauseMs` after each run, until the returned function is called. */
 function runPeriodically(clock: Clock, pauseMs: number, work: () => Promise<void>): () => void {
   let isStopped = false;
-  let cancel = (): void => {};
+  let cancelTimer = (): void => {};
   const runOnce = async (): Promise<void> => {
     await work();
-    if (!isStopped) cancel = clock.after(pauseMs, () => void runOnce());
+    if (!isStopped) cancelTimer = clock.after(pauseMs, () => void runOnce());
   };
   void runOnce();
   return () => {
     isStopped = true;
-    cancel();
+    cancelTimer();
   };
 }
 
 /** Reads one page of committed entries from the local log: see `RaftService.readLog`. */
 async function readCommittedPage(
-  { core, applier, machine, store }: LogPageParts,
+  { core, applier, machine, store }: LogPageDeps,
   from: LogIndex,
 ): Promise<LogPage> {
   const { lastApplied } = applier;
   const hash = from > lastApplied ? undefined : machine.hash();
   const commitIndex = core.leaderId === null ? null : logIndex(Math.max(core.commitIndex, core.leaderCommit));
   const entries: Entry[] = [];
-  let next: number = from;
+  let nextIndex: number = from;
   // Beyond `durableIndex`, the disk may still contain entries from a former leader.
-  const countRemaining = () => Math.min(lastApplied, core.durableIndex) - next + 1;
+  const countRemaining = () => Math.min(lastApplied, core.durableIndex) - nextIndex + 1;
   for (let bytes = 0; countRemaining() > 0 && bytes < LOG_PAGE_BYTES_MAX; ) {
     const batch = await store.read(
-      logIndex(next),
+      logIndex(nextIndex),
       APPEND_BYTES_MAX,
       Math.min(APPEND_ENTRIES_MAX, countRemaining()),
     );
     if (batch.length === 0) break;
     for (const entry of batch) bytes += entry.command.length;
     entries.push(...batch);
-    next += batch.length;
+    nextIndex += batch.length;
   }
   if (entries.length === 0 && from < store.firstIndex())
     throw new RaftError(
       'compacted',
       `A snapshot has replaced entry ${from}. The log begins at ${store.firstIndex()}.`,
     );
-  return { entries, commitIndex, stateHash: next > lastApplied ? hash : undefined };
+  return { entries, commitIndex, stateHash: nextIndex > lastApplied ? hash : undefined };
 }

@@ -17,9 +17,12 @@ export interface ServerOptions {
   readonly timing: Timing;
   /** Returns the CPU and memory usage of the process; null in a simulation. */
   readonly usage?: () => ProcessUsage | null;
-  /** The seed for the server's random choices until it stops. */
+  /** The seed for all random choices of this start of the server. */
   readonly seed: number;
-  /** The highest feature level that the server supports. Default: `LEVEL_MAX`. */
+  /**
+   * The highest cluster feature level (version of the replicated rules) that the server supports. Default:
+   * `LEVEL_MAX`.
+   */
   readonly levelMax?: number;
   /** The bytes of log between two snapshots. Default: `SNAPSHOT_LOG_BYTES_MIN`. */
   readonly snapshotLogBytesMin?: number;

@@ -27,7 +27,10 @@ export function validateInitialMembers(id: NodeId, members: readonly PeerAddress
   }
 }
 
-/** Validates a command and its session position. Throws a `RaftError`: `bad-request`, `too-large`. */
+/**
+ * Validates a command and its position in a client session (`place`), if any. Throws a `RaftError`: `bad-request`,
+ * `too-large`.
+ */
 export function validateClientCommand(command: Uint8Array, place: SessionPlace | undefined): void {
   if (command.length === 0) {
     throw new RaftError('bad-request', 'A command must have at least one byte.');
@@ -46,11 +49,11 @@ export function validateClientCommand(command: Uint8Array, place: SessionPlace |
 /** Creates the error for a command that would grow a state that has reached its size limit. */
 export function createStateFullError(stateBytesMax: number): RaftError {
   const limit = `${Math.round(stateBytesMax / 2 ** 20)} MiB`;
-  const heap = suggestLargerHeap(stateBytesMax);
+  const heapFlag = suggestLargerHeap(stateBytesMax);
   return new RaftError('state-full', `The state has reached its limit of ${limit}. Nothing was written.`, {
     suggestions: [
       'Delete keys, or release leases and locks, that are no longer needed.',
-      ...(heap === undefined ? [] : [`Or start all nodes with more memory: NODE_OPTIONS=${heap}`]),
+      ...(heapFlag === undefined ? [] : [`Or start all nodes with more memory: NODE_OPTIONS=${heapFlag}`]),
     ],
   });
 }

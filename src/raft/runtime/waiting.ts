@@ -31,26 +31,29 @@ const POLL_INTERVAL_MS = 50;
 
 /** Polls until `isMet` returns true or `timeoutMs` has passed. A timeout is not an error. */
 export async function pollUntil(clock: Clock, isMet: () => boolean, timeoutMs: number): Promise<void> {
-  const endMs = clock.nowMs() + timeoutMs;
-  while (!isMet() && clock.nowMs() < endMs) await sleepOnClock(clock, POLL_INTERVAL_MS);
+  const deadlineMs = clock.nowMs() + timeoutMs;
+  while (!isMet() && clock.nowMs() < deadlineMs) await sleepOnClock(clock, POLL_INTERVAL_MS);
 }
 
-/** Returns the limits of a client's request. `timeoutMs` applies if the request has no timeout of its own. */
-export function toWaitLimits(options: RequestOptions, timeoutMs: number = REQUEST_TIMEOUT_MS): WaitLimits {
-  return { timeoutMs: options.timeoutMs ?? timeoutMs, signal: options.signal };
+/** Returns the limits of a client's request, with a default for its timeout. */
+export function toWaitLimits(
+  options: RequestOptions,
+  defaultTimeoutMs: number = REQUEST_TIMEOUT_MS,
+): WaitLimits {
+  return { timeoutMs: options.timeoutMs ?? defaultTimeoutMs, signal: options.signal };
 }
 
 /** How often to check for requests that have timed out. A timer for each request would cost more. */
 const SWEEP_INTERVAL_MS = 50;
 
 interface Waiter<T> {
-  readonly sinceMs: number;
+  readonly startedMs: number;
   readonly timeoutMs: number;
-  readonly createError: (why: string) => RaftError;
+  readonly createError: (timeoutPhrase: string) => RaftError;
   readonly resolve: (value: T) => void;
   readonly reject: (error: RaftError) => void;
-  /** Removes the listener from the request's abort signal. Undefined if the request has no signal. */
-  readonly release: (() => void) | undefined;
+  /** Undefined if the request has no abort signal. */
+  readonly removeAbortListener: (() => void) | undefined;
 }
 
 /** A table of pending promises, by id, with timeouts and cancellation. Each promise is settled once. */
@@ -58,7 +61,7 @@ export class Waiters<T> {
   readonly #clock: Clock;
   readonly #waiters = new Map<number, Waiter<T>>();
   #nextId = 1;
-  #isSweeping = false;
+  #isSweepScheduled = false;
   #isStopped = false;
 
   constructor(clock: Clock) {
@@ -71,12 +74,12 @@ export class Waiters<T> {
 
   /**
    * Calls `submit` with a new id and waits until that id is resolved or rejected. On a timeout or cancellation,
-   * rejects with the error from `createError`, which receives a phrase such as "within 5000 ms". Rejects with
-   * `stopping` if `submit` was never called.
+   * rejects with the error from `createError`, which receives a phrase such as "within 5000 ms". If the table is
+   * stopped or the signal has already aborted, rejects with `stopping` and does not call `submit`.
    */
   wait(
     { timeoutMs, signal }: WaitLimits,
-    createError: (why: string) => RaftError,
+    createError: (timeoutPhrase: string) => RaftError,
     submit: (id: number) => void,
   ): Promise<T> {
     if (this.#isStopped || signal?.aborted === true) {
@@ -85,23 +88,24 @@ export class Waiters<T> {
     }
     const id = this.#nextId++;
     return new Promise<T>((resolve, reject) => {
-      const release = signal === undefined ? undefined : this.#rejectOnAbort(signal, id, createError);
+      const removeAbortListener =
+        signal === undefined ? undefined : this.#rejectOnAbort(signal, id, createError);
       this.#waiters.set(id, {
-        sinceMs: this.#clock.nowMs(),
+        startedMs: this.#clock.nowMs(),
         timeoutMs,
         createError,
         resolve,
         reject,
-        release,
+        removeAbortListener,
       });
-      if (!this.#isSweeping) this.#scheduleSweep();
+      if (!this.#isSweepScheduled) this.#scheduleSweep();
       submit(id);
     });
   }
 
   /** Returns when the wait with this id started, or undefined if it is settled. */
   getWaitStartMs(id: number): number | undefined {
-    return this.#waiters.get(id)?.sinceMs;
+    return this.#waiters.get(id)?.startedMs;
   }
 
   resolve(id: number, value: T): void {
@@ -115,7 +119,7 @@ export class Waiters<T> {
   #remove(id: number): Waiter<T> | undefined {
     const waiter = this.#waiters.get(id);
     this.#waiters.delete(id);
-    waiter?.release?.();
+    waiter?.removeAbortListener?.();
     return waiter;
   }
 
@@ -126,12 +130,12 @@ export class Waiters<T> {
   }
 
   #scheduleSweep(): void {
-    this.#isSweeping = this.#waiters.size > 0;
-    if (!this.#isSweeping) return;
+    this.#isSweepScheduled = this.#waiters.size > 0;
+    if (!this.#isSweepScheduled) return;
     this.#clock.after(SWEEP_INTERVAL_MS, () => {
       const nowMs = this.#clock.nowMs();
-      for (const [id, { sinceMs, timeoutMs, createError }] of [...this.#waiters])
-        if (nowMs - sinceMs >= timeoutMs) this.reject(id, createError(`within ${timeoutMs} ms`));
+      for (const [id, { startedMs, timeoutMs, createError }] of [...this.#waiters])
+        if (nowMs - startedMs >= timeoutMs) this.reject(id, createError(`within ${timeoutMs} ms`));
       this.#scheduleSweep();
     });
   }

@@ -7,7 +7,7 @@ import type { OpenWatchOptions, Watch, WatchNews } from '../service.ts';
 import type { Change, ChangeHistory, ChangePage, ChangeSelector, StateMachine } from '../state-machine.ts';
 import type { Applier } from './applier.ts';
 
-export interface WatchesParts {
+export interface WatchesDeps {
   readonly machine: StateMachine;
   readonly clock: Clock;
   readonly core: Pick<CoreState, 'role'>;
@@ -23,26 +23,26 @@ export interface WatchesParts {
  * demand, so a slow reader uses no memory. A reader that falls behind the retained history gets `compacted`.
  */
 export class Watches {
-  readonly #parts: WatchesParts;
-  readonly #open = new Set<OpenWatch>();
+  readonly #deps: WatchesDeps;
+  readonly #openWatches = new Set<OpenWatch>();
   /** The number of watches that are still determining their start index. They count toward the limit. */
   #openingCount = 0;
   #isStopped = false;
 
-  constructor(parts: WatchesParts) {
-    this.#parts = parts;
+  constructor(deps: WatchesDeps) {
+    this.#deps = deps;
   }
 
   get count(): number {
-    return this.#open.size;
+    return this.#openWatches.size;
   }
 
   /** Opens a watch. Errors: see `RaftService.watch`. */
   async open(selector: ChangeSelector, options: OpenWatchOptions): Promise<Watch> {
-    const { machine, applier } = this.#parts;
+    const { machine, applier } = this.#deps;
     const history = machine.changes;
     if (history === undefined) throw createWatchUnsupportedError();
-    if (this.#open.size + this.#openingCount >= WATCHES_MAX) throw createTooManyWatchesError();
+    if (this.#openWatches.size + this.#openingCount >= WATCHES_MAX) throw createTooManyWatchesError();
     this.#openingCount++;
     try {
       // Index 0 precedes the first entry, so a watch from 0 starts at 1.
@@ -50,12 +50,13 @@ export class Watches {
       if (this.#isStopped) throw createStoppingError();
       if (from <= applier.lastApplied && from < history.oldestIndex)
         throw createCompactedError(from, history.oldestIndex);
-      const watch: OpenWatch = new OpenWatch(this.#parts, history, selector, {
+      const watch: OpenWatch = new OpenWatch(this.#deps, history, selector, {
         from,
-        together: options.together === true,
-        onClose: () => this.#open.delete(watch),
+        // Whether the reader can handle several changes with the same index.
+        allowsMultiKeyEntries: options.together === true,
+        onClose: () => this.#openWatches.delete(watch),
       });
-      this.#open.add(watch);
+      this.#openWatches.add(watch);
       return watch;
     } finally {
       this.#openingCount--;
@@ -64,12 +65,12 @@ export class Watches {
 
   /** Wakes all watches. Call it after entries are applied. */
   wake(): void {
-    for (const watch of this.#open) watch.wake();
+    for (const watch of this.#openWatches) watch.wake();
   }
 
   stop(): void {
     this.#isStopped = true;
-    for (const watch of this.#open) watch.stop();
+    for (const watch of this.#openWatches) watch.stop();
   }
 
   /**
@@ -77,52 +78,56 @@ export class Watches {
    * behind.
    */
   async #readNextIndex(options: OpenWatchOptions): Promise<LogIndex> {
-    if (this.#parts.core.role !== 'leader') throw createWatchNeedsLeaderError(this.#parts.getLeader());
-    return logIndex((await this.#parts.readIndex(options)) + 1);
+    if (this.#deps.core.role !== 'leader') throw createWatchNeedsLeaderError(this.#deps.getLeader());
+    return logIndex((await this.#deps.readIndex(options)) + 1);
   }
 }
 
 class OpenWatch implements Watch {
-  readonly #parts: WatchesParts;
+  readonly #deps: WatchesDeps;
   readonly #history: ChangeHistory;
   readonly #selector: ChangeSelector;
-  readonly #allowsSharedIndex: boolean;
+  readonly #allowsMultiKeyEntries: boolean;
   readonly #onClose: () => void;
   /** Changes before this index have been delivered. */
   #nextIndex: LogIndex;
   #phase: 'new' | 'open' | 'closed' | 'stopped' = 'new';
-  #wake: () => void = () => {};
+  #resolveWait: () => void = () => {};
 
   constructor(
-    parts: WatchesParts,
+    deps: WatchesDeps,
     history: ChangeHistory,
     selector: ChangeSelector,
     {
       from,
-      together,
+      allowsMultiKeyEntries,
       onClose,
-    }: { readonly from: LogIndex; readonly together: boolean; readonly onClose: () => void },
+    }: { readonly from: LogIndex; readonly allowsMultiKeyEntries: boolean; readonly onClose: () => void },
   ) {
-    this.#parts = parts;
+    this.#deps = deps;
     this.#history = history;
     this.#selector = selector;
     this.#nextIndex = from;
-    this.#allowsSharedIndex = together;
+    this.#allowsMultiKeyEntries = allowsMultiKeyEntries;
     this.#onClose = onClose;
   }
 
+  /**
+   * Returns the next changes, or an empty update as a heartbeat; the first call does not wait. Undefined once the
+   * watch is closed.
+   */
   async next(): Promise<WatchNews | undefined> {
-    const { clock } = this.#parts;
+    const { clock } = this.#deps;
     const isFirst = this.#phase === 'new';
     if (isFirst) this.#phase = 'open';
     const heartbeatDueMs = clock.nowMs() + (isFirst ? 0 : WATCH_HEARTBEAT_MS);
     for (;;) {
       if (this.#phase === 'stopped') throw createStoppingError();
       if (this.#phase === 'closed') return undefined;
-      const { changes, isMore } = this.#readPage();
+      const { changes, hasMore } = this.#readPage();
       const remainingMs = heartbeatDueMs - clock.nowMs();
       if (changes.length > 0 || remainingMs <= 0) return this.#buildUpdate(changes);
-      await this.#waitForWake(isMore ? 0 : remainingMs);
+      await this.#waitForWake(hasMore ? 0 : remainingMs);
     }
   }
 
@@ -130,48 +135,48 @@ class OpenWatch implements Watch {
     if (this.#phase === 'closed') return;
     this.#phase = 'closed';
     this.#onClose();
-    this.#wake();
+    this.#resolveWait();
   }
 
   wake(): void {
-    this.#wake();
+    this.#resolveWait();
   }
 
   stop(): void {
     if (this.#phase !== 'closed') this.#phase = 'stopped';
-    this.#wake();
+    this.#resolveWait();
   }
 
   /** Reads the next page of applied changes. */
-  #readPage(): { readonly changes: readonly Change[]; readonly isMore: boolean } {
-    const { lastApplied } = this.#parts.applier;
-    if (this.#nextIndex > lastApplied) return { changes: [], isMore: false };
+  #readPage(): { readonly changes: readonly Change[]; readonly hasMore: boolean } {
+    const { lastApplied } = this.#deps.applier;
+    if (this.#nextIndex > lastApplied) return { changes: [], hasMore: false };
     const { oldestIndex } = this.#history;
     if (this.#nextIndex < oldestIndex) throw createCompactedError(this.#nextIndex, oldestIndex);
     const page = this.#history.read(this.#nextIndex, this.#selector);
-    const { changes, next } = this.#allowsSharedIndex ? page : truncateAtMultiKeyEntry(page);
+    const { changes, next } = this.#allowsMultiKeyEntries ? page : truncateAtMultiKeyEntry(page);
     this.#nextIndex = next ?? logIndex(lastApplied + 1);
-    return { changes, isMore: next !== undefined };
+    return { changes, hasMore: next !== undefined };
   }
 
   #buildUpdate(changes: readonly Change[]): WatchNews {
-    const { applier, getLeader } = this.#parts;
+    const { applier, getLeader } = this.#deps;
     const index = logIndex(Math.min(this.#nextIndex - 1, applier.lastApplied));
     return { changes, index, leader: getLeader() };
   }
 
   /** Waits until `wake` is called, or for `ms`. With 0, only yields to the event loop. */
   #waitForWake(ms: number): Promise<void> {
-    const { clock } = this.#parts;
+    const { clock } = this.#deps;
     return new Promise((resolve) => {
       if (ms === 0) {
         clock.soon(resolve);
         return;
       }
-      const cancel = clock.after(ms, () => this.#wake());
-      this.#wake = () => {
-        this.#wake = () => {};
-        cancel();
+      const cancelTimer = clock.after(ms, () => this.#resolveWait());
+      this.#resolveWait = () => {
+        this.#resolveWait = () => {};
+        cancelTimer();
         resolve();
       };
     });
@@ -184,10 +189,10 @@ class OpenWatch implements Watch {
  */
 function truncateAtMultiKeyEntry(page: ChangePage): ChangePage {
   const { changes } = page;
-  const end = changes.findIndex(({ index }, position) => index === changes[position + 1]?.index);
-  if (end === -1) return page;
-  const next = changes[end]?.index;
-  if (end > 0) return { changes: changes.slice(0, end), next };
+  const multiKeyPosition = changes.findIndex(({ index }, position) => index === changes[position + 1]?.index);
+  if (multiKeyPosition === -1) return page;
+  const next = changes[multiKeyPosition]?.index;
+  if (multiKeyPosition > 0) return { changes: changes.slice(0, multiKeyPosition), next };
   throw new RaftError(
     'unsupported',
     `Entry ${next} changes several keys, and this watch expects one per index.`,
@@ -209,10 +214,10 @@ function createTooManyWatchesError(): RaftError {
   });
 }
 
-function createCompactedError(from: LogIndex, oldest: LogIndex): RaftError {
+function createCompactedError(from: LogIndex, oldestIndex: LogIndex): RaftError {
   return new RaftError(
     'compacted',
-    `Changes since index ${from} are no longer available. The oldest are from index ${oldest}.`,
+    `Changes since index ${from} are no longer available. The oldest are from index ${oldestIndex}.`,
     {
       suggestions: [
         'raft kv watch   # starts with the next change',

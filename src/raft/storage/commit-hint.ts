@@ -16,7 +16,7 @@ export class CommitHint {
   #file: DiskFile | undefined;
   #durableIndex: LogIndex;
   #targetIndex: LogIndex;
-  #writing: Promise<void> | undefined;
+  #pendingWrite: Promise<void> | undefined;
 
   private constructor(disk: Disk, index: LogIndex) {
     this.#disk = disk;
@@ -38,7 +38,8 @@ export class CommitHint {
 
   /** Creates the file if it is missing, and keeps it open. Call it before `save`. */
   async prepare(): Promise<void> {
-    // No directory sync is needed here: a hard state change syncs the directory before anything is committed.
+    // The new file's name needs no directory sync here: nothing is committed before the node saves a new term, and
+    // that save syncs the same directory.
     this.#file = requirePresent(await this.#disk.open(COMMIT_FILE, { create: true }), COMMIT_FILE);
   }
 
@@ -50,34 +51,34 @@ export class CommitHint {
     assert(this.#file !== undefined, 'The commit hint is not open');
     if (index > this.#targetIndex) this.#targetIndex = index;
     if (this.#durableIndex === this.#targetIndex) return;
-    this.#writing ??= this.#writeUntilCurrent(this.#file);
-    await this.#writing;
+    this.#pendingWrite ??= this.#writeUntilCurrent(this.#file);
+    await this.#pendingWrite;
   }
 
   /** Rewrites the current hint, to test whether the disk accepts writes. */
   async rewrite(): Promise<void> {
     assert(this.#file !== undefined, 'The commit hint is not open');
-    this.#writing ??= this.#writeUntilCurrent(this.#file);
-    await this.#writing;
+    this.#pendingWrite ??= this.#writeUntilCurrent(this.#file);
+    await this.#pendingWrite;
   }
 
   /** Waits for the current write, then closes the file. */
   async close(): Promise<void> {
-    await Promise.allSettled([this.#writing]);
+    await Promise.allSettled([this.#pendingWrite]);
     await this.#file?.close();
   }
 
   async #writeUntilCurrent(file: DiskFile): Promise<void> {
     try {
       do {
-        const next = this.#targetIndex;
-        await file.pwrite(0, encodeCommitHint(next));
+        const index = this.#targetIndex;
+        await file.pwrite(0, encodeCommitHint(index));
         await file.fdatasync();
-        this.#durableIndex = next;
+        this.#durableIndex = index;
       } while (this.#durableIndex < this.#targetIndex);
     } finally {
       // Reset in the same tick as the loop's last check, so that no caller waits on a loop that has exited.
-      this.#writing = undefined;
+      this.#pendingWrite = undefined;
     }
   }
 }

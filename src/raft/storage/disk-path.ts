@@ -1,6 +1,6 @@
 import { assert } from '../../lib/assert.ts';
 
-/** The data directory itself, as a path on a `Disk`. */
+/** The path of the data directory itself. All paths on a `Disk` are relative to it. */
 export const ROOT_DIRECTORY = '.';
 
 /**

@@ -15,13 +15,16 @@ import type { SegmentedLog } from './segmented-log.ts';
 import { replaceFile } from './small-file.ts';
 import type { SnapshotFiles } from './snapshots.ts';
 
+/** The changes that one `persist` call makes durable: hard state, snapshot, truncation, entries and compaction. */
 type Batch = Parameters<LogStore['persist']>[0];
 
-export interface DurableStoreParts {
+export interface DurableStoreDeps {
   readonly disk: Disk;
   readonly log: SegmentedLog;
-  readonly hint: CommitHint;
+  readonly commitHint: CommitHint;
+  /** The last known progress of each peer, used to detect a peer that has lost data. */
   readonly peerMemory: DiskPeerMemory;
+  /** Records that this node was found running on an older copy of its data. */
   readonly outdatedMark: OutdatedMark;
   readonly snapshots: SnapshotFiles;
   /** The lock on the data directory, which `close` releases. */
@@ -33,53 +36,55 @@ export interface DurableStoreParts {
  * the content of the disk is no longer known.
  */
 export class DurableStore implements LogStore {
-  readonly #parts: DurableStoreParts;
+  readonly #deps: DurableStoreDeps;
   #state: StateRecord & HardState;
-  #persisting: Promise<void> | undefined;
+  #pendingPersist: Promise<void> | undefined;
   #failure: RaftError | undefined;
   #isClosed = false;
 
-  constructor(parts: DurableStoreParts, state: StateRecord & HardState) {
-    this.#parts = parts;
+  constructor(deps: DurableStoreDeps, state: StateRecord & HardState) {
+    this.#deps = deps;
     this.#state = state;
   }
 
   firstIndex(): LogIndex {
-    return this.#parts.log.firstIndex;
+    return this.#deps.log.firstIndex;
   }
 
   logBytes(): number {
-    return this.#parts.log.bytes;
+    return this.#deps.log.bytes;
   }
 
+  /** Whether the log files are still at the paths where the next start will look for them. */
   isFindable(): Promise<boolean> {
-    return this.#parts.log.hasAllFiles();
+    return this.#deps.log.hasAllFiles();
   }
 
   async persist(batch: Batch): Promise<void> {
-    assert(this.#persisting === undefined, 'persist was called before the previous call had finished');
-    this.#persisting = this.#runOrMarkFailed(() => this.#persistInOrder(batch));
+    assert(this.#pendingPersist === undefined, 'persist was called before the previous call had finished');
+    this.#pendingPersist = this.#runOrMarkFailed(() => this.#persistInOrder(batch));
     try {
-      await this.#persisting;
+      await this.#pendingPersist;
     } finally {
-      this.#persisting = undefined;
+      this.#pendingPersist = undefined;
     }
   }
 
   async read(from: LogIndex, bytesMax: number, entriesMax: number): Promise<readonly Entry[]> {
-    return await this.#runOrMarkFailed(() => this.#parts.log.read(from, bytesMax, entriesMax));
+    return await this.#runOrMarkFailed(() => this.#deps.log.read(from, bytesMax, entriesMax));
   }
 
   async saveCommitHint(index: LogIndex): Promise<void> {
     this.#throwIfUnusable();
-    const durable = logIndex(Math.min(index, this.#parts.log.lastIndex));
-    // A failed hint write is not fatal to the store: the log is still intact.
-    if (durable > INDEX_ZERO) await this.#parts.hint.save(durable);
+    const durableIndex = logIndex(Math.min(index, this.#deps.log.lastIndex));
+    // Not wrapped in `#runOrMarkFailed`: after a failed hint write, the log is still intact and the store usable.
+    if (durableIndex > INDEX_ZERO) await this.#deps.commitHint.save(durableIndex);
   }
 
+  /** Rewrites the commit hint unchanged, to test whether the disk accepts writes. */
   async writeAgain(): Promise<void> {
     this.#throwIfUnusable();
-    await this.#parts.hint.rewrite();
+    await this.#deps.commitHint.rewrite();
   }
 
   async close(): Promise<void> {
@@ -87,21 +92,21 @@ export class DurableStore implements LogStore {
     this.#isClosed = true;
     try {
       // If the lock was lost, another process may be using the files, so leave them alone.
-      if ((await this.#parts.lock?.isHeld()) !== false) await this.#closeFiles();
+      if ((await this.#deps.lock?.isHeld()) !== false) await this.#closeFiles();
     } finally {
-      await this.#parts.lock?.release();
+      await this.#deps.lock?.release();
     }
   }
 
   async #closeFiles(): Promise<void> {
-    await Promise.allSettled([this.#persisting]);
+    await Promise.allSettled([this.#pendingPersist]);
     try {
       // After a failure, leave the files unchanged: trimming them could fail again or hide what happened.
-      await this.#parts.log.close(this.#failure === undefined ? 'cleanly' : 'as it is');
+      await this.#deps.log.close(this.#failure === undefined ? 'cleanly' : 'as it is');
     } finally {
-      await this.#parts.snapshots.close();
-      await this.#parts.peerMemory.close();
-      await this.#parts.hint.close();
+      await this.#deps.snapshots.close();
+      await this.#deps.peerMemory.close();
+      await this.#deps.commitHint.close();
     }
   }
 
@@ -110,29 +115,29 @@ export class DurableStore implements LogStore {
    * safe.
    */
   async #persistInOrder(batch: Batch): Promise<void> {
-    // Avoid an `await` if the lock was verified recently: it would delay the write until the caller has done all its
-    // other work.
-    if (this.#parts.lock?.isTrusted === false) await this.#parts.lock.require();
+    // Check the directory lock only if it was not verified recently: even an `await` that resolves at once would
+    // delay the write until the caller has done all its other work.
+    if (this.#deps.lock?.isTrusted === false) await this.#deps.lock.require();
     if (batch.hardState !== undefined) {
       assertValidTransition(this.#state, batch.hardState);
-      const next = { ...this.#state, ...batch.hardState };
-      if (next.outdatedBy !== undefined && this.#state.outdatedBy === undefined)
-        await this.#parts.outdatedMark.save(next.outdatedBy);
-      await replaceFile(this.#parts.disk, STATE_FILE, encodeState(next));
-      this.#state = next;
+      const nextState = { ...this.#state, ...batch.hardState };
+      if (nextState.outdatedBy !== undefined && this.#state.outdatedBy === undefined)
+        await this.#deps.outdatedMark.save(nextState.outdatedBy);
+      await replaceFile(this.#deps.disk, STATE_FILE, encodeState(nextState));
+      this.#state = nextState;
     }
-    if (batch.snapshot !== undefined) await this.#parts.log.install(batch.snapshot);
+    if (batch.snapshot !== undefined) await this.#deps.log.install(batch.snapshot);
     if (batch.truncateFrom !== undefined) {
       assert(
-        batch.truncateFrom > this.#parts.hint.index,
+        batch.truncateFrom > this.#deps.commitHint.index,
         `Entry ${batch.truncateFrom} is committed and must not be cut`,
       );
-      await this.#parts.log.truncateFrom(batch.truncateFrom);
+      await this.#deps.log.truncateFrom(batch.truncateFrom);
     }
     const lastTerm = batch.entries.at(-1)?.term ?? 0;
     assert(lastTerm <= this.#state.currentTerm, `Term ${lastTerm} is not durable before its entries`);
-    await this.#parts.log.append(batch.entries);
-    if (batch.compactThrough !== undefined) await this.#parts.log.compactThrough(batch.compactThrough);
+    await this.#deps.log.append(batch.entries);
+    if (batch.compactThrough !== undefined) await this.#deps.log.compactThrough(batch.compactThrough);
   }
 
   async #runOrMarkFailed<T>(action: () => Promise<T>): Promise<T> {

@@ -28,7 +28,7 @@ interface ExpectedIdentity {
    */
   readonly peers?: readonly IdentityPeer[] | undefined;
   /** Whether to initialize an empty directory without any members, for a node that joins an existing cluster. */
-  readonly joins?: boolean;
+  readonly isJoining?: boolean;
   /** A random id for the data directory. Used only to initialize an empty directory. */
   readonly incarnation: string;
 }
@@ -40,7 +40,7 @@ const INITIAL_STATE: StateRecord = {
   startCount: 0,
 };
 
-/** How to open a data directory. `directory` is its name in messages. */
+/** How to open a data directory. `directory` is its path as shown in messages. */
 export interface DirectoryOptions {
   readonly directory: string;
   readonly identity: ExpectedIdentity;
@@ -81,7 +81,7 @@ export async function loadOrCreateIdentity(disk: Disk, options: DirectoryOptions
 async function initializeDirectory(disk: Disk, options: DirectoryOptions): Promise<NodeIdentity> {
   const { directory, identity: expected } = options;
   await requireBlankDirectory(disk, options);
-  const peers = expected.joins === true ? [] : expected.peers;
+  const peers = expected.isJoining === true ? [] : expected.peers;
   if (expected.clusterId === undefined || peers === undefined) {
     throw new RaftError(
       'configuration',
@@ -109,9 +109,9 @@ async function initializeDirectory(disk: Disk, options: DirectoryOptions): Promi
 }
 
 /**
- * Completes the conversion from data format 1. Call it when everything else in the directory is durable: after an
- * earlier crash, the next start repeats the conversion. Returns a message for the operator; undefined if the data was
- * already in the current format.
+ * Completes the conversion from data format 1 (the first release) by rewriting `node.json`. Call it when everything
+ * else in the directory is durable: after a crash before this point, the next start repeats the conversion. Returns a
+ * message for the operator; undefined if the data was already in the current format.
  */
 export async function convertIdentity(
   disk: Disk,
@@ -148,24 +148,24 @@ async function requireBlankDirectory(disk: Disk, options: DirectoryOptions): Pro
 
 async function requireMatchingIdentity(
   disk: Disk,
-  found: NodeIdentity,
+  stored: NodeIdentity,
   options: DirectoryOptions,
 ): Promise<void> {
   const { directory, identity: expected } = options;
-  if (found.id !== expected.id) {
+  if (stored.id !== expected.id) {
     throw new RaftError(
       'configuration',
-      `${directory} belongs to node ${found.id}, not to node ${expected.id}.`,
+      `${directory} belongs to node ${stored.id}, not to node ${expected.id}.`,
       {
-        suggestions: [`Use --id ${found.id}, or another --data-dir for node ${expected.id}.`],
+        suggestions: [`Use --id ${stored.id}, or another --data-dir for node ${expected.id}.`],
       },
     );
   }
   // A node that joined an existing cluster has no initial peers: it learns the members from its log.
-  const hasJoined = found.peers.length === 0;
-  if (expected.peers !== undefined && !hasJoined && !haveSameAddresses(expected.peers, found.peers)) {
+  const hasJoined = stored.peers.length === 0;
+  if (expected.peers !== undefined && !hasJoined && !haveSameAddresses(expected.peers, stored.peers)) {
     const message =
-      `${directory} was created with --peers ${formatPeers(found.peers)}, ` +
+      `${directory} was created with --peers ${formatPeers(stored.peers)}, ` +
       `not with --peers ${formatPeers(expected.peers)}.`;
     throw new RaftError('configuration', message, {
       suggestions: [
@@ -175,8 +175,8 @@ async function requireMatchingIdentity(
       ],
     });
   }
-  if (expected.clusterId !== undefined && found.clusterId !== expected.clusterId) {
-    const message = `${directory} belongs to cluster ${found.clusterId}, not to cluster ${expected.clusterId}.`;
+  if (expected.clusterId !== undefined && stored.clusterId !== expected.clusterId) {
+    const message = `${directory} belongs to cluster ${stored.clusterId}, not to cluster ${expected.clusterId}.`;
     throw new RaftError('configuration', message, {
       suggestions: ['Use the right --data-dir, or an empty one to join this cluster as a new node.'],
     });
@@ -199,10 +199,10 @@ export function suggestRejoin(directory: string): string {
  * Whether two peer lists have the same ids, hosts and ports. The scheme is ignored, because the cluster may have
  * moved to TLS since its first start.
  */
-function haveSameAddresses(some: readonly IdentityPeer[], others: readonly IdentityPeer[]): boolean {
+function haveSameAddresses(left: readonly IdentityPeer[], right: readonly IdentityPeer[]): boolean {
   const formatAddresses = (peers: readonly IdentityPeer[]) =>
     formatPeers(peers).replaceAll('=https://', '=http://');
-  return formatAddresses(some) === formatAddresses(others);
+  return formatAddresses(left) === formatAddresses(right);
 }
 
 /** Formats peers like the value of `--peers`, sorted by id. */

@@ -37,12 +37,12 @@ export async function resumeSnapshotInstall(disk: Disk, limits: SegmentLimits): 
   // would be replaced a second time.
   if (names.length > 0) await disk.fsyncDir(SNAPSHOT_DIRECTORY);
   for (const name of names) {
-    const installing = parseInstallingName(name);
-    if (installing !== undefined) await (await replaceLog(disk, installing, limits)).close();
+    const installingIndex = parseInstallingName(name);
+    if (installingIndex !== undefined) await (await replaceLog(disk, installingIndex, limits)).close();
   }
 }
 
-/** Deletes snapshots that were not completely written, received or installed. */
+/** Deletes the snapshot files that were still being written or received, or whose installation had not started. */
 export async function deleteUnfinishedSnapshots(disk: Disk): Promise<void> {
   for (const name of await disk.list(SNAPSHOT_DIRECTORY))
     if (UNFINISHED_SUFFIX.test(name)) await disk.unlink(`${SNAPSHOT_DIRECTORY}/${name}`);
@@ -51,8 +51,8 @@ export async function deleteUnfinishedSnapshots(disk: Disk): Promise<void> {
 async function replaceLog(disk: Disk, index: LogIndex, limits: SegmentLimits): Promise<OpenSegment> {
   for (const name of await disk.list(LOG_DIRECTORY))
     if (parseSegmentName(name) !== undefined) await disk.unlink(`${LOG_DIRECTORY}/${name}`);
-  const open = await OpenSegment.create(disk, logIndex(index + 1), limits);
+  const openSegment = await OpenSegment.create(disk, logIndex(index + 1), limits);
   await disk.rename(getInstallingSnapshotPath(index), getSnapshotPath(index));
   await disk.fsyncDir(SNAPSHOT_DIRECTORY);
-  return open;
+  return openSegment;
 }

@@ -2,10 +2,15 @@
 
 import { type LogIndex, logIndex } from '../model/brands.ts';
 
+/** The identity of the node and its cluster. */
 export const NODE_FILE = 'node.json';
+/** The hard state: current term and vote. */
 export const STATE_FILE = 'state';
+/** The commit hint: a lower bound on the commit index. */
 export const COMMIT_FILE = 'commit';
+/** The last known progress of each peer. */
 export const PEERS_FILE = 'peers';
+/** Records that this node was found running on an older copy of its data. */
 export const OUTDATED_FILE = 'outdated';
 export const LOCK_FILE = 'lock';
 export const LOG_DIRECTORY = 'log';

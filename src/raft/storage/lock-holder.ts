@@ -68,6 +68,7 @@ export async function checkHolderLiveness(
   { directory, inode, processes }: { directory: string; inode: DirectoryInode; processes: ProcessTable },
 ): Promise<Liveness> {
   if (holder.bootId !== processes.self().bootId || holder.dev !== inode.dev) return 'unknown';
+  // The lock file was copied from another directory, so nobody holds this one.
   if (holder.ino !== inode.ino) return 'dead';
   return isRunning(holder, processes) ? 'alive' : await probeSocket(directory, holder.token);
 }
@@ -77,13 +78,13 @@ export function isRunning(
   { pid, startTime, bootId }: ProcessIdentity,
   processes: Pick<ProcessTable, 'find'>,
 ): boolean {
-  const found = processes.find(pid);
-  return found !== undefined && found.startTime === startTime && found.bootId === bootId;
+  const current = processes.find(pid);
+  return current !== undefined && current.startTime === startTime && current.bootId === bootId;
 }
 
 /**
- * Waits for a heartbeat on the lock file with this content. Returns false if none comes within `LOCK_SILENCE_MS`, or
- * if the file is changed or deleted.
+ * Waits for the holder to touch the lock file, which must still contain `content`. Returns false if that does not
+ * happen within `DATA_LOCK_STALE_MS`, or if the file is changed or deleted.
  */
 export async function waitForHeartbeat(path: string, content: Buffer): Promise<boolean> {
   const deadlineMs = performance.now() + DATA_LOCK_STALE_MS;

@@ -23,10 +23,11 @@ import {
 
 const ATTEMPTS_MAX = 20;
 const TOKEN_BYTES = 8;
-const CLAIM_DIGITS = 16;
+const CLAIM_DIGEST_LENGTH = 16;
 
 /** What the holder of a data directory records besides its process identity. */
 export interface LockDetails {
+  /** The id of the node. */
   readonly id: string;
   /** The node's base URL, once it is listening. */
   readonly url?: string;
@@ -39,8 +40,8 @@ export interface LockContent extends LockDetails, LockHolder {}
 
 /**
  * Locks an existing data directory for this process. A lock is valid only while its holder is alive
- * (`checkHolderLiveness`). Otherwise it is stale and is taken over, after a wait of `LOCK_SILENCE_MS` if it is from
- * another host or from before a reboot. Errors: `already-running` (73); `not-permitted`, `disk-full`, `disk-failed`.
+ * (`checkHolderLiveness`). Otherwise it is stale and is taken over, after a wait of `DATA_LOCK_STALE_MS` if it is from
+ * another host or from before a reboot. Errors: `already-running`, `not-permitted`, `disk-full`, `disk-failed`.
  *
  * If two processes find the same stale lock, only one may take it over. So a stale lock is never deleted by name,
  * because that name may already be the new lock of the other process. Instead, a process creates a claim file that is
@@ -108,10 +109,10 @@ export class HeldLock {
   readonly lost: Promise<RaftError>;
   readonly #path: string;
   readonly #stopListening: () => Promise<void>;
-  readonly #heartbeat: NodeJS.Timeout;
+  readonly #heartbeatTimer: NodeJS.Timeout;
   #content: LockContent;
   /** When the lock was last verified. Uses the wall clock, which keeps running while the host is suspended. */
-  #verifiedMs = Date.now();
+  #verifiedAtMs = Date.now();
   #isLost = false;
   #resolveLost: (reason: RaftError) => void = () => {};
 
@@ -122,16 +123,16 @@ export class HeldLock {
     this.lost = new Promise((resolve) => {
       this.#resolveLost = resolve;
     });
-    this.#heartbeat = setInterval(() => void this.#sendHeartbeat(), DATA_LOCK_HEARTBEAT_MS).unref();
+    this.#heartbeatTimer = setInterval(() => void this.#sendHeartbeat(), DATA_LOCK_HEARTBEAT_MS).unref();
   }
 
   get content(): LockContent {
     return this.#content;
   }
 
-  /** Whether the lock was verified within the last `LOCK_TRUST_MS`, and has not been lost since. */
+  /** Whether the lock was verified within the last `DATA_LOCK_RECHECK_MS`, and has not been lost since. */
   get isTrusted(): boolean {
-    return !this.#isLost && Math.abs(Date.now() - this.#verifiedMs) < DATA_LOCK_RECHECK_MS;
+    return !this.#isLost && Math.abs(Date.now() - this.#verifiedAtMs) < DATA_LOCK_RECHECK_MS;
   }
 
   /** Whether this process still holds the lock. Reads the lock file unless `isTrusted` is true. */
@@ -151,11 +152,11 @@ export class HeldLock {
   async update(details: Partial<LockDetails>): Promise<void> {
     await this.require();
     this.#content = { ...this.#content, ...details };
-    const temporary = `${this.#path}.${this.#content.token}`;
+    const temporaryPath = `${this.#path}.${this.#content.token}`;
     try {
-      await createFileForOwner(temporary);
-      await writeFile(temporary, serializeLock(this.#content));
-      await rename(temporary, this.#path);
+      await createFileForOwner(temporaryPath);
+      await writeFile(temporaryPath, serializeLock(this.#content));
+      await rename(temporaryPath, this.#path);
     } catch (error) {
       throw createDiskError('write', this.#path, error);
     }
@@ -163,7 +164,7 @@ export class HeldLock {
 
   /** Releases the lock. If another process has taken it in the meantime, its lock file is left alone. */
   async release(): Promise<void> {
-    clearInterval(this.#heartbeat);
+    clearInterval(this.#heartbeatTimer);
     if (await this.#hasOwnToken()) await tryUnlink(this.#path);
     await this.#stopListening();
   }
@@ -177,7 +178,7 @@ export class HeldLock {
         return false;
       }
       await touch(this.#path);
-      this.#verifiedMs = Date.now();
+      this.#verifiedAtMs = Date.now();
     } catch {
       // A temporary I/O error does not mean that the lock is lost.
     }
@@ -199,36 +200,37 @@ async function tryAcquire(attempt: LockAttempt, content: LockContent): Promise<H
   const { directory } = attempt;
   const stopListening = await listenAsHolder(directory, content.token);
   // The lock is created by a link or rename of this file, so that no process ever sees it half written.
-  const ownPath = join(directory, `${LOCK_FILE}.${content.token}`);
-  let isTaken = false;
+  const newLockPath = join(directory, `${LOCK_FILE}.${content.token}`);
+  let isAcquired = false;
   try {
-    await createFileForOwner(ownPath);
-    await writeFile(ownPath, serializeLock(content));
-    isTaken =
-      (await tryLink(ownPath, join(directory, LOCK_FILE))) || (await takeOverStaleLock(attempt, ownPath));
+    await createFileForOwner(newLockPath);
+    await writeFile(newLockPath, serializeLock(content));
+    isAcquired =
+      (await tryLink(newLockPath, join(directory, LOCK_FILE))) ||
+      (await takeOverStaleLock(attempt, newLockPath));
   } finally {
-    await tryUnlink(ownPath);
-    if (!isTaken) await stopListening();
+    await tryUnlink(newLockPath);
+    if (!isAcquired) await stopListening();
   }
-  if (!isTaken) return undefined;
+  if (!isAcquired) return undefined;
   await removeStaleFiles(directory, content.token);
   return new HeldLock(directory, content, stopListening);
 }
 
 /**
- * Replaces a stale lock with the file at `ownPath`. Returns false if another process changed the lock in the
+ * Replaces a stale lock with the file at `newLockPath`. Returns false if another process changed the lock in the
  * meantime; the caller then retries.
  */
-async function takeOverStaleLock(attempt: LockAttempt, ownPath: string): Promise<boolean> {
-  const lock = join(attempt.directory, LOCK_FILE);
-  const staleLock = await readIfExists(lock);
+async function takeOverStaleLock(attempt: LockAttempt, newLockPath: string): Promise<boolean> {
+  const lockPath = join(attempt.directory, LOCK_FILE);
+  const staleLock = await readIfExists(lockPath);
   if (staleLock === undefined) return false;
-  await throwIfHolderAlive(lock, staleLock, attempt);
-  if (!(await claimStaleLock(staleLock, attempt, ownPath))) return false;
+  await throwIfHolderAlive(lockPath, staleLock, attempt);
+  if (!(await claimStaleLock(staleLock, attempt, newLockPath))) return false;
   // If the claim came too late, another process has already taken over and cleaned up, so the lock is different or
   // missing.
-  if ((await readIfExists(lock))?.equals(staleLock) !== true) return false;
-  await rename(ownPath, lock);
+  if ((await readIfExists(lockPath))?.equals(staleLock) !== true) return false;
+  await rename(newLockPath, lockPath);
   return true;
 }
 
@@ -236,14 +238,18 @@ async function takeOverStaleLock(attempt: LockAttempt, ownPath: string): Promise
  * Creates the exclusive claim on a stale lock. Returns false if another process has already completed the takeover. A
  * claim whose process has died is stale too, and is claimed in the same way.
  */
-async function claimStaleLock(staleLock: Buffer, attempt: LockAttempt, ownPath: string): Promise<boolean> {
-  const digest = createHash('sha256').update(staleLock).digest('hex').slice(0, CLAIM_DIGITS);
-  const claim = join(attempt.directory, `${LOCK_FILE}.after-${digest}`);
-  if (await tryLink(ownPath, claim)) return true;
-  const otherClaim = await readIfExists(claim);
+async function claimStaleLock(
+  staleLock: Buffer,
+  attempt: LockAttempt,
+  newLockPath: string,
+): Promise<boolean> {
+  const digest = createHash('sha256').update(staleLock).digest('hex').slice(0, CLAIM_DIGEST_LENGTH);
+  const claimPath = join(attempt.directory, `${LOCK_FILE}.after-${digest}`);
+  if (await tryLink(newLockPath, claimPath)) return true;
+  const otherClaim = await readIfExists(claimPath);
   if (otherClaim === undefined) return false;
-  await throwIfHolderAlive(claim, otherClaim, attempt);
-  return await claimStaleLock(otherClaim, attempt, ownPath);
+  await throwIfHolderAlive(claimPath, otherClaim, attempt);
+  return await claimStaleLock(otherClaim, attempt, newLockPath);
 }
 
 /**
@@ -299,8 +305,8 @@ function serializeLock(content: LockContent): string {
 }
 
 /**
- * Updates the modification time of a lock file by rewriting its first byte. Some file systems allow only the owner to
- * set the time itself. Every lock starts with this byte, so this does not damage another process's lock.
+ * Updates the modification time of a lock file by rewriting its first byte, because some file systems allow only the
+ * owner to set the time directly. Every lock file starts with `{`, so this cannot damage another process's lock.
  */
 async function touch(path: string): Promise<void> {
   const file = await open(path, 'r+');
@@ -318,9 +324,9 @@ function parseLock(bytes: Buffer | undefined): LockContent | undefined {
 }
 
 function isLockContent(value: unknown): value is LockContent {
-  const { pid, ...texts }: Record<string, unknown> = { ...Object(value) };
-  const required = ['startTime', 'bootId', 'dev', 'ino', 'id', 'token'];
-  return Number.isSafeInteger(pid) && required.every((name) => typeof texts[name] === 'string');
+  const { pid, ...stringFields }: Record<string, unknown> = { ...Object(value) };
+  const requiredKeys = ['startTime', 'bootId', 'dev', 'ino', 'id', 'token'];
+  return Number.isSafeInteger(pid) && requiredKeys.every((name) => typeof stringFields[name] === 'string');
 }
 
 /**

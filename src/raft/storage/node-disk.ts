@@ -15,8 +15,8 @@ import { assertSameDirectory, splitDiskPath } from './disk-path.ts';
 export class NodeDisk implements Disk {
   readonly #root: string;
   /**
-   * Whether this process runs as root in another user's directory. That user must be able to read the new files
-   * later.
+   * Whether this process runs as root in another user's directory. If so, new files are given to that user, who must
+   * be able to read them later.
    */
   readonly #hasOtherOwner: boolean;
 
@@ -27,37 +27,37 @@ export class NodeDisk implements Disk {
 
   /** Opens the directory `root`, and creates it durably if it is missing. Errors: `disk-full`, `disk-failed`. */
   static async create(root: string): Promise<NodeDisk> {
-    const absolute = resolve(root);
-    const firstCreated = await createDirectories(absolute);
-    if (firstCreated !== undefined) await syncParents(absolute, firstCreated);
-    return new NodeDisk(absolute, await needsOwnerChange(absolute));
+    const absolutePath = resolve(root);
+    const firstCreated = await createDirectories(absolutePath);
+    if (firstCreated !== undefined) await syncParents(absolutePath, firstCreated);
+    return new NodeDisk(absolutePath, await needsOwnerChange(absolutePath));
   }
 
   async open(path: string, options: { readonly create: boolean }): Promise<DiskFile | undefined> {
-    const absolute = this.#resolvePath(path);
+    const absolutePath = this.#resolvePath(path);
     const flags = fs.constants.O_RDWR | (options.create ? fs.constants.O_CREAT : 0);
-    if (options.create && this.#hasOtherOwner) await createFileForOwner(absolute);
+    if (options.create && this.#hasOtherOwner) await createFileForOwner(absolutePath);
     const open = (): Promise<number> =>
-      callFs<number>('open', absolute, (done) => fs.open(absolute, flags, 0o644, done));
+      callFs<number>('open', absolutePath, (done) => fs.open(absolutePath, flags, 0o644, done));
     const fd = options.create ? await open() : await ignoreMissing(open);
-    return fd === undefined ? undefined : new NodeDiskFile(fd, absolute);
+    return fd === undefined ? undefined : new NodeDiskFile(fd, absolutePath);
   }
 
   async rename(from: string, to: string): Promise<void> {
     assertSameDirectory(from, to);
-    const absolute = this.#resolvePath(from);
-    await callFsVoid('rename', absolute, (done) => fs.rename(absolute, this.#resolvePath(to), done));
+    const absolutePath = this.#resolvePath(from);
+    await callFsVoid('rename', absolutePath, (done) => fs.rename(absolutePath, this.#resolvePath(to), done));
   }
 
   async unlink(path: string): Promise<void> {
-    const absolute = this.#resolvePath(path);
-    await callFsVoid('remove', absolute, (done) => fs.unlink(absolute, done));
+    const absolutePath = this.#resolvePath(path);
+    await callFsVoid('remove', absolutePath, (done) => fs.unlink(absolutePath, done));
   }
 
   async list(directory: string): Promise<readonly string[]> {
-    const absolute = this.#resolvePath(directory);
+    const absolutePath = this.#resolvePath(directory);
     const names = await ignoreMissing(() =>
-      callFs<string[]>('list', absolute, (done) => fs.readdir(absolute, done)),
+      callFs<string[]>('list', absolutePath, (done) => fs.readdir(absolutePath, done)),
     );
     return (names ?? []).sort();
   }
@@ -103,15 +103,15 @@ class NodeDiskFile implements DiskFile {
 
   async pread(position: number, length: number): Promise<Uint8Array> {
     const buffer = new Uint8Array(length);
-    let filled = 0;
-    while (filled < length) {
+    let bytesRead = 0;
+    while (bytesRead < length) {
       const count = await this.#callFs<number>('read', (done) =>
-        fs.read(this.#fd, buffer, filled, length - filled, position + filled, done),
+        fs.read(this.#fd, buffer, bytesRead, length - bytesRead, position + bytesRead, done),
       );
       if (count === 0) break;
-      filled += count;
+      bytesRead += count;
     }
-    return filled === length ? buffer : buffer.subarray(0, filled);
+    return bytesRead === length ? buffer : buffer.subarray(0, bytesRead);
   }
 
   async pwrite(position: number, bytes: Uint8Array): Promise<void> {
@@ -129,14 +129,14 @@ class NodeDiskFile implements DiskFile {
   }
 
   async #write(fd: number, position: number, bytes: Uint8Array): Promise<void> {
-    let written = 0;
-    while (written < bytes.length) {
+    let bytesWritten = 0;
+    while (bytesWritten < bytes.length) {
       // The kernel may write only part of the data, so continue with the rest. No progress at all is a failure.
       const count = await this.#callFs<number>('write', (done) =>
-        fs.write(fd, bytes, written, bytes.length - written, position + written, done),
+        fs.write(fd, bytes, bytesWritten, bytes.length - bytesWritten, position + bytesWritten, done),
       );
       if (count === 0) throw createDiskError('write', this.#path, new Error('The system wrote no data.'));
-      written += count;
+      bytesWritten += count;
     }
   }
 
@@ -154,9 +154,9 @@ class NodeDiskFile implements DiskFile {
     return await this.#trackOperation(async () => {
       const statPath = (): Promise<fs.Stats> =>
         callFs<fs.Stats>('find', this.#path, (done) => fs.stat(this.#path, done));
-      const atPath = await ignoreMissing(statPath);
-      const opened = await callFs<fs.Stats>('find', this.#path, (done) => fs.fstat(this.#fd, done));
-      return atPath !== undefined && atPath.ino === opened.ino && atPath.dev === opened.dev;
+      const pathStats = await ignoreMissing(statPath);
+      const fdStats = await callFs<fs.Stats>('find', this.#path, (done) => fs.fstat(this.#fd, done));
+      return pathStats !== undefined && pathStats.ino === fdStats.ino && pathStats.dev === fdStats.dev;
     });
   }
 
@@ -192,7 +192,7 @@ class NodeDiskFile implements DiskFile {
 
 type Callback<T> = (error: NodeJS.ErrnoException | null, value: T) => void;
 
-/** Calls a `node:fs` function that has a result, and converts its error to a `RaftError`. */
+/** Calls a `node:fs` function that has a result, and converts its error to a `RaftError`: "Cannot `verb` `path`". */
 function callFs<T>(verb: string, path: string, start: (done: Callback<T>) => void): Promise<T> {
   return new Promise<T>((done, fail) => {
     start((error, value) => {
@@ -218,27 +218,29 @@ async function ignoreMissing<T>(action: () => Promise<T>): Promise<T | undefined
 }
 
 /** Creates a directory and its missing parents. Returns the first directory created, if any. */
-async function createDirectories(absolute: string): Promise<string | undefined> {
+async function createDirectories(absolutePath: string): Promise<string | undefined> {
   try {
-    return await makeDirectories(absolute);
+    return await makeDirectories(absolutePath);
   } catch (error) {
-    throw createDiskError('create the directory', absolute, error);
+    throw createDiskError('create the directory', absolutePath, error);
   }
 }
 
-/** Syncs the parent of each new directory, from `absolute` up to `firstCreated`. */
-async function syncParents(absolute: string, firstCreated: string): Promise<void> {
-  for (let made = absolute; ; made = dirname(made)) {
-    await syncDirectory(dirname(made));
-    if (made === resolve(firstCreated)) return;
+/** Syncs the parent of each new directory, from `absolutePath` up to `firstCreated`. */
+async function syncParents(absolutePath: string, firstCreated: string): Promise<void> {
+  for (let directory = absolutePath; ; directory = dirname(directory)) {
+    await syncDirectory(dirname(directory));
+    if (directory === resolve(firstCreated)) return;
   }
 }
 
-async function syncDirectory(absolute: string): Promise<void> {
-  const fd = await callFs<number>('open the directory', absolute, (done) => fs.open(absolute, 'r', done));
+async function syncDirectory(absolutePath: string): Promise<void> {
+  const fd = await callFs<number>('open the directory', absolutePath, (done) =>
+    fs.open(absolutePath, 'r', done),
+  );
   try {
-    await callFsVoid('sync the directory', absolute, (done) => fs.fsync(fd, done));
+    await callFsVoid('sync the directory', absolutePath, (done) => fs.fsync(fd, done));
   } finally {
-    await callFsVoid('close the directory', absolute, (done) => fs.close(fd, done));
+    await callFsVoid('close the directory', absolutePath, (done) => fs.close(fd, done));
   }
 }

@@ -6,9 +6,10 @@ import type { Disk, DiskFile } from './disk.ts';
 import { LOG_DIRECTORY } from './layout.ts';
 import { Segment } from './segment.ts';
 
-/** The maximum size of a segment, and the step in which it is preallocated with zeros, in bytes. */
+/** The size limits of a segment: one file of the log, which holds one checksummed frame per entry. */
 export interface SegmentLimits {
   readonly segmentBytesMax: number;
+  /** The step in which the file is preallocated with zeros. */
   readonly segmentFillBytes: number;
 }
 
@@ -36,7 +37,7 @@ export class OpenSegment {
     return created;
   }
 
-  /** Opens a segment that has been scanned. */
+  /** Opens the file of a segment whose entries are already recorded in `segment`. */
   static async open(disk: Disk, segment: Segment, limits: SegmentLimits): Promise<OpenSegment> {
     const file = requirePresent(await disk.open(segment.path, { create: true }), segment.path);
     return new OpenSegment(segment, file, await file.size(), limits);
@@ -49,13 +50,14 @@ export class OpenSegment {
 
   /** Counts the `entries`, from position `start` on, that fit into both one write of `bytesMax` and this segment. */
   countFittingEntries(entries: readonly Entry[], start: number, bytesMax: number): number {
-    const freeBytes = this.#limits.segmentBytesMax - this.segment.endBytes;
+    const freeBytes = this.#limits.segmentBytesMax - this.segment.endOffset;
     let bytes = 0;
     let position = start;
     for (let entry = entries[position]; entry !== undefined; entry = entries[++position]) {
       bytes += getFrameBytes(entry);
+      // One entry always fits into a write, and into an empty segment, however large it is.
       const isFirst = position === start;
-      if (bytes > freeBytes && !(isFirst && this.segment.endBytes === 0)) break;
+      if (bytes > freeBytes && !(isFirst && this.segment.endOffset === 0)) break;
       if (bytes > bytesMax && !isFirst) break;
     }
     return position - start;
@@ -64,8 +66,8 @@ export class OpenSegment {
   /** Appends entries durably, with one write and one sync. The same write preallocates more space if needed. */
   async append(entries: readonly Entry[]): Promise<void> {
     const bytes = this.#addPreallocation(encodeFramesCached(entries));
-    await this.#file.pwriteDurably(this.segment.endBytes, bytes);
-    this.#fileBytes = Math.max(this.#fileBytes, this.segment.endBytes + bytes.length);
+    await this.#file.pwriteDurably(this.segment.endOffset, bytes);
+    this.#fileBytes = Math.max(this.#fileBytes, this.segment.endOffset + bytes.length);
     for (const entry of entries) this.segment.append(getFrameBytes(entry));
   }
 
@@ -80,8 +82,8 @@ export class OpenSegment {
    */
   async truncateFrom(index: LogIndex, bytesMax: number): Promise<void> {
     while (this.segment.lastIndex >= index) {
-      const stepIndex = this.segment.findTailStart(bytesMax);
-      this.segment.truncateFrom(stepIndex > index ? stepIndex : index);
+      const tailStartIndex = this.segment.findTailStart(bytesMax);
+      this.segment.truncateFrom(tailStartIndex > index ? tailStartIndex : index);
       await this.trimDurably();
     }
   }
@@ -98,8 +100,8 @@ export class OpenSegment {
    * This also makes durable what a killed process wrote without a sync.
    */
   async rewriteTail(bytesMax: number): Promise<void> {
-    const length = Math.min(bytesMax, this.segment.endBytes);
-    const position = this.segment.endBytes - length;
+    const length = Math.min(bytesMax, this.segment.endOffset);
+    const position = this.segment.endOffset - length;
     await this.#file.pwrite(position, await this.#file.pread(position, length));
     await this.#file.fdatasync();
   }
@@ -126,18 +128,21 @@ export class OpenSegment {
   }
 
   async #trim(): Promise<void> {
-    await this.#file.truncate(this.segment.endBytes);
-    this.#fileBytes = this.segment.endBytes;
+    await this.#file.truncate(this.segment.endOffset);
+    this.#fileBytes = this.segment.endOffset;
   }
 
   /** Adds zeros up to the next preallocation step if the frames exceed the preallocated space. */
   #addPreallocation(frames: Uint8Array): Uint8Array {
-    const endBytes = this.segment.endBytes + frames.length;
-    if (endBytes <= this.#fileBytes) return frames;
+    const newEndOffset = this.segment.endOffset + frames.length;
+    if (newEndOffset <= this.#fileBytes) return frames;
     const { segmentBytesMax, segmentFillBytes } = this.#limits;
-    const filledBytes = Math.min(segmentBytesMax, Math.ceil(endBytes / segmentFillBytes) * segmentFillBytes);
-    if (filledBytes <= endBytes) return frames;
-    const padded = new Uint8Array(filledBytes - this.segment.endBytes);
+    const preallocatedBytes = Math.min(
+      segmentBytesMax,
+      Math.ceil(newEndOffset / segmentFillBytes) * segmentFillBytes,
+    );
+    if (preallocatedBytes <= newEndOffset) return frames;
+    const padded = new Uint8Array(preallocatedBytes - this.segment.endOffset);
     padded.set(frames);
     return padded;
   }

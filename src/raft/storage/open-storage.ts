@@ -20,7 +20,7 @@ import { SnapshotFiles } from './snapshots.ts';
 export interface StorageOptions extends DirectoryOptions {
   /** Overrides the limits of `lib/limits.ts` in tests and simulations. */
   readonly limits?: Partial<LogLimits>;
-  /** The highest supported cluster level; `LEVEL_MAX` by default. */
+  /** The highest cluster feature level that this node supports; `LEVEL_MAX` by default. */
   readonly levelMax?: number;
   /** The lock on the data directory, which the store releases when it is closed. Simulated disks need none. */
   readonly lock?: HeldLock | undefined;
@@ -37,17 +37,18 @@ export interface OpenedStorage extends Omit<OpenedStore, 'self' | 'members'> {
 const SEGMENTS_ON_DISK_MIN = 16;
 
 /**
- * Opens the data directory on `disk`, and initializes it if it is empty. Everything in `recovered` is durable.
+ * Opens the data directory on `disk`, and initializes it if it is empty. Everything in the result's `recovered` state
+ * is durable.
  *
  * Errors: `configuration` if the directory belongs to another node or cluster, or was created with other peers;
- * `damaged` if continuing could lose or invent entries or votes; `unsupported` if another version wrote it; `disk-full`,
- * `disk-failed`.
+ * `damaged` if continuing could lose or invent entries or votes; `unsupported` if another version wrote it;
+ * `disk-full`, `disk-failed`.
  */
 export async function openStorage(disk: Disk, options: StorageOptions): Promise<OpenedStorage> {
   const { levelMax = LEVEL_MAX, lock } = options;
   const identity = await loadOrCreateIdentity(disk, options);
   const limits = { ...computeDefaultLimits(await disk.freeBytes()), ...options.limits };
-  const hint = await CommitHint.open(disk);
+  const commitHint = await CommitHint.open(disk);
   const peerMemory = await DiskPeerMemory.open(disk);
   const snapshots = new SnapshotFiles(disk, lock);
   const requireSupportedLevel = (info: SnapshotInfo | undefined) => {
@@ -59,23 +60,24 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
   const warnings = peerMemory.warning === undefined ? [] : [peerMemory.warning];
   const snapshot = await snapshots.newest(warnings);
   requireSupportedLevel(snapshot?.info);
-  const committed = logIndex(Math.max(hint.index, snapshot?.info.index ?? 0));
-  const { log, configurations, ...found } = await recoverLog(disk, {
+  const commitIndex = logIndex(Math.max(commitHint.index, snapshot?.info.index ?? 0));
+  const { log, configurations, ...recoveredLog } = await recoverLog(disk, {
     directory: options.directory,
-    hint,
-    committed,
+    commitHint,
+    commitIndex,
     snapshot: snapshot?.info,
     limits,
     levelMax,
     warnings,
   });
-  const converted = await convertIdentity(disk, identity, options.directory);
-  if (converted !== undefined) warnings.push(converted);
+  const conversionNotice = await convertIdentity(disk, identity, options.directory);
+  if (conversionNotice !== undefined) warnings.push(conversionNotice);
   const outdatedMark = new OutdatedMark(disk, identity, peerMemory);
   const outdatedBy = await outdatedMark.read();
-  // Save the mark in both places again: an earlier release wrote it only to `peers`, and `peers` may have been lost.
+  // The mark says that this node runs on an older copy of its data. Save it again in both the `outdated` and `peers`
+  // files: an earlier release wrote it only to `peers`, and `peers` may have been lost.
   if (outdatedBy !== undefined) await outdatedMark.save(outdatedBy);
-  const state = { ...found.state, ...(outdatedBy === undefined ? {} : { outdatedBy }) };
+  const state = { ...recoveredLog.state, ...(outdatedBy === undefined ? {} : { outdatedBy }) };
   const { startCount, ...hardState } = state;
   const recovered: RecoveredState = {
     hardState,
@@ -83,16 +85,17 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
     lastIndex: log.lastIndex,
     termRuns: log.listTermRuns(),
     configurations,
-    commitHint: committed,
+    commitHint: commitIndex,
     snapshot,
     warnings,
   };
-  const store = new DurableStore({ disk, log, hint, peerMemory, outdatedMark, snapshots, lock }, state);
+  const store = new DurableStore({ disk, log, commitHint, peerMemory, outdatedMark, snapshots, lock }, state);
   const freeBytes = () => disk.freeBytes();
   return { store, recovered, identity, peerMemory, snapshots, freeBytes, lost: lock?.lost };
 }
 
 function computeDefaultLimits(freeBytes: number): LogLimits {
+  // Shrink segments on a small disk, but not below 1/32 of the usual size.
   const scale = Math.min(1, Math.max(freeBytes / SEGMENTS_ON_DISK_MIN / SEGMENT_BYTES_MAX, 1 / 32));
   return {
     segmentBytesMax: Math.round(scale * SEGMENT_BYTES_MAX),

@@ -7,9 +7,11 @@ import { OUTDATED_FILE } from './layout.ts';
 import { readSmallFile, replaceFile } from './small-file.ts';
 
 /**
- * The `outdated` file, which stores `HardState.outdatedBy` because the fixed format of the `state` file has no room
- * for it. It must be as durable as a vote: peers may be unable to detect the data loss again after a restart, because
- * each start raises the old copy's start count.
+ * The `outdated` file, which records that a peer found this node running on an older copy of its data
+ * (`HardState.outdatedBy`). The fixed format of the `state` file has no room for it.
+ *
+ * The mark must be as durable as a vote. Peers detect an old copy partly by its low start count, and each start
+ * raises that count, so they may not detect it again after a restart.
  */
 export class OutdatedMark {
   readonly #disk: Disk;
@@ -22,17 +24,19 @@ export class OutdatedMark {
     this.#peerMemory = peerMemory;
   }
 
+  /** Returns the id of the peer that reported the data loss (this node's id if unknown); undefined without a mark. */
   async read(): Promise<NodeId | undefined> {
-    const file = await readSmallFile(this.#disk, OUTDATED_FILE, SMALL_BODY_BYTES_MAX);
-    return findOutdatedReporter(this.#self, file, this.#peerMemory.recall(this.#self.id));
+    const fileBytes = await readSmallFile(this.#disk, OUTDATED_FILE, SMALL_BODY_BYTES_MAX);
+    return findOutdatedReporter(this.#self, fileBytes, this.#peerMemory.recall(this.#self.id));
   }
 
-  async save(by: NodeId): Promise<void> {
+  async save(reporterId: NodeId): Promise<void> {
     const { id, incarnation } = this.#self;
-    // Versions 0.1.0 and 0.2.0 look only for this record in `peers`, so write it too in case of a downgrade.
-    const ownRecord = { incarnation, startCount: 0, run: '', term: TERM_ZERO, commitIndex: INDEX_ZERO };
-    this.#peerMemory.remember(id, ownRecord);
+    // Versions 0.1.0 and 0.2.0 store the mark as a record about the node itself in the `peers` file. Write that too,
+    // in case of a downgrade. `incarnation`, the id of the data directory, is the only field that matters.
+    const selfRecord = { incarnation, startCount: 0, run: '', term: TERM_ZERO, commitIndex: INDEX_ZERO };
+    this.#peerMemory.remember(id, selfRecord);
     this.#peerMemory.save();
-    await replaceFile(this.#disk, OUTDATED_FILE, encodeOutdatedMark(incarnation, by));
+    await replaceFile(this.#disk, OUTDATED_FILE, encodeOutdatedMark(incarnation, reporterId));
   }
 }

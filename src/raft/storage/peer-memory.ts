@@ -17,16 +17,16 @@ const FORMER_MEMBERS_MAX = 32;
  */
 export class DiskPeerMemory implements PeerMemory {
   readonly #disk: Disk;
-  readonly #known: Map<NodeId, RememberedPeer>;
-  #saving: Promise<void> | undefined;
+  readonly #records: Map<NodeId, RememberedPeer>;
+  #pendingSave: Promise<void> | undefined;
   #isDirty = false;
   #isClosed = false;
   /** The latest problem with reading or writing the file, as a message for the operator. */
   warning: string | undefined;
 
-  private constructor(disk: Disk, known: ReadonlyMap<NodeId, RememberedPeer>) {
+  private constructor(disk: Disk, stored: ReadonlyMap<NodeId, RememberedPeer>) {
     this.#disk = disk;
-    this.#known = new Map(known);
+    this.#records = new Map(stored);
   }
 
   static async open(disk: Disk): Promise<DiskPeerMemory> {
@@ -39,46 +39,49 @@ export class DiskPeerMemory implements PeerMemory {
   }
 
   recall(peer: NodeId): RememberedPeer | undefined {
-    return this.#known.get(peer);
+    return this.#records.get(peer);
   }
 
+  /** Updates a peer's record in memory. `incarnation` identifies its data directory, and `run` its process. */
   remember(peer: NodeId, { incarnation, startCount, run, term, commitIndex }: RememberedPeer): void {
-    const known = this.#known.get(peer);
-    const isKnown = known?.run === run && known.term === term && known.commitIndex === commitIndex;
-    if (isKnown || (known === undefined && this.#known.size >= MEMBERS_MAX + FORMER_MEMBERS_MAX)) return;
-    this.#known.set(peer, { incarnation, startCount, run, term, commitIndex });
+    const stored = this.#records.get(peer);
+    const isUnchanged = stored?.run === run && stored.term === term && stored.commitIndex === commitIndex;
+    if (isUnchanged || (stored === undefined && this.#records.size >= MEMBERS_MAX + FORMER_MEMBERS_MAX))
+      return;
+    this.#records.set(peer, { incarnation, startCount, run, term, commitIndex });
     this.#isDirty = true;
   }
 
-  retain(peers: ReadonlySet<NodeId>): void {
-    const former = [...this.#known].filter(([peer]) => !peers.has(peer));
-    former.sort(([, a], [, b]) => b.commitIndex - a.commitIndex);
-    for (const [peer] of former.slice(FORMER_MEMBERS_MAX)) this.#isDirty = this.#known.delete(peer);
+  /** Forgets former members, except for the `FORMER_MEMBERS_MAX` with the highest commit indexes. */
+  retain(memberIds: ReadonlySet<NodeId>): void {
+    const formerMembers = [...this.#records].filter(([peer]) => !memberIds.has(peer));
+    formerMembers.sort(([, a], [, b]) => b.commitIndex - a.commitIndex);
+    for (const [peer] of formerMembers.slice(FORMER_MEMBERS_MAX)) this.#isDirty = this.#records.delete(peer);
     this.save();
   }
 
   save(): void {
-    if (this.#isDirty && !this.#isClosed) this.#saving ??= this.#saveUntilClean();
+    if (this.#isDirty && !this.#isClosed) this.#pendingSave ??= this.#saveUntilClean();
   }
 
   /** Resolves when everything has been saved, or saving has failed. */
   async close(): Promise<void> {
     this.save();
     this.#isClosed = true;
-    await this.#saving;
+    await this.#pendingSave;
   }
 
   async #saveUntilClean(): Promise<void> {
     try {
       while (this.#isDirty) {
         this.#isDirty = false;
-        await replaceFile(this.#disk, PEERS_FILE, encodePeers(this.#known));
+        await replaceFile(this.#disk, PEERS_FILE, encodePeers(this.#records));
       }
     } catch (error) {
       this.#isDirty = true;
       this.warning = `Could not write the file ${PEERS_FILE}: ${toRaftError(error).message}`;
     } finally {
-      this.#saving = undefined;
+      this.#pendingSave = undefined;
     }
   }
 }

@@ -1,3 +1,6 @@
+// Crash recovery at startup. A "frame" is one checksummed entry in a log file; a "torn tail" is an incomplete write
+// at the end of the log.
+
 import { requirePresent } from '../../lib/assert.ts';
 import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
@@ -30,9 +33,9 @@ export async function recoverLog(
   disk: Disk,
   options: {
     readonly directory: string;
-    readonly hint: CommitHint;
+    readonly commitHint: CommitHint;
     /** Entries up to this index are known to be committed. */
-    readonly committed: LogIndex;
+    readonly commitIndex: LogIndex;
     readonly snapshot: SnapshotInfo | undefined;
     readonly limits: LogLimits;
     readonly levelMax: number;
@@ -40,28 +43,28 @@ export async function recoverLog(
     readonly warnings: string[];
   },
 ): Promise<RecoveredLog> {
-  const { directory, hint, committed, snapshot, limits, levelMax, warnings } = options;
+  const { directory, commitHint, commitIndex, snapshot, limits, levelMax, warnings } = options;
   const { batchBytesMax } = limits;
-  const found = await readStateFile(disk, directory);
+  const storedState = await readStateFile(disk, directory);
   const scanned = await scanSegments(disk, directory, { batchBytesMax, levelMax }, snapshot);
-  requireCommittedEntries(scanned, committed, directory);
-  const state = repairState(found, scanned, warnings);
+  requireCommittedEntries(scanned, commitIndex, directory);
+  const state = repairState(storedState, scanned, warnings);
   await deleteUnfinishedSnapshots(disk);
   await replaceFile(disk, STATE_FILE, encodeState(state));
-  const open = await openLastSegment(disk, scanned, limits);
-  if (scanned.last?.tornTail !== undefined) {
-    const saved = await quarantineTail(disk, open);
+  const openSegment = await openLastSegment(disk, scanned, limits);
+  if (scanned.lastSegmentScan?.tornTail !== undefined) {
+    const savedTail = await quarantineTail(disk, openSegment);
     warnings.push(
-      `${directory}/${open.segment.path} had an incomplete write at offset ${open.segment.endBytes}, probably from a crash: ` +
-        `${saved.bytes} bytes were moved to ${directory}/${saved.path}.`,
+      `${directory}/${openSegment.segment.path} had an incomplete write at offset ${openSegment.segment.endOffset}, probably from a crash: ` +
+        `${savedTail.bytes} bytes were moved to ${directory}/${savedTail.path}.`,
     );
   }
-  await open.rewriteTail(batchBytesMax);
-  await hint.prepare();
+  await openSegment.rewriteTail(batchBytesMax);
+  await commitHint.prepare();
   await disk.fsyncDir(LOG_DIRECTORY);
-  const closed = scanned.segments.slice(0, -1);
+  const closedSegments = scanned.segments.slice(0, -1);
   return {
-    log: new SegmentedLog(disk, { directory, closed, open, terms: scanned.terms }, limits),
+    log: new SegmentedLog(disk, { directory, closedSegments, openSegment, terms: scanned.terms }, limits),
     state,
     configurations: collectConfigurations(scanned, snapshot),
   };
@@ -75,8 +78,8 @@ function collectConfigurations(
   { configurations, firstIndex }: ScannedLog,
   snapshot: SnapshotInfo | undefined,
 ): readonly LoggedConfiguration[] {
-  const isBefore = snapshot !== undefined && snapshot.configuration.index < firstIndex;
-  return isBefore ? [snapshot.configuration, ...configurations] : configurations;
+  const isCompacted = snapshot !== undefined && snapshot.configuration.index < firstIndex;
+  return isCompacted ? [snapshot.configuration, ...configurations] : configurations;
 }
 
 async function openLastSegment(disk: Disk, scanned: ScannedLog, limits: LogLimits): Promise<OpenSegment> {
@@ -105,29 +108,30 @@ async function readStateFile(disk: Disk, directory: string): Promise<StateRecord
 }
 
 /** Throws `damaged` if committed entries are missing: the node would vote with a log that is too short. */
-function requireCommittedEntries(scanned: ScannedLog, committed: LogIndex, directory: string): void {
+function requireCommittedEntries(scanned: ScannedLog, commitIndex: LogIndex, directory: string): void {
   const lastIndex = scanned.segments.at(-1)?.lastIndex ?? INDEX_ZERO;
-  if (lastIndex >= committed) return;
-  const torn = scanned.last?.tornTail;
+  if (lastIndex >= commitIndex) return;
+  const tornTail = scanned.lastSegmentScan?.tornTail;
   const path = scanned.segments.at(-1)?.path ?? LOG_DIRECTORY;
   const description =
-    torn === undefined
+    tornTail === undefined
       ? `The log in ${directory} ends with entry ${lastIndex}`
-      : `${directory}/${path} is torn at offset ${torn.offset} (torn-tail), after entry ${lastIndex}`;
+      : `${directory}/${path} is torn at offset ${tornTail.offset} (torn-tail), after entry ${lastIndex}`;
   throw createDamagedLogError(
     directory,
-    `${description}, but entries up to ${committed} are known to be committed and must not be lost.`,
+    `${description}, but entries up to ${commitIndex} are known to be committed and must not be lost.`,
   );
 }
 
 /**
- * Returns the state that the node starts with. Hard state is durable before the entries of its term, so a log with a
- * later term means that the state file was replaced by an older copy; the node continues in the later term. If a
- * complete frame is truncated, the node may have acknowledged it, so its index is recorded in
- * `HardState.abstainThrough`.
+ * Returns the state that the node starts with.
+ * - A term is saved before its entries. So if the log has a later term, the state file was replaced by an older copy,
+ *   and the node continues in the log's term.
+ * - If the torn tail contains a complete frame, the node may have acknowledged that entry. `abstainThrough` records
+ *   its index, so that the node votes as if it still had the entry.
  */
-function repairState(found: StateRecord, scanned: ScannedLog, warnings: string[]): StateRecord {
-  let state = { ...found, startCount: found.startCount + 1 };
+function repairState(storedState: StateRecord, scanned: ScannedLog, warnings: string[]): StateRecord {
+  let state = { ...storedState, startCount: storedState.startCount + 1 };
   const { lastTerm } = scanned.terms;
   if (lastTerm > state.currentTerm) {
     warnings.push(
@@ -136,8 +140,8 @@ function repairState(found: StateRecord, scanned: ScannedLog, warnings: string[]
     );
     state = { ...state, currentTerm: lastTerm, votedFor: null };
   }
-  const torn = scanned.last?.tornTail;
-  if (torn?.maybeAcknowledged === true) {
+  const tornTail = scanned.lastSegmentScan?.tornTail;
+  if (tornTail?.maybeAcknowledged === true) {
     const lastTruncated = getLastTruncatedIndex(scanned);
     warnings.push(
       `Entry ${lastTruncated} had an invalid checksum and was removed, but may have been acknowledged. The node does not ` +
@@ -151,7 +155,7 @@ function repairState(found: StateRecord, scanned: ScannedLog, warnings: string[]
 /** Returns the highest index in the torn tail or, if that is unknown, the first index after the intact log. */
 function getLastTruncatedIndex(scanned: ScannedLog): LogIndex {
   const firstTruncated = (scanned.segments.at(-1)?.lastIndex ?? INDEX_ZERO) + 1;
-  return logIndex(Math.max(firstTruncated, Number(scanned.last?.tornTail?.lastIndex ?? 0n)));
+  return logIndex(Math.max(firstTruncated, Number(scanned.lastSegmentScan?.tornTail?.lastIndex ?? 0n)));
 }
 
 const COPY_CHUNK_BYTES = 1024 * 1024;
@@ -166,17 +170,17 @@ export interface SavedTail {
  * Moves everything after the last valid frame to a file next to the log, so that nothing is lost. The copy is durable
  * before the log is truncated.
  */
-async function quarantineTail(disk: Disk, open: OpenSegment): Promise<SavedTail> {
-  const saved = await copyTail(disk, open);
-  await open.trimDurably();
-  return saved;
+async function quarantineTail(disk: Disk, openSegment: OpenSegment): Promise<SavedTail> {
+  const savedTail = await copyTail(disk, openSegment);
+  await openSegment.trimDurably();
+  return savedTail;
 }
 
-async function copyTail(disk: Disk, open: OpenSegment): Promise<SavedTail> {
-  const path = await findUnusedTailPath(disk, open.segment.path);
+async function copyTail(disk: Disk, openSegment: OpenSegment): Promise<SavedTail> {
+  const path = await findUnusedTailPath(disk, openSegment.segment.path);
   const copy = requirePresent(await disk.open(path, { create: true }), path);
   try {
-    const bytes = await copyTailBytes(open, copy);
+    const bytes = await copyTailBytes(openSegment, copy);
     await copy.fdatasync();
     await disk.fsyncDir(LOG_DIRECTORY);
     return { path, bytes };
@@ -186,11 +190,11 @@ async function copyTail(disk: Disk, open: OpenSegment): Promise<SavedTail> {
 }
 
 /** Copies everything after the last frame, without trailing zeros. Returns the number of bytes. */
-async function copyTailBytes(open: OpenSegment, copy: DiskFile): Promise<number> {
-  const start = open.segment.endBytes;
+async function copyTailBytes(openSegment: OpenSegment, copy: DiskFile): Promise<number> {
+  const start = openSegment.segment.endOffset;
   let copiedBytes = 0;
   for (let offset = 0; ; offset += COPY_CHUNK_BYTES) {
-    const chunk = await open.pread(start + offset, COPY_CHUNK_BYTES);
+    const chunk = await openSegment.pread(start + offset, COPY_CHUNK_BYTES);
     const end = chunk.findLastIndex((byte) => byte !== 0) + 1;
     if (end > 0) {
       await copy.pwrite(offset, chunk.subarray(0, end));
@@ -203,8 +207,8 @@ async function copyTailBytes(open: OpenSegment, copy: DiskFile): Promise<number>
 /** Returns `<segment>.cut-<n>`, with the first unused n. */
 async function findUnusedTailPath(disk: Disk, segmentPath: string): Promise<string> {
   const names = new Set(await disk.list(LOG_DIRECTORY));
-  for (let number = 1; ; number++) {
-    const path = `${segmentPath}.cut-${number}`;
+  for (let suffix = 1; ; suffix++) {
+    const path = `${segmentPath}.cut-${suffix}`;
     if (!names.has(path.slice(LOG_DIRECTORY.length + 1))) return path;
   }
 }

@@ -1,4 +1,5 @@
-// Scans and verifies the log segments at startup, without changing them.
+// Scans and verifies the log's files (segments) at startup, without changing them. Each entry is stored as a frame: a
+// header with a checksum, then the command.
 
 import { requirePresent } from '../../lib/assert.ts';
 import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
@@ -27,7 +28,7 @@ export interface ScannedLog {
   /** The configurations among the valid entries, in log order. */
   readonly configurations: readonly LoggedConfiguration[];
   /** The result of scanning the last segment; undefined without segments. */
-  readonly last: ScanResult | undefined;
+  readonly lastSegmentScan: ScanResult | undefined;
 }
 
 /**
@@ -44,18 +45,18 @@ export async function scanSegments(
 ): Promise<ScannedLog> {
   const firstIndexes = await listSegments(disk);
   const firstIndex = firstIndexes[0] ?? logIndex(1);
-  const before = logIndex(firstIndex - 1);
-  if (before > (snapshot?.index ?? 0))
+  const baseIndex = logIndex(firstIndex - 1);
+  if (baseIndex > (snapshot?.index ?? 0))
     throw createDamagedLogError(directory, describeMissingPrefix(directory, firstIndex));
   const segments: Segment[] = [];
-  const terms = new TermRuns(findBaseRun(before, snapshot));
+  const terms = new TermRuns(findBaseRun(baseIndex, snapshot));
   const configurations: LoggedConfiguration[] = [];
-  let last: ScanResult | undefined;
+  let lastSegmentScan: ScanResult | undefined;
   for (const [position, index] of firstIndexes.entries()) {
     const segment = new Segment(index);
-    throwIfGap(segments.at(-1)?.lastIndex ?? before, segment, directory);
+    throwIfGap(segments.at(-1)?.lastIndex ?? baseIndex, segment, directory);
     const kind = position === firstIndexes.length - 1 ? 'last' : 'earlier';
-    last = await scanSegment(disk, {
+    lastSegmentScan = await scanSegment(disk, {
       segment,
       terms,
       configurations,
@@ -66,7 +67,7 @@ export async function scanSegments(
     });
     segments.push(segment);
   }
-  return { segments, firstIndex, terms, configurations, last };
+  return { segments, firstIndex, terms, configurations, lastSegmentScan };
 }
 
 /** Returns the term run for `index`, the last index before the log; undefined if its term is not known. */
@@ -92,21 +93,23 @@ export function createDamagedLogError(directory: string, message: string): RaftE
 }
 
 export interface ScanOptions {
+  /** The maximum size of one write, and so of a torn tail. */
   readonly batchBytesMax: number;
-  /** The highest cluster level that this version supports: see `LEVEL_MAX`. */
+  /** The highest cluster feature level that this version supports: see `LEVEL_MAX`. */
   readonly levelMax: number;
 }
 
-interface SegmentScan extends ScanOptions {
+interface SegmentScanContext extends ScanOptions {
   readonly segment: Segment;
   readonly terms: TermRuns;
   readonly configurations: LoggedConfiguration[];
+  /** Whether this is the log's last segment, the only one that may end in a torn write. */
   readonly kind: 'last' | 'earlier';
   readonly directory: string;
 }
 
-async function scanSegment(disk: Disk, scan: SegmentScan): Promise<ScanResult> {
-  const { segment, terms, configurations, kind, batchBytesMax, levelMax, directory } = scan;
+async function scanSegment(disk: Disk, context: SegmentScanContext): Promise<ScanResult> {
+  const { segment, terms, configurations, kind, batchBytesMax, levelMax, directory } = context;
   const file = requirePresent(await disk.open(segment.path, { create: false }), segment.path);
   try {
     const options = {
@@ -117,16 +120,17 @@ async function scanSegment(disk: Disk, scan: SegmentScan): Promise<ScanResult> {
       batchBytesMax,
     };
     const visitor: ScanVisitor = {
-      frame: (offset, index, frameTerm, size, bytes, at) => {
+      frame: (offset, index, frameTerm, commandBytes, bytes, frameStart) => {
         // Skip valid frames after a damaged one: either they are truncated with it, or the node does not start.
-        if (offset !== segment.endBytes || index !== segment.lastIndex + 1 || frameTerm < terms.lastTerm)
+        if (offset !== segment.endOffset || index !== segment.lastIndex + 1 || frameTerm < terms.lastTerm)
           return;
         if (index > INDEX_MAX || !Number.isSafeInteger(frameTerm)) return;
-        segment.append(FRAME_HEADER_BYTES + size);
+        segment.append(FRAME_HEADER_BYTES + commandBytes);
         terms.append(logIndex(index), term(frameTerm));
-        const command = at + FRAME_HEADER_BYTES;
-        if (bytes[command] !== ENTRY_MARK[0]) return;
-        const content = bytes.subarray(command, command + size);
+        const commandStart = frameStart + FRAME_HEADER_BYTES;
+        // Only protocol entries, such as configurations, need decoding. They start with `ENTRY_MARK`.
+        if (bytes[commandStart] !== ENTRY_MARK[0]) return;
+        const content = bytes.subarray(commandStart, commandStart + commandBytes);
         if (!isSupportedEntry(content, levelMax))
           throw createOtherVersionError(`Could not read entry ${index} in ${directory}/${segment.path}`);
         const configuration = decodeConfigurationEntry(content);
@@ -134,20 +138,22 @@ async function scanSegment(disk: Disk, scan: SegmentScan): Promise<ScanResult> {
       },
     };
     const result = await runScan(scanLog(options, visitor), file);
-    throwIfDamaged(result, scan);
+    throwIfDamaged(result, context);
     return result;
   } finally {
     await file.close();
   }
 }
 
-/** Returns the members of the last configuration that can be read from a log, which may be damaged; none if there is none. */
+/** Returns the members of the last configuration that can be read from a possibly damaged log; empty without one. */
 export async function readLastMembers(disk: Disk): Promise<readonly Member[]> {
   let members: readonly Member[] = [];
   const visitor: ScanVisitor = {
-    frame: (_offset, _index, _term, size, bytes, at) => {
-      const start = at + FRAME_HEADER_BYTES;
-      const configuration = decodeConfigurationEntry(bytes.subarray(start, start + size));
+    frame: (_offset, _index, _term, commandBytes, bytes, frameStart) => {
+      const commandStart = frameStart + FRAME_HEADER_BYTES;
+      const configuration = decodeConfigurationEntry(
+        bytes.subarray(commandStart, commandStart + commandBytes),
+      );
       if (configuration !== undefined) members = listAllMembers(configuration);
     },
   };
@@ -174,22 +180,23 @@ async function listSegments(disk: Disk): Promise<readonly LogIndex[]> {
   return (await disk.list(LOG_DIRECTORY)).map(parseSegmentName).filter((index) => index !== undefined);
 }
 
-async function runScan(scan: ReturnType<typeof scanLog>, file: DiskFile): Promise<ScanResult> {
-  let step = scan.next();
-  while (!step.done) step = scan.next(await file.pread(step.value.position, step.value.length));
+async function runScan(steps: ReturnType<typeof scanLog>, file: DiskFile): Promise<ScanResult> {
+  let step = steps.next();
+  while (!step.done) step = steps.next(await file.pread(step.value.position, step.value.length));
   return step.value;
 }
 
-function throwIfDamaged(result: ScanResult, scan: SegmentScan): void {
-  const { segment, directory } = scan;
+function throwIfDamaged(result: ScanResult, context: SegmentScanContext): void {
+  const { segment, directory } = context;
   const fatalProblem = result.problems.find((problem) => problem.fatal);
   if (fatalProblem !== undefined) {
     const where = `${directory}/${segment.path} is damaged at offset ${fatalProblem.offset}`;
     throw createDamagedLogError(directory, `${where} (${fatalProblem.kind}): ${fatalProblem.detail}.`);
   }
-  // The scanner accepts terms and indexes that are too large for this node, so also check that no frame was skipped.
-  if (!result.fatal && segment.endBytes === result.keptBytes) return;
-  const message = `${directory}/${segment.path} is damaged at offset ${segment.endBytes}: the next entry has an invalid index or term.`;
+  // The scanner accepts terms and indexes that are too large for this node, and the visitor skips such frames. So
+  // also check that the segment ends where the scanner's valid frames end (`keptBytes`).
+  if (!result.fatal && segment.endOffset === result.keptBytes) return;
+  const message = `${directory}/${segment.path} is damaged at offset ${segment.endOffset}: the next entry has an invalid index or term.`;
   throw createDamagedLogError(directory, message);
 }
 

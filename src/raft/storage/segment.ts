@@ -13,7 +13,7 @@ export class Segment {
   readonly path: string;
   #offsets = new Uint32Array(INITIAL_CAPACITY);
   #count = 0;
-  #endBytes = 0;
+  #endOffset = 0;
 
   constructor(firstIndex: LogIndex) {
     this.firstIndex = firstIndex;
@@ -25,26 +25,26 @@ export class Segment {
     return logIndex(this.firstIndex + this.#count - 1);
   }
 
-  /** The end of the last frame, in bytes. */
-  get endBytes(): number {
-    return this.#endBytes;
+  /** The file offset at which the last frame (one entry with its header) ends. */
+  get endOffset(): number {
+    return this.#endOffset;
   }
 
   /** Records the frame of the next entry. */
   append(frameBytes: number): void {
-    assert(this.#endBytes + frameBytes <= 0xffff_ffff, 'A file of the log would grow beyond 4 GiB');
+    assert(this.#endOffset + frameBytes <= 0xffff_ffff, 'A file of the log would grow beyond 4 GiB');
     if (this.#count === this.#offsets.length) {
       const grown = new Uint32Array(this.#offsets.length * 2);
       grown.set(this.#offsets);
       this.#offsets = grown;
     }
-    this.#offsets[this.#count] = this.#endBytes;
+    this.#offsets[this.#count] = this.#endOffset;
     this.#count++;
-    this.#endBytes += frameBytes;
+    this.#endOffset += frameBytes;
   }
 
   truncateFrom(index: LogIndex): void {
-    this.#endBytes = this.getOffset(index);
+    this.#endOffset = this.getOffset(index);
     this.#count = index - this.firstIndex;
   }
 
@@ -54,7 +54,7 @@ export class Segment {
    */
   findTailStart(bytesMax: number): LogIndex {
     let index = this.lastIndex;
-    while (index > this.firstIndex && this.#endBytes - this.getOffset(logIndex(index - 1)) <= bytesMax) {
+    while (index > this.firstIndex && this.#endOffset - this.getOffset(logIndex(index - 1)) <= bytesMax) {
       index = logIndex(index - 1);
     }
     return index;
@@ -64,6 +64,6 @@ export class Segment {
   getOffset(index: LogIndex): number {
     const position = index - this.firstIndex;
     assert(position >= 0 && position <= this.#count, `Entry ${index} is not in ${this.path}`);
-    return position === this.#count ? this.#endBytes : requirePresent(this.#offsets[position], 'offset');
+    return position === this.#count ? this.#endOffset : requirePresent(this.#offsets[position], 'offset');
   }
 }

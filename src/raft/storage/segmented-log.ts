@@ -18,12 +18,12 @@ export interface LogLimits extends SegmentLimits {
   readonly batchBytesMax: number;
 }
 
-/** The parts of a log: all segments in order, the last one open for writing. */
-export interface LogParts {
+/** What a log starts with: all segments (files) in order, the last one open for writing. */
+export interface SegmentedLogInit {
   /** The data directory, as shown in messages. */
   readonly directory: string;
-  readonly closed: readonly Segment[];
-  readonly open: OpenSegment;
+  readonly closedSegments: readonly Segment[];
+  readonly openSegment: OpenSegment;
   readonly terms: TermRuns;
 }
 
@@ -36,28 +36,28 @@ export class SegmentedLog {
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #limits: LogLimits;
-  #closed: Segment[];
+  #closedSegments: Segment[];
   #terms: TermRuns;
-  #open: OpenSegment;
+  #openSegment: OpenSegment;
   #lastIndex: LogIndex;
   /** Pending while a snapshot installation replaces the segment files. */
-  #installing: Promise<OpenSegment> | undefined;
+  #pendingInstall: Promise<OpenSegment> | undefined;
   /** Incremented whenever entries are removed, so that a concurrent read can detect the removal. */
   #removalCount = 0;
 
-  constructor(disk: Disk, parts: LogParts, limits: LogLimits) {
+  constructor(disk: Disk, init: SegmentedLogInit, limits: LogLimits) {
     this.#disk = disk;
-    this.#directory = parts.directory;
+    this.#directory = init.directory;
     this.#limits = limits;
-    this.#closed = [...parts.closed];
-    this.#open = parts.open;
-    this.#lastIndex = parts.open.segment.lastIndex;
-    this.#terms = parts.terms;
+    this.#closedSegments = [...init.closedSegments];
+    this.#openSegment = init.openSegment;
+    this.#lastIndex = init.openSegment.segment.lastIndex;
+    this.#terms = init.terms;
   }
 
   /** The index of the first entry, or of the next one if the log is empty. */
   get firstIndex(): LogIndex {
-    return (this.#closed[0] ?? this.#open.segment).firstIndex;
+    return (this.#closedSegments[0] ?? this.#openSegment.segment).firstIndex;
   }
 
   /** The index of the last entry; if the log is empty, the one before `firstIndex`. */
@@ -67,7 +67,10 @@ export class SegmentedLog {
 
   /** The size of all entries, without preallocated space. */
   get bytes(): number {
-    return this.#closed.reduce((sum, { endBytes }) => sum + endBytes, this.#open.segment.endBytes);
+    return this.#closedSegments.reduce(
+      (sum, { endOffset }) => sum + endOffset,
+      this.#openSegment.segment.endOffset,
+    );
   }
 
   /** The term of `lastIndex`. */
@@ -84,15 +87,15 @@ export class SegmentedLog {
     this.#assertContiguous(entries);
     let position = 0;
     for (let next = entries[position]; next !== undefined; next = entries[position]) {
-      const count = this.#open.countFittingEntries(entries, position, this.#limits.batchBytesMax);
+      const count = this.#openSegment.countFittingEntries(entries, position, this.#limits.batchBytesMax);
       if (count === 0) {
         await this.#rollSegment(next.index);
         continue;
       }
       const batch = entries.slice(position, position + count);
-      await this.#open.append(batch);
+      await this.#openSegment.append(batch);
       for (const entry of batch) this.#terms.append(entry.index, entry.term);
-      this.#lastIndex = this.#open.segment.lastIndex;
+      this.#lastIndex = this.#openSegment.segment.lastIndex;
       position += count;
     }
   }
@@ -110,8 +113,8 @@ export class SegmentedLog {
     this.#removalCount++;
     this.#lastIndex = logIndex(index - 1);
     this.#terms.truncateFrom(index);
-    while (this.#open.segment.firstIndex > index) await this.#dropOpenSegment();
-    await this.#open.truncateFrom(index, this.#limits.batchBytesMax);
+    while (this.#openSegment.segment.firstIndex > index) await this.#dropOpenSegment();
+    await this.#openSegment.truncateFrom(index, this.#limits.batchBytesMax);
   }
 
   /**
@@ -120,14 +123,14 @@ export class SegmentedLog {
    * next compaction can delete it.
    */
   async compactThrough(index: LogIndex): Promise<void> {
-    if (this.#open.segment.firstIndex <= index) await this.#rollSegment(logIndex(this.lastIndex + 1));
+    if (this.#openSegment.segment.firstIndex <= index) await this.#rollSegment(logIndex(this.lastIndex + 1));
     for (
-      let first = this.#closed[0];
+      let first = this.#closedSegments[0];
       first !== undefined && first.lastIndex <= index;
-      first = this.#closed[0]
+      first = this.#closedSegments[0]
     ) {
       this.#removalCount++;
-      this.#closed.shift();
+      this.#closedSegments.shift();
       await this.#disk.unlink(first.path);
       await this.#disk.fsyncDir(LOG_DIRECTORY);
     }
@@ -135,12 +138,12 @@ export class SegmentedLog {
 
   /** Replaces the entire log with the received snapshot that ends at `index` (§7). */
   async install({ index, term }: SnapshotInfo): Promise<void> {
-    const replaced = this.#open;
+    const replaced = this.#openSegment;
     this.#removalCount++;
-    this.#installing = installReceivedSnapshot(this.#disk, index, this.#limits);
-    this.#open = await this.#installing;
-    this.#installing = undefined;
-    this.#closed = [];
+    this.#pendingInstall = installReceivedSnapshot(this.#disk, index, this.#limits);
+    this.#openSegment = await this.#pendingInstall;
+    this.#pendingInstall = undefined;
+    this.#closedSegments = [];
     this.#terms = new TermRuns({ firstIndex: index, term });
     this.#lastIndex = index;
     await replaced.close();
@@ -153,55 +156,58 @@ export class SegmentedLog {
   async read(from: LogIndex, bytesMax: number, entriesMax: number): Promise<readonly Entry[]> {
     assert(from >= 1, 'The first entry has index 1');
     for (;;) {
-      await this.#installing;
+      await this.#pendingInstall;
       if (from < this.firstIndex || from > this.#lastIndex) return [];
-      const removals = this.#removalCount;
-      const read = await this.#readSegment(from, bytesMax, entriesMax);
+      const removalCountBefore = this.#removalCount;
+      const entries = await this.#readSegment(from, bytesMax, entriesMax);
       // Entries were removed during the read. That is not damage, so read again.
-      if (removals !== this.#removalCount) continue;
-      if (read.length > 0) return read;
+      if (removalCountBefore !== this.#removalCount) continue;
+      if (entries.length > 0) return entries;
     }
   }
 
   /** Whether all segment files are still at their paths, where the next start looks for them. */
   async hasAllFiles(): Promise<boolean> {
     for (;;) {
-      const [open, removals] = [this.#open, this.#removalCount];
-      await this.#installing;
-      const closed = [...this.#closed];
-      const found = new Set((await this.#disk.list(LOG_DIRECTORY)).map(parseSegmentName));
-      if (closed.every(({ firstIndex }) => found.has(firstIndex)) && (await this.#open.isStillAtPath()))
+      const [openSegment, removalCountBefore] = [this.#openSegment, this.#removalCount];
+      await this.#pendingInstall;
+      const closedSegments = [...this.#closedSegments];
+      const indexesOnDisk = new Set((await this.#disk.list(LOG_DIRECTORY)).map(parseSegmentName));
+      if (
+        closedSegments.every(({ firstIndex }) => indexesOnDisk.has(firstIndex)) &&
+        (await this.#openSegment.isStillAtPath())
+      )
         return true;
       // Check again if this log changed its own files during the check, because that is not a loss.
-      if (open === this.#open && removals === this.#removalCount) return false;
+      if (openSegment === this.#openSegment && removalCountBefore === this.#removalCount) return false;
     }
   }
 
-  /** Closes the files. `cleanly` also trims preallocated space. */
-  async close(how: 'cleanly' | 'as it is'): Promise<void> {
-    if (how === 'cleanly') await this.#open.closeCleanly();
-    else await this.#open.close();
+  /** Closes the files. `'cleanly'` first trims the preallocated space; `'as it is'` changes nothing on disk. */
+  async close(mode: 'cleanly' | 'as it is'): Promise<void> {
+    if (mode === 'cleanly') await this.#openSegment.closeCleanly();
+    else await this.#openSegment.close();
   }
 
   /** Finishes the open segment and creates the next one, which starts at `firstIndex`. */
   async #rollSegment(firstIndex: LogIndex): Promise<void> {
-    const previous = this.#open;
+    const previous = this.#openSegment;
     await previous.trimDurably();
     const next = await OpenSegment.create(this.#disk, firstIndex, this.#limits);
-    this.#closed.push(previous.segment);
-    this.#open = next;
+    this.#closedSegments.push(previous.segment);
+    this.#openSegment = next;
     await previous.close();
   }
 
   /** Deletes the open segment durably, and opens the one before it. */
   async #dropOpenSegment(): Promise<void> {
-    const dropped = this.#open;
-    this.#open = await OpenSegment.open(
+    const dropped = this.#openSegment;
+    this.#openSegment = await OpenSegment.open(
       this.#disk,
-      requirePresent(this.#closed.at(-1), 'segment'),
+      requirePresent(this.#closedSegments.at(-1), 'segment'),
       this.#limits,
     );
-    this.#closed.pop();
+    this.#closedSegments.pop();
     await dropped.close();
     await this.#disk.unlink(dropped.segment.path);
     await this.#disk.fsyncDir(LOG_DIRECTORY);
@@ -219,18 +225,18 @@ export class SegmentedLog {
     let count = 1;
     while (count < Math.min(available, entriesMax) && fits(count + 1)) count++;
     const length = getByteLength(count);
-    const removals = this.#removalCount;
+    const removalCountBefore = this.#removalCount;
     const bytes = await this.#preadSegment(segment, start, length);
-    if (removals !== this.#removalCount) return [];
-    const { entries, decodedBytes: goodBytes } = decodeEntries(bytes);
+    if (removalCountBefore !== this.#removalCount) return [];
+    const { entries, decodedBytes: validBytes } = decodeEntries(bytes);
     const isExpected = (entry: Entry, position: number): boolean =>
       entry.index === from + position && entry.term === this.#terms.getTermAt(entry.index);
     if (entries.length === count && entries.every(isExpected)) return entries;
-    throw createDamagedWhileRunningError(this.#directory, segment.path, start + goodBytes);
+    throw createDamagedWhileRunningError(this.#directory, segment.path, start + validBytes);
   }
 
   async #preadSegment(segment: Segment, position: number, length: number): Promise<Uint8Array> {
-    if (segment === this.#open.segment) return await this.#open.pread(position, length);
+    if (segment === this.#openSegment.segment) return await this.#openSegment.pread(position, length);
     // Earlier segments are opened for each read, so that a long log does not exhaust the file descriptors.
     const file = await this.#disk.open(segment.path, { create: false });
     if (file === undefined) return new Uint8Array(0);
@@ -242,8 +248,8 @@ export class SegmentedLog {
   }
 
   #findSegment(index: LogIndex): Segment {
-    if (index >= this.#open.segment.firstIndex) return this.#open.segment;
-    const segment = this.#closed.findLast((candidate) => candidate.firstIndex <= index);
+    if (index >= this.#openSegment.segment.firstIndex) return this.#openSegment.segment;
+    const segment = this.#closedSegments.findLast((candidate) => candidate.firstIndex <= index);
     return requirePresent(segment, `segment of entry ${index}`);
   }
 

@@ -8,8 +8,8 @@ import { getParentDirectory } from './disk-path.ts';
  * the new content before the rename, and syncs the rename before it resolves.
  */
 export async function replaceFile(disk: Disk, path: string, bytes: Uint8Array): Promise<void> {
-  const temporary = `${path}.new`;
-  const file = requirePresent(await disk.open(temporary, { create: true }), temporary);
+  const temporaryPath = `${path}.new`;
+  const file = requirePresent(await disk.open(temporaryPath, { create: true }), temporaryPath);
   try {
     await file.pwrite(0, bytes);
     // An earlier process may have crashed here and left a longer temporary file.
@@ -18,7 +18,7 @@ export async function replaceFile(disk: Disk, path: string, bytes: Uint8Array): 
   } finally {
     await file.close();
   }
-  await disk.rename(temporary, path);
+  await disk.rename(temporaryPath, path);
   await disk.fsyncDir(getParentDirectory(path));
 }
 

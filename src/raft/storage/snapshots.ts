@@ -19,19 +19,19 @@ import {
 import type { HeldLock } from './lock.ts';
 
 /**
- * A snapshot is synced after each interval of this size, so that a sync of the log never waits for more snapshot data
- * than that.
+ * A snapshot file is synced each time this many bytes have been written, so that a sync of the log never waits behind
+ * more snapshot data than that.
  */
 const SYNC_INTERVAL_BYTES = 4 * 1024 * 1024;
 
-/** How much a scrub reads between two pauses. */
+/** How much `scrub` reads between two pauses. */
 const SCRUB_STEP_BYTES = 256 * 1024;
 
 /** The snapshots in a data directory. A file gets its final name only when it is complete and durable. */
 export class SnapshotFiles implements SnapshotStore {
   readonly #disk: Disk;
   readonly #lock: HeldLock | undefined;
-  readonly #writes = new Set<Promise<unknown>>();
+  readonly #pendingWrites = new Set<Promise<unknown>>();
   #isClosed = false;
 
   constructor(disk: Disk, lock?: HeldLock) {
@@ -59,15 +59,16 @@ export class SnapshotFiles implements SnapshotStore {
       : await this.#readFile(getInstallingSnapshotPath(index), checkSnapshot);
   }
 
+  /** Rereads the newest snapshot to verify it. If it is damaged, deletes it and returns false. */
   async scrub(pause: () => Promise<void>): Promise<boolean> {
     const index = (await this.#listIndexes()).at(-1);
     if (index === undefined) return true;
-    let pausedAt = 0;
+    let lastPauseOffset = 0;
     const info = await this.#readFile(getSnapshotPath(index), (read) =>
       checkSnapshot(async (position, length) => {
-        if (position >= pausedAt + SCRUB_STEP_BYTES) {
+        if (position >= lastPauseOffset + SCRUB_STEP_BYTES) {
           await pause();
-          pausedAt = position;
+          lastPauseOffset = position;
         }
         return await read(position, length);
       }),
@@ -87,21 +88,22 @@ export class SnapshotFiles implements SnapshotStore {
   async save(info: SnapshotInfo, chunks: Iterable<Uint8Array>, options: SaveOptions): Promise<SavedSnapshot> {
     const { pause } = options;
     return await this.#trackWrite(async () => {
-      const temporary = `${getSnapshotPath(info.index)}.new`;
-      let bytes: number;
+      const temporaryPath = `${getSnapshotPath(info.index)}.new`;
+      let fileBytes: number;
       try {
-        bytes = await this.#writeAndVerify(temporary, encodeSnapshot(info, chunks), pause);
+        fileBytes = await this.#writeAndVerify(temporaryPath, encodeSnapshot(info, chunks), pause);
       } catch (error) {
         // Delete the partial file, which may have filled the disk.
-        await this.#disk.unlink(temporary).catch(() => {});
+        await this.#disk.unlink(temporaryPath).catch(() => {});
         throw error;
       }
-      await this.#disk.rename(temporary, getSnapshotPath(info.index));
+      await this.#disk.rename(temporaryPath, getSnapshotPath(info.index));
       await this.#disk.fsyncDir(SNAPSHOT_DIRECTORY);
       const indexes = await this.#listIndexes();
-      const kept = options.kept();
-      for (const old of indexes.slice(0, -kept)) await this.#disk.unlink(getSnapshotPath(old));
-      return { bytes, coveredThrough: indexes.at(-kept) ?? INDEX_ZERO };
+      const retainCount = options.kept();
+      for (const oldIndex of indexes.slice(0, -retainCount))
+        await this.#disk.unlink(getSnapshotPath(oldIndex));
+      return { bytes: fileBytes, coveredThrough: indexes.at(-retainCount) ?? INDEX_ZERO };
     });
   }
 
@@ -117,6 +119,10 @@ export class SnapshotFiles implements SnapshotStore {
     });
   }
 
+  /**
+   * Finishes a transfer from the leader: syncs and verifies the file. Deletes it and returns undefined if it is
+   * damaged.
+   */
   async received(index: LogIndex): Promise<SnapshotInfo | undefined> {
     return await this.#trackWrite(async () => {
       const path = getIncomingSnapshotPath(index);
@@ -141,13 +147,13 @@ export class SnapshotFiles implements SnapshotStore {
   /** Aborts a snapshot that is being written, and waits for pending writes to settle. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.allSettled(this.#writes);
+    await Promise.allSettled(this.#pendingWrites);
   }
 
   /** Writes and syncs a snapshot file, then reads it back to verify it. Returns its size. */
   async #writeAndVerify(
     path: string,
-    parts: Iterable<Uint8Array>,
+    chunks: Iterable<Uint8Array>,
     pause: SaveOptions['pause'],
   ): Promise<number> {
     await this.#createDirectory();
@@ -155,10 +161,10 @@ export class SnapshotFiles implements SnapshotStore {
     let size = 0;
     try {
       await file.truncate(0);
-      for (const bytes of parts) {
+      for (const chunk of chunks) {
         this.#throwIfClosed();
-        await writeChunk(file, size, bytes);
-        size += bytes.length;
+        await writeChunk(file, size, chunk);
+        size += chunk.length;
         await pause?.();
       }
       await file.fdatasync();
@@ -175,11 +181,11 @@ export class SnapshotFiles implements SnapshotStore {
     await this.#lock?.require();
     this.#throwIfClosed();
     const write = action();
-    this.#writes.add(write);
+    this.#pendingWrites.add(write);
     try {
       return await write;
     } finally {
-      this.#writes.delete(write);
+      this.#pendingWrites.delete(write);
     }
   }
 

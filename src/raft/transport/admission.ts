@@ -9,7 +9,7 @@ export type Admission =
   | { readonly type: 'admitted' }
   /**
    * No decision yet: it depends on which process responds at the sender's address, or on entries that this node
-   * lacks.
+   * lacks. The sender must retry.
    */
   | { readonly type: 'unclear'; readonly reason: string }
   | { readonly type: 'refused'; readonly problem: AdmissionProblem; readonly reason: string };
@@ -19,7 +19,7 @@ export type Admission =
  * - `foreign`: it belongs to another cluster, or is incompatible.
  * - `twin`: it has the same id as this node.
  * - `stranger`: it is not a member.
- * - `replaced`: its data directory is not that of the member with its id.
+ * - `replaced`: it has a member's id, but another data directory.
  * - `outdated`: it was started on an older copy of its data.
  *
  * In the last two cases, the sender has lost votes and acknowledgements.
@@ -34,17 +34,18 @@ export function isDataLoss(problem: unknown): problem is 'replaced' | 'outdated'
 
 /** What this node knows about itself, the sender and the message when it decides on admission. */
 export interface AdmissionContext {
-  /** This node's own hello. */
-  readonly own: Hello;
-  /** The cluster feature level as of this node's last applied entry. */
-  readonly level: number;
+  /** This node's hello. */
+  readonly selfHello: Hello;
+  /** The cluster's feature level as of this node's last applied entry. The sender's version must support it. */
+  readonly clusterLevel: number;
   /** The sender's entry in the current configuration; undefined if it is not a member. */
   readonly member: Member | undefined;
   /** What this node has recorded from the sender's earlier hellos. */
   readonly remembered: RememberedPeer | undefined;
   /**
-   * Which process responded at the sender's address: the sender (`it`), or another process of the same node.
-   * Undefined if none did: the address may be partitioned from this node while the sender runs on a copy of the data.
+   * Which process responded when this node probed the sender's address: the sender (`it`), or another process of the
+   * same node. Undefined if none did. That proves nothing: the real member may be there behind a partition, while the
+   * sender runs on a copy of its data.
    */
   readonly atItsAddress: 'it' | 'another process' | undefined;
   /** Whether only a leader sends this type of message. */
@@ -58,33 +59,42 @@ export interface AdmissionContext {
 
 /** Decides whether to accept messages from the sender of `hello`. Each reason is a clause without a full stop. */
 export function decideAdmission(hello: Hello, context: AdmissionContext): Admission {
-  const { own, level, member, remembered, atItsAddress } = context;
-  const node = `node ${hello.id}`;
-  if (hello.clusterId !== own.clusterId)
-    return refuse('foreign', `${node} belongs to cluster ${hello.clusterId}, this node to ${own.clusterId}`);
-  if (hello.format !== own.format)
-    return refuse('foreign', `${node} uses data format ${hello.format}, this node format ${own.format}`);
-  if ((hello.levelMax ?? 0) < level)
-    return refuse('foreign', `${node} runs a version of raft that is too old for this cluster`);
-  if (hello.machine !== own.machine && hello.machine !== null && own.machine !== null)
-    return refuse('foreign', `${node} runs the machine "${hello.machine}", this node "${own.machine}"`);
-  if (hello.id === own.id) return refuse('twin', `another process runs as ${node}`);
+  const { selfHello, clusterLevel, member, remembered, atItsAddress } = context;
+  const senderLabel = `node ${hello.id}`;
+  if (hello.clusterId !== selfHello.clusterId)
+    return refuse(
+      'foreign',
+      `${senderLabel} belongs to cluster ${hello.clusterId}, this node to ${selfHello.clusterId}`,
+    );
+  if (hello.format !== selfHello.format)
+    return refuse(
+      'foreign',
+      `${senderLabel} uses data format ${hello.format}, this node format ${selfHello.format}`,
+    );
+  if ((hello.levelMax ?? 0) < clusterLevel)
+    return refuse('foreign', `${senderLabel} runs a version of raft that is too old for this cluster`);
+  if (hello.machine !== selfHello.machine && hello.machine !== null && selfHello.machine !== null)
+    return refuse(
+      'foreign',
+      `${senderLabel} runs the machine "${hello.machine}", this node "${selfHello.machine}"`,
+    );
+  if (hello.id === selfHello.id) return refuse('twin', `another process runs as ${senderLabel}`);
 
-  // Check non-members too: their copy of the data may predate their removal.
+  // Check for older data before membership: a removed node may have been restarted on a copy from before its removal.
   const isRestarted = remembered?.incarnation === hello.incarnation && remembered.run !== hello.run;
   if (isRestarted && hasOlderData(hello, remembered))
-    return refuse('outdated', `${node} was started with older data`);
+    return refuse('outdated', `${senderLabel} was started with older data`);
   if (member === undefined || hasOtherIncarnation(hello, context))
     return decideForUnknownNode(hello, context);
-  if (hello.isOutdated === true) return refuse('outdated', `${node} has lost data`);
+  if (hello.isOutdated === true) return refuse('outdated', `${senderLabel} has lost data`);
   if (remembered?.incarnation === hello.incarnation && !isRestarted) return { type: 'admitted' };
   switch (atItsAddress) {
     case undefined:
-      return { type: 'unclear', reason: `${node} was restarted` };
+      return { type: 'unclear', reason: `${senderLabel} was restarted` };
     case 'another process':
       return refuse(
         'outdated',
-        `${node} runs with a copy of its data: another process responds at its address`,
+        `${senderLabel} runs with a copy of its data: another process responds at its address`,
       );
     case 'it':
       return { type: 'admitted' };
@@ -101,10 +111,10 @@ function decideForUnknownNode(hello: Hello, context: AdmissionContext): Admissio
   const description =
     member === undefined ? 'is not a member' : 'does not have the data of the member with this id';
   const reason = `node ${hello.id} ${description}`;
-  const isSuccessor = hasRejoined(hello, context);
-  const isPlausible = member === undefined || isFromLeader || isSuccessor;
+  const isRejoinedMember = hasRejoined(hello, context);
+  const isPlausible = member === undefined || isFromLeader || isRejoinedMember;
   if (!isPlausible || atItsAddress === 'another process') return refuse(problem, reason);
-  return atItsAddress === undefined || (isSuccessor && isResponse)
+  return atItsAddress === undefined || (isRejoinedMember && isResponse)
     ? { type: 'unclear', reason }
     : { type: 'admitted' };
 }
@@ -120,9 +130,10 @@ export function hasOtherIncarnation(
 /** Whether the sender has replaced the member with its id, in a membership change that this node has missed. */
 export function hasRejoined(
   hello: Hello,
-  context: Pick<AdmissionContext, 'own' | 'member' | 'remembered'>,
+  context: Pick<AdmissionContext, 'selfHello' | 'member' | 'remembered'>,
 ): boolean {
-  return hasOtherIncarnation(hello, context) && (hello.memberAt ?? 0) > context.own.commitIndex;
+  // `memberAt` is the index of the sender's latest configuration that lists its data directory.
+  return hasOtherIncarnation(hello, context) && (hello.memberAt ?? 0) > context.selfHello.commitIndex;
 }
 
 /** Whether a process was started on data that is older than what the node reported before. */

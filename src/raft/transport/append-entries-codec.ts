@@ -1,13 +1,12 @@
+// Binary encoding of AppendEntries and its success response on a stream; all fields are little-endian uint64. Each
+// batch of writes needs both messages for each follower, and as JSON they took a tenth of the CPU time of a write
+// with a single client connection.
+
 import { allocateUnsafe, getUint64, setUint64 } from '../../lib/bytes.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
 import type { AppendEntries, AppendEntriesResponse, Response } from '../core/messages.ts';
 import { logIndex, type NodeId, term } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
-
-/**
- * Each batch of writes needs an AppendEntries and a response per follower. On a stream, their numeric fields are
- * binary (uint64, little-endian), because JSON took a tenth of the CPU time of a write over a single connection.
- */
 
 const UINT64_BYTES = 8;
 
@@ -51,8 +50,8 @@ export function decodeAppendHeader(
 }
 
 /**
- * Whether a response is a successful AppendEntries response without optional fields, so that only its term must be
- * sent.
+ * Whether a response is a successful AppendEntries response without the optional fields that report the follower's
+ * load, so that only its term must be sent.
  */
 export function isPlainSuccess(response: Response | null): response is AppendEntriesResponse {
   return (

@@ -26,11 +26,11 @@ export class FaultyLinks {
     return isLinkBlocked(this.#faults, from, to);
   }
 
-  /** Wraps `dial` so that its connections are subject to the faults. `getOwnUrl` returns this node's base URL. */
-  wrapDial(dial: Dial, getOwnUrl: () => string): Dial {
+  /** Wraps `dial` so that its connections are subject to the faults. `getLocalUrl` returns this node's base URL. */
+  wrapDial(dial: Dial, getLocalUrl: () => string): Dial {
     return (url, events) => {
-      const outbound = this.#createDirection(() => this.isBlocked(getOwnUrl(), url));
-      const inbound = this.#createDirection(() => this.isBlocked(url, getOwnUrl()));
+      const outbound = this.#createDirection(() => this.isBlocked(getLocalUrl(), url));
+      const inbound = this.#createDirection(() => this.isBlocked(url, getLocalUrl()));
       const stream = dial(url, {
         onData: (bytes) => inbound.send(bytes.length, () => events.onData(bytes)),
         onClose: () => {
@@ -56,7 +56,7 @@ export class FaultyLinks {
 
   #createDirection(isBlockedNow: () => boolean): LinkDirection {
     const direction = new LinkDirection(this.#clock, {
-      isCut: isBlockedNow,
+      isBlocked: isBlockedNow,
       delayMs: () => this.#faults.delayMs,
     });
     this.#directions.add(direction);
@@ -65,8 +65,8 @@ export class FaultyLinks {
 }
 
 interface Packet {
-  readonly bytes: number;
-  readonly arrivesMs: number;
+  readonly byteLength: number;
+  readonly deliverAtMs: number;
   readonly deliver: () => void;
 }
 
@@ -74,20 +74,20 @@ interface Packet {
 class LinkDirection {
   waitingBytes = 0;
   readonly #clock: TimerClock;
-  readonly #link: { isCut(): boolean; delayMs(): number };
-  readonly #waiting: Packet[] = [];
+  readonly #link: { isBlocked(): boolean; delayMs(): number };
+  readonly #queue: Packet[] = [];
   #stopTimer: () => void = () => {};
 
-  constructor(clock: TimerClock, link: { isCut(): boolean; delayMs(): number }) {
+  constructor(clock: TimerClock, link: { isBlocked(): boolean; delayMs(): number }) {
     this.#clock = clock;
     this.#link = link;
   }
 
-  send(bytes: number, deliver: () => void): void {
+  send(byteLength: number, deliver: () => void): void {
     const delayMs = this.#link.delayMs();
-    if (this.#waiting.length === 0 && delayMs === 0 && !this.#link.isCut()) return deliver();
-    this.#waiting.push({ bytes, deliver, arrivesMs: this.#clock.nowMs() + delayMs });
-    this.waitingBytes += bytes;
+    if (this.#queue.length === 0 && delayMs === 0 && !this.#link.isBlocked()) return deliver();
+    this.#queue.push({ byteLength, deliver, deliverAtMs: this.#clock.nowMs() + delayMs });
+    this.waitingBytes += byteLength;
     this.deliverDue();
   }
 
@@ -95,21 +95,21 @@ class LinkDirection {
   deliverDue(): void {
     this.#stopTimer();
     for (;;) {
-      const [first] = this.#waiting;
-      if (first === undefined || this.#link.isCut()) return;
-      const remainingMs = first.arrivesMs - this.#clock.nowMs();
+      const [first] = this.#queue;
+      if (first === undefined || this.#link.isBlocked()) return;
+      const remainingMs = first.deliverAtMs - this.#clock.nowMs();
       if (remainingMs > 0) {
         this.#stopTimer = this.#clock.after(remainingMs, () => this.deliverDue());
         return;
       }
-      this.#waiting.shift();
-      this.waitingBytes -= first.bytes;
+      this.#queue.shift();
+      this.waitingBytes -= first.byteLength;
       first.deliver();
     }
   }
 
   close(): void {
     this.#stopTimer();
-    this.#waiting.length = 0;
+    this.#queue.length = 0;
   }
 }

@@ -1,5 +1,6 @@
 // Data-loss detection between peers. A "finding" is one node's verdict on another node's data: `complete`, `outdated`
-// (an older copy) or `replaced` (another data directory).
+// (an older copy) or `replaced` (another data directory). It travels in the `comparison` field of a hello, the
+// handshake header of each message.
 
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import type { Finding, FindingBasis } from '../core/inputs.ts';
@@ -8,7 +9,10 @@ import type { Member, VoterGroups } from '../model/configuration.ts';
 import type { Comparison, Hello, TransportHandlers } from '../ports.ts';
 import { type Admission, isDataLoss } from './admission.ts';
 
-/** Returns the finding to send to a peer with the next greeting, or undefined if there is nothing to report. */
+/**
+ * Returns the finding to send to a peer with the next greeting; undefined if there is nothing to report. `complete`
+ * is sent only to a peer that still waits for confirmation that it has lost no data (`isUnproven`).
+ */
 export function toDataFinding(hello: Hello, admission: Admission): Finding | undefined {
   if (admission.type === 'admitted') return hello.isUnproven === true ? 'complete' : undefined;
   return admission.type === 'refused' && isDataLoss(admission.problem) ? admission.problem : undefined;
@@ -18,18 +22,19 @@ export function toDataFinding(hello: Hello, admission: Admission): Finding | und
  * Returns the finding that a peer's hello carries, if it is about this process and not an earlier process of this
  * node.
  */
-export function findOwnComparison({ comparison }: Hello, own: Hello): Comparison | undefined {
-  return comparison?.run === own.run ? comparison : undefined;
+export function findComparisonAboutSelf({ comparison }: Hello, selfHello: Hello): Comparison | undefined {
+  return comparison?.run === selfHello.run ? comparison : undefined;
 }
 
 export interface DataFindingsOptions {
+  /** Passes a peer's finding about this node's data to the consensus core. */
   readonly report: TransportHandlers['compared'];
   /** Whether a hello has the id and the data directory of a member. */
   isMember(hello: Hello): boolean;
   /** Whether this node is a majority by itself. */
   isSoleQuorum(): boolean;
   /** Called whenever a finding is deferred. */
-  onDeferred(by: NodeId): void;
+  onDeferred(reporterId: NodeId): void;
 }
 
 /**
@@ -49,13 +54,13 @@ export class DataFindings {
   }
 
   /**
-   * Reports that an admitted peer has found this node's data complete. `voters` is the peer's configuration, if the
-   * finding came with its own message instead of a reply.
+   * Reports that an admitted peer has found this node's data complete. `voters` lists the voters in the peer's
+   * configuration; it is omitted if the finding is only implied by the peer's reply to this node.
    */
   confirm(peer: Hello, voters?: VoterGroups): void {
     this.#deferred.delete(peer.id);
-    // If the voters include the sender of a deferred finding, they belong to that sender's cluster, in which this
-    // node's vote must not count.
+    // If `voters` includes a node whose `replaced` finding is deferred, they are that node's cluster, in which this
+    // node's vote must not count. So do not pass them on.
     const isDisputed = voters?.flat().some((id) => this.#deferred.has(id)) === true;
     this.#options.report(peer.id, 'complete', isDisputed ? {} : { voters });
   }

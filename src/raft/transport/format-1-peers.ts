@@ -5,19 +5,21 @@ import { type NodeId, parseNodeId } from '../model/brands.ts';
 import type { LocalIdentity } from '../ports.ts';
 
 /**
- * Returns a rejection if a request comes from a member that runs the release with data format 1, otherwise undefined.
+ * Returns a rejection if a request comes from a member that runs the first release (data format 1), otherwise
+ * undefined.
  */
 export type Format1PeerGuard = (request: RouteRequest) => RouteResponse | undefined;
 
 /**
- * Creates the check for peers that run the release with data format 1, which cannot work with this version. Such a
- * peer sends no hello, and identifies itself in separate headers. It logs our error only if the response carries the
- * same headers. `warn` receives a message for the operator.
+ * Creates the check for peers that run the first release, which cannot work with this version. Such a peer sends no
+ * hello (the handshake header), and identifies itself in three separate headers. It logs the error only if the
+ * response carries the same headers, so the error is worded from that peer's point of view. `warn` receives a message
+ * for this node's operator.
  */
 export function createFormat1PeerGuard(
   { id, clusterId, incarnation }: LocalIdentity,
   findMemberUrl: (member: NodeId) => string | null | undefined,
-  warn: (sentence: string) => void,
+  warn: (message: string) => void,
 ): Format1PeerGuard {
   const headers = {
     [HEADERS.clusterId]: clusterId,
@@ -33,11 +35,11 @@ export function createFormat1PeerGuard(
     const sender = request.headers[HEADERS.nodeId];
     const isFormat1 = request.headers[HEADERS.hello] === undefined && typeof sender === 'string';
     if (!isFormat1 || request.headers[HEADERS.clusterId] !== clusterId) return undefined;
-    const member = parseNodeId(sender);
-    const url = member === undefined ? undefined : findMemberUrl(member);
+    const memberId = parseNodeId(sender);
+    const url = memberId === undefined ? undefined : findMemberUrl(memberId);
     if (url === undefined) return undefined;
     warn(
-      `Node ${member} at ${url} still runs the first release, which cannot work with this one: stop it, then start it with this release.`,
+      `Node ${memberId} at ${url} still runs the first release, which cannot work with this one: stop it, then start it with this release.`,
     );
     return response;
   };

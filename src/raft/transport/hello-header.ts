@@ -13,7 +13,7 @@ import { isDataLoss } from './admission.ts';
 /** The maximum length of each string in a hello. Rejection messages quote these strings. */
 export const HELLO_TEXT_LENGTH_MAX = 256;
 
-/** The maximum length of the member list in `Hello.group`. */
+/** The maximum length of the member list in `Hello.group`, the summary of the sender's cluster. */
 export const MEMBERS_TEXT_LENGTH_MAX = 4_096;
 
 /** Encodes a hello as an HTTP header: JSON in ASCII. */
@@ -40,6 +40,7 @@ export function parseHello(text: string): Hello | undefined {
   }
 }
 
+/** Whether all fields have valid types and ranges. See `Hello` for their meanings. */
 function isHello(value: { readonly [Key in keyof Hello]: unknown }): boolean {
   const {
     id,
@@ -54,12 +55,12 @@ function isHello(value: { readonly [Key in keyof Hello]: unknown }): boolean {
     name = '',
     atStart,
   } = value;
-  const texts = [clusterId, incarnation, run, name];
+  const stringFields = [clusterId, incarnation, run, name];
   const isCountUpTo = (count: unknown, max: number) =>
     Number.isInteger(count) && Number(count) >= 0 && Number(count) <= max;
   return (
     parseNodeId(String(id)) !== undefined &&
-    texts.every((text) => typeof text === 'string' && text.length <= HELLO_TEXT_LENGTH_MAX) &&
+    stringFields.every((text) => typeof text === 'string' && text.length <= HELLO_TEXT_LENGTH_MAX) &&
     (machine === null || (typeof machine === 'string' && machine.length <= HELLO_TEXT_LENGTH_MAX)) &&
     (url === null || (typeof url === 'string' && isPeerUrl(url) && URL.canParse(url))) &&
     [format, startCount, value.term, levelMax].every((count) =>
@@ -70,19 +71,20 @@ function isHello(value: { readonly [Key in keyof Hello]: unknown }): boolean {
     ) &&
     (atStart === undefined ||
       ['term', 'lastIndex'].every((key) => Number.isInteger(getField(atStart, key)))) &&
-    isGroup(value.group) &&
+    isClusterDescription(value.group) &&
     (value.comparison === undefined || isComparison(value.comparison)) &&
     Array.isArray(value.stateHashes) &&
     value.stateHashes.every((pair) => Array.isArray(pair) && pair.every(Number.isInteger))
   );
 }
 
-function isGroup(value: unknown): boolean {
+function isClusterDescription(value: unknown): boolean {
   const [members, size] = [getField(value, 'members'), getField(value, 'size')];
   const hasValidMembers = typeof members === 'string' && members.length <= MEMBERS_TEXT_LENGTH_MAX;
   return value === undefined || (hasValidMembers && Number.isInteger(size) && Number(size) > 0);
 }
 
+/** Whether `value` is a valid verdict of the sender on whether the receiver has lost data. */
 function isComparison(value: unknown): boolean {
   const finding = getField(value, 'finding');
   const isFinding = finding === 'complete' || isDataLoss(finding);
@@ -91,6 +93,7 @@ function isComparison(value: unknown): boolean {
   );
 }
 
+/** Whether `value` is one list of voter ids, or two during joint consensus. */
 function areVoterGroups(value: unknown): boolean {
   const areIds = (group: unknown) =>
     Array.isArray(group) &&

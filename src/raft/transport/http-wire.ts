@@ -42,34 +42,34 @@ const LOST_REPLY: WireReply = { type: 'lost', hello: undefined };
 const REFUSAL_PREFIX = 'This node refuses messages from the sender: ';
 
 /**
- * Unknown senders supply their own addresses, so the number of pools needs a limit. At the limit, all pools are
- * closed.
+ * The limit on connection pools. Nodes that are not members supply their own addresses, so there could be any number.
+ * At the limit, all pools are closed.
  */
 const POOLS_MAX = 2 * MEMBERS_MAX;
 
 /** The connection pool for one address, and its number of requests in flight. */
 interface PeerPool {
   readonly pool: Pool;
-  requests: number;
+  inFlightCount: number;
 }
 
 /**
- * Sends messages to peers over HTTP, in the JSON format of peterbourgon/raft. A greeting is a POST without a body.
- * Each side sends its hello in a header. Do not use it with TLS: the responder's id is not checked against its
- * certificate.
+ * Sends messages to peers over HTTP, in the JSON format of peterbourgon/raft. Each side sends its hello (its identity
+ * and progress) in a header; a greeting, which carries only the hello, is a POST without a body. Do not use this
+ * class with TLS: the responder's id is not checked against its certificate.
  */
 export class HttpWire implements Wire {
   readonly #pools = new Map<string, PeerPool>();
   #helloHeader: { readonly hello: Hello; readonly text: string } | undefined;
 
   send({ url }: PeerAddress, { hello, message }: WireMessage, onReply: (reply: WireReply) => void): void {
-    const link = url === undefined ? undefined : this.#getPool(url);
-    if (link === undefined || link.requests >= PEER_REQUESTS_MAX) {
+    const peerPool = url === undefined ? undefined : this.#getPool(url);
+    if (peerPool === undefined || peerPool.inFlightCount >= PEER_REQUESTS_MAX) {
       setImmediate(() => onReply(LOST_REPLY));
       return;
     }
-    link.requests++;
-    void sendExchange(link.pool, {
+    peerPool.inFlightCount++;
+    void sendExchange(peerPool.pool, {
       ...(message === null
         ? { method: 'POST', path: PATHS.greeting }
         : { method: 'POST', path: PATHS[message.type], body: encodeRequest(message) }),
@@ -77,7 +77,7 @@ export class HttpWire implements Wire {
       timeoutMs: PEER_TIMEOUT_MS,
       responseBytesMax: PEER_RESPONSE_BYTES_MAX,
     }).then((outcome) => {
-      link.requests--;
+      peerPool.inFlightCount--;
       onReply(parseReply(outcome, message));
     });
   }
@@ -92,19 +92,19 @@ export class HttpWire implements Wire {
   }
 
   async stop(): Promise<void> {
-    const links = [...this.#pools.values()];
+    const peerPools = [...this.#pools.values()];
     this.#pools.clear();
-    await Promise.all(links.map(({ pool }) => pool.destroy()));
+    await Promise.all(peerPools.map(({ pool }) => pool.destroy()));
   }
 
   #getPool(url: string): PeerPool {
-    const known = this.#pools.get(url);
-    if (known !== undefined) return known;
+    const existing = this.#pools.get(url);
+    if (existing !== undefined) return existing;
     if (this.#pools.size >= POOLS_MAX) this.retain([]);
     const pool = openPool(url, PEER_REQUESTS_MAX, undefined);
-    const link = { pool, requests: 0 };
-    this.#pools.set(url, link);
-    return link;
+    const peerPool = { pool, inFlightCount: 0 };
+    this.#pools.set(url, peerPool);
+    return peerPool;
   }
 
   /** Encodes a hello, with a cache: the hello is sent with every message, but changes only about once a second. */
@@ -122,6 +122,7 @@ function parseReply(outcome: ExchangeResult, message: Request | null): WireReply
   const problem = ADMISSION_PROBLEMS.find((each) => each === headers[HEADERS.refused]);
   if (problem !== undefined) {
     const errorMessage = parseErrorBody(body)?.message ?? 'no reason given.';
+    // Recover the reason by removing the prefix and the full stop that `buildFailureResponse` adds.
     return { type: 'refused', hello, problem, reason: errorMessage.replace(REFUSAL_PREFIX, '').slice(0, -1) };
   }
   if (status !== 200) return { type: 'lost', hello };
@@ -237,8 +238,8 @@ const REPLY_TIMEOUT_ERROR = new RaftError(
 function buildFailureResponse(reply: Exclude<WireReply, { type: 'answered' }>): RouteResponse {
   if (reply.type === 'lost')
     return buildErrorResponse(new RaftError('stopping', 'This node is not ready for messages.'));
-  const answer = buildErrorResponse(new RaftError('configuration', `${REFUSAL_PREFIX}${reply.reason}.`));
-  return { ...answer, headers: { [HEADERS.refused]: reply.problem } };
+  const response = buildErrorResponse(new RaftError('configuration', `${REFUSAL_PREFIX}${reply.reason}.`));
+  return { ...response, headers: { [HEADERS.refused]: reply.problem } };
 }
 
 function addHelloHeader(hello: Hello | undefined, response: RouteResponse): RouteResponse {

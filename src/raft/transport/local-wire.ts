@@ -37,7 +37,7 @@ export class LocalNetwork {
     this.#nodes.delete(address);
   }
 
-  /** Creates the wire with which the node at `from` sends messages. */
+  /** Creates the `Wire` (message sender) of the node at address `from`. */
   createWire(from: string): Wire {
     return {
       send: (to, wireMessage, onReply) => this.#send(from, getLocalAddress(to), wireMessage, onReply),

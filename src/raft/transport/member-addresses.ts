@@ -1,5 +1,6 @@
 // Verifies which process responds at a member's address, to tell a node that has restarted or moved from a copy of
-// its data running elsewhere. A `run` is the id of one process.
+// its data running elsewhere. Each message carries its sender's hello (identity and progress), in which `run` is the
+// id of the sending process.
 
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { isLoopbackUrl, isWildcardUrl } from '../../lib/node-url.ts';
@@ -9,11 +10,12 @@ import type { Member, PeerAddress } from '../model/configuration.ts';
 import type { Hello, KnownMembers } from '../ports.ts';
 import type { AdmissionContext } from './admission.ts';
 
+/** Who responded at a sender's address: the sender (`it`), or another process of the same node. */
 type ProcessAtAddress = NonNullable<AdmissionContext['atItsAddress']>;
 
 /**
- * Sends a greeting to an address. The callback gets the responder's hello, or undefined if no Raft node responds
- * there.
+ * Sends a greeting (a message with only a hello) to an address. The callback gets the responder's hello, or undefined
+ * if no Raft node responds there.
  */
 export type Greet = (to: PeerAddress, onResult: (hello: Hello | undefined) => void) => void;
 
@@ -38,7 +40,7 @@ export interface AddressProbeOptions {
 export class MemberAddresses {
   readonly #greet: Greet;
   readonly #moves: Map<NodeId, AddressMove>;
-  /** The probe result for each new process, by its `run`; `asked` while the probe is in flight. */
+  /** The probe result for each new process, by its run id; `asked` while the probe is in flight. */
   readonly #probeResults = new Map<string, ProcessAtAddress | 'asked'>();
 
   constructor(greet: Greet, moves: ReadonlyMap<NodeId, AddressMove>) {
@@ -54,19 +56,19 @@ export class MemberAddresses {
     return { id: member.id, url: this.getUrl(member) ?? undefined };
   }
 
-  /** Returns which process responded at the address of the process `run`, or undefined if that is not known yet. */
-  getProbeResult(run: string): ProcessAtAddress | undefined {
-    const found = this.#probeResults.get(run);
-    return found === 'asked' ? undefined : found;
+  /** Returns which process responded at the address of the process `runId`, or undefined if that is not known yet. */
+  getProbeResult(runId: string): ProcessAtAddress | undefined {
+    const result = this.#probeResults.get(runId);
+    return result === 'asked' ? undefined : result;
   }
 
-  /** Records that the process `run` has responded at its node's address. */
-  markVerified(run: string): void {
-    this.#probeResults.set(run, 'it');
+  /** Records that the process `runId` has responded at its node's address. */
+  markVerified(runId: string): void {
+    this.#probeResults.set(runId, 'it');
   }
 
-  forget(run: string): void {
-    this.#probeResults.delete(run);
+  forget(runId: string): void {
+    this.#probeResults.delete(runId);
   }
 
   /**
@@ -88,24 +90,28 @@ export class MemberAddresses {
     if (this.#probeResults.size >= MEMBERS_MAX) this.#probeResults.clear();
     this.#probeResults.set(run, 'asked');
     const knownUrl = member?.url ?? url;
-    this.#probeUrl(knownUrl, hello, (found) => {
-      if (found !== undefined || url === null || url === knownUrl) return this.#recordResult(run, found);
-      this.#probeUrl(url, hello, (foundAtNewUrl) => {
+    this.#probeUrl(knownUrl, hello, (result) => {
+      if (result !== undefined || url === null || url === knownUrl) return this.#recordResult(run, result);
+      this.#probeUrl(url, hello, (resultAtNewUrl) => {
         const move = { from: knownUrl, to: url };
-        const hasMoved = foundAtNewUrl === 'it' && options.isConfirmed;
+        const hasMoved = resultAtNewUrl === 'it' && options.isConfirmed;
         if (hasMoved) this.#moves.set(id, move);
-        else if (foundAtNewUrl === 'it') options.onUnconfirmedMove(move);
+        else if (resultAtNewUrl === 'it') options.onUnconfirmedMove(move);
         this.#recordResult(run, hasMoved ? 'it' : undefined);
       });
     });
   }
 
-  #probeUrl(url: string | null, hello: Hello, onResult: (found: ProcessAtAddress | undefined) => void): void {
-    this.#greet({ id: hello.id, url: url ?? undefined }, (other) => {
+  #probeUrl(
+    url: string | null,
+    hello: Hello,
+    onResult: (result: ProcessAtAddress | undefined) => void,
+  ): void {
+    this.#greet({ id: hello.id, url: url ?? undefined }, (responder) => {
       // A configuration change in the meantime has cleared `#probeResults`, and made this result stale.
       if (!this.#probeResults.has(hello.run)) return;
-      if (other?.run === hello.run) return onResult('it');
-      const isSameNode = other?.id === hello.id && other.clusterId === hello.clusterId;
+      if (responder?.run === hello.run) return onResult('it');
+      const isSameNode = responder?.id === hello.id && responder.clusterId === hello.clusterId;
       onResult(isSameNode ? 'another process' : undefined);
     });
   }
@@ -114,19 +120,19 @@ export class MemberAddresses {
    * Stores a probe result. If the node did not respond, stores nothing, so that its next message starts another
    * probe.
    */
-  #recordResult(run: string, found: ProcessAtAddress | undefined): void {
-    if (found === undefined) this.#probeResults.delete(run);
-    else this.#probeResults.set(run, found);
+  #recordResult(runId: string, result: ProcessAtAddress | undefined): void {
+    if (result === undefined) this.#probeResults.delete(runId);
+    else this.#probeResults.set(runId, result);
   }
 }
 
-/** Returns the moves that the operator has declared (`--moved`), by member. */
+/** Returns the moves that the operator has declared (`--moved`), by member. `inForce` is the current configuration. */
 export function collectOperatorMoves(
   { all, inForce }: KnownMembers,
-  moved: ReadonlyMap<NodeId, string> | undefined,
+  newUrls: ReadonlyMap<NodeId, string> | undefined,
 ): ReadonlyMap<NodeId, AddressMove> {
   const moves = [...all, ...inForce].flatMap(({ id, url }) => {
-    const to = moved?.get(id);
+    const to = newUrls?.get(id);
     return to === undefined ? [] : [[id, { from: url, to }] as const];
   });
   return new Map(moves);
@@ -138,9 +144,9 @@ export interface UnreachableNode {
   readonly url: string;
   /** The base URL on which the node listens; undefined if it does not listen. */
   readonly listensAt: string | undefined;
-  /** See `PeerTransportOptions.dataDir`. */
+  /** The data directory to name in the suggested command. Undefined if `raft node run` cannot start this node. */
   readonly dataDir?: string | undefined;
-  /** See `PeerTransportOptions.certificate`. */
+  /** This node's certificate files, to name in the suggested command. Undefined without TLS. */
   readonly certificate?: readonly string[] | undefined;
   /** Whether the other nodes are a majority without this one, so that a leader can change its address. */
   readonly canBeCorrected: boolean;

@@ -20,7 +20,8 @@ export type RequestType = Request['type'];
 /**
  * Encodes the body of a request in the JSON format of peterbourgon/raft: the field order, the number format and the
  * final line feed are those of Go's `json.Encoder`. `conflict_index`, `conflict_term`, `leadership_transfer`,
- * `removed_at`, `unapplied` and `spare_bytes` are additions, which peterbourgon/raft ignores.
+ * `removed_at`, `unapplied` and `spare_bytes` are this project's additions to requests and responses, which
+ * peterbourgon/raft ignores.
  */
 export function encodeRequest(request: Request): Buffer {
   switch (request.type) {
@@ -59,7 +60,9 @@ export function encodeRequest(request: Request): Buffer {
   }
 }
 
-/** An empty command is omitted, as in peterbourgon/raft, whose field is marked `omitempty`. */
+/**
+ * Encodes an entry as JSON. An empty command is omitted, as in peterbourgon/raft, whose field is marked `omitempty`.
+ */
 function encodeEntry({ index, term: entryTerm, command }: Entry): string {
   const head = `{"index":${index},"term":${entryTerm}`;
   return command.length === 0 ? `${head}}` : `${head},"command":"${toBase64(command)}"}`;
@@ -147,11 +150,11 @@ export function decodeResponse(type: RequestType, body: Uint8Array): Response | 
   return decode(body, (fields) => parseResponse(type, fields));
 }
 
-function decode<T>(body: Uint8Array, read: (fields: Fields) => T): T | undefined {
+function decode<T>(body: Uint8Array, parse: (fields: Fields) => T): T | undefined {
   // All names and values of the protocol are ASCII.
   const text = Buffer.from(body.buffer, body.byteOffset, body.length).toString('latin1');
   try {
-    return read(requireObject(JSON.parse(text.replace(SENDER_ID_PATTERN, '"$1":"$2"'))));
+    return parse(requireObject(JSON.parse(text.replace(SENDER_ID_PATTERN, '"$1":"$2"'))));
   } catch (error) {
     if (error instanceof SyntaxError || error instanceof MalformedMessage) return undefined;
     throw error;
@@ -237,12 +240,12 @@ function parseResponse(type: RequestType, fields: Fields): Response {
     case 'requestVote':
       return { type: 'requestVoteResponse', ...common, voteGranted: requireBoolean(fields, 'vote_granted') };
     case 'preVote': {
-      const removed = 'removed_at' in fields ? { removedAt: requireIndex(fields, 'removed_at') } : {};
+      const removedAtField = 'removed_at' in fields ? { removedAt: requireIndex(fields, 'removed_at') } : {};
       return {
         type: 'preVoteResponse',
         ...common,
         voteGranted: requireBoolean(fields, 'vote_granted'),
-        ...removed,
+        ...removedAtField,
       };
     }
     case 'appendEntries':
@@ -261,6 +264,7 @@ function parseResponse(type: RequestType, fields: Fields): Response {
 
 function parseAppendResult(fields: Fields): Omit<AppendEntriesResponse, 'type' | 'term'> {
   const success = requireBoolean(fields, 'success');
+  // For flow control: the follower's count of unapplied entries, and its free disk space for entries.
   const followerLoad = {
     ...('unapplied' in fields ? { unapplied: requireIndex(fields, 'unapplied') } : {}),
     ...('spare_bytes' in fields ? { spareBytes: requireIndex(fields, 'spare_bytes') } : {}),

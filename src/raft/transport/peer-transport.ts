@@ -1,3 +1,7 @@
+// The Raft transport between peers. Every message carries a "hello": the sender's identity and progress, including
+// the ids of its data directory (`incarnation`) and of its process (`run`). A "greeting" is a message with only a
+// hello. A "finding", sent as `comparison`, is one node's verdict on whether another has lost data.
+
 import { assertNever } from '../../lib/assert.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -24,7 +28,7 @@ import {
   hasRejoined,
   isDataLoss,
 } from './admission.ts';
-import { DataFindings, describeDispute, findOwnComparison, toDataFinding } from './findings.ts';
+import { DataFindings, describeDispute, findComparisonAboutSelf, toDataFinding } from './findings.ts';
 import { HELLO_TEXT_LENGTH_MAX, MEMBERS_TEXT_LENGTH_MAX } from './hello-header.ts';
 import {
   collectOperatorMoves,
@@ -37,7 +41,7 @@ import { getSenderId } from './message-json.ts';
 import { ReachabilityTracker } from './reachability.ts';
 import type { Wire, WireMessage, WireReply } from './wire.ts';
 
-/** How often nodes exchange greetings: messages with only a hello, which reports their progress. */
+/** How often nodes exchange greetings. */
 const GREETING_INTERVAL_MS = 1_000;
 
 /** The greeting interval during `STARTUP_PERIOD_MS`, as long as some peer has not admitted this node. */
@@ -51,6 +55,7 @@ const STARTUP_PERIOD_MS = 5_000;
 const NEW_ADDRESSES_GRACE_MS = 10_000;
 
 export interface PeerTransportOptions extends NetworkNode {
+  /** The version of this node's data format, which peers must share. */
   readonly format: number;
   /** The name of the built-in state machine; null for a custom one. */
   readonly machine: string | null;
@@ -79,26 +84,26 @@ interface Peer {
   admitsThisNode: boolean;
   /** This node's finding about the peer's data, to send with the next greeting. */
   comparison?: Omit<Comparison, 'voters'> | undefined;
-  /** If a node of another cluster responds at the peer's address, the size of that node's group; otherwise 0. */
-  foreignNodes: number;
+  /** If a node of another cluster responds at the peer's address, the size of that cluster; otherwise 0. */
+  otherClusterSize: number;
 }
 
-/** What is needed about another member to compare this cluster with another one. */
+/** The fields of a `Peer` that are needed to compare this cluster with another one. */
 interface PeerSummary {
   readonly member: Member;
   readonly admitsThisNode: boolean;
-  readonly foreignNodes: number;
+  readonly otherClusterSize: number;
 }
 
 type PeerSummaries = ReadonlyMap<NodeId, PeerSummary>;
 
 /** The delay between a node's attempts to reach itself at its own address. */
-const OWN_ADDRESS_RETRY_MS = 1_000;
+const SELF_ADDRESS_RETRY_MS = 1_000;
 
 /** A node that cannot reach itself at its own address after this many attempts has the wrong address. */
-const OWN_ADDRESS_ATTEMPTS = 3;
+const SELF_ADDRESS_ATTEMPTS = 3;
 
-interface OwnAddressCheckerOptions {
+interface SelfAddressCheckerOptions {
   readonly greet: Greet;
   readonly clock: Clock;
   readonly self: Pick<Hello, 'id' | 'clusterId' | 'run'>;
@@ -114,7 +119,7 @@ interface OwnAddressCheckerOptions {
 /** How long a hello is reused, in milliseconds. */
 const HELLO_REUSE_MS = 1_000;
 
-interface OwnHelloOptions
+interface SelfHelloOptions
   extends Pick<NetworkNode, 'self' | 'name' | 'levelMax' | 'startCount' | 'progress'>,
     Pick<Hello, 'format' | 'machine' | 'run'> {
   readonly clock: Clock;
@@ -130,12 +135,12 @@ export class PeerTransport implements Transport {
   readonly #startedMs: number;
   readonly #peers = new Map<NodeId, Peer>();
   readonly #addresses: MemberAddresses;
-  readonly #helloCache: OwnHelloCache;
+  readonly #helloCache: SelfHelloCache;
   readonly #reachability: ReachabilityTracker;
   readonly #findings: DataFindings;
-  readonly #ownAddressChecker: OwnAddressChecker;
-  readonly #warnings = new Set<string>();
-  #ownMember: Member | undefined;
+  readonly #selfAddressChecker: SelfAddressChecker;
+  readonly #loggedWarnings = new Set<string>();
+  #selfMember: Member | undefined;
   #handlers: TransportHandlers | undefined;
   #stopGreeting: () => void = () => {};
 
@@ -144,18 +149,20 @@ export class PeerTransport implements Transport {
     this.#options = options;
     this.#startedMs = clock.nowMs();
     this.#reachability = new ReachabilityTracker(clock);
-    this.#helloCache = new OwnHelloCache(options);
+    this.#helloCache = new SelfHelloCache(options);
     this.#findings = new DataFindings({
       report: (...finding) => this.#handlers?.compared(...finding),
       isMember: (hello) =>
         this.#peers.has(hello.id) && !hasOtherIncarnation(hello, this.#getPeerContext(hello)),
       isSoleQuorum: () => options.isQuorum((each) => each === self.id),
-      onDeferred: (by) => this.#ownMember?.incarnation === null && this.#warnOnce(describeDispute(by)),
+      // Warn only on an initial member: the initial configuration records no `incarnation`.
+      onDeferred: (reporterId) =>
+        this.#selfMember?.incarnation === null && this.#warnOnce(describeDispute(reporterId)),
     });
     const greet: Greet = (to, onReply) =>
       this.#send(to, this.#buildWireMessage(null), ({ hello }) => onReply(hello));
     this.#addresses = new MemberAddresses(greet, collectOperatorMoves(options.members, moved));
-    this.#ownAddressChecker = new OwnAddressChecker({
+    this.#selfAddressChecker = new SelfAddressChecker({
       greet,
       clock,
       self: { ...self, run },
@@ -172,12 +179,12 @@ export class PeerTransport implements Transport {
   start(handlers: TransportHandlers): void {
     this.#handlers = handlers;
     this.#greetAll();
-    this.#checkOwnAddresses();
+    this.#checkSelfAddresses();
   }
 
   async stop(): Promise<void> {
     this.#handlers = undefined;
-    this.#ownAddressChecker.check([]);
+    this.#selfAddressChecker.check([]);
     this.#stopGreeting();
     await this.#options.wire.stop();
   }
@@ -185,9 +192,9 @@ export class PeerTransport implements Transport {
   setMembers({ inForce, all }: KnownMembers): void {
     const { self, memory, wire } = this.#options;
     const members = new Map([...all, ...inForce].map((member) => [member.id, member]));
-    const own = members.get(self.id);
-    const hasNewAddress = own?.url !== this.#ownMember?.url;
-    this.#ownMember = own;
+    const selfMember = members.get(self.id);
+    const hasNewAddress = selfMember?.url !== this.#selfMember?.url;
+    this.#selfMember = selfMember;
     this.#addresses.setMembers(members);
     memory.retain(new Set(members.keys()));
     members.delete(self.id);
@@ -195,12 +202,12 @@ export class PeerTransport implements Transport {
     for (const [id, { member }] of this.#peers)
       if (members.get(id)?.url !== member.url) this.#peers.delete(id);
     for (const [id, member] of members) {
-      const known = this.#peers.get(id) ?? { admitsThisNode: false, foreignNodes: 0 };
-      this.#peers.set(id, { ...known, member });
+      const peer = this.#peers.get(id) ?? { admitsThisNode: false, otherClusterSize: 0 };
+      this.#peers.set(id, { ...peer, member });
       this.#findings.reportDeferred(member);
     }
     wire.retain([...members.values()].map((member) => this.#addresses.getAddress(member)));
-    if (hasNewAddress) this.#checkOwnAddresses();
+    if (hasNewAddress) this.#checkSelfAddresses();
   }
 
   /** Returns a member's current URL; undefined if it is not a member, and null if it runs in this process. */
@@ -209,6 +216,7 @@ export class PeerTransport implements Transport {
     return member && this.#addresses.getUrl(member);
   }
 
+  /** Returns the deferred finding, if any, in which `node` claims that this node's data directory was replaced. */
   readonly findDispute: DataFindings['findDeferred'] = (node) => this.#findings.findDeferred(node);
 
   links(): readonly LinkStats[] {
@@ -232,50 +240,56 @@ export class PeerTransport implements Transport {
   /** Handles a greeting or a request from another node. `reply` is called at most once. */
   receive(wireMessage: WireMessage, reply: (reply: WireReply) => void): void {
     const { hello, message, certifiedId = hello.id } = wireMessage;
-    const own = this.#getOwnHello();
+    const selfHello = this.#getSelfHello();
     if (certifiedId !== hello.id) {
       const reason = `node ${hello.id} has the certificate of node ${certifiedId}`;
       this.#warnOnce(`Refused a message: ${reason}.`);
-      return reply({ type: 'refused', hello: own, problem: 'foreign', reason });
+      return reply({ type: 'refused', hello: selfHello, problem: 'foreign', reason });
     }
-    // This is the greeting that `OwnAddressChecker` sent to this node's own address.
-    if (hello.run === own.run && message === null)
-      return reply({ type: 'answered', hello: own, response: null });
+    // This is the greeting that `SelfAddressChecker` sent to this node's address.
+    if (hello.run === selfHello.run && message === null)
+      return reply({ type: 'answered', hello: selfHello, response: null });
     const isFromLeader = message === null ? wireMessage.isFromLeader === true : 'leaderId' in message;
-    const admission = this.#admit(hello, { isFromLeader, isResponse: false, level: this.#options.level() });
-    const comparison = findOwnComparison(hello, own);
+    const admission = this.#admit(hello, {
+      isFromLeader,
+      isResponse: false,
+      clusterLevel: this.#options.level(),
+    });
+    const comparison = findComparisonAboutSelf(hello, selfHello);
     if (isDataLoss(comparison?.finding))
       this.#findings.reportLoss(hello, comparison.finding, comparison.asOf);
     switch (admission.type) {
       case 'unclear':
         this.#probeSender(hello, isFromLeader);
-        return reply({ type: 'lost', hello: own });
+        return reply({ type: 'lost', hello: selfHello });
       case 'refused':
         this.#warnOnce(`Refused a message: ${this.#describeMemberDifference(hello) ?? admission.reason}.`);
         return reply({
           ...admission,
-          hello: admission.problem === 'foreign' ? this.#buildOtherClusterHello() : own,
+          hello: admission.problem === 'foreign' ? this.#buildOtherClusterHello() : selfHello,
         });
       case 'admitted':
         // The sender may have moved before this node started, so this node may not know its address.
-        if (this.#hasMoved(hello, isFromLeader) && this.findMemberUrl(hello.id) !== hello.url)
+        if (this.#isMoveConfirmed(hello, isFromLeader) && this.findMemberUrl(hello.id) !== hello.url)
           this.#probeSender(hello, isFromLeader);
         break;
       default:
         return assertNever(admission, 'admission');
     }
     if (comparison?.finding === 'complete') this.#findings.confirm(hello, comparison.voters);
-    if (isFromLeader && own.lastIndex === 0) this.#findings.reportDeferred(hello);
-    if (message === null) return reply({ type: 'answered', hello: own, response: null });
+    // With an empty log, this node accepts the leader's cluster as its own, so the leader's deferred finding counts.
+    if (isFromLeader && selfHello.lastIndex === 0) this.#findings.reportDeferred(hello);
+    if (message === null) return reply({ type: 'answered', hello: selfHello, response: null });
     if (getSenderId(message) !== hello.id || this.#handlers === undefined)
-      return reply({ type: 'lost', hello: own });
-    const respond = (response: Response) => reply({ type: 'answered', hello: this.#getOwnHello(), response });
+      return reply({ type: 'lost', hello: selfHello });
+    const respond = (response: Response) =>
+      reply({ type: 'answered', hello: this.#getSelfHello(), response });
     this.#handlers.request(hello.id, message, respond, this.#reachability.isReachable(hello.id));
   }
 
-  #getPeerContext({ id }: Hello): Pick<AdmissionContext, 'own' | 'member' | 'remembered'> {
+  #getPeerContext({ id }: Hello): Pick<AdmissionContext, 'selfHello' | 'member' | 'remembered'> {
     return {
-      own: this.#getOwnHello(),
+      selfHello: this.#getSelfHello(),
       member: this.#peers.get(id)?.member,
       remembered: this.#options.memory.recall(id),
     };
@@ -283,13 +297,17 @@ export class PeerTransport implements Transport {
 
   #admit(
     hello: Hello,
-    { isFromLeader, isResponse, level }: Pick<AdmissionContext, 'isFromLeader' | 'isResponse' | 'level'>,
+    {
+      isFromLeader,
+      isResponse,
+      clusterLevel,
+    }: Pick<AdmissionContext, 'isFromLeader' | 'isResponse' | 'clusterLevel'>,
   ): Admission {
     const atItsAddress = this.#addresses.getProbeResult(hello.run);
-    const { own, member, remembered } = this.#getPeerContext(hello);
-    const context = { isFromLeader, isResponse, level, own, member, remembered, atItsAddress };
+    const { selfHello, member, remembered } = this.#getPeerContext(hello);
+    const context = { isFromLeader, isResponse, clusterLevel, selfHello, member, remembered, atItsAddress };
     const admission = decideAdmission(hello, context);
-    // A request alone proves nothing, because its sender may use any id.
+    // Record the sender only if its address was verified or its data directory is known: a request may claim any id.
     const isIdentified = atItsAddress === 'it' || remembered?.incarnation === hello.incarnation;
     if (
       admission.type === 'admitted' &&
@@ -305,24 +323,24 @@ export class PeerTransport implements Transport {
 
   #remember(hello: Hello): void {
     const { memory } = this.#options;
-    const known = memory.recall(hello.id);
-    const isNew = known?.run !== hello.run;
-    const isSameData = known?.incarnation === hello.incarnation;
+    const remembered = memory.recall(hello.id);
+    const isNewProcess = remembered?.run !== hello.run;
+    const isSameData = remembered?.incarnation === hello.incarnation;
     // Messages may arrive out of order, and a node that has just started does not know its commit index yet.
-    const commitIndex = logIndex(Math.max(hello.commitIndex, isSameData ? known.commitIndex : 0));
-    const highestTerm = term(Math.max(hello.term, isSameData ? known.term : 0));
+    const commitIndex = logIndex(Math.max(hello.commitIndex, isSameData ? remembered.commitIndex : 0));
+    const highestTerm = term(Math.max(hello.term, isSameData ? remembered.term : 0));
     memory.remember(hello.id, { ...hello, commitIndex, term: highestTerm });
-    if (!isNew) return;
+    if (!isNewProcess) return;
     memory.save();
     this.#addresses.forget(hello.run);
   }
 
   #probeSender(hello: Hello, isFromLeader: boolean): void {
     const { dataDir, clock } = this.#options;
-    const known = this.#getPeerContext(hello);
-    // A node that has rejoined need not be where the earlier one was.
-    this.#addresses.probeSender(hello, hasRejoined(hello, known) ? undefined : known.member, {
-      isConfirmed: this.#hasMoved(hello, isFromLeader),
+    const context = this.#getPeerContext(hello);
+    // A node that has rejoined with a new data directory may have a new address, so ignore the old member's address.
+    this.#addresses.probeSender(hello, hasRejoined(hello, context) ? undefined : context.member, {
+      isConfirmed: this.#isMoveConfirmed(hello, isFromLeader),
       onUnconfirmedMove: (move) => {
         if (clock.nowMs() - this.#startedMs > NEW_ADDRESSES_GRACE_MS)
           this.#warnOnce(describeUnconfirmedMove(hello.id, move, dataDir));
@@ -335,7 +353,7 @@ export class PeerTransport implements Transport {
    * or other nodes have elected it. Otherwise, a copy of its data could vote while the real node is merely
    * partitioned.
    */
-  #hasMoved(hello: Hello, isFromLeader: boolean): boolean {
+  #isMoveConfirmed(hello: Hello, isFromLeader: boolean): boolean {
     const isElected = isFromLeader && !this.#options.isQuorum((id) => id === hello.id);
     return this.#peers.has(hello.id) && (hello.hasMoved === true || isElected);
   }
@@ -345,9 +363,9 @@ export class PeerTransport implements Transport {
     memory.save();
     this.#reachability.recordGreetings();
     for (const peer of this.#peers.values()) this.#greet(peer);
-    const isNew = clock.nowMs() - this.#startedMs < STARTUP_PERIOD_MS;
-    const isWaiting = [...this.#peers.values()].some((peer) => !peer.admitsThisNode);
-    const intervalMs = isNew && isWaiting ? STARTUP_GREETING_INTERVAL_MS : GREETING_INTERVAL_MS;
+    const isStartingUp = clock.nowMs() - this.#startedMs < STARTUP_PERIOD_MS;
+    const awaitsAdmission = [...this.#peers.values()].some((peer) => !peer.admitsThisNode);
+    const intervalMs = isStartingUp && awaitsAdmission ? STARTUP_GREETING_INTERVAL_MS : GREETING_INTERVAL_MS;
     this.#stopGreeting = clock.after(intervalMs, () => this.#greetAll());
   }
 
@@ -381,9 +399,9 @@ export class PeerTransport implements Transport {
       return false;
     }
     if (this.#options.memory.recall(id)?.run !== hello.run) this.#addresses.markVerified(hello.run);
-    // Level 0 skips the version check. Responses from a version that is too old must count, so that the leader learns
-    // where that node's log ends and can send it the entry that stops it.
-    const admission = this.#admit(hello, { isFromLeader: false, isResponse: true, level: 0 });
+    // Feature level 0 skips the version check. Responses from a version that is too old must count, so that the
+    // leader learns where that node's log ends and can send it the entry that stops it.
+    const admission = this.#admit(hello, { isFromLeader: false, isResponse: true, clusterLevel: 0 });
     this.#recordFinding(peer, hello, admission);
     if (admission.type === 'refused' && admission.problem === 'foreign')
       this.#reportOtherCluster(peer, hello, admission.reason);
@@ -391,7 +409,7 @@ export class PeerTransport implements Transport {
       this.#warnOnce(`Ignoring the votes of a node: ${admission.reason}.`);
     if (admission.type !== 'admitted') return false;
     this.#reachability.recordReached(id);
-    peer.foreignNodes = 0;
+    peer.otherClusterSize = 0;
     this.#handleAdmission(peer, reply);
     return true;
   }
@@ -403,19 +421,19 @@ export class PeerTransport implements Transport {
   #recordFinding(peer: Peer, hello: Hello, admission: Admission): void {
     const finding = toDataFinding(hello, admission);
     const isNewLoss = isDataLoss(finding) && peer.comparison?.run !== hello.run;
-    peer.comparison = finding && { run: hello.run, finding, asOf: this.#getOwnHello().commitIndex };
+    peer.comparison = finding && { run: hello.run, finding, asOf: this.#getSelfHello().commitIndex };
     if (isNewLoss) this.#greet(peer);
   }
 
   /** Reports that the node at a peer's address belongs to another cluster or is otherwise incompatible. */
   #reportOtherCluster(peer: Peer, hello: Hello, reason: string): void {
-    peer.foreignNodes = hello.group?.size ?? 1;
+    peer.otherClusterSize = hello.group?.size ?? 1;
     const kind = isOutnumbered(this.#peers, this.#options.isQuorum) ? 'outnumbered' : 'foreign';
     this.#handlers?.mismatch(peer.member.id, this.#describeMemberDifference(hello) ?? reason, kind);
   }
 
   #describeMemberDifference({ id, group }: Hello): string | undefined {
-    return group && describeMemberDifference(summarizeOwnCluster(this.#ownMember, this.#peers), id, group);
+    return group && describeMemberDifference(summarizeLocalCluster(this.#selfMember, this.#peers), id, group);
   }
 
   /** Handles the peer's decision whether it admits this node. */
@@ -434,30 +452,30 @@ export class PeerTransport implements Transport {
    * Checks this node's address. After a move it also checks the old address, where the original process may still be
    * running.
    */
-  #checkOwnAddresses(): void {
+  #checkSelfAddresses(): void {
     const isStarted = this.#handlers !== undefined;
-    this.#ownAddressChecker.check(
-      isStarted && this.#ownMember !== undefined ? [this.#getOwnUrl(), this.#ownMember.url] : [],
+    this.#selfAddressChecker.check(
+      isStarted && this.#selfMember !== undefined ? [this.#getSelfUrl(), this.#selfMember.url] : [],
     );
   }
 
-  #getOwnUrl(): string | null {
-    return this.#ownMember === undefined ? null : this.#addresses.getUrl(this.#ownMember);
+  #getSelfUrl(): string | null {
+    return this.#selfMember === undefined ? null : this.#addresses.getUrl(this.#selfMember);
   }
 
   #buildWireMessage(message: Request | null): WireMessage {
-    return { hello: this.#getOwnHello(), message };
+    return { hello: this.#getSelfHello(), message };
   }
 
-  #getOwnHello(): Hello {
+  #getSelfHello(): Hello {
     const { self, moved } = this.#options;
-    const url = this.#getOwnUrl();
+    const url = this.#getSelfUrl();
     return this.#helloCache.get(url, url !== null && moved?.get(self.id) === url);
   }
 
-  #buildGreetingHello({ foreignNodes, comparison }: Peer): Hello {
-    if (foreignNodes > 0) return this.#buildOtherClusterHello();
-    const hello = this.#getOwnHello();
+  #buildGreetingHello({ otherClusterSize, comparison }: Peer): Hello {
+    if (otherClusterSize > 0) return this.#buildOtherClusterHello();
+    const hello = this.#getSelfHello();
     return comparison === undefined
       ? hello
       : { ...hello, comparison: { ...comparison, voters: this.#options.voters() } };
@@ -465,12 +483,12 @@ export class PeerTransport implements Transport {
 
   /** Builds the hello for a node of another cluster, which adds this cluster's members and size. */
   #buildOtherClusterHello(): Hello {
-    return { ...this.#getOwnHello(), group: summarizeOwnCluster(this.#ownMember, this.#peers) };
+    return { ...this.#getSelfHello(), group: summarizeLocalCluster(this.#selfMember, this.#peers) };
   }
 
   #warnOnce(warning: string): void {
-    if (this.#warnings.has(warning) || this.#warnings.size >= MEMBERS_MAX) return;
-    this.#warnings.add(warning);
+    if (this.#loggedWarnings.has(warning) || this.#loggedWarnings.size >= MEMBERS_MAX) return;
+    this.#loggedWarnings.add(warning);
     this.#options.logger.warn(warning);
   }
 }
@@ -479,80 +497,87 @@ export class PeerTransport implements Transport {
  * Returns what this node reports to a node of another cluster: its member list, and how many nodes work with it,
  * including itself.
  */
-function summarizeOwnCluster(own: Member | undefined, peers: PeerSummaries): ClusterDescription {
+function summarizeLocalCluster(selfMember: Member | undefined, peers: PeerSummaries): ClusterDescription {
   const others = [...peers.values()];
-  const members = [...(own === undefined ? [] : [own]), ...others.map(({ member }) => member)]
+  const members = [...(selfMember === undefined ? [] : [selfMember]), ...others.map(({ member }) => member)]
     .sort((a, b) => compareNodeIds(a.id, b.id))
     .map(({ id, url }) => `${id}=${url}`)
     .join(',');
   return {
     members: members.length > MEMBERS_TEXT_LENGTH_MAX ? '' : members,
     size:
-      1 + others.filter(({ admitsThisNode, foreignNodes }) => admitsThisNode && foreignNodes === 0).length,
+      1 +
+      others.filter(({ admitsThisNode, otherClusterSize }) => admitsThisNode && otherClusterSize === 0)
+        .length,
   };
 }
 
 /**
- * Whether a new node should stop because other members were bootstrapped differently. That is so if the remaining
- * members are not a majority, or do not outnumber the other group. As a result, at most one of two groups continues.
+ * Whether a new node should stop because some members were bootstrapped as another cluster. It should if the
+ * remaining members are not a majority, or do not outnumber that cluster. As a result, at most one of the two
+ * continues.
  */
 function isOutnumbered(
   peers: PeerSummaries,
   isQuorum: (includes: (id: NodeId) => boolean) => boolean,
 ): boolean {
-  const foreignNodes = [...peers.values()].map((peer) => peer.foreignNodes);
-  const rest = 1 + foreignNodes.filter((count) => count === 0).length;
-  return !isQuorum((id) => !peers.get(id)?.foreignNodes) || Math.max(...foreignNodes) >= rest;
+  const otherClusterSizes = [...peers.values()].map((peer) => peer.otherClusterSize);
+  const remainingMemberCount = 1 + otherClusterSizes.filter((count) => count === 0).length;
+  return (
+    !isQuorum((id) => !peers.get(id)?.otherClusterSize) ||
+    Math.max(...otherClusterSizes) >= remainingMemberCount
+  );
 }
 
 /**
- * Describes how the member lists of two groups differ, as a clause; undefined if they are equal or one is
+ * Describes how the member lists of two clusters differ, as a clause; undefined if they are equal or one is
  * unavailable. Neither list is known to be the right one.
  */
 function describeMemberDifference(
-  own: ClusterDescription,
+  localCluster: ClusterDescription,
   id: NodeId,
-  other: ClusterDescription,
+  otherCluster: ClusterDescription,
 ): string | undefined {
-  if (own.members === '' || other.members === '') return undefined;
-  const [here, there] = [own.members.split(','), other.members.split(',')];
-  const onlyHere = here.filter((member) => !there.includes(member));
-  const onlyThere = there.filter((member) => !here.includes(member));
-  const parts = [
-    ...(onlyHere.length === 0 ? [] : [`only this node has ${onlyHere.join(' and ')}`]),
-    ...(onlyThere.length === 0 ? [] : [`only node ${id} has ${onlyThere.join(' and ')}`]),
+  if (localCluster.members === '' || otherCluster.members === '') return undefined;
+  const [localMembers, remoteMembers] = [localCluster.members.split(','), otherCluster.members.split(',')];
+  const onlyLocal = localMembers.filter((member) => !remoteMembers.includes(member));
+  const onlyRemote = remoteMembers.filter((member) => !localMembers.includes(member));
+  const clauses = [
+    ...(onlyLocal.length === 0 ? [] : [`only this node has ${onlyLocal.join(' and ')}`]),
+    ...(onlyRemote.length === 0 ? [] : [`only node ${id} has ${onlyRemote.join(' and ')}`]),
   ];
-  return parts.length === 0 ? undefined : `the members differ: ${parts.join(', ')}`;
+  return clauses.length === 0 ? undefined : `the members differ: ${clauses.join(', ')}`;
 }
 
 /** Greets this node's own address, to check that this process is the one that responds there. */
-class OwnAddressChecker {
-  readonly #options: OwnAddressCheckerOptions;
+class SelfAddressChecker {
+  readonly #options: SelfAddressCheckerOptions;
   #urls: ReadonlySet<string | null> = new Set();
 
-  constructor(options: OwnAddressCheckerOptions) {
+  constructor(options: SelfAddressCheckerOptions) {
     this.#options = options;
   }
 
   /** Starts checking these addresses and stops checking all others. The first is the node's current address. */
   check(urls: readonly (string | null)[]): void {
-    const checked = new Set(urls);
-    this.#urls = checked;
-    for (const url of checked) if (url !== null) this.#probe(url, 1, checked);
+    const urlSet = new Set(urls);
+    this.#urls = urlSet;
+    for (const url of urlSet) if (url !== null) this.#probe(url, 1, urlSet);
   }
 
-  #probe(url: string, attempt: number, checked: ReadonlySet<string | null>): void {
+  #probe(url: string, attempt: number, urlSet: ReadonlySet<string | null>): void {
     const { greet, clock, self, onDuplicateProcess, onUnreachable } = this.#options;
-    if (checked !== this.#urls) return;
-    const [current] = checked;
+    // Stop if a later call to `check` has replaced the set of addresses.
+    if (urlSet !== this.#urls) return;
+    const [currentUrl] = urlSet;
     greet({ id: self.id, url }, (hello) => {
-      if (hello?.run === self.run || checked !== this.#urls) return;
+      if (hello?.run === self.run || urlSet !== this.#urls) return;
       if (hello?.id === self.id && hello.clusterId === self.clusterId)
         onDuplicateProcess(`another process runs as node ${self.id} at ${url}`);
-      else if (attempt === OWN_ADDRESS_ATTEMPTS && url === current) onUnreachable(url);
-      clock.after(OWN_ADDRESS_RETRY_MS, () => this.#probe(url, attempt + 1, checked));
+      else if (attempt === SELF_ADDRESS_ATTEMPTS && url === currentUrl) onUnreachable(url);
+      clock.after(SELF_ADDRESS_RETRY_MS, () => this.#probe(url, attempt + 1, urlSet));
     });
-    if (attempt === 1 && url === current && isWildcardUrl(url)) onUnreachable(url);
+    if (attempt === 1 && url === currentUrl && isWildcardUrl(url)) onUnreachable(url);
   }
 }
 
@@ -560,12 +585,12 @@ class OwnAddressChecker {
  * Builds and caches the hello of this process. Peers save it to disk, so it changes at most once a second, except for
  * a new term, a new address or a data loss.
  */
-class OwnHelloCache {
-  readonly #options: OwnHelloOptions;
+class SelfHelloCache {
+  readonly #options: SelfHelloOptions;
   #hello: Hello;
-  #builtMs = Number.NEGATIVE_INFINITY;
+  #builtAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(options: OwnHelloOptions) {
+  constructor(options: SelfHelloOptions) {
     const { self, startCount, format, machine, run, levelMax } = options;
     const { id, clusterId, incarnation } = self;
     const name = options.name.slice(0, HELLO_TEXT_LENGTH_MAX);
@@ -580,12 +605,12 @@ class OwnHelloCache {
   get(url: string | null, hasMoved: boolean): Hello {
     const nowMs = this.#options.clock.nowMs();
     const progress = this.#options.progress();
-    const last = this.#hello;
+    const cached = this.#hello;
     const isCurrent =
-      last.term === progress.term && last.url === url && last.isOutdated === progress.isOutdated;
-    if (isCurrent && nowMs - this.#builtMs < HELLO_REUSE_MS) return last;
-    this.#builtMs = nowMs;
-    this.#hello = { ...last, ...progress, url, hasMoved };
+      cached.term === progress.term && cached.url === url && cached.isOutdated === progress.isOutdated;
+    if (isCurrent && nowMs - this.#builtAtMs < HELLO_REUSE_MS) return cached;
+    this.#builtAtMs = nowMs;
+    this.#hello = { ...cached, ...progress, url, hasMoved };
     return this.#hello;
   }
 }

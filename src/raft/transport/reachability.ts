@@ -3,7 +3,10 @@ import type { Member } from '../model/configuration.ts';
 import type { Clock } from '../ports.ts';
 import type { LinkStats } from '../stats.ts';
 
-/** A longer gap between greetings means that this process was paused, and could not receive replies. */
+/**
+ * Nodes send each other a greeting (a probe) every second. A longer gap than this means that this process was paused,
+ * and could not receive replies.
+ */
 const PAUSE_THRESHOLD_MS = 2_000;
 
 /** A member counts as reachable for this long after it was last reached. */
@@ -11,11 +14,11 @@ const REACHABLE_WINDOW_MS = 2_500;
 
 interface Link {
   readonly url: string | null;
-  readonly sinceMs: number;
-  /** When this node last reached and admitted the member at its address; null if never. */
-  reachedMs: number | null;
+  readonly trackedSinceMs: number;
+  /** When the member last replied from its address and passed this node's identity checks; null if never. */
+  reachedAtMs: number | null;
   /** When the member last accepted a message from this node; null if never. */
-  acceptedMs: number | null;
+  acceptedAtMs: number | null;
 }
 
 /**
@@ -41,7 +44,12 @@ export class ReachabilityTracker {
     for (const [id, { url }] of this.#links) if (members.get(id)?.url !== url) this.#links.delete(id);
     for (const [id, { url }] of members)
       if (!this.#links.has(id))
-        this.#links.set(id, { url, sinceMs: this.#clock.nowMs(), reachedMs: null, acceptedMs: null });
+        this.#links.set(id, {
+          url,
+          trackedSinceMs: this.#clock.nowMs(),
+          reachedAtMs: null,
+          acceptedAtMs: null,
+        });
   }
 
   /** Records that this node is greeting all members now. */
@@ -52,27 +60,27 @@ export class ReachabilityTracker {
 
   recordReached(id: NodeId): void {
     const link = this.#links.get(id);
-    if (link !== undefined) link.reachedMs = this.#clock.nowMs();
+    if (link !== undefined) link.reachedAtMs = this.#clock.nowMs();
   }
 
   isReachable(id: NodeId): boolean {
-    const reachedMs = this.#links.get(id)?.reachedMs ?? Number.NEGATIVE_INFINITY;
-    return this.#clock.nowMs() - reachedMs < REACHABLE_WINDOW_MS;
+    const reachedAtMs = this.#links.get(id)?.reachedAtMs ?? Number.NEGATIVE_INFINITY;
+    return this.#clock.nowMs() - reachedAtMs < REACHABLE_WINDOW_MS;
   }
 
   recordAccepted(id: NodeId): void {
     const link = this.#links.get(id);
-    if (link !== undefined) link.acceptedMs = this.#clock.nowMs();
+    if (link !== undefined) link.acceptedAtMs = this.#clock.nowMs();
   }
 
   getStats(): readonly LinkStats[] {
     const nowMs = this.#clock.nowMs();
     const toAgeMs = (atMs: number | null): number | null => (atMs === null ? null : nowMs - atMs);
-    return [...this.#links].map(([id, { sinceMs, reachedMs, acceptedMs }]) => ({
+    return [...this.#links].map(([id, { trackedSinceMs, reachedAtMs, acceptedAtMs }]) => ({
       id,
-      greetedForMs: nowMs - Math.max(sinceMs, this.#getUninterruptedSinceMs()),
-      reachedMs: toAgeMs(reachedMs),
-      acceptedMs: toAgeMs(acceptedMs),
+      greetedForMs: nowMs - Math.max(trackedSinceMs, this.#getUninterruptedSinceMs()),
+      reachedMs: toAgeMs(reachedAtMs),
+      acceptedMs: toAgeMs(acceptedAtMs),
     }));
   }
 

@@ -28,28 +28,28 @@ export function createSocketDialer(
     let stream: Stream | undefined;
     const agent = isPlaintextForbidden(url, tls) ? undefined : agents.findAgent(url);
     if (agent === undefined) {
-      const isPlain = url.startsWith('http:');
+      const isPlaintext = url.startsWith('http:');
       onTlsFailure(
         url,
-        isPlain ? 'this address is not encrypted' : 'it needs TLS, and this node has no certificate',
+        isPlaintext ? 'this address is not encrypted' : 'it needs TLS, and this node has no certificate',
       );
       setImmediate(() => events.onClose());
       return FAILED_STREAM;
     }
-    const connecting = request(new URL(url), { method: 'CONNECT', path: STREAM_TARGET, agent });
-    connecting.setTimeout(PEER_TIMEOUT_MS, () => connecting.destroy());
-    connecting.once('error', (error: NodeJS.ErrnoException) => {
+    const connectRequest = request(new URL(url), { method: 'CONNECT', path: STREAM_TARGET, agent });
+    connectRequest.setTimeout(PEER_TIMEOUT_MS, () => connectRequest.destroy());
+    connectRequest.once('error', (error: NodeJS.ErrnoException) => {
       const problem = describeTlsError(error);
       if (problem !== undefined) onTlsFailure(url, problem, classifyTlsError(error.code));
       events.onClose();
     });
-    connecting.once('connect', (response, socket, head) => {
+    connectRequest.once('connect', (response, socket, head) => {
       const certifiedId = getCertifiedNodeId(socket as Socket);
       if (response.statusCode !== 200 || certifiedId === null) socket.destroy();
       stream = wrapSocket(socket as Socket, head, certifiedId ?? undefined)(events);
       for (const bytes of queuedWrites.splice(0)) stream.write(bytes);
     });
-    connecting.end();
+    connectRequest.end();
     return {
       write: (bytes) => (stream === undefined ? void queuedWrites.push(bytes) : stream.write(bytes)),
       get waitingBytes() {
@@ -58,7 +58,7 @@ export function createSocketDialer(
       get certifiedId() {
         return stream?.certifiedId;
       },
-      close: () => (stream === undefined ? void connecting.destroy() : stream.close()),
+      close: () => (stream === undefined ? void connectRequest.destroy() : stream.close()),
     };
   };
 }
@@ -69,8 +69,8 @@ const FAILED_STREAM: Stream = { waitingBytes: 0, certifiedId: undefined, write: 
 /** Returns the node id in the server's certificate; undefined without TLS, and null if it is not a node certificate. */
 function getCertifiedNodeId(socket: Socket): string | null | undefined {
   if (!(socket instanceof TLSSocket)) return undefined;
-  const caller = parseCertificateSubject({ ...socket.getPeerCertificate().subject });
-  return caller?.role === 'peer' ? caller.name : null;
+  const subject = parseCertificateSubject({ ...socket.getPeerCertificate().subject });
+  return subject?.role === 'peer' ? subject.name : null;
 }
 
 /** Adapts a connected socket to a `Stream`. `head` contains the bytes that were already read from it. */
@@ -82,7 +82,7 @@ export function wrapSocket(socket: Socket, head: Uint8Array, certifiedId: string
     // Sockets from `node:http` would otherwise stay half open.
     socket.once('end', () => socket.destroy());
     socket.once('close', () => events.onClose());
-    // Pass on a plain `Uint8Array`: unlike its `slice`, that of a `Buffer` does not copy.
+    // Pass on a plain `Uint8Array`, because `Buffer.slice` does not copy, whereas `Uint8Array.slice` does.
     socket.on('data', ({ buffer, byteOffset, length }) =>
       events.onData(new Uint8Array(buffer, byteOffset, length)),
     );

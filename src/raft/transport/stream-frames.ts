@@ -5,10 +5,11 @@ import { allocateUnsafe, concatBytes, EMPTY_BYTES, getUint32, setUint32 } from '
  * (1), request id (4), text length (4), text, data.
  */
 export interface StreamFrame {
+  /** The type of the message: an index into `FRAME_KINDS` in `stream-wire.ts`. */
   readonly kind: number;
   /** The request id, which the response repeats. */
   readonly id: number;
-  /** The message's fields: JSON, except that AppendEntries and its plain success response are binary. */
+  /** The message's fields. Despite the name, they are binary for AppendEntries and its plain success response. */
   readonly text: Uint8Array;
   /** The bulk payload: log entries or a snapshot chunk. */
   readonly data: Uint8Array;
@@ -33,19 +34,19 @@ export function encodeStreamFrame({ kind, id, text, data }: StreamFrame): Uint8A
 
 /** Splits the bytes of a stream into frames. */
 export class StreamFrameReader {
-  #bytesMax: number;
+  #frameBytesMax: number;
   readonly #chunks: Uint8Array[] = [];
-  #bytes = 0;
+  #bufferedBytes = 0;
   /** How many bytes must be buffered before the next length or frame can be read. */
   #neededBytes = LENGTH_BYTES;
 
   /** `bytesMax` is the limit for one frame. */
   constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
+    this.#frameBytesMax = bytesMax;
   }
 
   setFrameLimit(bytesMax: number): void {
-    this.#bytesMax = bytesMax;
+    this.#frameBytesMax = bytesMax;
   }
 
   /**
@@ -54,36 +55,37 @@ export class StreamFrameReader {
    */
   push(chunk: Uint8Array, onFrame: (frame: StreamFrame) => boolean): boolean {
     this.#chunks.push(chunk);
-    this.#bytes += chunk.length;
+    this.#bufferedBytes += chunk.length;
     // Wait for the complete frame, so that a long one is copied once and not for every chunk.
-    if (this.#bytes < this.#neededBytes) return true;
+    if (this.#bufferedBytes < this.#neededBytes) return true;
     const bytes = this.#chunks.length === 1 ? chunk : concatBytes(this.#chunks);
-    let at = 0;
+    let offset = 0;
     for (;;) {
-      const remainingBytes = bytes.length - at;
-      this.#neededBytes = remainingBytes < LENGTH_BYTES ? LENGTH_BYTES : LENGTH_BYTES + getUint32(bytes, at);
-      if (this.#neededBytes > this.#bytesMax) return false;
+      const remainingBytes = bytes.length - offset;
+      this.#neededBytes =
+        remainingBytes < LENGTH_BYTES ? LENGTH_BYTES : LENGTH_BYTES + getUint32(bytes, offset);
+      if (this.#neededBytes > this.#frameBytesMax) return false;
       if (remainingBytes < this.#neededBytes) break;
-      const frame = decodeStreamFrame(bytes, at, at + this.#neededBytes);
+      const frame = decodeStreamFrame(bytes, offset, offset + this.#neededBytes);
       if (frame === undefined || !onFrame(frame)) return false;
-      at += this.#neededBytes;
+      offset += this.#neededBytes;
     }
-    const rest = bytes.subarray(at);
+    const rest = bytes.subarray(offset);
     this.#chunks.splice(0, this.#chunks.length, ...(rest.length === 0 ? [] : [rest]));
-    this.#bytes = rest.length;
+    this.#bufferedBytes = rest.length;
     return true;
   }
 }
 
-function decodeStreamFrame(bytes: Uint8Array, at: number, end: number): StreamFrame | undefined {
-  const start = at + TEXT_OFFSET;
-  if (start > end) return undefined;
-  const textEnd = start + getUint32(bytes, at + TEXT_LENGTH_OFFSET);
-  if (textEnd > end) return undefined;
+function decodeStreamFrame(bytes: Uint8Array, frameStart: number, frameEnd: number): StreamFrame | undefined {
+  const textStart = frameStart + TEXT_OFFSET;
+  if (textStart > frameEnd) return undefined;
+  const textEnd = textStart + getUint32(bytes, frameStart + TEXT_LENGTH_OFFSET);
+  if (textEnd > frameEnd) return undefined;
   return {
-    kind: bytes[at + KIND_OFFSET] ?? 0,
-    id: getUint32(bytes, at + ID_OFFSET),
-    text: bytes.subarray(start, textEnd),
-    data: textEnd === end ? EMPTY_BYTES : bytes.subarray(textEnd, end),
+    kind: bytes[frameStart + KIND_OFFSET] ?? 0,
+    id: getUint32(bytes, frameStart + ID_OFFSET),
+    text: bytes.subarray(textStart, textEnd),
+    data: textEnd === frameEnd ? EMPTY_BYTES : bytes.subarray(textEnd, frameEnd),
   };
 }

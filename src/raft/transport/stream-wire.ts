@@ -31,7 +31,13 @@ import {
 import { encodeStreamFrame, type StreamFrame, StreamFrameReader } from './stream-frames.ts';
 import type { Accept, Dial, Stream, Wire, WireMessage, WireReply } from './wire.ts';
 
-/** The kinds of frames. A frame's `kind` byte is an index into this list. */
+/**
+ * The kinds of frames (messages on a stream). A frame's `kind` byte is an index into this list.
+ * - `hello`: the sender's identity and progress, which apply to the frames that follow.
+ * - `greeting`, `leaderGreeting`: a request without content, from any node or from a leader.
+ * - `answered`: a JSON response; `succeeded`: a binary AppendEntries success; `refused`: the sender is not admitted;
+ *   `lost`: the receiver dropped the request.
+ */
 const FRAME_KINDS = [
   ...(['hello', 'greeting', 'leaderGreeting', 'answered', 'succeeded', 'refused', 'lost'] as const),
   ...(['requestVote', 'preVote', 'appendEntries', 'installSnapshot', 'timeoutNow'] as const),
@@ -53,8 +59,8 @@ const STREAMS_MAX = 4 * MEMBERS_MAX;
 const LOST_REPLY: WireReply = { type: 'lost', hello: undefined };
 
 /**
- * Sends pipelined messages over persistent connections. Each peer has two: one for entries and snapshots, and one for
- * everything else, so that heartbeats do not wait behind bulk data.
+ * Sends pipelined messages over persistent connections. Each peer has two: `bulk` for entries and snapshots, and
+ * `prompt` for everything else, so that heartbeats do not wait behind bulk data.
  */
 export class StreamWire implements Wire {
   readonly #dial: Dial;
@@ -98,8 +104,8 @@ export class StreamWire implements Wire {
 
   #getStream(url: string, purpose: 'bulk' | 'prompt'): PeerStream {
     const key = `${purpose} ${url}`;
-    const known = this.#streams.get(key);
-    if (known !== undefined && !known.isClosed) return known;
+    const existing = this.#streams.get(key);
+    if (existing !== undefined && !existing.isClosed) return existing;
     if (this.#streams.size >= STREAMS_MAX) this.retain([]);
     const stream = new PeerStream(url, this.#dial);
     this.#streams.set(key, stream);
@@ -109,9 +115,11 @@ export class StreamWire implements Wire {
   /** Closes the connections whose requests have timed out. One shared timer is cheaper than one per request. */
   #sweep(): void {
     const nowMs = this.#clock.nowMs();
-    const isWaiting =
+    const hasPendingRequests =
       [...this.#streams.values()].filter((stream) => stream.closeIfTimedOut(nowMs)).length > 0;
-    this.#stopSweeping = isWaiting ? this.#clock.after(SWEEP_INTERVAL_MS, () => this.#sweep()) : undefined;
+    this.#stopSweeping = hasPendingRequests
+      ? this.#clock.after(SWEEP_INTERVAL_MS, () => this.#sweep())
+      : undefined;
   }
 }
 
@@ -121,7 +129,8 @@ interface SendContext {
 }
 
 interface PendingReply extends Pick<SendContext, 'onReply'> {
-  readonly type: RequestType | undefined;
+  /** Undefined for a greeting. */
+  readonly requestType: RequestType | undefined;
   readonly bytes: number;
   readonly deadlineMs: number;
 }
@@ -150,19 +159,19 @@ class PeerStream {
   }
 
   send({ hello, message }: WireMessage, { onReply, sentMs }: SendContext): void {
-    // Start with a greeting: peers reject long frames from nodes that they have not admitted. Only leaders send long
-    // messages.
-    const greeting = isBulk(message) ? 'leaderGreeting' : 'greeting';
-    if (this.#nextId === 1 && message !== null) this.#writer.write(hello, createFrame(greeting, 0));
+    // Open the connection with a greeting, because a peer accepts long frames only after it has admitted the sender.
+    // Only leaders send bulk data, so in that case the greeting says that it is from a leader.
+    const greetingKind = isBulk(message) ? 'leaderGreeting' : 'greeting';
+    if (this.#nextId === 1 && message !== null) this.#writer.write(hello, createFrame(greetingKind, 0));
     const id = this.#nextId;
     this.#nextId = (id % 0xffff_ffff) + 1;
-    const next = message === null ? createFrame('greeting', id) : toRequestFrame(id, message);
-    const bytes = next.data.length;
+    const frame = message === null ? createFrame('greeting', id) : toRequestFrame(id, message);
+    const bytes = frame.data.length;
     // The request queues behind earlier ones, so its timeout grows with all pending bytes.
     this.#pendingBytes += bytes;
     const deadlineMs = sentMs + computeTransferTimeoutMs(PEER_TIMEOUT_MS, this.#pendingBytes);
-    this.#pending.set(id, { onReply, deadlineMs, type: message?.type, bytes });
-    this.#writer.write(hello, next);
+    this.#pending.set(id, { onReply, deadlineMs, requestType: message?.type, bytes });
+    this.#writer.write(hello, frame);
   }
 
   /**
@@ -195,7 +204,7 @@ class PeerStream {
     const pending = this.#pending.get(frame.id);
     this.#pending.delete(frame.id);
     this.#pendingBytes -= pending?.bytes ?? 0;
-    pending?.onReply(decodeReplyFrame(kind, frame, pending.type, this.#peerHello));
+    pending?.onReply(decodeReplyFrame(kind, frame, pending.requestType, this.#peerHello));
     return true;
   }
 
@@ -208,7 +217,7 @@ class PeerStream {
 }
 
 export interface StreamServerEvents {
-  /** Called when the first message is answered, which shows that the other end is a peer. */
+  /** Called when the first message is accepted, which shows that the other end is a peer. */
   onAdmitted(): void;
   /** Called if an unexpected exception closes the connection. */
   onError(error: unknown): void;
@@ -216,7 +225,7 @@ export interface StreamServerEvents {
 
 /**
  * Serves an incoming connection from a peer. `receive` may reply in any order, or never. Any client can connect, so
- * long frames are accepted only after a message has been answered.
+ * long frames are allowed only after `receive` has accepted a message.
  */
 export function serveStream(
   accept: Accept,
@@ -299,8 +308,8 @@ function createFrame(kind: FrameKind, id: number, text = EMPTY_BYTES, data = EMP
 }
 
 /**
- * Builds the frame for a request. Entries use the frame format of the log file, and snapshot data is sent raw. Apart
- * from the binary AppendEntries header, the rest is JSON, as over HTTP.
+ * Builds the frame for a request. Entries are encoded as in the log file, and snapshot data is sent raw. Apart from
+ * the binary AppendEntries header, the rest is JSON, as over HTTP.
  */
 function toRequestFrame(id: number, message: Request): StreamFrame {
   switch (message.type) {
@@ -362,18 +371,18 @@ function toReplyFrame(id: number, reply: WireReply): StreamFrame {
 function decodeReplyFrame(
   kind: FrameKind | undefined,
   { text }: StreamFrame,
-  type: RequestType | undefined,
+  requestType: RequestType | undefined,
   hello: Hello | undefined,
 ): WireReply {
   if (hello === undefined) return LOST_REPLY;
   if (kind === 'refused') {
-    const [word = '', ...reason] = decodeUtf8(text).split(' ');
-    const problem = ADMISSION_PROBLEMS.find((each) => each === word);
+    const [problemName = '', ...reasonWords] = decodeUtf8(text).split(' ');
+    const problem = ADMISSION_PROBLEMS.find((each) => each === problemName);
     return problem === undefined
       ? { type: 'lost', hello }
-      : { type: 'refused', hello, problem, reason: reason.join(' ') };
+      : { type: 'refused', hello, problem, reason: reasonWords.join(' ') };
   }
-  const response = decodeResponseText(kind, text, type);
+  const response = decodeResponseText(kind, text, requestType);
   return response === undefined ? { type: 'lost', hello } : { type: 'answered', hello, response };
 }
 
@@ -384,9 +393,9 @@ function decodeReplyFrame(
 function decodeResponseText(
   kind: FrameKind | undefined,
   text: Uint8Array,
-  type: RequestType | undefined,
+  requestType: RequestType | undefined,
 ): Response | null | undefined {
-  if (kind === 'succeeded' && type === 'appendEntries') return decodeAppendSuccess(text);
+  if (kind === 'succeeded' && requestType === 'appendEntries') return decodeAppendSuccess(text);
   if (kind !== 'answered') return undefined;
-  return type === undefined ? null : decodeResponse(type, text);
+  return requestType === undefined ? null : decodeResponse(requestType, text);
 }

@@ -13,13 +13,16 @@ import type { AdmissionProblem } from './admission.ts';
 export interface WireMessage {
   readonly hello: Hello;
   readonly message: Request | null;
-  /** Whether this is a greeting that only a leader sends. */
+  /** Whether this is a greeting from a leader. For a Raft request, the type of the request shows that instead. */
   readonly isFromLeader?: boolean;
   /** The node id in the sender's certificate; undefined without TLS. */
   readonly certifiedId?: string | undefined;
 }
 
-/** The reply to a `WireMessage`. `hello` is undefined if no Raft node responded. */
+/**
+ * The reply to a `WireMessage`: `answered` if it was accepted (`response` is null for a greeting), `refused` if the
+ * receiver does not admit the sender, or `lost`. `hello` is the receiver's; undefined if no Raft node responded.
+ */
 export type WireReply =
   | { readonly type: 'answered'; readonly hello: Hello; readonly response: Response | null }
   | {
@@ -33,7 +36,10 @@ export type WireReply =
 
 /** Delivers messages to peers: over HTTP, over streams or within a process. */
 export interface Wire {
-  /** Sends a message. Calls `onReply` exactly once, asynchronously, within `PEER_TIMEOUT_MS`. */
+  /**
+   * Sends a message. Calls `onReply` exactly once, asynchronously. Gives up after `PEER_TIMEOUT_MS`, or later for a
+   * large transfer.
+   */
   send(to: PeerAddress, wireMessage: WireMessage, onReply: (reply: WireReply) => void): void;
   /** Closes the connections to all addresses except these. */
   retain(addresses: readonly PeerAddress[]): void;

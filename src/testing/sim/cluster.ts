@@ -248,7 +248,7 @@ export class SimCluster {
     const peers = members.map(({ id, url = '' }) => ({ id, url }));
     const { identity, ...opened } = await openStorage(disk, {
       directory: `node${node.id}`,
-      identity: { ...buildIdentity(node, this.id), peers, joins: !node.isInitial },
+      identity: { ...buildIdentity(node, this.id), peers, isJoining: !node.isInitial },
       blankDirectory: 'initialize',
       limits: this.#options.limits,
       levelMax: node.release,

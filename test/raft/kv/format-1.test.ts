@@ -43,7 +43,7 @@ class Log {
   apply(command: Uint8Array): string {
     const payload = decodePayload(command);
     const index = logIndex(++this.index);
-    if (payload.kind === 'noop') this.machine.beginTerm(index, getPayloadLevel(payload));
+    if (payload.kind === 'noop') this.machine.switchSessionRules(index, getPayloadLevel(payload));
     if (payload.kind !== 'session') return payload.kind;
     const entry = { index, term: term(1 + Math.floor(index / 100)) };
     return describeAnswer(this.machine.applyInSession(entry, payload, getPayloadLevel(payload)));
@@ -84,9 +84,9 @@ describe('entries of format 1', () => {
   it('are in no snapshot until a leader of this version has begun its term', () => {
     const log = new Log();
     log.apply(encodePayload({ kind: 'noop' }));
-    expect([log.machine.hasSnapshots, log.machine.snapshot()]).toEqual([false, undefined]);
+    expect([log.machine.canSnapshot, log.machine.snapshot()]).toEqual([false, undefined]);
     log.begin();
-    expect(log.machine.hasSnapshots).toBe(true);
+    expect(log.machine.canSnapshot).toBe(true);
     expect(log.machine.snapshot()).toBeDefined();
   });
 

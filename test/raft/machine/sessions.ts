@@ -9,9 +9,9 @@ import { stateOf } from '../../support/state-of.ts';
 /** Small, so that a short scenario reaches all of them. */
 export const SMALL_LIMITS: SessionLimits = {
   sessionsMax: 3,
-  commandsMax: 4,
-  sessionAnswerBytesMax: 40,
-  answerBytesMax: 60,
+  commandsPerSessionMax: 4,
+  responseBytesPerSessionMax: 40,
+  totalResponseBytesMax: 60,
 };
 
 /** Remembers every command that it was given, and answers with their number and the command. */

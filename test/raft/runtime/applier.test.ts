@@ -25,7 +25,7 @@ function slowApplier() {
       machine: new SessionMachine(new EchoMachine()),
       clock,
       stateHashes: { onEntryApplied: () => {} },
-      start: createInitialPosition(createConfiguration({ voters: [] })),
+      startPosition: createInitialPosition(createConfiguration({ voters: [] })),
     },
     {
       onEntryApplied: ({ index }) => applied.push(index),

@@ -17,7 +17,7 @@ function afterMismatch(kind: 'foreign' | 'outnumbered' | 'twin', entries: number
     logger,
     stateHashes: { compare: unused },
     clusterLevel: { onHello: unused },
-    snapshots: new SnapshotTransfer({
+    snapshotTransfer: new SnapshotTransfer({
       core,
       logger,
       snapshots: UNUSED_SNAPSHOTS,

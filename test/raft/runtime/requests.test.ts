@@ -82,7 +82,7 @@ function follower(...answers: readonly LeaderAnswer[]) {
         machine,
         clock,
         stateHashes: { onEntryApplied: () => {} },
-        start: createInitialPosition(core.options.configuration),
+        startPosition: createInitialPosition(core.options.configuration),
       },
       handlers,
     ),

@@ -17,7 +17,7 @@ async function roundsThatWait(apartMs: number): Promise<string> {
   for (let round = 0; round < 12; round++) {
     rounds.onRoundStarted(4);
     await pass(ROUND_MS);
-    rounds.onClientsAnswered(4, 0);
+    rounds.onResponsesSent(4, 0);
     const isWaiting = !rounds.mayStart(1);
     waits += isWaiting ? 'w' : '-';
     await pass(apartMs);
@@ -50,7 +50,7 @@ async function overlapsAfter(roundMs: number): Promise<number | undefined> {
     await clock.run(clock.nowMs() + roundMs);
     core.commitIndex = core.durableIndex;
     rounds.updateEstimates();
-    rounds.onClientsAnswered(1, 0);
+    rounds.onResponsesSent(1, 0);
     core.log.lastIndex = core.commitIndex;
   }
   rounds.onRoundStarted(1);

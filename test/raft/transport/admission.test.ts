@@ -8,8 +8,8 @@ const OWN = helloOf('1');
 /** What node 1 thinks of node 2, a member of the initial configuration that it has met before. */
 function verdict(change: Parameters<typeof helloOf>[1], view: Partial<AdmissionContext> = {}): string {
   const admission = decideAdmission(helloOf('2', change), {
-    own: OWN,
-    level: 0,
+    selfHello: OWN,
+    clusterLevel: 0,
     member: { id: nodeId('2'), url: 'http://two', incarnation: null },
     remembered: helloOf('2'),
     atItsAddress: undefined,
@@ -26,10 +26,10 @@ it('a member is admitted as long as its process is the same, whatever it has on 
 });
 
 it('a program that does not know the level of the cluster is refused, and one that names none knows 0', () => {
-  expect(verdict({ levelMax: 1 }, { level: 1 })).toBe('admitted');
-  expect(verdict({ levelMax: 2 }, { level: 1 })).toBe('admitted');
-  expect(verdict({ levelMax: 1 }, { level: 2 })).toBe('foreign');
-  expect(verdict({}, { level: 1 })).toBe('foreign');
+  expect(verdict({ levelMax: 1 }, { clusterLevel: 1 })).toBe('admitted');
+  expect(verdict({ levelMax: 2 }, { clusterLevel: 1 })).toBe('admitted');
+  expect(verdict({ levelMax: 1 }, { clusterLevel: 2 })).toBe('foreign');
+  expect(verdict({}, { clusterLevel: 1 })).toBe('foreign');
 });
 
 it('a process that was started on newer data is admitted, unless another one answers at its address', () => {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { nodeId } from '../../../src/raft/model/brands.ts';
-import { findOwnComparison } from '../../../src/raft/transport/findings.ts';
+import { findComparisonAboutSelf } from '../../../src/raft/transport/findings.ts';
 import { parseHello } from '../../../src/raft/transport/hello-header.ts';
 import { helloOf } from './hellos.ts';
 
@@ -10,8 +10,8 @@ const comparison = { run: OWN.run, finding: 'complete', voters: [['1', '2'].map(
 it('a comparison counts only for the process whose data was compared', () => {
   const hello = helloOf('2', { comparison });
 
-  expect(findOwnComparison(hello, OWN)).toEqual(comparison);
-  expect(findOwnComparison(hello, { ...OWN, run: 'on-a-copy' })).toBeUndefined();
+  expect(findComparisonAboutSelf(hello, OWN)).toEqual(comparison);
+  expect(findComparisonAboutSelf(hello, { ...OWN, run: 'on-a-copy' })).toBeUndefined();
 });
 
 it.each([

@@ -16,8 +16,8 @@ const TEST_WAIT_MS = 1_100;
 export class DiskCheck {
   readonly #store: Pick<LogStore, 'writeAgain'>;
   readonly #clock: Clock;
-  #startedMs: number | null = null;
-  #finishedMs = Number.NEGATIVE_INFINITY;
+  #testStartedMs: number | null = null;
+  #lastTestFinishedMs = Number.NEGATIVE_INFINITY;
   #failure: string | undefined;
 
   constructor({ store, clock }: { readonly store: Pick<LogStore, 'writeAgain'>; readonly clock: Clock }) {
@@ -27,7 +27,7 @@ export class DiskCheck {
 
   /** How long the running test has taken so far; 0 if none is running. */
   get elapsedMs(): number {
-    return this.#startedMs === null ? 0 : this.#clock.nowMs() - this.#startedMs;
+    return this.#testStartedMs === null ? 0 : this.#clock.nowMs() - this.#testStartedMs;
   }
 
   /** Why the last test failed, as a sentence without its full stop. */
@@ -42,13 +42,17 @@ export class DiskCheck {
   async run(idleForMs: number): Promise<void> {
     const nowMs = this.#clock.nowMs();
     // A successful write since the last test clears that test's failure.
-    if (idleForMs < nowMs - this.#finishedMs) this.#failure = undefined;
-    if (this.#startedMs !== null || Math.min(idleForMs, nowMs - this.#finishedMs) < RECENT_WRITE_MS) return;
-    this.#startedMs = nowMs;
+    if (idleForMs < nowMs - this.#lastTestFinishedMs) this.#failure = undefined;
+    if (
+      this.#testStartedMs !== null ||
+      Math.min(idleForMs, nowMs - this.#lastTestFinishedMs) < RECENT_WRITE_MS
+    )
+      return;
+    this.#testStartedMs = nowMs;
     await new Promise<void>((resolve) => {
-      const cancel = this.#clock.after(TEST_WAIT_MS, resolve);
+      const cancelTimer = this.#clock.after(TEST_WAIT_MS, resolve);
       void this.#writeTestData().finally(() => {
-        cancel();
+        cancelTimer();
         resolve();
       });
     });
@@ -61,7 +65,7 @@ export class DiskCheck {
     } catch (error) {
       this.#failure = toRaftError(error).message.replace(/\.$/, '');
     }
-    this.#startedMs = null;
-    this.#finishedMs = this.#clock.nowMs();
+    this.#testStartedMs = null;
+    this.#lastTestFinishedMs = this.#clock.nowMs();
   }
 }

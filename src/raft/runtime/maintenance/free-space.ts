@@ -4,32 +4,32 @@ import type { OpenedStore } from '../../ports.ts';
 
 /** Estimates the free space on the node's disk: the last measurement, minus the growth of the log since then. */
 export class FreeSpace {
-  readonly #opened: Pick<OpenedStore, 'store' | 'freeBytes'>;
+  readonly #storage: Pick<OpenedStore, 'store' | 'freeBytes'>;
   readonly #logger: Logger;
-  #freeBytes = Number.POSITIVE_INFINITY;
+  #measuredFreeBytes = Number.POSITIVE_INFINITY;
   /** The size of the log at the last measurement. */
   #measuredLogBytes = 0;
-  #hasFailed = false;
+  #hasWarned = false;
 
-  constructor(opened: Pick<OpenedStore, 'store' | 'freeBytes'>, logger: Logger) {
-    this.#opened = opened;
+  constructor(storage: Pick<OpenedStore, 'store' | 'freeBytes'>, logger: Logger) {
+    this.#storage = storage;
     this.#logger = logger;
   }
 
   /** The estimated free space; infinite before the first measurement. */
   get bytes(): number {
-    return this.#freeBytes - (this.#opened.store.logBytes() - this.#measuredLogBytes);
+    return this.#measuredFreeBytes - (this.#storage.store.logBytes() - this.#measuredLogBytes);
   }
 
   async measure(): Promise<void> {
-    const logBytes = this.#opened.store.logBytes();
+    const logBytes = this.#storage.store.logBytes();
     try {
-      this.#freeBytes = await this.#opened.freeBytes();
+      this.#measuredFreeBytes = await this.#storage.freeBytes();
       this.#measuredLogBytes = logBytes;
     } catch (error) {
       // Some file systems do not report free space. The node then runs until a write fails.
-      if (!this.#hasFailed) this.#logger.warn(toRaftError(error).message);
-      this.#hasFailed = true;
+      if (!this.#hasWarned) this.#logger.warn(toRaftError(error).message);
+      this.#hasWarned = true;
     }
   }
 }

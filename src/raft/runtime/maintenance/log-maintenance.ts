@@ -5,14 +5,14 @@ import { INDEX_ZERO, type LogIndex } from '../../model/brands.ts';
 import type { LogStore } from '../../ports.ts';
 
 /**
- * Periodic tasks for the log: saves the commit hint, and checks that the log files still exist. A failure of either
- * task must not stop the node.
+ * Periodic tasks for the log: saves the commit hint (the last known commit index, for the next start), and checks
+ * that the log files still exist. A failure of either task must not stop the node.
  */
 export class LogMaintenance {
   readonly #core: Pick<CoreState, 'reportedCommitIndex'>;
   readonly #store: Pick<LogStore, 'saveCommitHint' | 'isFindable'>;
   readonly #logger: Logger;
-  #savedIndex: LogIndex = INDEX_ZERO;
+  #savedCommitIndex: LogIndex = INDEX_ZERO;
   #isLost = false;
 
   constructor(
@@ -31,7 +31,7 @@ export class LogMaintenance {
   }
 
   async saveCommitHintIfChanged(): Promise<void> {
-    if (this.#core.reportedCommitIndex !== this.#savedIndex) await this.saveCommitHint();
+    if (this.#core.reportedCommitIndex !== this.#savedCommitIndex) await this.saveCommitHint();
   }
 
   /**
@@ -39,9 +39,9 @@ export class LogMaintenance {
    * index.
    */
   async saveCommitHint(): Promise<void> {
-    this.#savedIndex = this.#core.reportedCommitIndex;
+    this.#savedCommitIndex = this.#core.reportedCommitIndex;
     try {
-      await this.#store.saveCommitHint(this.#savedIndex);
+      await this.#store.saveCommitHint(this.#savedCommitIndex);
     } catch (error) {
       this.#logger.warn(`The commit hint was not saved: ${toRaftError(error).message}`);
     }

@@ -12,7 +12,7 @@ const CHUNK_PAUSE_MS = 250;
 /** The pause between two complete passes. */
 const PASS_PAUSE_MS = 10_000;
 
-export interface ScrubberParts {
+export interface ScrubberDeps {
   readonly store: Pick<LogStore, 'firstIndex' | 'read'>;
   readonly snapshots: Pick<SnapshotStore, 'scrub'>;
   readonly clock: Clock;
@@ -27,17 +27,17 @@ export interface ScrubberParts {
  * still intact. Disks can lose data that is not read for years.
  */
 export class Scrubber {
-  readonly #parts: ScrubberParts;
+  readonly #deps: ScrubberDeps;
   #isStopped = false;
   #abortPause = (): void => {};
 
-  constructor(parts: ScrubberParts) {
-    this.#parts = parts;
+  constructor(deps: ScrubberDeps) {
+    this.#deps = deps;
   }
 
   /** Scrubs in a loop. Resolves after `stop`, or when the log turns out to be damaged. */
   async start(): Promise<void> {
-    const { snapshots, logger, snapshotter, onFailure } = this.#parts;
+    const { snapshots, logger, snapshotter, onFailure } = this.#deps;
     try {
       for (;;) {
         await this.#pause(PASS_PAUSE_MS);
@@ -56,16 +56,17 @@ export class Scrubber {
     this.#abortPause();
   }
 
+  /** Reads the entire log. The store throws if an entry is damaged. */
   async #scrubLog(): Promise<void> {
-    const { store } = this.#parts;
-    let next: LogIndex = store.firstIndex();
+    const { store } = this.#deps;
+    let nextIndex: LogIndex = store.firstIndex();
     for (;;) {
       // Compaction may have deleted the start of the log in the meantime.
-      next = logIndex(Math.max(next, store.firstIndex()));
-      const entries = await store.read(next, CHUNK_BYTES_MAX, CHUNK_ENTRIES_MAX);
-      const last = entries.at(-1);
-      if (last === undefined) return;
-      next = logIndex(last.index + 1);
+      nextIndex = logIndex(Math.max(nextIndex, store.firstIndex()));
+      const entries = await store.read(nextIndex, CHUNK_BYTES_MAX, CHUNK_ENTRIES_MAX);
+      const lastEntry = entries.at(-1);
+      if (lastEntry === undefined) return;
+      nextIndex = logIndex(lastEntry.index + 1);
       await this.#pause(CHUNK_PAUSE_MS);
     }
   }
@@ -74,9 +75,9 @@ export class Scrubber {
     return new Promise((resolve, reject) => {
       const rejectAsStopped = (): void => reject(new RaftError('stopping', 'The node has stopped.'));
       if (this.#isStopped) return rejectAsStopped();
-      const cancel = this.#parts.clock.after(durationMs, resolve);
+      const cancelTimer = this.#deps.clock.after(durationMs, resolve);
       this.#abortPause = () => {
-        cancel();
+        cancelTimer();
         rejectAsStopped();
       };
     });

@@ -9,7 +9,7 @@ import type { CoreDriver } from '../core-driver.ts';
 
 const NO_DATA = new Uint8Array(0);
 
-export interface SnapshotTransferParts {
+export interface SnapshotTransferDeps {
   readonly core: CoreState;
   readonly driver: Pick<CoreDriver, 'enqueue'>;
   readonly snapshots: SnapshotStore;
@@ -19,7 +19,7 @@ export interface SnapshotTransferParts {
 
 /** Reads snapshot chunks on the leader and writes them on the follower. The core decides which chunk is next. */
 export class SnapshotTransfer {
-  readonly #parts: SnapshotTransferParts;
+  readonly #deps: SnapshotTransferDeps;
   /**
    * The leader, term and index of the snapshot being received. If they change, the transfer restarts, because another
    * leader's file may differ.
@@ -28,14 +28,14 @@ export class SnapshotTransfer {
   #receivedBytes = 0;
   #isWriting = false;
 
-  constructor(parts: SnapshotTransferParts) {
-    this.#parts = parts;
+  constructor(deps: SnapshotTransferDeps) {
+    this.#deps = deps;
   }
 
   /** Fills an outgoing InstallSnapshot with its chunk of the snapshot file. */
   async loadChunk(message: InstallSnapshot, bytesMax = SNAPSHOT_CHUNK_BYTES): Promise<InstallSnapshot> {
     const { lastIncludedIndex: index, offset } = message;
-    const data = await this.#parts.snapshots.read(index, offset, bytesMax);
+    const data = await this.#deps.snapshots.read(index, offset, bytesMax);
     if (data.length === 0 && offset === 0) throw new RaftError('damaged', `snapshot ${index} is missing`);
     return { ...message, data };
   }
@@ -45,7 +45,7 @@ export class SnapshotTransfer {
    * the next chunk must start.
    */
   async storeChunk(message: InstallSnapshot): Promise<InstallSnapshot> {
-    const { core } = this.#parts;
+    const { core } = this.#deps;
     const { term, leaderId, lastIncludedIndex: index, lastIncludedTerm, offset } = message;
     if (term < core.currentTerm || containsEntry(core, index, lastIncludedTerm))
       return { ...message, data: NO_DATA };
@@ -57,8 +57,8 @@ export class SnapshotTransfer {
     // A message may arrive twice, or late.
     if (offset === this.#receivedBytes) {
       this.#isWriting = true;
-      // After an error, restart the file from offset 0: a second sync can succeed even though the first one dropped
-      // the data.
+      // If the write throws, the count stays 0 and the file is sent again from its start. Continuing is unsafe: a
+      // second fsync can succeed even though the first one dropped the data.
       this.#receivedBytes = 0;
       try {
         this.#receivedBytes = await this.#writeChunk(message);
@@ -71,12 +71,13 @@ export class SnapshotTransfer {
 
   /** Writes a chunk, or completes the file if the chunk is empty. Returns the number of bytes received so far. */
   async #writeChunk({ lastIncludedIndex: index, offset, data }: InstallSnapshot): Promise<number> {
-    const { core, snapshots, clusterId, logger, driver } = this.#parts;
+    const { core, snapshots, clusterId, logger, driver } = this.#deps;
     if (data.length > 0) {
       await snapshots.receive(index, offset, data);
       return offset + data.length;
     }
     const snapshot = await snapshots.received(index);
+    // The snapshot was taken at a cluster feature level that this version does not support.
     if ((snapshot?.level ?? 0) > core.options.levelMax)
       throw createOtherVersionError(`Could not read the leader's snapshot ${index}`);
     if (snapshot?.clusterId === clusterId) {

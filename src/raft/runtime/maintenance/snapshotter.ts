@@ -14,15 +14,15 @@ import type { FreeSpace } from './free-space.ts';
 /** Two snapshots are retained, so that the older one can be used if the newest is damaged. */
 const RETAINED_SNAPSHOTS = 2;
 
-/** While it saves a snapshot, the node pauses this many times as long as it has worked on it. */
+/** The ratio of pause time to work time while a snapshot is saved: see `createPacer`. */
 const PAUSE_RATIO = 3;
 const PAUSE_MS_MAX = 50;
 
-export interface SnapshotterParts {
+export interface SnapshotterDeps {
   readonly core: CoreState;
   readonly driver: Pick<CoreDriver, 'enqueue'>;
   readonly applier: Pick<Applier, 'appliedBytes' | 'position'>;
-  readonly machine: Pick<SessionMachine, 'hasSnapshots' | 'snapshot' | 'stateBytes'>;
+  readonly machine: Pick<SessionMachine, 'canSnapshot' | 'snapshot' | 'stateBytes'>;
   readonly snapshots: SnapshotStore;
   readonly freeSpace: Pick<FreeSpace, 'bytes' | 'measure'>;
   readonly clusterId: string;
@@ -30,8 +30,7 @@ export interface SnapshotterParts {
   readonly logger: Logger;
   /** The minimum bytes of log between two snapshots. A large state needs more: see `computeSnapshotIntervalBytes`. */
   readonly logBytesMin: number;
-  /** Size of the last snapshot. */
-  readonly lastBytes: number;
+  readonly lastSnapshotBytes: number;
 }
 
 /**
@@ -41,16 +40,16 @@ export interface SnapshotterParts {
  * some log is reserved, because without a snapshot no disk space could ever be freed.
  */
 export class Snapshotter {
-  readonly #parts: SnapshotterParts;
+  readonly #deps: SnapshotterDeps;
   #lastSnapshotBytes: number;
   #appliedBytesAtSnapshot = 0;
   #isSaving = false;
   /** Whether the last attempt failed. The next measurement of the free space allows a retry. */
   #hasFailed = false;
 
-  constructor(parts: SnapshotterParts) {
-    this.#parts = parts;
-    this.#lastSnapshotBytes = parts.lastBytes;
+  constructor(deps: SnapshotterDeps) {
+    this.#deps = deps;
+    this.#lastSnapshotBytes = deps.lastSnapshotBytes;
   }
 
   /**
@@ -58,9 +57,9 @@ export class Snapshotter {
    * infinity if the reserve is nearly exhausted.
    */
   get spareBytes(): number {
-    if (this.#parts.freeSpace.bytes < DISK_RESERVE_BYTES / 4) return Number.NEGATIVE_INFINITY;
-    const { freeSpace, machine } = this.#parts;
-    if (!machine.hasSnapshots) return freeSpace.bytes - DISK_RESERVE_BYTES;
+    if (this.#deps.freeSpace.bytes < DISK_RESERVE_BYTES / 4) return Number.NEGATIVE_INFINITY;
+    const { freeSpace, machine } = this.#deps;
+    if (!machine.canSnapshot) return freeSpace.bytes - DISK_RESERVE_BYTES;
     const logBytes = this.#getLogBytesSinceSnapshot();
     const nextSnapshotBytes = Math.min(
       this.#lastSnapshotBytes + logBytes,
@@ -71,28 +70,28 @@ export class Snapshotter {
 
   /** The free space, as reported in the node's statistics. */
   get diskStats(): Omit<DiskStats, 'logBytes'> {
-    const { bytes } = this.#parts.freeSpace;
+    const { bytes } = this.#deps.freeSpace;
     return { freeBytes: Number.isFinite(bytes) ? bytes : null, isAlmostFull: this.spareBytes < 0 };
   }
 
   /** Records that a leader's snapshot of size `bytes` has replaced the state. */
   onSnapshotRestored(bytes: number): void {
     this.#lastSnapshotBytes = bytes;
-    this.#appliedBytesAtSnapshot = this.#parts.applier.appliedBytes;
+    this.#appliedBytesAtSnapshot = this.#deps.applier.appliedBytes;
   }
 
   /** Measures the free space, and takes a snapshot if low space has made one due. */
   async checkSpace(): Promise<void> {
-    await this.#parts.freeSpace.measure();
+    await this.#deps.freeSpace.measure();
     this.#hasFailed = false;
     this.takeIfDue();
   }
 
   /** Takes a snapshot if one is due. Call it only between two commands. */
   takeIfDue(): void {
-    const { core, applier, machine, logBytesMin } = this.#parts;
+    const { core, applier, machine, logBytesMin } = this.#deps;
     const logBytes = this.#getLogBytesSinceSnapshot();
-    if (this.#isSaving || this.#hasFailed || logBytes === 0 || !machine.hasSnapshots) return;
+    if (this.#isSaving || this.#hasFailed || logBytes === 0 || !machine.canSnapshot) return;
     const intervalBytes = computeSnapshotIntervalBytes(
       machine.stateBytes ?? this.#lastSnapshotBytes,
       logBytesMin,
@@ -107,16 +106,16 @@ export class Snapshotter {
 
   /** Takes a new snapshot to replace a damaged one. */
   replaceDamaged(): void {
-    if (!this.#isSaving && !isSendingSnapshot(this.#parts.core)) void this.#takeSnapshot(false);
+    if (!this.#isSaving && !isSendingSnapshot(this.#deps.core)) void this.#takeSnapshot(false);
   }
 
   #getLogBytesSinceSnapshot(): number {
-    return this.#parts.applier.appliedBytes - this.#appliedBytesAtSnapshot;
+    return this.#deps.applier.appliedBytes - this.#appliedBytesAtSnapshot;
   }
 
   /** Saves a snapshot. The state is captured synchronously, before the first `await`. */
   async #takeSnapshot(isLowOnSpace: boolean): Promise<void> {
-    const { core, applier, machine, clusterId, snapshots, freeSpace, clock, logger, driver } = this.#parts;
+    const { core, applier, machine, clusterId, snapshots, freeSpace, clock, logger, driver } = this.#deps;
     const { position, appliedBytes } = applier;
     this.#isSaving = true;
     try {
@@ -124,7 +123,7 @@ export class Snapshotter {
       if (chunks === undefined) return;
       const snapshot = { clusterId, ...position };
       const { bytes, coveredThrough } = await snapshots.save(snapshot, chunks, {
-        // A peer may have started to receive the previous snapshot in the meantime.
+        // How many snapshots to retain. Decided late, because a peer may have started to receive the previous one.
         kept: () => (isLowOnSpace && !isSendingSnapshot(core) ? 1 : RETAINED_SNAPSHOTS),
         pause: createPacer(clock),
       });
@@ -146,8 +145,9 @@ export class Snapshotter {
 }
 
 /**
- * Returns the bytes of log between two snapshots. A snapshot of a large state is slow, so the interval is four times
- * the state's size, capped so that the next start does not have to replay too much.
+ * Returns the bytes of log between two snapshots. A snapshot of a large state is slow, so the interval aims at four
+ * times the state's size. It is capped at `4 * logBytesMin`, so that the next start does not replay too much, but is
+ * never less than the state's size or `logBytesMin`.
  */
 function computeSnapshotIntervalBytes(stateBytes: number, logBytesMin: number): number {
   return Math.max(logBytesMin, stateBytes, Math.min(4 * stateBytes, 4 * logBytesMin));

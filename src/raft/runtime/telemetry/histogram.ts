@@ -5,7 +5,7 @@ import { LATENCY_BOUNDS_MS, type Latency, type RecentLatency } from '../../stats
 export const RECENT_SECONDS = 5;
 export const HISTORY_SECONDS = 60;
 
-/** The cumulative bucket counts at the end of one second. */
+/** The count of each bucket since the start, as of the end of one second. */
 interface BucketTotals {
   readonly counts: Float64Array;
   /** The longest duration recorded in that second. */
@@ -19,21 +19,21 @@ export class Histogram {
   /** One bucket for each of `LATENCY_BOUNDS_MS`, and one for longer durations. */
   readonly #counts = new Float64Array(LATENCY_BOUNDS_MS.length + 1);
   /** The totals at the end of each recent second, oldest first. */
-  readonly #seconds: BucketTotals[] = [];
+  readonly #totalsBySecond: BucketTotals[] = [];
   #sumMs = 0;
-  #maxMs = 0;
+  #currentSecondMaxMs = 0;
 
   record(durationMs: number): void {
     const bucket = findBucket(durationMs);
     this.#counts[bucket] = (this.#counts[bucket] ?? 0) + 1;
     this.#sumMs += durationMs;
-    if (durationMs > this.#maxMs) this.#maxMs = durationMs;
+    if (durationMs > this.#currentSecondMaxMs) this.#currentSecondMaxMs = durationMs;
   }
 
   finishSecond(): void {
-    this.#seconds.push({ counts: this.#counts.slice(), maxMs: this.#maxMs });
-    this.#maxMs = 0;
-    if (this.#seconds.length > HISTORY_SECONDS + 1) this.#seconds.shift();
+    this.#totalsBySecond.push({ counts: this.#counts.slice(), maxMs: this.#currentSecondMaxMs });
+    this.#currentSecondMaxMs = 0;
+    if (this.#totalsBySecond.length > HISTORY_SECONDS + 1) this.#totalsBySecond.shift();
   }
 
   getLatency(): Latency {
@@ -42,38 +42,40 @@ export class Histogram {
   }
 
   getRecentLatency(): RecentLatency {
-    const maxima = this.#seconds.slice(-RECENT_SECONDS).map(({ maxMs }) => maxMs);
-    return summarizeInterval(this.#seconds.at(-RECENT_SECONDS - 1), {
+    const maxima = this.#totalsBySecond.slice(-RECENT_SECONDS).map(({ maxMs }) => maxMs);
+    return summarizeInterval(this.#totalsBySecond.at(-RECENT_SECONDS - 1), {
       counts: this.#counts,
-      maxMs: Math.max(this.#maxMs, ...maxima),
+      maxMs: Math.max(this.#currentSecondMaxMs, ...maxima),
     });
   }
 
   /** Returns the 99th percentile of each recent second in milliseconds, or null for a second without samples. */
   listP99PerSecond(): readonly (number | null)[] {
-    return this.#seconds.slice(1).map((second, i) => summarizeInterval(this.#seconds[i], second).p99Ms);
+    return this.#totalsBySecond
+      .slice(1)
+      .map((second, i) => summarizeInterval(this.#totalsBySecond[i], second).p99Ms);
   }
 }
 
 /** Summarizes the samples recorded between two totals, or since the start if `before` is undefined. */
 function summarizeInterval(before: BucketTotals | undefined, { counts, maxMs }: BucketTotals): RecentLatency {
-  const between = counts.map((count, bucket) => count - (before?.counts[bucket] ?? 0));
-  const count = sum(between);
+  const intervalCounts = counts.map((count, bucket) => count - (before?.counts[bucket] ?? 0));
+  const count = sum(intervalCounts);
   if (count === 0) return { count, p50Ms: null, p99Ms: null, maxMs: null };
-  const computePercentile = (fraction: number) => interpolateAtRank(fraction * count, between, maxMs);
+  const computePercentile = (fraction: number) => interpolateAtRank(fraction * count, intervalCounts, maxMs);
   return { count, p50Ms: computePercentile(0.5), p99Ms: computePercentile(0.99), maxMs };
 }
 
 /** Estimates the duration at position `rank` in ascending order, by interpolating within its bucket. */
 function interpolateAtRank(rank: number, counts: Float64Array, maxMs: number): number {
-  let below = 0;
+  let countBelow = 0;
   for (const [bucket, count] of counts.entries()) {
-    if (count > 0 && below + count >= rank) {
-      const lower = LATENCY_BOUNDS_MS[bucket - 1] ?? 0;
-      const upper = LATENCY_BOUNDS_MS[bucket] ?? maxMs;
-      return Math.min(maxMs, lower + ((upper - lower) * (rank - below)) / count);
+    if (count > 0 && countBelow + count >= rank) {
+      const lowerMs = LATENCY_BOUNDS_MS[bucket - 1] ?? 0;
+      const upperMs = LATENCY_BOUNDS_MS[bucket] ?? maxMs;
+      return Math.min(maxMs, lowerMs + ((upperMs - lowerMs) * (rank - countBelow)) / count);
     }
-    below += count;
+    countBelow += count;
   }
   return maxMs;
 }

@@ -51,6 +51,7 @@ export function buildServerStatus(server: {
     lastIndex: core.log.lastIndex,
     commitIndex: core.commitIndex,
     lastApplied: applier.lastApplied,
+    // An index, despite its name: clients of the first release use it as an opaque value to open a session.
     logTimeMs: applier.lastApplied,
     isOutdated: outdatedBy !== undefined,
     ...(outdatedBy === undefined || outdatedBy === core.options.id ? {} : { outdatedBy }),
@@ -78,11 +79,13 @@ function buildMemberStatus(core: CoreState, { id, url }: Member, incarnation: st
     isHeard: core.role === 'leader' ? hasRecentContact(core, id) : null,
     matchIndex: getMatchIndex(core, id),
     incarnation,
+    // Two constants that exist only because the first release reads them.
     dialect: 'extended',
     mayBeOriginal: false,
   };
 }
 
+/** Returns whether a member is a voter or a learner, or is gaining or losing its vote in a joint configuration. */
 function classifyMember({ voters, oldVoters, learners }: Configuration, id: NodeId): MemberPart {
   if (oldVoters === null) return containsId(learners, id) ? 'learner' : 'voter';
   if (containsId(voters, id)) return containsId(oldVoters, id) ? 'voter' : 'joining';
@@ -96,11 +99,11 @@ function getMatchIndex(core: CoreState, id: NodeId): LogIndex | null {
 
 function buildConfigurationStatus(core: CoreState): ServiceConfiguration {
   const phase = getConfigurationPhase(core);
-  const behind = [...(core.change?.catchUps.keys() ?? [])];
+  const catchingUpIds = [...(core.change?.catchUps.keys() ?? [])];
   return {
     index: getLatestConfiguration(core).index,
     phase,
-    waitsFor: phase === 'catching-up' ? behind : listBlockingVoters(core),
+    waitsFor: phase === 'catching-up' ? catchingUpIds : listBlockingVoters(core),
   };
 }
 
@@ -109,19 +112,20 @@ function getConfigurationPhase(core: CoreState): ConfigurationPhase {
   if (configuration.oldVoters !== null) return 'joint';
   if (isConfigurationCommitted(core)) return change === null ? 'stable' : 'catching-up';
   const previous = configurations.at(-2)?.configuration;
+  // Not committed yet: a change of learners or addresses (`adjusting`), or C_new after a joint configuration (`new`).
   return previous?.oldVoters === null ? 'adjusting' : 'new';
 }
 
 /**
- * Builds the progress that the node reports to its peers. Lost entries count as present, because the node votes as if
- * it had them.
+ * Builds the progress that the node reports to its peers; `Hello` documents the fields. Entries that the node has
+ * lost (through `abstainThrough`) count as present, because it votes as if it had them.
  */
 export function buildNodeProgress(core: CoreState, stateHashes: NodeProgress['stateHashes']): NodeProgress {
   const { durableTerm, durableIndex, abstainThrough, snapshot } = core;
   return {
     term: durableTerm,
-    // While a leader's snapshot replaces the log, `durableIndex` drops to the commit index, which can be stale after
-    // a start.
+    // Include the snapshot: while a leader's snapshot replaces the log, `durableIndex` drops to the commit index,
+    // which can be stale after a start.
     lastIndex: logIndex(Math.max(durableIndex, abstainThrough, snapshot?.index ?? 0)),
     commitIndex: getApplicableIndex(core),
     stateHashes,

@@ -5,7 +5,7 @@ import type { Hello, StateHash } from '../../ports.ts';
 import type { StateDifference } from '../../stats.ts';
 
 /** The state is hashed after every entry whose index is a multiple of this. */
-const HASH_INTERVAL = 1_024;
+const HASH_INTERVAL_ENTRIES = 1_024;
 
 const RETAINED_HASHES_MAX = 1_024;
 /** The number of recent hashes that a node sends to its peers, once a second. */
@@ -19,10 +19,10 @@ const SENT_HASHES_MAX = 32;
 export class StateHashes {
   readonly #machine: Pick<SessionMachine, 'hash'>;
   readonly #logger: Logger;
-  readonly #ownHashes = new Map<LogIndex, number>();
+  readonly #localHashes = new Map<LogIndex, number>();
   readonly #lastHellos = new Map<NodeId, Hello>();
   /** The last index at which each peer's hash matched. */
-  readonly #equalThrough = new Map<NodeId, LogIndex>();
+  readonly #lastMatchingIndexes = new Map<NodeId, LogIndex>();
   readonly #differences = new Map<NodeId, StateDifference>();
   #recentHashes: readonly StateHash[] = [];
 
@@ -40,41 +40,45 @@ export class StateHashes {
     return [...this.#differences.values()];
   }
 
-  /** Hashes the state if `index`, which was just applied, is a multiple of `HASH_INTERVAL`. */
+  /** Hashes the state if `index`, which was just applied, is a multiple of `HASH_INTERVAL_ENTRIES`. */
   onEntryApplied(index: LogIndex): void {
-    if (index % HASH_INTERVAL !== 0) return;
+    if (index % HASH_INTERVAL_ENTRIES !== 0) return;
     const hash = this.#machine.hash();
     if (hash === undefined) return;
-    this.#ownHashes.set(index, hash);
-    for (const oldest of this.#ownHashes.keys()) {
-      if (this.#ownHashes.size <= RETAINED_HASHES_MAX) break;
-      this.#ownHashes.delete(oldest);
+    this.#localHashes.set(index, hash);
+    for (const oldestIndex of this.#localHashes.keys()) {
+      if (this.#localHashes.size <= RETAINED_HASHES_MAX) break;
+      this.#localHashes.delete(oldestIndex);
     }
     this.#recentHashes = [...this.#recentHashes, [index, hash] as const].slice(-SENT_HASHES_MAX);
   }
 
   /**
-   * Compares a peer's hashes with this node's. The first difference is retained until a later hash matches or the
-   * peer restarts.
+   * Compares the hashes in a peer's `Hello` header with this node's. The first difference is retained until a later
+   * hash matches or the peer restarts, which changes `run`, the id of its process.
    */
   compare(hello: Hello): void {
     const { id, run, stateHashes } = hello;
-    const last = this.#lastHellos.get(id);
-    if (hello === last) return;
+    const lastHello = this.#lastHellos.get(id);
+    if (hello === lastHello) return;
     this.#lastHellos.set(id, hello);
-    if (run !== last?.run) this.#differences.delete(id);
-    const comparable = stateHashes.filter(([index]) => this.#ownHashes.has(index));
-    const different = comparable.filter(([index, hash]) => this.#ownHashes.get(index) !== hash);
-    const [first] = different;
-    const equal = comparable.findLast((each) => first === undefined || each[0] < first[0]);
-    if (equal !== undefined) this.#equalThrough.set(id, equal[0]);
-    // A later command may have made the states equal again.
-    if (different.at(-1) !== comparable.at(-1)) this.#differences.delete(id);
-    else if (first !== undefined && !this.#differences.has(id)) this.#reportDifference(id, first[0]);
+    if (run !== lastHello?.run) this.#differences.delete(id);
+    const comparable = stateHashes.filter(([index]) => this.#localHashes.has(index));
+    const mismatches = comparable.filter(([index, hash]) => this.#localHashes.get(index) !== hash);
+    const [firstMismatch] = mismatches;
+    const lastMatch = comparable.findLast(
+      (each) => firstMismatch === undefined || each[0] < firstMismatch[0],
+    );
+    if (lastMatch !== undefined) this.#lastMatchingIndexes.set(id, lastMatch[0]);
+    // If the newest comparable hash matches, a later command has made the states equal again.
+    if (mismatches.at(-1) !== comparable.at(-1)) this.#differences.delete(id);
+    else if (firstMismatch !== undefined && !this.#differences.has(id))
+      this.#reportDifference(id, firstMismatch[0]);
   }
 
+  /** Records that the states were last equal at index `after`, and differ at index `through`. */
   #reportDifference(id: NodeId, through: LogIndex): void {
-    const after = this.#equalThrough.get(id) ?? INDEX_ZERO;
+    const after = this.#lastMatchingIndexes.get(id) ?? INDEX_ZERO;
     this.#differences.set(id, { id, after, through });
     this.#logger.warn(
       `The state of node ${id} differs from the state here: a command from ${after + 1} to ${through} behaved differently.`,

@@ -17,8 +17,8 @@ import { HISTORY_SECONDS, Histogram, RECENT_SECONDS } from './histogram.ts';
 import { PeerRestarts } from './peer-restarts.ts';
 
 /**
- * How many samples of the last log index are retained, one for each second with writes. They show how old the entries
- * are that a peer lacks.
+ * How many samples of the last log index are retained, one for each second with writes. They give the age of the
+ * entries that a lagging peer lacks.
  */
 const LOG_SAMPLES_MAX = 3_600;
 
@@ -26,8 +26,8 @@ const LOG_SAMPLES_MAX = 3_600;
 const TIMED_REQUESTS_MAX = 1_024;
 
 /**
- * Writing the hard state takes three syncs, so a third of its duration is recorded as the disk latency. These writes
- * matter because a node without a leader has no others.
+ * Writing the hard state takes three fsyncs, so a third of its duration is recorded as the disk latency. These writes
+ * must be counted, because a node without a leader writes nothing else.
  */
 const HARD_STATE_SYNCS = 3;
 
@@ -36,12 +36,12 @@ interface SecondTotals {
   readonly commands: number;
   readonly refused: number;
   readonly cpuMs: number;
-  readonly written: RecentWrites;
+  readonly writeTotals: RecentWrites;
 }
 
 interface PeerContact {
   readonly roundTrips: Histogram;
-  lastMs: number;
+  lastMessageMs: number;
 }
 
 const EVENTS_MAX = 300;
@@ -79,13 +79,13 @@ export class StatsRecorder {
     leaderChanges: 0,
   };
   /** The totals of all log writes since the process started. */
-  readonly #written = { count: 0, entries: 0, bytes: 0 };
+  readonly #writeTotals = { count: 0, entries: 0, bytes: 0 };
   readonly #contacts = new Map<NodeId, PeerContact>();
   readonly #peerRestarts = new Map<NodeId, PeerRestarts>();
   /** The send time of each request that awaits its response, by request id. */
-  readonly #sentMs = new Map<number, number>();
+  readonly #sentMsByRequestId = new Map<number, number>();
   /** The counters at the end of each recent second, oldest first. */
-  readonly #seconds: SecondTotals[] = [];
+  readonly #totalsBySecond: SecondTotals[] = [];
   /** The last index of the log, for each second in which it changed. */
   readonly #logSamples: { readonly atMs: number; readonly lastIndex: LogIndex }[] = [];
   #secondStartMs: number;
@@ -105,11 +105,11 @@ export class StatsRecorder {
   recordTick(lateMs: number, lastIndex: LogIndex): void {
     this.#latencies.loopDelay.record(Math.max(0, lateMs));
     this.#events.recordIfSlow('process', lateMs);
-    const seconds = Math.floor((this.#clock.nowMs() - this.#secondStartMs) / SECOND_MS);
-    if (seconds === 0) return;
-    this.#secondStartMs += seconds * SECOND_MS;
+    const elapsedSeconds = Math.floor((this.#clock.nowMs() - this.#secondStartMs) / SECOND_MS);
+    if (elapsedSeconds === 0) return;
+    this.#secondStartMs += elapsedSeconds * SECOND_MS;
     // After a pause of the process, add the seconds that were missed.
-    for (let i = Math.min(seconds, HISTORY_SECONDS + 1); i > 0; i--) this.#finishSecond();
+    for (let i = Math.min(elapsedSeconds, HISTORY_SECONDS + 1); i > 0; i--) this.#finishSecond();
     if (this.#logSamples.at(-1)?.lastIndex === lastIndex) return;
     this.#logSamples.push({ atMs: this.#clock.nowMs(), lastIndex });
     if (this.#logSamples.length > LOG_SAMPLES_MAX) this.#logSamples.shift();
@@ -125,14 +125,14 @@ export class StatsRecorder {
   }
 
   recordWriteEnd({ hardState, entries }: Pick<Persist, 'hardState' | 'entries'>): void {
-    const tookMs = this.#getCurrentWriteMs();
+    const tookMs = this.#getCurrentWriteDurationMs();
     this.#writingSinceMs = null;
     this.#lastWriteMs = this.#clock.nowMs();
     this.#latencies.disk.record(hardState === undefined ? tookMs : tookMs / HARD_STATE_SYNCS);
     if (entries.length > 0) {
-      this.#written.count++;
-      this.#written.entries += entries.length;
-      for (const { command } of entries) this.#written.bytes += command.length;
+      this.#writeTotals.count++;
+      this.#writeTotals.entries += entries.length;
+      for (const { command } of entries) this.#writeTotals.bytes += command.length;
     }
     this.#events.recordIfSlow('disk', tookMs);
   }
@@ -160,32 +160,32 @@ export class StatsRecorder {
 
   recordRequestSent(requestId: number): void {
     // Requests that never get a response must not accumulate.
-    if (this.#sentMs.size >= TIMED_REQUESTS_MAX) this.#sentMs.clear();
-    this.#sentMs.set(requestId, this.#clock.nowMs());
+    if (this.#sentMsByRequestId.size >= TIMED_REQUESTS_MAX) this.#sentMsByRequestId.clear();
+    this.#sentMsByRequestId.set(requestId, this.#clock.nowMs());
   }
 
   recordRequestLost(requestId: number): void {
-    this.#sentMs.delete(requestId);
+    this.#sentMsByRequestId.delete(requestId);
   }
 
   /** Records a message from a peer: a request, or the response to `requestId`. */
   recordPeerMessage(peer: NodeId, requestId?: number): void {
     const nowMs = this.#clock.nowMs();
-    const contact = this.#contacts.get(peer) ?? { roundTrips: new Histogram(), lastMs: nowMs };
+    const contact = this.#contacts.get(peer) ?? { roundTrips: new Histogram(), lastMessageMs: nowMs };
     this.#contacts.set(peer, contact);
-    contact.lastMs = nowMs;
-    const sentMs = requestId === undefined ? undefined : this.#sentMs.get(requestId);
+    contact.lastMessageMs = nowMs;
+    const sentMs = requestId === undefined ? undefined : this.#sentMsByRequestId.get(requestId);
     if (requestId === undefined || sentMs === undefined) return;
-    this.#sentMs.delete(requestId);
+    this.#sentMsByRequestId.delete(requestId);
     contact.roundTrips.record(nowMs - sentMs);
   }
 
-  /** Records the `Hello` that a peer sends with each message, to count the peer's restarts. */
+  /** Records the `Hello` header that a peer sends with each message, to count the peer's restarts. */
   recordHello(hello: Hello): void {
-    const starts = this.#peerRestarts.get(hello.id);
+    const restarts = this.#peerRestarts.get(hello.id);
     const nowMs = this.#clock.nowMs();
-    if (starts === undefined) this.#peerRestarts.set(hello.id, new PeerRestarts(hello, nowMs));
-    else starts.onHello(hello, nowMs);
+    if (restarts === undefined) this.#peerRestarts.set(hello.id, new PeerRestarts(hello, nowMs));
+    else restarts.onHello(hello, nowMs);
   }
 
   recordCoreEvent(event: CoreEvent): void {
@@ -227,13 +227,13 @@ export class StatsRecorder {
         applies: core.commitIndex - lastApplied,
         refused: this.#totals.refused - (this.#getRecentBaseline()?.refused ?? 0),
       },
-      writingForMs: this.#getCurrentWriteMs(),
+      writingForMs: this.#getCurrentWriteDurationMs(),
       writes: this.#countRecentWrites(),
       peers: this.#buildPeerStats(core),
       history: {
-        commandsPerSecond: this.#seconds
+        commandsPerSecond: this.#totalsBySecond
           .slice(1)
-          .map(({ commands }, i) => commands - (this.#seconds[i]?.commands ?? 0)),
+          .map(({ commands }, i) => commands - (this.#totalsBySecond[i]?.commands ?? 0)),
         commitP99Ms: commit.listP99PerSecond(),
       },
       disk,
@@ -246,26 +246,26 @@ export class StatsRecorder {
     for (const histogram of Object.values(this.#latencies)) histogram.finishSecond();
     for (const { roundTrips } of this.#contacts.values()) roundTrips.finishSecond();
     const { commands, refused } = this.#totals;
-    this.#seconds.push({
+    this.#totalsBySecond.push({
       commands,
       refused,
       cpuMs: this.#readUsage()?.cpuMs ?? 0,
-      written: { ...this.#written },
+      writeTotals: { ...this.#writeTotals },
     });
-    if (this.#seconds.length > HISTORY_SECONDS + 1) this.#seconds.shift();
+    if (this.#totalsBySecond.length > HISTORY_SECONDS + 1) this.#totalsBySecond.shift();
   }
 
-  #getCurrentWriteMs(): number {
+  #getCurrentWriteDurationMs(): number {
     return this.#writingSinceMs === null ? 0 : this.#clock.nowMs() - this.#writingSinceMs;
   }
 
   #buildPeerStats(core: CoreState): readonly PeerStats[] {
     const nowMs = this.#clock.nowMs();
-    return [...this.#contacts].map(([id, { lastMs, roundTrips }]) => {
+    return [...this.#contacts].map(([id, { lastMessageMs, roundTrips }]) => {
       const restarts = this.#peerRestarts.get(id)?.report(nowMs);
       return {
         id,
-        lastContactMs: nowMs - lastMs,
+        lastContactMs: nowMs - lastMessageMs,
         roundTrip: roundTrips.getRecentLatency(),
         lagMs: this.#computeLagMs(core.peers.get(id)?.matchIndex, core.log.lastIndex),
         snapshotBytes: getReceivedSnapshotBytes(core.peers.get(id)),
@@ -281,28 +281,40 @@ export class StatsRecorder {
   #computeLagMs(matchIndex: LogIndex | undefined, lastIndex: LogIndex): number | null {
     // A new leader does not know yet which entries its peers have.
     if (matchIndex === undefined || matchIndex === 0) return null;
-    const written =
-      matchIndex === lastIndex ? undefined : this.#logSamples.find((end) => end.lastIndex > matchIndex);
-    return written === undefined ? 0 : this.#clock.nowMs() - written.atMs;
+    const firstLackingSample =
+      matchIndex === lastIndex ? undefined : this.#logSamples.find((sample) => sample.lastIndex > matchIndex);
+    return firstLackingSample === undefined ? 0 : this.#clock.nowMs() - firstLackingSample.atMs;
   }
 
   #countRecentWrites(): RecentWrites {
-    const { count, entries, bytes } = this.#written;
-    const before = this.#seconds.at(-RECENT_SECONDS - 1)?.written ?? { count: 0, entries: 0, bytes: 0 };
-    return { count: count - before.count, entries: entries - before.entries, bytes: bytes - before.bytes };
+    const { count, entries, bytes } = this.#writeTotals;
+    const baseline = this.#totalsBySecond.at(-RECENT_SECONDS - 1)?.writeTotals ?? {
+      count: 0,
+      entries: 0,
+      bytes: 0,
+    };
+    return {
+      count: count - baseline.count,
+      entries: entries - baseline.entries,
+      bytes: bytes - baseline.bytes,
+    };
   }
 
+  /**
+   * Returns the totals at the start of the recent window (`RECENT_SECONDS`), or the oldest ones if it is not full
+   * yet.
+   */
   #getRecentBaseline(): SecondTotals | undefined {
-    return this.#seconds.slice(-RECENT_SECONDS - 1)[0];
+    return this.#totalsBySecond.slice(-RECENT_SECONDS - 1)[0];
   }
 
   #buildProcessStats(): ProcessStats | null {
     const usage = this.#readUsage();
     if (usage === null) return null;
-    const before = this.#getRecentBaseline();
-    const seconds = Math.min(RECENT_SECONDS, this.#seconds.length - 1);
+    const baseline = this.#getRecentBaseline();
+    const seconds = Math.min(RECENT_SECONDS, this.#totalsBySecond.length - 1);
     const elapsedMs = seconds * SECOND_MS + (this.#clock.nowMs() - this.#secondStartMs);
-    const cpu = before === undefined ? 0 : (usage.cpuMs - before.cpuMs) / elapsedMs;
+    const cpu = baseline === undefined ? 0 : (usage.cpuMs - baseline.cpuMs) / elapsedMs;
     return { ...usage, cpu };
   }
 }
