@@ -18,8 +18,8 @@ const SESSION_ID_BYTES = 16;
  */
 export interface SequenceReservation {
   /**
-   * Returns the session id and sequence number of the first command. Only `acknowledgedBelow` changes between
-   * attempts.
+   * Returns the position of the first command: its session id and sequence number. Between attempts, only
+   * `acknowledgedBelow` changes; the cluster may drop the responses below that number.
    */
   getPlace(): SessionPlace;
   /** Marks the responses as received or no longer wanted, so that the cluster may drop them. */
@@ -32,16 +32,16 @@ export interface SequenceReservation {
  */
 export class ClientSession {
   readonly #id: SessionId = generateSessionId();
-  readonly #openedAt: number;
+  readonly #openedAtIndex: number;
   /** The first sequence number of each unreleased reservation, in ascending order. */
   readonly #pendingSequences = new Set<number>();
   /** Callbacks that wake the callers waiting in `reserve`, oldest first. */
   readonly #waiters = new Set<() => void>();
   #nextSequence = 1;
 
-  /** `openedAt` is the highest applied index that a node has reported. */
-  constructor(openedAt: number) {
-    this.#openedAt = openedAt;
+  /** `openedAtIndex` is the highest applied log index that a node has reported. */
+  constructor(openedAtIndex: number) {
+    this.#openedAtIndex = openedAtIndex;
   }
 
   /**
@@ -71,7 +71,7 @@ export class ClientSession {
         session: this.#id,
         sequence,
         acknowledgedBelow: this.#getLowestPending(),
-        openedAt: this.#openedAt,
+        openedAt: this.#openedAtIndex,
       }),
       release: () => {
         this.#pendingSequences.delete(sequence);
@@ -129,7 +129,7 @@ export class CommandAttempts {
   #reservation: SequenceReservation | undefined;
   #attemptCount = 0;
   /** The error of the first attempt whose outcome is unknown: it may have been applied, or may be applied later. */
-  #uncertainOutcome: RaftError | undefined;
+  #uncertainAttemptError: RaftError | undefined;
 
   /** `firstTimeoutMs` is the timeout of the first attempt. */
   constructor(firstTimeoutMs: number) {
@@ -141,7 +141,7 @@ export class CommandAttempts {
    * outcome.
    */
   get mayHaveBeenApplied(): boolean {
-    return this.#uncertainOutcome !== undefined;
+    return this.#uncertainAttemptError !== undefined;
   }
 
   /** Reserves sequence numbers for `count` commands. Later calls return the same reservation. */
@@ -181,11 +181,13 @@ export class CommandAttempts {
       case 'done':
       case 'again':
         return outcome;
+      // This attempt may have been applied, or may be applied later.
       case 'doubtful':
-        this.#uncertainOutcome ??= outcome.error;
+        this.#uncertainAttemptError ??= outcome.error;
         return { type: 'again', error: outcome.error };
       case 'expired':
-        // A new session cannot tell whether this command was applied.
+        // The cluster has dropped the session. Retry in a new one only if no attempt can have been applied, because a
+        // new session cannot detect the duplicate.
         if (this.mayHaveBeenApplied) throw outcome.error;
         if (this.#session !== undefined) discardSession(this.#session);
         this.release();
@@ -198,11 +200,14 @@ export class CommandAttempts {
    * applied.
    */
   toCallerError(error: unknown): unknown {
-    const last = toRaftError(error);
-    if (last.code === 'machine-error') return createApplyError(last);
-    if (this.#uncertainOutcome === undefined || last.code === 'session-expired') return error;
-    const suggestions = [...new Set([...this.#uncertainOutcome.suggestions, ...last.suggestions])];
-    return new RaftError('outcome-unknown', this.#uncertainOutcome.message, { suggestions, cause: error });
+    const lastError = toRaftError(error);
+    if (lastError.code === 'machine-error') return createApplyError(lastError);
+    if (this.#uncertainAttemptError === undefined || lastError.code === 'session-expired') return error;
+    const suggestions = [...new Set([...this.#uncertainAttemptError.suggestions, ...lastError.suggestions])];
+    return new RaftError('outcome-unknown', this.#uncertainAttemptError.message, {
+      suggestions,
+      cause: error,
+    });
   }
 
   release(): void {

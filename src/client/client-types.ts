@@ -89,7 +89,7 @@ export interface RaftClient extends Coordination {
   /** Fetches the status of every server, in the order of `servers`. Works without a leader. Never rejects. */
   statusAll(): Promise<readonly ServerReport[]>;
   /**
-   * Changes the members of the cluster. Default timeout: `CHANGE_TIMEOUT_MS`. Errors: those of
+   * Changes the members of the cluster. Default timeout: `MEMBERSHIP_CHANGE_TIMEOUT_MS`. Errors: those of
    * `RaftService.changeConfiguration`.
    */
   changeConfiguration(request: MembershipRequest, options?: CallOptions): Promise<MembershipResult>;
@@ -100,7 +100,10 @@ export interface RaftClient extends Coordination {
   transferLeadership(target: NodeId | null, options?: CallOptions): Promise<TransferResult>;
   /** Enables the features of a new release once all nodes run it. Errors: those of `RaftService.finishUpgrade`. */
   finishUpgrade(options?: CallOptions): Promise<UpgradeResult>;
-  /** Reserves the right to stop a node: see `RaftService.reserveStop`. The leader must be in `servers`. */
+  /**
+   * Reserves the right to stop a node, so that concurrent restarts do not cost the quorum: see
+   * `RaftService.reserveStop`. The leader must be in `servers`.
+   */
   reserveStop(request: ReservationRequest, options?: CallOptions): Promise<ReservationResult>;
   /** Finds the current leader. Errors: `no-leader`, `unreachable`. */
   leader(options?: CallOptions): Promise<Leader>;

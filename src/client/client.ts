@@ -1,3 +1,6 @@
+// The HTTP implementation of `RaftClient`. It finds the leader with a survey, which requests the status of all
+// servers, and retries each call until its deadline.
+
 import { hostname } from 'node:os';
 import { encodeUtf8, toBytes } from '../lib/bytes.ts';
 import { createNotUpgradedError, type RaftError } from '../lib/errors.ts';
@@ -84,8 +87,8 @@ const WATCHDOG_INTERVAL_MS = 300;
 
 interface PendingRequest {
   readonly server: string;
-  readonly sinceMs: number;
-  readonly replaced: AbortController;
+  readonly startedMs: number;
+  readonly abortController: AbortController;
 }
 
 /**
@@ -120,11 +123,11 @@ class HttpClient extends Coordinator implements RaftClient {
   readonly #leaderWatchdog = new LeaderWatchdog((server) => this.#isLeaderReplaced(server));
   #session: ClientSession | undefined;
   /**
-   * The highest applied index in the last survey. Cleared with the session, because a new session must open at an
-   * index after the old one expired.
+   * The highest applied index in the last survey, at which a new session opens. It is cleared with an expired
+   * session, because the next one must open at an index after that expiry.
    */
-  #lastApplied: number | undefined;
-  /** The server that answered the last command or linearizable read. */
+  #lastAppliedIndex: number | undefined;
+  /** The server that responded to the last command or linearizable read. The next one goes there too. */
   #writeServer: string | undefined;
 
   constructor(servers: readonly string[], options: ClientOptions) {
@@ -173,6 +176,7 @@ class HttpClient extends Coordinator implements RaftClient {
     options: QueryOptions & KvCallOptions = {},
   ): Promise<Uint8Array> {
     const query = toBytes(bytesOrText);
+    // A `delayMs` above 0 marks a long poll: the server may hold back its response for that long.
     const { consistency = 'linearizable', delayMs = 0 } = options;
     const deadline = new Deadline((options.timeoutMs ?? this.#timeoutMs) + delayMs, options.signal);
     return retryUntilDone(consistency === 'stale' ? 'stale read' : 'read', deadline, async () => {
@@ -231,8 +235,8 @@ class HttpClient extends Coordinator implements RaftClient {
     );
     // Remember the new members now: removed nodes stop, possibly before the next survey can learn the members from
     // them.
-    const added = [...change.voters, ...change.learners].flatMap(({ url }) => url ?? []);
-    this.#memberUrls = [...new Set([...this.#memberUrls, ...added])];
+    const newMemberUrls = [...change.voters, ...change.learners].flatMap(({ url }) => url ?? []);
+    this.#memberUrls = [...new Set([...this.#memberUrls, ...newMemberUrls])];
     return result;
   }
 
@@ -270,12 +274,12 @@ class HttpClient extends Coordinator implements RaftClient {
 
   #watch(options: WatchOptions, allowsBatches: boolean): AsyncIterable<WatchEvent> {
     const client = { agents: this.#agents, servers: this.#servers, timeoutMs: this.#timeoutMs };
-    return watchChanges({ ...client, together: allowsBatches, closed: this.closed }, options);
+    return watchChanges({ ...client, allowsBatches: allowsBatches, closed: this.closed }, options);
   }
 
   /** Sends a request that changes the members or the leader. Retries it only if it certainly had no effect. */
   async #sendAdminRequest<T>(
-    call: CallKind,
+    callKind: CallKind,
     path: string,
     json: unknown,
     options: CallOptions,
@@ -283,7 +287,7 @@ class HttpClient extends Coordinator implements RaftClient {
   ): Promise<T> {
     const body = encodeUtf8(JSON.stringify(json));
     const deadline = this.#createDeadline(options);
-    return retryUntilDone(call, deadline, async () => {
+    return retryUntilDone(callKind, deadline, async () => {
       const server = await this.#findWriteServer(deadline);
       if (server === undefined || deadline.isExpired) return undefined;
       const exchange = await postToServer(
@@ -323,6 +327,7 @@ class HttpClient extends Coordinator implements RaftClient {
     }
   }
 
+  /** Sends the commands once. Returns undefined if nothing was sent, because no server or no time is left. */
   async #attemptCommands(
     { path, body, count }: CommandRequest,
     attempts: CommandAttempts,
@@ -353,15 +358,16 @@ class HttpClient extends Coordinator implements RaftClient {
     count: number,
   ): Promise<SequenceReservation> {
     if (attempts.session !== undefined) return attempts.reserveSequences(attempts.session, deadline, count);
-    if (this.#session === undefined && this.#lastApplied === undefined) await this.#surveyCluster(deadline);
-    this.#session ??= new ClientSession(this.#lastApplied ?? 0);
+    if (this.#session === undefined && this.#lastAppliedIndex === undefined)
+      await this.#surveyCluster(deadline);
+    this.#session ??= new ClientSession(this.#lastAppliedIndex ?? 0);
     return attempts.reserveSequences(this.#session, deadline, count);
   }
 
   #discardSession(session: ClientSession): void {
     if (this.#session !== session) return;
     this.#session = undefined;
-    this.#lastApplied = undefined;
+    this.#lastAppliedIndex = undefined;
   }
 
   #createDeadline(options: CallOptions): Deadline {
@@ -393,19 +399,20 @@ class HttpClient extends Coordinator implements RaftClient {
    */
   async #surveyCluster(deadline: Deadline): Promise<readonly ServerReport[]> {
     const timeoutMs = Math.min(this.#statusTimeoutMs, deadline.getRemainingMs());
+    // Until the first survey succeeds, the client may not know its cluster id.
     const isFirst = this.#agents.expectedCluster?.isKnown === false;
     const fetchReport = (server: string) => this.#fetchReport(server, timeoutMs, deadline.signal);
     const configuredReports = await surveyServers(this.#servers, fetchReport);
     // The other members are only a fallback: their addresses may not be reachable from this host.
-    const others = this.#memberUrls.filter((url) => !this.#servers.includes(url));
-    const isSufficient = findLeaderReport(configuredReports) !== undefined || others.length === 0;
-    const reports = isSufficient
+    const otherMemberUrls = this.#memberUrls.filter((url) => !this.#servers.includes(url));
+    const canSkipFallback = findLeaderReport(configuredReports) !== undefined || otherMemberUrls.length === 0;
+    const reports = canSkipFallback
       ? configuredReports
-      : [...configuredReports, ...(await surveyServers(others, fetchReport))];
+      : [...configuredReports, ...(await surveyServers(otherMemberUrls, fetchReport))];
     const counts = computeResponseCounts(reports, { servers: this.#servers, members: this.#memberUrls });
     deadline.recordResponseCounts(counts);
     this.#memberUrls = findReportedMemberUrls(reports) ?? this.#memberUrls;
-    this.#lastApplied = getHighestAppliedIndex(reports);
+    this.#lastAppliedIndex = getHighestAppliedIndex(reports);
     throwIfNotRetryable(reports, { asked: counts.asked, isFirst });
     return reports;
   }
@@ -433,9 +440,9 @@ class HttpClient extends Coordinator implements RaftClient {
    * can be retried on the new leader.
    */
   #postIdempotent(server: string, request: PostRequest, { signal }: Deadline): Promise<ExchangeResult> {
-    return this.#leaderWatchdog.guard(server, (replaced) =>
+    return this.#leaderWatchdog.guard(server, (leaderReplacedSignal) =>
       postToServer(this.#agents, server, request, {
-        signal: signal === undefined ? replaced : AbortSignal.any([signal, replaced]),
+        signal: signal === undefined ? leaderReplacedSignal : AbortSignal.any([signal, leaderReplacedSignal]),
       }),
     );
   }
@@ -471,11 +478,11 @@ class LeaderWatchdog {
 
   /** Calls `send` with a signal that is aborted if `server` hangs and is replaced as the leader. */
   async guard<T>(server: string, send: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    const request = { server, sinceMs: performance.now(), replaced: new AbortController() };
+    const request = { server, startedMs: performance.now(), abortController: new AbortController() };
     this.#pending.add(request);
     this.#timer ??= this.#scheduleCheck();
     try {
-      return await send(request.replaced.signal);
+      return await send(request.abortController.signal);
     } finally {
       this.#pending.delete(request);
     }
@@ -487,10 +494,10 @@ class LeaderWatchdog {
 
   async #checkOldestRequest(): Promise<void> {
     const [oldest] = this.#pending;
-    if (oldest !== undefined && performance.now() - oldest.sinceMs >= WATCHDOG_INTERVAL_MS) {
+    if (oldest !== undefined && performance.now() - oldest.startedMs >= WATCHDOG_INTERVAL_MS) {
       const isReplaced = await this.#isReplaced(oldest.server);
-      for (const { server, replaced } of this.#pending)
-        if (isReplaced && server === oldest.server) replaced.abort();
+      for (const { server, abortController } of this.#pending)
+        if (isReplaced && server === oldest.server) abortController.abort();
     }
     this.#timer = this.#pending.size > 0 ? this.#scheduleCheck() : undefined;
   }

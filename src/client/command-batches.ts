@@ -18,27 +18,27 @@ export interface CommandBatch {
 export async function* batchCommands(commands: Commands): AsyncGenerator<CommandBatch, void> {
   const iterator = encodeAndValidate(commands);
   /**
-   * Requests the next line. Suppresses the unhandled rejection: the error is thrown later, when the next batch
-   * starts.
+   * Requests the next line. The empty `catch` prevents an unhandled rejection: the error is thrown when the next
+   * batch starts.
    */
-  const pull = () => {
+  const requestNextLine = () => {
     const line = iterator.next();
     line.catch(() => {});
     return line;
   };
   try {
-    let next = pull();
+    let next = requestNextLine();
     while ((await next).done !== true) {
       const lines: Uint8Array[] = [];
-      let bytes = 0;
+      let batchBytes = 0;
       const nextEventLoopTurn = new Promise<undefined>((resolve) => setImmediate(resolve, undefined));
       while (lines.length < SESSION_COMMANDS_MAX) {
         const line = await Promise.race([next, nextEventLoopTurn]).catch(() => undefined);
         if (line === undefined || line.done === true) break;
-        bytes += line.value.length;
-        if (bytes > COMMAND_BYTES_MAX && lines.length > 0) break;
+        batchBytes += line.value.length;
+        if (batchBytes > COMMAND_BYTES_MAX && lines.length > 0) break;
         lines.push(line.value);
-        next = pull();
+        next = requestNextLine();
       }
       yield { count: lines.length, body: encodeCommandLines(lines) };
     }

@@ -12,7 +12,7 @@ export interface ResponseCounts {
   /** How many of the nodes are learners. Absent if there are none, or if that is unknown. */
   readonly learners?: number;
   /** Set if a node and this client rejected each other's credentials. That node may be the leader. */
-  readonly refused?: RaftError;
+  readonly authError?: RaftError;
 }
 
 /** The time limit of one client call. Also records how many nodes responded, for the timeout error. */
@@ -20,7 +20,7 @@ export class Deadline {
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
   readonly #expiresAtMs: number;
-  #bestCounts: ResponseCounts | undefined;
+  #highestResponseCounts: ResponseCounts | undefined;
 
   constructor(timeoutMs: number, signal: AbortSignal | undefined) {
     this.timeoutMs = timeoutMs;
@@ -34,13 +34,13 @@ export class Deadline {
   }
 
   recordResponseCounts(counts: ResponseCounts): void {
-    if (this.#bestCounts === undefined || counts.answered >= this.#bestCounts.answered)
-      this.#bestCounts = counts;
+    if (this.#highestResponseCounts === undefined || counts.answered >= this.#highestResponseCounts.answered)
+      this.#highestResponseCounts = counts;
   }
 
   /** The counts from the status poll with the most responses. The last poll may have had too little time to get any. */
-  get turnout(): ResponseCounts | undefined {
-    return this.#bestCounts;
+  get responseCounts(): ResponseCounts | undefined {
+    return this.#highestResponseCounts;
   }
 
   /** Whether it is too late to send anything. */
@@ -70,6 +70,10 @@ export class Deadline {
   }
 }
 
+/**
+ * The kind of a client call, which selects the wording of its errors. `change` is a membership change or a
+ * reservation to stop a node; `leader` is a lookup of the leader.
+ */
 export type CallKind = 'command' | 'change' | 'transfer' | 'upgrade' | 'read' | 'stale read' | 'leader';
 
 /**
@@ -77,23 +81,28 @@ export type CallKind = 'command' | 'change' | 'transfer' | 'upgrade' | 'read' | 
  * nothing was changed. `lastError` is the reason for the last retry.
  */
 export function createDeadlineError(
-  call: CallKind,
-  deadline: Pick<Deadline, 'timeoutMs' | 'turnout'>,
+  callKind: CallKind,
+  deadline: Pick<Deadline, 'timeoutMs' | 'responseCounts'>,
   lastError: RaftError | undefined,
 ): RaftError {
   if (lastError?.code === 'too-many' || lastError?.code === 'session-expired') return lastError;
-  const { timeoutMs, turnout } = deadline;
-  const isStaleRead = call === 'stale read';
-  const refused = turnout?.refused;
-  const quorum = turnout === undefined ? 0 : Math.floor((turnout.asked - (turnout.learners ?? 0)) / 2) + 1;
-  const facts = [
+  const { timeoutMs, responseCounts } = deadline;
+  const isStaleRead = callKind === 'stale read';
+  const authError = responseCounts?.authError;
+  const quorum =
+    responseCounts === undefined
+      ? 0
+      : Math.floor((responseCounts.asked - (responseCounts.learners ?? 0)) / 2) + 1;
+  const summary = [
     `${isStaleRead ? 'No node answered' : 'No leader'} within ${timeoutMs / 1000} s`,
-    ...(turnout === undefined ? [] : [`${turnout.answered} of ${turnout.asked} nodes answered`]),
+    ...(responseCounts === undefined
+      ? []
+      : [`${responseCounts.answered} of ${responseCounts.asked} nodes answered`]),
   ].join(': ');
-  const isMajorityMissing = !isStaleRead && turnout !== undefined && turnout.answered < quorum;
+  const isMajorityMissing = !isStaleRead && responseCounts !== undefined && responseCounts.answered < quorum;
   return new RaftError(
     isStaleRead ? 'unreachable' : 'no-leader',
-    `${facts}${isMajorityMissing ? `, ${quorum} are needed` : ''}.${refused === undefined ? '' : ` ${refused.message}`}${describeNoEffect(call)}`,
+    `${summary}${isMajorityMissing ? `, ${quorum} are needed` : ''}.${authError === undefined ? '' : ` ${authError.message}`}${describeNoEffect(callKind)}`,
     {
       suggestions: ['raft status   # shows which nodes are down'],
       cause: lastError,
@@ -102,12 +111,12 @@ export function createDeadlineError(
 }
 
 /** Creates the error for a call that was cancelled between two attempts. */
-export function createCancelledCallError(call: CallKind): RaftError {
-  return new RaftError('stopping', `The request was cancelled.${describeNoEffect(call)}`);
+export function createCancelledCallError(callKind: CallKind): RaftError {
+  return new RaftError('stopping', `The request was cancelled.${describeNoEffect(callKind)}`);
 }
 
-function describeNoEffect(call: CallKind): string {
-  switch (call) {
+function describeNoEffect(callKind: CallKind): string {
+  switch (callKind) {
     case 'command':
       return ' Nothing was written.';
     case 'change':
@@ -119,7 +128,7 @@ function describeNoEffect(call: CallKind): string {
     case 'leader':
       return '';
     default:
-      return assertNever(call, 'call');
+      return assertNever(callKind, 'call');
   }
 }
 
@@ -131,18 +140,18 @@ const RETRY_BACKOFF_MS: readonly number[] = [20, 50, 100, 200];
  * leader.
  */
 export async function retryUntilDone<T>(
-  call: CallKind,
+  callKind: CallKind,
   deadline: Deadline,
   attempt: () => Promise<AttemptOutcome<T> | undefined>,
 ): Promise<T> {
   let lastError: RaftError | undefined;
-  for (let round = 0; ; round++) {
+  for (let retryCount = 0; ; retryCount++) {
     const outcome = await attempt();
     if (outcome?.type === 'done') return outcome.value;
     lastError = outcome?.error ?? lastError;
-    const pauseMs = RETRY_BACKOFF_MS[Math.min(round, RETRY_BACKOFF_MS.length - 1)] ?? 0;
-    if (deadline.getRemainingMs() <= pauseMs) throw createDeadlineError(call, deadline, lastError);
+    const pauseMs = RETRY_BACKOFF_MS[Math.min(retryCount, RETRY_BACKOFF_MS.length - 1)] ?? 0;
+    if (deadline.getRemainingMs() <= pauseMs) throw createDeadlineError(callKind, deadline, lastError);
     await deadline.sleep(pauseMs);
-    if (deadline.isCancelled) throw createCancelledCallError(call);
+    if (deadline.isCancelled) throw createCancelledCallError(callKind);
   }
 }

@@ -13,28 +13,29 @@ export interface FetchedLog extends LogPage {
   /** The encoded entries, exactly as received. */
   readonly frames: Uint8Array;
   /** The node's wall clock from the `Date` header, rounded down to a second; NaN if the header is missing. */
-  readonly clockMs: number;
+  readonly serverTimeMs: number;
 }
 
 export interface LogRequest {
   readonly server: string;
+  /** The index of the first entry to fetch. */
   readonly from: number;
-  /** Idle timeout: how long the node may send nothing, in milliseconds. */
-  readonly silenceMs: number;
+  /** How long the node may send nothing, in milliseconds. */
+  readonly idleTimeoutMs: number;
 }
 
 /**
- * Fetches a page of committed entries from one node. Errors: `compacted`, `unreachable`, `unsupported` for an older
- * release.
+ * Fetches a page of committed entries from one node. Errors: `compacted`, `unreachable`, `unsupported` if the node's
+ * release does not serve its log.
  */
 export async function fetchLog(agents: HttpAgents, { from, ...request }: LogRequest): Promise<FetchedLog> {
-  const { server, silenceMs } = request;
+  const { server, idleTimeoutMs } = request;
   try {
     const response = await openStream(agents, {
       ...request,
       path: `${PATHS.log}?from=${from}`,
       headers: {},
-      answerMs: silenceMs,
+      headersTimeoutMs: idleTimeoutMs,
     });
     if (response.status === 200) return await readLogPage(response, from);
     const error =
@@ -52,12 +53,12 @@ async function readLogPage(response: StreamResponse, from: number): Promise<Fetc
   const { entries, stopReason } = decodeEntries(frames);
   if (stopReason !== 'complete' || entries.some(({ index }, offset) => index !== from + offset))
     throw new Error('the entries arrived damaged');
-  const { [HEADERS.commitIndex]: commit, [HEADERS.stateHash]: hash } = response.headers;
+  const { [HEADERS.commitIndex]: commitIndexHeader, [HEADERS.stateHash]: stateHashHeader } = response.headers;
   return {
     entries,
     frames,
-    clockMs: Date.parse(String(response.headers.date)),
-    commitIndex: commit === undefined ? null : logIndex(Number(commit)),
-    stateHash: hash === undefined ? undefined : Number(hash),
+    serverTimeMs: Date.parse(String(response.headers.date)),
+    commitIndex: commitIndexHeader === undefined ? null : logIndex(Number(commitIndexHeader)),
+    stateHash: stateHashHeader === undefined ? undefined : Number(stateHashHeader),
   };
 }

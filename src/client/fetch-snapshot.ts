@@ -40,18 +40,18 @@ export async function* fetchClusterSnapshot(
       timeoutMs: Math.min(STATUS_TIMEOUT_MS, deadline.getRemainingMs()),
       signal: undefined,
     });
-  let members: readonly string[] = [];
+  let memberUrls: readonly string[] = [];
   try {
     yield* await retryUntilDone<AsyncIterable<Uint8Array>>('read', deadline, async () => {
-      const isFirst = agents.expectedCluster?.isKnown === false;
-      const reports = await surveyServers([...new Set([...servers, ...members])], fetchReport);
-      const counts = computeResponseCounts(reports, { servers, members });
+      const isFirstContact = agents.expectedCluster?.isKnown === false;
+      const reports = await surveyServers([...new Set([...servers, ...memberUrls])], fetchReport);
+      const counts = computeResponseCounts(reports, { servers, members: memberUrls });
       deadline.recordResponseCounts(counts);
-      members = findReportedMemberUrls(reports) ?? members;
-      throwIfNotRetryable(reports, { asked: counts.asked, isFirst });
+      memberUrls = findReportedMemberUrls(reports) ?? memberUrls;
+      throwIfNotRetryable(reports, { asked: counts.asked, isFirst: isFirstContact });
       const server = chooseWriteServer(reports);
       if (server === undefined) return undefined;
-      // If this node hangs, there must be time left for another one.
+      // Allow at most half of the timeout: if this node hangs, there must be time left for another one.
       const result = await requestSnapshot(
         agents,
         server,
@@ -93,17 +93,17 @@ async function requestSnapshot(
   responseTimeoutMs: number,
 ): Promise<AsyncIterable<Uint8Array> | RaftError> {
   try {
-    const call = {
+    const streamOptions = {
       server,
       path: PATHS.snapshot,
       headers: {},
-      answerMs: responseTimeoutMs,
-      silenceMs: WATCH_IDLE_TIMEOUT_MS,
+      headersTimeoutMs: responseTimeoutMs,
+      idleTimeoutMs: WATCH_IDLE_TIMEOUT_MS,
     };
-    const response = await openStream(agents, call);
+    const response = await openStream(agents, streamOptions);
     if (response.status === 200) return wrapStreamErrors(response.readChunks(), server);
     const { status } = response;
-    // A proxy answers with 5xx while its node is down.
+    // A proxy responds with 5xx while its node is down.
     const fallbackError =
       status < 500
         ? createUnexpectedStatusError(server, status)

@@ -58,7 +58,7 @@ interface ForwardRequest {
   /** In milliseconds. Default: `REQUEST_TIMEOUT_MS`. */
   readonly timeoutMs?: number;
   /** Whether to truncate an oversized response instead of failing. */
-  readonly isCut?: boolean;
+  readonly truncatesResponse?: boolean;
 }
 
 type ReceivedResponse = Extract<ExchangeResult, { readonly type: 'answered' }>;
@@ -74,7 +74,7 @@ export class HttpForward implements Forwarder {
 
   /**
    * Forwards as many of `commands` as fit into one request. Errors: `unreachable` if they certainly were not sent,
-   * `outcome-unknown` if they were sent but not answered, and those that the leader returns.
+   * `outcome-unknown` if they were sent but got no response, and those that the leader returns.
    */
   async commands(
     leader: NodeId,
@@ -85,7 +85,13 @@ export class HttpForward implements Forwarder {
     const first = requirePresent(commands[0], 'first command');
     if (lines.length <= 1) return { results: [await this.#forwardCommand(leader, first, signal)] };
     const headers = buildCommandHeaders(first);
-    const request = { path: PATHS.commands, headers, body: encodeCommandLines(lines), signal, isCut: true };
+    const request = {
+      path: PATHS.commands,
+      headers,
+      body: encodeCommandLines(lines),
+      signal,
+      truncatesResponse: true,
+    };
     const { results, failure } = parseCommandsResponse(
       dropIncompleteLine((await this.#postCommands(leader, request)).body),
     );
@@ -100,6 +106,7 @@ export class HttpForward implements Forwarder {
   }
 
   async #forwardCommand(leader: NodeId, request: ClientCommand, signal: AbortSignal): Promise<CommandResult> {
+    // `place` is the command's session id and sequence number, if it belongs to a client session.
     const path = request.place === undefined ? PATHS.command : PATHS.sessionCommand;
     const headers = buildCommandHeaders(request);
     const response = await this.#postCommands(leader, { path, headers, body: request.command, signal });
@@ -111,11 +118,11 @@ export class HttpForward implements Forwarder {
    * leader returns.
    */
   async query(leader: NodeId, query: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
-    const outcome = await this.#post(leader, { path: PATHS.query, headers: {}, body: query, signal });
-    if (outcome.type === 'failed') throw createLeaderUnreachableError(leader, outcome.reason);
-    if (outcome.status === 200) return outcome.body;
+    const exchange = await this.#post(leader, { path: PATHS.query, headers: {}, body: query, signal });
+    if (exchange.type === 'failed') throw createLeaderUnreachableError(leader, exchange.reason);
+    if (exchange.status === 200) return exchange.body;
     throw (
-      parseErrorBody(outcome.body) ??
+      parseErrorBody(exchange.body) ??
       new RaftError(
         'unsupported',
         `The leader ${leader} does not support queries: it runs another program.`,
@@ -128,15 +135,15 @@ export class HttpForward implements Forwarder {
 
   /** Fetches the leader's read index. Errors: those of `RaftService.readIndex`. */
   async readIndex(leader: NodeId, signal: AbortSignal): Promise<LogIndex> {
-    const outcome = await this.#post(leader, {
+    const exchange = await this.#post(leader, {
       path: PATHS.readIndex,
       headers: {},
       body: encodeUtf8(''),
       signal,
     });
-    if (outcome.type === 'failed') throw createLeaderUnreachableError(leader, outcome.reason);
-    if (outcome.status === 200) return parseIndexResponse(outcome.body).index;
-    throw parseErrorBody(outcome.body) ?? createLeaderUnreachableError(leader, `status ${outcome.status}`);
+    if (exchange.type === 'failed') throw createLeaderUnreachableError(leader, exchange.reason);
+    if (exchange.status === 200) return parseIndexResponse(exchange.body).index;
+    throw parseErrorBody(exchange.body) ?? createLeaderUnreachableError(leader, `status ${exchange.status}`);
   }
 
   /** Forwards a membership change. Errors: those of `RaftService.changeConfiguration`. */
@@ -166,15 +173,15 @@ export class HttpForward implements Forwarder {
 
   /** Sends commands, and returns the response if they were accepted. */
   async #postCommands(leader: NodeId, request: ForwardRequest): Promise<ReceivedResponse> {
-    const outcome = await this.#post(leader, request);
-    if (outcome.type === 'failed') {
-      if (!outcome.sent) throw createLeaderUnreachableError(leader, outcome.reason);
-      throw createOutcomeUnknownError(`The leader ${leader} did not answer: ${outcome.reason}.`);
+    const exchange = await this.#post(leader, request);
+    if (exchange.type === 'failed') {
+      if (!exchange.sent) throw createLeaderUnreachableError(leader, exchange.reason);
+      throw createOutcomeUnknownError(`The leader ${leader} did not answer: ${exchange.reason}.`);
     }
-    if (outcome.status === 200) return outcome;
-    const error = parseErrorBody(outcome.body);
+    if (exchange.status === 200) return exchange;
+    const error = parseErrorBody(exchange.body);
     if (error !== undefined) throw toCommandOutcomeError(`The leader ${leader}`, error);
-    throw createOutcomeUnknownError(`The leader ${leader} answered with status ${outcome.status}.`);
+    throw createOutcomeUnknownError(`The leader ${leader} answered with status ${exchange.status}.`);
   }
 
   /** Sends a request that changes the members or the leader, and returns the JSON response. */
@@ -185,23 +192,23 @@ export class HttpForward implements Forwarder {
     signal: AbortSignal,
   ): Promise<Uint8Array> {
     const body = encodeUtf8(JSON.stringify(json));
-    const outcome = await this.#post(leader, {
+    const exchange = await this.#post(leader, {
       path,
       headers: {},
       body,
       signal,
       timeoutMs: MEMBERSHIP_CHANGE_WAIT_MS_MAX,
     });
-    if (outcome.type === 'failed') {
+    if (exchange.type === 'failed') {
       // The leader may have just crashed. Report `no-leader`, so that the client retries after the election.
-      if (!outcome.sent) throw createLeaderUnreachableError(leader, outcome.reason, 'no-leader');
-      throw new RaftError('outcome-unknown', `The leader ${leader} did not answer: ${outcome.reason}.`, {
+      if (!exchange.sent) throw createLeaderUnreachableError(leader, exchange.reason, 'no-leader');
+      throw new RaftError('outcome-unknown', `The leader ${leader} did not answer: ${exchange.reason}.`, {
         suggestions: ['raft config get   # shows the members, and the progress of a change'],
       });
     }
-    if (outcome.status === 200) return outcome.body;
+    if (exchange.status === 200) return exchange.body;
     throw (
-      parseErrorBody(outcome.body) ??
+      parseErrorBody(exchange.body) ??
       new RaftError('unsupported', `The leader ${leader} does not support this: it runs another program.`)
     );
   }
@@ -212,11 +219,13 @@ export class HttpForward implements Forwarder {
   }
 
   async #post(leader: NodeId, request: ForwardRequest): Promise<ExchangeResult> {
-    const { path, headers, body, signal, isCut = false } = request;
+    const { path, headers, body, signal, truncatesResponse = false } = request;
     const url = this.#options.findMemberUrl(leader);
     if (url === undefined)
       return { type: 'failed', sent: false, cause: 'connection', reason: 'its address is unknown' };
-    const send = this.#options.exchange ?? ((to, sent) => sendExchange(this.#getPool(to), sent));
+    const send =
+      this.#options.exchange ??
+      ((baseUrl, exchangeRequest) => sendExchange(this.#getPool(baseUrl), exchangeRequest));
     return send(url, {
       method: 'POST',
       path,
@@ -224,20 +233,21 @@ export class HttpForward implements Forwarder {
         ...headers,
         [HEADERS.clusterId]: this.#options.clusterId,
         [HEADERS.forwarded]: '1',
+        // Tells the leader that this node has already checked the client's permissions.
         [HEADERS.roleChecked]: '1',
         'content-type': 'application/octet-stream',
       },
       body,
       timeoutMs: request.timeoutMs ?? REQUEST_TIMEOUT_MS,
       responseBytesMax: RESPONSE_BYTES_MAX,
-      isCut,
+      truncatesResponse,
       signal,
     });
   }
 
   #getPool(url: string): Pool {
-    const known = this.#pools.get(url);
-    if (known !== undefined) return known;
+    const existing = this.#pools.get(url);
+    if (existing !== undefined) return existing;
     const pool = openPool(url, FORWARD_CONNECTIONS_MAX, this.#options.credentials);
     this.#pools.set(url, pool);
     return pool;
@@ -256,9 +266,9 @@ function buildCommandHeaders({ place, caller }: ClientCommand): Readonly<Record<
  * separator.
  */
 function takeBatchableCommands(commands: readonly ClientCommand[]): readonly Uint8Array[] {
-  const series = commands.slice(0, FORWARD_COMMANDS_MAX);
-  const end = series.findIndex(({ command }) => !fitsOnOneLine(command));
-  return (end === -1 ? series : series.slice(0, end)).map(({ command }) => command);
+  const candidates = commands.slice(0, FORWARD_COMMANDS_MAX);
+  const end = candidates.findIndex(({ command }) => !fitsOnOneLine(command));
+  return (end === -1 ? candidates : candidates.slice(0, end)).map(({ command }) => command);
 }
 
 function createLeaderUnreachableError(

@@ -13,23 +13,23 @@ import { describeTlsError } from '../net/http/tls-problem.ts';
 export function sendHttpRequest(
   agents: Pick<HttpAgents, 'findAgent' | 'expectedCluster'>,
   server: string,
-  call: ExchangeRequest,
+  options: ExchangeRequest,
 ): Promise<ExchangeResult> {
-  const { method, headers, body } = call;
+  const { method, headers, body } = options;
   const agent = agents.findAgent(server);
   if (agent === undefined) return Promise.resolve(NO_CERTIFICATE_FAILURE);
   let request: ClientRequest;
   try {
-    request = openRequest(`${server}${call.path}`, {
+    request = openRequest(`${server}${options.path}`, {
       agent,
       method,
       headers: { ...addContentLength(headers, body), ...agents.expectedCluster?.headers },
     });
   } catch (error) {
-    // Another node may have returned an invalid address.
+    // The URL may be invalid, because it can come from another node's response.
     return Promise.resolve({ type: 'failed', sent: false, cause: 'connection', reason: String(error) });
   }
-  return sendAndAwaitResponse(request, call, agents.expectedCluster);
+  return sendAndAwaitResponse(request, options, agents.expectedCluster);
 }
 
 const NO_CERTIFICATE_FAILURE: ExchangeResult = {
@@ -41,53 +41,54 @@ const NO_CERTIFICATE_FAILURE: ExchangeResult = {
 
 function sendAndAwaitResponse(
   request: ClientRequest,
-  call: ExchangeRequest,
-  cluster: ExpectedCluster | undefined,
+  options: ExchangeRequest,
+  expectedCluster: ExpectedCluster | undefined,
 ): Promise<ExchangeResult> {
   return new Promise((resolve) => {
     let sent = false;
     // What the request is still waiting for. An IP address needs no DNS lookup.
-    let missing: 'address' | 'connection' | 'answer' = isIP(request.host) === 0 ? 'address' : 'connection';
-    const { body, signal } = call;
+    let waitingFor: 'address' | 'connection' | 'answer' = isIP(request.host) === 0 ? 'address' : 'connection';
+    const { body, signal } = options;
     const settle = (outcome: ExchangeResult): void => {
       clearTimeout(timer);
       signal?.removeEventListener('abort', onAbort);
       resolve(outcome);
     };
     const fail = (cause: FailureCause, reason: string, code?: string): void => {
-      settle({ type: 'failed', sent, cause, reason, code, missing });
+      settle({ type: 'failed', sent, cause, reason, code, waitingFor });
       request.destroy();
     };
     const onAbort = (): void => fail('cancelled', 'the request was cancelled');
     const timer = setTimeout(
-      () => fail('time', `there was no answer within ${Math.round(call.timeoutMs)} ms`),
-      call.timeoutMs,
+      () => fail('time', `there was no answer within ${Math.round(options.timeoutMs)} ms`),
+      options.timeoutMs,
     );
     signal?.addEventListener('abort', onAbort, { once: true });
     request.once('socket', (socket) => {
       if (socket.connecting) {
-        socket.once('lookup', () => (missing = 'connection'));
-        socket.once('connect', () => (missing = 'answer'));
-      } else missing = 'answer';
+        socket.once('lookup', () => (waitingFor = 'connection'));
+        socket.once('connect', () => (waitingFor = 'answer'));
+      } else waitingFor = 'answer';
       onceConnected(socket, () => (sent = true));
     });
     // Keep this listener: a destroyed request may still emit an error.
     request.on('error', (error: NodeJS.ErrnoException) => {
-      // Without a route, `connect` fails so quickly that the socket was mistaken for an established keep-alive
-      // connection.
+      // If there is no route to the host, `connect` fails before the `socket` event. The socket then looks like a
+      // reused keep-alive connection, so `sent` was set by mistake.
       if (error.syscall === 'connect') sent = false;
-      const problem = sent ? undefined : describeTlsError(error);
+      const tlsProblem = sent ? undefined : describeTlsError(error);
       fail(
-        problem === undefined ? 'connection' : 'certificate',
-        problem ?? describeSocketError(error),
+        tlsProblem === undefined ? 'connection' : 'certificate',
+        tlsProblem ?? describeSocketError(error),
         getFailureCode(error),
       );
     });
     request.once('response', (response) => {
-      const otherClusterId = cluster?.findOtherClusterId(response.headers);
+      const otherClusterId = expectedCluster?.findOtherClusterId(response.headers);
       if (otherClusterId === undefined)
-        return readResponseBody(response, call.responseBytesMax, settle, fail);
+        return readResponseBody(response, options.responseBytesMax, settle, fail);
       sent = false;
+      // A node of another cluster rejects the request without executing it, so it counts as not sent.
       fail('cluster', `it belongs to the cluster ${otherClusterId}`);
     });
     request.end(body);
@@ -136,9 +137,10 @@ export const HTTP2_ONLY_CODE = 'HPE_HTTP2';
 function getFailureCode(
   error: NodeJS.ErrnoException & { readonly rawPacket?: Uint8Array },
 ): string | undefined {
-  // An HTTP/2 server first sends a SETTINGS frame: three bytes of length, then frame type 4.
-  const isSettings = error.rawPacket?.[0] === 0 && error.rawPacket[3] === 4;
-  return error.code?.startsWith('HPE_') && isSettings ? HTTP2_ONLY_CODE : error.code;
+  // An HTTP/2 server first sends a SETTINGS frame: three bytes of length, then frame type 4. Node's HTTP/1 parser
+  // rejects it with an `HPE_` code.
+  const isSettingsFrame = error.rawPacket?.[0] === 0 && error.rawPacket[3] === 4;
+  return error.code?.startsWith('HPE_') && isSettingsFrame ? HTTP2_ONLY_CODE : error.code;
 }
 
 /**

@@ -13,9 +13,9 @@ export interface StreamOptions {
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   /** Timeout for the response headers, in milliseconds. */
-  readonly answerMs: number;
-  /** Idle timeout: the stream fails if its reader waits this long for data, in milliseconds. */
-  readonly silenceMs: number;
+  readonly headersTimeoutMs: number;
+  /** The stream fails if its reader waits this long for data, in milliseconds. */
+  readonly idleTimeoutMs: number;
   readonly signal?: AbortSignal;
 }
 
@@ -33,10 +33,10 @@ export interface StreamResponse {
 
 /**
  * Sends a GET request, and resolves when the response headers arrive. Rejects if they do not arrive within
- * `answerMs`.
+ * `headersTimeoutMs`.
  */
-export function openStream(agents: HttpAgents, call: StreamOptions): Promise<StreamResponse> {
-  const { server, path, headers, answerMs, silenceMs, signal } = call;
+export function openStream(agents: HttpAgents, options: StreamOptions): Promise<StreamResponse> {
+  const { server, path, headers, headersTimeoutMs, idleTimeoutMs, signal } = options;
   return new Promise((resolve, reject) => {
     const agent = agents.findAgent(server);
     if (agent === undefined) throw createTlsConnectError(server, { reason: 'it needs a certificate' });
@@ -46,13 +46,18 @@ export function openStream(agents: HttpAgents, call: StreamOptions): Promise<Str
       headers: { ...headers, ...agents.expectedCluster?.headers },
       signal,
     });
-    const timer = setTimeout(() => request.destroy(createIdleTimeoutError(answerMs)), answerMs);
+    const timer = setTimeout(
+      () => request.destroy(createIdleTimeoutError(headersTimeoutMs)),
+      headersTimeoutMs,
+    );
     // Keep this listener: a destroyed request may still emit an error.
     request.on('error', (error: NodeJS.ErrnoException) => {
       clearTimeout(timer);
-      const problem = describeTlsError(error);
+      const tlsProblem = describeTlsError(error);
       reject(
-        problem === undefined ? error : createTlsConnectError(server, { reason: problem, code: error.code }),
+        tlsProblem === undefined
+          ? error
+          : createTlsConnectError(server, { reason: tlsProblem, code: error.code }),
       );
     });
     request.once('response', (response) => {
@@ -68,9 +73,9 @@ export function openStream(agents: HttpAgents, call: StreamOptions): Promise<Str
       resolve({
         status: response.statusCode ?? 0,
         headers: response.headers,
-        readBody: () => bufferBody(response, silenceMs),
-        readLines: () => streamLines(response, silenceMs),
-        readChunks: () => streamChunks(response, silenceMs),
+        readBody: () => bufferBody(response, idleTimeoutMs),
+        readLines: () => streamLines(response, idleTimeoutMs),
+        readChunks: () => streamChunks(response, idleTimeoutMs),
         close: () => response.destroy(),
       });
     });
@@ -78,10 +83,10 @@ export function openStream(agents: HttpAgents, call: StreamOptions): Promise<Str
   });
 }
 
-async function bufferBody(response: IncomingMessage, silenceMs: number): Promise<Uint8Array> {
+async function bufferBody(response: IncomingMessage, idleTimeoutMs: number): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let length = 0;
-  for await (const chunk of streamChunks(response, silenceMs)) {
+  for await (const chunk of streamChunks(response, idleTimeoutMs)) {
     length += chunk.length;
     if (length > RESPONSE_BYTES_MAX) throw createResponseTooLongError();
     chunks.push(chunk);
@@ -89,20 +94,20 @@ async function bufferBody(response: IncomingMessage, silenceMs: number): Promise
   return concatBytes(chunks);
 }
 
-async function* streamLines(response: IncomingMessage, silenceMs: number): AsyncGenerator<string, void> {
+async function* streamLines(response: IncomingMessage, idleTimeoutMs: number): AsyncGenerator<string, void> {
   const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
-  let parts: string[] = [];
-  let length = 0;
-  for await (const chunk of streamChunks(response, silenceMs)) {
+  let lineFragments: string[] = [];
+  let lineLength = 0;
+  for await (const chunk of streamChunks(response, idleTimeoutMs)) {
     const [first = '', ...rest] = decoder.decode(chunk, { stream: true }).split('\n');
-    parts.push(first);
-    length += first.length;
+    lineFragments.push(first);
+    lineLength += first.length;
     for (const next of rest) {
-      yield parts.join('');
-      parts = [next];
-      length = next.length;
+      yield lineFragments.join('');
+      lineFragments = [next];
+      lineLength = next.length;
     }
-    if (length > RESPONSE_BYTES_MAX) throw createResponseTooLongError();
+    if (lineLength > RESPONSE_BYTES_MAX) throw createResponseTooLongError();
   }
 }
 
@@ -110,11 +115,14 @@ async function* streamLines(response: IncomingMessage, silenceMs: number): Async
  * Yields the chunks of a response. The idle timeout covers only the wait for the server, not the time that the reader
  * spends on each chunk.
  */
-async function* streamChunks(response: IncomingMessage, silenceMs: number): AsyncGenerator<Uint8Array, void> {
+async function* streamChunks(
+  response: IncomingMessage,
+  idleTimeoutMs: number,
+): AsyncGenerator<Uint8Array, void> {
   const chunks: AsyncIterator<Uint8Array> = response[Symbol.asyncIterator]();
   try {
     for (;;) {
-      const timer = setTimeout(() => response.destroy(createIdleTimeoutError(silenceMs)), silenceMs);
+      const timer = setTimeout(() => response.destroy(createIdleTimeoutError(idleTimeoutMs)), idleTimeoutMs);
       const chunk = await chunks.next().finally(() => clearTimeout(timer));
       if (chunk.done === true) return;
       yield chunk.value;

@@ -9,6 +9,7 @@ export interface ListedItem {
   readonly value: string;
   /** The index of the log entry that set the value. */
   readonly index: number;
+  /** The id of the lease to which the key is attached, if any. */
   readonly lease?: number;
 }
 
@@ -23,15 +24,15 @@ export async function* listItems(
   client: Pick<RaftClient, 'query'>,
   { prefix, limit = Number.POSITIVE_INFINITY, ...options }: ListOptions,
 ): AsyncGenerator<ListedItem, void> {
-  let after: string | undefined;
+  let lastKey: string | undefined;
   for (let remaining = limit; remaining > 0; ) {
-    const query = { op: 'list', prefix, after, limit: Math.min(remaining, LIST_ITEMS_MAX) };
+    const query = { op: 'list', prefix, after: lastKey, limit: Math.min(remaining, LIST_ITEMS_MAX) };
     const page = parseKvResponse(await client.query(JSON.stringify(query), options));
     const items = getField(page, 'items');
     if (!Array.isArray(items)) throw createNotKvStoreError();
     yield* items;
     remaining -= items.length;
-    after = items.at(-1)?.key;
-    if (getField(page, 'more') !== true || after === undefined) return;
+    lastKey = items.at(-1)?.key;
+    if (getField(page, 'more') !== true || lastKey === undefined) return;
   }
 }

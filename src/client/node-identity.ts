@@ -13,6 +13,7 @@ import { createTlsConnectError } from './response-outcome.ts';
 export interface RemoteNodeIdentity {
   readonly id: NodeId;
   readonly clusterId: string | null;
+  /** The random id of the node's data directory. It changes if the node loses its data. */
   readonly incarnation: string | null;
   /** The highest cluster feature level that the node's release supports: see `LEVEL_MAX`. */
   readonly levelMax: number;
@@ -28,7 +29,7 @@ export async function fetchNodeIdentity(
   timeoutMs: number = PEER_TIMEOUT_MS,
 ): Promise<RemoteNodeIdentity> {
   const agents = new HttpAgents({}, credentials);
-  const outcome = await sendHttpRequest(agents, url, {
+  const exchange = await sendHttpRequest(agents, url, {
     method: 'GET',
     path: PATHS.id,
     headers: {},
@@ -36,17 +37,17 @@ export async function fetchNodeIdentity(
     responseBytesMax: PEER_RESPONSE_BYTES_MAX,
   });
   agents.destroy();
-  if (outcome.type === 'failed') {
-    if (outcome.cause === 'too-long') throw createWrongServerError(url);
-    if (outcome.cause === 'certificate') throw createTlsConnectError(url, outcome);
-    throw new RaftError('unreachable', `No node answers at ${url}: ${outcome.reason}.`, {
+  if (exchange.type === 'failed') {
+    if (exchange.cause === 'too-long') throw createWrongServerError(url);
+    if (exchange.cause === 'certificate') throw createTlsConnectError(url, exchange);
+    throw new RaftError('unreachable', `No node answers at ${url}: ${exchange.reason}.`, {
       suggestions: ['Check the address, and that the node is running.'],
     });
   }
-  const id = outcome.status === 200 ? parseNodeId(decodeUtf8(outcome.body).trim()) : undefined;
-  if (id === undefined) throw parseErrorBody(outcome.body) ?? createWrongServerError(url);
+  const id = exchange.status === 200 ? parseNodeId(decodeUtf8(exchange.body).trim()) : undefined;
+  if (id === undefined) throw parseErrorBody(exchange.body) ?? createWrongServerError(url);
   const getHeader = (name: string): string | null => {
-    const value = outcome.headers[name];
+    const value = exchange.headers[name];
     return typeof value === 'string' ? value : null;
   };
   return {

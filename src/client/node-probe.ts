@@ -40,6 +40,7 @@ export class NodeProbe {
     if (exchange.type === 'failed') return classifyProbeFailure(url, exchange);
     const report = exchange.status === 200 ? parseNodeReport(tryParseJsonBytes(exchange.body)) : undefined;
     if (report !== undefined) return { type: 'report', report };
+    // The first release uses data format 1, and cannot form a cluster with this version.
     if (exchange.headers[HEADERS.firstRelease] !== undefined)
       return { type: 'incompatible', reason: 'it runs the first release' };
     const error = parseErrorBody(exchange.body);
@@ -52,6 +53,7 @@ export class NodeProbe {
         ...(denial && { denial }),
       };
     }
+    // Any other Raft error means that the node has not finished starting.
     if (error !== undefined) return { type: 'starting', reason: 'it is reading its log' };
     const program = await identifyProgram((path) =>
       this.#get(url, path, { ...options, timeoutMs: Math.max(1, deadlineMs - performance.now()) }),
@@ -60,8 +62,8 @@ export class NodeProbe {
   }
 
   /**
-   * Has the node at `url` probe the member `id`, and returns what it got. Returns undefined if the node gives no
-   * result: releases up to commit d840308 do not support this. Never rejects.
+   * Asks the node at `url` to probe the member `id`, and returns the result of that probe. Returns undefined if the
+   * node gives no result: releases up to 0.1.0 do not support this. Never rejects.
    */
   async fetchReportVia(url: string, id: string, options: ProbeOptions): Promise<NodeProbeResult | undefined> {
     const exchange = await this.#get(url, `${PATHS.peer}?id=${id}`, options);
@@ -80,10 +82,13 @@ export class NodeProbe {
   }
 }
 
-/** Classifies a failed request to `url`, with a reason to show to the user. */
+/**
+ * Classifies a failed request to `url`, with a reason to show to the user. `PROBE_FAILURE_TYPES` explains the types;
+ * `stranger` means that another program listens there.
+ */
 export function classifyProbeFailure(
   url: string,
-  { cause, code, sent, reason, missing }: Extract<ExchangeResult, { type: 'failed' }>,
+  { cause, code, sent, reason, waitingFor }: Extract<ExchangeResult, { type: 'failed' }>,
 ): NodeProbeFailure {
   const address = withoutScheme(url);
   if (cause === 'certificate') {
@@ -93,10 +98,10 @@ export function classifyProbeFailure(
   }
   // `HPE_` codes come from Node's HTTP parser: the response is not HTTP.
   if (code?.startsWith('HPE_')) return { type: 'stranger', reason: `another program answers at ${address}` };
-  const isUnresponsive = sent || (cause === 'time' && missing === 'answer');
+  const isUnresponsive = sent || (cause === 'time' && waitingFor === 'answer');
   if (isUnresponsive)
     return { type: 'silent', reason: `it accepts connections at ${address}, but does not answer` };
-  if (cause === 'time' && missing === 'address')
+  if (cause === 'time' && waitingFor === 'address')
     return { type: 'unresolved', reason: `there is no answer about the name ${new URL(url).hostname}` };
   switch (code) {
     case 'ECONNREFUSED':

@@ -4,77 +4,80 @@
 import { sleep } from '../lib/sys/sleep.ts';
 
 interface PollTarget<T> {
-  last: T;
+  lastResponse: T;
   /** When the last response arrived, by the monotonic clock. */
-  answeredMs: number;
+  respondedAtMs: number;
   /** The request in progress. */
   pending: Promise<void> | undefined;
 }
 
 export interface PollRequest<T> {
   readonly key: string;
-  /** The result that counts until the first response arrives. */
+  /** The value to use until the first response arrives. */
   readonly initial: T;
   send(): Promise<T>;
 }
 
 export interface PollOptions {
-  /** The longest wait for responses. A slower request continues, and its response counts once it arrives. */
+  /** The longest wait for responses. A slower request continues, and its response is stored once it arrives. */
   readonly waitMs: number;
   /** A response that arrived at or after this time, by the monotonic clock, is not requested again. */
-  readonly sinceMs: number;
+  readonly freshSinceMs: number;
 }
 
-/** Repeats requests, at most one at a time for each key, and keeps the last response to each. The base of both watchers. */
+/** Repeats requests, at most one at a time for each key, and keeps the last response to each. */
 export class Poller<T> {
   readonly #targets = new Map<string, PollTarget<T>>();
 
-  /** Sends the requests that are due, and waits until all are answered or `waitMs` has passed. */
-  async poll(requests: readonly PollRequest<T>[], { waitMs, sinceMs }: PollOptions): Promise<void> {
+  /**
+   * Sends each request whose last response is older than `freshSinceMs`, and waits until all have a response or
+   * `waitMs` has passed.
+   */
+  async poll(requests: readonly PollRequest<T>[], { waitMs, freshSinceMs }: PollOptions): Promise<void> {
     if (requests.length === 0) return;
-    const responses = requests.map((request) => this.#sendIfDue(request, sinceMs));
-    const waiting = new AbortController();
-    const timeout = sleep(waitMs, waiting.signal);
+    const responses = requests.map((request) => this.#sendIfDue(request, freshSinceMs));
+    const cancelTimeout = new AbortController();
+    const timeout = sleep(waitMs, cancelTimeout.signal);
     try {
       await Promise.race([Promise.all(responses), timeout]);
     } finally {
-      waiting.abort();
+      cancelTimeout.abort();
     }
   }
 
   getLast(key: string): T | undefined {
-    return this.#targets.get(key)?.last;
+    return this.#targets.get(key)?.lastResponse;
   }
 
   listLast(): readonly T[] {
-    return [...this.#targets.values()].map(({ last }) => last);
+    return [...this.#targets.values()].map(({ lastResponse }) => lastResponse);
   }
 
-  /** Lists the last responses. `isLate` marks those whose next request is still unanswered. */
+  /** Lists the last responses. `isLate` marks those for which a newer request is still pending. */
   listWithLateness(): readonly (T & { readonly isLate: boolean })[] {
-    return [...this.#targets.values()].map(({ last, pending }) => ({
-      ...last,
+    return [...this.#targets.values()].map(({ lastResponse, pending }) => ({
+      ...lastResponse,
       isLate: pending !== undefined,
     }));
   }
 
-  /** Forgets the responses for all other keys. */
+  /** Keeps only the responses for `keys`. */
   retain(keys: readonly string[]): void {
     for (const key of this.#targets.keys()) if (!keys.includes(key)) this.#targets.delete(key);
   }
 
-  async #sendIfDue({ key, initial, send }: PollRequest<T>, sinceMs: number): Promise<void> {
+  async #sendIfDue({ key, initial, send }: PollRequest<T>, freshSinceMs: number): Promise<void> {
     const target = this.#targets.get(key) ?? {
-      last: initial,
-      answeredMs: Number.NEGATIVE_INFINITY,
+      lastResponse: initial,
+      respondedAtMs: Number.NEGATIVE_INFINITY,
       pending: undefined,
     };
     this.#targets.set(key, target);
-    if (target.answeredMs >= sinceMs) return;
+    if (target.respondedAtMs >= freshSinceMs) return;
     target.pending ??= send()
       .then((response) => {
-        target.last = response;
-        target.answeredMs = performance.now();
+        target.lastResponse = response;
+        target.respondedAtMs = performance.now();
       })
       .finally(() => {
         target.pending = undefined;

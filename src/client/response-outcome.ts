@@ -47,7 +47,10 @@ export function classifyCommandResult(
   return classifyWriteResult(server, exchange, parseCommandResponse);
 }
 
-/** Like `classifyCommandResult`, for a batch of `count` commands. */
+/**
+ * Like `classifyCommandResult`, for a batch of `count` commands. A `done` outcome may hold only the first results,
+ * and the failure that stopped the batch.
+ */
 export function classifyBatchResult(
   server: string,
   exchange: ExchangeResult,
@@ -57,12 +60,13 @@ export function classifyBatchResult(
   if (outcome.type !== 'done') return outcome;
   const { results, failure } = outcome.value;
   const message = `${server} answered ${results.length} of ${count} commands.`;
-  const partialOutcome = { type: 'doubtful', error: createOutcomeUnknownError(message) } as const;
-  if (failure === undefined) return results.length === count ? outcome : partialOutcome;
+  const unknownOutcome = { type: 'doubtful', error: createOutcomeUnknownError(message) } as const;
+  if (failure === undefined) return results.length === count ? outcome : unknownOutcome;
   const errorOutcome = classifyCommandError(server, failure);
   if (errorOutcome === undefined || results.length === 0) return errorOutcome ?? outcome;
-  // Do not retry after the session has expired: a new session would apply the first commands again.
-  return errorOutcome.type === 'expired' ? outcome : partialOutcome;
+  // Some commands of the batch succeeded. If the session then expired, do not retry: a new session would apply those
+  // commands again.
+  return errorOutcome.type === 'expired' ? outcome : unknownOutcome;
 }
 
 function classifyWriteResult<T>(
@@ -166,7 +170,7 @@ function createOldVersionError(server: string, cause: RaftError): RaftError {
   });
 }
 
-/** Returns the error for a request that certainly had no effect, by the cause of its failure. */
+/** Creates the error for a request that certainly had no effect. The error's code depends on `failure.cause`. */
 export function createNotDeliveredError(
   server: string,
   failure: Extract<ExchangeResult, { type: 'failed' }>,
@@ -182,10 +186,10 @@ export function createUnreachableError(server: string, reason: string): RaftErro
   });
 }
 
-/** A failed TLS connection. `reason` is a clause about the server, and `code` the code of the error in Node. */
+/** A failed TLS connection. `reason` is a clause about the server, and `code` is the Node.js error code. */
 type TlsFailure = Pick<Extract<ExchangeResult, { type: 'failed' }>, 'reason' | 'code'>;
 
-/** The error if a TLS connection could not be made. */
+/** Creates the error for a TLS connection that could not be established. */
 export function createTlsConnectError(server: string, failure: TlsFailure): RaftError {
   const { why, suggestions } = explainCertificateProblem(failure);
   return new RaftError('not-permitted', `Could not connect to ${server}: ${why}.`, { suggestions });

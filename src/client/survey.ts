@@ -25,8 +25,9 @@ export type ServerReport =
   | { readonly server: string; readonly type: 'no-status'; readonly error: RaftError }
   | {
       readonly server: string;
+      // The server did not respond.
       readonly type: 'silent';
-      /** Whether the connection failed, as when no process listens. If false, the server may only be slow. */
+      /** Whether connecting failed, as when no process listens. If false, the server may only be slow. */
       readonly isRefused: boolean;
       readonly error: RaftError;
     };
@@ -57,26 +58,27 @@ export function surveyServers(
 
 /**
  * Throws if a retry would not help: no process listens at any address, or most servers belong to another cluster.
- * `isFirst` means that the client did not know its cluster id before this survey, so any mix of clusters is an error.
+ * `asked` is the number of nodes. `isFirstContact` means that the client did not know its cluster id before this
+ * survey, so any mix of clusters is an error.
  */
 export function throwIfNotRetryable(
   reports: readonly ServerReport[],
-  { asked, isFirst }: { readonly asked: number; readonly isFirst: boolean },
+  { asked, isFirst: isFirstContact }: { readonly asked: number; readonly isFirst: boolean },
 ): void {
-  const down = findAllDownError(reports, asked);
-  if (down !== undefined) throw down;
-  const others = reports.filter(isFromOtherCluster);
-  const [other] = others;
-  if (other === undefined) return;
-  if (others.length * 2 > reports.length) throw other.error;
-  if (isFirst) assertOneCluster(reports);
+  const allDownError = findAllDownError(reports, asked);
+  if (allDownError !== undefined) throw allDownError;
+  const otherClusterReports = reports.filter(isFromOtherCluster);
+  const [otherClusterReport] = otherClusterReports;
+  if (otherClusterReport === undefined) return;
+  if (otherClusterReports.length * 2 > reports.length) throw otherClusterReport.error;
+  if (isFirstContact) assertOneCluster(reports);
 }
 
 /** Returns an error if no process listens at any address. */
 function findAllDownError(reports: readonly ServerReport[], asked: number): RaftError | undefined {
   const [first] = reports;
-  const isDown = reports.every((report) => report.type === 'silent' && report.isRefused);
-  return first?.type === 'silent' && isDown ? createAllDownError(asked, first.error) : undefined;
+  const areAllDown = reports.every((report) => report.type === 'silent' && report.isRefused);
+  return first?.type === 'silent' && areAllDown ? createAllDownError(asked, first.error) : undefined;
 }
 
 /**
@@ -87,8 +89,8 @@ export function findClientRejection(
   reports: readonly ServerReport[],
 ): { readonly error: RaftError; readonly isFinal: boolean } | undefined {
   if (reports.some(({ type }) => type === 'status')) return undefined;
-  const down = findAllDownError(reports, reports.length);
-  if (down !== undefined) return { error: down, isFinal: true };
+  const allDownError = findAllDownError(reports, reports.length);
+  if (allDownError !== undefined) return { error: allDownError, isFinal: true };
   const errors = reports.flatMap((report) => (report.type === 'no-status' ? report.error : []));
   const rejections = errors.filter(({ code }) => code === 'not-permitted' || code === 'configuration');
   const [error] = rejections;
@@ -104,9 +106,10 @@ export function requireClientAccepted(reports: readonly ServerReport[]): readonl
 
 /** Throws if the servers that the user specified belong to different clusters. */
 export function assertOneCluster(reports: readonly ServerReport[]): void {
-  const other = reports.find(isFromOtherCluster);
-  const own = reports.find(({ type }) => type === 'status');
-  if (own !== undefined && other !== undefined) throw createMixedClustersError(own.server, other.server);
+  const otherClusterReport = reports.find(isFromOtherCluster);
+  const sameClusterReport = reports.find(({ type }) => type === 'status');
+  if (sameClusterReport !== undefined && otherClusterReport !== undefined)
+    throw createMixedClustersError(sameClusterReport.server, otherClusterReport.server);
 }
 
 function isFromOtherCluster(report: ServerReport): report is Extract<ServerReport, { type: 'no-status' }> {
@@ -126,25 +129,28 @@ function countResponders(reports: readonly ServerReport[]): number {
 }
 
 /**
- * Counts the nodes that were asked and that responded. A node may have several addresses, such as `localhost` and
- * `127.0.0.1`. One that responds is identified by its id and counts once. One that does not may be in both `servers`
- * and `members`, so the longer list determines the number of nodes.
+ * Counts the nodes that were asked and that responded. `servers` are the URLs that the user gave, `members` those
+ * that the cluster reported.
+ *
+ * A node may have several addresses, such as `localhost` and `127.0.0.1`. A node that responds is identified by its
+ * id and counts once. An unresponsive node may be in both lists under different addresses, so the node count is the
+ * length of the longer list, not of their union.
  */
 export function computeResponseCounts(
   reports: readonly ServerReport[],
   { servers, members }: { readonly servers: readonly string[]; readonly members: readonly string[] },
 ): ResponseCounts {
-  const refused = reports.flatMap((report) => (isNotPermitted(report) ? report.error : []))[0];
-  const answers = reports.filter((report) => report.type !== 'silent' && !isNotPermitted(report));
-  const configured = answers.filter(({ server }) => servers.includes(server));
-  const duplicates = configured.length - collectNodeKeys(configured).size;
-  const asked = Math.max(servers.length - duplicates, members.length);
+  const authError = reports.flatMap((report) => (isNotPermitted(report) ? report.error : []))[0];
+  const responses = reports.filter((report) => report.type !== 'silent' && !isNotPermitted(report));
+  const responsesFromServers = responses.filter(({ server }) => servers.includes(server));
+  const aliasCount = responsesFromServers.length - collectNodeKeys(responsesFromServers).size;
+  const asked = Math.max(servers.length - aliasCount, members.length);
   const learners =
     findNewestConfiguration(collectStatuses(reports))?.members.filter(({ part }) => part === 'learner')
       .length ?? 0;
-  const answered = Math.min(collectNodeKeys(answers).size, asked);
+  const answered = Math.min(collectNodeKeys(responses).size, asked);
   const counts = { answered, asked, ...(learners === 0 ? {} : { learners }) };
-  return refused === undefined ? counts : { ...counts, refused };
+  return authError === undefined ? counts : { ...counts, authError };
 }
 
 /** Whether the server or this client rejected the other's credentials. */
@@ -153,8 +159,8 @@ function isNotPermitted(report: ServerReport): report is Extract<ServerReport, {
 }
 
 /** Returns one key per responding node: its id, or its address if it sent no status. */
-function collectNodeKeys(answers: readonly ServerReport[]): ReadonlySet<string> {
-  return new Set(answers.map((report) => (report.type === 'status' ? report.status.id : report.server)));
+function collectNodeKeys(responses: readonly ServerReport[]): ReadonlySet<string> {
+  return new Set(responses.map((report) => (report.type === 'status' ? report.status.id : report.server)));
 }
 
 /** Returns the report of the leader, unless another server has seen a higher term. */
@@ -177,9 +183,9 @@ export function findLeaderUrl(reports: readonly ServerReport[]): string | undefi
 export function chooseWriteServer(reports: readonly ServerReport[]): string | undefined {
   const leader = findLeaderReport(reports);
   if (leader !== undefined) return leader.server;
-  const forwarding = reports.find((report) => report.type === 'status' && report.status.leaderId !== null);
+  const forwarder = reports.find((report) => report.type === 'status' && report.status.leaderId !== null);
   // As a last resort, use a server without a status: the request at least surfaces its error.
-  return (forwarding ?? reports.find((report) => report.type === 'no-status'))?.server;
+  return (forwarder ?? reports.find((report) => report.type === 'no-status'))?.server;
 }
 
 /** Returns the highest applied index that any server reported, or 0. A new session opens at this index. */

@@ -32,8 +32,8 @@ export type WatchOptions = WatchTarget & {
   /** Stops the watch without an error. */
   readonly signal?: AbortSignal;
   /**
-   * How long to try to start the watch, in milliseconds. Afterwards, how long an interruption may last before a
-   * `waiting` notice.
+   * How long to try to start the watch, in milliseconds. Once it has started: how long an interruption may last
+   * before `onNotice` gets a `waiting` notice.
    */
   readonly timeoutMs?: number;
   /** Called when the watch starts, is interrupted or resumes. */
@@ -53,11 +53,11 @@ export interface WatchClientContext {
   readonly timeoutMs: number;
   /** Aborted when the client is closed. */
   readonly closed: AbortSignal;
-  /** Whether the consumer accepts several changes with the same index, as with `watchBatches`. */
-  readonly together: boolean;
+  /** Whether the consumer accepts several changes with the same index (one transaction), as with `watchBatches`. */
+  readonly allowsBatches: boolean;
 }
 
-/** Pauses after each round in which every server failed. The last one repeats. */
+/** The pauses after each round (one attempt on every server) in which all failed. The last one repeats. */
 const RECONNECT_BACKOFF_MS: readonly number[] = [20, 50, 100, 200, 500];
 
 /** Error codes that every server would return, so trying another one is pointless. */
@@ -73,7 +73,7 @@ interface ServerFailure {
   readonly server: string;
   readonly error: RaftError;
   /** `node` if the server returned the error or TLS failed, `client` if this client detected the problem. */
-  readonly source: 'node' | 'client';
+  readonly reportedBy: 'node' | 'client';
   /** Whether the connection was refused: no process listens at the address. */
   readonly isRefused: boolean;
 }
@@ -105,16 +105,16 @@ class ResumableWatch {
   readonly #options: WatchOptions;
   readonly #signal: AbortSignal;
   readonly #timeoutMs: number;
-  readonly #target: URLSearchParams;
+  readonly #targetQuery: URLSearchParams;
   /** The next index to report; undefined until a leader has sent the current index. */
   #nextIndex: number | undefined;
-  /** The highest index that any server has sent. A server with a lower one is behind. */
+  /** The highest index that any server has sent. A server is stale if it reports a lower one, or knows no leader. */
   #highestSeenIndex = 0;
   #phase: 'starting' | 'watching' | 'waiting' = 'starting';
   #lastProgressMs = performance.now();
   /** The servers that failed since the watch last made progress. */
   readonly #failures: ServerFailure[] = [];
-  #serverCursor = 0;
+  #nextServerPosition = 0;
   /** The leader's URL from the last server's error, to be tried next. */
   #leaderHint: string | undefined;
   #failedRounds = 0;
@@ -127,7 +127,7 @@ class ResumableWatch {
     this.#options = options;
     this.#signal = options.signal === undefined ? closed : AbortSignal.any([closed, options.signal]);
     this.#timeoutMs = options.timeoutMs ?? client.timeoutMs;
-    this.#target = buildWatchQuery(options);
+    this.#targetQuery = buildWatchQuery(options);
     this.#nextIndex = options.from;
   }
 
@@ -157,10 +157,10 @@ class ResumableWatch {
     this.#leaderHint = undefined;
     if (hint !== undefined) return hint;
     const servers = this.#listCandidates();
-    return servers[this.#serverCursor++ % servers.length] ?? '';
+    return servers[this.#nextServerPosition++ % servers.length] ?? '';
   }
 
-  /** Lists the servers to try: the configured ones, plus the other members once all of those have failed. */
+  /** Lists the servers to try: the configured ones, plus the other members once every configured server has failed. */
   #listCandidates(): readonly string[] {
     const { servers } = this.#client;
     return this.#failedRounds === 0 ? servers : [...new Set([...servers, ...this.#memberUrls])];
@@ -182,17 +182,17 @@ class ResumableWatch {
   }
 
   #openWatchStream(server: string): Promise<StreamResponse> {
-    const query = new URLSearchParams(this.#target);
+    const query = new URLSearchParams(this.#targetQuery);
     if (this.#nextIndex !== undefined) query.set('from', String(this.#nextIndex));
-    if (this.#client.together) query.set('together', 'true');
+    if (this.#client.allowsBatches) query.set('together', 'true');
     const remainingMs =
       this.#phase === 'starting' ? this.#timeoutMs - this.#getMsSinceProgress() : WATCH_IDLE_TIMEOUT_MS;
     return openStream(this.#client.agents, {
       server,
       path: `${PATHS.watch}?${query}`,
       headers: {},
-      answerMs: Math.max(1, Math.min(WATCH_IDLE_TIMEOUT_MS, remainingMs)),
-      silenceMs: WATCH_IDLE_TIMEOUT_MS,
+      headersTimeoutMs: Math.max(1, Math.min(WATCH_IDLE_TIMEOUT_MS, remainingMs)),
+      idleTimeoutMs: WATCH_IDLE_TIMEOUT_MS,
       signal: this.#signal,
     });
   }
@@ -206,7 +206,7 @@ class ResumableWatch {
         return {
           server,
           error: createUnexpectedStatusError(server, response.status),
-          source: 'client',
+          reportedBy: 'client',
           isRefused: false,
         };
       switch (line.type) {
@@ -252,7 +252,8 @@ class ResumableWatch {
 
   /** Records that a server has sent everything up to `index`. */
   #advance(server: string, index: number): void {
-    // The first line may itself be a requested change, so report `#nextIndex` as the start if it is known.
+    // `from` is the start index for the `watching` notice. Prefer `#nextIndex`, because the line at `index` may
+    // itself be one of the requested changes.
     const from = this.#nextIndex ?? index + 1;
     this.#highestSeenIndex = Math.max(this.#highestSeenIndex, index);
     this.#nextIndex = Math.max(from, index + 1);
@@ -277,8 +278,8 @@ class ResumableWatch {
    * help.
    */
   async #handleServerFailure(failure: ServerFailure): Promise<void> {
-    const { error, source } = failure;
-    if (source === 'node' && FATAL_ERROR_CODES.has(error.code)) throw error;
+    const { error, reportedBy } = failure;
+    if (reportedBy === 'node' && FATAL_ERROR_CODES.has(error.code)) throw error;
     this.#failures.push(failure);
     this.#notifyIfStalled(error);
     this.#leaderHint = this.#findLeaderHint(error);
@@ -292,8 +293,8 @@ class ResumableWatch {
   }
 
   /**
-   * Returns the leader URL from the error, if the watch needs a leader to start and has not tried this one in this
-   * round.
+   * Returns the leader's URL from the error, if the watch needs a leader to learn its start index and has not tried
+   * that URL in this round.
    */
   #findLeaderHint({ leader }: RaftError): string | undefined {
     const url = this.#nextIndex === undefined ? leader?.url : undefined;
@@ -308,22 +309,23 @@ class ResumableWatch {
     const compacted = this.#failures.find(({ error }) => error.code === 'compacted');
     if (compacted !== undefined) throw compacted.error;
     // The watch cannot resume on another cluster: its log indexes are unrelated.
-    const replaced = this.#failures.filter(({ error }) => error instanceof OtherClusterError);
-    if (replaced[0] !== undefined && replaced.length * 2 > this.#failures.length) throw replaced[0].error;
+    const otherClusterFailures = this.#failures.filter(({ error }) => error instanceof OtherClusterError);
+    if (otherClusterFailures[0] !== undefined && otherClusterFailures.length * 2 > this.#failures.length)
+      throw otherClusterFailures[0].error;
     if (this.#phase !== 'starting') return;
     // A node's own error explains more than a connection that timed out.
     const { error } = requirePresent(
-      this.#failures.findLast(({ source }) => source === 'node') ?? this.#failures.at(-1),
+      this.#failures.findLast(({ reportedBy }) => reportedBy === 'node') ?? this.#failures.at(-1),
       'a server',
     );
-    const { length } = this.#failures;
+    const { length: failureCount } = this.#failures;
     if (this.#failures.every(({ isRefused }) => isRefused))
-      throw length === 1 ? error : createAllDownError(length, error);
+      throw failureCount === 1 ? error : createAllDownError(failureCount, error);
     if (this.#getMsSinceProgress() + pauseMs < this.#timeoutMs) return;
-    const answered = this.#failures.filter(({ source }) => source === 'node').length;
-    const turnout = { answered, asked: length };
+    const answered = this.#failures.filter(({ reportedBy }) => reportedBy === 'node').length;
+    const responseCounts = { answered, asked: failureCount };
     if (error.code === 'no-leader')
-      throw createDeadlineError('read', { timeoutMs: this.#timeoutMs, turnout }, error);
+      throw createDeadlineError('read', { timeoutMs: this.#timeoutMs, responseCounts }, error);
     throw createWatchStartError(
       `The watch could not start within ${this.#timeoutMs} ms: ${error.message}`,
       error,
@@ -364,18 +366,18 @@ function buildWatchQuery({ key, prefix, from }: WatchOptions): URLSearchParams {
 function toResponseFailure(server: string, status: number, body: Uint8Array): ServerFailure {
   const error = parseErrorBody(body);
   return error === undefined
-    ? { server, error: createUnexpectedStatusError(server, status), source: 'client', isRefused: false }
-    : { server, error, source: 'node', isRefused: false };
+    ? { server, error: createUnexpectedStatusError(server, status), reportedBy: 'client', isRefused: false }
+    : { server, error, reportedBy: 'node', isRefused: false };
 }
 
 function toConnectionFailure(server: string, error: unknown): ServerFailure {
-  // A `RaftError` means that the server and this client do not accept each other.
-  if (error instanceof RaftError) return { server, error, source: 'node', isRefused: false };
+  // A `RaftError` here means a TLS failure, or that the server belongs to another cluster.
+  if (error instanceof RaftError) return { server, error, reportedBy: 'node', isRefused: false };
   const { message, code } = getMessageAndCode(error);
   return {
     server,
     error: createUnreachableError(server, message === '' ? code : message),
-    source: 'client',
+    reportedBy: 'client',
     isRefused: code === 'ECONNREFUSED',
   };
 }
@@ -392,7 +394,7 @@ function createStaleServerFailure(server: string, knowsLeader: boolean): ServerF
   const error = new RaftError('no-leader', message, {
     suggestions: ['raft status   # shows which nodes are down'],
   });
-  return { server, error, source: 'client', isRefused: false };
+  return { server, error, reportedBy: 'client', isRefused: false };
 }
 
 function createWatchStartError(message: string, lastError: RaftError): RaftError {

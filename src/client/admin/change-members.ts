@@ -21,12 +21,13 @@ import {
 export type PlanMembers = (view: ClusterView, leader: NodeStatus) => Promise<Membership>;
 
 export interface ChangeMembersOptions {
-  readonly found: ClusterEndpoints;
+  readonly targetCluster: ClusterEndpoints;
   readonly plan: PlanMembers;
-  /** Whether the plan depends on the current members. If so, it is recomputed after a concurrent change. */
-  readonly isRelative: boolean;
+  /** Whether `plan` builds on the current members. If so, it is recomputed after a concurrent change. */
+  readonly dependsOnCurrentMembers: boolean;
   /** If set, the change applies only if the current configuration has this index. */
   readonly expect?: number | undefined;
+  /** Whether to make the change even if the new voters have no live majority. */
   readonly isForced: boolean;
   /** Only ask the leader whether it would accept the change. */
   readonly isDryRun?: boolean;
@@ -34,6 +35,7 @@ export interface ChangeMembersOptions {
 }
 
 export interface MembershipChange {
+  /** The log index of the configuration that is in effect afterwards. */
   readonly index: number;
   readonly isChanged: boolean;
   readonly members: Membership;
@@ -60,9 +62,10 @@ export async function changeMembers(
     try {
       return await attemptChange(options, withProgress);
     } catch (error) {
+      // `answered-no` means that the configuration no longer has the expected index.
       const isConflict =
         error instanceof RaftError && (error.code === 'change-in-progress' || error.code === 'answered-no');
-      const mayRetry = options.isRelative && options.expect === undefined && isConflict;
+      const mayRetry = options.dependsOnCurrentMembers && options.expect === undefined && isConflict;
       if (!mayRetry || attempt >= CONFLICT_ATTEMPTS_MAX) throw error;
     }
     await delay(RETRY_MS);
@@ -73,14 +76,22 @@ async function attemptChange(
   options: ChangeMembersOptions,
   withProgress: WithProgress,
 ): Promise<MembershipChange> {
-  const { found, plan, isRelative, expect, isForced, isDryRun = false, timeoutMs } = options;
-  const view = await fetchClusterView(found, Math.min(timeoutMs, CLIENT_TIMEOUT_MS));
+  const {
+    targetCluster,
+    plan,
+    dependsOnCurrentMembers,
+    expect,
+    isForced,
+    isDryRun = false,
+    timeoutMs,
+  } = options;
+  const view = await fetchClusterView(targetCluster, Math.min(timeoutMs, CLIENT_TIMEOUT_MS));
   const leader = requireLeader(view);
   const members = await plan(view, leader);
-  const expected = expect ?? (isRelative ? leader.configuration.index : undefined);
+  const expectedConfigIndex = expect ?? (dependsOnCurrentMembers ? leader.configuration.index : undefined);
   if (expect === undefined && hasExactMembers(leader, members))
     return { index: leader.configuration.index, isChanged: false, members, view };
-  const expectIndex = expected === undefined ? null : logIndex(expected);
+  const expectIndex = expectedConfigIndex === undefined ? null : logIndex(expectedConfigIndex);
   const request = { ...members, expectIndex, isForced, isDryRun };
   const client = createClient({ ...toClientOptions(view), timeoutMs });
   try {
@@ -91,7 +102,7 @@ async function attemptChange(
   } catch (thrown) {
     const error = addNodeNamesToError(toRaftError(thrown), view, members);
     const index =
-      error.code === 'outcome-unknown' ? await findCompletedChangeIndex(found, members) : undefined;
+      error.code === 'outcome-unknown' ? await findCompletedChangeIndex(targetCluster, members) : undefined;
     if (index === undefined) throw error;
     return { index, isChanged: true, members, view };
   } finally {
@@ -113,10 +124,10 @@ export function listUnresponsiveVoters(view: ClusterView, { voters }: Membership
 /** Rewrites a `quorum-at-risk` error to show node names, because the leader reports only ids. */
 function addNodeNamesToError(error: RaftError, view: ClusterView, members: Membership): RaftError {
   const unresponsive = listUnresponsiveVoters(view, members);
-  // If too few voters are unresponsive to explain the error, keep the leader's message: the cause may be a stop
-  // reservation.
-  const isExplained = 2 * unresponsive.length >= members.voters.length;
-  if (error.code !== 'quorum-at-risk' || !isExplained) return error;
+  // If too few voters are unresponsive to explain the error, keep the leader's message: the cause may be a voter that
+  // has reserved the right to stop.
+  const lacksLiveMajority = 2 * unresponsive.length >= members.voters.length;
+  if (error.code !== 'quorum-at-risk' || !lacksLiveMajority) return error;
   const count = pluralize(members.voters.length, 'new voter');
   return new RaftError(
     error.code,
@@ -130,12 +141,12 @@ function addNodeNamesToError(error: RaftError, view: ClusterView, members: Membe
  * that the old one started.
  */
 async function findCompletedChangeIndex(
-  found: ClusterEndpoints,
+  targetCluster: ClusterEndpoints,
   members: Membership,
 ): Promise<number | undefined> {
   const deadlineMs = performance.now() + OUTCOME_WAIT_MS;
   while (performance.now() < deadlineMs) {
-    const { leader } = await fetchClusterView(found, OUTCOME_WAIT_MS);
+    const { leader } = await fetchClusterView(targetCluster, OUTCOME_WAIT_MS);
     if (leader?.configuration.phase === 'stable')
       return hasExactMembers(leader, members) ? leader.configuration.index : undefined;
     await delay(OUTCOME_POLL_MS);
@@ -148,12 +159,12 @@ export function hasExactMembers(
   { configuration, members }: NodeStatus,
   { voters, learners }: Membership,
 ): boolean {
-  const toKey = (part: MemberStatus['part'], id: string, url: string | null | undefined): string =>
-    `${part} ${id} ${url ?? ''}`;
-  const wanted = [
+  const toKey = (membership: MemberStatus['part'], id: string, url: string | null | undefined): string =>
+    `${membership} ${id} ${url ?? ''}`;
+  const expected = [
     ...voters.map(({ id, url }) => toKey('voter', id, url)),
     ...learners.map(({ id, url }) => toKey('learner', id, url)),
   ];
   const current = members.map(({ part, id, url }) => toKey(part, id, url));
-  return configuration.phase === 'stable' && isDeepStrictEqual(wanted.sort(), current.sort());
+  return configuration.phase === 'stable' && isDeepStrictEqual(expected.sort(), current.sort());
 }

@@ -37,19 +37,20 @@ export interface StatusResponse {
 
 /** The status responses of all nodes, and what follows from them. */
 export interface ClusterView {
+  /** One response for each address that was queried. */
   readonly answers: readonly StatusResponse[];
-  /** Set if no node accepts this client. */
+  /** The error with which the nodes reject this client; set only if no node accepts it. */
   readonly refusal?: RaftError | undefined;
   /** The leader that a majority follows. */
   readonly leader: NodeStatus | undefined;
   /** The id of a leader that a majority follows, but that does not respond to this client. */
   readonly silentLeader: string | undefined;
   /**
-   * The most authoritative status: the leader's, or else that with the newest configuration. Undefined if no node
-   * responds.
+   * The status from which the members are taken: the leader's, or else that of the node with the newest
+   * configuration. Undefined if no node responds.
    */
   readonly source: NodeStatus | undefined;
-  /** A summary for messages, such as `2 of 5 nodes answered`. */
+  /** How many nodes responded, as text for messages, such as `2 of 5 nodes answered`. */
   readonly turnout: string;
   /** All known nodes, once per id: the members, the nodes in the cluster directory, and those that responded. */
   readonly known: readonly KnownNode[];
@@ -60,40 +61,54 @@ export interface ClusterView {
 const POLL_MS = 100;
 
 /** Fetches the status of all nodes, and repeats for up to `waitMs` until there is a leader. */
-export async function fetchClusterView(found: ClusterEndpoints, waitMs: number): Promise<ClusterView> {
+export async function fetchClusterView(
+  targetCluster: ClusterEndpoints,
+  waitMs: number,
+): Promise<ClusterView> {
   const deadlineMs = performance.now() + waitMs;
   for (;;) {
-    const reports = await fetchAllReports(found);
-    const refusal = findClientRejection(reports);
+    const reports = await fetchAllReports(targetCluster);
+    const rejection = findClientRejection(reports);
     const view = {
-      ...buildClusterView(reports.map(toStatusResponse), found.cluster?.nodes ?? []),
-      refusal: refusal?.error,
-      credentials: found.credentials,
+      ...buildClusterView(reports.map(toStatusResponse), targetCluster.cluster?.nodes ?? []),
+      refusal: rejection?.error,
+      credentials: targetCluster.credentials,
     };
-    const isDecided = view.leader !== undefined || refusal?.isFinal === true;
+    const isDecided = view.leader !== undefined || rejection?.isFinal === true;
     if (isDecided || performance.now() + POLL_MS > deadlineMs) return view;
     await delay(POLL_MS);
   }
 }
 
 export function buildClusterView(
-  answers: readonly StatusResponse[],
+  responses: readonly StatusResponse[],
   localNodes: readonly KnownNode[],
 ): ClusterView {
-  const statuses = answers.flatMap(({ status }) => (status === undefined ? [] : [status]));
+  const statuses = responses.flatMap(({ status }) => (status === undefined ? [] : [status]));
   const leader = findLeaderWithQuorum(statuses);
   const source = leader ?? findNewestConfiguration(statuses);
   const members = (source?.members ?? []).map(({ id, url }) => ({ id, name: null, url: url ?? '' }));
-  const answered = answers.flatMap(({ url, status }) =>
+  const respondingNodes = responses.flatMap(({ url, status }) =>
     status === undefined ? [] : [{ id: status.id, name: status.name || null, url }],
   );
-  const known = new Map<string, KnownNode>();
-  for (const { id, name, url } of [...members, ...answered, ...localNodes])
-    known.set(id, { id, name: name ?? known.get(id)?.name ?? null, url: known.get(id)?.url || url });
-  const answeredCount = new Set(answered.map(({ id }) => id)).size;
-  const turnout = `${answeredCount} of ${pluralize(known.size || answers.length, 'node')} answered`;
+  const nodesById = new Map<string, KnownNode>();
+  for (const { id, name, url } of [...members, ...respondingNodes, ...localNodes])
+    nodesById.set(id, {
+      id,
+      name: name ?? nodesById.get(id)?.name ?? null,
+      url: nodesById.get(id)?.url || url,
+    });
+  const respondingCount = new Set(respondingNodes.map(({ id }) => id)).size;
+  const turnout = `${respondingCount} of ${pluralize(nodesById.size || responses.length, 'node')} answered`;
   const silentLeader = leader === undefined ? findLeaderNamedByQuorum(statuses) : undefined;
-  return { answers, leader, silentLeader, source, turnout, known: [...known.values()].sort(compareNodes) };
+  return {
+    answers: responses,
+    leader,
+    silentLeader,
+    source,
+    turnout,
+    known: [...nodesById.values()].sort(compareNodes),
+  };
 }
 
 /** Like `findNode`, but throws `usage` if there is no such node. */
@@ -149,11 +164,11 @@ async function fetchAllReports({
 }: ClusterEndpoints): Promise<readonly ServerReport[]> {
   const givenReports = await fetchServerReports(urls, access);
   if (access.clusterId === undefined) assertOneCluster(givenReports);
-  const answered = givenReports.flatMap((report) => (report.type === 'status' ? report.status : []));
-  const members = answered.flatMap((status) => status.members).flatMap(({ url }) => url ?? []);
-  const others = new Set(members.filter((url) => !urls.includes(url)));
-  const clusterId = answered[0]?.clusterId;
-  return [...givenReports, ...(await fetchServerReports([...others], { ...access, clusterId }))];
+  const statuses = givenReports.flatMap((report) => (report.type === 'status' ? report.status : []));
+  const memberUrls = statuses.flatMap((status) => status.members).flatMap(({ url }) => url ?? []);
+  const otherUrls = new Set(memberUrls.filter((url) => !urls.includes(url)));
+  const clusterId = statuses[0]?.clusterId;
+  return [...givenReports, ...(await fetchServerReports([...otherUrls], { ...access, clusterId }))];
 }
 
 function toStatusResponse(report: ServerReport): StatusResponse {

@@ -31,6 +31,7 @@ import type {
   TransactionResult,
 } from './types.ts';
 
+/** The operations that are sent as queries. All others are commands, which go through the log. */
 const QUERY_OPERATIONS: ReadonlySet<keyof KvResponses> = new Set(['get', 'renew', 'lease', 'locks']);
 
 /** A fencing token that never matches: tokens are log indexes, and no entry has this one. */
@@ -39,7 +40,7 @@ const INVALID_TOKEN = Number.MAX_SAFE_INTEGER;
 /** The pause before retrying a write that was rejected for a reason that an operator must fix. */
 const REJECTION_RETRY_MS = 5_000;
 
-/** A key, and the lease with which it was written. */
+/** The result of writing a key with a lease: the lease, and the log index of the write. */
 interface LeasedKey {
   readonly lease: Lease;
   readonly index: number;
@@ -50,10 +51,10 @@ interface LeasedKey {
  * simulator.
  */
 export abstract class Coordinator implements Coordination {
-  readonly #closed = new AbortController();
+  readonly #closeController = new AbortController();
   readonly #store: KvConnection;
-  readonly #keeper: LeaseKeeper;
-  readonly #owner: string;
+  readonly #leaseKeeper: LeaseKeeper;
+  readonly #defaultOwner: string;
 
   /** `owner` is the default name of this client as the holder of locks. */
   constructor(clock: Clock, owner: string) {
@@ -62,8 +63,8 @@ export abstract class Coordinator implements Coordination {
       closed: this.closed,
       send: (op, fields, options) => this.#send(op, fields, options),
     };
-    this.#keeper = new LeaseKeeper(this.#store);
-    this.#owner = owner;
+    this.#leaseKeeper = new LeaseKeeper(this.#store);
+    this.#defaultOwner = owner;
     // Every waiting request adds a listener to this signal, so lift the limit.
     setMaxListeners(0, this.closed);
   }
@@ -77,12 +78,12 @@ export abstract class Coordinator implements Coordination {
   protected abstract createUpgradeNeededError(): Promise<RaftError>;
 
   protected get closed(): AbortSignal {
-    return this.#closed.signal;
+    return this.#closeController.signal;
   }
 
   async transaction(transaction: Transaction, options?: KvCallOptions): Promise<TransactionResult> {
     const { lease } = transaction;
-    if (lease !== undefined && (await this.#keeper.isLeaseGone(lease, options)))
+    if (lease !== undefined && (await this.#leaseKeeper.isLeaseGone(lease, options)))
       throw new RaftError('lease-lost', `Nothing was written: lease ${lease} has ended.`);
     const conditions = await this.#invalidateLostTokens(transaction.conditions, options);
     const response = await this.#send('txn', { ...transaction, conditions }, options);
@@ -94,9 +95,9 @@ export abstract class Coordinator implements Coordination {
   }
 
   async lease({ ttlMs = LEASE_TTL_MS }: LeaseOptions = {}): Promise<Lease> {
-    const ageMs = startStopwatch(this.#store.clock);
+    const getAgeMs = startStopwatch(this.#store.clock);
     const { lease: id } = await this.#send('grant', { ttlMs });
-    return await this.#keeper.keepAlive({ id, ttlMs, ageMs });
+    return await this.#leaseKeeper.keepAlive({ id, ttlMs, getAgeMs });
   }
 
   register(key: string, value: string, options: RegisterOptions = {}): Promise<Registration> {
@@ -107,39 +108,39 @@ export abstract class Coordinator implements Coordination {
     const request = {
       ...options,
       name,
-      owner: options.owner ?? this.#owner,
+      owner: options.owner ?? this.#defaultOwner,
       waitsForCluster: (options.waitMs ?? 0) > 0,
     };
-    return await new LockRequest(this.#store, this.#keeper, request).acquire();
+    return await new LockRequest(this.#store, this.#leaseKeeper, request).acquire();
   }
 
   async elect(name: string, options: ElectOptions = {}): Promise<Lock> {
     const request = {
       ...options,
       name,
-      owner: options.owner ?? this.#owner,
+      owner: options.owner ?? this.#defaultOwner,
       slots: 1,
       waitsForCluster: true,
     };
-    return await new LockRequest(this.#store, this.#keeper, request).acquire();
+    return await new LockRequest(this.#store, this.#leaseKeeper, request).acquire();
   }
 
   async locks(prefix = ''): Promise<readonly LockState[]> {
     const all: LockState[] = [];
     for (;;) {
-      const { locks, more } = await this.#send('locks', { prefix, after: all.at(-1)?.name });
+      const { locks, more: hasMore } = await this.#send('locks', { prefix, after: all.at(-1)?.name });
       all.push(...locks);
-      if (!more) return all;
+      if (!hasMore) return all;
     }
   }
 
   close(): void {
-    this.#closed.abort();
+    this.#closeController.abort();
   }
 
   /**
-   * Makes conditions on locks that this client has lost fail. In a cluster that was recreated, the old token may
-   * belong to another holder.
+   * Replaces the token of each lock that this client has lost with `INVALID_TOKEN`, so that the condition fails. In a
+   * recreated cluster, the old token may belong to another holder.
    */
   async #invalidateLostTokens(
     conditions: Transaction['conditions'],
@@ -150,7 +151,7 @@ export abstract class Coordinator implements Coordination {
     return await Promise.all(
       conditions.map(async (condition) =>
         condition?.lock !== undefined &&
-        (await this.#keeper.isLockGone(condition.lock, condition.token, options))
+        (await this.#leaseKeeper.isLockGone(condition.lock, condition.token, options))
           ? { ...condition, token: INVALID_TOKEN }
           : condition,
       ),
@@ -200,33 +201,33 @@ async function keepKeyRegistered(
   write: () => Promise<LeasedKey>,
   { onChange }: RegisterOptions,
 ): Promise<Registration> {
-  const first = await write();
-  let { lease } = first;
-  const released = new AbortController();
-  const stopSignal = AbortSignal.any([store.closed, released.signal]);
+  const firstWrite = await write();
+  let { lease } = firstWrite;
+  const releaseController = new AbortController();
+  const stopSignal = AbortSignal.any([store.closed, releaseController.signal]);
   const writeAgain = async (loss: RaftError): Promise<void> => {
     let reportedCode: string | undefined;
     for (let reason = loss; !stopSignal.aborted; ) {
       if (reason.code !== reportedCode) onChange?.('lost', reason);
       reportedCode = reason.code;
-      const next = await write().catch(toRaftError);
-      if (!(next instanceof RaftError)) {
+      const result = await write().catch(toRaftError);
+      if (!(result instanceof RaftError)) {
         // Release the old lease only after the new write, so that a key that still exists never disappears.
         await lease.release();
-        lease = next.lease;
+        lease = result.lease;
         return onChange?.('written');
       }
-      reason = next;
-      await sleepOnClock(store.clock, isOutage(next) ? OUTAGE_RETRY_MS : REJECTION_RETRY_MS, stopSignal);
+      reason = result;
+      await sleepOnClock(store.clock, isOutage(result) ? OUTAGE_RETRY_MS : REJECTION_RETRY_MS, stopSignal);
     }
   };
   const keepAliveLoop = (async () => {
     while (!stopSignal.aborted) await writeAgain(await waitForKeyLoss(store, key, lease, stopSignal));
   })();
   return {
-    index: first.index,
+    index: firstWrite.index,
     async release() {
-      released.abort();
+      releaseController.abort();
       await keepAliveLoop;
       return await lease.release();
     },

@@ -21,13 +21,14 @@ const TICK_INTERVAL_MS = { min: 20, max: 250 } as const;
 const BATCH_LEASES_MAX = 2_000;
 
 /**
- * Timeout of a renewal. A renewal counts from when it was sent, so a new request is worth more than a late response.
+ * Timeout of a renewal. A lease is extended from the time the request was sent, so a new request gains more than a
+ * late response.
  */
 const RENEW_TIMEOUT_MS = 2_000;
 
 /**
- * A leader on release 0.2.0 needs an extra query per lock to verify its holder. Larger batches skip these queries,
- * which would delay the renewals.
+ * A leader on release 0.2.0 reports no lease timestamps in a renewal, so verifying a lock's holder takes an extra
+ * query. Batches larger than this skip these queries, which would delay the renewals.
  */
 const QUERIED_LOCKS_MAX = 100;
 
@@ -47,19 +48,23 @@ export function startStopwatch(clock: Clock): () => number {
 export interface GrantedLease {
   readonly id: number;
   readonly ttlMs: number;
+  /** The name of the lock that the lease holds or waits for, if any. */
   readonly lock?: string;
   readonly owner?: string;
   /** Set if the lease acquired its lock immediately. */
   readonly holder?: LockHolder | undefined;
   /** Returns the time since the grant request was sent. */
-  readonly ageMs: () => number;
+  readonly getAgeMs: () => number;
 }
 
 interface TrackedLease extends GrantedLease {
   /** Returns the time since the last successful renewal was sent. */
-  ageMs: () => number;
+  getAgeMs: () => number;
   holder?: LockHolder | undefined;
-  /** The timestamps that identify this lease, as the cluster first reported them. */
+  /**
+   * The timestamps that identify this lease, as the cluster first reported them: when it was granted (`beganMs`), and
+   * when it acquired its lock (`sinceMs`).
+   */
   times: LeaseTimes;
   /** Whether the cluster no longer has this lease. Its id may have been reused for another client's lease. */
   isGone: boolean;
@@ -101,11 +106,11 @@ export class LeaseKeeper {
       failure: undefined,
       abortController: new AbortController(),
     };
-    const earlier = this.#unreleased.get(id);
-    if (earlier !== undefined) this.#markLost(earlier, CLUSTER_RESET_REASON);
-    // Only the response for a free lock includes the identifying timestamps. Otherwise, fetch them.
+    const leaseWithSameId = this.#unreleased.get(id);
+    if (leaseWithSameId !== undefined) this.#markLost(leaseWithSameId, CLUSTER_RESET_REASON);
+    // The grant includes the identifying timestamps only if it acquired a lock at once. Otherwise, fetch them.
     if (holder === undefined) await this.#verify(tracked);
-    if (tracked.ageMs() >= RENEW_TTL_FRACTION * ttlMs) await this.#renew([tracked]);
+    if (tracked.getAgeMs() >= RENEW_TTL_FRACTION * ttlMs) await this.#renew([tracked]);
     this.#checkStillValid(tracked);
     const { signal } = tracked.abortController;
     // Release the unusable lease, or its lock would stay held until it expires.
@@ -116,7 +121,7 @@ export class LeaseKeeper {
     this.#cancelTimer ??= this.#store.clock.after(TICK_INTERVAL_MS.min, () => this.#tick());
     const remainingMs = (): number => {
       this.#checkStillValid(tracked);
-      return Math.max(0, ttlMs - tracked.ageMs());
+      return Math.max(0, ttlMs - tracked.getAgeMs());
     };
     return { id, ttlMs, signal, remainingMs, release: () => this.#release(tracked) };
   }
@@ -146,26 +151,26 @@ export class LeaseKeeper {
    */
   async #verify(tracked: TrackedLease, options: KvCallOptions = {}): Promise<boolean> {
     if (tracked.isGone) return false;
-    const known = tracked.times;
+    const knownTimes = tracked.times;
     const query = { lease: tracked.id, waitMs: options.delayMs };
     const { found, holder, beganMs } = await this.#store.send('lease', query, options);
     if (!found) this.#markLost(tracked, ENDED_REASON);
     else if (holder !== undefined && !canBeHolder(tracked, holder))
       this.#markLost(tracked, CLUSTER_RESET_REASON);
-    else this.#checkIdentity(tracked, known, { beganMs, sinceMs: holder?.sinceMs });
+    else this.#checkIdentity(tracked, knownTimes, { beganMs, sinceMs: holder?.sinceMs });
     if (!tracked.isGone) tracked.holder ??= holder;
     return !tracked.isGone;
   }
 
   /**
-   * Marks the lease as lost if the reported timestamps differ from `known`. `known` must be captured before the
-   * request is sent, because the lease may acquire its lock in the meantime.
+   * Marks the lease as lost if the reported timestamps differ from `knownTimes`. Capture those before the request is
+   * sent, because the lease may acquire its lock in the meantime.
    */
-  #checkIdentity(tracked: TrackedLease, known: LeaseTimes, { beganMs, sinceMs }: LeaseTimes): void {
-    const isSame =
-      (known.beganMs === undefined || beganMs === undefined || beganMs === known.beganMs) &&
-      (known.sinceMs === undefined || sinceMs === known.sinceMs);
-    if (isSame)
+  #checkIdentity(tracked: TrackedLease, knownTimes: LeaseTimes, { beganMs, sinceMs }: LeaseTimes): void {
+    const isSameLease =
+      (knownTimes.beganMs === undefined || beganMs === undefined || beganMs === knownTimes.beganMs) &&
+      (knownTimes.sinceMs === undefined || sinceMs === knownTimes.sinceMs);
+    if (isSameLease)
       tracked.times = {
         beganMs: tracked.times.beganMs ?? beganMs,
         sinceMs: tracked.times.sinceMs ?? sinceMs,
@@ -180,21 +185,22 @@ export class LeaseKeeper {
     const nearlyDue: TrackedLease[] = [];
     // Leases that were renewed together share a stopwatch. Read it once, or reading the clocks would dominate this
     // loop.
-    const ages = new Map<TrackedLease['ageMs'], number>();
+    const ageByStopwatch = new Map<TrackedLease['getAgeMs'], number>();
     for (const tracked of this.#active) {
-      const ageMs = ages.get(tracked.ageMs) ?? tracked.ageMs();
-      ages.set(tracked.ageMs, ageMs);
+      const ageMs = ageByStopwatch.get(tracked.getAgeMs) ?? tracked.getAgeMs();
+      ageByStopwatch.set(tracked.getAgeMs, ageMs);
       if (!this.#checkStillValid(tracked, ageMs)) continue;
-      const renewMs = RENEW_TTL_FRACTION * tracked.ttlMs;
+      const renewAfterMs = RENEW_TTL_FRACTION * tracked.ttlMs;
+      // Wake up when the renewal is due. If it is overdue, check again soon, and no later than the time to give up.
       dueInMs = Math.min(
         dueInMs,
-        ageMs < renewMs
-          ? renewMs - ageMs
-          : Math.min(renewMs / 4, GIVE_UP_TTL_FRACTION * tracked.ttlMs - ageMs),
+        ageMs < renewAfterMs
+          ? renewAfterMs - ageMs
+          : Math.min(renewAfterMs / 4, GIVE_UP_TTL_FRACTION * tracked.ttlMs - ageMs),
       );
       if (tracked.isRenewing) continue;
-      isAnyDue ||= ageMs >= renewMs;
-      if (ageMs >= renewMs / 2) nearlyDue.push(tracked);
+      isAnyDue ||= ageMs >= renewAfterMs;
+      if (ageMs >= renewAfterMs / 2) nearlyDue.push(tracked);
     }
     // Also renew leases that are nearly due, so that later renewals share one request.
     const due = isAnyDue ? nearlyDue : [];
@@ -206,7 +212,7 @@ export class LeaseKeeper {
   }
 
   /** Gives up the lease and returns false if the client is closed, or if renewal has failed for too long. */
-  #checkStillValid(tracked: TrackedLease, ageMs = tracked.ageMs()): boolean {
+  #checkStillValid(tracked: TrackedLease, ageMs = tracked.getAgeMs()): boolean {
     if (this.#store.closed.aborted)
       this.#stopRenewing(tracked, new RaftError('stopping', 'The client was closed.'));
     else if (ageMs >= GIVE_UP_TTL_FRACTION * tracked.ttlMs)
@@ -219,21 +225,21 @@ export class LeaseKeeper {
   }
 
   async #renew(batch: readonly TrackedLease[]): Promise<void> {
-    const ageMs = startStopwatch(this.#store.clock);
+    const getAgeMs = startStopwatch(this.#store.clock);
     for (const tracked of batch) tracked.isRenewing = true;
     try {
       const options = { timeoutMs: RENEW_TIMEOUT_MS };
-      const sent = batch.map((tracked) => ({ kept: tracked, known: tracked.times }));
+      const sent = batch.map((tracked) => ({ tracked: tracked, knownTimes: tracked.times }));
       const response = await this.#store.send('renew', { leases: batch.map(({ id }) => id) }, options);
-      const ended = new Set(response.ended);
-      for (const [position, { kept: tracked, known }] of sent.entries()) {
+      const endedIds = new Set(response.ended);
+      for (const [position, { tracked: tracked, knownTimes }] of sent.entries()) {
         tracked.failure = undefined;
-        if (ended.has(tracked.id)) this.#markLost(tracked, ENDED_REASON);
-        else this.#checkIdentity(tracked, known, response.times?.[position] ?? known);
+        if (endedIds.has(tracked.id)) this.#markLost(tracked, ENDED_REASON);
+        else this.#checkIdentity(tracked, knownTimes, response.times?.[position] ?? knownTimes);
       }
       if (response.times === undefined && batch.length <= QUERIED_LOCKS_MAX)
         await Promise.all(batch.map((tracked) => tracked.holder && this.#verify(tracked, options)));
-      for (const tracked of batch) if (!tracked.abortController.signal.aborted) tracked.ageMs = ageMs;
+      for (const tracked of batch) if (!tracked.abortController.signal.aborted) tracked.getAgeMs = getAgeMs;
     } catch (error) {
       for (const tracked of batch) tracked.failure = toRaftError(error);
     }
@@ -259,7 +265,7 @@ export class LeaseKeeper {
 
   /** Stops renewing a lease and sets its remaining time to 0: another client may hold its lock from this point on. */
   #markExpired(tracked: TrackedLease, reason: RaftError): void {
-    tracked.ageMs = () => tracked.ttlMs;
+    tracked.getAgeMs = () => tracked.ttlMs;
     this.#stopRenewing(tracked, reason);
   }
 
@@ -271,7 +277,8 @@ export class LeaseKeeper {
 
 /** Whether the reported lock holder can be this lease. This check works even if the node does not report `beganMs`. */
 function canBeHolder(tracked: TrackedLease, { owner, lease, token }: LockHolder): boolean {
-  // Only a lease that never waited gets its own id as its token.
+  // A token equals the lease id only if the lock was acquired without waiting. In that case, `tracked.holder` was set
+  // by the grant.
   return owner === tracked.owner && (token !== lease || tracked.holder !== undefined);
 }
 

@@ -22,10 +22,10 @@ export interface LockRequestOptions extends LockOptions {
  */
 export class LockRequest {
   readonly #store: KvConnection;
-  readonly #keeper: LeaseKeeper;
+  readonly #leaseKeeper: LeaseKeeper;
   readonly #options: LockRequestOptions;
   readonly #deadlineMs: number;
-  readonly #cancelled: AbortSignal;
+  readonly #cancelSignal: AbortSignal;
   #lease: Lease | undefined;
   /** The state of the lock when this request last found it held by others. */
   #contendedLock: LockState | undefined;
@@ -34,10 +34,10 @@ export class LockRequest {
     const { waitMs = Number.POSITIVE_INFINITY, signal } = options;
     if (!(waitMs >= 0)) throw new RaftError('usage', `waitMs must be at least 0, not ${waitMs}.`);
     this.#store = store;
-    this.#keeper = keeper;
+    this.#leaseKeeper = keeper;
     this.#options = options;
     this.#deadlineMs = store.clock.nowMs() + waitMs;
-    this.#cancelled = signal === undefined ? store.closed : AbortSignal.any([store.closed, signal]);
+    this.#cancelSignal = signal === undefined ? store.closed : AbortSignal.any([store.closed, signal]);
   }
 
   async acquire(): Promise<Lock> {
@@ -62,7 +62,7 @@ export class LockRequest {
     if (lease === undefined) return await this.#joinQueue();
     if (!lease.signal.aborted) {
       const waitMs = Math.ceil(Math.min(LONG_POLL_MS, this.#getRemainingMs()));
-      const holder = await this.#keeper.awaitTurn(lease.id, waitMs, this.#cancelled);
+      const holder = await this.#leaseKeeper.awaitTurn(lease.id, waitMs, this.#cancelSignal);
       if (!lease.signal.aborted) return holder;
     }
     // Release the lost lease, or it would block the queue until it expires.
@@ -77,17 +77,18 @@ export class LockRequest {
    */
   async #joinQueue(): Promise<LockHolder | undefined> {
     const { name: lock, owner, slots, ttlMs = LEASE_TTL_MS, waitMs, onWait } = this.#options;
-    const ageMs = startStopwatch(this.#store.clock);
+    const getAgeMs = startStopwatch(this.#store.clock);
     const {
       lease: id,
       holder,
-      taken,
+      taken: contendedLock,
     } = await this.#store.send('lock', { lock, owner, ttlMs, slots, wait: waitMs !== 0 });
     const isFirstWait = this.#contendedLock === undefined;
-    this.#contendedLock = taken ?? this.#contendedLock;
+    this.#contendedLock = contendedLock ?? this.#contendedLock;
+    // No lease is granted if the lock is held and this request does not wait.
     if (id === undefined) return undefined;
-    this.#lease = await this.#keeper.keepAlive({ id, ttlMs, lock, owner, holder, ageMs });
-    if (taken !== undefined && isFirstWait) onWait?.(taken);
+    this.#lease = await this.#leaseKeeper.keepAlive({ id, ttlMs, lock, owner, holder, getAgeMs });
+    if (contendedLock !== undefined && isFirstWait) onWait?.(contendedLock);
     return holder;
   }
 
@@ -98,7 +99,7 @@ export class LockRequest {
     this.#throwIfCancelled();
     const shouldWait = this.#options.waitsForCluster || this.#contendedLock !== undefined;
     if (!shouldWait || !isOutage(error) || this.#getRemainingMs() === 0) throw error;
-    await sleepOnClock(this.#store.clock, OUTAGE_RETRY_MS, this.#cancelled);
+    await sleepOnClock(this.#store.clock, OUTAGE_RETRY_MS, this.#cancelSignal);
     if (this.#getRemainingMs() === 0) throw error;
   }
 
@@ -107,17 +108,17 @@ export class LockRequest {
   }
 
   #throwIfCancelled(): void {
-    if (this.#cancelled.aborted) throw new RaftError('stopping', 'The wait for the lock was cancelled.');
+    if (this.#cancelSignal.aborted) throw new RaftError('stopping', 'The wait for the lock was cancelled.');
   }
 
   #createLockBusyError(): RaftError {
     const { name, waitMs = 0 } = this.#options;
     // Name the holders only if there was no wait: they may have changed since.
-    const why =
+    const reason =
       waitMs === 0 && this.#contendedLock !== undefined
         ? `is ${formatLockHolders(this.#contendedLock)}`
         : `was not free within ${waitMs / 1_000} s`;
-    return new RaftError('answered-no', `The lock ${JSON.stringify(name)} ${why}.`, {
+    return new RaftError('answered-no', `The lock ${JSON.stringify(name)} ${reason}.`, {
       suggestions: ['raft lock --list   # shows who holds it, and since when'],
     });
   }

@@ -2,18 +2,26 @@ import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
 import type { LeaseTimes, LockHolder, LockState } from '../../raft/model/lock.ts';
 import type { Clock } from '../../raft/ports.ts';
 
-/** The responses of the key-value store, by operation. */
+/** The JSON responses of the key-value store, by operation. */
 export interface KvResponses {
+  // `failed` holds the positions of the conditions that were not met.
   readonly txn:
     | { readonly applied: true; readonly index: number }
     | { readonly applied: false; readonly failed: readonly number[] };
   readonly get: { readonly found: boolean };
   readonly grant: { readonly lease: number };
-  /** `lease` is absent if the request did not join the queue. `taken` is set if others hold the lock. */
+  /**
+   * `lease` is the id of the request's lease; it is absent if the request did not join the queue. `taken` is the
+   * lock's state if others hold it.
+   */
   readonly lock: { readonly lease?: number; readonly holder?: LockHolder; readonly taken?: LockState };
   readonly release: { readonly found: boolean };
-  /** `times` is in the order of the request. A leader on release 0.2.0 does not send it. */
+  /**
+   * `ended` lists the leases that no longer exist. `times` is in the order of the request; a leader on release 0.2.0
+   * does not send it.
+   */
   readonly renew: { readonly ended: readonly number[]; readonly times?: readonly LeaseTimes[] };
+  // `beganMs` is when the lease was granted.
   readonly lease: { readonly found: boolean; readonly holder?: LockHolder; readonly beganMs?: number };
   readonly locks: { readonly locks: readonly LockState[]; readonly more: boolean };
 }

@@ -2,8 +2,8 @@ import type { LockState } from '../../raft/model/lock.ts';
 import type { Condition, Transaction } from '../../raft/model/transaction.ts';
 
 /**
- * Transactions, leases and locks of the key-value store. Errors of every method: those of `command`, `unsupported`
- * until the upgrade of an older cluster is finished, and `machine-error` for invalid arguments.
+ * Transactions, leases and locks of the key-value store. Every method may throw the errors of `RaftClient.command`,
+ * `unsupported` until the upgrade of an older cluster is finished, and `machine-error` for invalid arguments.
  */
 export interface Coordination {
   /** Changes several keys atomically if all conditions hold, and nothing otherwise. Errors: `lease-lost`. */
@@ -17,7 +17,8 @@ export interface Coordination {
   register(key: string, value: string, options?: RegisterOptions): Promise<Registration>;
   /**
    * Acquires a lock, in order of arrival, and holds it until it is released or lost. Once queued, or if `waitMs` is
-   * set, it also waits through outages. Errors: `answered-no` after `waitMs`, `stopping` if `signal` is aborted.
+   * set, it also waits through outages. Errors: `answered-no` if the lock is still held by others after `waitMs`,
+   * `stopping` if `signal` is aborted.
    */
   lock(name: string, options?: LockOptions): Promise<Lock>;
   /**
@@ -44,7 +45,8 @@ export interface Lease {
   readonly ttlMs: number;
   /**
    * Aborted with a `RaftError` (`lease-lost`) if no renewal has succeeded for two thirds of `ttlMs`. That is before
-   * the lease can expire, unless this process is paused or blocked. `release` and `close` also abort it.
+   * the lease can expire, unless this process is paused or blocked. Releasing the lease or closing the client also
+   * aborts it.
    */
   readonly signal: AbortSignal;
   /**

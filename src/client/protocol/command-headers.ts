@@ -17,6 +17,9 @@ const SESSION_HEADERS = [
   HEADERS.sessionOpened,
 ] as const;
 
+/**
+ * Builds the headers for `place`: a command's session id and sequence number, with which the cluster detects retries.
+ */
 export function buildSessionHeaders(place: SessionPlace): Readonly<Record<string, string>> {
   return {
     [HEADERS.session]: place.session,
@@ -99,8 +102,9 @@ export function toCommandOutcomeError(nodeLabel: string, error: RaftError): Raft
 }
 
 /**
- * Returns the error to send to a command's client. If `apply` failed, returns that failure instead of the error that
- * wraps it: clients would retry after `outcome-unknown`, and every server would fail in the same way.
+ * Returns the error to send to a command's client. If the state machine's `apply` threw, returns that `machine-error`
+ * instead of the error that wraps it: clients would retry after `outcome-unknown`, and every server would fail in the
+ * same way.
  */
 export function toCommandClientError(error: unknown): RaftError {
   const failure = toRaftError(error);

@@ -9,7 +9,7 @@ import { toErrorBody } from '../../net/http/route.ts';
 import { logIndex, term } from '../../raft/model/brands.ts';
 import type { CommandResult, SeriesResult } from '../../raft/service.ts';
 import { createOutcomeUnknownError } from './command-headers.ts';
-import type { CommandLine } from './schema.ts';
+import type { CommandResultLine } from './schema.ts';
 
 const LINE_FEED = 0x0a;
 const LINE_END = new Uint8Array([LINE_FEED]);
@@ -26,7 +26,7 @@ export function encodeCommandLines(commands: readonly Uint8Array[]): Uint8Array 
 
 export function formatResultLine({ index, term, response }: CommandResult): string {
   const text = tryDecodeUtf8(response);
-  const line: CommandLine =
+  const line: CommandResultLine =
     text === undefined
       ? { index, term, responseBase64: Buffer.from(response).toString('base64') }
       : { index, term, response: text };

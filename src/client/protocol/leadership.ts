@@ -10,13 +10,13 @@ import type { MemberStatus, NodeStatus } from './schema.ts';
  */
 export function findNewestConfiguration(statuses: readonly NodeStatus[]): NodeStatus | undefined {
   // A node that is not a member yet has no configuration.
-  const known = statuses.filter(({ members }) => members.length > 0);
-  const indexes = known.map(({ configuration, commitIndex }) =>
+  const configured = statuses.filter(({ members }) => members.length > 0);
+  const committedIndexes = configured.map(({ configuration, commitIndex }) =>
     configuration.index <= commitIndex ? configuration.index : 0,
   );
-  const committed = Math.max(0, ...indexes);
-  return known
-    .filter(({ configuration }) => configuration.index >= committed)
+  const newestCommittedIndex = Math.max(0, ...committedIndexes);
+  return configured
+    .filter(({ configuration }) => configuration.index >= newestCommittedIndex)
     .toSorted((a, b) => b.term - a.term || b.configuration.index - a.configuration.index)[0];
 }
 
@@ -32,8 +32,10 @@ export function findNewestLeader(statuses: readonly NodeStatus[]): NodeStatus | 
 export function findUnanimousLeader(statuses: readonly (NodeStatus | undefined)[]): NodeStatus | undefined {
   const leader = statuses.find((status) => status?.role === 'leader');
   if (leader === undefined) return undefined;
-  const agreed = statuses.every((status) => status?.leaderId === leader.id && status.term === leader.term);
-  return agreed ? leader : undefined;
+  const isUnanimous = statuses.every(
+    (status) => status?.leaderId === leader.id && status.term === leader.term,
+  );
+  return isUnanimous ? leader : undefined;
 }
 
 /**
@@ -55,15 +57,15 @@ export function findLeaderWithQuorum(
   );
   for (const { id, isHeard } of leader.members)
     if (isHeard === true && idsWithoutStatus.includes(id)) followers.add(id);
-  const isFollowed = (voters: readonly MemberStatus[]): boolean =>
+  const hasFollowerMajority = (voters: readonly MemberStatus[]): boolean =>
     voters.filter(({ id }) => followers.has(id)).length >= getQuorumSize(voters.length);
-  return getVoterSets(leader.members).every(isFollowed) ? leader : undefined;
+  return getVoterSets(leader.members).every(hasFollowerMajority) ? leader : undefined;
 }
 
 /**
  * Returns the id of a node that gave us no status, but that a majority (counting that node) reports as the leader.
- * Followers forget a leader that they have not heard from for an election timeout, so it does lead, whatever keeps it
- * from responding to us.
+ * That node is the leader even though we cannot reach it, because followers forget a leader that they have not heard
+ * from for an election timeout.
  */
 export function findLeaderNamedByQuorum(statuses: readonly NodeStatus[]): string | undefined {
   const members = findNewestConfiguration(statuses)?.members ?? [];
@@ -81,9 +83,12 @@ export function findLeaderNamedByQuorum(statuses: readonly NodeStatus[]): string
   );
 }
 
-/** Returns the voters of C_old and of C_new (§6). The two sets are equal unless a change is in progress. */
+/**
+ * Returns the voters of C_old and of C_new (§6). A `leaving` member votes only in C_old, a `joining` one only in
+ * C_new. The two sets are equal unless a change is in progress.
+ */
 export function getVoterSets(members: readonly MemberStatus[]): readonly (readonly MemberStatus[])[] {
-  const filterByPart = (...parts: readonly MemberStatus['part'][]) =>
-    members.filter(({ part }) => parts.includes(part));
-  return [filterByPart('voter', 'leaving'), filterByPart('voter', 'joining')];
+  const filterBySuffrage = (...suffrages: readonly MemberStatus['part'][]) =>
+    members.filter(({ part }) => suffrages.includes(part));
+  return [filterBySuffrage('voter', 'leaving'), filterBySuffrage('voter', 'joining')];
 }

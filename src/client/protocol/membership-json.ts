@@ -14,7 +14,10 @@ import type {
   UpgradeResult,
 } from '../../raft/service.ts';
 
-/** Builds the body of `POST /raft/configuration`. */
+/**
+ * Builds the body of `POST /raft/configuration`. `expect` is the log index that the current configuration must have,
+ * or null for any.
+ */
 export function toMembershipJson(request: MembershipRequest): unknown {
   const { voters, learners, expectIndex, isForced, isDryRun = false } = request;
   return {
@@ -76,7 +79,10 @@ export function parseTransferResponse(body: Uint8Array): TransferResult {
   return { leaderId };
 }
 
-/** Parses the response to `POST /raft/upgrade`. Throws `unsupported` for any other body. */
+/**
+ * Parses the response to `POST /raft/upgrade`: the cluster's feature level, and whether the request raised it. Throws
+ * `unsupported` for any other body.
+ */
 export function parseUpgradeResponse(body: Uint8Array): UpgradeResult {
   const json = tryParseJsonBytes(body);
   const level = getField(json, 'level');
@@ -84,16 +90,17 @@ export function parseUpgradeResponse(body: Uint8Array): UpgradeResult {
   return { level, isRaised: getField(json, 'isRaised') === true };
 }
 
-function parseBooleanField(json: unknown, name: string): boolean {
-  const flag = getField(json, name) ?? false;
-  if (typeof flag !== 'boolean') throw createBadRequestError(`"${name}" must be true or false.`);
+function parseBooleanField(json: unknown, fieldName: string): boolean {
+  const flag = getField(json, fieldName) ?? false;
+  if (typeof flag !== 'boolean') throw createBadRequestError(`"${fieldName}" must be true or false.`);
   return flag;
 }
 
-function parseAddresses(json: unknown, name: string): readonly PeerAddress[] {
-  if (!Array.isArray(json)) throw createBadRequestError(`The body is not JSON with a list of "${name}".`);
+function parseAddresses(json: unknown, fieldName: string): readonly PeerAddress[] {
+  if (!Array.isArray(json))
+    throw createBadRequestError(`The body is not JSON with a list of "${fieldName}".`);
   if (json.length > MEMBERS_MAX)
-    throw createBadRequestError(`"${name}" has more than ${MEMBERS_MAX} members.`);
+    throw createBadRequestError(`"${fieldName}" has more than ${MEMBERS_MAX} members.`);
   const addresses = json.map(parseAddress);
   const ids = new Set<NodeId>();
   for (const { id } of addresses) {
@@ -106,16 +113,16 @@ function parseAddresses(json: unknown, name: string): readonly PeerAddress[] {
 function parseAddress(json: unknown): PeerAddress {
   const id = getField(json, 'id');
   const url = getField(json, 'url');
-  const parsed = typeof id === 'string' ? parseNodeId(id) : undefined;
-  if (parsed === undefined)
+  const parsedId = typeof id === 'string' ? parseNodeId(id) : undefined;
+  if (parsedId === undefined)
     throw createBadRequestError(
       'The id of a peer must be a string with an integer from 1 to 18446744073709551615.',
     );
   if (typeof url !== 'string' || !isPeerUrl(url) || !URL.canParse(url))
     throw createBadRequestError(
-      `The url of peer ${parsed} must be the base URL of a node, such as http://127.0.0.1:7600.`,
+      `The url of peer ${parsedId} must be the base URL of a node, such as http://127.0.0.1:7600.`,
     );
-  return { id: parsed, url: url.replace(/\/+$/, '') };
+  return { id: parsedId, url: url.replace(/\/+$/, '') };
 }
 
 function toAddressJson({ id, url }: PeerAddress): unknown {

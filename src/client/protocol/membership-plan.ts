@@ -23,17 +23,20 @@ export function getStableMembership(status: NodeStatus): Membership {
   return { voters: listMemberAddresses(status, 'voter'), learners: listMemberAddresses(status, 'learner') };
 }
 
-/** Returns the membership with `member` as a voter or learner, replacing any existing member with its id. */
+/**
+ * Returns the membership with `member` as a voter or learner, as `suffrage` says, replacing any existing member with
+ * its id.
+ */
 export function planSetMember(
   { voters, learners }: Membership,
   member: PeerAddress,
-  part: 'voter' | 'learner',
+  suffrage: 'voter' | 'learner',
 ): Membership {
   const others = {
     voters: voters.filter(({ id }) => id !== member.id),
     learners: learners.filter(({ id }) => id !== member.id),
   };
-  return part === 'voter'
+  return suffrage === 'voter'
     ? { ...others, voters: [...others.voters, member] }
     : { ...others, learners: [...others.learners, member] };
 }
@@ -45,10 +48,10 @@ export function planSetMember(
 export function planSetAddress(
   membership: Membership,
   member: PeerAddress,
-  part: 'voter' | 'learner',
+  suffrage: 'voter' | 'learner',
 ): Membership {
-  const isLearner = membership.learners.some(({ id }) => id === member.id);
-  return planSetMember(membership, member, isLearner ? 'learner' : part);
+  const isAlreadyLearner = membership.learners.some(({ id }) => id === member.id);
+  return planSetMember(membership, member, isAlreadyLearner ? 'learner' : suffrage);
 }
 
 /**
@@ -71,7 +74,10 @@ export function planRemoval({ voters, learners }: Membership, id: NodeId): Membe
   };
 }
 
-/** Builds a request for a membership, conditional on the configuration still being the one in `status`. */
+/**
+ * Builds the request to change to the given membership. The leader rejects it if the configuration is no longer the
+ * one in `status`.
+ */
 export function buildMembershipRequest(
   status: NodeStatus,
   { voters, learners }: Membership,
@@ -80,9 +86,12 @@ export function buildMembershipRequest(
   return { voters, learners, expectIndex: logIndex(status.configuration.index), isForced };
 }
 
-function listMemberAddresses({ members }: NodeStatus, part: MemberStatus['part']): readonly PeerAddress[] {
+function listMemberAddresses(
+  { members }: NodeStatus,
+  suffrage: MemberStatus['part'],
+): readonly PeerAddress[] {
   return members
-    .filter((member) => member.part === part)
+    .filter((member) => member.part === suffrage)
     .map(({ id, url }) => ({ id: nodeId(id), url: url ?? undefined }));
 }
 

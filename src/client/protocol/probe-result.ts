@@ -2,14 +2,14 @@ import type { Denial } from '../../lib/denial.ts';
 import type { RaftError } from '../../lib/errors.ts';
 import type { NodeReport } from './schema.ts';
 
-/** The result of asking a node for its report: the report, or the reason why there is none. */
+/** The result of asking a node for its report (status and statistics): the report, or the reason why there is none. */
 export type NodeProbeResult = { readonly type: 'report'; readonly report: NodeReport } | NodeProbeFailure;
 
 export interface NodeProbeFailure {
   readonly type: (typeof PROBE_FAILURE_TYPES)[number];
-  /** A clause about the node that explains the failure. */
+  /** A clause that explains the failure, such as "nothing listens at HOST:PORT". */
   readonly reason: string;
-  /** For `forbidden`, if the cause has a code. Releases up to 0.2.0 send none. */
+  /** For the type `forbidden`: the machine-readable cause, if known. Releases up to 0.2.0 send none. */
   readonly denial?: Denial;
   /** The underlying error, for the type `forbidden`. A node that relays the result leaves it out. */
   readonly error?: RaftError;

@@ -5,17 +5,24 @@ import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { parseNodeId } from '../../raft/model/brands.ts';
 import type { ReservationRequest, ReservationResult } from '../../raft/service.ts';
 
-/** Parses the body of `POST /raft/reserve`. Throws `bad-request` if it is invalid. */
+/**
+ * Parses the body of `POST /raft/reserve`. `isShared` asks for the reservation even if the node is already reserved.
+ * Throws `bad-request` if the body is invalid.
+ */
 export function parseReservationRequest(body: Uint8Array): ReservationRequest {
   const json = tryParseJsonBytes(body);
-  const [text, ttlMs, owner] = ['id', 'ttlMs', 'owner'].map((name) => getField(json, name));
-  const id = typeof text === 'string' ? parseNodeId(text) : undefined;
+  const [idText, ttlMs, owner] = ['id', 'ttlMs', 'owner'].map((name) => getField(json, name));
+  const id = typeof idText === 'string' ? parseNodeId(idText) : undefined;
   const isShared = getField(json, 'isShared') === true;
   if (id !== undefined && typeof ttlMs === 'number' && typeof owner === 'string')
     return { id, ttlMs, owner, isShared };
   throw new RaftError('bad-request', 'Expected {"id":"2","ttlMs":600000,"owner":"a name of this request"}.');
 }
 
+/**
+ * Parses the response. `index` is the reservation's log index, or null if it was rejected because of the nodes in
+ * `reserved` (already reserved) or `unready` (unresponsive or behind).
+ */
 export function parseReservationResponse(body: Uint8Array): ReservationResult {
   const json = tryParseJsonBytes(body);
   const index = getField(json, 'index');

@@ -17,13 +17,16 @@ type Json<T> = T extends NodeId
 
 /**
  * The response to `GET /raft/status`: a node's view of itself. New fields may be added; existing ones keep their
- * meaning. Version 0.1.0 omits `level` and `levelMax`, and supports only level 0.
+ * meaning. Version 0.1.0 omits `level` and `levelMax` (the cluster's feature level, and the highest that the node
+ * supports), and supports only level 0.
  */
 export interface NodeStatus extends Json<ServiceStatus> {
   readonly clusterId: string;
+  /** The random id of the node's data directory. It changes if the node loses its data. */
   readonly incarnation: string;
   readonly version: string;
   readonly pid: number;
+  /** The name of the state machine. */
   readonly machine: string;
 }
 
@@ -43,7 +46,7 @@ export interface NodeReport {
  * The result of one command: a line of the response to `POST /raft/commands`. If a command fails, the last line is an
  * `ErrorBody` instead.
  */
-export interface CommandLine {
+export interface CommandResultLine {
   readonly index: number;
   readonly term: number;
   /** The state machine's response if it is valid UTF-8. Otherwise `responseBase64` is set. */

@@ -78,7 +78,7 @@ you add --purge, but the cluster cannot use it again.`;
     const request = {
       found: toFoundCluster(cluster),
       plan,
-      isRelative: true,
+      dependsOnCurrentMembers: true,
       isForced,
       timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS,
     };

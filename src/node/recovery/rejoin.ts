@@ -89,7 +89,7 @@ export async function removeStoppedMember(
   if (member === undefined) return undefined;
   const change = {
     found,
-    isRelative: true,
+    dependsOnCurrentMembers: true,
     isForced: false,
     timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS,
     plan: async (_view: unknown, status: NodeStatus) => planRemoval(getStableMembership(status), nodeId(id)),

@@ -116,11 +116,11 @@ export class BackupSource {
    * node responds.
    */
   async readClock(): Promise<number> {
-    const request = { from: INDEX_BEYOND_ANY_LOG, silenceMs: CLOCK_WAIT_MS };
+    const request = { from: INDEX_BEYOND_ANY_LOG, idleTimeoutMs: CLOCK_WAIT_MS };
     const pages = await Promise.all(
       this.#servers.map((server) => fetchLog(this.#agents, { server, ...request }).catch(() => undefined)),
     );
-    const times = pages.flatMap((page) => page?.clockMs ?? []);
+    const times = pages.flatMap((page) => page?.serverTimeMs ?? []);
     return times.length === 0 ? Number.NaN : Math.min(...times);
   }
 
@@ -128,7 +128,7 @@ export class BackupSource {
     const failures: RaftError[] = [];
     for (const server of [...this.#servers]) {
       const startMs = performance.now();
-      const page = await fetchLog(this.#agents, { server, from, silenceMs: this.#readTimeoutMs }).catch(
+      const page = await fetchLog(this.#agents, { server, from, idleTimeoutMs: this.#readTimeoutMs }).catch(
         toRaftError,
       );
       const failure =

@@ -138,12 +138,12 @@ export class EtcdWatcher {
   async #pollAll(waitMs: number, metricsAfterMs: number): Promise<void> {
     const sinceMs = performance.now();
     const { urls } = this.#target;
-    await this.#pollAddresses(urls, { waitMs, sinceMs, metricsAfterMs });
+    await this.#pollAddresses(urls, { waitMs, freshSinceMs: sinceMs, metricsAfterMs });
     const { members } = this.#observe();
     const others = members.flatMap(({ answer, clientUrls }) =>
       answer === undefined || !urls.includes(answer.url) ? clientUrls : [],
     );
-    await this.#pollAddresses(others, { waitMs, sinceMs, metricsAfterMs });
+    await this.#pollAddresses(others, { waitMs, freshSinceMs: sinceMs, metricsAfterMs });
     this.#answers.retain([...urls, ...others]);
   }
 
@@ -152,7 +152,7 @@ export class EtcdWatcher {
     const urls = this.#listResponses().map(({ url }) => url);
     await this.#pollAddresses(urls, {
       waitMs: RESPONSE_TIMEOUT_MS,
-      sinceMs: performance.now(),
+      freshSinceMs: performance.now(),
       metricsAfterMs,
     });
   }

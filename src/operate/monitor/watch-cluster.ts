@@ -207,7 +207,7 @@ class NativeClusterPoller implements ClusterPoller {
       initial: { url, answer },
       send: () => this.#probeAndTimestamp(url),
     }));
-    return this.#responses.poll(requests, { waitMs, sinceMs });
+    return this.#responses.poll(requests, { waitMs, freshSinceMs: sinceMs });
   }
 
   async #probeAndTimestamp(url: string): Promise<ProbeResult> {
@@ -262,7 +262,7 @@ class NativeClusterPoller implements ClusterPoller {
       },
     }));
     this.#peerProbes.retain(requests.map(({ key }) => key));
-    await this.#peerProbes.poll(requests, { waitMs, sinceMs: this.#pollStartedMs });
+    await this.#peerProbes.poll(requests, { waitMs, freshSinceMs: this.#pollStartedMs });
     return this.#peerProbes.listLast().filter((probe) => probe !== undefined);
   }
 

@@ -196,7 +196,7 @@ export class ChaosRun {
     const request = {
       found: toFoundCluster(cluster),
       plan: async () => members,
-      isRelative: true,
+      dependsOnCurrentMembers: true,
       isForced: false,
     };
     const repairs = [

@@ -136,7 +136,7 @@ async function chooseNodes({ cluster, prng, faultCount }: FaultContext): Promise
 async function setVotingRole(cluster: Cluster, node: ClusterNode, role: 'voter' | 'learner'): Promise<void> {
   const member = { id: nodeId(node.id), url: node.url };
   const plan: PlanMembers = async (_view, leader) => planSetMember(getStableMembership(leader), member, role);
-  const request = { found: toFoundCluster(cluster), plan, isRelative: true, isForced: false };
+  const request = { found: toFoundCluster(cluster), plan, dependsOnCurrentMembers: true, isForced: false };
   await changeMembers({ ...request, timeoutMs: CHANGE_TIMEOUT_MS }, (_client, _view, change) => change());
 }
 

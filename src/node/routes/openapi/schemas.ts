@@ -2,7 +2,7 @@
 
 import type { NodeProbeFailure, NodeProbeResult } from '../../../client/protocol/probe-result.ts';
 import type {
-  CommandLine,
+  CommandResultLine,
   MemberStatus,
   NodeReport,
   NodeStatus,
@@ -214,7 +214,7 @@ export const probeResult = object<RelayedProbeResult>({
 });
 
 /** A line of the response to `POST /raft/commands`. */
-export const commandLine = object<CommandLine | ErrorBody>({
+export const commandLine = object<CommandResultLine | ErrorBody>({
   index: optional(integer),
   term: optional(integer),
   response: optional(string),
