@@ -24,7 +24,7 @@ export interface CreateServerOptions {
   readonly id: string;
   /** A display name. Default: the id. */
   readonly name?: string;
-  /** The directory for the log and the vote. It is created if it is missing. */
+  /** The directory for the node's log, term and vote. It is created if it is missing. */
   readonly dataDir: string;
   /** A function that applies commands, or a state machine that also answers queries. */
   readonly apply: ApplyFunction | StateMachine;

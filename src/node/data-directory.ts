@@ -26,6 +26,7 @@ export interface DataDirectoryOptions {
   readonly name: string;
   /** Undefined to derive the id from the initial configuration. */
   readonly clusterId: string | undefined;
+  /** What to do with an empty directory. Pass `refuse` if the node has had data before, so that empty means lost. */
   readonly blankDirectory: 'initialize' | 'refuse';
   /**
    * The directory lock, which the store releases when it closes. Not needed if the directory is only being prepared.
@@ -56,8 +57,8 @@ export async function createDisk(directory: string): Promise<NodeDisk> {
 }
 
 /**
- * Opens the storage in a node's data directory. Without `members`, uses those that the directory was created with.
- * Errors: those of `openStorage`, and `usage` for an invalid cluster id.
+ * Opens the storage in a node's data directory. If `members` is undefined, uses the members that the directory was
+ * created with. Errors: those of `openStorage`, and `usage` for an invalid cluster id.
  */
 export async function openDataDirectory(
   options: DataDirectoryOptions,
@@ -69,12 +70,14 @@ export async function openDataDirectory(
   const isNew = await isUninitialized(disk);
   const joins = options.findCluster !== undefined && isNew;
   const peers = members?.map((member) => ({ id: member.id, url: member.url ?? IN_PROCESS_URL }));
-  // Derive the id only for a new directory: after a recovery, it no longer matches the initial members.
+  // Derive the id only for a new directory. In a cluster that was recovered, the stored id differs from the derived
+  // one.
   const clusterId = joins
     ? await options.findCluster?.()
     : (options.clusterId ?? (isNew ? deriveIdIfMembersKnown(members) : undefined));
   const { identity, ...opened } = await openStorage(disk, {
     directory,
+    // The incarnation is the random id of a data directory. An existing directory keeps the one that it has.
     identity: { id, name, incarnation: randomUUID(), isJoining: joins, clusterId, peers },
     blankDirectory,
     lock,

@@ -54,7 +54,7 @@ export interface HttpNetworkOptions
   /** Whether simple client requests use the fast path that bypasses `node:http`. Default: true. */
   readonly quickHttp?: boolean | undefined;
   /** Simulated network faults, for tests. They do not affect the `http` protocol. */
-  readonly links?: FaultyLinks | undefined;
+  readonly faultyLinks?: FaultyLinks | undefined;
 }
 
 /**
@@ -68,8 +68,8 @@ export class HttpNetwork implements Network {
   #listening: Promise<string> | undefined;
   /** The base URL, once the server is listening. */
   #listenUrl: string | undefined;
-  #forward: HttpForward | undefined;
-  /** Fetches the reports of other members. */
+  #forwarder: HttpForward | undefined;
+  /** Fetches the status and statistics of other members. */
   #probe: NodeProbe | undefined;
   /** Returns the URL of a member: null if it has none, undefined if the id is unknown. */
   #findMemberUrl: (id: NodeId) => string | null | undefined = () => undefined;
@@ -97,7 +97,7 @@ export class HttpNetwork implements Network {
 
   async open(node: NetworkNode): Promise<Connection> {
     const { self } = node;
-    const { machine, logger, protocol = 'stream', links, moved, dataDir } = this.#options;
+    const { machine, logger, protocol = 'stream', faultyLinks, moved, dataDir } = this.#options;
     const { tls } = this.#options;
     const credentials = tls?.credentials;
     if (tls !== undefined && protocol === 'http')
@@ -110,7 +110,8 @@ export class HttpNetwork implements Network {
       if (isCertificateProblem(cause)) tlsRejectedUrls.add(url);
       warnings.warn(`Could not connect to ${url}: ${problem}.`);
     });
-    const dial = links === undefined ? directDial : links.wrapDial(directDial, () => this.#listenUrl ?? '');
+    const dial =
+      faultyLinks === undefined ? directDial : faultyLinks.wrapDial(directDial, () => this.#listenUrl ?? '');
     const wire = protocol === 'http' ? new HttpWire() : new StreamWire({ dial, clock: systemClock });
     const transport = new PeerTransport({
       ...node,
@@ -122,6 +123,7 @@ export class HttpNetwork implements Network {
       clock: systemClock,
       wire,
       format: IDENTITY_FORMAT_VERSION,
+      // Identifies this start of the process.
       run: randomUUID(),
       listensAt: () => this.#listenUrl,
       isRefused: (url) => tlsRejectedUrls.has(url),
@@ -133,16 +135,17 @@ export class HttpNetwork implements Network {
       credentials,
       findMemberUrl: (id) => this.#filterReachableUrl(transport.findMemberUrl(id)),
     });
-    this.#forward = forward;
+    this.#forwarder = forward;
     const receive: WireMessageHandler = (parcel, reply) => transport.receive(parcel, reply);
-    const refuse = createFormat1PeerGuard(
+    // Rejects peers that run the first release (data format 1), which cannot work with this one.
+    const format1PeerGuard = createFormat1PeerGuard(
       self,
       (id) => transport.findMemberUrl(id),
       (message) => warnings.warn(message),
     );
-    const peers = createPeerRoutes(self.id, receive, refuse);
+    const peerRoutes = createPeerRoutes(self.id, receive, format1PeerGuard);
     this.#http.serve(
-      addOpenApiRoute([...peers, ...this.#buildUserRoutes(self)], this.#options.version),
+      addOpenApiRoute([...peerRoutes, ...this.#buildClientRoutes(self)], this.#options.version),
       {
         [HEADERS.clusterId]: clusterId,
         [HEADERS.nodeId]: self.id,
@@ -171,26 +174,28 @@ export class HttpNetwork implements Network {
   /** Closes the server. Requests in progress get a grace period, including those forwarded to the leader. */
   async close(): Promise<void> {
     await this.#http.close(CLOSE_GRACE_MS);
-    await this.#forward?.close();
+    await this.#forwarder?.close();
     this.#probe?.close();
   }
 
   /** Returns `url`, or undefined if a simulated partition or the TLS settings forbid connecting to it. */
   #filterReachableUrl(url: string | null | undefined): string | undefined {
-    const { links, tls } = this.#options;
+    const { faultyLinks, tls } = this.#options;
     const isBlocked =
-      links?.isBlocked(this.#listenUrl ?? '', url ?? '') === true || isPlaintextForbidden(url ?? '', tls);
+      faultyLinks?.isBlocked(this.#listenUrl ?? '', url ?? '') === true ||
+      isPlaintextForbidden(url ?? '', tls);
     return isBlocked ? undefined : (url ?? undefined);
   }
 
-  #buildUserRoutes(self: LocalIdentity) {
+  #buildClientRoutes(self: LocalIdentity) {
     const { machine, version, tls } = this.#options;
     const { clusterId, incarnation } = self;
     return createClientRoutes({
       service: this.#server,
-      askPeer: (id) => this.#probePeer(id),
+      probePeer: (id) => this.#probePeer(id),
       checkDisk: () => this.#server.checkDisk(),
-      certificate: () => tls?.credentials.validity,
+      getCertificateValidity: () => tls?.credentials.validity,
+      // A custom state machine has no name, and is reported as `embedded`.
       node: { clusterId, incarnation, version, pid: process.pid, machine: machine ?? 'embedded' },
     });
   }
@@ -221,11 +226,11 @@ async function identifyPeer(
   credentials: Credentials | undefined,
 ): Promise<IdentifiedNode> {
   if (url === undefined) throw new RaftError('usage', `Node ${id} has no address.`);
-  const { id: found, clusterId, incarnation, levelMax } = await fetchNodeIdentity(url, credentials);
-  if (clusterId !== null && incarnation !== null) return { id: found, clusterId, incarnation, levelMax };
+  const { id: reportedId, clusterId, incarnation, levelMax } = await fetchNodeIdentity(url, credentials);
+  if (clusterId !== null && incarnation !== null) return { id: reportedId, clusterId, incarnation, levelMax };
   throw new RaftError(
     'unsupported',
-    `Node ${found} at ${url} does not report its cluster. It may still be starting.`,
+    `Node ${reportedId} at ${url} does not report its cluster. It may still be starting.`,
     { suggestions: ['Try again in a few seconds.'] },
   );
 }

@@ -39,6 +39,7 @@ export async function httpTransport(server: Server, options: HttpTransportOption
   const network = new HttpNetwork(server, {
     ...options,
     logger: options.logger ?? { info: () => {}, warn: () => {} },
+    // A library user's state machine is custom, so it has no name to compare with that of the peers.
     machine: null,
     version: VERSION,
   });
@@ -57,8 +58,8 @@ export async function httpTransport(server: Server, options: HttpTransportOption
  * ```
  */
 export async function httpPeer(url: string, credentials?: Credentials): Promise<PeerAddress> {
-  const base = parseBaseUrl(url, getDefaultScheme(credentials));
-  return { id: (await fetchNodeIdentity(base, credentials)).id, url: base };
+  const baseUrl = parseBaseUrl(url, getDefaultScheme(credentials));
+  return { id: (await fetchNodeIdentity(baseUrl, credentials)).id, url: baseUrl };
 }
 
 /**

@@ -19,15 +19,18 @@ import type { MembershipRequest, MembershipResult } from '../raft/service.ts';
 const RETRY_MS = 500;
 
 /**
- * A leader counts a stopped process as alive for a while. If it still does after this many attempts, another process
- * really runs with this node's id.
+ * A leader still reports a stopped process as alive for a while. If it reports this node's id as alive elsewhere for
+ * more than this many attempts, another process really runs with that id.
  */
 const DUPLICATE_NODE_ATTEMPTS_MAX = 10;
 
 export interface JoinOptions {
   /** Base URLs of members. */
   readonly servers: readonly string[];
-  /** The role to join as. With `none`, the node does not request to join, but waits until it is added. */
+  /**
+   * Whether to join as a voter or a learner. With `none`, the node does not request to join, but waits until it is
+   * added.
+   */
   readonly part: 'voter' | 'learner' | 'none';
 }
 
@@ -40,12 +43,11 @@ export interface JoinContext {
   /** Whether the node has ever been a member, as far as it knows. */
   hasBeenMember(): boolean;
   /**
-   * Whether the node was a member at startup. `hasBeenMember` can turn true before the node requests to join, because
-   * the leader may send it the log meant for an earlier node with the same id.
+   * Unlike `hasBeenMember`, this is reliable before the node requests to join: by then, the leader may already have
+   * sent it the log meant for an earlier node with the same id.
    */
-  readonly wasMember: boolean;
-  /** Whether the node has stopped. */
-  isOver(): boolean;
+  readonly wasMemberAtStartup: boolean;
+  hasStopped(): boolean;
 }
 
 /** Fetches the cluster id from the first member that reports one. Errors: `unreachable`, `unsupported`. */
@@ -59,7 +61,7 @@ export async function fetchClusterId(
     for (;;) {
       const reports = await client.statusAll();
       for (const report of reports) if (report.type === 'status') return report.status.clusterId;
-      // A starting member answers, but does not report its cluster yet.
+      // A starting member responds, but does not report its cluster yet.
       const starting = reports.find((report) => report.type === 'no-status');
       // Retry until the deadline: the members may have been started at the same time as this node.
       if (performance.now() > deadlineMs)
@@ -108,14 +110,14 @@ async function retryJoin(attempts: JoinAttempts, context: JoinContext): Promise<
     try {
       return await attempts.tryOnce();
     } catch (error) {
-      if (!isTransientError(error) || context.isOver()) throw error;
+      if (!isTransientError(error) || context.hasStopped()) throw error;
       if (error.code === 'unreachable' && !hasWarned) {
         context.logger.warn(`${error.message} This node keeps trying to join.`);
         hasWarned = true;
       }
       await sleep(RETRY_MS);
       // The node may have learned of its removal in the meantime, and stopped.
-      if (context.isOver()) throw error;
+      if (context.hasStopped()) throw error;
     }
   }
 }
@@ -127,7 +129,7 @@ type JoinResult = 'done' | 'left-out';
 class JoinAttempts {
   readonly #client: RaftClient;
   readonly #servers: readonly string[];
-  readonly #part: 'voter' | 'learner';
+  readonly #suffrage: 'voter' | 'learner';
   readonly #self: PeerAddress;
   readonly #context: JoinContext;
   /** The configuration index at the time of the first attempt whose outcome is unknown. */
@@ -141,7 +143,7 @@ class JoinAttempts {
   #wasTooSlow = false;
   /** The index of the last configuration that a leader has reported. */
   #configurationIndex = 0;
-  #duplicateSightings = 0;
+  #duplicateNodeAttempts = 0;
 
   constructor(
     client: RaftClient,
@@ -151,7 +153,7 @@ class JoinAttempts {
   ) {
     this.#client = client;
     this.#servers = servers;
-    this.#part = part;
+    this.#suffrage = part;
     this.#self = self;
     this.#context = context;
   }
@@ -161,25 +163,26 @@ class JoinAttempts {
     const { url } = await this.#client.leader();
     const status = await this.#client.status(url);
     const member = status.members.find(({ id }) => id === this.#self.id);
-    if (member !== undefined) this.#requireOwnData(member);
+    if (member !== undefined) this.#requireSameDataDirectory(member);
     if (member?.part === 'voter' && !this.#context.hasBeenMember()) this.#warnInitialMemberCannotVote(member);
-    if (member?.part === this.#part) return 'done';
-    const wanted = planSetMember(getStableMembership(status), this.#self, this.#part);
-    // No change is in progress, so this configuration is committed.
+    if (member?.part === this.#suffrage) return 'done';
+    const targetMembership = planSetMember(getStableMembership(status), this.#self, this.#suffrage);
+    // `getStableMembership` throws if a change is in progress, so this configuration is committed.
     this.#configurationIndex = status.configuration.index;
     if (member !== undefined) this.#wasSeenAsMember = true;
     else if (this.#mayHaveBeenRemoved()) return 'left-out';
-    logger.info(`asking ${url} to make this node a ${this.#part}`);
-    const { index } = await this.#requestChange(buildMembershipRequest(status, wanted, false));
-    logger.info(`this node is now a ${this.#part} (configuration ${index})`);
+    logger.info(`asking ${url} to make this node a ${this.#suffrage}`);
+    const { index } = await this.#requestChange(buildMembershipRequest(status, targetMembership, false));
+    logger.info(`this node is now a ${this.#suffrage} (configuration ${index})`);
     return 'done';
   }
 
   /**
-   * Throws if the member with this node's id has a different data directory: either its votes are lost, or it runs
-   * elsewhere. Only the operator can decide, because the disk may just not be mounted.
+   * Throws if the member with this node's id has a different data directory (incarnation). Either this node's data,
+   * with its votes, is lost, or the member runs elsewhere and the leader still hears from it (`isHeard`). Only the
+   * operator can decide what to do, because the disk may just not be mounted.
    */
-  #requireOwnData({ id, url, incarnation, isHeard }: MemberStatus): void {
+  #requireSameDataDirectory({ id, url, incarnation, isHeard }: MemberStatus): void {
     const { dataDir } = this.#context;
     if (incarnation === null || incarnation === this.#context.incarnation) return;
     if (isHeard !== true) {
@@ -194,8 +197,9 @@ class JoinAttempts {
         },
       );
     }
-    const isRunning = ++this.#duplicateSightings > DUPLICATE_NODE_ATTEMPTS_MAX;
+    const isRunning = ++this.#duplicateNodeAttempts > DUPLICATE_NODE_ATTEMPTS_MAX;
     throw new RaftError(
+      // `answered-no` is a transient code, so the caller retries.
       isRunning ? 'already-running' : 'answered-no',
       `Another process runs as node ${id} at ${url}.`,
       { suggestions: ['Start this node with an --id that is not in use, and an empty --data-dir.'] },
@@ -217,8 +221,8 @@ class JoinAttempts {
   }
 
   /**
-   * Handles `left-out`. A node that knows that it was a member learns of its removal from its peers. A node without
-   * data never would, so this throws to stop it.
+   * Handles the result `left-out`. A node that knows that it was a member will learn of its removal from its peers. A
+   * node without data never would, so this throws to stop it.
    */
   throwIfNeverMember(): void {
     if (this.#context.hasBeenMember()) return;
@@ -238,15 +242,15 @@ class JoinAttempts {
   }
 
   /**
-   * Whether this node is missing from the configuration because it may have been removed. An attempt with an unknown
-   * outcome certainly had no effect only if the configuration index is unchanged.
+   * Whether this node is missing from the configuration because it may have been removed. After an attempt with an
+   * unknown outcome, a changed configuration index may mean that the node was added and then removed.
    */
   #mayHaveBeenRemoved(): boolean {
     if (this.#wasTooSlow) return false;
     if (this.#wasSeenAsMember) return true;
     if (this.#unknownOutcomeIndex !== undefined)
       return this.#unknownOutcomeIndex !== this.#configurationIndex;
-    return this.#hasRequestedJoin ? this.#context.hasBeenMember() : this.#context.wasMember;
+    return this.#hasRequestedJoin ? this.#context.hasBeenMember() : this.#context.wasMemberAtStartup;
   }
 
   async #requestChange(request: MembershipRequest): Promise<MembershipResult> {
@@ -266,7 +270,7 @@ class JoinAttempts {
 /**
  * Error codes worth retrying: another change is in progress, the leader was lost during the request, or no member
  * responds because the whole cluster is starting. `unreachable` does not mean a wrong address here: a node with an
- * empty directory has already checked it.
+ * empty directory has already reached a member in `fetchClusterId`.
  */
 const TRANSIENT_CODES: ReadonlySet<RaftErrorCode> = new Set([
   'change-in-progress',

@@ -37,6 +37,7 @@ export class LocalHub {
           clock: systemClock,
           wire: this.#network.createWire(id),
           format: IDENTITY_FORMAT_VERSION,
+          // A library user's state machine has no name. The random id below identifies this start of the server.
           machine: null,
           run: randomUUID(),
           logger: { info: () => {}, warn: () => {} },
@@ -45,12 +46,12 @@ export class LocalHub {
         this.#network.connect(id, (parcel, reply) => transport.receive(parcel, reply));
         return {
           transport,
-          forward: this.#createForward(),
+          forward: this.#createForwarder(),
           setMembers: (members) => transport.setMembers(members),
           identify: async (address) => this.#requireIdentity(address.id),
           askUptime: async (peer) => {
-            const found = this.#servers.get(peer);
-            return found?.isRunning === true ? found.stats().uptimeMs : undefined;
+            const peerServer = this.#servers.get(peer);
+            return peerServer?.isRunning === true ? peerServer.stats().uptimeMs : undefined;
           },
         };
       },
@@ -62,9 +63,10 @@ export class LocalHub {
     });
   }
 
-  #createForward(): Forwarder {
+  #createForwarder(): Forwarder {
     return {
       commands: async (leader, commands, signal) => {
+        // Forwards only the first command of a batch. `place` is its position in its client's session.
         const { command, place, caller } = requirePresent(commands[0], 'first command');
         const options = { signal, place, caller, forwarded: true };
         return { results: [await this.#requireServer(leader).command(command, options)] };
@@ -86,9 +88,9 @@ export class LocalHub {
   }
 
   #requireIdentity(id: NodeId): IdentifiedNode {
-    const self = this.#identities.get(id);
-    if (self === undefined) throw createNotRunningError(id);
-    return self;
+    const identity = this.#identities.get(id);
+    if (identity === undefined) throw createNotRunningError(id);
+    return identity;
   }
 }
 

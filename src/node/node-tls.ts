@@ -23,13 +23,17 @@ export function loadNodeTls(
   const { files, acceptsPlain } = tls;
   const checkIdentity = ({ caller }: Identity): void => {
     if (caller?.role === 'peer' && caller.name === id) return;
-    const owner =
+    const ownerDescription =
       caller === undefined
         ? 'it names no node'
         : `it is for ${caller.role === 'peer' ? 'node ' : ''}${caller.name}`;
-    throw new RaftError('configuration', `${files.join(', ')} has no certificate for node ${id}: ${owner}.`, {
-      suggestions: [`raft tls issue --node ${id}   # creates one`],
-    });
+    throw new RaftError(
+      'configuration',
+      `${files.join(', ')} has no certificate for node ${id}: ${ownerDescription}.`,
+      {
+        suggestions: [`raft tls issue --node ${id}   # creates one`],
+      },
+    );
   };
   const credentials = new Credentials(files, {
     check: checkIdentity,

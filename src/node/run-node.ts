@@ -2,14 +2,17 @@ import { RaftError, toRaftError } from '../lib/errors.ts';
 import { replaceDamagedData } from './recovery/replace-damaged-data.ts';
 import { type NodeOptions, type RunningNode, startNode } from './start-node.ts';
 
-/** If the data is damaged again within this time, copying it from the peers once more would not help. */
-const RECOVERY_INTERVAL_MS = 600_000;
+/**
+ * If the data is damaged again within this time of a recovery, the node stops: copying it from the peers once more
+ * would not help.
+ */
+const RECOVERY_INTERVAL_MS_MIN = 600_000;
 
 export interface RunOptions {
   /** Abort this signal to stop the node. */
   readonly signal: AbortSignal;
   /** Whether to leave damaged data to the operator instead of replacing it. */
-  readonly keepsDamaged: boolean;
+  readonly keepsDamagedData: boolean;
   onStarted(node: RunningNode): void;
 }
 
@@ -18,17 +21,18 @@ export interface RunOptions {
  * and copies everything from them. Returns the error that stopped the node (see `startNode`), or null if `signal`
  * did.
  */
-export async function runNode(options: NodeOptions, run: RunOptions): Promise<RaftError | null> {
+export async function runNode(options: NodeOptions, runOptions: RunOptions): Promise<RaftError | null> {
   let nextOptions = options;
-  let recoveredMs = Number.NEGATIVE_INFINITY;
+  let lastRecoveryMs = Number.NEGATIVE_INFINITY;
   for (;;) {
-    const reason = await runOnce(nextOptions, run).catch(toRaftError);
-    const isRepeated = performance.now() - recoveredMs < RECOVERY_INTERVAL_MS;
-    if (reason?.code !== 'damaged' || run.keepsDamaged || isRepeated) return reason;
-    const recovered = await replaceDamagedData(options, reason, run.signal).catch(toRaftError);
-    if (recovered === null || recovered instanceof RaftError) return recovered;
-    recoveredMs = performance.now();
-    nextOptions = recovered;
+    const stopReason = await runOnce(nextOptions, runOptions).catch(toRaftError);
+    const wasRecentlyRecovered = performance.now() - lastRecoveryMs < RECOVERY_INTERVAL_MS_MIN;
+    if (stopReason?.code !== 'damaged' || runOptions.keepsDamagedData || wasRecentlyRecovered)
+      return stopReason;
+    const rejoinOptions = await replaceDamagedData(options, stopReason, runOptions.signal).catch(toRaftError);
+    if (rejoinOptions === null || rejoinOptions instanceof RaftError) return rejoinOptions;
+    lastRecoveryMs = performance.now();
+    nextOptions = rejoinOptions;
   }
 }
 
@@ -42,8 +46,8 @@ async function runOnce(options: NodeOptions, { signal, onStarted }: RunOptions):
   const joinRejected = new Promise<RaftError>((resolve) => {
     node.joined.catch((error: unknown) => resolve(toRaftError(error)));
   });
-  const reason = await Promise.race([node.stopped, joinRejected, stopRequested]);
+  const stopReason = await Promise.race([node.stopped, joinRejected, stopRequested]);
   // A node whose join was rejected is still running.
   await node.stop();
-  return reason;
+  return stopReason;
 }

@@ -66,7 +66,10 @@ const CERTIFICATE_EXPIRY_MARGIN_MS = 2 * CERTIFICATE_CHECK_INTERVAL_MS;
 
 const ADDRESS_POLL_MS = 500;
 
-/** How long a follower waits before it proposes new addresses: the leader may have been started with the same ones. */
+/**
+ * How long a follower waits before it proposes the new addresses of moved members. The leader may have been given the
+ * same addresses, and then proposes them itself.
+ */
 const LEADER_HEAD_START_MS = 3_000;
 
 /** How long to wait for a leader before logging a warning. */
@@ -100,7 +103,7 @@ async function startWithLock(options: NodeOptions, disk: Disk, lock: HeldLock): 
   });
   const { machine, logger, networkFile } = options;
   const moved = toMovedUrlMap(options);
-  const links = networkFile === undefined ? undefined : new FaultyLinks(systemClock);
+  const faultyLinks = networkFile === undefined ? undefined : new FaultyLinks(systemClock);
   const network = new HttpNetwork(server, {
     ...options.listen,
     dataDir: options.dataDir,
@@ -109,10 +112,11 @@ async function startWithLock(options: NodeOptions, disk: Disk, lock: HeldLock): 
     logger,
     tls,
     quickHttp: options.quickHttp,
-    links,
+    faultyLinks,
     moved,
   });
-  if (links !== undefined && networkFile !== undefined) watchLinkFaults(networkFile, links, logger);
+  if (faultyLinks !== undefined && networkFile !== undefined)
+    watchLinkFaults(networkFile, faultyLinks, logger);
   try {
     if (options.peers !== undefined) server.setConfiguration(options.peers);
     server.connect(network);
@@ -126,7 +130,8 @@ async function startWithLock(options: NodeOptions, disk: Disk, lock: HeldLock): 
       credentials: tls?.credentials,
       hasEntries,
     }).then(async () => {
-      // After the join, only the cluster changes the node's role. A restart must not request the original role again.
+      // Drop the join options from the saved settings. From now on, only the cluster decides whether the node is a
+      // voter or a learner, so a restart must not request that again.
       if (options.join !== undefined)
         await saveStartupSettings(disk, toStartupSettings({ ...options, join: undefined }));
     });
@@ -167,18 +172,18 @@ async function joinIfNeeded(
   server: Server,
   options: NodeOptions,
   url: string,
-  start: JoinStartState,
+  startState: JoinStartState,
 ): Promise<void> {
   try {
-    await joinUnlessMember(server, options, url, start);
+    await joinUnlessMember(server, options, url, startState);
   } catch (error) {
     throw (server.isRunning ? null : await server.stopped) ?? error;
   }
 }
 
 /**
- * Joins unless the node has been a member, which is the case if it started with a log and knows any members. A
- * removed node must not rejoin by itself. A node that is still a learner requests its promotion again.
+ * Joins unless the node has already been a member: it started with a log, and that log names members. This keeps a
+ * removed node from rejoining by itself. A node that is still a learner does go on, to request its promotion again.
  */
 async function joinUnlessMember(
   server: Server,
@@ -188,8 +193,8 @@ async function joinUnlessMember(
 ): Promise<void> {
   if (join === undefined) return;
   const { members } = server.status();
-  const ownMember = members.find(({ id }) => id === server.id);
-  if (hasEntries && (ownMember === undefined ? members.length > 0 : ownMember.part !== 'learner')) return;
+  const selfMember = members.find(({ id }) => id === server.id);
+  if (hasEntries && (selfMember === undefined ? members.length > 0 : selfMember.part !== 'learner')) return;
   const identity = requirePresent(await readNodeIdentity(dataDir), 'the identity of a running node');
   const context = {
     dataDir,
@@ -197,8 +202,8 @@ async function joinUnlessMember(
     logger,
     credentials,
     hasBeenMember: () => server.status().members.length > 0,
-    wasMember: hasEntries && ownMember !== undefined,
-    isOver: () => !server.isRunning,
+    wasMemberAtStartup: hasEntries && selfMember !== undefined,
+    hasStopped: () => !server.isRunning,
   };
   await joinCluster(join, { id: server.id, url }, context);
 }
@@ -245,7 +250,7 @@ function createNodeServer(
 /**
  * Applies the simulated network faults in a local cluster's `network.json`, and reloads the file whenever it changes.
  */
-function watchLinkFaults(file: string, links: FaultyLinks, logger: Logger): void {
+function watchLinkFaults(file: string, faultyLinks: FaultyLinks, logger: Logger): void {
   let previousText = '';
   const reload = (): void => {
     const text = readFileOrEmpty(file);
@@ -256,7 +261,7 @@ function watchLinkFaults(file: string, links: FaultyLinks, logger: Logger): void
       logger.warn(`${file} is damaged, and was ignored`);
       return;
     }
-    links.set(faults);
+    faultyLinks.set(faults);
     const { cuts, delayMs } = faults;
     const activeFaults = [
       ...(cuts.length > 0 ? [`${pluralize(cuts.length, 'link is', 'links are')} cut`] : []),
@@ -313,7 +318,7 @@ function transferBeforeCertificateExpiry(
  */
 async function commitMovedAddresses(
   server: Server,
-  moved: ReadonlyMap<NodeId, string>,
+  movedUrls: ReadonlyMap<NodeId, string>,
   logger: Logger,
 ): Promise<void> {
   let leaderKnownForMs = 0;
@@ -326,11 +331,11 @@ async function commitMovedAddresses(
   while (server.isRunning) {
     const status = server.status();
     const { role, leaderId, members, configuration } = status;
-    if (members.every(({ id, url }) => (moved.get(id) ?? url) === url)) return;
+    if (members.every(({ id, url }) => (movedUrls.get(id) ?? url) === url)) return;
     leaderKnownForMs = leaderId === null ? 0 : leaderKnownForMs + ADDRESS_POLL_MS;
     const shouldPropose = role === 'leader' || leaderKnownForMs > LEADER_HEAD_START_MS;
     if (shouldPropose && configuration.phase === 'stable') {
-      await server.changeConfiguration(buildAddressChange(status, moved)).then(
+      await server.changeConfiguration(buildAddressChange(status, movedUrls)).then(
         ({ index }) => logger.info(`the new addresses are in the configuration (${index})`),
         (error: unknown) => warnOnce(`The new addresses are not in the configuration yet: ${String(error)}`),
       );
@@ -343,15 +348,15 @@ async function commitMovedAddresses(
 
 function buildAddressChange(
   { members, configuration }: ServiceStatus,
-  moved: ReadonlyMap<NodeId, string>,
+  movedUrls: ReadonlyMap<NodeId, string>,
 ): MembershipRequest {
-  const listWithRole = (part: ServiceStatus['members'][number]['part']) =>
+  const listWithSuffrage = (suffrage: ServiceStatus['members'][number]['part']) =>
     members
-      .filter((member) => member.part === part)
-      .map(({ id, url }) => ({ id, url: moved.get(id) ?? url ?? undefined }));
+      .filter((member) => member.part === suffrage)
+      .map(({ id, url }) => ({ id, url: movedUrls.get(id) ?? url ?? undefined }));
   return {
-    voters: listWithRole('voter'),
-    learners: listWithRole('learner'),
+    voters: listWithSuffrage('voter'),
+    learners: listWithSuffrage('learner'),
     expectIndex: configuration.index,
     isForced: false,
   };

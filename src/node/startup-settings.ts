@@ -28,7 +28,10 @@ export interface StartupSettings {
   readonly join?: JoinOptions | undefined;
   /** Default: no TLS and no access control. */
   readonly tls?: NodeTls | undefined;
-  /** Whether the user allows other hosts to connect without TLS. Only the next start checks it. */
+  /**
+   * Whether the user allows other hosts to connect without TLS (`--insecure`). Saved only so that the next start need
+   * not repeat the flag.
+   */
   readonly insecure?: boolean | undefined;
   /** The minimum election timeout. The maximum is twice as long. */
   readonly electionTimeoutMs: number;

@@ -51,9 +51,9 @@ class Leader {
       ...OWN_DATA,
       logger: { info: () => {}, warn: () => {} },
       hasBeenMember: () => this.#round.self === 'member',
-      wasMember: false,
+      wasMemberAtStartup: false,
       // It stops while the node waits, between two looks at it.
-      isOver: () => this.#round.self === 'stopped' && this.#looks++ > 0,
+      hasStopped: () => this.#round.self === 'stopped' && this.#looks++ > 0,
     };
     await joinCluster({ servers: [`http://127.0.0.1:${port}`], part: 'voter' }, SELF, context);
   }
@@ -147,9 +147,9 @@ describe.concurrent('a node that joins, where nobody answers yet', () => {
       ...OWN_DATA,
       logger: { info: () => {}, warn: (message) => void warned.push(message) },
       hasBeenMember: () => true,
-      wasMember: false,
+      wasMemberAtStartup: false,
       // Asked before and after each wait: the cluster is there after the second one.
-      isOver: () => {
+      hasStopped: () => {
         if (++looks === 4) void listen(port);
         return false;
       },

@@ -224,7 +224,7 @@ if the configuration is inconsistent.`;
     const { runNode } = await import('../../node/run-node.ts');
     const reason = await runNode(options, {
       signal: stop.signal,
-      keepsDamaged: flags['keep-damaged'],
+      keepsDamagedData: flags['keep-damaged'],
       onStarted: ({ url }) => {
         logger.info(`${settings.name} (${settings.id}) listens on ${url}, its data is in ${dataDir}`);
         notifySystemdReady(logger);

@@ -8,7 +8,7 @@ import { createDisk } from '../data-directory.ts';
 import { STARTUP_FILE, type StartupSettings, saveStartupSettings } from '../startup-settings.ts';
 
 export interface MoveAsideOptions {
-  /** Replaces the saved flags of the node. */
+  /** New startup settings to save in the directory, in place of the existing ones. */
   readonly startup?: StartupSettings | undefined;
   /** Called after `startup` is saved, and before any file is moved. */
   beforeMoving?(): Promise<unknown>;
@@ -31,19 +31,19 @@ export async function moveDataAside(
     if (startup !== undefined) await saveStartupSettings(disk, startup);
     await beforeMoving?.();
     const names = await readdir(directory);
-    const numbers = names.flatMap((name) =>
+    const oldDirNumbers = names.flatMap((name) =>
       name.startsWith(OLD_DATA_PREFIX) ? Number(name.slice(OLD_DATA_PREFIX.length)) : [],
     );
-    const last = Math.max(0, ...numbers);
-    const oldDataDir = join(directory, `${OLD_DATA_PREFIX}${last + 1}`);
+    const lastNumber = Math.max(0, ...oldDirNumbers);
+    const oldDataDir = join(directory, `${OLD_DATA_PREFIX}${lastNumber + 1}`);
     await makeDirectory(oldDataDir);
-    const moved = names.filter((name) => !UNMOVED_PREFIXES.some((prefix) => name.startsWith(prefix)));
+    const namesToMove = names.filter((name) => !UNMOVED_PREFIXES.some((prefix) => name.startsWith(prefix)));
     // Move `node.json` first and the log last: after an interruption, a log without `node.json` is detected as damaged.
-    for (const name of moved.toSorted((a, b) => getMoveOrder(a) - getMoveOrder(b)))
+    for (const name of namesToMove.toSorted((a, b) => getMoveOrder(a) - getMoveOrder(b)))
       await rename(join(directory, name), join(oldDataDir, name));
     // Delete the oldest copies, so that repeated damage does not fill the disk.
-    for (const number of numbers)
-      if (number <= last + 1 - OLD_DATA_DIRS_MAX)
+    for (const number of oldDirNumbers)
+      if (number <= lastNumber + 1 - OLD_DATA_DIRS_MAX)
         await rm(join(directory, `${OLD_DATA_PREFIX}${number}`), { recursive: true });
     return oldDataDir;
   } finally {

@@ -38,7 +38,7 @@ const LEADER_POLL_MS = 100;
 /** Messages that were in flight when the node stopped may still arrive for this long. */
 const IN_FLIGHT_MARGIN_MS = 500;
 
-export type MemberRole = 'voter' | 'learner';
+export type JoinSuffrage = 'voter' | 'learner';
 
 export interface RejoinOptions {
   readonly dataDir: string;
@@ -46,9 +46,10 @@ export interface RejoinOptions {
   /** How the node was last started; undefined if that is not known. */
   readonly startup: StartupSettings | undefined;
   /** How to reach the other nodes. */
-  readonly found: ClusterEndpoints;
+  readonly targetCluster: ClusterEndpoints;
   /** The node's own certificate; undefined without TLS. */
   readonly certificate: Credentials | undefined;
+  /** Runs a membership change while showing its progress. */
   readonly withProgress: WithProgress;
   /** The directory lock, if this process already holds it. */
   readonly lock?: HeldLock;
@@ -56,65 +57,70 @@ export interface RejoinOptions {
 
 /**
  * Removes a stopped node from the members and moves its data into a subdirectory, so that it can join again. Returns
- * that subdirectory as `kept`, and the join options. Errors: those of `requireCanRejoin`.
+ * that subdirectory and the options with which to join. Errors: those of `requireCanRejoin`.
  */
 export async function prepareRejoin(
   options: RejoinOptions,
 ): Promise<{ readonly kept: string; readonly join: JoinOptions }> {
-  const { dataDir, id, startup, found, certificate, withProgress, lock } = options;
-  await requireCanRejoin(found, { id, machine: startup?.machine ?? null, certificate });
-  const { members } = requireLeader(await fetchClusterView(found, CLIENT_TIMEOUT_MS));
+  const { dataDir, id, startup, targetCluster, certificate, withProgress, lock } = options;
+  await requireCanRejoin(targetCluster, { id, machine: startup?.machine ?? null, certificate });
+  const { members } = requireLeader(await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS));
   const member = members.find((each) => each.id === id);
-  const part = (member && toMemberRole(member)) ?? startup?.join?.part ?? 'voter';
-  const joinOptions = { servers: found.servers, part };
+  const part = (member && toJoinSuffrage(member)) ?? startup?.join?.part ?? 'voter';
+  const joinOptions = { servers: targetCluster.servers, part };
   // The join options are saved first, so that the next start resumes an interrupted rejoin.
-  const kept = await moveDataAside(dataDir, id, {
+  const oldDataDir = await moveDataAside(dataDir, id, {
     startup: startup && { ...startup, join: joinOptions },
-    beforeMoving: () => removeStoppedMember(found, id, withProgress),
+    beforeMoving: () => removeStoppedMember(targetCluster, id, withProgress),
     lock,
   });
-  return { kept, join: joinOptions };
+  return { kept: oldDataDir, join: joinOptions };
 }
 
 /**
- * Removes a stopped node from the members. Returns its former role, or undefined if it was not a member. Throws
- * `already-running` if the leader still hears from the node, which means that the local data is only a copy.
+ * Removes a stopped node from the members. Returns whether it was a voter or a learner, or undefined if it was not a
+ * member. Throws `already-running` if the leader still hears from the node, which means that the local data is only a
+ * copy.
  */
 export async function removeStoppedMember(
-  found: ClusterEndpoints,
+  targetCluster: ClusterEndpoints,
   id: string,
   withProgress: WithProgress,
-): Promise<MemberRole | undefined> {
-  const member = await waitUntilMemberDown(found, id);
+): Promise<JoinSuffrage | undefined> {
+  const member = await waitUntilMemberDown(targetCluster, id);
   if (member === undefined) return undefined;
   const change = {
-    found,
+    targetCluster,
     dependsOnCurrentMembers: true,
     isForced: false,
     timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS,
     plan: async (_view: unknown, status: NodeStatus) => planRemoval(getStableMembership(status), nodeId(id)),
   };
   await changeMembers(change, withProgress);
-  return toMemberRole(member);
+  return toJoinSuffrage(member);
 }
 
 /**
  * Waits until the leader no longer hears from a member that has just stopped, which takes up to two election
  * timeouts. Returns undefined if `id` is not a member.
  */
-async function waitUntilMemberDown(found: ClusterEndpoints, id: string): Promise<MemberStatus | undefined> {
+async function waitUntilMemberDown(
+  targetCluster: ClusterEndpoints,
+  id: string,
+): Promise<MemberStatus | undefined> {
   const startedMs = performance.now();
-  const probe = new NodeProbe(found.credentials);
+  const probe = new NodeProbe(targetCluster.credentials);
   try {
     for (;;) {
-      const leader = requireLeader(await fetchClusterView(found, CLIENT_TIMEOUT_MS));
+      const leader = requireLeader(await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS));
       const member = leader.members.find((each) => each.id === id);
       if (member?.isHeard !== true) return member;
       const elapsedMs = performance.now() - startedMs;
       const result = await probe.fetchReport(leader.leaderUrl ?? '', { timeoutMs: CLIENT_TIMEOUT_MS });
       const peers = result.type === 'report' ? result.report.stats.peers : [];
-      const contactMs = peers.find((peer) => peer.id === id)?.lastContactMs ?? Number.POSITIVE_INFINITY;
-      if (leader.id === id || contactMs + IN_FLIGHT_MARGIN_MS < elapsedMs)
+      const sinceContactMs = peers.find((peer) => peer.id === id)?.lastContactMs ?? Number.POSITIVE_INFINITY;
+      // The member is running elsewhere if it is the leader, or if it has contacted the leader since this wait started.
+      if (leader.id === id || sinceContactMs + IN_FLIGHT_MARGIN_MS < elapsedMs)
         throw new RaftError(
           'already-running',
           `Another process runs as node ${id} at ${member.url}, so the data here is only a copy. The node stays a member.`,
@@ -129,7 +135,7 @@ async function waitUntilMemberDown(found: ClusterEndpoints, id: string): Promise
   }
 }
 
-function toMemberRole({ part }: Pick<MemberStatus, 'part'>): MemberRole {
+function toJoinSuffrage({ part }: Pick<MemberStatus, 'part'>): JoinSuffrage {
   return part === 'learner' ? 'learner' : 'voter';
 }
 
@@ -137,18 +143,18 @@ function toMemberRole({ part }: Pick<MemberStatus, 'part'>): MemberRole {
  * Throws if the node could not join again after leaving: the others have no majority without it (`no-leader`), or
  * would not admit it (`unsupported`, `unreachable`).
  */
-export async function requireCanRejoin(found: ClusterEndpoints, node: RejoiningNode): Promise<void> {
-  const leader = await waitForQuorumWithout(found, node.id);
+export async function requireCanRejoin(targetCluster: ClusterEndpoints, node: RejoiningNode): Promise<void> {
+  const leader = await waitForQuorumWithout(targetCluster, node.id);
   requireQuorumWithout(leader, node.id);
   await requireAdmission(leader, node);
 }
 
 /**
  * Waits a limited time for the leader to hear from a majority without the node `id`, and returns the leader's status.
- * A new leader hears from no follower until that follower's disk has synced.
+ * The wait is needed because a new leader hears from a follower only once that follower's disk has synced.
  */
-async function waitForQuorumWithout(found: ClusterEndpoints, id: string): Promise<NodeStatus> {
-  const fetchLeader = async () => requireLeader(await fetchClusterView(found, CLIENT_TIMEOUT_MS));
+async function waitForQuorumWithout(targetCluster: ClusterEndpoints, id: string): Promise<NodeStatus> {
+  const fetchLeader = async () => requireLeader(await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS));
   let leader = await fetchLeader();
   const deadlineMs = performance.now() + CLIENT_TIMEOUT_MS;
   while (!countOtherVoters(leader, id).isMajority && performance.now() < deadlineMs) {
@@ -160,16 +166,20 @@ async function waitForQuorumWithout(found: ClusterEndpoints, id: string): Promis
 
 /** How many voters a leader hears from, counting itself but not the rejoining node. */
 interface OtherVoterCount {
-  readonly heard: number;
+  readonly reachableVoters: number;
   /** The number of all voters, including the rejoining node. */
-  readonly voters: number;
+  readonly totalVoters: number;
   readonly isMajority: boolean;
 }
 
 function countOtherVoters({ members }: NodeStatus, id: string): OtherVoterCount {
   const voters = members.filter(({ part }) => part === 'voter');
-  const heard = voters.filter((voter) => voter.id !== id && voter.isHeard === true).length;
-  return { heard, voters: voters.length, isMajority: heard >= getQuorumSize(voters.length) };
+  const reachableVoters = voters.filter((voter) => voter.id !== id && voter.isHeard === true).length;
+  return {
+    reachableVoters,
+    totalVoters: voters.length,
+    isMajority: reachableVoters >= getQuorumSize(voters.length),
+  };
 }
 
 function requireQuorumWithout(leader: NodeStatus, id: string): void {
@@ -177,12 +187,12 @@ function requireQuorumWithout(leader: NodeStatus, id: string): void {
     throw new RaftError('change-in-progress', 'The members are being changed. Nothing was changed.', {
       suggestions: ['raft config get   # shows the progress'],
     });
-  const { heard, voters, isMajority } = countOtherVoters(leader, id);
-  // This also rejects a sole voter, which has no peer to copy the data from.
+  const { reachableVoters, totalVoters, isMajority } = countOtherVoters(leader, id);
+  // A sole voter never passes this check, which is right: it has no peer to copy the data from.
   if (isMajority) return;
   throw new RaftError(
     'no-leader',
-    `Without this node, the leader hears ${heard} of ${pluralize(voters, 'voter')}, and needs ${getQuorumSize(voters)}. Nothing was changed.`,
+    `Without this node, the leader hears ${reachableVoters} of ${pluralize(totalVoters, 'voter')}, and needs ${getQuorumSize(totalVoters)}. Nothing was changed.`,
     {
       suggestions: [
         'raft status   # shows which nodes to start first',
@@ -202,15 +212,15 @@ export interface RejoiningNode {
 }
 
 /**
- * The handshake problem that a leader reports for a node that it will never admit. Rejoining resolves all other
- * problems.
+ * The handshake rejection that rejoining cannot resolve: the node's cluster id, data format, release or state machine
+ * does not match the cluster's.
  */
 const PERMANENT_REJECTION: AdmissionProblem = 'foreign';
 
 /**
- * Checks with a trial handshake that the leader would admit this node with this release and no data. Call it before
- * the node leaves, or the node could be locked out. Errors: `unsupported` if the leader rejects it, `unreachable` if
- * the leader does not respond.
+ * Checks that the leader would admit this node with this release and no data, by sending it the handshake header
+ * (`Hello`) of an empty node. Call it before the node leaves, or the node could be locked out. Errors: `unsupported`
+ * if the leader rejects it, `unreachable` if the leader does not respond.
  */
 async function requireAdmission(
   leader: Pick<NodeStatus, 'clusterId' | 'leaderUrl'>,
@@ -240,12 +250,12 @@ async function requireAdmission(
     responseBytesMax: PEER_RESPONSE_BYTES_MAX,
   });
   agents.destroy();
-  const isAnswered = result.type === 'answered' && result.headers[HEADERS.hello] !== undefined;
-  if (isAnswered && result.headers[HEADERS.refused] !== PERMANENT_REJECTION) return;
+  const hasLeaderResponded = result.type === 'answered' && result.headers[HEADERS.hello] !== undefined;
+  if (hasLeaderResponded && result.headers[HEADERS.refused] !== PERMANENT_REJECTION) return;
   const reason = result.type === 'failed' ? `${result.reason}.` : parseErrorBody(result.body)?.message;
   throw new RaftError(
-    isAnswered ? 'unsupported' : 'unreachable',
-    `The leader ${isAnswered ? 'would refuse this node' : 'did not confirm that it would accept this node'} if it joined again. Nothing was changed. ${reason ?? ''}`.trim(),
+    hasLeaderResponded ? 'unsupported' : 'unreachable',
+    `The leader ${hasLeaderResponded ? 'would refuse this node' : 'did not confirm that it would accept this node'} if it joined again. Nothing was changed. ${reason ?? ''}`.trim(),
     { suggestions: ['raft status   # shows the other nodes'] },
   );
 }

@@ -23,19 +23,19 @@ const WAITING_REASON = 'its log is damaged, so it waits for a leader to copy it 
 
 /**
  * Moves a node's damaged data aside, and returns the options with which it rejoins and copies everything from its
- * peers. Returns null if `signal` is aborted. Throws `damage` if the peers cannot replace the data.
+ * peers. Returns null if `signal` is aborted. Throws `damageError` if the peers cannot replace the data.
  */
 export async function replaceDamagedData(
   options: NodeOptions,
-  damage: RaftError,
+  damageError: RaftError,
   signal: AbortSignal,
 ): Promise<NodeOptions | null> {
   const { dataDir, id } = options;
   // An empty directory may be a disk that is not mounted, so leave it to the operator.
-  if (await hasNoNodeFiles(dataDir)) throw damage;
+  if (await hasNoNodeFiles(dataDir)) throw damageError;
   const lock = await acquireLock(dataDir, createSystemProcessTable(), { id, waits: WAITING_REASON });
   try {
-    return await retryRejoin(options, damage, signal, lock);
+    return await retryRejoin(options, damageError, signal, lock);
   } finally {
     await lock.release();
   }
@@ -43,26 +43,26 @@ export async function replaceDamagedData(
 
 async function retryRejoin(
   options: NodeOptions,
-  damage: RaftError,
+  damageError: RaftError,
   signal: AbortSignal,
   lock: HeldLock,
 ): Promise<NodeOptions | null> {
   const { dataDir, id, logger } = options;
   const identity = await readNodeIdentity(dataDir);
   const servers = await collectPeerUrls(options, identity);
-  if (servers.length === 0) throw damage;
-  logger.warn(`${damage.message} This node will copy everything again from the others.`);
+  if (servers.length === 0) throw damageError;
+  logger.warn(`${damageError.message} This node will copy everything again from the others.`);
   let hasLoggedWait = false;
   const credentials = options.tls === undefined ? undefined : new Credentials(options.tls.files);
-  const found = { servers, cluster: undefined, credentials };
+  const targetCluster = { servers, cluster: undefined, credentials };
   const deadlineMs = performance.now() + LEADER_WAIT_MS;
   while (!signal.aborted) {
     try {
-      await requireMembership(found, { id, clusterId: identity?.clusterId, join: options.join });
+      await requireMembership(targetCluster, { id, clusterId: identity?.clusterId, join: options.join });
       const { kept, join } = await prepareRejoin({
         dataDir,
         id,
-        found,
+        targetCluster,
         certificate: credentials,
         startup: toStartupSettings(options),
         lock,
@@ -74,11 +74,11 @@ async function retryRejoin(
       const { code, message } = toRaftError(error);
       if (performance.now() > deadlineMs || code === 'unsupported')
         throw new RaftError(
-          damage.code,
-          `${damage.message} It cannot be copied from the others: ${message}`,
+          damageError.code,
+          `${damageError.message} It cannot be copied from the others: ${message}`,
           {
-            suggestions: ['Start the other nodes first, and then this one.', ...damage.suggestions],
-            cause: damage,
+            suggestions: ['Start the other nodes first, and then this one.', ...damageError.suggestions],
+            cause: damageError,
           },
         );
       if (!hasLoggedWait) logger.info(`waiting for the other nodes: ${message}`);
@@ -91,10 +91,10 @@ async function retryRejoin(
 
 /** Throws if the reachable cluster has a different id, or has removed this node. */
 async function requireMembership(
-  found: ClusterEndpoints,
+  targetCluster: ClusterEndpoints,
   self: Pick<NodeOptions, 'id' | 'join'> & { readonly clusterId: string | undefined },
 ): Promise<void> {
-  const { clusterId, members } = requireLeader(await fetchClusterView(found, CLIENT_TIMEOUT_MS));
+  const { clusterId, members } = requireLeader(await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS));
   const member = members.find(({ id }) => id === self.id);
   if (self.clusterId !== undefined && self.clusterId !== clusterId)
     throw new RaftError('configuration', 'They belong to another cluster.');
@@ -112,7 +112,7 @@ async function collectPeerUrls(
   options: NodeOptions,
   identity: NodeIdentity | undefined,
 ): Promise<readonly string[]> {
-  const { id, dataDir, peers = [], moved = [], join: joins } = options;
+  const { id, dataDir, peers = [], moved = [], join: joinOptions } = options;
   const members = [
     ...moved,
     ...peers,
@@ -120,5 +120,5 @@ async function collectPeerUrls(
     ...(identity?.peers ?? []),
   ];
   const urls = members.filter((member) => member.id !== id).flatMap(({ url }) => url ?? []);
-  return [...new Set([...urls, ...(joins?.servers ?? [])])];
+  return [...new Set([...urls, ...(joinOptions?.servers ?? [])])];
 }

@@ -17,8 +17,8 @@ import {
 import type { RaftService, RequestOptions } from '../../raft/service.ts';
 
 /**
- * Creates the admin routes: membership change, leadership transfer, stop reservation and upgrade. `toRequestOptions`
- * throws to reject a request.
+ * Creates the admin routes: membership change, leadership transfer, reserving the right to stop a node, and finishing
+ * a rolling upgrade. `toRequestOptions` throws to reject a request.
  */
 export function createAdministrationRoutes(
   service: RaftService,

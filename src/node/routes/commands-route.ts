@@ -12,7 +12,7 @@ import type { ClientCommand, RaftService, RequestOptions } from '../../raft/serv
 const BATCH_COMMANDS_MAX = 1024;
 
 /** Result lines are buffered up to this many characters before they are sent. */
-const CHUNK_LENGTH = 64 * 1024;
+const CHUNK_CHARACTERS_MAX = 64 * 1024;
 
 /**
  * Creates `POST /raft/commands`: each line of the body is a command, and each line of the response is one command's
@@ -43,10 +43,10 @@ async function* streamResults(
   let text = '';
   try {
     for await (const commands of readCommandBatches(request)) {
-      let count = 0;
+      let resultCount = 0;
       for await (const result of service.commands(commands, options)) {
         text += formatResultLine(result);
-        if (++count < commands.length && text.length < CHUNK_LENGTH) continue;
+        if (++resultCount < commands.length && text.length < CHUNK_CHARACTERS_MAX) continue;
         yield text;
         text = '';
       }
@@ -58,29 +58,29 @@ async function* streamResults(
 }
 
 /**
- * Yields batches of commands as they arrive, skipping empty lines. In a session, the commands get consecutive
- * sequence numbers.
+ * Yields batches of commands as they arrive, skipping empty lines. In a client session, the headers give the first
+ * command's place (its session and sequence number), and the others get consecutive sequence numbers.
  */
 async function* readCommandBatches({
   headers,
   chunks,
 }: StreamRequest): AsyncGenerator<readonly ClientCommand[]> {
-  const first = parseSessionHeaders(headers);
-  let count = 0;
+  const firstPlace = parseSessionHeaders(headers);
+  let commandCount = 0;
   for await (const lines of readLineBatches(chunks, {
     bytesMax: COMMAND_BYTES_MAX,
     createTooLongError: createLineTooLongError,
   })) {
     const commands = lines
       .filter((line) => line.length > 0)
-      .map((command) => ({ command, place: advanceSequence(first, count++) }));
+      .map((command) => ({ command, place: advanceSequence(firstPlace, commandCount++) }));
     for (let at = 0; at < commands.length; at += BATCH_COMMANDS_MAX)
       yield commands.slice(at, at + BATCH_COMMANDS_MAX);
   }
 }
 
-function advanceSequence(first: SessionPlace | undefined, count: number): SessionPlace | undefined {
-  return first === undefined ? undefined : { ...first, sequence: first.sequence + count };
+function advanceSequence(firstPlace: SessionPlace | undefined, count: number): SessionPlace | undefined {
+  return firstPlace === undefined ? undefined : { ...firstPlace, sequence: firstPlace.sequence + count };
 }
 
 function createLineTooLongError(line: number): RaftError {

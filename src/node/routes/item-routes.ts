@@ -18,12 +18,12 @@ export interface ItemStore {
   sendCommand(
     request: RouteRequest,
     command: KvRequest,
-  ): Promise<{ readonly index: number; readonly answer: unknown }>;
+  ): Promise<{ readonly index: number; readonly storeResponse: unknown }>;
   query(request: RouteRequest, query: KvRequest): Promise<unknown>;
 }
 
 /** The response to an operation. Fields may be missing, because the leader may run another state machine. */
-type Answer<Op extends KvRequest['op']> = Partial<KvResponse<Op>> | undefined;
+type StoreResponse<Op extends KvRequest['op']> = Partial<KvResponse<Op>> | undefined;
 
 const NOT_FOUND = 404;
 const PRECONDITION_FAILED = 412;
@@ -75,21 +75,21 @@ export function createItemRoutes(store: ItemStore): readonly Route[] {
 async function handleRead(store: ItemStore, request: RouteRequest): Promise<RouteResponse> {
   const { headers } = request;
   const key = parseKey(request);
-  const answer = (await store.query(request, { op: 'get', key })) as Answer<'get'>;
-  const { index, value } = answer?.found === true ? answer : {};
+  const storeResponse = (await store.query(request, { op: 'get', key })) as StoreResponse<'get'>;
+  const { index, value } = storeResponse?.found === true ? storeResponse : {};
   if (!passesIfMatch(headers, index)) return buildPreconditionFailed(key, index);
   if (index === undefined) return buildNotFoundResponse(key);
   const body = Buffer.from(String(value));
   // Caches may store the value, but must revalidate it on every use.
-  const common = { etag: formatEtag(index), 'cache-control': 'no-cache' };
+  const cacheHeaders = { etag: formatEtag(index), 'cache-control': 'no-cache' };
   if (isNotModified(headers, index))
     return {
       status: NOT_MODIFIED,
       contentType: TEXT_TYPE,
       body: '',
-      headers: { ...common, 'content-length': String(body.length) },
+      headers: { ...cacheHeaders, 'content-length': String(body.length) },
     };
-  return { status: 200, contentType: TEXT_TYPE, body, headers: common };
+  return { status: 200, contentType: TEXT_TYPE, body, headers: cacheHeaders };
 }
 
 async function handleList(store: ItemStore, request: RouteRequest): Promise<RouteResponse> {
@@ -97,11 +97,11 @@ async function handleList(store: ItemStore, request: RouteRequest): Promise<Rout
   const prefix = query.get('prefix') ?? '';
   const after = query.get('after');
   const limit = parseLimit(query);
-  const page = (await store.query(request, { op: 'list', prefix, limit, after })) as Answer<'list'>;
+  const page = (await store.query(request, { op: 'list', prefix, limit, after })) as StoreResponse<'list'>;
   const items = page?.items;
-  const last = items?.at(-1)?.key;
-  const next = new URLSearchParams({ ...Object.fromEntries(query), prefix, after: String(last) });
-  return buildJsonResponse(200, { items, next: page?.more === true ? `${PATHS.items}?${next}` : null });
+  const lastKey = items?.at(-1)?.key;
+  const nextQuery = new URLSearchParams({ ...Object.fromEntries(query), prefix, after: String(lastKey) });
+  return buildJsonResponse(200, { items, next: page?.more === true ? `${PATHS.items}?${nextQuery}` : null });
 }
 
 /** Writes an item, or deletes it if the value is null. */
@@ -115,24 +115,26 @@ async function handleWrite(
   const condition = parseWritePrecondition(request.headers);
   if (condition.type === 'never') return buildPreconditionFailed(key, undefined);
   const command = buildWriteCommand(key, value, condition);
-  const { index, answer } = await store.sendCommand(request, command);
-  const rejection = findRejection(key, command.op, answer);
+  const { index, storeResponse } = await store.sendCommand(request, command);
+  const rejection = findRejection(key, command.op, storeResponse);
   if (rejection !== undefined) return rejection;
-  const written = buildJsonResponse(200, { index });
-  return value === null ? written : { ...written, headers: { etag: formatEtag(index) } };
+  const response = buildJsonResponse(200, { index });
+  return value === null ? response : { ...response, headers: { etag: formatEtag(index) } };
 }
 
 /** Returns the error response if the store has not made the change. */
-function findRejection(key: string, op: KvRequest['op'], answer: unknown): RouteResponse | undefined {
+function findRejection(key: string, op: KvRequest['op'], storeResponse: unknown): RouteResponse | undefined {
   switch (op) {
     case 'delete':
-      return (answer as Answer<'delete'>)?.found === true ? undefined : buildNotFoundResponse(key);
+      return (storeResponse as StoreResponse<'delete'>)?.found === true
+        ? undefined
+        : buildNotFoundResponse(key);
     case 'cas':
-      return (answer as Answer<'cas'>)?.swapped === true
+      return (storeResponse as StoreResponse<'cas'>)?.swapped === true
         ? undefined
         : buildPreconditionFailed(key, undefined);
     case 'replace': {
-      const result = answer as Answer<'replace'>;
+      const result = storeResponse as StoreResponse<'replace'>;
       return result?.replaced === true ? undefined : buildPreconditionFailed(key, result?.index);
     }
     default:
@@ -161,11 +163,14 @@ function buildWriteCommand(key: string, value: string | null, condition: WritePr
   throw new RaftError('bad-request', 'If-None-Match: * creates a key, so it cannot delete one.');
 }
 
-/** Returns the key in the request path, which may be percent-encoded or plain UTF-8. */
+/**
+ * Returns the key from the part of the request path after `/kv/` (`rest`), which may be percent-encoded or plain
+ * UTF-8.
+ */
 function parseKey({ rest = '' }: RouteRequest): string {
   const hasValidEscapes = !/%(?![0-9a-f]{2})/i.test(rest);
-  const bytes = rest.replace(/%(..)/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
-  const key = hasValidEscapes ? tryDecodeUtf8(Buffer.from(bytes, 'latin1')) : undefined;
+  const latin1Key = rest.replace(/%(..)/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
+  const key = hasValidEscapes ? tryDecodeUtf8(Buffer.from(latin1Key, 'latin1')) : undefined;
   if (key === undefined)
     throw new RaftError('bad-request', 'The key in the path is not valid UTF-8 in percent-encoding.');
   if (key === '') throw new RaftError('bad-request', `The key is missing: ${PATHS.items}KEY.`);
@@ -192,10 +197,10 @@ function buildNotFoundResponse(key: string): RouteResponse {
 
 /** Builds a 412 response. `index` is the item's current index; undefined if that is unknown or there is no item. */
 function buildPreconditionFailed(key: string, index: number | undefined): RouteResponse {
-  const now = index === undefined ? '' : ` It has the ETag ${formatEtag(index)} now.`;
-  const error = new RaftError('answered-no', `The condition for "${key}" does not hold.${now}`);
-  const answer = buildErrorResponse(error, PRECONDITION_FAILED);
-  return index === undefined ? answer : { ...answer, headers: { etag: formatEtag(index) } };
+  const currentEtagNote = index === undefined ? '' : ` It has the ETag ${formatEtag(index)} now.`;
+  const error = new RaftError('answered-no', `The condition for "${key}" does not hold.${currentEtagNote}`);
+  const response = buildErrorResponse(error, PRECONDITION_FAILED);
+  return index === undefined ? response : { ...response, headers: { etag: formatEtag(index) } };
 }
 
 /**

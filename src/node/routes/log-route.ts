@@ -6,7 +6,10 @@ import type { Route, RouteRequest } from '../../net/http/route.ts';
 import { logIndex } from '../../raft/model/brands.ts';
 import type { RaftService } from '../../raft/service.ts';
 
-/** Creates `GET /raft/log?from=INDEX`, which returns committed entries as log frames, for backups. */
+/**
+ * Creates `GET /raft/log?from=INDEX`, which returns committed entries in the on-disk format of the log, for backups.
+ * `checkRequest` returns the request, or throws to reject it.
+ */
 export function createLogRoute(
   service: RaftService,
   checkRequest: (request: RouteRequest) => RouteRequest,

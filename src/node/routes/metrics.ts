@@ -19,6 +19,7 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
     const url = status.members.find((member) => member.id === id)?.url;
     return { peer: url == null ? id : withoutScheme(url) };
   };
+  // Empty on other nodes: only the leader knows whether it has recently heard from a member (`isHeard`).
   const peersOnLeader = status.members.filter(({ id, isHeard }) => id !== status.id && isHeard !== null);
   return [
     renderGauge('raft_is_leader', 'Whether this node is the leader.', [[status.role === 'leader' ? 1 : 0]]),
@@ -151,8 +152,8 @@ function renderFamily(name: string, type: string, help: string, lines: readonly 
 
 /** Label values are addresses, ids and fixed words, so they need no escaping. */
 function formatSample(name: string, value: number, labels: Labels = {}): string {
-  const text = Object.entries(labels).map(([label, each]) => `${label}="${each}"`);
-  return `${name}${text.length === 0 ? '' : `{${text.join(',')}}`} ${value}\n`;
+  const labelTexts = Object.entries(labels).map(([label, labelValue]) => `${label}="${labelValue}"`);
+  return `${name}${labelTexts.length === 0 ? '' : `{${labelTexts.join(',')}}`} ${value}\n`;
 }
 
 function renderLeaseMetrics({ leases = 0, locks }: NodeReport['stats']): readonly string[] {

@@ -1,4 +1,5 @@
-// The HTTP routes for clients and operators. The routes for messages between nodes are in the transport.
+// The HTTP routes for clients and operators. The routes for messages between nodes are in the transport. A command's
+// `place` is its position in its client's session, by which retries are deduplicated.
 
 import {
   parseCallerHeader,
@@ -34,14 +35,14 @@ import { createWatchRoute } from './watch-route.ts';
 
 export interface ClientRoutesOptions {
   readonly service: RaftService;
-  /** Fetches another member's report. Returns undefined if no member has this id. */
-  askPeer?(id: string): Promise<NodeProbeResult> | undefined;
+  /** Fetches another member's status and statistics. Returns undefined if no member has this id. */
+  probePeer?(id: string): Promise<NodeProbeResult> | undefined;
   /** Checks whether the disk accepts writes, so that the next report is up to date. */
   checkDisk?(): Promise<void>;
   /** The fields of the node's status that `RaftService` does not know. */
   readonly node: Pick<NodeStatus, 'clusterId' | 'incarnation' | 'version' | 'pid' | 'machine'>;
   /** Returns the validity period of the node's certificate; undefined without TLS. */
-  certificate?(): Validity | undefined;
+  getCertificateValidity?(): Validity | undefined;
 }
 
 export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRoute[] {
@@ -112,11 +113,11 @@ function createItemStore(service: RaftService, clusterId: string): ItemStore {
       const { index, response } = await service
         .command(encodeUtf8(JSON.stringify(command)), options)
         .catch(throwCommandError);
-      const answer = tryParseJsonBytes(response);
-      const errorMessage = getField(getField(answer, 'error'), 'message');
+      const storeResponse = tryParseJsonBytes(response);
+      const errorMessage = getField(getField(storeResponse, 'error'), 'message');
       if (typeof errorMessage === 'string')
         throw new RaftError('bad-request', `Nothing was written: ${errorMessage}.`);
-      return { index, answer };
+      return { index, storeResponse };
     },
     query: async (request, query) => {
       const options = toRequestOptions(requireSameCluster(clusterId, request));
@@ -189,11 +190,11 @@ async function handleQuery(service: RaftService, request: RouteRequest): Promise
  * leader's address may since have been taken over by another cluster.
  */
 function requireSameCluster<R extends Pick<RouteRequest, 'headers'>>(clusterId: string, request: R): R {
-  const other = request.headers[HEADERS.clusterId];
-  if (other === undefined || other === clusterId) return request;
+  const requestedClusterId = request.headers[HEADERS.clusterId];
+  if (requestedClusterId === undefined || requestedClusterId === clusterId) return request;
   throw new RaftError(
     'configuration',
-    `This node belongs to cluster ${clusterId}, but the request is for cluster ${String(other)}.`,
+    `This node belongs to cluster ${clusterId}, but the request is for cluster ${String(requestedClusterId)}.`,
   );
 }
 
@@ -217,8 +218,9 @@ function getCallerName(request: Pick<RouteRequest, 'headers' | 'caller'>): strin
 }
 
 /**
- * Whether the client lacks the `admin` role. Always false without TLS, which has no roles. If a forwarding node has
- * not checked its client's role, the client counts as `write`.
+ * Whether the client lacks the `admin` role. Always false without TLS, which has no roles. A forwarding node normally
+ * checks its client's role itself and says so in a header. Without that header, the client counts as having only
+ * `write`.
  */
 function lacksAdmin(request: Pick<RouteRequest, 'headers' | 'caller'>): boolean {
   const { headers, caller } = request;
@@ -244,7 +246,7 @@ async function handleReadiness(service: RaftService): Promise<RouteResponse> {
 }
 
 function buildNodeReport(options: ClientRoutesOptions): NodeReport {
-  const certificate = options.certificate?.();
+  const certificate = options.getCertificateValidity?.();
   return {
     status: buildNodeStatus(options),
     stats: options.service.stats(),
@@ -260,10 +262,10 @@ async function handlePeerProbe(
   const report = buildNodeReport(options);
   // Behind a load balancer, the requested member may be this node itself.
   const isSelf = report.status.id === id;
-  const answer = isSelf ? { type: 'report' as const, report } : await options.askPeer?.(id);
-  if (answer === undefined) throw new RaftError('bad-request', `There is no member with the id "${id}".`);
-  if (answer.type === 'report') return buildJsonResponse(200, answer);
-  return buildJsonResponse(200, { type: answer.type, reason: answer.reason, denial: answer.denial });
+  const result = isSelf ? { type: 'report' as const, report } : await options.probePeer?.(id);
+  if (result === undefined) throw new RaftError('bad-request', `There is no member with the id "${id}".`);
+  if (result.type === 'report') return buildJsonResponse(200, result);
+  return buildJsonResponse(200, { type: result.type, reason: result.reason, denial: result.denial });
 }
 
 function buildNodeStatus({ service, node }: ClientRoutesOptions): NodeStatus {
@@ -274,8 +276,9 @@ function buildNodeStatus({ service, node }: ClientRoutesOptions): NodeStatus {
 const SNIFFED_BYTES = 512;
 
 /**
- * Returns the content type that Go's HTTP server would detect: text, unless one of the first bytes is a control
- * character that does not occur in text. HTML and images are not detected, because no response here is for a browser.
+ * Returns the content type that Go's HTTP server, and so peterbourgon/raft, would send: text, unless one of the first
+ * bytes is a control character that does not occur in text. HTML and images are not detected, because no response
+ * here is for a browser.
  */
 function detectContentType(bytes: Uint8Array): string {
   const length = Math.min(bytes.length, SNIFFED_BYTES);

@@ -14,7 +14,10 @@ import { type LogIndex, logIndex } from '../../raft/model/brands.ts';
 import type { RaftService, Watch, WatchNews } from '../../raft/service.ts';
 import type { ChangeSelector } from '../../raft/state-machine.ts';
 
-/** Creates `GET /raft/watch`, which streams a JSON line for each change, with heartbeats in between. */
+/**
+ * Creates `GET /raft/watch`, which streams a JSON line for each change, with heartbeats in between. `checkRequest`
+ * returns the request, or throws to reject it.
+ */
 export function createWatchRoute(
   service: RaftService,
   checkRequest: (request: RouteRequest) => RouteRequest,
@@ -33,6 +36,7 @@ async function handleWatch(
   { query, signal, headersOnly }: RouteRequest,
 ): Promise<RouteStream> {
   const from = parseStartIndex(query);
+  // Whether the client accepts several changes with the same index. All but the last of them are marked `more`.
   const together = query.get('together') === 'true';
   const watch = await service.watch(parseSelector(query), {
     signal,
@@ -56,12 +60,12 @@ async function* streamWatchLines(watch: Watch, service: RaftService): AsyncGener
   }
 }
 
-function formatWatchUpdate({ changes, index, leader }: WatchNews, members: readonly string[]): string {
+function formatWatchUpdate({ changes, index, leader }: WatchNews, memberUrls: readonly string[]): string {
   const lines = changes.map((change, at) =>
     formatWatchLine(changes[at + 1]?.index === change.index ? { ...change, more: true } : change),
   );
   if (lines.length > 0) return lines.join('');
-  return formatWatchLine({ type: 'heartbeat', index, leaderId: leader?.id ?? null, members });
+  return formatWatchLine({ type: 'heartbeat', index, leaderId: leader?.id ?? null, members: memberUrls });
 }
 
 function listMemberUrls(service: RaftService): readonly string[] {

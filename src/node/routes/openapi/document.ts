@@ -18,8 +18,8 @@ const NOT_MODIFIED = '304';
 
 /** Returns `routes` plus `GET /openapi.json`, which describes them all. The document is built on the first request. */
 export function addOpenApiRoute(routes: readonly AnyRoute[], version: string): readonly AnyRoute[] {
-  let text: string | undefined;
-  const all: readonly AnyRoute[] = [
+  let cachedDocument: string | undefined;
+  const allRoutes: readonly AnyRoute[] = [
     ...routes,
     {
       method: 'GET',
@@ -27,23 +27,23 @@ export function addOpenApiRoute(routes: readonly AnyRoute[], version: string): r
       role: null,
       bodyBytesMax: SMALL_BODY_BYTES_MAX,
       handle: () => {
-        text ??= `${renderOpenApiDocument(all, version)}\n`;
-        return { status: 200, contentType: 'application/json', body: text };
+        cachedDocument ??= `${renderOpenApiDocument(allRoutes, version)}\n`;
+        return { status: 200, contentType: 'application/json', body: cachedDocument };
       },
     },
   ];
-  return all;
+  return allRoutes;
 }
 
 /**
  * Renders the OpenAPI document for these routes as JSON. It uses OpenAPI 3.0, because many client generators do not
- * read 3.1 yet. Our patch version is left out: it does not affect the API, and callers without a role must not see
- * it.
+ * read 3.1 yet. The patch number of `version` is replaced with 0: it does not affect the API, and unauthenticated
+ * callers must not see it.
  */
 export function renderOpenApiDocument(routes: readonly AnyRoute[], version: string): string {
   const paths: Record<string, Record<string, unknown>> = {};
-  for (const [request, operation] of Object.entries(OPERATIONS)) {
-    const [method = '', path = ''] = request.split(' ');
+  for (const [methodAndPath, operation] of Object.entries(OPERATIONS)) {
+    const [method = '', path = ''] = methodAndPath.split(' ');
     const route = routes.find((each) => each.method === method && matchesRoute(path, each));
     if (route !== undefined)
       paths[path] = { ...paths[path], [method.toLowerCase()]: buildOperationObject(operation, route) };
@@ -85,24 +85,34 @@ function buildOperationObject(operation: Operation, { role }: AnyRoute): unknown
   };
 }
 
-function buildResponsesObject({ answer, answerHeaders, errors, statuses = {}, failure }: Operation): unknown {
-  const content = { ...toJsonContent(errorBody), ...failure };
+function buildResponsesObject({
+  response,
+  responseHeaders,
+  errors,
+  extraStatuses = {},
+  errorContent,
+}: Operation): unknown {
+  const errorContentByType = { ...toJsonContent(errorBody), ...errorContent };
   const codes: readonly RaftErrorCode[] = ['not-permitted', ...errors];
   const codesByStatus = codes.map((code) => {
     const codesWithSameStatus = codes.filter((each) => getHttpStatus(each) === getHttpStatus(code));
     return [getHttpStatus(code), codesWithSameStatus.map((each) => `\`${each}\``).join(', ')] as const;
   });
-  const failures = { ...Object.fromEntries(codesByStatus), ...statuses, default: 'Any other failure.' };
+  const descriptionsByStatus = {
+    ...Object.fromEntries(codesByStatus),
+    ...extraStatuses,
+    default: 'Any other failure.',
+  };
   return {
     200: {
       description: 'Done.',
-      ...(answerHeaders && { headers: buildHeadersObject(answerHeaders) }),
-      content: answer,
+      ...(responseHeaders && { headers: buildHeadersObject(responseHeaders) }),
+      content: response,
     },
     ...Object.fromEntries(
-      Object.entries(failures).map(([status, description]) => [
+      Object.entries(descriptionsByStatus).map(([status, description]) => [
         status,
-        { description, ...(status !== NOT_MODIFIED && { content }) },
+        { description, ...(status !== NOT_MODIFIED && { content: errorContentByType }) },
       ]),
     ),
   };

@@ -13,14 +13,14 @@ export interface Operation {
   readonly parameters?: readonly Parameter[];
   readonly body?: Content;
   /** The body of the 200 response. */
-  readonly answer: Content;
-  readonly answerHeaders?: readonly string[];
+  readonly response: Content;
+  readonly responseHeaders?: readonly string[];
   /** The error codes that a client should expect. Each code determines its HTTP status. */
   readonly errors: readonly RaftErrorCode[];
   /** Descriptions of further status codes. All except 304 have an `ErrorBody`. */
-  readonly statuses?: Readonly<Record<number, string>>;
+  readonly extraStatuses?: Readonly<Record<number, string>>;
   /** The body of an error response, for a route that does not send an `ErrorBody`. */
-  readonly failure?: Content;
+  readonly errorContent?: Content;
 }
 
 export interface Parameter {

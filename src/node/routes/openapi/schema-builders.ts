@@ -16,7 +16,9 @@ interface Optional<in T> {
   readonly optional: Schema<T>;
 }
 
+/** The keys of any variant of a union. */
 type KeyOf<T> = T extends unknown ? keyof T : never;
+/** The type of key `K` across the variants of a union. It includes undefined if a variant lacks the key. */
 type ValueAt<T, K> = T extends unknown ? (K extends keyof T ? T[K] : undefined) : never;
 
 type Properties<T> = {
@@ -57,8 +59,9 @@ export function annotate<T>(description: string, schema: Schema<T>): Schema<T> {
 }
 
 /**
- * Builds an object schema; later versions may add properties. A union also becomes a single object, in which
- * properties that some variants lack are optional: client generators produce better code from this than from `oneOf`.
+ * Builds an object schema. It allows unknown properties, because later releases may add some. A union also becomes a
+ * single object, in which properties that some variants lack are optional: client generators produce better code from
+ * this than from `oneOf`.
  */
 export function object<T>(properties: Properties<T>): Schema<T> {
   const all = Object.entries<Schema<never> | Optional<never>>(properties);

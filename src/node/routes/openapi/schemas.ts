@@ -1,4 +1,5 @@
-// The OpenAPI schemas of the request and response bodies of the HTTP API.
+// The OpenAPI schemas of the request and response bodies of the HTTP API. The property names are fixed by the API.
+// Their meanings are documented on the TypeScript type that each schema names, as in `object<NodeStatus>`.
 
 import type { NodeProbeFailure, NodeProbeResult } from '../../../client/protocol/probe-result.ts';
 import type {
@@ -72,7 +73,9 @@ const member = object<MemberStatus>({
   part: enumeration('voter', 'learner', 'joining', 'leaving'),
   isHeard: annotate('Null on all nodes but the leader.', nullable(boolean)),
   matchIndex: annotate('Null on all nodes but the leader.', nullable(integer)),
+  // The random id of the member's data directory.
   incarnation: nullable(string),
+  // These two are constants, which clients of the first release read.
   dialect: optional(enumeration('extended')),
   mayBeOriginal: optional(boolean),
 });
@@ -96,6 +99,7 @@ export const nodeStatus = object<NodeStatus>({
   machine: string,
   isOutdated: boolean,
   outdatedBy: optional(id),
+  // The cluster's feature level, and the highest one that this node's release supports.
   level: optional(integer),
   levelMax: optional(integer),
   members: array(member),
@@ -204,6 +208,7 @@ export const nodeReport = object<NodeReport>({
   certificate: optional(object({ startsMs: integer, endsMs: integer })),
 });
 
+/** The response to `GET /raft/peer`: another member's report, or why this node could not fetch it. */
 type RelayedProbeResult = Exclude<NodeProbeResult, NodeProbeFailure> | Omit<NodeProbeFailure, 'error'>;
 
 export const probeResult = object<RelayedProbeResult>({
@@ -259,6 +264,7 @@ export const transferRequest = object({ target: annotate('Null for the best cand
 
 export const transferResult = object<TransferResult>({ leaderId: id });
 
+/** The body of `POST /raft/reserve`, which reserves the right to stop a node. */
 export const reservation = object<ReservationRequest>({
   id,
   ttlMs: integer,
