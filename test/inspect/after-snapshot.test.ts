@@ -60,7 +60,7 @@ it('the inspector shows the state from the snapshot on', async () => {
   await using dir = await TempDir.make();
   const location = await compactedLog(dir);
   let hasNews = () => {};
-  const timeline = new StateTimeline(location, { name: 'node1', onUpdate: () => hasNews() });
+  const timeline = new StateTimeline(location, { logName: 'node1', onUpdate: () => hasNews() });
   const answerAt = async (index: bigint) => {
     for (;;) {
       const news = new Promise<void>((resolve) => {

@@ -14,7 +14,7 @@ import { surveyLog } from '../../src/inspect/repair/survey.ts';
 import { bisectLog, compileBisectCondition } from '../../src/inspect/replay/bisect.ts';
 import { Replay, replayLog } from '../../src/inspect/replay/replay.ts';
 import { type DiffEntry, diffLogs } from '../../src/inspect/report/diff.ts';
-import { type ExportCount, exportPeterbourgonLog, exportTable } from '../../src/inspect/report/export.ts';
+import { type ExportCounters, exportPeterbourgonLog, exportTable } from '../../src/inspect/report/export.ts';
 import { exportParquet } from '../../src/inspect/report/export-parquet.ts';
 import { computeLogStats } from '../../src/inspect/report/stats.ts';
 import { createLogSource } from '../../src/inspect/source/create-source.ts';
@@ -165,6 +165,6 @@ async function checkRepaired(log: NamedLog): Promise<void> {
   assert((await planFor({ ...log, location }, undefined)).verdict === 'whole', 'it can be repaired again');
 }
 
-function noCount(): ExportCount {
-  return { entries: 0, problems: 0, foreign: 0 };
+function noCount(): ExportCounters {
+  return { entries: 0, problems: 0, nonCommands: 0 };
 }

@@ -26,21 +26,21 @@ export async function resolveSelection(
     createLogSource(location).estimateTimes(await createLogProgress(location, update)),
   );
   if (times === undefined) return selection;
-  if (!times.areKnown)
+  if (!times.hasHints)
     throw createUsageError('Nothing in this log says when its entries were written.', [
       'Select them by index: --from, --to',
     ]);
   const dated = await Selection.create(flags, times);
-  if (dated.dated !== undefined) note(describeDatedRange(dated.dated));
+  if (dated.indexesInTimeRange !== undefined) note(describeDatedRange(dated.indexesInTimeRange));
   return dated;
 }
 
 /** Describes the time bounds that the log gives for a range of entries without timestamps. */
-function describeDatedRange({ from, to, afterMs, beforeMs }: TimedIndexRange): string {
+function describeDatedRange({ from, to, earlierHintMs, laterHintMs }: TimedIndexRange): string {
   // Round the bounds outward to whole seconds.
   const known = [
-    ...(afterMs === undefined ? [] : [`after ${formatZonedTime(afterMs)}`]),
-    ...(beforeMs === undefined ? [] : [`before ${formatZonedTime(beforeMs + 999)}`]),
+    ...(earlierHintMs === undefined ? [] : [`after ${formatZonedTime(earlierHintMs)}`]),
+    ...(laterHintMs === undefined ? [] : [`before ${formatZonedTime(laterHintMs + 999)}`]),
   ];
   const range = to === undefined ? `those from index ${from} on` : `index ${from} to ${to}`;
   const when = known.length === 0 ? 'may all be from that time' : `were written ${known.join(' and ')}`;

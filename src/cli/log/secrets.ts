@@ -30,9 +30,9 @@ export function createSecretsFromFlags(
 /** Returns a warning if the output contained secrets and the user did not pass `--secrets`. */
 export function getSecretsWarning(
   { secrets = false }: SecretsFlags,
-  { hasShown }: SecretMasker,
+  { hasShownSecret }: SecretMasker,
 ): string | undefined {
-  return hasShown && !secrets
+  return hasShownSecret && !secrets
     ? 'Some entries have passwords, tokens or keys. To mask them in the output, add --mask.'
     : undefined;
 }

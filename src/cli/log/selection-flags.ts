@@ -71,14 +71,14 @@ export function describeSelection(flags: SelectionRequest): SelectionLabel | und
     // Escape control characters, which could corrupt the terminal.
     .map(([name, value]) => `--${name} ${quoteShellArg(escapeControlCharacters(String(value)))}`);
   if (words.length === 0) return undefined;
-  return { words: words.join(' '), isRange: from !== undefined || to !== undefined };
+  return { flagsText: words.join(' '), hasIndexRange: from !== undefined || to !== undefined };
 }
 
 /** Returns a note if the selection matched nothing, so that the log does not look empty. */
 export function describeNoMatch(flags: SelectionRequest, { read, shown }: MatchCount): string | undefined {
   const selected = describeSelection(flags);
   if (shown > 0 || selected === undefined) return undefined;
-  return `0 of ${pluralize(read, 'entry', 'entries')}${selected.isRange ? ' that were read' : ''} match.`;
+  return `0 of ${pluralize(read, 'entry', 'entries')}${selected.hasIndexRange ? ' that were read' : ''} match.`;
 }
 
 function parseUint64(text: string, what: string): bigint {

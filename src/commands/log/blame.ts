@@ -49,8 +49,10 @@ writing.`;
         this.note(
           `A snapshot has replaced the log up to index ${found.startIndex}. Earlier changes are gone.`,
         );
-      if (found.resumedAt !== undefined)
-        this.note(`Entries are missing before index ${found.resumedAt}. What they changed is not known.`);
+      if (found.indexAfterLastGap !== undefined)
+        this.note(
+          `Entries are missing before index ${found.indexAfterLastGap}. What they changed is not known.`,
+        );
       const lines = new KeyChangeRenderer(process.stdout.columns);
       for await (const change of found.changes) {
         bar.clear();

@@ -11,7 +11,7 @@ import { resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { createSecretsFromFlags, getSecretsWarning, maskFlag } from '../../cli/log/secrets.ts';
 import { createIndexFlag, describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
 import type { RowOptions } from '../../inspect/entry/output-rows.ts';
-import { type ExportCount, exportPeterbourgonLog, exportTable } from '../../inspect/report/export.ts';
+import { type ExportCounters, exportPeterbourgonLog, exportTable } from '../../inspect/report/export.ts';
 import { exportParquet } from '../../inspect/report/export-parquet.ts';
 import { readCommitHint } from '../../inspect/source/commit-hint.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
@@ -83,7 +83,7 @@ directory that records it. The command is read-only and works while a node is wr
     await requireLog(location);
     const selection = await resolveSelection(location, flags, (text) => this.note(text));
     const secrets = createSecretsFromFlags(flags, 'exact');
-    const count: ExportCount = { entries: 0, problems: 0, foreign: 0 };
+    const count: ExportCounters = { entries: 0, problems: 0, nonCommands: 0 };
     await withProgressBar('Exporting', async ({ update }) => {
       // Hide the progress bar if the rows go to the terminal too: they would overwrite each other.
       const progress =
@@ -108,7 +108,7 @@ directory that records it. The command is read-only and works while a node is wr
     await writeNewFile(path, chunks);
   }
 
-  #reportCounts({ path }: LogLocation, { problems, foreign }: ExportCount): void {
+  #reportCounts({ path }: LogLocation, { problems, foreign }: ExportCounters): void {
     if (problems > 0)
       this.note(
         `Skipped ${pluralize(problems, 'damaged range')}. To list them: raft log verify ${quoteShellArg(path)}`,
@@ -123,7 +123,7 @@ directory that records it. The command is read-only and works while a node is wr
 async function createExportStream(
   location: LogLocation,
   { format, committed }: { readonly format: Format; readonly committed: bigint | undefined },
-  count: ExportCount,
+  count: ExportCounters,
   options: RowOptions,
 ): Promise<AsyncIterable<string | Uint8Array>> {
   switch (format) {

@@ -118,7 +118,7 @@ and works while a node is writing: an unfinished write does not count as damage.
         continue;
       }
       const { isShown, isOver } = selector.evaluate(event.item);
-      const hasNotedSecrets = secrets.hasShown;
+      const hasNotedSecrets = secrets.hasShownSecret;
       if (isShown)
         await this.#printRow(toInspectRow(applySecretMasking(event, secrets), this.#previewLengthMax));
       if (!hasNotedSecrets) noteSecrets();

@@ -15,12 +15,12 @@ const PAGE_VALUES = 65_536;
  * take several times as much.
  */
 export class Column<T extends number | bigint> {
-  readonly #makePage: (length: number) => Page<T>;
+  readonly #createPage: (length: number) => Page<T>;
   readonly #pages: Page<T>[] = [];
   #length = 0;
 
-  constructor(makePage: (length: number) => Page<T>) {
-    this.#makePage = makePage;
+  constructor(createPage: (length: number) => Page<T>) {
+    this.#createPage = createPage;
   }
 
   get length(): number {
@@ -34,10 +34,10 @@ export class Column<T extends number | bigint> {
   }
 
   push(value: T): void {
-    const at = this.#length % PAGE_VALUES;
-    if (at === 0) this.#pages.push(this.#makePage(PAGE_VALUES));
+    const positionInPage = this.#length % PAGE_VALUES;
+    if (positionInPage === 0) this.#pages.push(this.#createPage(PAGE_VALUES));
     const page = requirePresent(this.#pages.at(-1), 'a page of a column');
-    page[at] = value;
+    page[positionInPage] = value;
     this.#length++;
   }
 
@@ -53,38 +53,43 @@ export function createNumberColumn(): Column<number> {
   return new Column((length) => new Float64Array(length));
 }
 
-/** A run-length encoded column, for values that repeat over many consecutive rows, such as terms. */
+/**
+ * A run-length encoded column, for values such as terms. A run is a series of consecutive rows with the same value.
+ * `length` counts runs, not rows.
+ */
 export class RunLengthColumn {
-  readonly #rows = createNumberColumn();
+  readonly #firstRows = createNumberColumn();
   readonly #values = new Column<bigint>((length) => new BigUint64Array(length));
 
   get length(): number {
-    return this.#rows.length;
+    return this.#firstRows.length;
   }
 
-  getFirstRow(run: number): number {
-    return this.#rows.at(run);
+  getFirstRow(runNumber: number): number {
+    return this.#firstRows.at(runNumber);
   }
 
-  getValue(run: number): bigint {
-    return this.#values.at(run);
+  getValue(runNumber: number): bigint {
+    return this.#values.at(runNumber);
   }
 
   /** Returns the number of the run that contains `row`, or -1 if `row` is before the first run. */
   findRun(row: number): number {
-    return findPartitionPoint(this.#rows.length, (run) => this.#rows.at(run) <= row) - 1;
+    return (
+      findPartitionPoint(this.#firstRows.length, (runNumber) => this.#firstRows.at(runNumber) <= row) - 1
+    );
   }
 
   startRun(row: number, value: bigint): void {
-    this.#rows.push(row);
+    this.#firstRows.push(row);
     this.#values.push(value);
   }
 
   /** Removes the runs that begin at `row` or later. */
   truncate(row: number): void {
-    const length = this.findRun(row - 1) + 1;
-    this.#rows.truncate(length);
-    this.#values.truncate(length);
+    const runCount = this.findRun(row - 1) + 1;
+    this.#firstRows.truncate(runCount);
+    this.#values.truncate(runCount);
   }
 }
 

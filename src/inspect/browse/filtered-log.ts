@@ -8,11 +8,11 @@ export interface FilterScanResult {
   /** The range of positions scanned so far: [`from`, `to`). */
   readonly from: number;
   readonly to: number;
-  /** The positions of new matches above and below the known rows, nearest first. */
+  /** The positions of new matches before (`above`) and after (`below`) the rows already in the view, nearest first. */
   readonly above: readonly number[];
   readonly below: readonly number[];
   /** The truncation count when the scan started. The result is stale if the count has changed since. */
-  readonly truncations: number;
+  readonly truncationCount: number;
 }
 
 /**
@@ -25,7 +25,7 @@ export class FilteredLog implements RowLookup {
   readonly start: number;
   readonly #log: RowIndex;
   readonly #pattern: TimeLimitedPattern;
-  /** The positions of the matches above and below `start`, nearest first. */
+  /** The positions of the matches before and after `start`, nearest first. */
   #above = createNumberColumn();
   readonly #below = createNumberColumn();
   /** The range of positions that has been scanned and added: [`#from`, `#to`). */
@@ -34,7 +34,7 @@ export class FilteredLog implements RowLookup {
   /** The end of the range that the latest scan has read. It can exceed `#to` until the result is added. */
   #pendingTo: number;
   /** The number of log truncations that removed scanned rows. */
-  #truncations = 0;
+  #truncationCount = 0;
   readonly #damagedPositions = new Set<number>();
   readonly #onTruncate = (rowCount: number) => this.#handleTruncation(rowCount);
 
@@ -46,12 +46,12 @@ export class FilteredLog implements RowLookup {
     this.#to = this.#from;
     this.#pendingTo = this.#from;
     this.start = this.#from;
-    log.onCut.add(this.#onTruncate);
+    log.truncateListeners.add(this.#onTruncate);
   }
 
   /** Unsubscribes from truncations of the full log. */
   close(): void {
-    this.#log.onCut.delete(this.#onTruncate);
+    this.#log.truncateListeners.delete(this.#onTruncate);
   }
 
   /** The fraction of the log that has been scanned, from 0 to 1. */
@@ -66,25 +66,25 @@ export class FilteredLog implements RowLookup {
 
   /** Scans further rows in both directions for about `limitMs`. Throws the same errors as `findNearestMatch`. */
   async scan(limitMs: number): Promise<FilterScanResult> {
-    const [untilMs, cuts] = [performance.now() + limitMs, this.#truncations];
+    const [deadlineMs, truncationCount] = [performance.now() + limitMs, this.#truncationCount];
     let [from, to] = [this.#from, this.#to];
     const above: number[] = [];
     const below: number[] = [];
     do {
-      const next = Math.min(this.#log.rowCount, to + SEARCH_BATCH_ROWS);
-      this.#pendingTo = next;
-      below.push(...(await this.#scanRange(to, next)));
-      if (this.#truncations !== cuts) break;
-      to = next;
-      const previous = Math.max(0, from - SEARCH_BATCH_ROWS);
-      above.push(...(await this.#scanRange(previous, from)).toReversed());
-      from = previous;
+      const nextTo = Math.min(this.#log.rowCount, to + SEARCH_BATCH_ROWS);
+      this.#pendingTo = nextTo;
+      below.push(...(await this.#scanRange(to, nextTo)));
+      if (this.#truncationCount !== truncationCount) break;
+      to = nextTo;
+      const nextFrom = Math.max(0, from - SEARCH_BATCH_ROWS);
+      above.push(...(await this.#scanRange(nextFrom, from)).toReversed());
+      from = nextFrom;
     } while (
-      this.#truncations === cuts &&
-      performance.now() < untilMs &&
+      this.#truncationCount === truncationCount &&
+      performance.now() < deadlineMs &&
       (from > 0 || to < this.#log.rowCount)
     );
-    return { from, to, above, below, truncations: cuts };
+    return { from, to, above, below, truncationCount: truncationCount };
   }
 
   /** Returns the positions of the matching and the damaged rows in [`from`, `to`). */
@@ -102,9 +102,9 @@ export class FilteredLog implements RowLookup {
   }
 
   /** Adds the rows of a scan to the view. Returns how many were inserted above the existing rows. */
-  add({ from, to, above, below, truncations }: FilterScanResult): number {
+  add({ from, to, above, below, truncationCount }: FilterScanResult): number {
     // The log was truncated during the scan, so discard the result. The next scan repeats the range.
-    if (truncations !== this.#truncations) return 0;
+    if (truncationCount !== this.#truncationCount) return 0;
     for (const position of above) this.#above.push(position);
     for (const position of below) this.#below.push(position);
     for (const position of [...above, ...below])
@@ -116,12 +116,13 @@ export class FilteredLog implements RowLookup {
   /** Discards scan results from position `rowCount` on, because the log was truncated there. */
   #handleTruncation(rowCount: number): void {
     if (rowCount >= Math.max(this.#to, this.#pendingTo)) return;
-    this.#truncations++;
+    this.#truncationCount++;
     this.#pendingTo = rowCount;
     if (rowCount >= this.#to) return;
     for (const position of this.#damagedPositions)
       if (position >= rowCount) this.#damagedPositions.delete(position);
     if (rowCount < this.#from || (this.#above.length > 0 && this.#above.at(0) >= rowCount)) {
+      // The truncation reached the rows before `start`, so start over from the top of the log.
       this.#above = createNumberColumn();
       this.#from = 0;
       this.#to = 0;
@@ -141,6 +142,7 @@ export class FilteredLog implements RowLookup {
     return this.rowCount - this.#damagedPositions.size;
   }
 
+  /** The number of entries in the full log. */
   get readCount(): number {
     return this.#log.entryCount;
   }
@@ -157,11 +159,12 @@ export class FilteredLog implements RowLookup {
     return this.#log.extent;
   }
 
+  /** Returns the position of a row in the full log: -1 before the first row, and the log's row count after the last. */
   toUnfilteredRow(row: number): number {
-    const above = this.#above.length;
+    const aboveCount = this.#above.length;
     if (row < 0) return -1;
     if (row >= this.rowCount) return this.#log.rowCount;
-    return row < above ? this.#above.at(above - 1 - row) : this.#below.at(row - above);
+    return row < aboveCount ? this.#above.at(aboveCount - 1 - row) : this.#below.at(row - aboveCount);
   }
 
   /** Returns the first row at or after a position of the full log, or `rowCount` if there is none. */
@@ -182,10 +185,10 @@ export class FilteredLog implements RowLookup {
   }
 
   findRowByIndex(index: bigint): IndexMatch | undefined {
-    const found = this.#log.findRowByIndex(index);
-    if (found === undefined || this.rowCount === 0) return undefined;
-    const row = Math.min(this.fromUnfilteredRow(found.row), this.rowCount - 1);
-    return { row, isExact: found.isExact && this.toUnfilteredRow(row) === found.row };
+    const match = this.#log.findRowByIndex(index);
+    if (match === undefined || this.rowCount === 0) return undefined;
+    const row = Math.min(this.fromUnfilteredRow(match.row), this.rowCount - 1);
+    return { row, isExact: match.isExact && this.toUnfilteredRow(row) === match.row };
   }
 
   findRowByOffset(offset: number, nearRow: number): number | undefined {

@@ -6,12 +6,16 @@ import { decodeRowEntry, readEntryExcerpts } from './row-content.ts';
 import type { RowLookup } from './row-index.ts';
 
 export interface TimeRequest {
-  /** Returns the time to search for, in Unix milliseconds. `nearMs` is the time of the selected entry, if known. */
-  readonly timeMs: (nearMs: number | undefined) => number;
+  /**
+   * Returns the time to search for, in Unix milliseconds. `nearMs` is the time of the selected entry, if known; it
+   * supplies the date for an input such as `14:05`.
+   */
+  readonly resolveTimeMs: (nearMs: number | undefined) => number;
+  /** The selected row. */
   readonly fromRow: number;
 }
 
-export interface FoundTime {
+export interface TimeMatch {
   readonly row: number;
   /** A caveat for the user, if the entries have no timestamps and the row is an estimate. */
   readonly note?: string;
@@ -36,21 +40,28 @@ interface TimedRow {
 export async function findRowByTime(
   location: LogLocation,
   log: RowLookup,
-  { timeMs: timeNear, fromRow }: TimeRequest,
+  { resolveTimeMs: resolveTimeMs, fromRow }: TimeRequest,
   signal: AbortSignal,
-): Promise<FoundTime | undefined> {
-  const times = await createLogSource(location).estimateTimes();
-  if (times === undefined) {
-    const near = await findTimedRow(log, fromRow, Math.min(log.rowCount, fromRow + PROBE_ROWS_MAX), signal);
-    const row = await findFirstRowSince(log, timeNear(near?.timeMs), signal);
+): Promise<TimeMatch | undefined> {
+  const estimatedTimes = await createLogSource(location).estimateTimes();
+  // Estimates exist only for logs without timestamps, so this log's entries have their own.
+  if (estimatedTimes === undefined) {
+    const selectedTime = await findTimedRow(
+      log,
+      fromRow,
+      Math.min(log.rowCount, fromRow + PROBE_ROWS_MAX),
+      signal,
+    );
+    const row = await findFirstRowSince(log, resolveTimeMs(selectedTime?.timeMs), signal);
     return row === undefined ? undefined : { row };
   }
-  if (!times.areKnown) throw createNoTimesError();
-  const here = fromRow < log.rowCount ? log.getRow(fromRow) : undefined;
-  const near = here?.type === 'entry' ? times.estimateTime(here.index) : undefined;
-  const { from } = times.findRange(timeNear(near?.timeMs), Number.POSITIVE_INFINITY);
-  const found = from > log.extent.index ? undefined : log.findRowByIndex(from);
-  return found && { row: found.row, note: ESTIMATED_TIME_NOTE };
+  if (!estimatedTimes.hasHints) throw createNoTimesError();
+  const selectedRow = fromRow < log.rowCount ? log.getRow(fromRow) : undefined;
+  const selectedTime =
+    selectedRow?.type === 'entry' ? estimatedTimes.estimateTime(selectedRow.index) : undefined;
+  const { from } = estimatedTimes.findRange(resolveTimeMs(selectedTime?.timeMs), Number.POSITIVE_INFINITY);
+  const match = from > log.extent.index ? undefined : log.findRowByIndex(from);
+  return match && { row: match.row, note: ESTIMATED_TIME_NOTE };
 }
 
 async function findFirstRowSince(
@@ -83,15 +94,19 @@ async function findTimedRow(
   to: number,
   signal: AbortSignal,
 ): Promise<TimedRow | undefined> {
-  let count = PROBE_ROWS_MIN;
-  for (let at = from; at < to && !signal.aborted; count = Math.min(2 * count, PROBE_ROWS_MAX)) {
-    const start = at;
-    const rows = Array.from({ length: Math.min(count, to - at) }, (_, i) => log.getRow(start + i));
-    at += rows.length;
-    for await (const found of readEntryExcerpts(rows)) {
-      const entry = decodeRowEntry(found);
+  let batchRows = PROBE_ROWS_MIN;
+  for (
+    let nextRow = from;
+    nextRow < to && !signal.aborted;
+    batchRows = Math.min(2 * batchRows, PROBE_ROWS_MAX)
+  ) {
+    const start = nextRow;
+    const rows = Array.from({ length: Math.min(batchRows, to - nextRow) }, (_, i) => log.getRow(start + i));
+    nextRow += rows.length;
+    for await (const excerpt of readEntryExcerpts(rows)) {
+      const entry = decodeRowEntry(excerpt);
       const timeMs = entry && getPayloadTime(decodeEntryPayload(entry));
-      if (timeMs !== undefined) return { row: start + rows.indexOf(found.row), timeMs };
+      if (timeMs !== undefined) return { row: start + rows.indexOf(excerpt.row), timeMs };
     }
   }
   return undefined;

@@ -1,3 +1,6 @@
+// Scans a log's files to build its `RowIndex`, in which each entry and each damaged byte range is one row. A native
+// log is one that this project wrote; a frame is one checksummed record in it.
+
 import { requirePresent } from '../../lib/assert.ts';
 import { SCAN_CHUNK_BYTES } from '../../lib/limits.ts';
 import { sum } from '../../lib/math.ts';
@@ -46,34 +49,39 @@ export interface Indexer {
 /** The indexer's state after the last valid entry. When the file changes, scanning resumes from here. */
 interface Checkpoint {
   /** The end offset of the last valid entry; 0 if the segment has none. */
-  readonly offset: number;
+  readonly endOffset: number;
   readonly rowCount: number;
+  /** The number of entries that the selection has skipped. */
   readonly skippedCount: number;
+  /** The index that the next entry must have, and the term of the last one. */
   readonly continuity: Continuity;
   /** The start offset of the last valid entry; undefined if the segment has none. */
-  readonly lastOffset: number | undefined;
+  readonly lastEntryOffset: number | undefined;
 }
 
 const EMPTY_CHECKPOINT: Checkpoint = {
-  offset: 0,
+  endOffset: 0,
   rowCount: 0,
   skippedCount: 0,
   continuity: {},
-  lastOffset: undefined,
+  lastEntryOffset: undefined,
 };
 
 /** Indexes a native log, and updates the rows when the log grows, gains a segment or is truncated by its node. */
 export class LogIndexer implements Indexer {
   readonly index = new RowIndex();
   readonly #options: IndexOptions;
-  readonly #fold = BatchCrcChecker.create();
+  readonly #crcChecker = BatchCrcChecker.create();
   #location: LogLocation;
   #selector: Selector | undefined;
   /** The position of the current segment in `#location.segments`. */
   #segmentNumber = 0;
   #checkpoint = EMPTY_CHECKPOINT;
-  /** The path, role, size and modification time of the last scanned file, used to skip an unchanged file. */
-  #scannedVersion = '';
+  /**
+   * The path, size and modification time of the last scanned file, and whether it was the last segment. Used to skip
+   * an unchanged file.
+   */
+  #scannedFileStamp = '';
   /** Whether the scan has passed the end of the selected index range. */
   #isPastRange = false;
 
@@ -100,7 +108,13 @@ export class LogIndexer implements Indexer {
       if (isLast || this.#isPastRange || signal?.aborted === true) return isChanged;
       this.#segmentNumber++;
       const { rowCount, skippedCount } = this.index;
-      this.#checkpoint = { ...this.#checkpoint, offset: 0, lastOffset: undefined, rowCount, skippedCount };
+      this.#checkpoint = {
+        ...this.#checkpoint,
+        endOffset: 0,
+        lastEntryOffset: undefined,
+        rowCount,
+        skippedCount,
+      };
     }
   }
 
@@ -110,20 +124,21 @@ export class LogIndexer implements Indexer {
     signal: AbortSignal | undefined,
   ): Promise<boolean> {
     const segment = this.#segment;
-    const { offset: startOffset, rowCount, skippedCount, continuity } = this.#checkpoint;
-    // Ignore an unreadable commit hint: only `raft log verify` has to report it.
-    const hint = await readSegmentHint(this.#location, segment).catch(() => 0n);
+    const { endOffset: startOffset, rowCount, skippedCount, continuity } = this.#checkpoint;
+    // The commit hint is an index that the log must reach. Ignore an unreadable one: only `raft log verify` has to
+    // report it.
+    const commitHint = await readSegmentHint(this.#location, segment).catch(() => 0n);
     const scanOptions = buildScanOptions(this.#location, segment, continuity);
     await using file = await LogFile.open(segment.path);
-    const { bytes, modifiedMs } = await file.readVersion();
-    const version = `${segment.path} ${scanOptions.segment} ${bytes} ${modifiedMs}`;
-    if (version === this.#scannedVersion) return false;
+    const { bytes, modifiedMs } = await file.readSizeAndMtime();
+    const fileStamp = `${segment.path} ${scanOptions.segment} ${bytes} ${modifiedMs}`;
+    if (fileStamp === this.#scannedFileStamp) return false;
     this.index.truncate(rowCount, skippedCount);
     this.index.startSegment(segment);
-    const last = { offset: 0, end: 0, rowCount };
-    const visitor = this.#createVisitor(last, hint);
+    const lastEntry = { offset: 0, end: 0, rowCount };
+    const visitor = this.#createVisitor(lastEntry, commitHint);
     const scan = scanLog(
-      { ...scanOptions, batchChecker: this.#fold, startOffset, fileBytes: bytes },
+      { ...scanOptions, batchChecker: this.#crcChecker, startOffset, fileBytes: bytes },
       visitor,
     );
     let step = scan.next();
@@ -135,39 +150,39 @@ export class LogIndexer implements Indexer {
     }
     if (step.value.last !== undefined)
       this.#checkpoint = {
-        offset: last.end,
-        rowCount: last.rowCount,
+        endOffset: lastEntry.end,
+        rowCount: lastEntry.rowCount,
         skippedCount: this.index.skippedCount,
         continuity: advanceContinuity(continuity, step.value),
-        lastOffset: last.offset,
+        lastEntryOffset: lastEntry.offset,
       };
-    const missing = findMissingCommitted(step.value, scanOptions.firstIndex, hint);
-    if (missing !== undefined) visitor.problem(missing);
-    this.#scannedVersion = version;
+    const missingEntriesProblem = findMissingCommitted(step.value, scanOptions.firstIndex, commitHint);
+    if (missingEntriesProblem !== undefined) visitor.problem(missingEntriesProblem);
+    this.#scannedFileStamp = fileStamp;
     return true;
   }
 
-  /** Creates a scan visitor that adds rows and records the last valid entry in `last`. */
+  /** Creates a scan visitor that adds rows and records the last valid entry in `lastEntry`. */
   #createVisitor(
-    last: { offset: number; end: number; rowCount: number },
-    hint: bigint,
+    lastEntry: { offset: number; end: number; rowCount: number },
+    commitHint: bigint,
   ): Required<ScanVisitor> {
     return {
-      frame: (offset, index, term, size, bytes, at) => {
+      frame: (offset, index, term, size, bytes, frameStart) => {
         if (this.#isPastRange) return;
-        const verdict = this.#selector?.evaluate({
+        const decision = this.#selector?.evaluate({
           type: 'entry',
-          frame: decodeFrameUnchecked(bytes, at, offset),
+          frame: decodeFrameUnchecked(bytes, frameStart, offset),
         });
-        this.#isPastRange = verdict?.isOver === true;
-        if (verdict?.isShown !== false) this.index.addEntry(offset, index, term, bytes, at);
-        else if (!this.#isPastRange) this.index.passEntry();
-        last.offset = offset;
-        last.end = offset + FRAME_HEADER_BYTES + size;
-        last.rowCount = this.index.rowCount;
+        this.#isPastRange = decision?.shouldStop === true;
+        if (decision?.isShown !== false) this.index.addEntry(offset, index, term, bytes, frameStart);
+        else if (!this.#isPastRange) this.index.skipEntry();
+        lastEntry.offset = offset;
+        lastEntry.end = offset + FRAME_HEADER_BYTES + size;
+        lastEntry.rowCount = this.index.rowCount;
       },
-      problem: (found) => {
-        const problem = applyCommitHint(found, hint);
+      problem: (rawProblem) => {
+        const problem = applyCommitHint(rawProblem, commitHint);
         if (this.#isPastRange || (this.#options.writer === 'running' && isUnfinishedTail(problem))) return;
         if (this.#selector?.evaluate({ type: 'problem', problem }).isShown !== false)
           this.index.addDamage(problem);
@@ -184,22 +199,22 @@ export class LogIndexer implements Indexer {
     if (this.#location.kind === 'file') return;
     const [first, ...later] = await listSegmentsFrom(this.#location.segments[0]);
     if (first === undefined) return;
-    const known = this.#location.segments.slice(0, this.#segmentNumber + 1);
+    const indexedSegments = this.#location.segments.slice(0, this.#segmentNumber + 1);
     // A node deletes a segment only after a snapshot covers its entries.
-    const before = (first.firstIndex ?? 1n) - 1n;
+    const lastDeletedIndex = (first.firstIndex ?? 1n) - 1n;
     const { snapshotIndex = 0n } = this.#location;
     this.#location = {
       ...this.#location,
       segments: [first, ...later],
-      snapshotIndex: before > snapshotIndex ? before : snapshotIndex,
+      snapshotIndex: lastDeletedIndex > snapshotIndex ? lastDeletedIndex : snapshotIndex,
     };
-    if (known.some(({ name }, i) => this.#location.segments[i]?.name !== name)) this.#reset();
+    if (indexedSegments.some(({ name }, i) => this.#location.segments[i]?.name !== name)) this.#reset();
   }
 
   #reset(): void {
     this.index.truncate(0, 0);
     this.#segmentNumber = 0;
-    this.#scannedVersion = '';
+    this.#scannedFileStamp = '';
     this.#checkpoint = EMPTY_CHECKPOINT;
     const { selection } = this.#options;
     this.#selector = selection === undefined ? undefined : new Selector(selection, this.#location);
@@ -207,9 +222,9 @@ export class LogIndexer implements Indexer {
 
   /** Whether the last valid entry is gone, because a new leader has overwritten it. */
   async #wasTruncated(): Promise<boolean> {
-    const { lastOffset, continuity } = this.#checkpoint;
-    if (lastOffset === undefined || continuity.firstIndex === undefined) return false;
-    const header = await readFrameHeader(this.#segment, lastOffset);
+    const { lastEntryOffset, continuity } = this.#checkpoint;
+    if (lastEntryOffset === undefined || continuity.firstIndex === undefined) return false;
+    const header = await readFrameHeader(this.#segment, lastEntryOffset);
     return header?.index !== continuity.firstIndex - 1n || header.term !== continuity.previousTerm;
   }
 }

@@ -4,6 +4,7 @@ import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 /** The start and end offsets of a match in a text. */
 export type MatchRange = readonly [from: number, to: number];
 
+/** The scripts read their variables from `TimeLimitedPattern.#context`. `everywhere` is `pattern` with the `g` flag. */
 const FIND_MATCHING_SCRIPT = new Script(
   `items.flatMap((texts, i) => (texts.some((text) => pattern.test(text)) ? [i] : []))`,
 );
@@ -17,12 +18,12 @@ const FIND_RANGES_SCRIPT = new Script(
  * forever.
  */
 export class TimeLimitedPattern {
-  readonly #scope: Context;
+  readonly #context: Context;
 
   /** Throws `usage` if the expression is invalid. */
   constructor(source: string) {
     try {
-      this.#scope = createContext({
+      this.#context = createContext({
         pattern: new RegExp(source, 'u'),
         everywhere: new RegExp(source, 'gu'),
       });
@@ -42,10 +43,10 @@ export class TimeLimitedPattern {
     return this.#run(FIND_RANGES_SCRIPT, items, limitMs);
   }
 
-  #run<Result>(script: Script, items: unknown, timeout: number): Result {
-    this.#scope.items = items;
+  #run<Result>(script: Script, items: unknown, timeoutMs: number): Result {
+    this.#context.items = items;
     try {
-      return script.runInContext(this.#scope, { timeout });
+      return script.runInContext(this.#context, { timeout: timeoutMs });
     } catch (error) {
       if (!isTimeout(error)) throw error;
       throw new RaftError('usage', 'The regular expression takes too long. Use a simpler one.', {

@@ -1,4 +1,6 @@
-// Reads the bytes of indexed rows from disk on demand, because the `RowIndex` stores only their locations.
+// Reads the bytes of indexed rows from disk on demand, because the `RowIndex` stores only their locations. A row is
+// an entry or a damaged byte range. A foreign log (etcd, Consul, Nomad, Vault) has a `segment.format` that decodes
+// its records; a native log has none.
 
 import { concatBytes, EMPTY_BYTES } from '../../lib/bytes.ts';
 import { EXCERPT_BYTES_MAX, FRAME_COMMAND_BYTES_MAX } from '../../lib/limits.ts';
@@ -35,11 +37,11 @@ export type RowContent = EntryRowContent | StaleRowContent;
 export interface RowBytes<Row extends IndexedRow = IndexedRow> {
   readonly row: Row;
   readonly bytes: Uint8Array;
-  /** The records of `row.earlierParts`. */
-  readonly earlier?: readonly Uint8Array[];
+  /** For a command that spans several entries: the records of the earlier ones (`row.earlierParts`). */
+  readonly earlierRecords?: readonly Uint8Array[];
 }
 
-/** Enough bytes to determine the length of any entry. */
+/** Enough bytes from the start of a record to determine its length. */
 const LENGTH_PREFIX_BYTES_MAX = 32;
 
 /** The longest preview in a row. No terminal is wider. */
@@ -52,8 +54,8 @@ export async function readRowContents(
   previewMax = ROW_PREVIEW_CHARACTERS_MAX,
 ): Promise<readonly RowContent[]> {
   const contents: RowContent[] = [];
-  for await (const found of readEntryExcerpts(rows))
-    contents.push(buildRowContent(found, secrets, previewMax));
+  for await (const rowBytes of readEntryExcerpts(rows))
+    contents.push(buildRowContent(rowBytes, secrets, previewMax));
   return contents;
 }
 
@@ -64,16 +66,17 @@ export async function readRowContents(
 export async function* readEntryExcerpts(
   rows: readonly IndexedRow[],
 ): AsyncGenerator<RowBytes<IndexedEntry>, void> {
-  let block: RowBytes | undefined;
+  let lastRead: RowBytes | undefined;
   for (const row of rows) {
     if (row.type === 'damage') continue;
+    // Reuse the bytes of the last read if they include this row.
     let bytes =
-      block?.row.segment.path === row.segment.path
-        ? block.bytes.subarray(row.offset - block.row.offset)
+      lastRead?.row.segment.path === row.segment.path
+        ? lastRead.bytes.subarray(row.offset - lastRead.row.offset)
         : EMPTY_BYTES;
     if (bytes.length < Math.max(LENGTH_PREFIX_BYTES_MAX, getExcerptLength(row.segment, bytes))) {
-      bytes = await readUntilEnough(row, (read) => getExcerptLength(row.segment, read));
-      block = { row, bytes };
+      bytes = await readUntilEnough(row, (bytesRead) => getExcerptLength(row.segment, bytesRead));
+      lastRead = { row, bytes };
     }
     yield {
       row,
@@ -91,19 +94,21 @@ export async function readRowBytes(row: IndexedRow): Promise<RowBytes> {
   return { row, bytes: await readRecord(row), ...(await readEarlierParts(row)) };
 }
 
-async function readEarlierParts({ earlierParts }: IndexedEntry): Promise<Pick<RowBytes, 'earlier'>> {
-  return earlierParts === undefined ? {} : { earlier: await Promise.all(earlierParts.map(readRecord)) };
+async function readEarlierParts({ earlierParts }: IndexedEntry): Promise<Pick<RowBytes, 'earlierRecords'>> {
+  return earlierParts === undefined
+    ? {}
+    : { earlierRecords: await Promise.all(earlierParts.map(readRecord)) };
 }
 
 async function readRecord(location: RecordLocation): Promise<Uint8Array> {
-  const bytes = await readUntilEnough(location, (read) => getRecordLength(location.segment, read));
+  const bytes = await readUntilEnough(location, (bytesRead) => getRecordLength(location.segment, bytesRead));
   return bytes.subarray(0, getRecordLength(location.segment, bytes));
 }
 
 /** Reads from the start of a record until it has as many bytes as `getNeededBytes` asks for, or the file ends. */
 async function readUntilEnough(
   { segment, offset }: RecordLocation,
-  getNeededBytes: (read: Uint8Array) => number,
+  getNeededBytes: (bytesRead: Uint8Array) => number,
 ): Promise<Uint8Array> {
   let length = EXCERPT_BYTES_MAX;
   for (;;) {
@@ -123,10 +128,10 @@ export interface RowEntry extends Pick<LogEntry, 'command' | 'foreign'> {
 }
 
 /** Decodes the entry of a row. Returns undefined if the bytes no longer contain the entry that was indexed. */
-export function decodeRowEntry({ row, bytes, earlier }: RowBytes<IndexedEntry>): RowEntry | undefined {
+export function decodeRowEntry({ row, bytes, earlierRecords }: RowBytes<IndexedEntry>): RowEntry | undefined {
   const { format } = row.segment;
   if (format !== undefined) {
-    const entry = format.decodeEntry(bytes, row.offset, earlier);
+    const entry = format.decodeEntry(bytes, row.offset, earlierRecords);
     if (entry?.index !== row.index || entry.term !== row.term) return undefined;
     const { command, foreign } = entry;
     return {
@@ -146,15 +151,15 @@ export function decodeRowEntry({ row, bytes, earlier }: RowBytes<IndexedEntry>):
 /** Returns the bytes of a row with the command of `original` replaced by that of `replacement`. */
 export function replaceCommand(bytes: Uint8Array, original: RowEntry, replacement: RowEntry): Uint8Array {
   if (original.command === replacement.command) return bytes;
-  const at = original.command.byteOffset - bytes.byteOffset;
+  const commandOffset = original.command.byteOffset - bytes.byteOffset;
   return concatBytes([
-    bytes.subarray(0, at),
+    bytes.subarray(0, commandOffset),
     replacement.command,
-    bytes.subarray(at + original.command.length),
+    bytes.subarray(commandOffset + original.command.length),
   ]);
 }
 
-/** Returns how many bytes the list needs of the entry at the start of `bytes`. */
+/** Returns how many bytes of the entry at the start of `bytes` are needed to show it in the inspector's list. */
 function getExcerptLength(segment: SegmentFile, bytes: Uint8Array): number {
   const length = getRecordLength(segment, bytes);
   // A foreign entry can only be decoded if it is complete.
@@ -168,12 +173,12 @@ function getRecordLength({ format }: SegmentFile, bytes: Uint8Array): number {
 }
 
 function buildRowContent(
-  found: RowBytes<IndexedEntry>,
+  rowBytes: RowBytes<IndexedEntry>,
   secrets: SecretMasker,
   previewMax: number,
 ): RowContent {
-  const { row } = found;
-  const entry = decodeRowEntry(found);
+  const { row } = rowBytes;
+  const entry = decodeRowEntry(rowBytes);
   if (entry === undefined) return { type: 'changed', row };
   const payload = decodeEntryPayload(secrets.maskEntry(entry, row.segment));
   const { size, crc } = entry;

@@ -1,4 +1,5 @@
-// The inspector's in-memory table of a log. Each entry and each damaged byte range is one "row", numbered from 0.
+// The inspector's in-memory table of a log. Each entry and each damaged byte range is one "row", numbered from 0. A
+// native log was written by this project, a foreign one by etcd, Consul, Nomad or Vault.
 
 import { requirePresent } from '../../lib/assert.ts';
 import { DAMAGES_DESCRIBED_MAX } from '../../lib/limits.ts';
@@ -32,6 +33,7 @@ export interface IndexedDamage {
   readonly length: number;
   readonly kind: ProblemKind;
   readonly detail: string;
+  /** Whether a node would refuse to start with this damage. */
   readonly fatal: boolean;
 }
 
@@ -49,7 +51,13 @@ export interface RowExtent extends Position {
 /** A read-only view of a `RowIndex`. */
 export type RowLookup = Omit<
   RowIndex,
-  'startSegment' | 'addEntry' | 'addForeign' | 'passEntry' | 'addDamage' | 'truncate' | 'onCut'
+  | 'startSegment'
+  | 'addEntry'
+  | 'addForeignEntry'
+  | 'skipEntry'
+  | 'addDamage'
+  | 'truncate'
+  | 'truncateListeners'
 >;
 
 interface SegmentRows {
@@ -74,8 +82,8 @@ export class RowIndex {
   #areIndexesAscending = true;
   readonly #terms = new RunLengthColumn();
   #damages: DamagedRow[] = [];
-  /** The damage that is counted and that searches find: everything except preallocated zeros. */
-  #countedDamages: DamagedRow[] = [];
+  /** The damage that is counted and that searches find: everything except the zeros of preallocated file space. */
+  #realDamages: DamagedRow[] = [];
   #segments: SegmentRows[] = [];
   readonly #overwrites = new OverwriteTracker();
   #offsetMax = 0;
@@ -88,7 +96,7 @@ export class RowIndex {
   readonly #earlierParts = new Map<number, readonly RecordLocation[]>();
 
   /** Listeners that `truncate` calls first, with the number of rows that will remain. */
-  readonly onCut = new Set<(rowCount: number) => void>();
+  readonly truncateListeners = new Set<(rowCount: number) => void>();
 
   get rowCount(): number {
     return this.#offsets.length;
@@ -103,13 +111,13 @@ export class RowIndex {
     return this.entryCount + this.#skippedCount;
   }
 
-  /** The number of entries that the selection skipped. */
+  /** The number of entries that the selection (the user's filter flags) skipped. */
   get skippedCount(): number {
     return this.#skippedCount;
   }
 
   get damageCount(): number {
-    return this.#countedDamages.length;
+    return this.#realDamages.length;
   }
 
   get extent(): RowExtent {
@@ -125,12 +133,17 @@ export class RowIndex {
     this.#lastOffset = 0;
   }
 
-  /** Adds an entry of a native log. The parameters are those of `ScanVisitor.frame`. */
-  addEntry(offset: number, index: number, term: number, bytes: Uint8Array, at: number): void {
-    const isSafe = index <= Number.MAX_SAFE_INTEGER && term <= Number.MAX_SAFE_INTEGER;
+  /**
+   * Adds an entry of a native log. Its record is in `bytes` at `frameStart`, and is decoded again only if `index` or
+   * `term` is too large for a number.
+   */
+  addEntry(offset: number, index: number, term: number, bytes: Uint8Array, frameStart: number): void {
+    const areSafeIntegers = index <= Number.MAX_SAFE_INTEGER && term <= Number.MAX_SAFE_INTEGER;
     this.#add(
       offset,
-      isSafe ? { index: BigInt(index), term: BigInt(term) } : decodeFrameUnchecked(bytes, at, offset),
+      areSafeIntegers
+        ? { index: BigInt(index), term: BigInt(term) }
+        : decodeFrameUnchecked(bytes, frameStart, offset),
     );
   }
 
@@ -138,26 +151,27 @@ export class RowIndex {
    * Adds an entry of a foreign log, or only counts it if the selection skips it. Even a skipped entry can overwrite
    * earlier ones.
    */
-  addForeign(
+  addForeignEntry(
     entry: Position & { readonly offset: number },
     { isShown, earlierParts }: { readonly isShown: boolean } & Pick<IndexedEntry, 'earlierParts'>,
   ): void {
     this.#overwrites.observe(this.rowCount, entry.index);
     if (isShown && earlierParts !== undefined) this.#earlierParts.set(this.rowCount, earlierParts);
     if (isShown) this.#add(entry.offset, entry);
-    else this.passEntry();
+    else this.skipEntry();
   }
 
-  #add(offset: number, exact: Position): void {
+  #add(offset: number, position: Position): void {
     const row = this.rowCount;
-    this.#areIndexesAscending &&= row === 0 || exact.index > this.#indexes.at(row - 1);
-    const runs = this.#terms.length;
-    if (runs === 0 || this.#terms.getValue(runs - 1) !== exact.term) this.#terms.startRun(row, exact.term);
-    this.#addRow(offset, exact.index);
+    this.#areIndexesAscending &&= row === 0 || position.index > this.#indexes.at(row - 1);
+    const runCount = this.#terms.length;
+    if (runCount === 0 || this.#terms.getValue(runCount - 1) !== position.term)
+      this.#terms.startRun(row, position.term);
+    this.#addRow(offset, position.index);
   }
 
   /** Counts an entry that the selection skips, without adding a row. */
-  passEntry(): void {
+  skipEntry(): void {
     this.#skippedCount++;
   }
 
@@ -166,7 +180,7 @@ export class RowIndex {
     const detail = isDescribed ? problem.detail : 'there is too much damage to describe each place';
     const damage = { row: this.rowCount, problem: { ...problem, detail } };
     this.#damages.push(damage);
-    if (!isPreallocated(problem)) this.#countedDamages.push(damage);
+    if (!isPreallocated(problem)) this.#realDamages.push(damage);
     this.#addRow(problem.offset, damage.row === 0 ? 0n : this.#indexes.at(damage.row - 1));
   }
 
@@ -174,12 +188,12 @@ export class RowIndex {
    * Keeps only the first `rowCount` rows. `skippedCount` is the number of entries that were skipped up to that point.
    */
   truncate(rowCount: number, skippedCount: number): void {
-    for (const listener of this.onCut) listener(rowCount);
+    for (const listener of this.truncateListeners) listener(rowCount);
     this.#offsets.truncate(rowCount);
     this.#indexes.truncate(rowCount);
     this.#terms.truncate(rowCount);
     this.#damages = this.#damages.filter(({ row }) => row < rowCount);
-    this.#countedDamages = this.#countedDamages.filter(({ row }) => row < rowCount);
+    this.#realDamages = this.#realDamages.filter(({ row }) => row < rowCount);
     this.#segments = this.#segments.filter(({ firstRow }) => firstRow < rowCount);
     for (const row of this.#earlierParts.keys()) if (row >= rowCount) this.#earlierParts.delete(row);
     this.#skippedCount = skippedCount;
@@ -226,18 +240,18 @@ export class RowIndex {
 
   /** Returns the term of a row. A damaged row has the term of the preceding entry, or undefined if there is none. */
   getTerm(row: number): bigint | undefined {
-    const run = this.#terms.findRun(row);
-    return run < 0 ? undefined : this.#terms.getValue(run);
+    const termRun = this.#terms.findRun(row);
+    return termRun < 0 ? undefined : this.#terms.getValue(termRun);
   }
 
   /**
-   * Finds the row of a Raft index. If the index is missing, returns the damage in its position, else the next higher
-   * entry, else the last row. Returns undefined if there are no rows.
+   * Finds the row of a Raft index. If the index is missing, returns the damaged row where it would be, else the next
+   * higher entry, else the last row. Returns undefined if there are no rows.
    */
   findRowByIndex(index: bigint): IndexMatch | undefined {
     if (this.rowCount === 0) return undefined;
-    const exact = this.#areIndexesAscending ? undefined : this.#scanForIndex(index);
-    if (exact !== undefined) return { row: exact, isExact: true };
+    const exactRow = this.#areIndexesAscending ? undefined : this.#scanForIndex(index);
+    if (exactRow !== undefined) return { row: exactRow, isExact: true };
     const row = findPartitionPoint(this.rowCount, (each) => this.#indexes.at(each) < index);
     if (row < this.rowCount && this.#indexes.at(row) === index && !this.#isDamage(row))
       return { row, isExact: true };
@@ -248,31 +262,31 @@ export class RowIndex {
   /** Finds the row that contains a byte offset, within the segment of `nearRow`. */
   findRowByOffset(offset: number, nearRow: number): number | undefined {
     if (this.rowCount === 0) return undefined;
-    const number = this.#findSegmentNumber(nearRow);
+    const segmentNumber = this.#findSegmentNumber(nearRow);
     if (!this.#areOffsetsAscending) return this.#scanForOffset(offset);
-    const first = this.#segments[number]?.firstRow ?? 0;
-    const end = this.#segments[number + 1]?.firstRow ?? this.rowCount;
+    const first = this.#segments[segmentNumber]?.firstRow ?? 0;
+    const end = this.#segments[segmentNumber + 1]?.firstRow ?? this.rowCount;
     const after = first + findPartitionPoint(end - first, (i) => this.#offsets.at(first + i) <= offset);
     return Math.max(first, after - 1);
   }
 
   findNextDamage(row: number): number | undefined {
-    return this.#countedDamages[countDamagesBefore(this.#countedDamages, row + 1)]?.row;
+    return this.#realDamages[countDamagesBefore(this.#realDamages, row + 1)]?.row;
   }
 
   findPreviousDamage(row: number): number | undefined {
-    return this.#countedDamages[countDamagesBefore(this.#countedDamages, row) - 1]?.row;
+    return this.#realDamages[countDamagesBefore(this.#realDamages, row) - 1]?.row;
   }
 
   /** Finds the next row that starts a new term. */
   findNextTermChange(row: number): number | undefined {
-    const run = this.#terms.findRun(row) + 1;
-    return run < this.#terms.length ? this.#terms.getFirstRow(run) : undefined;
+    const termRun = this.#terms.findRun(row) + 1;
+    return termRun < this.#terms.length ? this.#terms.getFirstRow(termRun) : undefined;
   }
 
   findPreviousTermChange(row: number): number | undefined {
-    const run = this.#terms.findRun(row - 1);
-    return run >= 0 ? this.#terms.getFirstRow(run) : undefined;
+    const termRun = this.#terms.findRun(row - 1);
+    return termRun >= 0 ? this.#terms.getFirstRow(termRun) : undefined;
   }
 
   #addRow(offset: number, index: bigint): void {
@@ -291,8 +305,8 @@ export class RowIndex {
     let nearest = 0;
     let nearestOffset = -1;
     for (let row = 0; row < this.rowCount; row++) {
-      const each = this.#offsets.at(row);
-      if (each <= offset && each > nearestOffset) [nearest, nearestOffset] = [row, each];
+      const rowOffset = this.#offsets.at(row);
+      if (rowOffset <= offset && rowOffset > nearestOffset) [nearest, nearestOffset] = [row, rowOffset];
     }
     return nearest;
   }

@@ -28,19 +28,19 @@ export const SEARCH_BATCH_ROWS = 1_000;
  */
 export async function findNearestMatch(
   log: RowLookup,
-  { pattern: source, direction, fromRow }: SearchRequest,
+  { pattern: patternSource, direction, fromRow }: SearchRequest,
   { signal, onProgress }: SearchOptions,
 ): Promise<number | undefined> {
-  const pattern = new TimeLimitedPattern(source);
+  const pattern = new TimeLimitedPattern(patternSource);
   const isForward = direction === 'forward';
-  let at = isForward ? fromRow + 1 : fromRow;
-  while (!signal.aborted && (isForward ? at < log.rowCount : at > 0)) {
-    const from = isForward ? at : Math.max(0, at - SEARCH_BATCH_ROWS);
-    const to = isForward ? Math.min(log.rowCount, at + SEARCH_BATCH_ROWS) : at;
-    const found = (await findMatchingRows(log, pattern, { from, to })).at(isForward ? 0 : -1);
-    if (found !== undefined) return signal.aborted ? undefined : found;
-    at = isForward ? to : from;
-    onProgress?.(at);
+  let cursor = isForward ? fromRow + 1 : fromRow;
+  while (!signal.aborted && (isForward ? cursor < log.rowCount : cursor > 0)) {
+    const from = isForward ? cursor : Math.max(0, cursor - SEARCH_BATCH_ROWS);
+    const to = isForward ? Math.min(log.rowCount, cursor + SEARCH_BATCH_ROWS) : cursor;
+    const matchingRow = (await findMatchingRows(log, pattern, { from, to })).at(isForward ? 0 : -1);
+    if (matchingRow !== undefined) return signal.aborted ? undefined : matchingRow;
+    cursor = isForward ? to : from;
+    onProgress?.(cursor);
   }
   return undefined;
 }
@@ -52,18 +52,18 @@ export async function findMatchingRows(
   { from, to }: { readonly from: number; readonly to: number },
 ): Promise<readonly number[]> {
   const rows = Array.from({ length: to - from }, (_, i) => log.getRow(from + i));
-  const numbers = new Map(rows.map((row, i) => [row, from + i]));
-  const entries: number[] = [];
+  const rowNumbers = new Map(rows.map((row, i) => [row, from + i]));
+  const entryRowNumbers: number[] = [];
   const texts: (readonly string[])[] = [];
-  for await (const found of readEntryExcerpts(rows)) {
+  for await (const excerpt of readEntryExcerpts(rows)) {
     // The entry may have been replaced since the log was indexed.
-    const entry = decodeRowEntry(found);
-    const number = numbers.get(found.row);
-    if (entry === undefined || number === undefined) continue;
-    entries.push(number);
+    const entry = decodeRowEntry(excerpt);
+    const rowNumber = rowNumbers.get(excerpt.row);
+    if (entry === undefined || rowNumber === undefined) continue;
+    entryRowNumbers.push(rowNumber);
     texts.push(
       listSearchableTexts(decodeEntryPayload(entry)).map((text) => text.slice(0, SEARCH_TEXT_CHARACTERS_MAX)),
     );
   }
-  return pattern.findMatching(texts, SEARCH_STEP_MS_MAX).flatMap((i) => entries[i] ?? []);
+  return pattern.findMatching(texts, SEARCH_STEP_MS_MAX).flatMap((i) => entryRowNumbers[i] ?? []);
 }

@@ -1,3 +1,6 @@
+// One-line summaries of entries. A `foreign` entry comes from etcd, Consul, Nomad or Vault, and brings its own
+// description. A `level` entry raises the cluster's feature level.
+
 import { assertNever } from '../../lib/assert.ts';
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { SEARCH_TEXT_CHARACTERS_MAX } from '../../lib/limits.ts';
@@ -23,7 +26,7 @@ export function formatEntrySummary(payload: AnyPayload, charactersMax: number): 
 }
 
 /**
- * Lists the texts that `--grep` and searches match, each separately: the entry's own text, and what lists display for
+ * Lists the texts that `--grep` and searches match, each separately: the entry's raw text, and the summary shown for
  * it.
  */
 export function listSearchableTexts(payload: AnyPayload): readonly string[] {
@@ -31,8 +34,8 @@ export function listSearchableTexts(payload: AnyPayload): readonly string[] {
 }
 
 /**
- * Lists the texts that lists display for an entry. The kinds `command` and `session` are omitted, because they would
- * match nearly every entry.
+ * Lists the texts that are shown for an entry, including its kind. The kinds `command` and `session` are omitted,
+ * because they would match nearly every entry.
  */
 function listDisplayedTexts(payload: AnyPayload): readonly string[] {
   switch (payload.kind) {
@@ -71,8 +74,8 @@ export function formatKvCommand(command: KvCommand): string {
     case 'delete':
       return `${command.op} ${quote(command.key)}`;
     case 'cas': {
-      const expect = command.expect === null ? 'does not exist' : `is ${quoteValue(command.expect)}`;
-      return `cas ${quote(command.key)} = ${quoteValue(command.value)} if it ${expect}`;
+      const expectation = command.expect === null ? 'does not exist' : `is ${quoteValue(command.expect)}`;
+      return `cas ${quote(command.key)} = ${quoteValue(command.value)} if it ${expectation}`;
     }
     case 'replace': {
       const condition = command.index === null ? 'exists' : `has index ${command.index}`;

@@ -1,4 +1,5 @@
-// Builds the rows that `raft log dump` and `raft log inspect` print.
+// Builds the rows that `raft log dump` and `raft log inspect` print: one per entry or damaged byte range. An item's
+// `frame` is the entry as stored. Foreign logs are those of etcd, Consul, Nomad and Vault.
 
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
 import type { ProblemKind } from '../../logfmt/damage.ts';
@@ -43,7 +44,7 @@ interface DumpEntry {
    * Set if `time` is an estimate: whether it is close to the entry or before it. Estimates appear only when selecting
    * by time, for entries without a timestamp.
    */
-  readonly timeIs?: TimeHint['is'];
+  readonly timeIs?: TimeHint['precision'];
   /** The client that sent the command, if its certificate or token has a name. */
   readonly caller?: string;
   /** The client session. This field and `sequence` are set only for the kind `session`. */
@@ -83,7 +84,7 @@ interface InspectEntry {
   readonly kind: PayloadKind;
   /** See `DumpEntry.time`. */
   readonly time?: string;
-  readonly timeIs?: TimeHint['is'];
+  readonly timeIs?: TimeHint['precision'];
   readonly caller?: string;
   /** The client session. This field and `sequence` are set only for the kind `session`. */
   readonly session?: string;
@@ -104,6 +105,7 @@ interface InspectDamage {
   readonly length: number;
   readonly problem: ProblemKind;
   readonly detail: string;
+  /** Whether a node would refuse to start with this damage. */
   readonly fatal: boolean;
 }
 
@@ -112,6 +114,7 @@ export interface RowOptions extends ReadOptions {
   readonly selection?: Selection;
   /** Called with every item that is read, selected or not. */
   readonly progress?: LogProgress | undefined;
+  /** Updated with the number of entries that were read and selected. */
   readonly matches?: MatchCount;
   /** The maximum length of a preview, in characters. */
   readonly previewMax?: number | undefined;
@@ -139,43 +142,43 @@ export async function* readSelectedItems(
   { selection, progress, matches, secrets, ...options }: RowOptions,
 ): AsyncGenerator<SegmentItem, void> {
   const selector = selection === undefined ? undefined : new Selector(selection, location);
-  for await (const found of createLogSource(selection?.skipEarlierSegments(location) ?? location).read(
+  for await (const segmentItem of createLogSource(selection?.skipEarlierSegments(location) ?? location).read(
     options,
   )) {
-    progress?.(found);
-    const verdict = selector?.evaluate(found.item) ?? { isShown: true, isOver: false };
-    matches?.observe(found.item, verdict);
-    if (verdict.isShown) {
-      const dated = addTimeHint(found, selection);
-      yield secrets === undefined ? dated : applySecretMasking(dated, secrets);
+    progress?.(segmentItem);
+    const decision = selector?.evaluate(segmentItem.item) ?? { isShown: true, shouldStop: false };
+    matches?.observe(segmentItem.item, decision);
+    if (decision.isShown) {
+      const withTimeHint = addTimeHint(segmentItem, selection);
+      yield secrets === undefined ? withTimeHint : applySecretMasking(withTimeHint, secrets);
     }
-    if (verdict.isOver) return;
+    if (decision.shouldStop) return;
   }
 }
 
-function addTimeHint(found: SegmentItem, selection: Selection | undefined): SegmentItem {
-  const { segment, item } = found;
+function addTimeHint(segmentItem: SegmentItem, selection: Selection | undefined): SegmentItem {
+  const { segment, item } = segmentItem;
   const time = item.type === 'entry' ? selection?.estimateTime(item.frame) : undefined;
-  return time === undefined || item.type !== 'entry' ? found : { segment, item: { ...item, time } };
+  return time === undefined || item.type !== 'entry' ? segmentItem : { segment, item: { ...item, time } };
 }
 
 /** Returns the item with its secrets masked, if `secrets` requires it. */
-export function applySecretMasking(found: SegmentItem, secrets: SecretMasker): SegmentItem {
-  const { segment, item } = found;
-  if (item.type === 'problem') return found;
+export function applySecretMasking(segmentItem: SegmentItem, secrets: SecretMasker): SegmentItem {
+  const { segment, item } = segmentItem;
+  if (item.type === 'problem') return segmentItem;
   return { segment, item: { ...item, frame: secrets.maskEntry(item.frame, segment) } };
 }
 
 function toDumpRow({ segment, item }: SegmentItem, location: Pick<LogLocation, 'kind'>): DumpRow {
-  const where = location.kind === 'directory' ? { segment: segment.name } : {};
+  const segmentField = location.kind === 'directory' ? { segment: segment.name } : {};
   if (item.type === 'problem') {
     const { offset, length, kind, detail } = item.problem;
-    return { ...where, offset, length, problem: kind, detail };
+    return { ...segmentField, offset, length, problem: kind, detail };
   }
   const { offset, index, term, command } = item.frame;
   const payload = decodeEntryPayload(item.frame);
   return {
-    ...where,
+    ...segmentField,
     offset,
     index: index.toString(),
     term: term.toString(),
@@ -231,7 +234,7 @@ function encodeBase64(bytes: Uint8Array): string {
 function buildTimeFields(payload: AnyPayload, hint?: TimeHint): Pick<DumpEntry, 'time' | 'timeIs'> {
   const timeMs = getPayloadTime(payload);
   if (timeMs !== undefined) return { time: formatUtcTime(timeMs) };
-  return hint === undefined ? {} : { time: formatUtcTime(hint.timeMs), timeIs: hint.is };
+  return hint === undefined ? {} : { time: formatUtcTime(hint.timeMs), timeIs: hint.precision };
 }
 
 function buildCallerField(frame: LogEntry): { readonly caller?: string } {

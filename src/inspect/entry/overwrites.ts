@@ -6,8 +6,8 @@ import { findPartitionPoint } from '../browse/columns.ts';
  */
 export class OverwriteTracker {
   /**
-   * The entries that reuse an earlier index. Both positions and indexes ascend, because a rollback to a lower index
-   * supersedes earlier rollbacks.
+   * The rollbacks: entries whose index is not higher than that of the preceding entry. Both positions and indexes
+   * ascend, because a rollback to a lower index supersedes earlier rollbacks.
    */
   readonly #rollbacks: { readonly position: number; readonly index: bigint }[] = [];
   #lastIndex = 0n;
@@ -21,11 +21,15 @@ export class OverwriteTracker {
     this.#lastIndex = index;
   }
 
+  /**
+   * Whether a later entry has replaced the one at `position`: the first rollback after it has the same or a lower
+   * index.
+   */
   isOverwritten(position: number, index: bigint): boolean {
-    const next = findPartitionPoint(
+    const nextRollback = findPartitionPoint(
       this.#rollbacks.length,
       (i) => (this.#rollbacks[i]?.position ?? 0) <= position,
     );
-    return (this.#rollbacks[next]?.index ?? index + 1n) <= index;
+    return (this.#rollbacks[nextRollback]?.index ?? index + 1n) <= index;
   }
 }

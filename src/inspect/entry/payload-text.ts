@@ -16,6 +16,7 @@ export function findPayloadText(payload: AnyPayload): string | undefined {
       return tryDecodeUtf8(payload.command);
     case 'configuration':
       return formatConfiguration(payload.configuration);
+    // An entry of etcd, Consul, Nomad or Vault: its text is the description that its decoder built.
     case 'foreign':
       return payload.words;
     case 'level':
@@ -29,8 +30,8 @@ export function findPayloadText(payload: AnyPayload): string | undefined {
 
 /** Formats a configuration as `voters 1,2,3 learners 4`, or as `voters 1,2,3 + 3,4,5` during joint consensus. */
 function formatConfiguration({ voters, oldVoters, learners }: Configuration): string {
-  const old = oldVoters === null ? '' : `${formatMemberIds(oldVoters)} + `;
-  return `voters ${old}${formatMemberIds(voters)}${learners.length === 0 ? '' : ` learners ${formatMemberIds(learners)}`}`;
+  const oldVotersPrefix = oldVoters === null ? '' : `${formatMemberIds(oldVoters)} + `;
+  return `voters ${oldVotersPrefix}${formatMemberIds(voters)}${learners.length === 0 ? '' : ` learners ${formatMemberIds(learners)}`}`;
 }
 
 function formatMemberIds(members: readonly Member[]): string {

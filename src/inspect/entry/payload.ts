@@ -1,17 +1,19 @@
-// Accessors that work the same for entries of native and foreign logs.
+// Accessors that work the same for entries of native logs (this project's) and foreign logs (etcd, Consul, Nomad,
+// Vault).
 
 import { FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import type { KvCommand } from '../../raft/kv/protocol.ts';
 import { decodeCallerName, decodePayload, type Payload, type PayloadKind } from '../../raft/model/entry.ts';
-import type { ForeignPayload, KeyChange, LogEntry } from '../systems/foreign-entry.ts';
+import type { ForeignPayload, LogEntry, RequestedChange } from '../systems/foreign-entry.ts';
 
 /** The decoded content of a native or foreign entry. */
 export type AnyPayload = Payload | ForeignPayload;
 
-export function decodeEntryPayload(frame: Pick<LogEntry, 'command' | 'foreign'>): AnyPayload {
-  return frame.foreign?.payload ?? decodePayload(frame.command);
+export function decodeEntryPayload(entry: Pick<LogEntry, 'command' | 'foreign'>): AnyPayload {
+  return entry.foreign?.payload ?? decodePayload(entry.command);
 }
 
+/** Returns the kind to display. A foreign entry is shown as the native kind that corresponds to it. */
 export function getPayloadKind(payload: AnyPayload): PayloadKind {
   return payload.kind === 'foreign' ? payload.shownKind : payload.kind;
 }
@@ -31,7 +33,7 @@ export function findEntryCaller({
 
 /** Returns the size of the command on disk in bytes, even if its secrets have been masked. */
 export function getCommandSize({ command, foreign }: Pick<LogEntry, 'command' | 'foreign'>): number {
-  return foreign?.dataBytes ?? command.length;
+  return foreign?.unmaskedBytes ?? command.length;
 }
 
 /** Returns the size of the entry on disk in bytes, including its header. */
@@ -43,6 +45,6 @@ export function getStoredSize({ command, foreign }: Pick<LogEntry, 'command' | '
  * Lists the changes that a transaction makes if its conditions hold. Empty for other commands, which have at most one
  * key.
  */
-export function listTransactionChanges(command: KvCommand | null): readonly KeyChange[] {
+export function listTransactionChanges(command: KvCommand | null): readonly RequestedChange[] {
   return command?.op === 'txn' ? command.changes.map((change) => ({ value: '', ...change })) : [];
 }

@@ -39,9 +39,9 @@ export function formatTextPreview(text: string, charactersMax: number = PREVIEW_
 
 /** Splits a value into escaped lines for the inspector. JSON is pretty-printed. */
 export function renderValueLines(text: string): readonly string[] {
-  const shown = text.slice(0, DETAIL_TEXT_CHARACTERS_MAX);
-  const json = parseJsonContainer(shown);
-  return json === undefined ? shown.split('\n').map(escapeControlCharacters) : renderIndentedJson(json);
+  const truncated = text.slice(0, DETAIL_TEXT_CHARACTERS_MAX);
+  const json = parseJsonContainer(truncated);
+  return json === undefined ? truncated.split('\n').map(escapeControlCharacters) : renderIndentedJson(json);
 }
 
 export function renderIndentedJson(value: unknown): readonly string[] {

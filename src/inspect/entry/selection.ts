@@ -33,15 +33,15 @@ export interface SelectionRequest {
 /** A description of a selection, for display. */
 export interface SelectionLabel {
   /** The selection as command-line flags. */
-  readonly words: string;
+  readonly flagsText: string;
   /** Whether the selection has an index range, in which case entries outside it may not have been read. */
-  readonly isRange: boolean;
+  readonly hasIndexRange: boolean;
 }
 
 export interface SelectorDecision {
   readonly isShown: boolean;
   /** Whether reading can stop, because no later item can be selected. */
-  readonly isOver: boolean;
+  readonly shouldStop: boolean;
 }
 
 const UINT64_MAX = 2n ** 64n - 1n;
@@ -69,14 +69,14 @@ export class Selection {
   readonly #grep: RegExp | undefined;
   readonly #where: Expression<EntryValues> | undefined;
   /** The estimated times, for a log whose entries have no timestamps. */
-  readonly #times: LogTimes | undefined;
+  readonly #estimatedTimes: LogTimes | undefined;
   /** The indexes that may fall in the time range, for a log whose entries have no timestamps. */
-  readonly dated: TimedIndexRange | undefined;
+  readonly indexesInTimeRange: TimedIndexRange | undefined;
 
   private constructor(
     { from = 0n, to = UINT64_MAX, term, since, until, kind, grep }: SelectionRequest,
     where: Expression<EntryValues> | undefined,
-    times: LogTimes | undefined,
+    estimatedTimes: LogTimes | undefined,
   ) {
     if (from > to) throw new RaftError('usage', `The range from index ${from} to ${to} is empty.`);
     if (since !== undefined && until !== undefined && since > until)
@@ -89,26 +89,26 @@ export class Selection {
     this.#kinds = kind;
     this.#grep = grep === undefined ? undefined : compileGrepPattern(grep);
     this.#where = where;
-    this.#times = times;
-    this.dated = times?.findRange(this.#sinceMs, this.#untilMs);
+    this.#estimatedTimes = estimatedTimes;
+    this.indexesInTimeRange = estimatedTimes?.findRange(this.#sinceMs, this.#untilMs);
   }
 
   /**
-   * Compiles a request. Pass `times` for a log whose entries have no timestamps. Throws `usage` if a range is empty,
-   * or if the regular expression or condition is invalid.
+   * Compiles a request. Pass `estimatedTimes` for a log whose entries have no timestamps. Throws `usage` if a range
+   * is empty, or if the regular expression or condition is invalid.
    */
-  static async create(request: SelectionRequest, times?: LogTimes): Promise<Selection> {
+  static async create(request: SelectionRequest, estimatedTimes?: LogTimes): Promise<Selection> {
     const { where } = request;
     return new Selection(
       request,
       where === undefined ? undefined : await Expression.compile<EntryValues>(where, WHERE_SUBJECT),
-      times,
+      estimatedTimes,
     );
   }
 
   /** Returns the estimated time of an entry without a timestamp, if estimates were loaded. */
   estimateTime({ index }: LogEntry): TimeHint | undefined {
-    return this.#times?.estimateTime(index);
+    return this.#estimatedTimes?.estimateTime(index);
   }
 
   /** Whether entries are selected by their time. */
@@ -117,36 +117,37 @@ export class Selection {
   }
 
   /** Whether an entry passes all filters except the index range. `timeMs` comes from `EntryClock`. */
-  matches(frame: LogEntry, timeMs: number | undefined): boolean {
-    if (this.hasTimeRange && !this.#isInTimeRange(frame, timeMs)) return false;
-    if (this.#term !== undefined && frame.term !== this.#term) return false;
+  matches(entry: LogEntry, timeMs: number | undefined): boolean {
+    if (this.hasTimeRange && !this.#isInTimeRange(entry, timeMs)) return false;
+    if (this.#term !== undefined && entry.term !== this.#term) return false;
     // Decoding is the expensive part, so skip it if no filter needs the payload.
     if (this.#kinds === undefined && this.#grep === undefined && this.#where === undefined) return true;
-    const [values, ...others] = EntryValues.listForEntry(frame, this.#where?.stringLiterals);
+    const [values, ...otherValues] = EntryValues.listForEntry(entry, this.#where?.stringLiterals);
     if (values === undefined) return false;
     if (this.#kinds?.includes(values.kind) === false) return false;
     const grep = this.#grep;
     if (grep !== undefined && !listSearchableTexts(values.payload).some((text) => grep.test(text)))
       return false;
     const where = this.#where;
-    return where === undefined || [values, ...others].some((each) => where.evaluate(each));
+    return where === undefined || [values, ...otherValues].some((each) => where.evaluate(each));
   }
 
   #isInTimeRange({ index }: LogEntry, timeMs: number | undefined): boolean {
-    if (this.dated === undefined)
+    if (this.indexesInTimeRange === undefined)
       return timeMs !== undefined && timeMs >= this.#sinceMs && timeMs <= this.#untilMs;
-    const { from, to } = this.dated;
+    const { from, to } = this.indexesInTimeRange;
     return index >= from && (to === undefined || index <= to);
   }
 
   /** Returns the location without the segments that end before the index range. */
   skipEarlierSegments(location: LogLocation): LogLocation {
     const { format } = location.segments[0];
-    // Earlier segments still matter if an entry can inherit its time from them or overwrite their entries.
+    // Earlier segments still matter if an entry can inherit its time from them or, in an append-only log such as
+    // etcd's, overwrite their entries.
     if (this.hasTimeRange || format?.isAppendOnly === true) return location;
     const { segments } = location;
     const start = segments.findLastIndex(
-      ({ firstIndex }, at) => at > 0 && firstIndex !== undefined && firstIndex <= this.from,
+      ({ firstIndex }, position) => position > 0 && firstIndex !== undefined && firstIndex <= this.from,
     );
     const [first, ...rest] = segments.slice(Math.max(0, start));
     return first === undefined || start <= 0
@@ -186,11 +187,11 @@ export class Selector {
     // Feed the clock even before the range: a later entry can inherit its time from these entries.
     const timeMs = hasTimeRange && item.type === 'entry' ? this.#clock.observe(item.frame) : undefined;
     if (item.type === 'entry') this.#currentIndex = item.frame.index;
-    if (this.#currentIndex > to) return { isShown: false, isOver: !this.#canIndexesRepeat };
-    const isInside = this.#currentIndex >= from;
+    if (this.#currentIndex > to) return { isShown: false, shouldStop: !this.#canIndexesRepeat };
+    const isInRange = this.#currentIndex >= from;
     const isLast = item.type === 'entry' && this.#currentIndex === to;
-    const isShown = isInside && (item.type === 'problem' || this.#selection.matches(item.frame, timeMs));
-    return { isShown, isOver: isLast && this.#isFollowing && !this.#canIndexesRepeat };
+    const isShown = isInRange && (item.type === 'problem' || this.#selection.matches(item.frame, timeMs));
+    return { isShown, shouldStop: isLast && this.#isFollowing && !this.#canIndexesRepeat };
   }
 }
 
@@ -214,8 +215,8 @@ class EntryClock {
    * Returns the entry's own time, or else the latest time of an earlier entry. Undefined if no entry has had a time
    * yet.
    */
-  observe(frame: LogEntry): number | undefined {
-    this.#timeMs = getPayloadTime(decodeEntryPayload(frame)) ?? this.#timeMs;
+  observe(entry: LogEntry): number | undefined {
+    this.#timeMs = getPayloadTime(decodeEntryPayload(entry)) ?? this.#timeMs;
     return this.#timeMs;
   }
 }

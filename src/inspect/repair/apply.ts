@@ -1,3 +1,6 @@
+// Executes a repair plan. The donor is another node's log, from which missing entries are copied. A piece of type
+// `own` is a byte range of the damaged log itself.
+
 import { link, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { requirePresent } from '../../lib/assert.ts';
@@ -27,8 +30,9 @@ export interface RepairedFile {
 /**
  * Executes a repairable plan. The caller must hold the lock of the data directory.
  *
- * It first records that the node must abstain from votes. It then hard-links each original file to a backup name and
- * replaces the file atomically. After a crash, either the log is repaired or a node still refuses to start on it.
+ * If entries may be lost, it first records that the node must abstain: it starts no election until it has them again.
+ * It then hard-links each original file to a backup name and replaces the file atomically. After a crash, either the
+ * log is repaired or a node still refuses to start on it.
  *
  * Throws `disk-full`, `disk-failed`, `not-permitted` or `damaged`.
  */
@@ -45,10 +49,10 @@ export async function applyRepair(
       await recordAbstention(directory, plan.abstainThrough);
     const repaired: RepairedFile[] = [];
     const addProgress = createProgressReporter(plan.pieces, onProgress);
-    for (const [at, segment] of location.segments.entries()) {
+    for (const [segmentNumber, segment] of location.segments.entries()) {
       const pieces = plan.pieces.filter((piece) => piece.segment === segment);
       if (isUnchanged(plan, segment, pieces)) addProgress(sum(pieces.map(countLocalBytes)));
-      else if (pieces.length > 0 || at === 0)
+      else if (pieces.length > 0 || segmentNumber === 0)
         repaired.push(await replaceSegment(segment, pieces, { donor, addProgress }));
       else repaired.push(await removeSegment(segment));
     }
@@ -78,8 +82,8 @@ function createRepairFailedError({ path, segments }: LogLocation, cause: unknown
 }
 
 function isUnchanged(plan: RepairPlan, segment: SegmentFile, pieces: readonly LogPiece[]): boolean {
-  const isTouched = plan.actions.some((action) => action.segment === segment);
-  return !isTouched && pieces.length === 1 && pieces[0]?.type === 'own' && pieces[0].offset === 0;
+  const hasAction = plan.actions.some((action) => action.segment === segment);
+  return !hasAction && pieces.length === 1 && pieces[0]?.type === 'own' && pieces[0].offset === 0;
 }
 
 async function replaceSegment(
@@ -102,11 +106,11 @@ async function replaceSegment(
         }
     }
   };
-  let kept = path;
+  let backupPath = path;
   await replaceFile(path, generateChunks(), async () => {
-    kept = await linkBackup(path);
+    backupPath = await linkBackup(path);
   });
-  return { file: path, kept, isRemoved: false };
+  return { file: path, kept: backupPath, isRemoved: false };
 }
 
 /**
@@ -118,9 +122,9 @@ async function replaceFile(
   chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   beforeRename: () => Promise<void> = async () => {},
 ): Promise<void> {
-  const checkOwner = async (temporary: string): Promise<void> => {
-    const [before, after] = await Promise.all([stat(path), stat(temporary)]);
-    if (before.uid !== after.uid || before.gid !== after.gid)
+  const checkOwner = async (temporaryPath: string): Promise<void> => {
+    const [oldStats, newStats] = await Promise.all([stat(path), stat(temporaryPath)]);
+    if (oldStats.uid !== newStats.uid || oldStats.gid !== newStats.gid)
       throw new RaftError(
         'not-permitted',
         `${path} belongs to another user, who could not read the repaired file.`,
@@ -152,18 +156,18 @@ function countLocalBytes(piece: LogPiece): number {
 }
 
 async function removeSegment({ path }: SegmentFile): Promise<RepairedFile> {
-  const kept = await linkBackup(path);
+  const backupPath = await linkBackup(path);
   await rm(path);
   await syncDirectory(dirname(path));
-  return { file: path, kept, isRemoved: true };
+  return { file: path, kept: backupPath, isRemoved: true };
 }
 
 async function* readLocalBytes(
   source: LogFile,
   { offset, end }: Extract<LogPiece, { type: 'own' }>,
 ): AsyncGenerator<Uint8Array, void> {
-  for (let at = offset; at < end; at += SCAN_CHUNK_BYTES) {
-    yield await source.read(at, Math.min(SCAN_CHUNK_BYTES, end - at));
+  for (let position = offset; position < end; position += SCAN_CHUNK_BYTES) {
+    yield await source.read(position, Math.min(SCAN_CHUNK_BYTES, end - position));
   }
 }
 
@@ -184,11 +188,11 @@ async function* readDonorFrames(
 /** Durably hard-links a file to `<file>.damaged-<n>`, and returns that path. */
 async function linkBackup(path: string): Promise<string> {
   for (let suffix = 1; ; suffix++) {
-    const name = `${path}.damaged-${suffix}`;
+    const backupPath = `${path}.damaged-${suffix}`;
     try {
-      await link(path, name);
+      await link(path, backupPath);
       await syncDirectory(dirname(path));
-      return name;
+      return backupPath;
     } catch (error) {
       if (getSystemErrorCode(error) !== 'EEXIST') throw error;
     }
@@ -196,8 +200,8 @@ async function linkBackup(path: string): Promise<string> {
 }
 
 /**
- * Records the truncation in the node's state, where it stays until a leader has sent all entries up to `index`. See
- * `abstainThrough` in docs/FORMAT.md.
+ * Sets `abstainThrough` in the node's state file (see docs/FORMAT.md), where it stays until a leader has sent all
+ * entries up to `index`.
  */
 async function recordAbstention(directory: string, index: bigint): Promise<void> {
   const path = join(directory, 'state');
@@ -208,6 +212,6 @@ async function recordAbstention(directory: string, index: bigint): Promise<void>
       suggestions: [suggestNodeRejoin(directory)],
     });
   const abstainThrough = logIndex(Math.max(Number(index), state.value.abstainThrough));
-  const next = encodeState({ ...state.value, abstainThrough });
-  await replaceFile(path, [next]);
+  const encodedState = encodeState({ ...state.value, abstainThrough });
+  await replaceFile(path, [encodedState]);
 }

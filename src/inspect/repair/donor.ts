@@ -18,6 +18,7 @@ export class Donor {
     return new Donor(await LogCursor.open(log));
   }
 
+  /** The highest index that the log knows to be committed. */
   get committedThrough(): bigint {
     return this.#cursor.committedThrough;
   }
@@ -30,9 +31,9 @@ export class Donor {
   /** Whether the log has exactly this entry. True if `fingerprint` is undefined. */
   async hasEntry(fingerprint: EntryFingerprint | undefined): Promise<boolean> {
     if (fingerprint === undefined) return true;
-    const frame = await this.findEntry(fingerprint.index);
+    const entry = await this.findEntry(fingerprint.index);
     return (
-      frame !== undefined && frame.term === fingerprint.term && crc32(frame.command) === fingerprint.checksum
+      entry !== undefined && entry.term === fingerprint.term && crc32(entry.command) === fingerprint.checksum
     );
   }
 

@@ -1,5 +1,5 @@
-// Plans the repair of a damaged log without changing any file. Holes are filled from a donor, which is the log of
-// another node. The log is truncated at the first hole that cannot be filled.
+// Plans the repair of a damaged log without changing any file. Holes (missing or damaged entries) are filled from a
+// donor, which is the log of another node. The log is truncated at the first hole that cannot be filled.
 
 import { INDEX_MAX } from '../../lib/limits.ts';
 import { maxBigInt } from '../../lib/math.ts';
@@ -8,7 +8,7 @@ import { FRAME_BYTES_MIN } from '../../logfmt/frame.ts';
 import { getDataDirectory, type SegmentFile } from '../source/locate.ts';
 import { hasSnapshotBefore } from '../source/read-log.ts';
 import type { Donor } from './donor.ts';
-import type { EntryFingerprint, Hole, LogSurvey, SpareBytes, ValidRange } from './survey.ts';
+import type { EntryFingerprint, Hole, JunkBytes, LogSurvey, ValidRange } from './survey.ts';
 
 /** Returns the command to run if the log in a data directory cannot be repaired. */
 export function suggestNodeRejoin(directory: string): string {
@@ -44,7 +44,10 @@ export type RepairAction =
       readonly why: string;
     };
 
-/** A piece of the repaired log: a byte range of the damaged log (`own`), or a range of entries from the donor. */
+/**
+ * A piece of the repaired log: the bytes [`offset`, `end`) of the damaged log, which start with index `from` (`own`),
+ * or the entries `from` to `to` of the donor.
+ */
 export type LogPiece =
   | {
       readonly type: 'own';
@@ -56,9 +59,11 @@ export type LogPiece =
   | { readonly type: 'donor'; readonly segment: SegmentFile; readonly from: bigint; readonly to: bigint };
 
 export interface RepairPlan {
+  /** The valid and damaged parts of the log. */
   readonly survey: LogSurvey;
   /** `whole`: the log needs no repair. `refused`: no repair is safe. */
   readonly verdict: 'whole' | 'repairable' | 'refused';
+  /** Why no repair is safe, if the verdict is `refused`. */
   readonly refusal: string | undefined;
   /** What to try instead, one line each. */
   readonly suggestions: readonly string[];
@@ -89,7 +94,7 @@ export async function planRepair(survey: LogSurvey, donor: Donor | undefined): P
     );
   if (!survey.isFatal) return { ...createEmptyPlan(survey), verdict: 'whole' };
   if (survey.hasNoEntries) return createRefusedPlan(survey, 'It has no valid entries.');
-  if (survey.isCutShort) return createRefusedPlan(survey, 'There are too many damaged places in it.');
+  if (survey.hasStoppedEarly) return createRefusedPlan(survey, 'There are too many damaged places in it.');
   if (repeatedIndex !== undefined)
     return createRefusedPlan(
       survey,
@@ -103,7 +108,7 @@ class RepairPlanner {
   readonly #donor: Donor | undefined;
   readonly #actions: RepairAction[] = [];
   readonly #pieces: LogPiece[] = [];
-  #lastIndex = 0n;
+  #lastPlannedIndex = 0n;
   #abstainThrough: bigint | undefined;
 
   constructor(survey: LogSurvey, donor: Donor | undefined) {
@@ -112,28 +117,28 @@ class RepairPlanner {
   }
 
   async plan(): Promise<RepairPlan> {
-    const { commitHint } = this.#survey;
+    const { commitHint: committedIndex } = this.#survey;
     await this.#planParts();
-    const takesEntries = this.#actions.some(({ type }) => type === 'fill');
-    const repeated = takesEntries ? await this.#donor?.findRepeatedIndex() : undefined;
-    if (repeated !== undefined)
+    const usesDonor = this.#actions.some(({ type }) => type === 'fill');
+    const donorRepeatedIndex = usesDonor ? await this.#donor?.findRepeatedIndex() : undefined;
+    if (donorRepeatedIndex !== undefined)
       return createRefusedPlan(
         this.#survey,
-        `The other log goes back to index ${repeated}, so it is damaged too.`,
+        `The other log goes back to index ${donorRepeatedIndex}, so it is damaged too.`,
       );
-    if (this.#lastIndex < commitHint) {
-      const why = `It could only be kept up to index ${this.#lastIndex}, but entries up to ${commitHint} are committed and must not be cut.`;
+    if (this.#lastPlannedIndex < committedIndex) {
+      const why = `It could only be kept up to index ${this.#lastPlannedIndex}, but entries up to ${committedIndex} are committed and must not be cut.`;
       return createRefusedPlan(
         this.#survey,
         why,
         this.#donor === undefined ? [suggestRepairFromDonor(this.#survey)] : [],
       );
     }
-    const highestLost = this.#abstainThrough;
-    if (highestLost !== undefined && highestLost > BigInt(INDEX_MAX))
+    const lastLostIndex = this.#abstainThrough;
+    if (lastLostIndex !== undefined && lastLostIndex > BigInt(INDEX_MAX))
       return createRefusedPlan(
         this.#survey,
-        `It may have had entries up to index ${highestLost}, which is over the limit.`,
+        `It may have had entries up to index ${lastLostIndex}, which is over the limit.`,
       );
     const misplaced = this.#findMisplacedPiece();
     if (misplaced !== undefined) {
@@ -154,6 +159,7 @@ class RepairPlanner {
   async #planParts(): Promise<void> {
     for (const part of this.#survey.parts) {
       if (part.type === 'keep') this.#keep(part);
+      // `spare` bytes are junk that can be removed without losing an entry.
       else if (part.type === 'spare') this.#drop(part);
       else if (!(await this.#fill(part))) {
         this.#truncate(part);
@@ -162,12 +168,12 @@ class RepairPlanner {
     }
   }
 
-  #keep({ segment, offset, end, firstIndex, lastIndex }: ValidRange): void {
-    this.#pieces.push({ type: 'own', segment, offset, end, from: firstIndex });
-    this.#lastIndex = lastIndex;
+  #keep({ segment, offset, endOffset, firstIndex, lastIndex }: ValidRange): void {
+    this.#pieces.push({ type: 'own', segment, offset, end: endOffset, from: firstIndex });
+    this.#lastPlannedIndex = lastIndex;
   }
 
-  #drop({ segment, offset, length, index }: SpareBytes): void {
+  #drop({ segment, offset, length, index }: JunkBytes): void {
     const why = index === undefined ? 'no entry is missing here' : `index ${index} is repeated`;
     this.#actions.push({ type: 'drop', segment, offset, length, why });
   }
@@ -178,28 +184,32 @@ class RepairPlanner {
    */
   #findMisplacedPiece(): LogPiece | undefined {
     const { segments } = this.#survey.location;
-    let last = -1;
+    let previousSegmentNumber = -1;
     return this.#pieces.find((piece) => {
-      const at = segments.indexOf(piece.segment);
-      const isFirst = at > last;
-      const isOutOfOrder = at < last;
-      last = at;
+      const segmentNumber = segments.indexOf(piece.segment);
+      const startsSegment = segmentNumber > previousSegmentNumber;
+      const isOutOfOrder = segmentNumber < previousSegmentNumber;
+      previousSegmentNumber = segmentNumber;
       const { firstIndex } = piece.segment;
-      return isOutOfOrder || (isFirst && firstIndex !== undefined && firstIndex !== piece.from);
+      return isOutOfOrder || (startsSegment && firstIndex !== undefined && firstIndex !== piece.from);
     });
   }
 
   /** Fills a hole from the donor. Returns false if nothing proves that the donor's entries are the missing ones. */
   async #fill(hole: Hole): Promise<boolean> {
     const donor = this.#donor;
-    if (donor === undefined || !(await donor.hasEntry(hole.left))) return false;
+    if (donor === undefined || !(await donor.hasEntry(hole.entryBefore))) return false;
     const from = hole.firstIndex ?? donor.firstIndex;
     if (from === undefined) return false;
-    const { right } = hole;
-    if (right === undefined) return await this.#fillEnd(donor, hole, from);
-    const to = right.index - 1n;
-    if (!(await donor.hasRange(from, to)) || !(await donor.hasEntry(right))) return false;
-    this.#copyFromDonor(hole, { from, to, why: `both logs hold ${describeNeighbors(hole.left, right)}` });
+    const { entryAfter } = hole;
+    if (entryAfter === undefined) return await this.#fillEnd(donor, hole, from);
+    const to = entryAfter.index - 1n;
+    if (!(await donor.hasRange(from, to)) || !(await donor.hasEntry(entryAfter))) return false;
+    this.#copyFromDonor(hole, {
+      from,
+      to,
+      why: `both logs hold ${describeNeighbors(hole.entryBefore, entryAfter)}`,
+    });
     return true;
   }
 
@@ -208,8 +218,8 @@ class RepairPlanner {
     const to = donor.committedThrough;
     if (to < from || !(await donor.hasRange(from, to))) return false;
     this.#copyFromDonor(hole, { from, to, why: 'the other log shows that they are committed' });
-    const lastLost = estimateLastLostIndex(hole, from);
-    if (lastLost > to) this.#abstainThrough = lastLost;
+    const lastLostIndex = estimateLastLostIndex(hole, from);
+    if (lastLostIndex > to) this.#abstainThrough = lastLostIndex;
     return true;
   }
 
@@ -218,30 +228,32 @@ class RepairPlanner {
     { from, to, why }: { readonly from: bigint; readonly to: bigint; readonly why: string },
   ): void {
     this.#actions.push({ type: 'fill', segment, offset, from, to, why });
-    // The file names determine which segment each entry goes into.
+    // A segment's file name gives its first index, so split the range at the segment boundaries.
     const { segments } = this.#survey.location;
-    let next = from;
-    for (const [at, target] of segments.entries()) {
-      const following = segments[at + 1]?.firstIndex;
-      const last = following === undefined || following > to ? to : following - 1n;
-      if (last < next) continue;
-      this.#pieces.push({ type: 'donor', segment: target, from: next, to: last });
-      next = last + 1n;
-      if (next > to) break;
+    let nextIndex = from;
+    for (const [segmentNumber, target] of segments.entries()) {
+      const nextSegmentFirstIndex = segments[segmentNumber + 1]?.firstIndex;
+      const lastIndex =
+        nextSegmentFirstIndex === undefined || nextSegmentFirstIndex > to ? to : nextSegmentFirstIndex - 1n;
+      if (lastIndex < nextIndex) continue;
+      this.#pieces.push({ type: 'donor', segment: target, from: nextIndex, to: lastIndex });
+      nextIndex = lastIndex + 1n;
+      if (nextIndex > to) break;
     }
-    this.#lastIndex = to;
+    this.#lastPlannedIndex = to;
   }
 
   #truncate(hole: Hole): void {
     const { segment, offset, firstIndex, kind, detail } = hole;
     this.#actions.push({ type: 'cut', segment, offset, from: firstIndex, why: `${kind}: ${detail}` });
     const { parts } = this.#survey;
-    let lastLost = estimateLastLostIndex(hole, this.#lastIndex + 1n);
+    let lastLostIndex = estimateLastLostIndex(hole, this.#lastPlannedIndex + 1n);
     for (const part of parts.slice(parts.indexOf(hole) + 1)) {
-      if (part.type === 'keep') lastLost = maxBigInt(lastLost, part.lastIndex);
-      if (part.type === 'hole') lastLost = maxBigInt(lastLost, estimateLastLostIndex(part, lastLost + 1n));
+      if (part.type === 'keep') lastLostIndex = maxBigInt(lastLostIndex, part.lastIndex);
+      if (part.type === 'hole')
+        lastLostIndex = maxBigInt(lastLostIndex, estimateLastLostIndex(part, lastLostIndex + 1n));
     }
-    this.#abstainThrough = lastLost;
+    this.#abstainThrough = lastLostIndex;
   }
 }
 
@@ -250,17 +262,19 @@ class RepairPlanner {
  * damaged bytes.
  */
 function estimateLastLostIndex(
-  { firstIndex, lastIndex, damagedBytes, highestIndex }: Hole,
-  from: bigint,
+  { firstIndex, lastIndex, damagedBytes, highestValidFrameIndex }: Hole,
+  fallbackFirstIndex: bigint,
 ): bigint {
-  if (lastIndex !== undefined) return maxBigInt(lastIndex, highestIndex);
+  if (lastIndex !== undefined) return maxBigInt(lastIndex, highestValidFrameIndex);
   const entriesThatFit = BigInt(Math.max(1, Math.floor(damagedBytes / FRAME_BYTES_MIN)));
-  return maxBigInt((firstIndex ?? from) + entriesThatFit - 1n, highestIndex);
+  return maxBigInt((firstIndex ?? fallbackFirstIndex) + entriesThatFit - 1n, highestValidFrameIndex);
 }
 
-function describeNeighbors(left: EntryFingerprint | undefined, right: EntryFingerprint): string {
-  const after = `index ${right.index} of term ${right.term}`;
-  return left === undefined ? after : `index ${left.index} of term ${left.term} and ${after}`;
+function describeNeighbors(entryBefore: EntryFingerprint | undefined, entryAfter: EntryFingerprint): string {
+  const nextDescription = `index ${entryAfter.index} of term ${entryAfter.term}`;
+  return entryBefore === undefined
+    ? nextDescription
+    : `index ${entryBefore.index} of term ${entryBefore.term} and ${nextDescription}`;
 }
 
 function createEmptyPlan(survey: LogSurvey): RepairPlan {

@@ -22,6 +22,10 @@ export interface PlanReport {
 }
 
 export interface ActionReport {
+  /**
+   * `fill` copies entries from another node's log (the donor), `drop` removes junk bytes, and `cut` truncates the
+   * log.
+   */
   readonly type: RepairAction['type'];
   readonly segment: string;
   readonly offset: number;
@@ -62,11 +66,12 @@ function toActionReport(action: RepairAction): ActionReport {
 /** Yields the entries and damaged regions that a repair would lose, in order. */
 export async function* readLostRows(plan: RepairPlan): AsyncGenerator<InspectRow, void> {
   const { survey, actions } = plan;
-  // Losses start at the last action, which is a truncation or a partly filled end of the log.
-  const end = plan.abstainThrough === undefined ? undefined : actions.at(-1);
-  if (end === undefined) return;
-  const keptThrough = end.type === 'fill' ? end.to : 0n;
-  const segments = survey.location.segments.slice(survey.location.segments.indexOf(end.segment));
+  // If anything is lost, it starts at the last action: either a truncation, or a fill at the end of the log that may
+  // not restore all entries.
+  const lastAction = plan.abstainThrough === undefined ? undefined : actions.at(-1);
+  if (lastAction === undefined) return;
+  const keptThrough = lastAction.type === 'fill' ? lastAction.to : 0n;
+  const segments = survey.location.segments.slice(survey.location.segments.indexOf(lastAction.segment));
   const [first, ...rest] = segments;
   if (first === undefined) return;
   const location: LogLocation = {
@@ -74,13 +79,14 @@ export async function* readLostRows(plan: RepairPlan): AsyncGenerator<InspectRow
     segments: [first, ...rest],
     omitsEarlierSegments: true,
   };
-  for await (const found of readLog(location)) {
-    const { item } = found;
+  for await (const segmentItem of readLog(location)) {
+    const { item } = segmentItem;
     const offset = item.type === 'entry' ? item.frame.offset : item.problem.offset;
-    if (found.segment.path === end.segment.path && offset < end.offset) continue;
+    if (segmentItem.segment.path === lastAction.segment.path && offset < lastAction.offset) continue;
+    // A `zero-tail` is preallocated space, so removing it loses nothing.
     const isKept =
       item.type === 'entry' ? item.frame.index <= keptThrough : item.problem.kind === 'zero-tail';
-    if (!isKept) yield toInspectRow(found);
+    if (!isKept) yield toInspectRow(segmentItem);
   }
 }
 

@@ -1,5 +1,5 @@
-// The first step of a repair: divides a log into valid ranges, spare bytes that can be dropped, and holes where
-// entries are missing.
+// The first step of a repair: divides a log into valid ranges, junk bytes that can be dropped, and holes where
+// entries are missing. A frame is one checksummed record in a log file.
 
 import { REPAIR_STEPS_MAX } from '../../lib/limits.ts';
 import { crc32 } from '../../logfmt/crc.ts';
@@ -24,13 +24,13 @@ export interface ValidRange {
   readonly type: 'keep';
   readonly segment: SegmentFile;
   readonly offset: number;
-  end: number;
+  endOffset: number;
   readonly firstIndex: bigint;
   lastIndex: bigint;
 }
 
 /** Bytes that can be removed without losing an entry: a repeated frame, or damage between two consecutive entries. */
-export interface SpareBytes {
+export interface JunkBytes {
   readonly type: 'spare';
   readonly segment: SegmentFile;
   readonly offset: number;
@@ -47,20 +47,20 @@ export interface Hole {
   readonly offset: number;
   readonly kind: ProblemKind;
   readonly detail: string;
-  /** Undefined if the log starts with the hole and its first index is unknown. */
+  /** The first missing index. Undefined if the log starts with the hole and its first index is unknown. */
   readonly firstIndex: bigint | undefined;
-  /** Undefined if no valid entry follows. */
+  /** The last missing index. Undefined if no valid entry follows. */
   readonly lastIndex: bigint | undefined;
   /** The valid entries before and after the hole. */
-  readonly left: EntryFingerprint | undefined;
-  readonly right: EntryFingerprint | undefined;
+  readonly entryBefore: EntryFingerprint | undefined;
+  readonly entryAfter: EntryFingerprint | undefined;
   /** The number of damaged bytes, without preallocated zeros. */
   readonly damagedBytes: number;
-  /** The highest index of a valid frame in the hole; 0 if there is none. */
-  readonly highestIndex: bigint;
+  /** The highest index of a frame in the hole that has a valid checksum but is out of place; 0 if there is none. */
+  readonly highestValidFrameIndex: bigint;
 }
 
-export type SurveyPart = ValidRange | SpareBytes | Hole;
+export type SurveyPart = ValidRange | JunkBytes | Hole;
 
 /** The valid and damaged parts of a log. */
 export interface LogSurvey {
@@ -69,7 +69,7 @@ export interface LogSurvey {
   /** Whether a node would refuse to start on the log. */
   readonly isFatal: boolean;
   /** Whether the survey stopped early because of too much damage, so that `parts` is incomplete. */
-  readonly isCutShort: boolean;
+  readonly hasStoppedEarly: boolean;
   /** The entries up to this index are known to be committed. */
   readonly commitHint: bigint;
   /** The first index at which the log jumps backward, if any. Nothing shows which entries are valid from there on. */
@@ -81,12 +81,12 @@ export interface LogSurvey {
 /** Finds the valid and damaged parts of a log. Memory use grows with the damage, up to a limit. */
 export async function surveyLog(location: LogLocation, progress?: LogProgress): Promise<LogSurvey> {
   const surveyor = new Surveyor(location, await readCommitHint(location));
-  for await (const found of readLog(location)) {
-    progress?.(found);
-    const { segment, item } = found;
+  for await (const segmentItem of readLog(location)) {
+    progress?.(segmentItem);
+    const { segment, item } = segmentItem;
     if (item.type === 'problem') surveyor.addProblem(segment, item.problem);
     else surveyor.addEntry(segment, item.frame);
-    if (surveyor.isCutShort) break;
+    if (surveyor.hasStoppedEarly) break;
   }
   return surveyor.finish();
 }
@@ -97,8 +97,8 @@ interface DamagedRegion {
   readonly kind: ProblemKind;
   readonly detail: string;
   bytes: number;
-  /** The highest index of a valid frame in the region; 0 if there is none. */
-  highestIndex: bigint;
+  /** See `Hole.highestValidFrameIndex`. */
+  highestValidFrameIndex: bigint;
 }
 
 class Surveyor {
@@ -106,12 +106,13 @@ class Surveyor {
   readonly #commitHint: bigint;
   readonly #parts: SurveyPart[] = [];
   /** The last valid entry that is kept. */
-  #last: EntryFingerprint | undefined;
-  #highestIndex = 0n;
+  #lastKept: EntryFingerprint | undefined;
+  #highestSeenIndex = 0n;
   #repeatedIndex: bigint | undefined;
-  #damage: DamagedRegion | undefined;
+  /** The damage since the last valid entry, if any. */
+  #openDamage: DamagedRegion | undefined;
   #isFatal = false;
-  #isCutShort = false;
+  #hasStoppedEarly = false;
   #hasNoEntries = false;
 
   constructor(location: LogLocation, commitHint: bigint) {
@@ -119,52 +120,61 @@ class Surveyor {
     this.#commitHint = commitHint;
   }
 
-  get isCutShort(): boolean {
-    return this.#isCutShort;
+  get hasStoppedEarly(): boolean {
+    return this.#hasStoppedEarly;
   }
 
   addProblem(segment: SegmentFile, { kind, offset, length, index, detail, fatal }: Problem): void {
     this.#isFatal ||= fatal;
     this.#hasNoEntries ||= kind === 'not-a-log';
-    // `addEntry` detects out-of-order frames, but not entries that are missing at the end.
+    // A problem of length 0 is about the order of frames, which `addEntry` checks itself. The exception is entries
+    // that are missing at the end, which it cannot see.
     const isMissingAtEnd = kind === 'index-gap' && index === this.#expectedIndex;
     if (length === 0 && !isMissingAtEnd) return;
-    // Preallocated zeros matter only if another segment follows.
+    // Preallocated zeros are damage only if another segment follows; the scan then marks them `fatal`.
     const isZeros = kind === 'zero-tail';
     if (isZeros && !fatal) return;
-    this.#addDamage({ segment, offset, kind, detail, bytes: isZeros ? 0 : length, highestIndex: 0n });
+    this.#addDamage({
+      segment,
+      offset,
+      kind,
+      detail,
+      bytes: isZeros ? 0 : length,
+      highestValidFrameIndex: 0n,
+    });
   }
 
   addEntry(segment: SegmentFile, frame: LogEntry): void {
     const { index, term, offset } = frame;
     const length = FRAME_HEADER_BYTES + frame.command.length;
-    const mark = { index, term, checksum: crc32(frame.command) };
-    const last = this.#last;
-    if (index <= this.#highestIndex) {
-      const isCopy = last?.index === index && last.term === term && last.checksum === mark.checksum;
-      if (isCopy) this.#addPart({ type: 'spare', segment, offset, length, index });
+    const fingerprint = { index, term, checksum: crc32(frame.command) };
+    const last = this.#lastKept;
+    if (index <= this.#highestSeenIndex) {
+      const isDuplicate =
+        last?.index === index && last.term === term && last.checksum === fingerprint.checksum;
+      if (isDuplicate) this.#addPart({ type: 'spare', segment, offset, length, index });
       else this.#repeatedIndex ??= index;
       return;
     }
-    this.#highestIndex = index;
+    this.#highestSeenIndex = index;
     if (last !== undefined && term < last.term) {
       const detail = `index ${index} has term ${term}, lower than term ${last.term} before it`;
       const kind = 'term-regression';
-      this.#addDamage({ segment, offset, kind, detail, bytes: length, highestIndex: index });
+      this.#addDamage({ segment, offset, kind, detail, bytes: length, highestValidFrameIndex: index });
       return;
     }
-    this.#closeDamage(segment, frame, mark);
-    this.#keep(segment, { offset, end: offset + length, mark });
+    this.#closeDamage(segment, frame, fingerprint);
+    this.#keep(segment, { offset, end: offset + length, fingerprint });
   }
 
   finish(): LogSurvey {
-    const damage = this.#damage;
+    const damage = this.#openDamage;
     if (damage !== undefined) this.#parts.push(this.#createHole(damage, undefined));
     return {
       location: this.#location,
       parts: this.#parts,
       isFatal: this.#isFatal,
-      isCutShort: this.#isCutShort,
+      hasStoppedEarly: this.#hasStoppedEarly,
       commitHint: this.#commitHint,
       repeatedIndex: this.#repeatedIndex,
       hasNoEntries: this.#hasNoEntries,
@@ -172,15 +182,15 @@ class Surveyor {
   }
 
   get #expectedIndex(): bigint | undefined {
-    return this.#last === undefined ? this.#location.segments[0].firstIndex : this.#last.index + 1n;
+    return this.#lastKept === undefined ? this.#location.segments[0].firstIndex : this.#lastKept.index + 1n;
   }
 
-  /** Closes the damaged region that precedes a valid entry. If no index is missing, the damaged bytes are spare. */
-  #closeDamage(segment: SegmentFile, { offset, index }: LogEntry, mark: EntryFingerprint): void {
-    const expected = this.#expectedIndex;
-    const damage = this.#damage;
-    this.#damage = undefined;
-    if (expected === index || (expected === undefined && damage === undefined)) {
+  /** Closes the damaged region that precedes a valid entry. If no index is missing, the damaged bytes are junk. */
+  #closeDamage(segment: SegmentFile, { offset, index }: LogEntry, fingerprint: EntryFingerprint): void {
+    const expectedIndex = this.#expectedIndex;
+    const damage = this.#openDamage;
+    this.#openDamage = undefined;
+    if (expectedIndex === index || (expectedIndex === undefined && damage === undefined)) {
       // After repeated frames the scan reports a gap that does not exist.
       if (damage === undefined || (damage.kind === 'index-gap' && damage.bytes === 0)) return;
       const { bytes: length } = damage;
@@ -198,14 +208,14 @@ class Surveyor {
       offset,
       kind: 'index-gap' as const,
       bytes: 0,
-      highestIndex: 0n,
-      detail: `index ${index} follows ${(expected ?? 1n) - 1n}`,
+      highestValidFrameIndex: 0n,
+      detail: `index ${index} follows ${(expectedIndex ?? 1n) - 1n}`,
     };
-    this.#addPart(this.#createHole(damage ?? gap, mark));
+    this.#addPart(this.#createHole(damage ?? gap, fingerprint));
   }
 
-  #createHole(damage: DamagedRegion, right: EntryFingerprint | undefined): Hole {
-    const { segment, offset, kind, detail, bytes: damagedBytes, highestIndex } = damage;
+  #createHole(damage: DamagedRegion, entryAfter: EntryFingerprint | undefined): Hole {
+    const { segment, offset, kind, detail, bytes: damagedBytes, highestValidFrameIndex } = damage;
     return {
       type: 'hole',
       segment,
@@ -213,39 +223,51 @@ class Surveyor {
       kind,
       detail,
       damagedBytes,
-      highestIndex,
-      right,
-      left: this.#last,
+      highestValidFrameIndex,
+      entryAfter,
+      entryBefore: this.#lastKept,
       firstIndex: this.#expectedIndex,
-      lastIndex: right === undefined ? undefined : right.index - 1n,
+      lastIndex: entryAfter === undefined ? undefined : entryAfter.index - 1n,
     };
   }
 
   #addDamage(damage: DamagedRegion): void {
-    if (this.#damage === undefined) {
-      this.#damage = damage;
+    if (this.#openDamage === undefined) {
+      this.#openDamage = damage;
       return;
     }
-    this.#damage.bytes += damage.bytes;
-    if (damage.highestIndex > this.#damage.highestIndex) this.#damage.highestIndex = damage.highestIndex;
+    this.#openDamage.bytes += damage.bytes;
+    if (damage.highestValidFrameIndex > this.#openDamage.highestValidFrameIndex)
+      this.#openDamage.highestValidFrameIndex = damage.highestValidFrameIndex;
   }
 
   #keep(
     segment: SegmentFile,
-    { offset, end, mark }: { readonly offset: number; readonly end: number; readonly mark: EntryFingerprint },
+    {
+      offset,
+      end,
+      fingerprint,
+    }: { readonly offset: number; readonly end: number; readonly fingerprint: EntryFingerprint },
   ): void {
     const lastPart = this.#parts.at(-1);
-    if (lastPart?.type === 'keep' && lastPart.segment === segment && lastPart.end === offset) {
-      lastPart.end = end;
-      lastPart.lastIndex = mark.index;
+    if (lastPart?.type === 'keep' && lastPart.segment === segment && lastPart.endOffset === offset) {
+      lastPart.endOffset = end;
+      lastPart.lastIndex = fingerprint.index;
     } else {
-      this.#addPart({ type: 'keep', segment, offset, end, firstIndex: mark.index, lastIndex: mark.index });
+      this.#addPart({
+        type: 'keep',
+        segment,
+        offset,
+        endOffset: end,
+        firstIndex: fingerprint.index,
+        lastIndex: fingerprint.index,
+      });
     }
-    this.#last = mark;
+    this.#lastKept = fingerprint;
   }
 
   #addPart(part: SurveyPart): void {
     this.#parts.push(part);
-    this.#isCutShort ||= this.#parts.length >= REPAIR_STEPS_MAX;
+    this.#hasStoppedEarly ||= this.#parts.length >= REPAIR_STEPS_MAX;
   }
 }

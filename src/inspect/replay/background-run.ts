@@ -26,12 +26,12 @@ export interface RunHandlers<Step> {
 
 /** One pass over a log that advances only on demand, and in time slices so that the screen stays responsive. */
 export class BackgroundRun<Step> {
-  readonly #abort = new AbortController();
+  readonly #abortController = new AbortController();
   readonly #steps: AsyncGenerator<Step, void>;
   #isRunning = false;
 
-  constructor(open: (signal: AbortSignal) => AsyncGenerator<Step, void>) {
-    this.#steps = open(this.#abort.signal);
+  constructor(createSteps: (signal: AbortSignal) => AsyncGenerator<Step, void>) {
+    this.#steps = createSteps(this.#abortController.signal);
   }
 
   /** Takes steps for as long as they are needed. Does nothing if the run is already under way. */
@@ -40,26 +40,26 @@ export class BackgroundRun<Step> {
     this.#isRunning = true;
     const error = await this.#takeSteps(handlers).then(() => undefined, toRaftError);
     this.#isRunning = false;
-    if (!this.#abort.signal.aborted) handlers.onPause(error);
+    if (!this.#abortController.signal.aborted) handlers.onPause(error);
   }
 
   /** Stops the run permanently and closes its open file. */
   close(): void {
-    this.#abort.abort();
+    this.#abortController.abort();
     this.#steps.return().catch(() => {});
   }
 
   async #takeSteps(handlers: RunHandlers<Step>): Promise<void> {
-    const { signal } = this.#abort;
+    const { signal } = this.#abortController;
     const slice = new TimeSlice();
-    let reportedMs = performance.now();
+    let lastProgressMs = performance.now();
     while (!signal.aborted && handlers.needsMore()) {
       if (slice.isExpired) await slice.yieldToEventLoop();
       const step = await this.#steps.next();
       if (signal.aborted) return;
       handlers.onStep(step);
-      if (signal.aborted || performance.now() - reportedMs < PROGRESS_INTERVAL_MS) continue;
-      reportedMs = performance.now();
+      if (signal.aborted || performance.now() - lastProgressMs < PROGRESS_INTERVAL_MS) continue;
+      lastProgressMs = performance.now();
       handlers.onProgress();
     }
   }

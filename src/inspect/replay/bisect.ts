@@ -1,6 +1,6 @@
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { EntryValues } from '../entry/expression/entry-values.ts';
-import { Expression, type ExpressionSubject } from '../entry/expression/expression.ts';
+import { Expression, type ExpressionContext } from '../entry/expression/expression.ts';
 import { applySecretMasking, type InspectRow, toInspectRow } from '../entry/output-rows.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
 import { SECRET_MASK } from '../systems/foreign-entry.ts';
@@ -9,7 +9,7 @@ import { toText } from './key-state.ts';
 import type { ReplayedEntry, ReplayGaps, ReplayReadOptions, ReplaySource } from './log-replay.ts';
 import type { ReplayedChange } from './replay.ts';
 
-const WHEN_SUBJECT: ExpressionSubject = {
+const WHEN_CONTEXT: ExpressionContext = {
   flag: '--when',
   variables: {
     state: 'map<string, string>',
@@ -34,12 +34,15 @@ export interface BisectOptions extends ReplayReadOptions {
 }
 
 export interface BisectChange extends ReplayedChange {
-  /** A description of the change in the terms of the system that wrote the log. Only for foreign logs. */
+  /**
+   * A description of the change in the terms of the system that wrote the log. Only for etcd, Consul, Nomad and
+   * Vault.
+   */
   readonly words?: string;
 }
 
 export type BisectResult =
-  /** The condition is true after this entry and false before it. */
+  /** The condition is true after this entry and false before it. `keys` is the number of keys after it. */
   (
     | {
         readonly type: 'found';
@@ -47,7 +50,7 @@ export type BisectResult =
         readonly changes: readonly BisectChange[];
         readonly keys: number;
       }
-    /** No entry turns the condition from false to true. */
+    /** No entry turns the condition from false to true. `holdsThroughout` tells whether it was always true. */
     | {
         readonly type: 'none';
         readonly lastIndex: bigint;
@@ -62,7 +65,7 @@ export type BisectResult =
 
 /** Parses a condition for `bisectLog`. Errors: `usage`. */
 export function compileBisectCondition(text: string): Promise<Expression<ConditionVariables>> {
-  return Expression.compile<ConditionVariables>(text, WHEN_SUBJECT);
+  return Expression.compile<ConditionVariables>(text, WHEN_CONTEXT);
 }
 
 /**
@@ -71,39 +74,42 @@ export function compileBisectCondition(text: string): Promise<Expression<Conditi
  */
 export async function bisectLog(
   source: ReplaySource,
-  when: Expression<ConditionVariables>,
+  condition: Expression<ConditionVariables>,
   { secrets, ...options }: BisectOptions = {},
 ): Promise<BisectResult> {
   const replay = await source.replay({ ...options, goal: 'changes', needsRestored: true });
-  // The replay runs up to a batch ahead, so the condition needs its own copy of the state. After a gap, a key becomes
-  // known at its next change.
+  // The replay runs up to a batch ahead, so the condition needs its own copy of the state. After missing entries, a
+  // key's value is unknown until its next change.
   const state = new Map(replay.startValues);
   const evaluateWithoutEntry = (index: bigint) =>
-    when.evaluate({ state, index, term: 0n, kind: '', op: '', key: '', value: '' });
+    condition.evaluate({ state, index, term: 0n, kind: '', op: '', key: '', value: '' });
   const evaluateAfter = ({ index, term, kind, op, key, value }: EntryValues) =>
-    when.evaluate({ state, index, term, kind, op, key, value });
+    condition.evaluate({ state, index, term, kind, op, key, value });
   let lastIndex = 0n;
   let wasTrue = evaluateWithoutEntry(replay.start.index);
   let holdsThroughout = wasTrue;
   let heldBefore = wasTrue;
   for await (const batch of replay.batches) {
     for (const entry of batch) {
-      const { found, frame, effect, restored } = entry;
-      if (restored !== undefined) {
+      const { segmentItem, frame, effect, restored: restoredItems } = entry;
+      if (restoredItems !== undefined) {
         state.clear();
-        for (const { key, value } of restored) state.set(key, toText(value));
+        for (const { key, value } of restoredItems) state.set(key, toText(value));
         wasTrue = evaluateWithoutEntry(frame.index - 1n);
         holdsThroughout &&= wasTrue;
         heldBefore ||= wasTrue;
       }
-      for (const { key, after, isUnsure } of effect.changes) {
+      for (const { key, after, isOutcomeUnknown } of effect.changes) {
         if (after !== null) state.set(key, toText(after));
-        else if (isUnsure !== true) state.delete(key);
+        // `isUnsure` means that it is unknown whether the key still exists, so keep it.
+        else if (isOutcomeUnknown !== true) state.delete(key);
       }
       lastIndex = frame.index;
       const holds = EntryValues.listForEntry(frame).some(evaluateAfter);
       if (holds && !wasTrue) {
-        const row = toInspectRow(secrets === undefined ? found : applySecretMasking(found, secrets));
+        const row = toInspectRow(
+          secrets === undefined ? segmentItem : applySecretMasking(segmentItem, secrets),
+        );
         const changes = describeChanges(entry, secrets);
         return { type: 'found', row, changes, keys: state.size, gaps: describeGaps(replay.gaps) };
       }
@@ -114,30 +120,34 @@ export async function bisectLog(
   return { type: 'none', lastIndex, holdsThroughout, heldBefore, gaps: describeGaps(replay.gaps) };
 }
 
-function describeGaps({ startIndex, isStartUnknown, resumptions }: ReplayGaps): readonly string[] {
+function describeGaps({ startIndex, isStartUnknown, indexesAfterGaps }: ReplayGaps): readonly string[] {
   const gaps: string[] = [];
   if (isStartUnknown)
     gaps.push(`The state after index ${startIndex} is not known. Only keys that changed later count.`);
-  if (resumptions.length > 0)
-    gaps.push(`Entries are missing before index ${resumptions.at(-1)}. What they changed is not known.`);
+  if (indexesAfterGaps.length > 0)
+    gaps.push(`Entries are missing before index ${indexesAfterGaps.at(-1)}. What they changed is not known.`);
   return gaps;
 }
 
 function describeChanges(
-  { found, frame, effect }: ReplayedEntry,
+  { segmentItem, frame, effect }: ReplayedEntry,
   secrets: SecretMasker | undefined,
 ): readonly BisectChange[] {
-  const isSecretEntry = secrets?.isSecret(frame, found.segment) === true;
+  const isSecretEntry = secrets?.isSecret(frame, segmentItem.segment) === true;
   return effect.changes.map((change) => {
     const hasSecret = change.isSecret === true || isSecretEntry;
     const isMasked = hasSecret && secrets?.areMasked === true;
-    if (secrets !== undefined) secrets.hasShown ||= hasSecret && !isMasked;
+    if (secrets !== undefined) secrets.hasShownSecret ||= hasSecret && !isMasked;
     const formatValue = (value: Uint8Array | string | null) =>
       value === null ? null : toText(isMasked ? SECRET_MASK : value);
     const values = { key: change.key, before: formatValue(change.before), after: formatValue(change.after) };
     if (change.describe === undefined) return values;
-    const { words, more } = change.describe();
-    const parts = [isMasked ? decodeUtf8(SECRET_MASK) : words, more, formatAssumption(change)];
-    return { ...values, words: parts.filter(Boolean).join(', ') };
+    const { text: description, suffix: details } = change.describe();
+    const descriptionParts = [
+      isMasked ? decodeUtf8(SECRET_MASK) : description,
+      details,
+      formatAssumption(change),
+    ];
+    return { ...values, words: descriptionParts.filter(Boolean).join(', ') };
   });
 }

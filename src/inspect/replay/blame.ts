@@ -12,11 +12,11 @@ export interface KeyHistory {
    * The first index after the last gap in the log; undefined without a gap. The changes made by the missing entries
    * are unknown.
    */
-  readonly resumedAt: bigint | undefined;
+  readonly indexAfterLastGap: bigint | undefined;
   readonly changes: AsyncIterable<KeyChange>;
   /**
    * Returns the key's state after the last change, even if that change predates the log. Undefined if the key does
-   * not exist or is unknown.
+   * not exist or is unknown. Call it after reading `changes`.
    */
   getCurrent(): KeyStateItem | undefined;
   /** Lists the final holders of the lock that has the key's name. */
@@ -42,22 +42,22 @@ export async function readKeyHistory(
   const pending: RecordedChange<unknown>[] = [];
   const sink: ChangeSink<unknown> = {
     add: (change) => pending.push(change),
-    lastOf: () => pending.findLast(({ isRefused }) => isRefused !== true)?.item,
+    findLatest: () => pending.findLast(({ isRefused }) => isRefused !== true)?.item,
   };
-  const takeRows = () => pending.splice(0).map(({ item }) => recorder.toKeyChange(item, key));
-  if (recorder.revisesRows)
+  const takeChanges = () => pending.splice(0).map(({ item }) => recorder.toKeyChange(item, key));
+  if (recorder.mayReviseEarlierChanges)
     for await (const batch of replay.batches) for (const entry of batch) recorder.record(entry, sink);
-  async function* streamRows(): AsyncGenerator<KeyChange, void> {
-    if (recorder.revisesRows) return yield* takeRows();
+  async function* streamChanges(): AsyncGenerator<KeyChange, void> {
+    if (recorder.mayReviseEarlierChanges) return yield* takeChanges();
     for await (const batch of replay.batches) {
       for (const entry of batch) recorder.record(entry, sink);
-      yield* takeRows();
+      yield* takeChanges();
     }
   }
   return {
     startIndex: replay.gaps.startIndex,
-    resumedAt: replay.gaps.resumptions.at(-1),
-    changes: streamRows(),
+    indexAfterLastGap: replay.gaps.indexesAfterGaps.at(-1),
+    changes: streamChanges(),
     getCurrent: () => [...replay.listItems()].find((item) => item.key === key),
     listHeldLocks: () => replay.listHeldLocks?.() ?? [],
   };

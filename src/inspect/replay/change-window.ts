@@ -13,11 +13,12 @@ const OUTSIDE_BYTES_MAX = 96 * 1024 * 1024;
 const CHANGE_OVERHEAD_BYTES = 400;
 
 /** Dropped changes are removed in batches of this size, because shifting a long array one item at a time is slow. */
-const DROPPED_MAX = 4096;
+const DROP_BATCH_SIZE = 4096;
 
 export interface RecordedChange<Item> {
   readonly key: string;
   readonly index: bigint;
+  /** The caller's own representation of the change. */
   readonly item: Item;
   /** The combined length of the old and the new value. */
   readonly valueBytes: number;
@@ -58,14 +59,15 @@ export interface AdjacentChanges<Item> {
 export class ChangeWindow<Item> {
   readonly #sideBytesMax: number;
   #targetIndex: bigint;
-  #from = 0n;
-  #to: bigint | undefined;
+  #firstIndex = 0n;
+  /** The last index of the window; undefined until the window is full. */
+  #lastIndex: bigint | undefined;
   readonly #latestByKey = new Map<string, ChangeLink<Item>>();
   readonly #rangeChanges: RecordedChange<Item>[] = [];
-  readonly #inside: ChangeLink<Item>[] = [];
-  /** The position in `#inside` of the first change that has not been dropped. */
-  #insideStart = 0;
-  #insideBytes = 0;
+  readonly #windowChanges: ChangeLink<Item>[] = [];
+  /** The position in `#windowChanges` of the first change that has not been dropped. */
+  #firstRetained = 0;
+  #windowBytes = 0;
   #outsideBytes = 0;
 
   constructor(targetIndex: bigint, sideBytesMax: number = SIDE_BYTES_MAX) {
@@ -75,12 +77,12 @@ export class ChangeWindow<Item> {
 
   /** Whether the window contains `index`, or will once the log has been read that far. */
   has(index: bigint): boolean {
-    return index >= this.#from && (this.#to === undefined || index <= this.#to);
+    return index >= this.#firstIndex && (this.#lastIndex === undefined || index <= this.#lastIndex);
   }
 
   /** Whether the window's end is fixed. Past the end, only the next change of each key is kept. */
   get isFull(): boolean {
-    return this.#to !== undefined;
+    return this.#lastIndex !== undefined;
   }
 
   /** Moves the target forward to an entry that has not been read yet. */
@@ -93,18 +95,20 @@ export class ChangeWindow<Item> {
     const { key, index, covers } = change;
     if (covers !== undefined) {
       this.#rangeChanges.push(change);
-      return this.#chargeOutside(CHANGE_OVERHEAD_BYTES);
+      return this.#addOutsideBytes(CHANGE_OVERHEAD_BYTES);
     }
     const previous = this.#latestByKey.get(key);
     const isPastWindow = this.#isPastWindow(change);
     if (isPastWindow && (change.isRefused === true || this.#isPastWindow(previous))) return;
     const link = new ChangeLink(change, previous);
     this.#latestByKey.set(key, link);
-    if (isPastWindow) return this.#chargeOutside(link.bytes);
-    this.#inside.push(link);
-    this.#insideBytes += link.bytes;
-    if (index <= this.#targetIndex) while (this.#insideBytes > this.#sideBytesMax && this.#dropFirst());
-    else if (this.#insideBytes > 2 * this.#sideBytesMax) this.#to ??= index;
+    if (isPastWindow) return this.#addOutsideBytes(link.bytes);
+    this.#windowChanges.push(link);
+    this.#windowBytes += link.bytes;
+    // Up to the target, slide the window to stay within one budget. After it, grow to twice the budget, then fix the
+    // end.
+    if (index <= this.#targetIndex) while (this.#windowBytes > this.#sideBytesMax && this.#dropFirst());
+    else if (this.#windowBytes > 2 * this.#sideBytesMax) this.#lastIndex ??= index;
   }
 
   findAdjacent(key: string, index: bigint): AdjacentChanges<Item> {
@@ -119,11 +123,13 @@ export class ChangeWindow<Item> {
       else if (link.index > index) next = link;
       else previous = link;
     }
-    for (const other of this.#rangeChanges) {
-      if (other.covers?.(key) !== true) continue;
-      if (other.index === index) change ??= other;
-      else if (other.index < index && other.index > (previous?.index ?? 0n)) previous = other;
-      else if (other.index > index && (next === undefined || other.index < next.index)) next = other;
+    for (const rangeChange of this.#rangeChanges) {
+      if (rangeChange.covers?.(key) !== true) continue;
+      if (rangeChange.index === index) change ??= rangeChange;
+      else if (rangeChange.index < index && rangeChange.index > (previous?.index ?? 0n))
+        previous = rangeChange;
+      else if (rangeChange.index > index && (next === undefined || rangeChange.index < next.index))
+        next = rangeChange;
     }
     return { change: change?.item, previous: previous?.item, next: next?.item };
   }
@@ -132,14 +138,14 @@ export class ChangeWindow<Item> {
    * Returns the key's latest accepted change. Undefined if that change is past the window, where later changes are
    * not kept.
    */
-  lastOf(key: string): Item | undefined {
+  findLatest(key: string): Item | undefined {
     let link = this.#latestByKey.get(key);
     while (link?.isRefused) link = link.previous;
     return this.#isPastWindow(link) ? undefined : link?.item;
   }
 
   #isPastWindow(change: { readonly index: bigint } | undefined): boolean {
-    return change !== undefined && this.#to !== undefined && change.index > this.#to;
+    return change !== undefined && this.#lastIndex !== undefined && change.index > this.#lastIndex;
   }
 
   /**
@@ -147,26 +153,26 @@ export class ChangeWindow<Item> {
    * if only one change is left.
    */
   #dropFirst(): boolean {
-    const link = this.#inside[this.#insideStart];
-    if (link === undefined || this.#insideStart === this.#inside.length - 1) return false;
-    this.#insideStart++;
-    this.#from = link.index + 1n;
-    this.#insideBytes -= link.bytes;
+    const link = this.#windowChanges[this.#firstRetained];
+    if (link === undefined || this.#firstRetained === this.#windowChanges.length - 1) return false;
+    this.#firstRetained++;
+    this.#firstIndex = link.index + 1n;
+    this.#windowBytes -= link.bytes;
     // Rejected changes before the window are never queried, so unlink them.
     while (link.previous?.isRefused) link.previous = link.previous.previous;
     if (!link.isRefused) {
       this.#outsideBytes -= link.previous?.bytes ?? 0;
       link.previous = undefined;
-      this.#chargeOutside(link.bytes);
+      this.#addOutsideBytes(link.bytes);
     }
-    if (this.#insideStart >= DROPPED_MAX) {
-      this.#inside.splice(0, this.#insideStart);
-      this.#insideStart = 0;
+    if (this.#firstRetained >= DROP_BATCH_SIZE) {
+      this.#windowChanges.splice(0, this.#firstRetained);
+      this.#firstRetained = 0;
     }
     return true;
   }
 
-  #chargeOutside(bytes: number): void {
+  #addOutsideBytes(bytes: number): void {
     this.#outsideBytes += bytes;
     if (this.#outsideBytes > OUTSIDE_BYTES_MAX)
       throw new RaftError('too-large', 'The log has too many keys to keep a change of each.');

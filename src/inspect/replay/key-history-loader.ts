@@ -26,6 +26,7 @@ export interface KeyChangeContext {
   readonly isReading: boolean;
 }
 
+/** The result of a query: the key's changes (`story`), not known yet (`reading`), or a failure (`refused`). */
 export type KeyHistoryResult =
   | KeyChangeContext
   | { readonly type: 'reading' }
@@ -43,15 +44,16 @@ interface LogPass {
   readonly key: string | undefined;
   readonly background: BackgroundRun<void>;
   /** The last index of the log when the pass started. */
-  readonly logEnd: bigint;
+  readonly lastLogIndex: bigint;
   hasEnded: boolean;
   failure: RaftError | undefined;
 }
 
-/** The largest saved state that is loaded in full. From a larger one, only one key's values are loaded. */
+/** The largest snapshot or database that is loaded in full. From a larger one, only one key's values are loaded. */
 const FULL_STATE_BYTES_MAX = 128 * 1024 * 1024;
 
 export interface NearbyOptions {
+  /** Whether a node is writing to the log. Default: `none`. */
   readonly writer?: WriterStatus | undefined;
   readonly areSecretsMasked: boolean;
   /** The memory limit for the changes on each side of the entry. `ChangeWindow` supplies the default. */
@@ -68,18 +70,18 @@ export class KeyHistoryLoader {
   readonly #source: ReplaySource;
   readonly #options: KeyHistoryLoaderOptions;
   /** The query that the caller is waiting for, if any. */
-  #wanted: KeyAtEntry | undefined;
+  #pendingQuery: KeyAtEntry | undefined;
   #pass: LogPass | undefined;
   #lastQueriedIndex = 0n;
   #hasTooManyKeys = false;
   /** The latest result. It is cached because the screen is redrawn on every key press. */
   #cached:
     | {
-        readonly run: LogPass;
-        readonly step: KeyAtEntry;
-        readonly reached: bigint;
+        readonly pass: LogPass;
+        readonly target: KeyAtEntry;
+        readonly lastReadIndex: bigint;
         readonly hasEnded: boolean;
-        readonly answer: KeyHistoryResult;
+        readonly result: KeyHistoryResult;
       }
     | undefined;
 
@@ -89,80 +91,81 @@ export class KeyHistoryLoader {
   }
 
   /**
-   * Returns what is known so far, and reads on in the background if needed. `logEnd` is the log's current last index.
-   * Call it again after `onUpdate`.
+   * Returns what is known so far, and reads on in the background if needed. `lastLogIndex` is the log's current last
+   * index. Call it again after `onUpdate`.
    */
-  query(target: KeyAtEntry, logEnd: bigint = target.index): KeyHistoryResult {
+  query(target: KeyAtEntry, lastLogIndex: bigint = target.index): KeyHistoryResult {
     const isNewIndex = target.index !== this.#lastQueriedIndex;
     this.#lastQueriedIndex = target.index;
-    this.#wanted = target;
+    this.#pendingQuery = target;
     if (
       this.#pass === undefined ||
       !canServe(this.#pass, target) ||
-      (isNewIndex && isStale(this.#pass, target, logEnd))
+      (isNewIndex && isStale(this.#pass, target, lastLogIndex))
     )
-      this.#startPass(target, logEnd);
+      this.#startPass(target, lastLogIndex);
     const pass = this.#pass;
     if (pass === undefined) return { type: 'reading' };
-    const answer = this.#getCachedOrCompute(pass, target);
-    if (!hasReadEnough(pass, answer)) this.#resumePass(pass);
-    return answer;
+    const result = this.#getCachedOrCompute(pass, target);
+    if (!hasReadEnough(pass, result)) this.#resumePass(pass);
+    return result;
   }
 
   #getCachedOrCompute(pass: LogPass, target: KeyAtEntry): KeyHistoryResult {
     const cached = this.#cached;
-    const isSame =
-      cached?.run === pass && cached.step.key === target.key && cached.step.index === target.index;
+    const isSameQuery =
+      cached?.pass === pass && cached.target.key === target.key && cached.target.index === target.index;
     const {
       hasEnded,
-      changes: { reached },
+      changes: { lastReadIndex },
     } = pass;
-    const isCurrent = cached?.reached === reached && cached.hasEnded === hasEnded;
-    if (isSame && isCurrent && hasReadEnough(pass, cached.answer)) return cached.answer;
-    const answer = computeResult(pass, target);
-    this.#cached = { run: pass, step: target, reached, hasEnded, answer };
-    return answer;
+    const isCurrent = cached?.lastReadIndex === lastReadIndex && cached.hasEnded === hasEnded;
+    if (isSameQuery && isCurrent && hasReadEnough(pass, cached.result)) return cached.result;
+    const result = computeResult(pass, target);
+    this.#cached = { pass: pass, target: target, lastReadIndex, hasEnded, result };
+    return result;
   }
 
   /** Cancels the pending query, which pauses background reading. */
-  stop(): void {
-    this.#wanted = undefined;
+  cancelQuery(): void {
+    this.#pendingQuery = undefined;
   }
 
   /** Discards the results if they depend on entries from `index` on, which are being replaced. */
   invalidateFrom(index: bigint): void {
-    if (this.#pass !== undefined && index <= this.#pass.changes.reached) this.close();
+    if (this.#pass !== undefined && index <= this.#pass.changes.lastReadIndex) this.close();
   }
 
   /** Stops reading, discards all results and closes any open file. */
   close(): void {
-    this.stop();
+    this.cancelQuery();
     this.#pass?.background.close();
     this.#pass = undefined;
     this.#cached = undefined;
   }
 
-  #startPass({ key: wanted, index }: KeyAtEntry, logEnd: bigint): void {
-    const target = this.#wanted;
+  #startPass({ key: requestedKey, index }: KeyAtEntry, lastLogIndex: bigint): void {
+    const target = this.#pendingQuery;
     this.close();
-    this.#wanted = target;
-    const key = this.#hasTooManyKeys ? wanted : undefined;
+    this.#pendingQuery = target;
+    const key = this.#hasTooManyKeys ? requestedKey : undefined;
     const changes = new NearbyChanges(this.#source, index, { ...this.#options, key });
     const background = new BackgroundRun((signal) => changes.read(signal));
-    this.#pass = { changes, key, background, logEnd, hasEnded: false, failure: undefined };
+    this.#pass = { changes, key, background, lastLogIndex, hasEnded: false, failure: undefined };
   }
 
   /** Reads on until the latest query is answered and the window around its entry is full. */
   #resumePass(pass: LogPass): void {
     void pass.background.resume({
-      needsMore: () => this.#wanted !== undefined && !hasReadEnough(pass, computeResult(pass, this.#wanted)),
+      needsMore: () =>
+        this.#pendingQuery !== undefined && !hasReadEnough(pass, computeResult(pass, this.#pendingQuery)),
       onStep: ({ done }) => {
         pass.hasEnded = done === true;
       },
       onProgress: () => this.#options.onUpdate(),
       onPause: (error) => {
         if (error !== undefined) this.#handleFailure(pass, error);
-        if (this.#wanted !== undefined) this.#options.onUpdate();
+        if (this.#pendingQuery !== undefined) this.#options.onUpdate();
       },
     });
   }
@@ -190,31 +193,31 @@ function canServe({ key, changes: { window } }: LogPass, target: KeyAtEntry): bo
  * Whether a finished pass should be repeated: it failed with a transient error, or appended entries may change the
  * result for `target`.
  */
-function isStale(pass: LogPass, target: KeyAtEntry, logEnd: bigint): boolean {
+function isStale(pass: LogPass, target: KeyAtEntry, lastLogIndex: bigint): boolean {
   if (!pass.hasEnded) return false;
   if (pass.failure !== undefined && !isPermanentLogError(pass.failure)) return true;
-  if (logEnd <= pass.logEnd || logEnd <= pass.changes.reached) return false;
-  const answer = computeResult(pass, target);
-  return answer.type !== 'story' || answer.next === undefined;
+  if (lastLogIndex <= pass.lastLogIndex || lastLogIndex <= pass.changes.lastReadIndex) return false;
+  const result = computeResult(pass, target);
+  return result.type !== 'story' || result.next === undefined;
 }
 
-function hasReadEnough({ hasEnded, changes: { window } }: LogPass, answer: KeyHistoryResult): boolean {
-  return hasEnded || (window.isFull && answer.type === 'story' && !answer.isReading);
+function hasReadEnough({ hasEnded, changes: { window } }: LogPass, result: KeyHistoryResult): boolean {
+  return hasEnded || (window.isFull && result.type === 'story' && !result.isReading);
 }
 
 function computeResult(pass: LogPass, { key, index }: KeyAtEntry): KeyHistoryResult {
   const { changes, hasEnded, failure } = pass;
-  if (index > changes.reached) {
+  if (index > changes.lastReadIndex) {
     if (failure !== undefined) return { type: 'refused', reason: describeFailure(failure) };
     if (!hasEnded) {
       changes.window.moveTo(index);
       return { type: 'reading' };
     }
   }
-  const found = changes.findAround(key, index);
+  const adjacent = changes.findAround(key, index);
   const resumedAt = changes.findLastResumption(index);
   const gap = resumedAt === undefined ? {} : { resumedAt };
-  return { type: 'story', key, ...found, ...gap, isReading: found.next === undefined && !hasEnded };
+  return { type: 'story', key, ...adjacent, ...gap, isReading: adjacent.next === undefined && !hasEnded };
 }
 
 /**
@@ -224,14 +227,14 @@ function computeResult(pass: LogPass, { key, index }: KeyAtEntry): KeyHistoryRes
 class NearbyChanges {
   readonly window: ChangeWindow<unknown>;
   /** The index of the last entry that was read. */
-  reached = 0n;
+  lastReadIndex = 0n;
   readonly #source: ReplaySource;
   readonly #options: NearbyOptions;
   #recorder: ChangeRecorder | undefined;
   #resumptions: readonly bigint[] = [];
 
-  constructor(source: ReplaySource, near: bigint, options: NearbyOptions) {
-    this.window = new ChangeWindow(near, options.sideBytesMax);
+  constructor(source: ReplaySource, targetIndex: bigint, options: NearbyOptions) {
+    this.window = new ChangeWindow(targetIndex, options.sideBytesMax);
     this.#source = source;
     this.#options = options;
   }
@@ -249,19 +252,19 @@ class NearbyChanges {
       decodesValues: true,
     });
     this.#recorder = recorder;
-    this.#resumptions = replay.gaps.resumptions;
+    this.#resumptions = replay.gaps.indexesAfterGaps;
     const sink: ChangeSink<unknown> = {
       // A replay of one key still reports the rejected writes of other keys.
       add: (change) => {
         if (change.covers !== undefined || (key ?? change.key) === change.key) this.window.add(change);
       },
-      lastOf: (name) => this.window.lastOf(name),
+      findLatest: (name) => this.window.findLatest(name),
     };
     const slice = new TimeSlice();
     for await (const batch of replay.batches) {
       for (const entry of batch) {
         recorder.record(entry, sink);
-        this.reached = entry.frame.index;
+        this.lastReadIndex = entry.frame.index;
       }
       if (!slice.isExpired) continue;
       yield;
@@ -271,9 +274,9 @@ class NearbyChanges {
 
   findAround(key: string, index: bigint): AdjacentChanges<KeyChange> {
     const { change, previous, next } = this.window.findAdjacent(key, index);
-    const toRow = (item: unknown) =>
+    const toKeyChange = (item: unknown) =>
       item === undefined ? undefined : this.#recorder?.toKeyChange(item, key);
-    return { change: toRow(change), previous: toRow(previous), next: toRow(next) };
+    return { change: toKeyChange(change), previous: toKeyChange(previous), next: toKeyChange(next) };
   }
 
   /**

@@ -5,6 +5,7 @@ import type { LockHolder } from '../../raft/model/lock.ts';
 /** A change of the holder of one lock slot. An undefined holder means that the slot is free. */
 export interface LockChange {
   readonly name: string;
+  /** A lock may allow several holders at once; each occupies one slot, from 1. */
   readonly slot: number;
   readonly before: LockHolder | undefined;
   readonly after: LockHolder | undefined;
@@ -14,19 +15,19 @@ export interface LockChange {
 export class LockChangeTracker {
   readonly #table: LeaseTable;
   /** The current holders, by lease id. */
-  readonly #held = new Map<number, { readonly name: string; readonly holder: LockHolder }>();
-  #hash: number;
+  readonly #holdersByLease = new Map<number, { readonly name: string; readonly holder: LockHolder }>();
+  #tableHash: number;
 
   constructor(table: LeaseTable) {
     this.#table = table;
-    this.#hash = table.hash;
+    this.#tableHash = table.hash;
     for (const { name, holders } of table.locks(table.lockCount))
-      for (const holder of holders) this.#held.set(holder.lease, { name, holder });
+      for (const holder of holders) this.#holdersByLease.set(holder.lease, { name, holder });
   }
 
   /** The current holders, each as a change that acquires its slot. */
   get held(): readonly LockChange[] {
-    return [...this.#held.values()].map(({ name, holder }) => ({
+    return [...this.#holdersByLease.values()].map(({ name, holder }) => ({
       name,
       slot: holder.slot,
       before: undefined,
@@ -41,16 +42,17 @@ export class LockChangeTracker {
    */
   detectChange(index: number, getCommandLease: () => number | undefined): LockChange | undefined {
     const table = this.#table;
-    if (table.hash === this.#hash) return undefined;
-    this.#hash = table.hash;
+    if (table.hash === this.#tableHash) return undefined;
+    this.#tableHash = table.hash;
+    // A new lease has the index of its entry as its id, and a new holder has it as its fencing token.
     const leaseId = getCommandLease() ?? index;
-    const released = table.leases.has(leaseId) ? undefined : this.#held.get(leaseId);
+    const released = table.leases.has(leaseId) ? undefined : this.#holdersByLease.get(leaseId);
     const name = released?.name ?? table.leases.get(index)?.claim?.lock;
     if (name === undefined) return undefined;
     const before = released?.holder;
     const after = table.lock(name)?.holders.find(({ token }) => token === index);
-    if (before !== undefined) this.#held.delete(before.lease);
-    if (after !== undefined) this.#held.set(after.lease, { name, holder: after });
+    if (before !== undefined) this.#holdersByLease.delete(before.lease);
+    if (after !== undefined) this.#holdersByLease.set(after.lease, { name, holder: after });
     const slot = (before ?? after)?.slot;
     return slot === undefined ? undefined : { name, slot, before, after };
   }

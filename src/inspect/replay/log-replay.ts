@@ -1,3 +1,6 @@
+// The interfaces for replaying a log of any system. A foreign log is one of etcd, Consul, Nomad or Vault; a saved
+// state is a snapshot or database.
+
 /**
  * A log that can be replayed to obtain its key-value state. `raft log state`, `blame`, `bisect` and the inspector's
  * key history depend only on this interface, so implement it to support another source of entries or another state
@@ -48,7 +51,7 @@ export interface ChangeHistoryRequest extends ReplayReadOptions {
   readonly goal: 'changes';
   /** Restricts the replay to one key or lock, to save memory. Default: all. */
   readonly key?: string | undefined;
-  /** Whether to fill in `ReplayedEntry.restored`. */
+  /** Whether to fill in `ReplayedEntry.restored`, the keys loaded from a saved state. */
   readonly needsRestored?: boolean;
   /**
    * The size limit for a foreign database or snapshot. The replay fails with `too-large` instead of loading a larger
@@ -74,7 +77,10 @@ export interface LogReplay<Effect extends EntryEffect = EntryEffect> {
    * empty. Errors: `damaged`, `unsupported`.
    */
   readonly batches: AsyncIterable<readonly ReplayedEntry<Effect>[]>;
-  /** Lists the state after the last batch, sorted by key. It is empty if the replay tolerates gaps. */
+  /**
+   * Lists the state after the last batch, sorted by key. It is empty if the replay continues across missing entries,
+   * because the state may then be incomplete.
+   */
   listItems(): Iterable<KeyStateItem>;
   /** Lists the lock holders after the last batch. Absent if the state machine has no locks. */
   listHeldLocks?(): readonly LockChange[];
@@ -88,12 +94,13 @@ export interface ReplayGaps {
   /** Whether an unknown state precedes the first entry. */
   readonly isStartUnknown: boolean;
   /** The first index after each gap in the middle of the log, in order. */
-  readonly resumptions: readonly bigint[];
+  readonly indexesAfterGaps: readonly bigint[];
 }
 
 /** An applied entry and its effect. */
 export interface ReplayedEntry<Effect extends EntryEffect = EntryEffect> {
-  readonly found: SegmentItem;
+  /** The entry as it was read, with its segment file. */
+  readonly segmentItem: SegmentItem;
   readonly frame: LogEntry;
   readonly effect: Effect;
   /**
@@ -111,7 +118,7 @@ export interface EntryEffect {
 
 /** An entry's change to one key. See `ForeignChange` for the optional fields. */
 export interface EntryChange
-  extends Partial<Pick<ForeignChange, 'isSecret' | 'isUnsure' | 'assumes' | 'describe'>> {
+  extends Partial<Pick<ForeignChange, 'isSecret' | 'isOutcomeUnknown' | 'assumption' | 'describe'>> {
   readonly key: string;
   /** The previous value; null if the key did not exist, or if the entry that wrote it is gone. */
   readonly before: Uint8Array | string | null;
@@ -131,18 +138,18 @@ export interface RecorderOptions {
 }
 
 /**
- * Converts one system's replayed entries to `KeyChange` rows. An `Item` is a recorded change that is not yet
- * serialized.
+ * Converts one system's replayed entries to `KeyChange` objects. An `Item` is the recorder's own form of a change,
+ * which `toKeyChange` converts for output.
  */
 export interface ChangeRecorder<Item = unknown, Effect extends EntryEffect = EntryEffect> {
-  /** Whether later entries can alter the row of an earlier change: its time, its revision, or whether it is masked. */
-  readonly revisesRows: boolean;
+  /** Whether later entries can alter an earlier change: its time, its revision, or whether it is masked. */
+  readonly mayReviseEarlierChanges: boolean;
   /** Adds the changes of an entry to `sink`. Call it for every entry, in order. */
   record(entry: ReplayedEntry<Effect>, sink: ChangeSink<Item>): void;
   toKeyChange(item: Item, key: string): KeyChange;
 }
 
-export type ChangeSink<Item> = Pick<ChangeWindow<Item>, 'add' | 'lastOf'>;
+export type ChangeSink<Item> = Pick<ChangeWindow<Item>, 'add' | 'findLatest'>;
 
 /** A line of `raft log blame`. Every uint64 is a decimal string. */
 export interface KeyChange {
@@ -150,8 +157,11 @@ export interface KeyChange {
   readonly term: string;
   /** The time of the entry in UTC; null if it has none. */
   readonly time: string | null;
-  /** How `time` relates to the entry; null without a time. Absent if the system's times are always exact. */
-  readonly timeIs?: TimeHint['is'] | null;
+  /**
+   * How precise `time` is: `exact`, `about`, or `after` (a lower bound); null without a time. Absent if the system's
+   * times are always exact.
+   */
+  readonly timeIs?: TimeHint['precision'] | null;
   readonly op: string;
   /** The client that sent the command; null if its certificate or token has no name. */
   readonly caller: string | null;
@@ -175,7 +185,7 @@ export async function readKeyState(
   options: Omit<StateRequest, 'goal'>,
 ): Promise<KeyState> {
   const replay = await source.replay({ ...options, goal: 'state' });
-  let last = replay.start;
-  for await (const batch of replay.batches) last = batch.at(-1)?.frame ?? last;
-  return { index: last.index, term: last.term, items: replay.listItems(), note: replay.note };
+  let lastApplied = replay.start;
+  for await (const batch of replay.batches) lastApplied = batch.at(-1)?.frame ?? lastApplied;
+  return { index: lastApplied.index, term: lastApplied.term, items: replay.listItems(), note: replay.note };
 }

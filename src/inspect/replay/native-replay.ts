@@ -1,4 +1,6 @@
-/** Adapts `Replay`, the key-value machine of a native log, to `LogReplay`. */
+/**
+ * Adapts `Replay`, which rebuilds the key-value state of a native log (one that this project wrote), to `LogReplay`.
+ */
 
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
 import { TimeSlice } from '../browse/time-slice.ts';
@@ -17,7 +19,7 @@ import {
 } from './replay.ts';
 import { startReplayToTime } from './replay-to-time.ts';
 
-/** Batches are small so that they become garbage before the collector has to copy them. */
+/** Batches are small so that they are short-lived: the garbage collector then frees them without copying them. */
 const BATCH_ENTRIES_MAX = 256;
 
 /** Starts a replay of a native log. The replay fails at any gap. Errors: see `startReplay` and `startReplayToTime`. */
@@ -25,16 +27,16 @@ export async function openNativeReplay(
   location: LogLocation,
   request: ReplayRequest,
 ): Promise<LogReplay<ReplayedEffect>> {
-  const [until, key] = request.goal === 'state' ? [request.at, undefined] : [undefined, request.key];
+  const [stopAt, key] = request.goal === 'state' ? [request.at, undefined] : [undefined, request.key];
   const { replay, at, note } =
-    until instanceof Date
-      ? await startReplayToTime(location, until, request)
-      : { replay: await startReplay(location, { at: until, key }), at: until, note: undefined };
+    stopAt instanceof Date
+      ? await startReplayToTime(location, stopAt, request)
+      : { replay: await startReplay(location, { at: stopAt, key }), at: stopAt, note: undefined };
   return {
     start: { index: replay.startIndex, term: replay.startTerm },
     startValues: replay.values,
     note,
-    gaps: { startIndex: replay.startIndex, isStartUnknown: false, resumptions: [] },
+    gaps: { startIndex: replay.startIndex, isStartUnknown: false, indexesAfterGaps: [] },
     batches: toBatches(replayLog(location, replay, { ...request, at })),
     listItems: () => [...replay.listItems()].map(([name, item]) => ({ key: name, ...item })),
     listHeldLocks: () => replay.heldLocks,
@@ -62,28 +64,28 @@ async function* toBatches(steps: AsyncIterable<ReplayStep>): AsyncGenerator<read
 
 function createNativeRecorder(options: RecorderOptions): ChangeRecorder<KeyChange, ReplayedEffect> {
   return {
-    revisesRows: false,
-    record({ frame, effect: { changes, lock } }, sink) {
+    mayReviseEarlierChanges: false,
+    record({ frame: entry, effect: { changes, lock } }, sink) {
       const add = (key: string, item: KeyChange) => {
         const valueBytes = (item.before?.length ?? 0) + (item.after?.length ?? 0);
-        sink.add({ key, index: frame.index, item, valueBytes });
+        sink.add({ key, index: entry.index, item, valueBytes });
       };
-      for (const change of changes) add(change.key, buildKeyChange(frame, change));
-      if (lock !== undefined && lock.name === options.key) add(lock.name, buildHolderChange(frame, lock));
+      for (const change of changes) add(change.key, buildKeyChange(entry, change));
+      if (lock !== undefined && lock.name === options.key) add(lock.name, buildHolderChange(entry, lock));
     },
     toKeyChange: (item) => item,
   };
 }
 
-function buildHolderChange(frame: LogEntry, { name, slot, before, after }: LockChange): KeyChange {
+function buildHolderChange(entry: LogEntry, { name, slot, before, after }: LockChange): KeyChange {
   const owners = { key: name, before: before?.owner ?? null, after: after?.owner ?? null };
-  return { ...buildKeyChange(frame, owners), lock: { slot, token: after?.token ?? null } };
+  return { ...buildKeyChange(entry, owners), lock: { slot, token: after?.token ?? null } };
 }
 
-function buildKeyChange(frame: LogEntry, { before, after }: ReplayedChange): KeyChange {
-  const { op, payload } = new EntryValues(frame);
+function buildKeyChange(entry: LogEntry, { before, after }: ReplayedChange): KeyChange {
+  const { op, payload } = new EntryValues(entry);
   const timeMs = getPayloadTime(payload);
   const time = timeMs === undefined ? null : formatUtcTime(timeMs);
-  const caller = findEntryCaller(frame) ?? null;
-  return { index: String(frame.index), term: String(frame.term), time, op, caller, before, after };
+  const caller = findEntryCaller(entry) ?? null;
+  return { index: String(entry.index), term: String(entry.term), time, op, caller, before, after };
 }

@@ -8,6 +8,7 @@ import { TimeSearch } from './time-search.ts';
 /** A started replay, and the index at which it must stop. */
 export interface BoundedReplay {
   readonly replay: Replay;
+  /** The index of the last entry to apply. */
   readonly at: bigint;
   /** A caveat for the user if the last entries up to `at` have no timestamp. */
   readonly note: string | undefined;
@@ -25,11 +26,11 @@ export async function startReplayToTime(
 ): Promise<BoundedReplay> {
   const search = await searchLog(location, time, options);
   const at = search.findIndex('--at') ?? 0n;
-  const { timedIndex } = search;
+  const { lastTimestampedIndex } = search;
   const replay = await startReplay(location, { at });
   const note =
-    at > timedIndex
-      ? `The entries from index ${timedIndex + 1n} to ${at} have no time of their own, and may be later.`
+    at > lastTimestampedIndex
+      ? `The entries from index ${lastTimestampedIndex + 1n} to ${at} have no time of their own, and may be later.`
       : undefined;
   if (replay.startTimeMs <= time.getTime()) return { replay, at, note };
   throw new RaftError(
@@ -47,14 +48,14 @@ async function searchLog(
   const search = new TimeSearch(time.getTime());
   let lastIndex = 0n;
   let hasTimes = false;
-  for await (const found of readLog(location, options)) {
-    progress?.(found);
-    if (found.item.type === 'problem') continue;
-    lastIndex = found.item.frame.index;
-    const entryMs = getPayloadTime(decodeEntryPayload(found.item.frame));
-    if (entryMs === undefined) continue;
+  for await (const segmentItem of readLog(location, options)) {
+    progress?.(segmentItem);
+    if (segmentItem.item.type === 'problem') continue;
+    lastIndex = segmentItem.item.frame.index;
+    const entryTimeMs = getPayloadTime(decodeEntryPayload(segmentItem.item.frame));
+    if (entryTimeMs === undefined) continue;
     hasTimes = true;
-    search.observe(lastIndex, entryMs);
+    search.observe(lastIndex, entryTimeMs);
   }
   if (!hasTimes)
     throw new RaftError('usage', `No entry of ${location.path} has a time.`, {

@@ -1,5 +1,5 @@
-// Rebuilds the key-value state of a native log offline, by applying its entries to the same state machine that a node
-// runs.
+// Rebuilds the key-value state of one of this project's logs offline, by applying its entries to the same state
+// machine that a node runs.
 
 import { assertNever, requirePresent } from '../../lib/assert.ts';
 import { concatBytes } from '../../lib/bytes.ts';
@@ -57,10 +57,10 @@ class UnboundedHistory extends KvHistory {
 export class Replay {
   readonly #history = new UnboundedHistory();
   readonly #kv = new KvMachine(this.#history);
-  readonly #machine = new SessionMachine(this.#kv);
+  readonly #sessionMachine = new SessionMachine(this.#kv);
   readonly #values = new Map<string, string>();
   readonly #locks: LockChangeTracker;
-  readonly #isWanted: (key: string) => boolean;
+  readonly #isReported: (key: string) => boolean;
   #level: number;
   /** The index of the snapshot from which the replay started; 0n if it started empty. */
   readonly startIndex: bigint;
@@ -74,16 +74,17 @@ export class Replay {
    * transaction can depend on any of them.
    */
   constructor(snapshot?: Snapshot, key?: string) {
-    this.#isWanted = (name) => key === undefined || name === key;
+    this.#isReported = (name) => key === undefined || name === key;
     this.startIndex = BigInt(snapshot?.info.index ?? 0);
     this.startTerm = BigInt(snapshot?.info.term ?? 0);
     this.startTimeMs = snapshot?.info.timeMs ?? 0;
     this.#level = snapshot?.info.level ?? 0;
-    if (snapshot !== undefined) this.#machine.restore(snapshot.state, snapshot.info.index);
-    for (const [name, { value }] of this.#kv.items) if (this.#isWanted(name)) this.#values.set(name, value);
+    if (snapshot !== undefined) this.#sessionMachine.restore(snapshot.state, snapshot.info.index);
+    for (const [name, { value }] of this.#kv.items) if (this.#isReported(name)) this.#values.set(name, value);
     this.#locks = new LockChangeTracker(this.#kv.leaseTable);
   }
 
+  /** The cluster's feature level, which selects the rules by which entries are applied. */
   get level(): number {
     return this.#level;
   }
@@ -95,12 +96,12 @@ export class Replay {
 
   /** Serializes the state for a snapshot. */
   serializeState(): Uint8Array {
-    return concatBytes([...requirePresent(this.#machine.snapshot(), 'a state that can be saved')]);
+    return concatBytes([...requirePresent(this.#sessionMachine.snapshot(), 'a state that can be saved')]);
   }
 
   /** The current lock holders, each as if it had just acquired its lock. */
   get heldLocks(): readonly LockChange[] {
-    return this.#locks.held.filter(({ name }) => this.#isWanted(name));
+    return this.#locks.held.filter(({ name }) => this.#isReported(name));
   }
 
   /** The current values. This is a live map that every applied entry updates. */
@@ -117,13 +118,13 @@ export class Replay {
   }
 
   /** Applies the next entry. Errors: `unsupported` for an unknown kind of entry. */
-  apply(frame: LogEntry): ReplayedEffect {
-    const index = logIndex(Number(frame.index));
-    const payload = decodePayload(frame.command);
+  apply(entry: LogEntry): ReplayedEffect {
+    const index = logIndex(Number(entry.index));
+    const payload = decodePayload(entry.command);
     const level = getPayloadLevel(payload, this.#level);
     switch (payload.kind) {
       case 'noop':
-        this.#machine.switchSessionRules(index, level);
+        this.#sessionMachine.switchSessionRules(index, level);
         return NO_EFFECT;
       case 'level':
         this.#level = Math.max(this.#level, payload.level);
@@ -131,11 +132,11 @@ export class Replay {
       case 'configuration':
         return NO_EFFECT;
       case 'command':
-        this.#machine.apply(index, payload.command, level, getPayloadTime(payload));
+        this.#sessionMachine.apply(index, payload.command, level, getPayloadTime(payload));
         break;
       case 'session':
-        this.#machine.applyInSession(
-          { index, term: term(Number(frame.term)) },
+        this.#sessionMachine.applyInSession(
+          { index, term: term(Number(entry.term)) },
           payload,
           level,
           getPayloadTime(payload),
@@ -148,11 +149,11 @@ export class Replay {
       default:
         return assertNever(payload, 'kind of entry');
     }
-    const changes = this.#history.added.splice(0).filter(({ key }) => this.#isWanted(key));
+    const changes = this.#history.added.splice(0).filter(({ key }) => this.#isReported(key));
     const lock = this.#locks.detectChange(index, () => findLeaseId(payload));
     return {
       changes: changes.map((change) => this.#recordChange(change)),
-      lock: lock && this.#isWanted(lock.name) ? lock : undefined,
+      lock: lock && this.#isReported(lock.name) ? lock : undefined,
     };
   }
 
@@ -177,7 +178,7 @@ export interface ReplayOptions extends ReadOptions {
 
 /** An applied entry and its effect. */
 export interface ReplayStep {
-  readonly found: SegmentItem;
+  readonly segmentItem: SegmentItem;
   readonly frame: LogEntry;
   readonly effect: ReplayedEffect;
 }
@@ -224,32 +225,37 @@ export async function* replayItems(
     progress,
   }: Omit<ReplayOptions, keyof ReadOptions> & { readonly location: LogLocation; readonly replay: Replay },
 ): AsyncGenerator<ReplayStep, void> {
-  const first = replay.startIndex + 1n;
-  let expected = first;
-  for await (const found of items) {
-    if (at !== undefined && expected > at) return;
-    const { item } = found;
+  const firstIndex = replay.startIndex + 1n;
+  let expectedIndex = firstIndex;
+  for await (const segmentItem of items) {
+    if (at !== undefined && expectedIndex > at) return;
+    const { item } = segmentItem;
     if (item.type === 'problem') {
       if (item.problem.kind === 'zero-tail' || !item.problem.fatal) continue;
-      throw createDamagedLogError(location, expected, `${item.problem.kind}: ${item.problem.detail}`);
+      throw createDamagedLogError(location, expectedIndex, `${item.problem.kind}: ${item.problem.detail}`);
     }
     const { frame } = item;
-    if (frame.index < first) continue;
-    if (expected === first && frame.index !== first) throw createMissingStartError(location, frame.index);
-    if (frame.index !== expected || frame.index > BigInt(INDEX_MAX))
-      throw createDamagedLogError(location, expected, `the next entry has index ${frame.index}`);
+    if (frame.index < firstIndex) continue;
+    if (expectedIndex === firstIndex && frame.index !== firstIndex)
+      throw createMissingStartError(location, frame.index);
+    if (frame.index !== expectedIndex || frame.index > BigInt(INDEX_MAX))
+      throw createDamagedLogError(location, expectedIndex, `the next entry has index ${frame.index}`);
     if (frame.term > BigInt(Number.MAX_SAFE_INTEGER))
-      throw createDamagedLogError(location, expected, `its term ${frame.term} is over the limit of a node`);
+      throw createDamagedLogError(
+        location,
+        expectedIndex,
+        `its term ${frame.term} is over the limit of a node`,
+      );
     const effect = replay.apply(frame);
-    progress?.(found);
-    yield { found, frame, effect };
-    expected++;
+    progress?.(segmentItem);
+    yield { segmentItem, frame, effect };
+    expectedIndex++;
   }
 }
 
 function createDamagedLogError(location: LogLocation, index: bigint, reason: string): RaftError {
-  const where = index === 1n ? '' : ` beyond index ${index - 1n}`;
-  return new RaftError('damaged', `${location.path} cannot be replayed${where}: ${reason}.`, {
+  const limitText = index === 1n ? '' : ` beyond index ${index - 1n}`;
+  return new RaftError('damaged', `${location.path} cannot be replayed${limitText}: ${reason}.`, {
     suggestions: [
       `raft log verify ${quoteShellArg(location.path)}   # lists all damage`,
       `raft log repair ${quoteShellArg(location.path)}   # shows what can be done`,
@@ -257,10 +263,10 @@ function createDamagedLogError(location: LogLocation, index: bigint, reason: str
   });
 }
 
-function createMissingStartError(location: LogLocation, first: bigint): RaftError {
+function createMissingStartError(location: LogLocation, firstIndex: bigint): RaftError {
   return new RaftError(
     'unsupported',
-    `${location.path} begins with index ${first}, so the state before that is unknown.`,
+    `${location.path} begins with index ${firstIndex}, so the state before that is unknown.`,
     { suggestions: ['Use the whole data directory, or a later index.'] },
   );
 }

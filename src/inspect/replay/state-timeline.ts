@@ -19,8 +19,8 @@ export type StateLookupResult =
   | { readonly type: 'refused'; readonly reason: string };
 
 export interface TimelineOptions {
-  /** The name of the log in messages. */
-  readonly name: string;
+  /** The name by which messages refer to the log. */
+  readonly logName: string;
   /** Called when the result for the most recently requested entry has changed. */
   readonly onUpdate: () => void;
 }
@@ -44,7 +44,11 @@ interface ReplayRun {
   readonly background: BackgroundRun<ReplayStep>;
   /** The state before this index is unknown, because a snapshot has replaced the log. */
   startIndex: bigint;
-  reached: bigint;
+  appliedIndex: bigint;
+  /**
+   * Whether any applied entry had a command. Commands without `hasKvCommands` show that the log belongs to another
+   * state machine.
+   */
   hasCommands: boolean;
   hasKvCommands: boolean;
   failure: ReplayFailure | undefined;
@@ -64,7 +68,7 @@ export class StateTimeline {
    * The index and term of the last entry that caused a restart by conflicting with an applied entry. This prevents a
    * restart loop.
    */
-  #restartedFor = '';
+  #lastConflict = '';
 
   constructor(location: LogLocation, options: TimelineOptions) {
     this.#location = location;
@@ -76,9 +80,9 @@ export class StateTimeline {
   requestState({ index, term }: Pick<LogEntry, 'index' | 'term'>): StateLookupResult {
     this.#targetIndex = index;
     if (hasConflictingEntry(this.#run, index, term)) {
-      if (this.#restartedFor === `${index} ${term}`)
+      if (this.#lastConflict === `${index} ${term}`)
         return { type: 'refused', reason: CONFLICTING_ENTRY_REASON };
-      this.#restartedFor = `${index} ${term}`;
+      this.#lastConflict = `${index} ${term}`;
       this.#restart();
     }
     if (index < this.#run.startIndex)
@@ -86,16 +90,16 @@ export class StateTimeline {
         type: 'refused',
         reason: `The state before index ${this.#run.startIndex} is unknown: a snapshot has replaced it.`,
       };
-    const isForgotten = [this.#run.state, this.#run.locks].some(({ oldestIndex }) => index < oldestIndex);
-    if (isForgotten || shouldRetry(this.#run, index)) this.#restart();
-    const { state, locks, reached, failure, hasCommands, hasKvCommands } = this.#run;
-    if (index > reached) {
+    const isBeyondUndo = [this.#run.state, this.#run.locks].some(({ oldestIndex }) => index < oldestIndex);
+    if (isBeyondUndo || shouldRetry(this.#run, index)) this.#restart();
+    const { state, locks, appliedIndex, failure, hasCommands, hasKvCommands } = this.#run;
+    if (index > appliedIndex) {
       if (failure !== undefined) return { type: 'refused', reason: failure.error.message };
       this.#resume(this.#run);
-      return { type: 'replaying', index, reached };
+      return { type: 'replaying', index, reached: appliedIndex };
     }
     if (hasCommands && !hasKvCommands) {
-      const reason = `No command up to index ${reached} is a key-value command. The log belongs to another state machine.`;
+      const reason = `No command up to index ${appliedIndex} is a key-value command. The log belongs to another state machine.`;
       return { type: 'refused', reason };
     }
     state.moveTo(index);
@@ -113,7 +117,7 @@ export class StateTimeline {
       locks: new UndoableState(),
       terms: new RunLengthColumn(),
       startIndex: 0n,
-      reached: 0n,
+      appliedIndex: 0n,
       hasCommands: false,
       hasKvCommands: false,
       failure: undefined,
@@ -124,10 +128,10 @@ export class StateTimeline {
 
   async *#replayEntries(getRun: () => ReplayRun, signal: AbortSignal): AsyncGenerator<ReplayStep, void> {
     const run = getRun();
-    const location = { ...this.#location, path: this.#options.name };
+    const location = { ...this.#location, path: this.#options.logName };
     const replay = await startReplay(this.#location);
     run.startIndex = replay.startIndex;
-    run.reached = replay.startIndex;
+    run.appliedIndex = replay.startIndex;
     run.state.initialize(replay.startIndex, replay.values);
     run.locks.initialize(
       replay.startIndex,
@@ -141,10 +145,13 @@ export class StateTimeline {
     this.#run = this.#createRun();
   }
 
-  /** Applies entries up to the target index, which can change meanwhile. */
+  /**
+   * Applies entries up to the target index, which can change meanwhile. Restarts if the entries end, which means that
+   * the node has truncated its log.
+   */
   #resume(run: ReplayRun): void {
     void run.background.resume({
-      needsMore: () => run.reached < this.#targetIndex,
+      needsMore: () => run.appliedIndex < this.#targetIndex,
       onStep: (step) => {
         if (step.done !== true) return applyStep(run, step.value);
         this.#restart();
@@ -175,23 +182,23 @@ async function* followUntilTruncated(
  * truncated the log.
  */
 function hasConflictingEntry(
-  { terms, startIndex, reached }: ReplayRun,
+  { terms, startIndex, appliedIndex }: ReplayRun,
   index: bigint,
   term: bigint,
 ): boolean {
-  return index > startIndex && index <= reached && terms.getValue(terms.findRun(Number(index))) !== term;
+  return index > startIndex && index <= appliedIndex && terms.getValue(terms.findRun(Number(index))) !== term;
 }
 
 /** Whether to restart a failed replay. Repeating the request that failed returns the same error instead. */
-function shouldRetry({ failure, reached }: ReplayRun, index: bigint): boolean {
-  if (failure === undefined || index <= reached || index === failure.targetIndex) return false;
+function shouldRetry({ failure, appliedIndex }: ReplayRun, index: bigint): boolean {
+  if (failure === undefined || index <= appliedIndex || index === failure.targetIndex) return false;
   return !isPermanentLogError(failure.error);
 }
 
 function applyStep(run: ReplayRun, { frame, effect: { changes, lock } }: ReplayStep): void {
-  run.reached = frame.index;
-  const { length } = run.terms;
-  if (length === 0 || run.terms.getValue(length - 1) !== frame.term) {
+  run.appliedIndex = frame.index;
+  const { length: termCount } = run.terms;
+  if (termCount === 0 || run.terms.getValue(termCount - 1) !== frame.term) {
     run.terms.startRun(Number(frame.index), frame.term);
   }
   if (!run.hasKvCommands) detectKvCommand(run, frame);

@@ -1,13 +1,13 @@
 import { RaftError } from '../../lib/errors.ts';
 
 /**
- * Finds the index that a log had reached at a given time: the last index before the first later entry. Entries carry
- * the leader's clock; one without a timestamp inherits that of the preceding entry.
+ * Finds the index that a log had reached at a given time: the index just before the first entry with a later
+ * timestamp. Entries carry the leader's clock; one without a timestamp inherits that of the preceding entry.
  */
 export class TimeSearch {
   readonly timeMs: number;
   /** The index of the last entry whose own timestamp is at or before `timeMs`; 0n if there is none. */
-  timedIndex = 0n;
+  lastTimestampedIndex = 0n;
   /** The indexes after which the log passed `timeMs`. There are several if the clock went backwards. */
   readonly #candidates: bigint[] = [];
   #isPast = false;
@@ -21,15 +21,18 @@ export class TimeSearch {
     return this.#isPast;
   }
 
-  /** Continues after a snapshot taken at `snapshotMs`. The entries before it are missing, so this adds no candidate. */
-  resumeAt(snapshotMs: number): void {
-    this.#isPast = snapshotMs > this.timeMs;
+  /**
+   * Continues after a snapshot taken at `snapshotTimeMs`. The entries before it are missing, so this adds no
+   * candidate.
+   */
+  resumeAt(snapshotTimeMs: number): void {
+    this.#isPast = snapshotTimeMs > this.timeMs;
   }
 
   /** Records the next entry that has a timestamp. */
-  observe(index: bigint, entryMs: number): void {
-    const isPast = entryMs > this.timeMs;
-    if (!isPast) this.timedIndex = index;
+  observe(index: bigint, entryTimeMs: number): void {
+    const isPast = entryTimeMs > this.timeMs;
+    if (!isPast) this.lastTimestampedIndex = index;
     else if (!this.#isPast) this.#candidates.push(index - 1n);
     this.#isPast = isPast;
   }
@@ -39,7 +42,10 @@ export class TimeSearch {
     if (!this.#isPast) this.#candidates.push(lastIndex);
   }
 
-  /** Returns the index, or undefined if it is among missing entries. Throws `usage`, suggesting `indexFlag`, if there are several. */
+  /**
+   * Returns the index at `timeMs`, or undefined if it is among missing entries. If there are several, throws `usage`
+   * and suggests choosing one with the command-line flag `indexFlag`.
+   */
   findIndex(indexFlag: string): bigint | undefined {
     if (this.#candidates.length <= 1) return this.#candidates[0];
     throw new RaftError(

@@ -33,8 +33,8 @@ interface UndoRecord {
 }
 
 /**
- * The memory used per key, excluding its strings. Keys are stored in several maps here and in the replay. Measured
- * totals: up to 339 bytes for short keys, and up to 430 for keys and values of 20 characters.
+ * The estimated memory per key, excluding its strings. It is large because each key is in several maps, here and in
+ * the replay. Measured totals: up to 339 bytes for short keys, and up to 430 for keys and values of 20 characters.
  */
 const KEY_OVERHEAD_BYTES = 370;
 
@@ -54,7 +54,7 @@ export class UndoableState {
   /** The position of the oldest retained change. Older ones are removed from the array in bulk. */
   #firstRetained = 0;
   #changesBytes = 0;
-  #bytes = 0;
+  #stateBytes = 0;
   #oldestIndex = 0n;
 
   /** The lowest index whose state can be restored. */
@@ -64,7 +64,7 @@ export class UndoableState {
 
   /** The estimated memory use of the state. */
   get bytes(): number {
-    return this.#bytes;
+    return this.#stateBytes;
   }
 
   /** Sets the initial state: the values after entry `index`. Earlier states cannot be restored. */
@@ -108,11 +108,11 @@ export class UndoableState {
     let start = this.#appliedCount;
     while (start > this.#firstRetained && this.#changes[start - 1]?.index === index) start--;
     const changes = this.#changes.slice(start, this.#appliedCount);
-    const [change] = changes;
+    const [firstChange] = changes;
     const keyCount = this.#values.size;
     const items: StateItem[] = [];
-    const from = change === undefined || keyCount <= STATE_ITEMS_SHOWN_MAX ? '' : change.key;
-    for (const key of this.#keys.from(from)) {
+    const firstKey = firstChange === undefined || keyCount <= STATE_ITEMS_SHOWN_MAX ? '' : firstChange.key;
+    for (const key of this.#keys.from(firstKey)) {
       if (items.length === STATE_ITEMS_SHOWN_MAX) break;
       items.push({ key: truncate(key), value: truncate(this.#values.get(key) ?? '') });
     }
@@ -124,22 +124,22 @@ export class UndoableState {
   }
 
   #set(key: string, value: string | null): void {
-    const former = this.#values.get(key);
-    if (former !== undefined) this.#bytes -= KEY_OVERHEAD_BYTES + estimateTextBytes(key, former);
+    const oldValue = this.#values.get(key);
+    if (oldValue !== undefined) this.#stateBytes -= KEY_OVERHEAD_BYTES + estimateTextBytes(key, oldValue);
     if (value === null) {
       if (this.#values.delete(key)) this.#keys.remove(key);
       return;
     }
-    if (former === undefined) this.#keys.add(key);
+    if (oldValue === undefined) this.#keys.add(key);
     this.#values.set(key, value);
-    this.#bytes += KEY_OVERHEAD_BYTES + estimateTextBytes(key, value);
+    this.#stateBytes += KEY_OVERHEAD_BYTES + estimateTextBytes(key, value);
   }
 
   #dropOldest(): void {
-    const { length } = this.#changes;
+    const { length: changeCount } = this.#changes;
     while (
-      length - this.#firstRetained > STATE_CHANGES_KEPT_MAX ||
-      (this.#changesBytes > STATE_CHANGES_BYTES_MAX && this.#firstRetained < length)
+      changeCount - this.#firstRetained > STATE_CHANGES_KEPT_MAX ||
+      (this.#changesBytes > STATE_CHANGES_BYTES_MAX && this.#firstRetained < changeCount)
     ) {
       const oldest = this.#changes[this.#firstRetained];
       if (oldest === undefined) return;

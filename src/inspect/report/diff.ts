@@ -49,10 +49,12 @@ export interface DiffRange {
 
 export interface DiffLogSummary extends LogStanding {
   readonly log: string;
+  /** The log's first index; `last` is its last. Null if it has no entries. */
   readonly first: string | null;
   readonly last: string | null;
   readonly lastTerm: string | null;
   readonly entries: number;
+  /** The number of problems, such as damaged byte ranges, found in the log. */
   readonly problems: number;
   /** Whether the log is so damaged that its server would not start. */
   readonly isDamaged: boolean;
@@ -114,18 +116,19 @@ export function isNothingCompared({ logs, divergeAt, agreeThrough }: DiffSummary
 interface EntryVersion {
   readonly frame: LogEntry;
   /**
-   * Whether the server wrote the entry itself instead of receiving it from a leader. Such entries count as equal
-   * whatever they contain.
+   * Whether the server wrote the entry itself instead of receiving it from a leader. Two such entries of the same
+   * term count as equal whatever they contain.
    */
   readonly isSelfWritten: boolean;
-  readonly holders: LogCursor[];
+  /** The cursors of the logs that have this version. */
+  readonly cursors: LogCursor[];
 }
 
 interface EntryRange {
   readonly from: bigint;
   to: bigint;
   readonly term: bigint;
-  readonly holders: readonly LogCursor[];
+  readonly cursors: readonly LogCursor[];
   readonly unreadable: readonly string[];
 }
 
@@ -149,9 +152,9 @@ class LogComparison {
   /** Compares the logs at an index that at least one of them has. Returns undefined until the first difference. */
   compareAt(index: bigint): DiffEntry | undefined {
     const versions = collectVersions(index, this.#cursors);
-    const others = this.#cursors.filter(({ current }) => current?.index !== index);
-    const ended = others.filter(({ hasEnded }) => hasEnded);
-    const unreadable = listLogNames(others.filter(({ hasEnded }) => !hasEnded));
+    const withoutEntry = this.#cursors.filter(({ current }) => current?.index !== index);
+    const ended = withoutEntry.filter(({ hasEnded }) => hasEnded);
+    const unreadable = listLogNames(withoutEntry.filter(({ hasEnded }) => !hasEnded));
     if (this.#divergeAt === undefined && versions.length === 1 && ended.length === 0) {
       if (unreadable.length === 0) this.#agreeThrough = index;
       else this.#notCompared++;
@@ -172,9 +175,11 @@ class LogComparison {
   }
 
   summarize(): DiffSummary {
-    // If the logs conflict, none of them can be trusted.
+    // A log's standing says how it compares with the newest log. If the logs conflict, none of them can be trusted.
     const standings = this.#conflicts === 0 ? computeStandings(this.#cursors) : [];
-    const logs = this.#cursors.map((cursor, at) => toLogSummary(cursor, standings[at] ?? UNKNOWN_STANDING));
+    const logs = this.#cursors.map((cursor, position) =>
+      toLogSummary(cursor, standings[position] ?? UNKNOWN_STANDING),
+    );
     return {
       type: 'summary',
       logs,
@@ -189,20 +194,20 @@ class LogComparison {
   }
 
   /** Extends the range of the previous entry if the same logs have both, or starts a new range. */
-  #extendOrStartRange({ frame, holders }: EntryVersion, unreadable: readonly string[]): EntryRange {
+  #extendOrStartRange({ frame, cursors }: EntryVersion, unreadable: readonly string[]): EntryRange {
     const { index, term } = frame;
     const previous = this.#openRanges.find(
       (range) =>
         range.to === index - 1n &&
         range.term === term &&
-        areSame(range.holders, holders) &&
-        areSame(range.unreadable, unreadable),
+        areArraysEqual(range.cursors, cursors) &&
+        areArraysEqual(range.unreadable, unreadable),
     );
     if (previous !== undefined) {
       previous.to = index;
       return previous;
     }
-    const range = { from: index, to: index, term, holders, unreadable };
+    const range = { from: index, to: index, term, cursors, unreadable };
     if (this.#ranges.length < DIFF_RANGES_MAX) this.#ranges.push(range);
     else this.#rangesLeftOut++;
     return range;
@@ -214,21 +219,22 @@ function collectVersions(index: bigint, cursors: readonly LogCursor[]): readonly
   for (const cursor of cursors) {
     const frame = cursor.current;
     if (frame?.index !== index) continue;
-    const isOwn = cursor.isCurrentWrittenLocally;
-    const same = versions.find(
+    const isSelfWritten = cursor.isCurrentWrittenLocally;
+    const sameVersion = versions.find(
       (version) =>
         version.frame.term === frame.term &&
-        (Buffer.compare(version.frame.command, frame.command) === 0 || (isOwn && version.isSelfWritten)),
+        (Buffer.compare(version.frame.command, frame.command) === 0 ||
+          (isSelfWritten && version.isSelfWritten)),
     );
-    if (same === undefined) versions.push({ frame, isSelfWritten: isOwn, holders: [cursor] });
-    else same.holders.push(cursor);
+    if (sameVersion === undefined) versions.push({ frame, isSelfWritten: isSelfWritten, cursors: [cursor] });
+    else sameVersion.cursors.push(cursor);
   }
   return versions;
 }
 
 function areContradictory(versions: readonly EntryVersion[]): boolean {
   const terms = new Set(versions.map(({ frame }) => frame.term));
-  const committed = versions.filter(({ frame, holders }) => getHighestCommitted(holders) >= frame.index);
+  const committed = versions.filter(({ frame, cursors }) => getHighestCommitted(cursors) >= frame.index);
   return terms.size < versions.length || committed.length > 1;
 }
 
@@ -240,27 +246,27 @@ function getHighestCommitted(cursors: readonly LogCursor[]): bigint {
   );
 }
 
-function toDiffVersion({ frame, holders }: EntryVersion, secrets: SecretMasker | undefined): DiffVersion {
-  const [segment] = requirePresent(holders[0], 'a log with this version').log.location.segments;
+function toDiffVersion({ frame, cursors }: EntryVersion, secrets: SecretMasker | undefined): DiffVersion {
+  const [segment] = requirePresent(cursors[0], 'a log with this version').log.location.segments;
   const payload = decodeEntryPayload(secrets?.maskEntry(frame, segment) ?? frame);
   return {
     term: String(frame.term),
     kind: getPayloadKind(payload),
     size: frame.command.length,
     preview: formatPayloadPreview(payload),
-    logs: listLogNames(holders),
+    logs: listLogNames(cursors),
   };
 }
 
-function toDiffRange({ from, to, term, holders, unreadable }: EntryRange): DiffRange {
-  const committed = getHighestCommitted(holders);
+function toDiffRange({ from, to, term, cursors, unreadable }: EntryRange): DiffRange {
+  const commitIndex = getHighestCommitted(cursors);
   return {
     from: String(from),
     to: String(to),
     term: String(term),
-    logs: listLogNames(holders),
+    logs: listLogNames(cursors),
     unreadable,
-    committedThrough: committed < from ? null : String(committed < to ? committed : to),
+    committedThrough: commitIndex < from ? null : String(commitIndex < to ? commitIndex : to),
   };
 }
 
@@ -289,8 +295,8 @@ function findLowestIndex(cursors: readonly LogCursor[]): bigint | undefined {
   return index;
 }
 
-function areSame<T>(some: readonly T[], others: readonly T[]): boolean {
-  return some.length === others.length && some.every((item, at) => item === others[at]);
+function areArraysEqual<T>(left: readonly T[], right: readonly T[]): boolean {
+  return left.length === right.length && left.every((item, position) => item === right[position]);
 }
 
 function listLogNames(cursors: readonly LogCursor[]): readonly string[] {

@@ -2,17 +2,17 @@ import type { ByteWriter, ColumnSource, ParquetWriter, SchemaElement } from 'hyp
 import { EXPORT_GROUP_BYTES_MAX, EXPORT_GROUP_ROWS_MAX } from '../../lib/limits.ts';
 import type { RowOptions } from '../entry/output-rows.ts';
 import type { LogLocation } from '../source/locate.ts';
-import { type ExportCount, exportRows } from './export.ts';
+import { type ExportCounters, exportRows } from './export.ts';
 import { EXPORT_COLUMNS, type ExportRow } from './export-row.ts';
 
 interface ColumnSpec {
-  readonly element: Omit<SchemaElement, 'name'>;
-  readonly source: Pick<ColumnSource, 'encoding' | 'statistics'>;
+  readonly schema: Omit<SchemaElement, 'name'>;
+  readonly writeOptions: Pick<ColumnSource, 'encoding' | 'statistics'>;
 }
 
 const REQUIRED = { repetition_type: 'REQUIRED' } as const;
 const OPTIONAL = { repetition_type: 'OPTIONAL' } as const;
-// No logical type here: hyparquet-writer encodes the width of integers incorrectly.
+// No `logical_type` here: hyparquet-writer would encode the integer's bit width incorrectly.
 const UINT64 = { type: 'INT64', converted_type: 'UINT_64' } as const;
 const INT64 = { type: 'INT64' } as const;
 const TIME = { type: 'INT64', converted_type: 'TIMESTAMP_MILLIS' } as const;
@@ -31,27 +31,27 @@ const WITH_STATISTICS = { statistics: true } as const;
 const WITHOUT_STATISTICS = { statistics: false } as const;
 
 const COLUMN_SPECS: Readonly<Record<keyof ExportRow, ColumnSpec>> = {
-  index: { element: { ...UINT64, ...REQUIRED }, source: DELTA_ENCODED },
-  term: { element: { ...UINT64, ...REQUIRED }, source: WITH_STATISTICS },
-  segment: { element: { ...TEXT, ...REQUIRED }, source: WITHOUT_STATISTICS },
-  offset: { element: { ...INT64, ...REQUIRED }, source: DELTA_ENCODED },
-  size: { element: { ...INT32, ...REQUIRED }, source: WITH_STATISTICS },
-  kind: { element: { ...TEXT, ...REQUIRED }, source: WITHOUT_STATISTICS },
-  session: { element: { ...TEXT, ...OPTIONAL }, source: WITHOUT_STATISTICS },
-  sequence: { element: { ...INT64, ...OPTIONAL }, source: WITH_STATISTICS },
-  op: { element: { ...TEXT, ...OPTIONAL }, source: WITHOUT_STATISTICS },
-  key: { element: { ...TEXT, ...OPTIONAL }, source: WITHOUT_STATISTICS },
-  value: { element: { ...TEXT, ...OPTIONAL }, source: WITHOUT_STATISTICS },
-  text: { element: { ...TEXT, ...OPTIONAL }, source: WITHOUT_STATISTICS },
-  command: { element: { ...BYTES, ...REQUIRED }, source: WITHOUT_STATISTICS },
-  expect: { element: { ...TEXT, ...OPTIONAL }, source: WITHOUT_STATISTICS },
-  time: { element: { ...TIME, ...OPTIONAL }, source: WITH_STATISTICS },
-  caller: { element: { ...TEXT, ...OPTIONAL }, source: WITHOUT_STATISTICS },
+  index: { schema: { ...UINT64, ...REQUIRED }, writeOptions: DELTA_ENCODED },
+  term: { schema: { ...UINT64, ...REQUIRED }, writeOptions: WITH_STATISTICS },
+  segment: { schema: { ...TEXT, ...REQUIRED }, writeOptions: WITHOUT_STATISTICS },
+  offset: { schema: { ...INT64, ...REQUIRED }, writeOptions: DELTA_ENCODED },
+  size: { schema: { ...INT32, ...REQUIRED }, writeOptions: WITH_STATISTICS },
+  kind: { schema: { ...TEXT, ...REQUIRED }, writeOptions: WITHOUT_STATISTICS },
+  session: { schema: { ...TEXT, ...OPTIONAL }, writeOptions: WITHOUT_STATISTICS },
+  sequence: { schema: { ...INT64, ...OPTIONAL }, writeOptions: WITH_STATISTICS },
+  op: { schema: { ...TEXT, ...OPTIONAL }, writeOptions: WITHOUT_STATISTICS },
+  key: { schema: { ...TEXT, ...OPTIONAL }, writeOptions: WITHOUT_STATISTICS },
+  value: { schema: { ...TEXT, ...OPTIONAL }, writeOptions: WITHOUT_STATISTICS },
+  text: { schema: { ...TEXT, ...OPTIONAL }, writeOptions: WITHOUT_STATISTICS },
+  command: { schema: { ...BYTES, ...REQUIRED }, writeOptions: WITHOUT_STATISTICS },
+  expect: { schema: { ...TEXT, ...OPTIONAL }, writeOptions: WITHOUT_STATISTICS },
+  time: { schema: { ...TIME, ...OPTIONAL }, writeOptions: WITH_STATISTICS },
+  caller: { schema: { ...TEXT, ...OPTIONAL }, writeOptions: WITHOUT_STATISTICS },
 };
 
 const SCHEMA: SchemaElement[] = [
   { name: 'log', num_children: EXPORT_COLUMNS.length },
-  ...EXPORT_COLUMNS.map((name) => ({ name, ...COLUMN_SPECS[name].element })),
+  ...EXPORT_COLUMNS.map((name) => ({ name, ...COLUMN_SPECS[name].schema })),
 ];
 
 /**
@@ -61,42 +61,42 @@ const SCHEMA: SchemaElement[] = [
  */
 export async function* exportParquet(
   location: LogLocation,
-  count: ExportCount,
+  counters: ExportCounters,
   options: RowOptions = {},
 ): AsyncGenerator<Uint8Array, void> {
   const { ByteWriter, ParquetWriter } = await import('hyparquet-writer');
   const sink = new ByteWriter();
   const parquet = new ParquetWriter({ writer: sink, schema: SCHEMA, createdBy: 'raft-toolkit' });
   let group = new RowGroup();
-  for await (const row of exportRows(location, count, options)) {
+  for await (const row of exportRows(location, counters, options)) {
     group.add(row);
     if (!group.isFull) continue;
     await parquet.write(group.toWriteOptions());
     yield drainBytes(sink);
     group = new RowGroup();
   }
-  if (group.rows > 0) await parquet.write(group.toWriteOptions());
+  if (group.rowCount > 0) await parquet.write(group.toWriteOptions());
   await parquet.finish();
   yield drainBytes(sink);
 }
 
 class RowGroup {
   readonly #columns = EXPORT_COLUMNS.map((name) => ({ name, data: [] as unknown[] }));
-  #rows = 0;
-  #bytes = 0;
+  #rowCount = 0;
+  #commandBytes = 0;
 
-  get rows(): number {
-    return this.#rows;
+  get rowCount(): number {
+    return this.#rowCount;
   }
 
   get isFull(): boolean {
-    return this.#rows >= EXPORT_GROUP_ROWS_MAX || this.#bytes >= EXPORT_GROUP_BYTES_MAX;
+    return this.#rowCount >= EXPORT_GROUP_ROWS_MAX || this.#commandBytes >= EXPORT_GROUP_BYTES_MAX;
   }
 
   add(row: ExportRow): void {
     for (const { name, data } of this.#columns) data.push(toParquetValue(row, name));
-    this.#rows++;
-    this.#bytes += row.size;
+    this.#rowCount++;
+    this.#commandBytes += row.size;
   }
 
   /** Returns the argument of `ParquetWriter.write` that writes these rows as one row group. */
@@ -105,15 +105,15 @@ class RowGroup {
       name,
       data,
       offsetIndex: false,
-      ...COLUMN_SPECS[name].source,
+      ...COLUMN_SPECS[name].writeOptions,
     }));
-    return { columnData, rowGroupSize: this.#rows, pageSize: PAGE_BYTES };
+    return { columnData, rowGroupSize: this.#rowCount, pageSize: PAGE_BYTES };
   }
 }
 
 /**
- * Converts a value for the writer. Texts become small buffers, because the writer would allocate more for a string. A
- * command is copied, because a view would keep the whole chunk in memory.
+ * Converts a cell for the Parquet writer. Texts become small buffers, because the writer would allocate more for a
+ * string. A command is copied, because it is a view that would keep a whole read buffer of the log file in memory.
  */
 function toParquetValue(row: ExportRow, name: keyof ExportRow): unknown {
   switch (name) {
@@ -133,7 +133,7 @@ function toParquetValue(row: ExportRow, name: keyof ExportRow): unknown {
 
 /** Returns a copy of the bytes written so far, and empties the writer's buffer. */
 function drainBytes(sink: ByteWriter): Uint8Array {
-  const piece = sink.getBytes().slice();
+  const bytes = sink.getBytes().slice();
   sink.index = 0;
-  return piece;
+  return bytes;
 }

@@ -8,19 +8,23 @@ import type { LogEntry } from '../systems/foreign-entry.ts';
 export interface ExportRow {
   readonly index: bigint;
   readonly term: bigint;
+  /** The name of the file that contains the entry; `offset` is its byte position there. */
   readonly segment: string;
   readonly offset: number;
+  /** The size of the command in bytes. */
   readonly size: number;
   readonly kind: PayloadKind;
   readonly session: string | null;
+  /** The number of the command within its client session. */
   readonly sequence: bigint | null;
   readonly op: string | null;
   readonly key: string | null;
   readonly value: string | null;
+  /** A readable form of the entry, such as the command as UTF-8 or the members of a configuration. */
   readonly text: string | null;
-  /** The exact bytes in the file. This is a view of the chunk that was read. */
+  /** The exact bytes in the file. This is a view of the read buffer, not a copy. */
   readonly command: Uint8Array;
-  /** The value that a `cas` compares with; null if the key must not exist. */
+  /** The value that a `cas` (compare-and-swap) compares with; null if the key must not exist. */
   readonly expect: string | null;
   /** The time on the leader's clock. Only no-ops and session commands have one. */
   readonly time: Date | null;
@@ -34,27 +38,27 @@ export const EXPORT_COLUMNS = [
   ...(['op', 'key', 'value', 'text', 'command', 'expect', 'time', 'caller'] as const),
 ] as const satisfies readonly (keyof ExportRow)[];
 
-export function toExportRow(frame: LogEntry, segment: string): ExportRow {
+export function toExportRow(frame: LogEntry, segmentName: string): ExportRow {
   const values = new EntryValues(frame);
   const { payload } = values;
   const timeMs = getPayloadTime(payload);
-  const isKv = values.op !== '';
-  const inSession = payload.kind === 'session';
+  const isKvCommand = values.op !== '';
+  const isSessionCommand = payload.kind === 'session';
   return {
     index: frame.index,
     term: frame.term,
-    segment,
+    segment: segmentName,
     offset: frame.offset,
     size: getCommandSize(frame),
     kind: getPayloadKind(payload),
-    session: inSession ? values.session : null,
-    sequence: inSession ? values.sequence : null,
-    op: isKv ? values.op : null,
-    key: isKv && values.key !== '' ? values.key : null,
-    value: values.written,
+    session: isSessionCommand ? values.session : null,
+    sequence: isSessionCommand ? values.sequence : null,
+    op: isKvCommand ? values.op : null,
+    key: isKvCommand && values.key !== '' ? values.key : null,
+    value: values.writtenValue,
     text: findPayloadText(payload) ?? null,
     command: frame.command,
-    expect: values.expect,
+    expect: values.expectedValue,
     time: timeMs === undefined ? null : new Date(timeMs),
     caller: findEntryCaller(frame) ?? null,
   };

@@ -10,7 +10,7 @@ import type { LogProgress } from '../source/progress.ts';
 import { EXPORT_COLUMNS, type ExportRow, toExportRow } from './export-row.ts';
 
 /** Counters that an export updates while it runs. */
-export interface ExportCount {
+export interface ExportCounters {
   entries: number;
   /** The number of damaged regions that were skipped. */
   problems: number;
@@ -18,7 +18,7 @@ export interface ExportCount {
    * The number of entries that are not plain commands, although peterbourgon/raft will treat them as commands. Only
    * `exportPeterbourgonLog` counts them.
    */
-  foreign: number;
+  nonCommands: number;
 }
 
 /** A row of CSV or NDJSON. */
@@ -30,17 +30,17 @@ const CHUNK_CHARACTERS = 64 * 1024;
 /** Yields the entries of a log as table rows. Damage is skipped and counted. */
 export async function* exportRows(
   location: LogLocation,
-  count: ExportCount,
+  counters: ExportCounters,
   options: RowOptions = {},
 ): AsyncGenerator<ExportRow, void> {
   for await (const { segment, item } of readSelectedItems(location, options)) {
     if (item.type === 'problem') {
-      if (!isPreallocated(item.problem)) count.problems++;
+      if (!isPreallocated(item.problem)) counters.problems++;
       continue;
     }
-    // Skip overwritten entries, so that each index appears once.
+    // Skip entries that a later leader has overwritten, so that each index appears once.
     if (item.isOverwritten === true) continue;
-    count.entries++;
+    counters.entries++;
     yield toExportRow(item.frame, segment.name);
   }
 }
@@ -49,11 +49,11 @@ export async function* exportRows(
 export async function* exportTable(
   location: LogLocation,
   format: 'ndjson' | 'csv',
-  count: ExportCount,
+  counters: ExportCounters,
   options: RowOptions = {},
 ): AsyncGenerator<string, void> {
   let chunk = format === 'csv' ? `${EXPORT_COLUMNS.join(',')}\n` : '';
-  for await (const row of exportRows(location, count, options)) {
+  for await (const row of exportRows(location, counters, options)) {
     const fields = toTextFields(row);
     chunk += format === 'csv' ? formatCsvLine(fields) : `${JSON.stringify(fields)}\n`;
     if (chunk.length < CHUNK_CHARACTERS) continue;
@@ -64,32 +64,33 @@ export async function* exportTable(
 }
 
 /**
- * Yields the entries from index 1 to `through` as a log file of peterbourgon/raft. That program treats every entry in
- * a log as committed, so the caller must export only committed entries. Throws `damaged` if an entry is damaged or
- * missing.
+ * Yields the entries from index 1 to `throughIndex` as a log file of the Go library peterbourgon/raft. That library
+ * treats every entry in a log as committed, so the caller must export only committed entries. Throws `damaged` if an
+ * entry is damaged or missing.
  */
 export async function* exportPeterbourgonLog(
   location: LogLocation,
-  through: bigint,
-  count: ExportCount,
+  throughIndex: bigint,
+  counters: ExportCounters,
   progress?: LogProgress,
 ): AsyncGenerator<Uint8Array, void> {
-  let last = 0n;
-  for await (const found of createLogSource(location).read()) {
-    if (last >= through) return;
-    const { item } = found;
+  let lastIndex = 0n;
+  for await (const segmentItem of createLogSource(location).read()) {
+    if (lastIndex >= throughIndex) return;
+    const { item } = segmentItem;
     if (item.type === 'problem') {
       if (!item.problem.fatal) continue;
-      throw createIncompleteLogError(location, last, through);
+      throw createIncompleteLogError(location, lastIndex, throughIndex);
     }
-    if (item.frame.index !== last + 1n) throw createIncompleteLogError(location, last, through);
-    progress?.(found);
-    last = item.frame.index;
-    count.entries++;
-    if (new EntryValues(item.frame).kind !== 'command') count.foreign++;
+    if (item.frame.index !== lastIndex + 1n)
+      throw createIncompleteLogError(location, lastIndex, throughIndex);
+    progress?.(segmentItem);
+    lastIndex = item.frame.index;
+    counters.entries++;
+    if (new EntryValues(item.frame).kind !== 'command') counters.nonCommands++;
     yield encodeRawFrame(item.frame);
   }
-  if (last < through) throw createIncompleteLogError(location, last, through);
+  if (lastIndex < throughIndex) throw createIncompleteLogError(location, lastIndex, throughIndex);
 }
 
 /** Converts a row for CSV or NDJSON. A uint64 becomes a decimal string, so that no reader rounds it. */
@@ -118,12 +119,14 @@ function formatCsvField(value: string | number | null): string {
   return text === '' || /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }
 
-function createIncompleteLogError(location: LogLocation, last: bigint, through: bigint): RaftError {
-  const what =
-    last === 0n ? 'does not begin with a valid entry of index 1' : `is only valid up to index ${last}`;
+function createIncompleteLogError(location: LogLocation, lastIndex: bigint, throughIndex: bigint): RaftError {
+  const problem =
+    lastIndex === 0n
+      ? 'does not begin with a valid entry of index 1'
+      : `is only valid up to index ${lastIndex}`;
   return new RaftError(
     'damaged',
-    `${location.path} ${what}, but the export needs entries up to ${through}.`,
+    `${location.path} ${problem}, but the export needs entries up to ${throughIndex}.`,
     {
       suggestions: [
         `raft log verify ${quoteShellArg(location.path)}   # lists all damage`,

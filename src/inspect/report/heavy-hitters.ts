@@ -11,15 +11,15 @@ interface Counter {
 
 export interface HeavyHitter extends Tally {
   readonly name: string;
-  /** The lengths of the first and the last value; undefined if there was no value. */
+  /** The sizes of the first and the last value written under this name; undefined if there was none. */
   readonly firstValueBytes?: number;
   readonly lastValueBytes?: number;
 }
 
 /**
- * Finds the names with the most bytes in bounded memory, with the algorithm of Misra and Gries (1982). If there are
- * too many names, the median is subtracted from all counters and the lighter half is evicted. Counts are exact until
- * the first eviction, and lower bounds after it.
+ * Finds the names (such as keys) that account for the most bytes, in bounded memory, with the algorithm of Misra and
+ * Gries (1982). If there are too many names, the median is subtracted from all counters and the lighter half is
+ * evicted. Counts are exact until the first eviction, and lower bounds after it.
  */
 export class HeavyHitters {
   readonly #namesMax: number;

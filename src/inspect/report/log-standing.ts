@@ -9,12 +9,12 @@ export interface TermRun {
   to: bigint;
 }
 
-/** The summary of a fully read log that a comparison needs. */
+/** What a comparison needs to know about a log that has been read to its end. */
 export interface ComparedLog {
   readonly first: Position | undefined;
   readonly last: Position | undefined;
   readonly committedThrough: bigint;
-  /** The runs of terms, in log order. */
+  /** The index range of each term, in log order. */
   readonly terms: readonly TermRun[];
 }
 
@@ -41,7 +41,9 @@ export interface DeposedEntries {
   readonly from: string;
   readonly to: string;
   readonly terms: readonly string[];
-  /** Whether other entries are known to be committed at these indexes. False means that the logs do not show it. */
+  /**
+   * Whether different entries are known to be committed at these indexes. If false, the logs do not show either way.
+   */
   readonly isReplaced: boolean;
 }
 
@@ -53,14 +55,14 @@ export function computeStandings(logs: readonly ComparedLog[]): readonly LogStan
   const [first, ...others] = logs;
   if (first === undefined) return [];
   const mostCommitted = others.reduce((a, b) => (b.committedThrough > a.committedThrough ? b : a), first);
-  const committed = mostCommitted.committedThrough;
+  const commitIndex = mostCommitted.committedThrough;
   const hasAllCommitted = ({ terms }: ComparedLog) =>
-    (findLastSharedIndex(terms, mostCommitted.terms) ?? 0n) >= committed;
+    (findLastSharedIndex(terms, mostCommitted.terms) ?? 0n) >= commitIndex;
   const completeLogs = logs.filter(hasAllCommitted);
   const newest = (completeLogs.length > 0 ? completeLogs : logs).reduce((a, b) =>
     isNewerPosition(b.last, a.last) ? b : a,
   );
-  return logs.map((log) => computeStanding(log, newest, committed));
+  return logs.map((log) => computeStanding(log, newest, commitIndex));
 }
 
 export function isNewerPosition(one: Position | undefined, other: Position | undefined): boolean {
@@ -71,22 +73,22 @@ export function isNewerPosition(one: Position | undefined, other: Position | und
 function computeStanding(
   { first, last, terms }: ComparedLog,
   newest: ComparedLog,
-  committed: bigint,
+  commitIndex: bigint,
 ): LogStanding {
   if (first === undefined || last === undefined || newest.first === undefined) return UNKNOWN_STANDING;
-  const shared = findLastSharedIndex(terms, newest.terms);
-  const agreesThrough = shared === undefined ? null : String(shared);
+  const lastSharedIndex = findLastSharedIndex(terms, newest.terms);
+  const agreesThrough = lastSharedIndex === undefined ? null : String(lastSharedIndex);
   if (newest.last?.term === last.term && newest.last.index === last.index)
     return { standing: 'newest', agreesThrough, deposed: null };
-  if (shared === last.index) return { standing: 'behind', agreesThrough, deposed: null };
+  if (lastSharedIndex === last.index) return { standing: 'behind', agreesThrough, deposed: null };
   const overlapStart = first.index > newest.first.index ? first.index : newest.first.index;
-  const from = shared === undefined ? overlapStart : shared + 1n;
+  const from = lastSharedIndex === undefined ? overlapStart : lastSharedIndex + 1n;
   if (from > last.index) return UNKNOWN_STANDING;
   const deposed = {
     from: String(from),
     to: String(last.index),
     terms: terms.filter(({ to }) => to >= from).map(({ term }) => String(term)),
-    isReplaced: committed >= from,
+    isReplaced: commitIndex >= from,
   };
   return { standing: 'diverged', agreesThrough, deposed };
 }
@@ -96,11 +98,11 @@ function computeStanding(
  * same term match up to the end of the shorter run of that term (§5.3, Log Matching).
  */
 function findLastSharedIndex(one: readonly TermRun[], other: readonly TermRun[]): bigint | undefined {
-  let at = other.length - 1;
+  let cursor = other.length - 1;
   for (const { term, to } of one.toReversed()) {
-    while ((other[at]?.term ?? 0n) > term) at--;
-    const run = other[at];
-    if (run?.term === term) return to < run.to ? to : run.to;
+    while ((other[cursor]?.term ?? 0n) > term) cursor--;
+    const otherRun = other[cursor];
+    if (otherRun?.term === term) return to < otherRun.to ? to : otherRun.to;
   }
   return undefined;
 }

@@ -1,5 +1,5 @@
-// Chooses the server or saved state from which a cluster should be recovered after it has lost a majority, for `raft
-// log diff`.
+// Chooses the data from which to recover a cluster that has lost a majority, for `raft log diff`: a server's log or a
+// "state", which is a snapshot or database stored next to a log. A foreign system is etcd, Consul, Nomad or Vault.
 
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -21,7 +21,7 @@ import { isNewerPosition } from './log-standing.ts';
 export interface RecoverySource {
   /** The name of the log that contains the most acknowledged entries. */
   readonly log: string;
-  /** The recovery command. It has several lines if it restores a state. */
+  /** The shell command that recovers the cluster. It has several lines if it restores a state. */
   readonly command: string;
   /** Set if the command restores the state next to the log, because no intact server is as up to date. */
   readonly isRestore?: true;
@@ -31,13 +31,13 @@ export interface RecoveryChoice {
   /** Undefined if the logs do not show which is best, or if no server would start and no state is intact. */
   readonly best: RecoverySource | undefined;
   /** The names of the servers that are damaged, for example in the state next to their logs. */
-  readonly unfit: readonly string[];
+  readonly damagedServers: readonly string[];
 }
 
 interface Candidate {
   readonly log: NamedLog;
   readonly last: Position;
-  readonly committed: bigint;
+  readonly commitIndex: bigint;
   readonly isNewest: boolean;
 }
 
@@ -51,51 +51,60 @@ export async function chooseRecoverySource(
   verify: (log: NamedLog) => Promise<VerifySummary> = verifyNamedLog,
   directoriesWithoutLog: readonly string[] = [],
 ): Promise<RecoveryChoice> {
-  const format = logs[0]?.location.segments[0].format;
-  const recovery = format?.quorumLossRecovery ?? createNativeRecovery(logs);
-  if (recovery === undefined || summary.newest.length === 0) return { best: undefined, unfit: [] };
-  const unfit: string[] = [...directoriesWithoutLog];
-  let state: NamedState | undefined;
+  const foreignFormat = logs[0]?.location.segments[0].format;
+  const recovery = foreignFormat?.quorumLossRecovery ?? createNativeRecovery(logs);
+  if (recovery === undefined || summary.newest.length === 0) return { best: undefined, damagedServers: [] };
+  const damagedServers: string[] = [...directoriesWithoutLog];
+  let newestState: NamedState | undefined;
   for (const path of directoriesWithoutLog)
-    state = pickNewerState(state, path, await findStateWithoutLog(path));
+    newestState = pickNewerState(newestState, path, await findStateWithoutLog(path));
   let best: Candidate | undefined;
-  for (const [at, log] of logs.entries()) {
-    const verdict = format === undefined ? undefined : await verify(log);
-    state = pickNewerState(state, log.name, verdict?.restorable);
-    const candidate = verdict?.ok === false ? undefined : toCandidate(log, summary, at);
+  for (const [logNumber, log] of logs.entries()) {
+    const verdict = foreignFormat === undefined ? undefined : await verify(log);
+    newestState = pickNewerState(newestState, log.name, verdict?.restorable);
+    const candidate = verdict?.ok === false ? undefined : toCandidate(log, summary, logNumber);
     if (candidate === undefined) {
-      if (format !== undefined) unfit.push(log.name);
+      if (foreignFormat !== undefined) damagedServers.push(log.name);
     } else if (best === undefined || isBetter(candidate, best, recovery)) best = candidate;
   }
-  if (state !== undefined && state.through > (best?.committed ?? 0n))
-    return { best: { log: state.log, command: state.commands.join('\n'), isRestore: true }, unfit };
+  if (newestState !== undefined && newestState.through > (best?.commitIndex ?? 0n))
+    return {
+      best: { log: newestState.logName, command: newestState.commands.join('\n'), isRestore: true },
+      damagedServers,
+    };
   const command = best && recovery.suggestCommand(best.log.location.segments[0].path);
-  return { best: best && command ? { log: best.log.name, command } : undefined, unfit };
+  return { best: best && command ? { log: best.log.name, command } : undefined, damagedServers };
 }
 
 interface NamedState extends RestorableState {
-  readonly log: string;
+  readonly logName: string;
 }
 
 function pickNewerState(
-  one: NamedState | undefined,
-  log: string,
-  other: RestorableState | undefined,
+  current: NamedState | undefined,
+  logName: string,
+  candidate: RestorableState | undefined,
 ): NamedState | undefined {
-  return other !== undefined && other.through > (one?.through ?? 0n) ? { log, ...other } : one;
+  return candidate !== undefined && candidate.through > (current?.through ?? 0n)
+    ? { logName, ...candidate }
+    : current;
 }
 
+/** Finds a restorable state in a server's directory whose log is missing. */
 async function findStateWithoutLog(path: string): Promise<RestorableState | undefined> {
-  const server = MISSING_LOG_CASES.find(({ file }) => existsSync(join(path, file)));
-  return await server?.findRestorable?.(createServerFiles(join(path, dirname(server.file))));
+  const missingLogCase = MISSING_LOG_CASES.find(({ file }) => existsSync(join(path, file)));
+  return await missingLogCase?.findRestorable?.(createServerFiles(join(path, dirname(missingLogCase.file))));
 }
 
 /** Returns undefined if the log is damaged or has no entries. */
-function toCandidate(log: NamedLog, { logs, newest }: DiffSummary, at: number): Candidate | undefined {
-  const { isDamaged, last, lastTerm, committedThrough } = requirePresent(logs[at], 'the summary of a log');
+function toCandidate(log: NamedLog, { logs, newest }: DiffSummary, logNumber: number): Candidate | undefined {
+  const { isDamaged, last, lastTerm, committedThrough } = requirePresent(
+    logs[logNumber],
+    'the summary of a log',
+  );
   if (isDamaged || last === null || lastTerm === null) return undefined;
   const position = { index: BigInt(last), term: BigInt(lastTerm) };
-  return { log, last: position, committed: BigInt(committedThrough), isNewest: newest.includes(log.name) };
+  return { log, last: position, commitIndex: BigInt(committedThrough), isNewest: newest.includes(log.name) };
 }
 
 /** Runs the checks of `raft log verify` and returns only the verdict. */
@@ -111,11 +120,15 @@ export async function verifyNamedLog(
 }
 
 function isBetter(one: Candidate, other: Candidate, { discardsUncommitted }: QuorumLossRecovery): boolean {
-  if (discardsUncommitted && one.committed !== other.committed) return one.committed > other.committed;
+  if (discardsUncommitted && one.commitIndex !== other.commitIndex)
+    return one.commitIndex > other.commitIndex;
   return one.isNewest === other.isNewest ? isNewerPosition(one.last, other.last) : one.isNewest;
 }
 
-/** Defers to `raft recover plan` for native logs, because it also compares the nodes' votes and snapshots. */
+/**
+ * Defers to `raft recover plan` for this project's own logs, because that command also compares the nodes' votes and
+ * snapshots.
+ */
 function createNativeRecovery(logs: readonly NamedLog[]): QuorumLossRecovery | undefined {
   if (logs.some(({ location }) => getDataDirectory(location) === undefined)) return undefined;
   const names = logs.map(({ name }) => quoteShellArg(name)).join(' ');

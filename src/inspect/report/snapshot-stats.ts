@@ -48,6 +48,7 @@ export function computeSnapshotStats({ info, state, bytes }: Snapshot): Snapshot
   };
 }
 
+/** Returns the keys and values in a snapshot; undefined if it is not a snapshot of the key-value store. */
 function restoreKvItems(state: Uint8Array, index: Snapshot['info']['index']): KvMachine['items'] | undefined {
   const kv = new KvMachine();
   try {

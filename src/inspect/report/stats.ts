@@ -27,9 +27,10 @@ import {
 
 /**
  * Statistics of a log, as `raft log stats --json` prints them. Every uint64 is a decimal string. Byte counts include
- * frame headers.
+ * the header of each frame (the record that stores an entry in a log file).
  */
 export interface LogStats {
+  /** The path of the log. */
   readonly log: string;
   readonly segments: number;
   readonly entries: number;
@@ -40,6 +41,7 @@ export interface LogStats {
   readonly last: StatsPosition | null;
   /** The first `STATS_TERMS_MAX` terms, in log order. */
   readonly terms: readonly TermStats[];
+  /** The number of further terms that `terms` omits. */
   readonly termsLeftOut: number;
   /** The terms without entries, between the first and the last term. */
   readonly emptyTerms: readonly TermRange[];
@@ -123,19 +125,20 @@ export async function computeLogStats(
   location: LogLocation,
   options: RowOptions & PrefixOptions = {},
 ): Promise<LogStats> {
-  // Only the largest entries are printed, so only they need masking.
+  // Drop `secrets`, so that the reader masks nothing: only the largest entries are printed, and the collector masks
+  // those.
   const { secrets: _, ...readOptions } = options;
-  const counts = new StatsCollector(options);
+  const collector = new StatsCollector(options);
   const decodeWrites = await createLogSource(location).createWriteDecoder();
   const items = readSelectedItems(location, { ...readOptions, marksOverwritten: false });
   for await (const { item, segment } of items) {
-    if (item.type === 'entry') counts.add(item.frame, segment, decodeWrites(item.frame));
-    else if (!isPreallocated(item.problem)) counts.problems++;
+    if (item.type === 'entry') collector.add(item.frame, segment, decodeWrites(item.frame));
+    else if (!isPreallocated(item.problem)) collector.problems++;
   }
-  return counts.buildStats(location);
+  return collector.buildStats(location);
 }
 
-type CountOptions = PrefixOptions & Pick<RowOptions, 'secrets'>;
+type CollectorOptions = PrefixOptions & Pick<RowOptions, 'secrets'>;
 
 interface TermCount {
   readonly term: bigint;
@@ -156,11 +159,11 @@ class StatsCollector {
   readonly #keys = new HeavyHitters(STATS_NAMES_MAX);
   /** Keyed by prefix and client, joined with a NUL character. */
   readonly #prefixClients = new HeavyHitters(STATS_NAMES_MAX);
-  readonly #options: CountOptions;
+  readonly #options: CollectorOptions;
   readonly #terms: TermCount[] = [];
   #termsLeftOut = 0;
   readonly #emptyTerms: TermRange[] = [];
-  #term: TermCount | undefined;
+  #currentTerm: TermCount | undefined;
   /** The largest entries, in descending order of size. */
   #largest: readonly LargeEntry[] = [];
   #entries = 0;
@@ -168,7 +171,7 @@ class StatsCollector {
   #first: Position | undefined;
   #last: Position | undefined;
 
-  constructor(options: CountOptions) {
+  constructor(options: CollectorOptions) {
     this.#options = options;
   }
 
@@ -240,19 +243,20 @@ class StatsCollector {
   }
 
   #groupClientsByPrefix(): ReadonlyMap<string | null, readonly GroupStats[]> {
-    const found = new Map<string, GroupStats[]>();
+    const clientsByPrefix = new Map<string, GroupStats[]>();
     for (const { name, entries, bytes } of this.#prefixClients.list()) {
-      const end = name.lastIndexOf('\0');
-      const prefix = name.slice(0, end);
-      const clients = found.get(prefix) ?? [];
-      found.set(prefix, clients);
-      if (clients.length < STATS_CLIENTS_MAX) clients.push({ name: name.slice(end + 1), entries, bytes });
+      const separatorIndex = name.lastIndexOf('\0');
+      const prefix = name.slice(0, separatorIndex);
+      const clients = clientsByPrefix.get(prefix) ?? [];
+      clientsByPrefix.set(prefix, clients);
+      if (clients.length < STATS_CLIENTS_MAX)
+        clients.push({ name: name.slice(separatorIndex + 1), entries, bytes });
     }
-    return found;
+    return clientsByPrefix;
   }
 
   #countTerm({ term, index }: LogEntry, bytes: number): void {
-    const current = this.#term;
+    const current = this.#currentTerm;
     if (current?.term === term) {
       current.lastIndex = index;
       current.entries++;
@@ -261,8 +265,8 @@ class StatsCollector {
     }
     if (current !== undefined && term > current.term + 1n && this.#emptyTerms.length < STATS_TERMS_MAX)
       this.#emptyTerms.push({ from: String(current.term + 1n), to: String(term - 1n) });
-    this.#term = { term, firstIndex: index, lastIndex: index, entries: 1, bytes };
-    if (this.#terms.length < STATS_TERMS_MAX) this.#terms.push(this.#term);
+    this.#currentTerm = { term, firstIndex: index, lastIndex: index, entries: 1, bytes };
+    if (this.#terms.length < STATS_TERMS_MAX) this.#terms.push(this.#currentTerm);
     else this.#termsLeftOut++;
   }
 
@@ -274,8 +278,8 @@ class StatsCollector {
   #trackLargest(frame: LogEntry, segment: SegmentFile): void {
     const smallest = this.#largest[STATS_LARGEST_MAX - 1];
     if (smallest !== undefined && getCommandSize(frame) <= smallest.size) return;
-    const shown = this.#options.secrets?.maskEntry(frame, segment) ?? frame;
-    this.#largest = [...this.#largest, toLargeEntry(shown)]
+    const maskedFrame = this.#options.secrets?.maskEntry(frame, segment) ?? frame;
+    this.#largest = [...this.#largest, toLargeEntry(maskedFrame)]
       .sort((a, b) => b.size - a.size)
       .slice(0, STATS_LARGEST_MAX);
   }
@@ -286,8 +290,8 @@ function computeGrowth({ firstValueBytes = 0, lastValueBytes = 0 }: HeavyHitter)
 }
 
 function toKeyStats({ name, entries, bytes, firstValueBytes, lastValueBytes }: HeavyHitter): KeyStats {
-  const values = { firstValueBytes: firstValueBytes ?? null, lastValueBytes: lastValueBytes ?? null };
-  return { key: name, entries, bytes, ...values };
+  const valueSizes = { firstValueBytes: firstValueBytes ?? null, lastValueBytes: lastValueBytes ?? null };
+  return { key: name, entries, bytes, ...valueSizes };
 }
 
 function toStatsPosition(position: Position | undefined): StatsPosition | null {

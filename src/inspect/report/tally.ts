@@ -6,12 +6,12 @@ export interface Tally {
 
 export type Tallies<Key> = Map<Key, { entries: number; bytes: number }>;
 
-export function addToTally<Key>(tallies: Tallies<Key>, key: Key, moreBytes: number): void {
+export function addToTally<Key>(tallies: Tallies<Key>, key: Key, entryBytes: number): void {
   const tally = tallies.get(key);
-  if (tally === undefined) tallies.set(key, { entries: 1, bytes: moreBytes });
+  if (tally === undefined) tallies.set(key, { entries: 1, bytes: entryBytes });
   else {
     tally.entries++;
-    tally.bytes += moreBytes;
+    tally.bytes += entryBytes;
   }
 }
 
@@ -23,14 +23,14 @@ export interface PrefixOptions {
   readonly depth?: number | undefined;
 }
 
-/** Counts an entry under `prefix`, or under null if there are already `groupsMax` other groups. */
+/** Counts an entry under `group`, or under null if there are already `groupsMax` other groups. */
 export function addToBoundedTally(
   tallies: Tallies<string | null>,
-  prefix: string,
-  moreBytes: number,
+  group: string,
+  entryBytes: number,
   groupsMax: number,
 ): void {
-  addToTally(tallies, tallies.has(prefix) || tallies.size < groupsMax ? prefix : null, moreBytes);
+  addToTally(tallies, tallies.has(group) || tallies.size < groupsMax ? group : null, entryBytes);
 }
 
 /** Sorts groups by size, largest first. The null group comes last. */
@@ -45,10 +45,10 @@ export function sortTalliesByBytes<Key>(
 
 /** Returns the prefix of a key, including the last separator; empty if the key has too few separators. */
 export function getKeyPrefix(key: string, { separators = '/:', depth = 1 }: PrefixOptions = {}): string {
-  let remaining = depth;
+  let separatorsLeft = depth;
   for (let at = 0; at < key.length; at++) {
-    if (separators.includes(key.charAt(at))) remaining--;
-    if (remaining === 0) return key.slice(0, at + 1);
+    if (separators.includes(key.charAt(at))) separatorsLeft--;
+    if (separatorsLeft === 0) return key.slice(0, at + 1);
   }
   return '';
 }

@@ -49,17 +49,17 @@ export async function throwIfDifferentClusters(locations: readonly LogLocation[]
 }
 
 /**
- * Throws `configuration` unless entries of `other` may be copied into `location`. Entries of another cluster would
- * corrupt a node's log. A log without a cluster id, such as a single file, accepts entries from any log.
+ * Throws `configuration` unless entries of `donor` may be copied into `target`. Entries of another cluster would
+ * corrupt a node's log. A target without a cluster id, such as a single file, accepts entries from any log.
  */
-export async function requireSameCluster(location: LogLocation, other: LogLocation): Promise<void> {
-  await throwIfDifferentClusters([location, other]);
+export async function requireSameCluster(target: LogLocation, donor: LogLocation): Promise<void> {
+  await throwIfDifferentClusters([target, donor]);
   if (
-    (await createLogSource(location).readClusterId()) === undefined ||
-    (await createLogSource(other).readClusterId()) !== undefined
+    (await createLogSource(target).readClusterId()) === undefined ||
+    (await createLogSource(donor).readClusterId()) !== undefined
   )
     return;
-  throw new RaftError('configuration', `Nothing shows that ${other.path} belongs to the same cluster.`, {
+  throw new RaftError('configuration', `Nothing shows that ${donor.path} belongs to the same cluster.`, {
     suggestions: ['Use the data directory of the other node, or a copy of all of it: --from DIRECTORY'],
   });
 }

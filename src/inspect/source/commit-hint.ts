@@ -17,14 +17,14 @@ const COMMIT_FILE = 'commit';
  * Read the hint before the log, because a running node may raise it. Errors: `not-permitted`, `disk-failed`.
  */
 export async function readCommitHint(location: LogLocation): Promise<bigint> {
-  const last = location.segments.at(-1);
-  if (last?.firstIndex === undefined) return 0n;
-  const directory = dirname(resolve(last.path));
+  const lastSegment = location.segments.at(-1);
+  if (lastSegment?.firstIndex === undefined) return 0n;
+  const directory = dirname(resolve(lastSegment.path));
   if (basename(directory) !== LOG_DIRECTORY) return 0n;
   const hint = await readCommitHintFile(dirname(directory));
   // Check this after reading the hint: a running node may have started another segment that contains the committed
   // entries.
-  return (await classifySegment(last)) === 'last' ? hint : 0n;
+  return (await classifySegment(lastSegment)) === 'last' ? hint : 0n;
 }
 
 /**
@@ -48,12 +48,15 @@ export async function throwIfLogLost(path: string): Promise<void> {
   );
 }
 
-/** Applies the commit hint to a problem: a torn tail is fatal if it contains committed entries. */
+/**
+ * Applies the commit hint to a problem: a torn tail (an incomplete last write) is fatal if it contains committed
+ * entries.
+ */
 export function applyCommitHint(problem: Problem, hint: bigint): Problem {
   const { kind, index, detail } = problem;
   if (kind !== 'torn-tail' || index === undefined || index > hint) return problem;
-  const why = `entries up to ${hint} are committed and must not be cut`;
-  return { ...problem, detail: `${detail}; ${why}`, fatal: true };
+  const reason = `entries up to ${hint} are committed and must not be cut`;
+  return { ...problem, detail: `${detail}; ${reason}`, fatal: true };
 }
 
 /**

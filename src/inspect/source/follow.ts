@@ -14,9 +14,9 @@ export interface FollowOptions {
 export const FOLLOW_POLL_MS = 100;
 
 /**
- * Yields all items of a log and then whatever is appended, like `tail -f`. It continues across segments and after a
- * node replaces entries, and waits for unfinished writes. Other damage at the tail is reported only once it is
- * unchanged between two polls, because it may also be an unfinished write.
+ * Yields all items (entries and damage) of a log and then whatever is appended, like `tail -f`. It continues across
+ * segments and after a node replaces entries. It waits for an incomplete last entry to be finished. Other damage at
+ * the tail may also be a write in progress, so it is reported only once it is unchanged between two polls.
  */
 export async function* followLog(
   location: LogLocation,

@@ -2,10 +2,12 @@ import { FRAME_FIELDS, FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import type { SegmentFile } from './locate.ts';
 import { readBytes } from './log-file.ts';
 
+/** The header of a frame: the checksummed record that stores one entry in a log file. */
 export interface FrameHeader {
   readonly crc: number;
   readonly term: bigint;
   readonly index: bigint;
+  /** The size of the command that follows the header, in bytes. */
   readonly size: number;
 }
 

@@ -16,12 +16,13 @@ import { createUnreadableLogError } from './read-error.ts';
 /** Locates a foreign log (etcd, Consul, Nomad, Vault) at `path`, or else a native one with `locateLog`. */
 export async function locateAnyLog(path: string): Promise<LogLocation> {
   for (const format of FOREIGN_FORMATS) {
-    const found =
+    const location =
       format.layout === undefined
         ? await locateSingleFileLog(path, format)
         : await locateSegmentedLog(path, format, format.layout);
-    if (found !== undefined) return found;
+    if (location !== undefined) return location;
   }
+  // An empty log file counts as a missing log. It lies two levels below the server's data directory.
   if (FOREIGN_FORMATS.some(({ file }) => file === basename(path)) && (await readFileSize(path)) === 0)
     await throwIfServerLacksLog(join(path, '../..'));
   return await locateLog(path).catch(async (error: unknown) => {
@@ -32,9 +33,9 @@ export async function locateAnyLog(path: string): Promise<LogLocation> {
 
 /** Throws if `path` is the data directory of a foreign server that has no log. */
 async function throwIfServerLacksLog(path: string): Promise<void> {
-  const server = MISSING_LOG_CASES.find(({ file }) => existsSync(join(path, file)));
-  if (server === undefined) return;
-  const { file, isSafeToStart, suggestRecovery } = server;
+  const missingLogCase = MISSING_LOG_CASES.find(({ file }) => existsSync(join(path, file)));
+  if (missingLogCase === undefined) return;
+  const { file, isSafeToStart, suggestRecovery } = missingLogCase;
   const [code, message] = isSafeToStart
     ? (['no-such-file', `The server in ${path} has no log.`] as const)
     : (['damaged', `${path} has ${file}, but no log.`] as const);
@@ -42,46 +43,49 @@ async function throwIfServerLacksLog(path: string): Promise<void> {
   throw new RaftError(code, message, { suggestions });
 }
 
-/** Locates a log of a format that uses a single file. */
+/** Locates a log that is stored in a single file. */
 async function locateSingleFileLog(path: string, format: ForeignFormat): Promise<LogLocation | undefined> {
   for (const relativePath of format.logDirectories) {
     const file = join(path, relativePath);
     const head = await readFileHead(file);
-    const isDamaged = head.length > 0 && basename(file) === format.file;
-    if (!format.isLogStart(head) && !isDamaged) continue;
+    // A non-empty file with the name of a log is accepted even if its start is damaged.
+    const hasLogName = head.length > 0 && basename(file) === format.file;
+    if (!format.isLogStart(head) && !hasLogName) continue;
     const segment = { path: file, name: basename(file), firstIndex: undefined, format };
     return { kind: 'file', path, segments: [segment], end: 'last' };
   }
   return undefined;
 }
 
-/** Locates a log of a format that uses several files. `path` may also name just one of them. */
+/** Locates a log that is stored in several segment files. `path` may also name just one of them. */
 async function locateSegmentedLog(
   path: string,
   format: ForeignFormat,
-  names: LogFileLayout,
+  layout: LogFileLayout,
 ): Promise<LogLocation | undefined> {
   const toSegment = (file: string): SegmentFile => {
     const name = basename(file);
-    return { path: file, name, firstIndex: names.parseFirstIndex(name), format };
+    return { path: file, name, firstIndex: layout.parseFirstIndex(name), format };
   };
   const listSegmentFiles = async (directory: string) =>
     (await listDirectory(directory))
-      .filter((name) => names.parseFirstIndex(name) !== undefined)
+      .filter((name) => layout.parseFirstIndex(name) !== undefined)
       .sort()
       .map((name) => toSegment(join(directory, name)));
   for (const relativePath of format.logDirectories) {
     const [first, ...rest] = await listSegmentFiles(join(path, relativePath));
     if (first === undefined) continue;
-    const snapshots = await listDirectory(join(path, relativePath, names.snapshots)).catch(() => []);
-    const snapshotIndex = snapshots.map((name) => names.parseSnapshotIndex(name) ?? 0n).reduce(maxBigInt, 0n);
+    const snapshots = await listDirectory(join(path, relativePath, layout.snapshots)).catch(() => []);
+    const snapshotIndex = snapshots
+      .map((name) => layout.parseSnapshotIndex(name) ?? 0n)
+      .reduce(maxBigInt, 0n);
     return { kind: 'directory', path, segments: [first, ...rest], end: 'last', snapshotIndex };
   }
   const file = toSegment(path);
   if (file.firstIndex === undefined && !format.isLogStart(await readFileHead(path))) return undefined;
   const siblings = file.firstIndex === undefined ? [] : await listSegmentFiles(dirname(resolve(path)));
-  const isEarlier = siblings.some(({ name }) => name > file.name);
-  return { kind: 'file', path, segments: [file], end: isEarlier ? 'earlier' : 'last' };
+  const hasLaterSegment = siblings.some(({ name }) => name > file.name);
+  return { kind: 'file', path, segments: [file], end: hasLaterSegment ? 'earlier' : 'last' };
 }
 
 /** Lists the names in a directory, or none if it does not exist. Errors: `not-permitted`, `disk-failed`. */

@@ -15,7 +15,7 @@ export interface SegmentFile {
   readonly firstIndex: bigint | undefined;
   /** The name to show in reports instead of `path`, if the path would mean nothing to the user. */
   readonly shownAs?: string;
-  /** The format of a foreign log; undefined for a native log. */
+  /** The file format of a foreign log (etcd, Consul, Nomad, Vault); undefined for this project's own logs. */
   readonly format?: ForeignFormat;
 }
 
@@ -32,7 +32,7 @@ export interface LogLocation {
   readonly end: 'last' | 'earlier';
   /** The index of the newest snapshot in the data directory. Entries up to this index may have been compacted away. */
   readonly snapshotIndex?: bigint;
-  /** Set if the selection skipped segments at the start of the log. */
+  /** Set if `segments` omits the first segments of the log, because the user's filter selects nothing in them. */
   readonly omitsEarlierSegments?: true;
 }
 
@@ -47,18 +47,18 @@ const SEGMENT_NAME = /^([0-9]{20})\.log$/;
  * `not-permitted`, `disk-failed`.
  */
 export async function locateLog(path: string): Promise<LogLocation> {
-  const found = await readPathStats(path);
-  if (found.isFile()) {
+  const stats = await readPathStats(path);
+  if (stats.isFile()) {
     const segment = toSegmentFile(path);
     return { kind: 'file', path, segments: [segment], end: await classifySegment(segment) };
   }
-  if (!found.isDirectory()) {
+  if (!stats.isDirectory()) {
     throw new RaftError('no-such-file', `${path} is neither a file nor a directory.`, {
       suggestions: ['Copy the data to a file first.'],
     });
   }
-  const inside = await listSegments(join(path, LOG_DIRECTORY));
-  const [first, ...rest] = inside.length > 0 ? inside : await listSegments(path);
+  const nestedSegments = await listSegments(join(path, LOG_DIRECTORY));
+  const [first, ...rest] = nestedSegments.length > 0 ? nestedSegments : await listSegments(path);
   if (first === undefined) {
     throw new RaftError('no-such-file', `The directory ${path} contains no log.`, {
       suggestions: [
@@ -67,20 +67,20 @@ export async function locateLog(path: string): Promise<LogLocation> {
     });
   }
   const location = { kind: 'directory', path, segments: [first, ...rest], end: 'last' } as const;
-  const newest = (await listSnapshotFiles(getDataDirectory(location) ?? path)).at(-1);
-  return newest === undefined ? location : { ...location, snapshotIndex: newest.index };
+  const newestSnapshot = (await listSnapshotFiles(getDataDirectory(location) ?? path)).at(-1);
+  return newestSnapshot === undefined ? location : { ...location, snapshotIndex: newestSnapshot.index };
 }
 
 /** Lists the segments in a directory in order, or none if the directory does not exist. */
 export async function listSegments(directory: string): Promise<readonly SegmentFile[]> {
-  let items: readonly Dirent[];
+  let dirents: readonly Dirent[];
   try {
-    items = await readdir(directory, { withFileTypes: true });
+    dirents = await readdir(directory, { withFileTypes: true });
   } catch (error) {
     if (isNotFoundError(error)) return [];
     throw createUnreadableLogError(directory, error);
   }
-  return items
+  return dirents
     .filter((item) => item.isFile())
     .map((item) => toSegmentFile(join(directory, item.name)))
     .filter(({ firstIndex }) => firstIndex !== undefined)
@@ -112,8 +112,8 @@ export async function classifySegment(segment: SegmentFile): Promise<'last' | 'e
 function toSegmentFile(path: string): SegmentFile {
   const name = basename(path);
   const firstIndex = BigInt(SEGMENT_NAME.exec(name)?.[1] ?? 0);
-  const isIndex = firstIndex >= 1n && firstIndex <= BigInt(Number.MAX_SAFE_INTEGER);
-  return { path, name, firstIndex: isIndex ? firstIndex : undefined };
+  const isValidIndex = firstIndex >= 1n && firstIndex <= BigInt(Number.MAX_SAFE_INTEGER);
+  return { path, name, firstIndex: isValidIndex ? firstIndex : undefined };
 }
 
 async function readPathStats(path: string): Promise<Stats> {

@@ -14,6 +14,7 @@ export interface NamedLog {
   /** The name that the user gave. */
   readonly name: string;
   readonly location: LogLocation;
+  /** Whether a process may be writing to the log. */
   readonly writer: WriterStatus;
   readonly progress?: LogProgress | undefined;
 }
@@ -26,8 +27,8 @@ export class LogCursor {
   #current: LogEntry | undefined;
   #first: Position | undefined;
   #last: Position | undefined;
-  #entries = 0;
-  #problems = 0;
+  #entryCount = 0;
+  #problemCount = 0;
   #endsInDamage = false;
   #repeatedIndex: bigint | undefined;
   #isDamaged = false;
@@ -51,14 +52,14 @@ export class LogCursor {
   }
 
   /**
-   * Whether the server wrote the current entry itself instead of receiving it from a leader. Some formats do this for
-   * the initial configuration.
+   * Whether the server wrote the current entry itself instead of receiving it from a leader. Some Raft libraries do
+   * this for the initial configuration.
    */
   get isCurrentWrittenLocally(): boolean {
-    const writesOwnFirstEntry = this.log.location.segments[0].format?.hasOwnFirstConfiguration === true;
+    const writesFirstEntryLocally = this.log.location.segments[0].format?.hasOwnFirstConfiguration === true;
     const current = this.#current;
     return (
-      writesOwnFirstEntry &&
+      writesFirstEntryLocally &&
       current?.index === 1n &&
       getPayloadKind(decodeEntryPayload(current)) === 'configuration'
     );
@@ -73,11 +74,11 @@ export class LogCursor {
   }
 
   get entries(): number {
-    return this.#entries;
+    return this.#entryCount;
   }
 
   get problems(): number {
-    return this.#problems;
+    return this.#problemCount;
   }
 
   /** Whether the part read so far has damage that would prevent its server from starting. */
@@ -89,14 +90,14 @@ export class LogCursor {
     return this.#terms;
   }
 
-  /** The lowest index that appears twice so far. Nothing shows which of the two entries is valid. */
+  /** The lowest index that has appeared twice so far. It is unknown which of the two entries is valid. */
   get repeatedIndex(): bigint | undefined {
     return this.#repeatedIndex;
   }
 
   /**
-   * The index up to which entries are known to be committed; 0 if none are. It can decrease until the entire log has
-   * been read.
+   * The index up to which entries are known to be committed; 0 if none are. It stays below `repeatedIndex`, so it can
+   * decrease until the entire log has been read.
    */
   get committedThrough(): bigint {
     const repeated = this.#repeatedIndex;
@@ -121,7 +122,7 @@ export class LogCursor {
       if (item.type === 'entry') {
         if (item.isOverwritten !== true) this.#acceptEntry(item.frame);
       } else if (!isPreallocated(item.problem)) {
-        this.#problems++;
+        this.#problemCount++;
         this.#endsInDamage ||= item.problem.fatal;
         this.#isDamaged ||= item.problem.fatal;
       }
@@ -143,9 +144,9 @@ export class LogCursor {
     this.#current = frame;
     this.#first ??= { index, term };
     this.#last = { index, term };
-    this.#entries++;
-    const run = this.#terms.at(-1);
-    if (run?.term === term) run.to = index;
+    this.#entryCount++;
+    const lastTermRun = this.#terms.at(-1);
+    if (lastTermRun?.term === term) lastTermRun.to = index;
     else this.#terms.push({ term, from: index, to: index });
   }
 }

@@ -16,9 +16,11 @@ export type LogItem =
   | {
       readonly type: 'entry';
       readonly frame: LogEntry;
-      /** Set if a later entry of the log has replaced this one. Only in foreign logs. */
+      /**
+       * Set if a later entry with the same index has replaced this one. Only in logs of other systems, such as etcd.
+       */
       readonly isOverwritten?: true;
-      /** The estimated time of the entry. Set only if the log has no timestamps and the selection needs times. */
+      /** The estimated time of the entry. Set only if the log has no timestamps and the user filters by time. */
       readonly time?: TimeHint | undefined;
     }
   | { readonly type: 'problem'; readonly problem: Problem };
@@ -31,8 +33,11 @@ export interface SegmentItem {
 export type FileScanOptions = Omit<ScanOptions, 'fileBytes'>;
 
 export interface ScanHooks {
-  /** A faster way to check the frames. Concurrent scans must not share one. */
-  readonly fold?: BatchCrcChecker | undefined;
+  /**
+   * Verifies the checksums of many frames (entry records) at once, which is faster. Concurrent scans must not share
+   * one.
+   */
+  readonly crcChecker?: BatchCrcChecker | undefined;
   /** Called after each chunk with the number of bytes read so far. */
   readonly onBytes?: ((doneBytes: number) => void) | undefined;
 }
@@ -42,7 +47,7 @@ const ITEM_CHUNK_BYTES = 128 * 1024;
 
 /**
  * A log file, opened for reading. It takes no lock, so a node may be writing to the file: an unfinished write looks
- * like a torn or zero tail.
+ * like a torn last entry or like trailing zeros.
  */
 export class LogFile {
   readonly path: string;
@@ -63,23 +68,23 @@ export class LogFile {
   }
 
   /** Returns the file's size and modification time. Every write changes at least one of them. */
-  async readVersion(): Promise<{ readonly bytes: number; readonly modifiedMs: number }> {
+  async readSizeAndMtime(): Promise<{ readonly bytes: number; readonly modifiedMs: number }> {
     const { size, mtimeMs } = await this.#handle.stat();
     return { bytes: size, modifiedMs: mtimeMs };
   }
 
   /** Scans the whole file for damage, without creating an item for each entry. */
-  async scan(options: FileScanOptions, { fold, onBytes }: ScanHooks = {}): Promise<ScanResult> {
-    const { bytes: fileBytes } = await this.readVersion();
-    const chunk = fold === undefined ? {} : { chunkBytes: BATCH_CRC_CHUNK_BYTES };
-    const scan = scanLog({ ...options, fileBytes, batchChecker: crcChecker, ...chunk });
+  async scan(options: FileScanOptions, { crcChecker, onBytes }: ScanHooks = {}): Promise<ScanResult> {
+    const { bytes: fileBytes } = await this.readSizeAndMtime();
+    const chunkOptions = crcChecker === undefined ? {} : { chunkBytes: BATCH_CRC_CHUNK_BYTES };
+    const scan = scanLog({ ...options, fileBytes, batchChecker: crcChecker, ...chunkOptions });
     let buffer = EMPTY_BYTES;
     let step = scan.next();
     while (!step.done) {
       const { position, length } = step.value;
-      const room = fold?.getReadBuffer(length);
-      if (room === undefined && buffer.length < length) buffer = Buffer.allocUnsafe(length);
-      step = scan.next(await this.#readInto(room ?? buffer, position, length));
+      const checkerBuffer = crcChecker?.getReadBuffer(length);
+      if (checkerBuffer === undefined && buffer.length < length) buffer = Buffer.allocUnsafe(length);
+      step = scan.next(await this.#readInto(checkerBuffer ?? buffer, position, length));
       onBytes?.(position);
     }
     onBytes?.(fileBytes);
@@ -88,7 +93,7 @@ export class LogFile {
 
   /** Yields the file's items in batches, and returns the result of the scan. */
   async *readItems(options: FileScanOptions): AsyncGenerator<readonly LogItem[], ScanResult> {
-    const { bytes: fileBytes } = await this.readVersion();
+    const { bytes: fileBytes } = await this.readSizeAndMtime();
     let items: LogItem[] = [];
     const scan = scanLog(
       { chunkBytes: ITEM_CHUNK_BYTES, ...options, fileBytes },
@@ -121,17 +126,22 @@ export class LogFile {
   }
 
   async #readInto(buffer: Uint8Array, position: number, length: number): Promise<Uint8Array> {
-    let filled = 0;
+    let filledBytes = 0;
     try {
-      while (filled < length) {
-        const { bytesRead } = await this.#handle.read(buffer, filled, length - filled, position + filled);
+      while (filledBytes < length) {
+        const { bytesRead } = await this.#handle.read(
+          buffer,
+          filledBytes,
+          length - filledBytes,
+          position + filledBytes,
+        );
         if (bytesRead === 0) break;
-        filled += bytesRead;
+        filledBytes += bytesRead;
       }
     } catch (error) {
       throw createUnreadableLogError(this.path, error);
     }
-    return buffer.subarray(0, filled);
+    return buffer.subarray(0, filledBytes);
   }
 }
 

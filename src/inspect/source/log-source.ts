@@ -1,3 +1,6 @@
+// The interface through which the inspector reads any log: a native one (this project's) or a foreign one (etcd,
+// Consul, Nomad, Vault).
+
 import type { Indexer, IndexOptions } from '../browse/log-indexer.ts';
 import type { ReplaySource } from '../replay/log-replay.ts';
 import type { WritesExtractor } from '../systems/foreign-entry.ts';
@@ -22,6 +25,7 @@ export interface VerifySummary {
   readonly failure?: string | undefined;
   /** Suggested next steps, one per line. */
   readonly advice: readonly string[];
+  /** An intact snapshot or database next to the log, from which the cluster could be restored. */
   readonly restorable?: RestorableState | undefined;
 }
 

@@ -24,17 +24,18 @@ const RECENT_ENTRIES_MAX = 4096;
 interface SeenEntry extends Position {
   readonly segment: SegmentFile;
   readonly offset: number;
-  readonly end: number;
+  readonly endOffset: number;
 }
 
-/** Follows a native log across segments, and rewinds when a new leader truncates it. */
+/** Follows one of this project's own logs across segments, and rewinds when a new leader truncates it. */
 export class NativeFollower implements Follower {
-  readonly #first: SegmentFile;
+  readonly #firstSegment: SegmentFile;
   #segment: SegmentFile;
   /** The offset in the current segment up to which everything has been yielded. */
   #offset = 0;
+  /** The index that the next entry must have, and the term of the entry before it. */
   #continuity: Continuity = {};
-  #seen: SeenEntry[] = [];
+  #recentEntries: SeenEntry[] = [];
   /**
    * A fingerprint of the damage that the last poll found at the end of the file. The damage is reported only if the
    * next poll finds it unchanged.
@@ -42,7 +43,7 @@ export class NativeFollower implements Follower {
   #unconfirmedDamage = '';
 
   constructor({ segments: [first] }: LogLocation) {
-    this.#first = first;
+    this.#firstSegment = first;
     this.#segment = first;
     this.#startSegment(first);
   }
@@ -51,7 +52,7 @@ export class NativeFollower implements Follower {
     if (await this.#wasTruncated()) yield* this.#rewind();
     for (;;) {
       // Check for a later segment before reading: if one exists, the current segment is already complete.
-      const next = (await listSegmentsFrom(this.#first)).find(({ name }) => name > this.#segment.name);
+      const next = (await listSegmentsFrom(this.#firstSegment)).find(({ name }) => name > this.#segment.name);
       const isDone = yield* this.#pollSegment(next === undefined ? 'last' : 'earlier');
       if (!isDone || next === undefined) return;
       this.#startSegment(next);
@@ -62,8 +63,8 @@ export class NativeFollower implements Follower {
   async *#pollSegment(role: 'last' | 'earlier'): AsyncGenerator<FollowEvent, boolean> {
     const { path } = this.#segment;
     await using file = await LogFile.open(path);
-    const { bytes } = await file.readVersion();
-    let pending: Problem[] = [];
+    const { bytes } = await file.readSizeAndMtime();
+    let pendingProblems: Problem[] = [];
     for await (const items of file.readItems({
       segment: role,
       startOffset: this.#offset,
@@ -72,28 +73,29 @@ export class NativeFollower implements Follower {
       for (const item of items) {
         if (item.type === 'problem') {
           if (isUnfinishedTail(item.problem)) return false;
-          pending.push(item.problem);
+          pendingProblems.push(item.problem);
           continue;
         }
-        for (const problem of pending) yield this.#consumeProblem(problem);
-        pending = [];
+        for (const problem of pendingProblems) yield this.#consumeProblem(problem);
+        pendingProblems = [];
         yield this.#consumeEntry(item.frame);
       }
     }
-    if (pending.length === 0) return true;
-    const fingerprint = `${path} ${bytes} ${pending.map((problem) => `${problem.kind} ${problem.offset}`).join(' ')}`;
+    if (pendingProblems.length === 0) return true;
+    const fingerprint = `${path} ${bytes} ${pendingProblems.map((problem) => `${problem.kind} ${problem.offset}`).join(' ')}`;
     const isConfirmed = fingerprint === this.#unconfirmedDamage;
     this.#unconfirmedDamage = fingerprint;
-    if (isConfirmed) for (const problem of pending) yield this.#consumeProblem(problem);
+    if (isConfirmed) for (const problem of pendingProblems) yield this.#consumeProblem(problem);
     return isConfirmed;
   }
 
   #consumeEntry(frame: LogEntry): FollowEvent {
     const { offset, index, term } = frame;
-    const end = offset + FRAME_HEADER_BYTES + frame.command.length;
-    this.#seen.push({ segment: this.#segment, offset, end, index, term });
-    if (this.#seen.length > 2 * RECENT_ENTRIES_MAX) this.#seen = this.#seen.slice(-RECENT_ENTRIES_MAX);
-    this.#continueAt(end, { index, term });
+    const endOffset = offset + FRAME_HEADER_BYTES + frame.command.length;
+    this.#recentEntries.push({ segment: this.#segment, offset, endOffset, index, term });
+    if (this.#recentEntries.length > 2 * RECENT_ENTRIES_MAX)
+      this.#recentEntries = this.#recentEntries.slice(-RECENT_ENTRIES_MAX);
+    this.#continueAt(endOffset, { index, term });
     return { type: 'item', segment: this.#segment, item: { type: 'entry', frame } };
   }
 
@@ -104,30 +106,30 @@ export class NativeFollower implements Follower {
 
   /** Whether the current segment or the last entry is gone. */
   async #wasTruncated(): Promise<boolean> {
-    const last = this.#seen.at(-1);
+    const last = this.#recentEntries.at(-1);
     if (last === undefined) return false;
-    const segments = await listSegmentsFrom(this.#first);
+    const segments = await listSegmentsFrom(this.#firstSegment);
     return !segments.some(({ path }) => path === this.#segment.path) || !(await isStillInLog(last));
   }
 
   /** Rewinds to the last entry that survived a truncation, or to the start of the log. */
   async *#rewind(): AsyncGenerator<FollowEvent, void> {
-    let last = this.#seen.pop();
-    while (last !== undefined && !(await isStillInLog(last))) last = this.#seen.pop();
+    let last = this.#recentEntries.pop();
+    while (last !== undefined && !(await isStillInLog(last))) last = this.#recentEntries.pop();
     if (last === undefined) {
-      const [first = this.#first] = await listSegmentsFrom(this.#first);
+      const [first = this.#firstSegment] = await listSegmentsFrom(this.#firstSegment);
       this.#startSegment(first);
     } else {
-      this.#seen.push(last);
+      this.#recentEntries.push(last);
       this.#segment = last.segment;
-      this.#continueAt(last.end, last);
+      this.#continueAt(last.endOffset, last);
     }
     yield { type: 'cut', segment: this.#segment, offset: this.#offset };
   }
 
   #startSegment(segment: SegmentFile): void {
     this.#segment = segment;
-    const previous = this.#seen.at(-1);
+    const previous = this.#recentEntries.at(-1);
     if (previous !== undefined) return this.#continueAt(0, previous);
     this.#offset = 0;
     this.#continuity = segment.firstIndex === undefined ? {} : { firstIndex: segment.firstIndex };
@@ -139,7 +141,7 @@ export class NativeFollower implements Follower {
   }
 }
 
-/** By Log Matching (§5.3), an entry with the same index and term is the same entry. */
+/** Whether an entry is still in its file. By Log Matching (§5.3), it is enough to compare the index and term. */
 async function isStillInLog({ segment, offset, index, term }: SeenEntry): Promise<boolean> {
   const header = await readFrameHeader(segment, offset);
   return header?.index === index && header.term === term;

@@ -44,15 +44,17 @@ export class NativeSource implements LogSource {
   async *verify(options?: VerifyOptions): AsyncGenerator<VerifyReport | SnapshotReport, VerifySummary> {
     const location = this.#location;
     const directory = getDataDirectory(location);
-    let intactThrough = 0n;
+    let intactSnapshotIndex = 0n;
     if (location.kind === 'directory' && directory !== undefined) {
       for await (const report of verifySnapshots(directory)) {
         yield report;
-        if (report.ok) intactThrough = BigInt(report.snapshotOf);
+        if (report.ok) intactSnapshotIndex = BigInt(report.snapshotOf);
       }
     }
-    // A node needs an intact snapshot only if its log does not start at index 1.
-    let ok = !hasSnapshotBefore(location) || hasSnapshotBefore({ ...location, snapshotIndex: intactThrough });
+    // A node needs an intact snapshot only if its log does not start at index 1: then one must cover the missing
+    // entries.
+    let ok =
+      !hasSnapshotBefore(location) || hasSnapshotBefore({ ...location, snapshotIndex: intactSnapshotIndex });
     let isRepairable = false;
     for await (const report of verifyLog(location, options)) {
       yield report;
@@ -92,25 +94,29 @@ export class NativeSource implements LogSource {
  * directory.
  */
 function getRepairPath(location: LogLocation): string {
+  // Such a path would mean nothing to the user, so suggest a placeholder.
   if (location.segments[0].shownAs !== undefined) return 'FILE';
   return (location.kind === 'file' ? getDataDirectory(location) : undefined) ?? location.path;
 }
 
 /** Returns the keys that a native entry writes, and the client that sent it. */
 function decodeNativeWrites(entry: LogEntry): EntryWrites {
-  const [first, ...parts] = EntryValues.listForEntry(entry);
+  const [first, ...transactionOps] = EntryValues.listForEntry(entry);
   const command = requirePresent(first, 'the values of an entry');
-  // A transaction counts as one operation with several keys.
+  // A transaction counts as one operation with several keys. An empty `op` or `key` is left out of the statistics.
   const changes =
-    parts.length === 0
+    transactionOps.length === 0
       ? toKeyWrites(command)
-      : [{ op: command.op, key: '' }, ...parts.flatMap(toKeyWrites).map((write) => ({ ...write, op: '' }))];
+      : [
+          { op: command.op, key: '' },
+          ...transactionOps.flatMap(toKeyWrites).map((write) => ({ ...write, op: '' })),
+        ];
   return { kind: getPayloadKind(command.payload), client: findEntryCaller(entry), changes };
 }
 
-function toKeyWrites({ op, key, written }: EntryValues): readonly KeyWrite[] {
+function toKeyWrites({ op, key, writtenValue }: EntryValues): readonly KeyWrite[] {
   if (op === '') return [];
   if (op === 'lock' || op === 'release' || op === 'expire') return [{ op, key: '' }];
-  const value = written === null ? {} : { valueBytes: Buffer.byteLength(written) };
+  const value = writtenValue === null ? {} : { valueBytes: Buffer.byteLength(writtenValue) };
   return [{ op, key, isRead: op === 'get' || op === 'list', ...value }];
 }

@@ -7,23 +7,23 @@ import { LogFile } from './log-file.ts';
 export type OnProgress = (doneBytes: number, totalBytes: number) => void;
 
 /** A callback that receives each item read from a log. */
-export type LogProgress = (found: SegmentItem) => void;
+export type LogProgress = (segmentItem: SegmentItem) => void;
 
 /** Progress is reported once per MiB: often enough for a progress bar, and rarely enough to be cheap. */
 const REPORT_INTERVAL_BYTES = 1024 * 1024;
 
 /** Creates a per-item callback that reports to `onProgress` how many bytes of the log have been read. */
 export async function createLogProgress(location: LogLocation, onProgress: OnProgress): Promise<LogProgress> {
-  const starts = new Map<string, number>();
+  const segmentStartOffsets = new Map<string, number>();
   let totalBytes = 0;
   for (const { path } of location.segments) {
-    starts.set(path, totalBytes);
+    segmentStartOffsets.set(path, totalBytes);
     totalBytes += await readFileSize(path);
   }
   let reportedBytes = 0;
   return ({ segment, item }) => {
     const { offset } = item.type === 'entry' ? item.frame : item.problem;
-    const doneBytes = (starts.get(segment.path) ?? 0) + offset;
+    const doneBytes = (segmentStartOffsets.get(segment.path) ?? 0) + offset;
     if (doneBytes < reportedBytes + REPORT_INTERVAL_BYTES) return;
     reportedBytes = doneBytes;
     onProgress(doneBytes, totalBytes);
@@ -35,13 +35,13 @@ export async function createCombinedProgress(
   locations: readonly LogLocation[],
   onProgress: OnProgress,
 ): Promise<readonly LogProgress[]> {
-  const doneBytes = locations.map(() => 0);
+  const doneBytesByLog = locations.map(() => 0);
   const totalBytes = sum(await Promise.all(locations.map(readLogSize)));
   return await Promise.all(
-    locations.map((location, at) =>
+    locations.map((location, logNumber) =>
       createLogProgress(location, (done) => {
-        doneBytes[at] = done;
-        onProgress(sum(doneBytes), totalBytes);
+        doneBytesByLog[logNumber] = done;
+        onProgress(sum(doneBytesByLog), totalBytes);
       }),
     ),
   );
@@ -56,5 +56,5 @@ export async function readLogSize(location: LogLocation): Promise<number> {
 
 export async function readFileSize(path: string): Promise<number> {
   await using file = await LogFile.open(path);
-  return (await file.readVersion()).bytes;
+  return (await file.readSizeAndMtime()).bytes;
 }

@@ -13,13 +13,17 @@ export type WriterStatus = 'none' | 'running' | 'unknown';
 export interface ReadOptions {
   /** Default: `none`. */
   readonly writer?: WriterStatus;
-  /** Whether to mark entries that later ones have replaced. This reads a foreign log twice. Default: true. */
+  /**
+   * Whether to mark entries that later ones have replaced, which only logs of other systems (such as etcd) contain.
+   * This can take a second pass over the log. Default: true.
+   */
   readonly marksOverwritten?: boolean;
 }
 
 /**
- * Yields the entries and the damage of a native log in order, in bounded memory. Also checks the order of entries
- * across segments, and compares the end of the log with the commit hint.
+ * Yields the entries and the damage of one of this project's own logs in order, in bounded memory. Also checks the
+ * order of entries across segments, and that the log reaches the commit hint (the commit index that the node has
+ * stored).
  */
 export async function* readLog(
   location: LogLocation,
@@ -28,19 +32,19 @@ export async function* readLog(
   let continuity: Continuity = {};
   for (const segment of location.segments) {
     // Ignore an unreadable commit hint: only `raft log verify` has to report it.
-    const hint = await readSegmentHint(location, segment).catch(() => 0n);
+    const commitHint = await readSegmentHint(location, segment).catch(() => 0n);
     await using file = await LogFile.open(segment.path);
     const scanOptions = buildScanOptions(location, segment, continuity);
-    const chunks = file.readItems(scanOptions);
-    let step = await chunks.next();
+    const batches = file.readItems(scanOptions);
+    let step = await batches.next();
     while (!step.done) {
-      for (const found of step.value) {
-        const item = applyHintToItem(found, hint);
+      for (const scannedItem of step.value) {
+        const item = applyHintToItem(scannedItem, commitHint);
         if (options.writer !== 'running' || !isUnfinished(item)) yield { segment, item };
       }
-      step = await chunks.next();
+      step = await batches.next();
     }
-    const missing = findMissingCommitted(step.value, scanOptions.firstIndex, hint);
+    const missing = findMissingCommitted(step.value, scanOptions.firstIndex, commitHint);
     if (missing !== undefined) yield { segment, item: { type: 'problem', problem: missing } };
     options.onScanned?.(step.value);
     continuity = advanceContinuity(continuity, step.value);
@@ -62,16 +66,16 @@ export async function readSegmentHint(location: LogLocation, segment: SegmentFil
 export function buildScanOptions(
   location: LogLocation,
   segment: SegmentFile,
-  before: Continuity,
+  continuity: Continuity,
 ): FileScanOptions {
   const isLast = segment === location.segments.at(-1);
-  const isComplete =
+  const mustStartAtOne =
     location.kind === 'directory' && location.omitsEarlierSegments !== true && !hasSnapshotBefore(location);
-  const firstIndex = isComplete ? 1n : segment.firstIndex;
+  const firstIndex = mustStartAtOne ? 1n : segment.firstIndex;
   return {
     segment: isLast ? location.end : 'earlier',
     ...(firstIndex === undefined ? {} : { firstIndex }),
-    ...before,
+    ...continuity,
   };
 }
 
@@ -83,8 +87,9 @@ export function hasSnapshotBefore({
   return firstIndex > 1n && firstIndex <= snapshotIndex + 1n;
 }
 
-export function advanceContinuity(before: Continuity, result: ScanResult): Continuity {
-  if (result.last === undefined) return before;
+/** Returns what the next segment must start with, given the scan result of this one. */
+export function advanceContinuity(continuity: Continuity, result: ScanResult): Continuity {
+  if (result.last === undefined) return continuity;
   return { firstIndex: result.last.index + 1n, previousTerm: result.last.term };
 }
 
@@ -93,8 +98,8 @@ export function isUnfinishedTail(problem: Problem): boolean {
   return !problem.fatal && (problem.kind === 'torn-tail' || problem.kind === 'zero-tail');
 }
 
-function applyHintToItem(item: LogItem, hint: bigint): LogItem {
-  return item.type === 'problem' ? { ...item, problem: applyCommitHint(item.problem, hint) } : item;
+function applyHintToItem(item: LogItem, commitHint: bigint): LogItem {
+  return item.type === 'problem' ? { ...item, problem: applyCommitHint(item.problem, commitHint) } : item;
 }
 
 function isUnfinished(item: LogItem): boolean {

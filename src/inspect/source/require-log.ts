@@ -21,11 +21,12 @@ export async function requireLog(location: LogLocation): Promise<void> {
 
 /** Throws `damaged`, and suggests `raft log state`, if the file is a readable database or backup. */
 async function throwIfStateFile(path: string): Promise<void> {
+  // Request no values: this only tests whether the file is readable.
   const keys = await readStateFileKeys(path, () => false).catch(() => undefined);
-  const file = quoteShellArg(path);
-  const state = keys && (await checkStateFile(path, file));
-  if (state === undefined) return;
-  throw new RaftError('damaged', `${path} is a database or a backup of ${state.system}, not a log.`, {
-    suggestions: [`raft log state ${file}   # shows its keys`],
+  const quotedPath = quoteShellArg(path);
+  const stateFile = keys && (await checkStateFile(path, quotedPath));
+  if (stateFile === undefined) return;
+  throw new RaftError('damaged', `${path} is a database or a backup of ${stateFile.system}, not a log.`, {
+    suggestions: [`raft log state ${quotedPath}   # shows its keys`],
   });
 }

@@ -15,26 +15,26 @@ export interface SnapshotFile {
 /** The subdirectory of a data directory that contains the snapshots. */
 const SNAPSHOT_DIRECTORY = 'snapshots';
 
-const SNAPSHOT_NAME = /^([0-9]{20})\.snapshot$/;
-const INSTALLING_NAME = /^[0-9]{20}\.installing$/;
+const SNAPSHOT_NAME_PATTERN = /^([0-9]{20})\.snapshot$/;
+const INSTALLING_NAME_PATTERN = /^[0-9]{20}\.installing$/;
 
 /** Lists the snapshots of a data directory, oldest first. Returns none if the directory cannot be read. */
 export async function listSnapshotFiles(dataDirectory: string): Promise<readonly SnapshotFile[]> {
   const directory = join(dataDirectory, SNAPSHOT_DIRECTORY);
   const names = await readdir(directory).catch(() => []);
   return names.sort().flatMap((name) => {
-    const digits = SNAPSHOT_NAME.exec(name)?.[1];
+    const digits = SNAPSHOT_NAME_PATTERN.exec(name)?.[1];
     return digits === undefined ? [] : [{ path: join(directory, name), index: BigInt(digits) }];
   });
 }
 
 /**
- * Finds a snapshot from the leader that was being installed when the node stopped. The next start deletes the rest of
- * the log that it replaces.
+ * Returns the path of a snapshot from the leader that was being installed when the node stopped, if any. At its next
+ * start, the node deletes what is left of the log that the snapshot replaces.
  */
 export async function findInstallingSnapshot(dataDirectory: string): Promise<string | undefined> {
   const directory = join(dataDirectory, SNAPSHOT_DIRECTORY);
-  const name = (await readdir(directory).catch(() => [])).find((each) => INSTALLING_NAME.test(each));
+  const name = (await readdir(directory).catch(() => [])).find((each) => INSTALLING_NAME_PATTERN.test(each));
   return name && join(directory, name);
 }
 

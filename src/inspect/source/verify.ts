@@ -20,7 +20,7 @@ import {
 export interface VerifyReport {
   readonly file: string;
   readonly bytes: number;
-  /** The number of valid frames, including those after damage. */
+  /** The number of valid entries, including those after damage. */
   readonly entries: number;
   readonly first: VerifyPosition | null;
   readonly last: VerifyPosition | null;
@@ -38,12 +38,13 @@ interface VerifyPosition {
 
 export interface VerifyProblem {
   readonly problem: ProblemKind;
-  /** An alias of `problem`, kept for compatibility with the first release (f11d6a8). */
+  /** An alias of `problem`, kept for scripts that parse the output of the first release. */
   readonly kind: ProblemKind;
   readonly offset: number;
   readonly length: number;
   readonly index: string | null;
   readonly detail: string;
+  /** Whether the problem would prevent a node from starting. */
   readonly fatal: boolean;
 }
 
@@ -64,17 +65,22 @@ export async function* verifyLog(
 ): AsyncGenerator<VerifyReport, void> {
   const writer = options.writer ?? 'none';
   const totalBytes = await readLogSize(location);
-  const fold = BatchCrcChecker.create();
+  const crcChecker = BatchCrcChecker.create();
   let continuity: Continuity = {};
   let bytesBefore = 0;
   const onBytes = (doneBytes: number) => options.onProgress?.(bytesBefore + doneBytes, totalBytes);
   for (const segment of location.segments) {
-    const hint = await readSegmentHint(location, segment);
+    const commitHint = await readSegmentHint(location, segment);
     const scanOptions = buildScanOptions(location, segment, continuity);
-    const result = await scanUntilStable(segment, { scanOptions, writer, help: { fold, onBytes } });
+    const result = await scanUntilStable(segment, { scanOptions, writer, hooks: { crcChecker, onBytes } });
     bytesBefore += result.bytes;
-    const checked = location.kind === 'directory' ? checkSegmentName(result, scanOptions, segment) : result;
-    yield buildVerifyReport(segment, applyCommitHintToResult(checked, scanOptions, hint), writer);
+    const nameCheckedResult =
+      location.kind === 'directory' ? checkSegmentName(result, scanOptions, segment) : result;
+    yield buildVerifyReport(
+      segment,
+      applyCommitHintToResult(nameCheckedResult, scanOptions, commitHint),
+      writer,
+    );
     continuity = advanceContinuity(continuity, result);
   }
 }
@@ -88,15 +94,15 @@ async function scanUntilStable(
   {
     scanOptions,
     writer,
-    help,
-  }: { readonly scanOptions: FileScanOptions; readonly writer: WriterStatus; readonly help: ScanHooks },
+    hooks,
+  }: { readonly scanOptions: FileScanOptions; readonly writer: WriterStatus; readonly hooks: ScanHooks },
 ): Promise<ScanResult> {
   await using file = await LogFile.open(segment.path);
   for (let rescans = 0; ; rescans++) {
-    const before = await file.readVersion();
-    const result = await file.scan(scanOptions, help);
+    const before = await file.readSizeAndMtime();
+    const result = await file.scan(scanOptions, hooks);
     if (writer === 'none' || !result.fatal || rescans === RESCANS_MAX) return result;
-    const after = await file.readVersion();
+    const after = await file.readSizeAndMtime();
     if (after.bytes === before.bytes && after.modifiedMs === before.modifiedMs) return result;
   }
 }
@@ -123,15 +129,18 @@ function checkSegmentName(
   return { ...result, problems: [problem, ...result.problems], fatal: true };
 }
 
-/** Reclassifies the problems using the commit hint, and adds one if committed entries are missing. */
+/**
+ * Reclassifies the problems using the commit index that the node has stored, and adds one if committed entries are
+ * missing.
+ */
 function applyCommitHintToResult(
   result: ScanResult,
   { firstIndex }: FileScanOptions,
-  hint: bigint,
+  commitHint: bigint,
 ): ScanResult {
-  const judged = result.problems.map((problem) => applyCommitHint(problem, hint));
-  const missing = findMissingCommitted(result, firstIndex, hint);
-  const problems = missing === undefined ? judged : [...judged, missing];
+  const reclassified = result.problems.map((problem) => applyCommitHint(problem, commitHint));
+  const missing = findMissingCommitted(result, firstIndex, commitHint);
+  const problems = missing === undefined ? reclassified : [...reclassified, missing];
   return { ...result, problems, fatal: result.fatal || problems.some((problem) => problem.fatal) };
 }
 

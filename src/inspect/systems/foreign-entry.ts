@@ -5,7 +5,7 @@ import type { RawFrame } from '../../logfmt/frame.ts';
 import type { PayloadKind } from '../../raft/model/entry.ts';
 
 /** A change that an entry requests for one key or a range of keys. */
-export interface KeyChange {
+export interface RequestedChange {
   readonly op: string;
   readonly key: string;
   /**
@@ -49,10 +49,10 @@ export interface ForeignPayload {
   readonly kind: 'foreign';
   /** The kind that listings show and `--kind` filters by. */
   readonly shownKind: PayloadKind;
-  /** A one-line description of the entry. */
+  /** A one-line description of the entry, for display. */
   readonly words: string;
   /** The keys that the entry writes or deletes, in order. A filter matches the entry if it matches any of them. */
-  readonly changes: readonly KeyChange[];
+  readonly changes: readonly RequestedChange[];
   /** On whose behalf the entry was written, if known: a Consul node or a Vault mount. */
   readonly client?: string;
   /** The member that the entry adds, removes or describes, if any. */
@@ -60,13 +60,13 @@ export interface ForeignPayload {
   /** The leader's wall-clock time, if the entry records it. */
   readonly timeMs?: number;
   /**
-   * Set only for a command split across several entries: the complete command in the last entry, and null in the
-   * earlier ones.
+   * The reassembled command, if a command is split across several entries: its bytes in the last entry, and null in
+   * the earlier ones. Undefined for ordinary entries.
    */
   readonly whole?: Uint8Array | null;
 }
 
-/** An entry of a native or foreign log. */
+/** An entry of a foreign log or of one of this project's own. */
 export interface LogEntry extends RawFrame {
   /** Set only in a foreign log. `command` is then the entry's raw data, which may be empty. */
   readonly foreign?: ForeignDetails;
@@ -79,22 +79,26 @@ export class ForeignDetails {
   /** The record's checksum; undefined if the format has none. */
   readonly crc: number | undefined;
   /** The original length of the data, set if `command` is a copy with its secrets masked. */
-  readonly dataBytes: number | undefined;
+  readonly unmaskedBytes: number | undefined;
   /** The ID of the command that this entry is a part of, if the command is split across several entries. */
-  readonly partOf: bigint | undefined;
+  readonly splitCommandId: bigint | undefined;
   readonly #decode: () => ForeignPayload;
   #payload: ForeignPayload | undefined;
 
   constructor(
     decode: () => ForeignPayload,
     recordBytes: number,
-    { crc, dataBytes, partOf }: Partial<Pick<ForeignDetails, 'crc' | 'dataBytes' | 'partOf'>> = {},
+    {
+      crc,
+      unmaskedBytes,
+      splitCommandId,
+    }: Partial<Pick<ForeignDetails, 'crc' | 'unmaskedBytes' | 'splitCommandId'>> = {},
   ) {
     this.#decode = decode;
     this.recordBytes = recordBytes;
     this.crc = crc;
-    this.dataBytes = dataBytes;
-    this.partOf = partOf;
+    this.unmaskedBytes = unmaskedBytes;
+    this.splitCommandId = splitCommandId;
   }
 
   /** The payload, decoded on first access. */
@@ -109,19 +113,19 @@ export const SECRET_MASK = encodeUtf8('(masked)');
 
 export type EntryContent = Pick<LogEntry, 'command' | 'foreign'>;
 
-/** Returns a copy of `entry` with the masked `data` as its command, or `entry` itself if nothing was masked. */
+/** Returns a copy of `entry` with `maskedCommand` as its command, or `entry` itself if nothing was masked. */
 export function createMaskedEntry<Entry extends EntryContent>(
   entry: Entry,
-  data: Uint8Array,
+  maskedCommand: Uint8Array,
   decode: () => ForeignPayload,
 ): Entry {
   const { command, foreign } = entry;
-  if (data === command || foreign === undefined) return entry;
+  if (maskedCommand === command || foreign === undefined) return entry;
   const { recordBytes, crc } = foreign;
   return {
     ...entry,
-    command: data,
-    foreign: new ForeignDetails(decode, recordBytes, { crc, dataBytes: command.length }),
+    command: maskedCommand,
+    foreign: new ForeignDetails(decode, recordBytes, { crc, unmaskedBytes: command.length }),
   };
 }
 
@@ -129,7 +133,7 @@ export function createMaskedEntry<Entry extends EntryContent>(
 export interface KeyWrite {
   readonly op: string;
   readonly key: string;
-  /** The group that the key belongs to. See `KeyChange.group`. */
+  /** The prefix under which operators group the key. See `RequestedChange.group`. */
   readonly group?: string | undefined;
   /** The length of the value; undefined if the entry writes none or does not reveal its length. */
   readonly valueBytes?: number | undefined;

@@ -11,8 +11,8 @@ export interface ForeignChange {
   readonly before: Uint8Array | null;
   readonly after: Uint8Array | null;
   /**
-   * Set only for a bulk delete of keys that the log has never shown: tests whether a key is among them. The `key`
-   * property is then their prefix.
+   * Set only for a bulk delete, if it may include keys that appear nowhere in the log: tests whether a key is one of
+   * those. The `key` property is then their prefix.
    */
   readonly covers?: (key: string) => boolean;
   /** The revision of the key's previous change; undefined if unknown. */
@@ -20,41 +20,41 @@ export interface ForeignChange {
   /** Whether the old or the new value is a secret. */
   readonly isSecret?: boolean;
   /** Set if it is unknown whether the key still exists. */
-  readonly isUnsure?: boolean;
+  readonly isOutcomeUnknown?: boolean;
   /**
    * An assumption that the change depends on and the log cannot confirm, as a clause. A later change of the key can
    * confirm it.
    */
-  readonly assumes?: string | undefined;
+  readonly assumption?: string | undefined;
   describe(): ChangeDescription;
 }
 
 /** A description of a change, in the terms that the system's operators use. */
 export interface ChangeDescription {
   /** The main text, such as `phase: Pending -> Running`. */
-  readonly words: string;
+  readonly text: string;
   /** Whether the key is known not to have existed before. */
   readonly isCreation?: boolean;
-  /** A suffix that contains no stored values, such as `because session 8f21c0de ended`. */
-  readonly more?: string | undefined;
+  /** Further text that contains no stored values and so needs no masking, such as `because session 8f21c0de ended`. */
+  readonly suffix?: string | undefined;
   /** The program that made the change, if the value names one. */
   readonly program?: string | undefined;
 }
 
-/** How many leading bytes of a value are retained if the caller does not want its key. */
+/** How many leading bytes of a value its fingerprint retains. See `copyOrFingerprint`. */
 const RETAINED_PREFIX_BYTES = 64;
 
 /** Formats a change's assumption as an `if …` clause, or returns an empty string if it has none. */
-export function formatAssumption({ assumes }: Pick<ForeignChange, 'assumes'>): string {
-  return assumes === undefined ? '' : `if ${assumes}`;
+export function formatAssumption({ assumption }: Pick<ForeignChange, 'assumption'>): string {
+  return assumption === undefined ? '' : `if ${assumption}`;
 }
 
 /** The text shown if the log cannot tell whether a change took place. */
-export const UNKNOWN_CHANGE = 'unknown, because its condition is about entries that are missing';
+export const UNKNOWN_CHANGE_TEXT = 'unknown, because its condition is about entries that are missing';
 
 /** The effect of an entry, with its time and sender if the entry reveals them. */
 export interface ForeignEffect {
-  /** The changes to the keys selected by `isWanted`, in order. */
+  /** The changes to the keys selected by `ForeignReplayOptions.isRequested`, in order. */
   readonly changes: readonly ForeignChange[];
   /** The system's revision after this entry; undefined if the system has no revisions or nothing changed. */
   readonly revision?: number | undefined;
@@ -73,7 +73,7 @@ export interface ForeignEffect {
  */
 export interface TimeHint {
   readonly timeMs: number;
-  readonly is: 'exact' | 'about' | 'after';
+  readonly precision: 'exact' | 'about' | 'after';
 }
 
 /** Derives time hints from entries, which must be passed in log order. */
@@ -95,10 +95,13 @@ export interface ForeignItem {
 }
 
 export interface ForeignReplayOptions {
-  /** Whether the log starts at its first entry, with no earlier state. */
-  readonly isWhole: boolean;
-  /** Selects the keys that the caller will ask about. */
-  readonly isWanted: (key: string) => boolean;
+  /**
+   * Whether the replay will know every key, because it starts from an empty state at the first entry or from a saved
+   * state.
+   */
+  readonly isComplete: boolean;
+  /** Selects the keys whose values the caller needs. */
+  readonly isRequested: (key: string) => boolean;
 }
 
 /** Rebuilds the state of a server from its log. */
@@ -121,15 +124,15 @@ export interface SavedStateSource {
   /** The index of the last entry applied to the state, if known without reading it. */
   readonly index?: bigint;
   /** Loads the state. Returns undefined if it is missing or damaged, or if the server keeps writing to it. */
-  read(isWanted: (key: string) => boolean): Promise<SavedReplay | undefined>;
+  read(isRequested: (key: string) => boolean): Promise<SavedReplay | undefined>;
 }
 
 /**
- * Returns a copy of a value, because log bytes are views of large buffers. A long value that is not wanted shrinks to
- * a fingerprint (prefix, length and CRC), which is enough for comparisons.
+ * Returns a copy of a value, because log bytes are views of large buffers. Unless `isRequested`, a long value shrinks
+ * to a fingerprint (prefix, length and CRC), which is enough for comparisons.
  */
-export function copyOrFingerprint(value: Uint8Array, isWanted: boolean): Uint8Array {
-  if (value.length <= RETAINED_PREFIX_BYTES || isWanted) return value.slice();
+export function copyOrFingerprint(value: Uint8Array, isRequested: boolean): Uint8Array {
+  if (value.length <= RETAINED_PREFIX_BYTES || isRequested) return value.slice();
   const fingerprint = Buffer.allocUnsafe(RETAINED_PREFIX_BYTES + 8);
   fingerprint.set(value.subarray(0, RETAINED_PREFIX_BYTES));
   fingerprint.writeUInt32BE(value.length, RETAINED_PREFIX_BYTES);

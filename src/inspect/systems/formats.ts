@@ -6,8 +6,8 @@ import { RAFT_WAL } from './hashicorp/wal/format.ts';
 import type { ForeignFormat, MissingLogCase, StateFormat } from './log-format.ts';
 
 /**
- * The foreign log formats that `raft` reads. Order matters: a server that has both `raft.db` and `raft/wal` uses
- * `raft.db`.
+ * The log formats of other systems that `raft` reads. Order matters: a HashiCorp server that has both `raft.db` and
+ * `raft/wal` uses `raft.db`.
  */
 export const FOREIGN_FORMATS: readonly ForeignFormat[] = [ETCD, RAFT_BOLTDB, RAFT_WAL];
 

@@ -15,7 +15,7 @@ import type {
 
 export interface ForeignVisitor {
   /** Called for each valid entry, in file order. */
-  readonly onEntry: (frame: LogEntry) => void;
+  readonly onEntry: (entry: LogEntry) => void;
   readonly onProblem: (problem: Problem) => void;
 }
 
@@ -77,8 +77,10 @@ export interface ServerFiles {
   readonly absoluteDirectory: string;
   /** Lists the names in a directory. Returns an empty list if it does not exist. */
   list(path: string): Promise<readonly string[]>;
-  /** Runs a `Reading` over a file. Returns undefined if the file does not exist. */
-  read<T>(path: string, reading: (fileBytes: number) => ReadSteps<T>): Promise<T | undefined>;
+  /**
+   * Runs a parser (a generator that requests byte ranges) over a file. Returns undefined if the file does not exist.
+   */
+  read<T>(path: string, createSteps: (fileBytes: number) => ReadSteps<T>): Promise<T | undefined>;
 }
 
 /** The result of reading a log to its end. */
@@ -86,7 +88,7 @@ export interface CheckedLog {
   /** Whether the log is free of damage that would make its server fail. */
   readonly ok: boolean;
   /** Whether all files of the log were read, as opposed to one of several. */
-  readonly isWhole: boolean;
+  readonly isComplete: boolean;
   readonly facts: readonly ForeignFact[];
   readonly committedThrough: bigint;
   readonly first: Position | undefined;
@@ -153,14 +155,14 @@ export interface StateFormat {
    * Loads the keys, as the starting point for replaying the log. Returns undefined if the file is damaged or the
    * server keeps writing to it.
    */
-  readKeys?(isWanted: (key: string) => boolean): ReadSteps<SavedReplay | undefined>;
+  readKeys?(isRequested: (key: string) => boolean): ReadSteps<SavedReplay | undefined>;
   /**
-   * Returns lines of advice for a damaged file. `path` is quoted for a shell. `siblingNames` lists the names in the
-   * file's directory.
+   * Returns lines of advice for a damaged file. `quotedPath` is quoted for a shell. `siblingNames` lists the names in
+   * the file's directory.
    */
-  suggestRepair(path: string, siblingNames: readonly string[]): readonly string[];
+  suggestRepair(quotedPath: string, siblingNames: readonly string[]): readonly string[];
   /** Returns instructions for using an intact file, if it needs any. */
-  suggestUsage?(path: string, report: StateReport): readonly string[];
+  suggestUsage?(quotedPath: string, report: StateReport): readonly string[];
   readonly withoutLog: MissingLogCase;
 }
 
@@ -182,8 +184,8 @@ export interface QuorumLossRecovery {
    * as committed.
    */
   readonly discardsUncommitted: boolean;
-  /** Returns the system's recovery command. `file` is the path of the first log file. */
-  suggestCommand(file: string): string;
+  /** Returns the system's recovery command, given the path of the first log file. */
+  suggestCommand(firstLogPath: string): string;
 }
 
 /** A foreign log format. Each format implements this interface in its own folder. */
@@ -192,7 +194,9 @@ export interface ForeignFormat {
   readonly library: 'etcd' | 'hashicorp/raft';
   /** Whether several programs write this format. The entries then show which program wrote them. */
   readonly isSharedByPrograms: boolean;
-  /** The directories in which to look for the log, relative to the data directory or one of its subdirectories. */
+  /**
+   * Where to look for the log, relative to the path that the user gave: directories or, for a single-file log, files.
+   */
   readonly logDirectories: readonly string[];
   /** Whether a log file of this format can start with these bytes. */
   isLogStart(bytes: Uint8Array): boolean;
@@ -218,15 +222,16 @@ export interface ForeignFormat {
   /** Returns the length of the record at the start of `bytes`, as far as it can be determined from them. */
   measureRecord(bytes: Uint8Array): number;
   /**
-   * Decodes the entry whose record starts `bytes`, or returns undefined if there is none or it is incomplete. For the
-   * last part of a split command, `earlier` holds the records of the earlier parts.
+   * Decodes the entry whose record is at the start of `bytes`, or returns undefined if there is none or it is
+   * incomplete. If the entry is the last chunk of a command that is split across entries, `earlierChunks` holds the
+   * records of the others.
    */
-  decodeEntry(bytes: Uint8Array, offset: number, earlier?: readonly Uint8Array[]): LogEntry | undefined;
+  decodeEntry(bytes: Uint8Array, offset: number, earlierChunks?: readonly Uint8Array[]): LogEntry | undefined;
   /** Returns the entry with its secrets masked for display, or the entry itself if it has none. */
   maskSecrets<Entry extends EntryContent>(entry: Entry): Entry;
   /** Creates a function that extracts each entry's writes and client. `members` comes from the newest snapshot. */
   createWritesExtractor(members: readonly ForeignMember[]): WritesExtractor;
-  createReplay(start: ForeignReplayOptions): ForeignReplay;
+  createReplay(options: ForeignReplayOptions): ForeignReplay;
   /** The database that accompanies the log. `path` is relative to the log directory. */
   readonly state?: { readonly path: string; readonly format: StateFormat };
   /** Lists the saved states from which a replay can start, newest first. */
@@ -238,9 +243,9 @@ export interface ForeignFormat {
   diagnoseStartup(log: CheckedLog, files: ServerFiles): Promise<StartupDiagnosis>;
 }
 
-/** Returns the first of `name`, `name2`, `name3` … that is not in `taken`. */
-export function findUnusedName(name: string, taken: readonly string[]): string {
+/** Returns the first of `name`, `name2`, `name3` … that is not in `takenNames`. */
+export function findUnusedName(name: string, takenNames: readonly string[]): string {
   let candidate = name;
-  for (let suffix = 2; taken.includes(candidate); suffix++) candidate = `${name}${suffix}`;
+  for (let suffix = 2; takenNames.includes(candidate); suffix++) candidate = `${name}${suffix}`;
   return candidate;
 }

@@ -47,7 +47,10 @@ export class Inspected {
   private constructor(location: LogLocation, name: string, size: TerminalSize, chosen: Chosen | undefined) {
     this.#indexer = new LogIndexer(location, chosen);
     this.#filter = chosen?.filter;
-    this.#states = new StateLoader(location, this.#indexer.index, { name, onUpdate: () => this.#hasNews() });
+    this.#states = new StateLoader(location, this.#indexer.index, {
+      logName: name,
+      onUpdate: () => this.#hasNews(),
+    });
     this.#stories = new EntryEffectLoader(location, this.#indexer.index, {
       areSecretsMasked: true,
       onUpdate: () => this.#hasNews(),
@@ -139,7 +142,7 @@ export class Inspected {
           ? await findRowByTime(
               this.#location,
               this.#rows.rows,
-              { timeMs: (near) => parseTimeNear(search.time, near), fromRow: search.fromRow },
+              { resolveTimeMs: (near) => parseTimeNear(search.time, near), fromRow: search.fromRow },
               signal,
             )
           : await findNearestMatch(this.#rows.rows, search, { signal }).then((row) =>

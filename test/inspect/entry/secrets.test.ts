@@ -10,7 +10,7 @@ import { dumpLog } from '../../../src/inspect/entry/output-rows.ts';
 import { SecretMasker } from '../../../src/inspect/entry/secrets.ts';
 import { Selection } from '../../../src/inspect/entry/selection.ts';
 import { diffLogs } from '../../../src/inspect/report/diff.ts';
-import { type ExportCount, exportTable } from '../../../src/inspect/report/export.ts';
+import { type ExportCounters, exportTable } from '../../../src/inspect/report/export.ts';
 import { computeLogStats } from '../../../src/inspect/report/stats.ts';
 import { createLogSource } from '../../../src/inspect/source/create-source.ts';
 import { ForeignIndexer } from '../../../src/inspect/source/foreign/indexer.ts';
@@ -116,7 +116,7 @@ describe.each(Object.entries(SECRETS))('the secrets in %s', (path, secrets) => {
 
   it('are masked in exports, statistics and comparisons', async () => {
     const location = await locateAnyLog(join(FIXTURES, path));
-    const count: ExportCount = { entries: 0, problems: 0, foreign: 0 };
+    const count: ExportCounters = { entries: 0, problems: 0, nonCommands: 0 };
     const masked = new SecretMasker(true);
     const table = (await collect(exportTable(location, 'csv', count, { secrets: masked }))).join('');
     expect(found(table)).toEqual([]);
@@ -149,5 +149,5 @@ it('an entry without secrets stays as it is, also its empty tokens', async () =>
   const secrets = new SecretMasker(false);
   const text = (await collect(dumpLog(location, { secrets }))).map((row) => 'text' in row && row.text);
   expect(text.join('\n')).toContain('"Token":""');
-  expect(secrets.hasShown).toBe(false);
+  expect(secrets.hasShownSecret).toBe(false);
 });

@@ -125,9 +125,9 @@ async function shown(request: SelectionRequest, items: readonly LogItem[], isFol
   );
   const seen: string[] = [];
   for (const item of items) {
-    const { isShown, isOver } = selector.evaluate(item);
+    const { isShown, shouldStop } = selector.evaluate(item);
     if (isShown) seen.push(item.type === 'entry' ? String(item.frame.index) : 'damage');
-    if (isOver) return `${seen.join(' ')}.`;
+    if (shouldStop) return `${seen.join(' ')}.`;
   }
   return seen.join(' ');
 }

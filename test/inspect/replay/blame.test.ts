@@ -62,7 +62,7 @@ describe('the changes of a key', () => {
     for (const entry of (await collect(replay.batches)).flat())
       recorder.record(entry, {
         add: ({ item, key }) => all.push(recorder.toKeyChange(item, key)),
-        lastOf: () => undefined,
+        findLatest: () => undefined,
       });
     const apart = [...(await changesOf(location, 'a')), ...(await changesOf(location, 'b'))];
     expect(apart.toSorted((one, other) => Number(one.index) - Number(other.index))).toEqual(all);

@@ -21,7 +21,7 @@ class Asked {
   #hasNews: () => void = () => {};
 
   constructor(location: LogLocation) {
-    this.#timeline = new StateTimeline(location, { name: 'a.log', onUpdate: () => this.#hasNews() });
+    this.#timeline = new StateTimeline(location, { logName: 'a.log', onUpdate: () => this.#hasNews() });
     open.push(this.#timeline);
   }
 

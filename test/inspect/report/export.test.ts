@@ -2,7 +2,11 @@ import { readdirSync } from 'node:fs';
 import { parquetMetadata, parquetReadObjects } from 'hyparquet';
 import { describe, expect, it } from 'vitest';
 import { Selection } from '../../../src/inspect/entry/selection.ts';
-import { type ExportCount, exportPeterbourgonLog, exportTable } from '../../../src/inspect/report/export.ts';
+import {
+  type ExportCounters,
+  exportPeterbourgonLog,
+  exportTable,
+} from '../../../src/inspect/report/export.ts';
 import { exportParquet } from '../../../src/inspect/report/export-parquet.ts';
 import { locateLog } from '../../../src/inspect/source/locate.ts';
 import { assert } from '../../../src/lib/assert.ts';
@@ -25,7 +29,7 @@ const LOG = encodeFrames(
 /** `TIME_MS` in a table. */
 const TIME = '2026-01-31T12:00:00.000Z';
 
-const noCount = (): ExportCount => ({ entries: 0, problems: 0, foreign: 0 });
+const noCount = (): ExportCounters => ({ entries: 0, problems: 0, nonCommands: 0 });
 
 async function table(format: 'ndjson' | 'csv', bytes = LOG, where?: string): Promise<string> {
   await using dir = await TempDir.make();
@@ -88,7 +92,7 @@ describe('an export as a table', () => {
 async function parquet(path: string): Promise<{
   readonly rows: readonly Readonly<Record<string, unknown>>[];
   readonly groups: number;
-  readonly count: ExportCount;
+  readonly count: ExportCounters;
 }> {
   const count = noCount();
   const { buffer } = concatBytes(await collect(exportParquet(await locateLog(path), count)));

@@ -4,7 +4,7 @@ import { formatKvCommand } from '../../../inspect/entry/entry-summary.ts';
 import { parseKvPayload } from '../../../inspect/entry/expression/entry-values.ts';
 import { type AnyPayload, getPayloadTime } from '../../../inspect/entry/payload.ts';
 import { parseJsonContainer, renderIndentedJson, renderValueLines } from '../../../inspect/entry/preview.ts';
-import type { KeyChange } from '../../../inspect/systems/foreign-entry.ts';
+import type { RequestedChange } from '../../../inspect/systems/foreign-entry.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import { decodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { formatLocalTime, formatUtcTime } from '../../../lib/sys/format-time.ts';
@@ -89,7 +89,7 @@ function findJsonWrite(payload: AnyPayload): { readonly key: string; readonly va
 }
 
 /** Renders the values written by an entry of a foreign log (etcd, Consul, Nomad, Vault). */
-function renderForeignValues(changes: readonly KeyChange[]): readonly string[] {
+function renderForeignValues(changes: readonly RequestedChange[]): readonly string[] {
   return changes
     .filter(({ value }) => value !== '')
     .flatMap(({ key, value, text = value }) => [

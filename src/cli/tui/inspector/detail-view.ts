@@ -88,7 +88,7 @@ const SECRETS_MASKED_NOTE =
 
 function buildEntryDetail(
   row: IndexedEntry,
-  { bytes, earlier = [] }: RowBytes,
+  { bytes, earlierRecords = [] }: RowBytes,
   {
     form: chosenForm,
     areSecretsMasked,
@@ -99,7 +99,7 @@ function buildEntryDetail(
     Pick<InspectorData, 'story'> &
     Pick<PaneSize, 'columns'>,
 ): DetailContent {
-  const found = decodeRowEntry({ row, bytes, earlier });
+  const found = decodeRowEntry({ row, bytes, earlierRecords });
   if (found === undefined) {
     const head = [line('This entry was replaced: a new leader has overwritten the end of the log.', 'note')];
     return { head, body: createHexBody(bytes, row.offset, columns, 'bytes') };

@@ -60,7 +60,7 @@ export function findChangeJumpTarget(
   return answer.isReading ? undefined : `No ${isNext ? 'later' : 'earlier'} change of this key in the log.`;
 }
 
-type GrowingLog = RowLookup & Pick<RowIndex, 'onCut'>;
+type GrowingLog = RowLookup & Pick<RowIndex, 'truncateListeners'>;
 
 /** Provides the effect of the selected entry on its key, from the key's history in the log. */
 export class EntryEffectLoader {
@@ -78,7 +78,7 @@ export class EntryEffectLoader {
   constructor(location: LogLocation, log: GrowingLog, options: KeyHistoryLoaderOptions) {
     this.#log = log;
     this.#histories = new KeyHistoryLoader(createLogSource(location), options);
-    log.onCut.add(this.#onTruncate);
+    log.truncateListeners.add(this.#onTruncate);
   }
 
   /** Returns the effect of the selected entry; undefined if it is not needed, or until the row has been read. */
@@ -102,7 +102,7 @@ export class EntryEffectLoader {
   }
 
   close(): void {
-    this.#log.onCut.delete(this.#onTruncate);
+    this.#log.truncateListeners.delete(this.#onTruncate);
     this.#histories.close();
   }
 
@@ -115,7 +115,7 @@ export class EntryEffectLoader {
   }
 
   #stopLoading(): undefined {
-    this.#histories.stop();
+    this.#histories.cancelQuery();
   }
 
   #decodePayload(bytes: RowBytes): AnyPayload | undefined {

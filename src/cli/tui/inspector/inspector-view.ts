@@ -108,7 +108,7 @@ function listFilterLabels(
   { filter }: InspectorState,
   selection: SelectionLabel | undefined,
 ): readonly string[] {
-  return [selection?.words, filter && `&${escapeControlCharacters(filter.pattern)}`].filter(
+  return [selection?.flagsText, filter && `&${escapeControlCharacters(filter.pattern)}`].filter(
     (words) => words !== undefined,
   );
 }
@@ -164,7 +164,7 @@ function formatEntryCount(
 ): string {
   if (filter === undefined && selection === undefined)
     return formatCountWithNoun(entryCount, 'entry', 'entries');
-  const read = filter === undefined && selection?.isRange === true ? ' read' : '';
+  const read = filter === undefined && selection?.hasIndexRange === true ? ' read' : '';
   return `${entryCount.toLocaleString('en')} of ${formatCountWithNoun(readCount, 'entry', 'entries')}${read}`;
 }
 
@@ -182,7 +182,7 @@ function renderNoMatchNote(
   const filterLabels = listFilterLabels(state, selection);
   if (filterLabels.length === 0 || log.entryCount > 0 || !areRowsLoaded(state)) return [];
   const isTyped = state.filter !== undefined;
-  const read = !isTyped && selection?.isRange === true ? ' that were read' : '';
+  const read = !isTyped && selection?.hasIndexRange === true ? ' that were read' : '';
   const summary = `0 of ${formatCountWithNoun(log.readCount, 'entry', 'entries')}${read} match: ${filterLabels.join(' ')}`;
   const advice = isTyped ? 'press & and Enter.' : 'quit (q) and start again without these flags.';
   return [summary, `To see all entries, ${advice}`].flatMap((text) =>

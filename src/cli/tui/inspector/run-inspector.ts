@@ -2,7 +2,7 @@
 // results into events for the pure `reduceInspector`.
 
 import { isDeepStrictEqual } from 'node:util';
-import { type FoundTime, findRowByTime } from '../../../inspect/browse/find-time.ts';
+import { findRowByTime, type TimeMatch } from '../../../inspect/browse/find-time.ts';
 import type { Indexer, IndexOptions, IndexProgress } from '../../../inspect/browse/log-indexer.ts';
 import { findNearestMatch } from '../../../inspect/browse/search.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
@@ -82,7 +82,7 @@ class Inspector {
     this.#request = request;
     this.#indexer = createLogSource(request.location).createIndexer(request);
     this.#stateLoader = new StateLoader(request.location, this.#indexer.index, {
-      name: request.name,
+      logName: request.name,
       onUpdate: () => this.#redraw(),
     });
     const { writer, isFollowing, areSecretsMasked } = request;
@@ -248,7 +248,7 @@ class Inspector {
     }
   }
 
-  async #findTime({ time, fromRow }: TimeSearch, signal: AbortSignal): Promise<FoundTime | undefined> {
+  async #findTime({ time, fromRow }: TimeSearch, signal: AbortSignal): Promise<TimeMatch | undefined> {
     const { location, timeNear } = this.#request;
     const resolveTimeMs = (nearMs: number | undefined) => timeNear(time, nearMs);
     for (;;) {
@@ -256,7 +256,7 @@ class Inspector {
       const found = await findRowByTime(
         location,
         this.#filter.rows,
-        { timeMs: resolveTimeMs, fromRow },
+        { resolveTimeMs: resolveTimeMs, fromRow },
         signal,
       );
       if (found !== undefined || wereRowsLoaded || signal.aborted) return found;

@@ -1,11 +1,12 @@
-// The variables that a `--where` condition can use, and their values for a log entry.
+// The variables that a `--where` condition can use, and their values for a log entry. A foreign entry comes from
+// etcd, Consul, Nomad or Vault; a native one from this project.
 
 import { formatUtcTime } from '../../../lib/sys/format-time.ts';
 import { parseKvCommandAtLevel } from '../../../raft/kv/format-1-command.ts';
 import type { KvCommand } from '../../../raft/kv/protocol.ts';
 import { getPayloadLevel } from '../../../raft/model/entry.ts';
 import { LEVEL_MAX } from '../../../raft/model/level.ts';
-import type { KeyChange, LogEntry } from '../../systems/foreign-entry.ts';
+import type { LogEntry, RequestedChange } from '../../systems/foreign-entry.ts';
 import {
   type AnyPayload,
   decodeEntryPayload,
@@ -16,9 +17,9 @@ import {
   listTransactionChanges,
 } from '../payload.ts';
 import { getLossyPayloadText } from '../payload-text.ts';
-import type { ExpressionSubject } from './expression.ts';
+import type { ExpressionContext } from './expression.ts';
 
-export const WHERE_SUBJECT: ExpressionSubject = {
+export const WHERE_SUBJECT: ExpressionContext = {
   flag: '--where',
   variables: {
     index: 'int',
@@ -43,49 +44,49 @@ export const WHERE_SUBJECT: ExpressionSubject = {
  * is decoded only if a condition needs it.
  */
 export class EntryValues {
-  readonly #frame: LogEntry;
-  readonly #change: KeyChange | undefined;
+  readonly #entry: LogEntry;
+  readonly #change: RequestedChange | undefined;
   #payload: AnyPayload | undefined;
   #command: KvCommand | null | undefined;
 
   /** For a transaction or a foreign entry, `change` selects the change that the values describe. */
-  constructor(frame: LogEntry, change: KeyChange | undefined = frame.foreign?.payload.changes[0]) {
-    this.#frame = frame;
+  constructor(entry: LogEntry, change: RequestedChange | undefined = entry.foreign?.payload.changes[0]) {
+    this.#entry = entry;
     this.#change = change;
   }
 
   /**
    * Returns one set of values for each key that an entry changes. A range delete yields its first key and any of
-   * `keys` that it covers. For a native transaction, the values of the entry as a whole come first.
+   * `candidateKeys` that it covers. For a native transaction, the values of the entry as a whole come first.
    */
-  static listForEntry(frame: LogEntry, keys: readonly string[] = []): readonly EntryValues[] {
-    const entryValues = new EntryValues(frame);
+  static listForEntry(entry: LogEntry, candidateKeys: readonly string[] = []): readonly EntryValues[] {
+    const entryValues = new EntryValues(entry);
     const changes = (
-      frame.foreign?.payload.changes ?? listTransactionChanges(entryValues.#getKvCommand())
+      entry.foreign?.payload.changes ?? listTransactionChanges(entryValues.#getKvCommand())
     ).flatMap((change) => [
       change,
-      ...keys.filter((key) => change.covers?.(key)).map((key) => ({ ...change, key })),
+      ...candidateKeys.filter((key) => change.covers?.(key)).map((key) => ({ ...change, key })),
     ]);
-    const changeValues = changes.map((change) => new EntryValues(frame, change));
-    return frame.foreign !== undefined && changeValues.length > 0
+    const changeValues = changes.map((change) => new EntryValues(entry, change));
+    return entry.foreign !== undefined && changeValues.length > 0
       ? changeValues
       : [entryValues, ...changeValues];
   }
 
   get index(): bigint {
-    return this.#frame.index;
+    return this.#entry.index;
   }
 
   get term(): bigint {
-    return this.#frame.term;
+    return this.#entry.term;
   }
 
   get offset(): bigint {
-    return BigInt(this.#frame.offset);
+    return BigInt(this.#entry.offset);
   }
 
   get size(): bigint {
-    return BigInt(getCommandSize(this.#frame));
+    return BigInt(getCommandSize(this.#entry));
   }
 
   get kind(): string {
@@ -109,7 +110,10 @@ export class EntryValues {
     return command !== null && 'key' in command ? command.key : '';
   }
 
-  /** The name of the group that the key belongs to. Not available in conditions. */
+  /**
+   * The prefix under which operators group the key, such as `/registry/pods/`, if the log format defines one. Not
+   * available in conditions.
+   */
   get group(): string | undefined {
     return this.#change?.group;
   }
@@ -121,7 +125,7 @@ export class EntryValues {
   }
 
   /** The value that the entry writes if its condition holds; null if it writes none. Not available in conditions. */
-  get written(): string | null {
+  get writtenValue(): string | null {
     if (this.#change !== undefined) return this.#change.op === 'put' ? this.#change.value : null;
     const command = this.#getFirstCommand();
     return command !== null && 'value' in command ? command.value : null;
@@ -131,11 +135,12 @@ export class EntryValues {
    * The value that a `cas` compares with; null if the key must not exist, and for other commands. Not available in
    * conditions.
    */
-  get expect(): string | null {
+  get expectedValue(): string | null {
     const command = this.#getKvCommand();
     return command?.op === 'cas' ? command.expect : null;
   }
 
+  /** The id of the client session that sent the command. */
   get session(): string {
     return this.payload.kind === 'session' ? this.payload.place.session : '';
   }
@@ -150,12 +155,13 @@ export class EntryValues {
     return timeMs === undefined ? '' : formatUtcTime(timeMs);
   }
 
+  /** The name of the client that sent the command. */
   get caller(): string {
-    return findEntryCaller(this.#frame) ?? '';
+    return findEntryCaller(this.#entry) ?? '';
   }
 
   get payload(): AnyPayload {
-    this.#payload ??= decodeEntryPayload(this.#frame);
+    this.#payload ??= decodeEntryPayload(this.#entry);
     return this.#payload;
   }
 

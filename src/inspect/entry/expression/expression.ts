@@ -6,7 +6,7 @@ import { EXPRESSION_DEPTH_MAX, EXPRESSION_NODES_MAX } from '../../../lib/limits.
 export type VariableType = 'int' | 'string' | 'map<string, string>';
 
 /** The context of an expression: the variables that it can use, and the flag that it came from. */
-export interface ExpressionSubject {
+export interface ExpressionContext {
   /** The command-line flag, for error messages. */
   readonly flag: string;
   readonly variables: Readonly<Record<string, VariableType>>;
@@ -26,48 +26,48 @@ interface TextRange {
  */
 export class Expression<Values extends object> {
   readonly #text: string;
-  readonly #subject: ExpressionSubject;
+  readonly #context: ExpressionContext;
   readonly #parsed: ParseResult;
 
-  private constructor(text: string, subject: ExpressionSubject, parsed: ParseResult) {
+  private constructor(text: string, context: ExpressionContext, parsed: ParseResult) {
     this.#text = text;
-    this.#subject = subject;
+    this.#context = context;
     this.#parsed = parsed;
   }
 
   /** Parses and type-checks a condition. Throws `usage` with the position of the mistake. */
   static async compile<Values extends object>(
     text: string,
-    subject: ExpressionSubject,
+    context: ExpressionContext,
   ): Promise<Expression<Values>> {
     // Imported lazily, because loading the library takes as long as the rest of the command.
     const { Environment } = await import('@marcbachmann/cel-js');
     const environment = new Environment({
       limits: { maxAstNodes: EXPRESSION_NODES_MAX, maxDepth: EXPRESSION_DEPTH_MAX },
     });
-    for (const [name, type] of Object.entries(subject.variables)) environment.registerVariable(name, type);
+    for (const [name, type] of Object.entries(context.variables)) environment.registerVariable(name, type);
     let parsed: ParseResult;
     try {
       parsed = environment.parse(text);
     } catch (error) {
-      throw toUsageError(text, subject, error);
+      throw toUsageError(text, context, error);
     }
-    const check = parsed.check();
-    if (!check.valid) throw toUsageError(text, subject, check.error);
-    if (check.type !== 'bool') {
+    const checkResult = parsed.check();
+    if (!checkResult.valid) throw toUsageError(text, context, checkResult.error);
+    if (checkResult.type !== 'bool') {
       const fullRange = { start: 0, end: text.length };
-      throw createUsageError(text, subject, {
+      throw createUsageError(text, context, {
         place: fullRange,
-        summary: `it has the type ${check.type}, but must be true or false`,
+        summary: `it has the type ${checkResult.type}, but must be true or false`,
       });
     }
-    return new Expression(text, subject, parsed);
+    return new Expression(text, context, parsed);
   }
 
   /** The string literals in the condition. */
   get stringLiterals(): readonly string[] {
     return [...this.#text.matchAll(/"([^"\\]*)"|'([^'\\]*)'/g)].map(
-      ([, double, single]) => double ?? single ?? '',
+      ([, doubleQuoted, singleQuoted]) => doubleQuoted ?? singleQuoted ?? '',
     );
   }
 
@@ -80,31 +80,31 @@ export class Expression<Values extends object> {
       return this.#parsed(values) === true;
     } catch (error) {
       if (getErrorCode(error) === 'no_such_key') return false;
-      throw toUsageError(this.#text, this.#subject, error);
+      throw toUsageError(this.#text, this.#context, error);
     }
   }
 }
 
 /** Converts an error of the CEL library to a `usage` error. */
-function toUsageError(text: string, subject: ExpressionSubject, error: unknown): RaftError {
+function toUsageError(text: string, context: ExpressionContext, error: unknown): RaftError {
   const summary =
     error instanceof Error && 'summary' in error
       ? String(error.summary)
       : error instanceof Error
         ? error.message
         : '';
-  return createUsageError(text, subject, { place: findErrorRange(error), summary: toClause(summary) });
+  return createUsageError(text, context, { place: findErrorRange(error), summary: toClause(summary) });
 }
 
 function createUsageError(
   text: string,
-  { flag, variables, example }: ExpressionSubject,
-  { place, summary }: { readonly place: TextRange | undefined; readonly summary: string },
+  { flag, variables, example }: ExpressionContext,
+  { place: range, summary }: { readonly place: TextRange | undefined; readonly summary: string },
 ): RaftError {
-  const where = place === undefined ? '' : ` at character ${place.start + 1}`;
-  return new RaftError('usage', `${flag} is not understood${where}: ${summary}.`, {
+  const positionText = range === undefined ? '' : ` at character ${range.start + 1}`;
+  return new RaftError('usage', `${flag} is not understood${positionText}: ${summary}.`, {
     suggestions: [
-      ...(place === undefined ? [] : renderErrorMarker(text, place)),
+      ...(range === undefined ? [] : renderErrorMarker(text, range)),
       `Known names: ${Object.keys(variables).join(', ')}.`,
       `For example: ${flag} '${example}'`,
     ],
@@ -117,9 +117,9 @@ function renderErrorMarker(text: string, range: TextRange): readonly string[] {
   const column = before.length - (before.lastIndexOf('\n') + 1);
   const [line = ''] = text.slice(before.length - column).split('\n');
   // Control characters and tabs would misalign the carets.
-  const shown = line.replaceAll(/\p{C}/gu, ' ');
+  const printableLine = line.replaceAll(/\p{C}/gu, ' ');
   const length = Math.max(1, Math.min(range.end - range.start, line.length - column));
-  return [shown, `${' '.repeat(column)}${'^'.repeat(length)}`];
+  return [printableLine, `${' '.repeat(column)}${'^'.repeat(length)}`];
 }
 
 function findErrorRange(error: unknown): TextRange | undefined {

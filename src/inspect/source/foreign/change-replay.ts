@@ -14,10 +14,13 @@ import { ForeignRecorder } from './key-history.ts';
 import { readForeignBatches } from './read.ts';
 import { createServerFiles } from './server-files.ts';
 
-/** Replays a foreign log for the goal `changes`. It starts at the first available entry and continues across gaps. */
+/**
+ * Replays the log of etcd, Consul, Nomad or Vault to list how keys changed. It starts at the first available entry
+ * and continues across gaps.
+ */
 export class ForeignChangeReplay implements LogReplay<ForeignEffect> {
   readonly start: Position;
-  readonly gaps = { startIndex: 0n, isStartUnknown: false, resumptions: [] as bigint[] };
+  readonly gaps = { startIndex: 0n, isStartUnknown: false, indexesAfterGaps: [] as bigint[] };
   readonly batches: LogReplay<ForeignEffect>['batches'];
   readonly #format: ForeignFormat;
 
@@ -41,25 +44,26 @@ export class ForeignChangeReplay implements LogReplay<ForeignEffect> {
   ): AsyncGenerator<readonly ReplayedEntry<ForeignEffect>[], void> {
     const format = this.#format;
     const [{ path }] = location.segments;
-    const isWanted = (name: string) => key === undefined || name === key;
-    const states = (await format.listSavedStates?.(createServerFiles(dirname(path), stateBytesMax))) ?? [];
-    const slice = new TimeSlice();
+    const isRequested = (name: string) => key === undefined || name === key;
+    const savedStates =
+      (await format.listSavedStates?.(createServerFiles(dirname(path), stateBytesMax))) ?? [];
+    const timeSlice = new TimeSlice();
     const readSavedState = async (index: bigint) =>
-      await states.find((state) => state.index === index)?.read(isWanted);
+      await savedStates.find((savedState) => savedState.index === index)?.read(isRequested);
     let replay: ForeignReplay | undefined;
     let nextIndex: bigint | undefined;
     /** Whether the replay started from a complete state, and so knows all keys. */
-    let isWhole = false;
+    let isComplete = false;
     let hasEarlierState = false;
     const onStartKnown = (reader: ForeignReader) => {
       hasEarlierState = reader.hasEarlierState === true;
     };
     for await (const batch of readForeignBatches(location, onStartKnown, { signal })) {
       let entries: ReplayedEntry<ForeignEffect>[] = [];
-      slice.restart();
-      for (const found of batch) {
-        progress?.(found);
-        const { item } = found;
+      timeSlice.restart();
+      for (const segmentItem of batch) {
+        progress?.(segmentItem);
+        const { item } = segmentItem;
         // The effects of damaged or missing entries are unknown, so the replay restarts after them.
         if (item.type === 'problem' && item.problem.fatal) nextIndex = undefined;
         if (item.type === 'problem' || item.isOverwritten === true) continue;
@@ -68,20 +72,22 @@ export class ForeignChangeReplay implements LogReplay<ForeignEffect> {
         const isFirst = replay === undefined;
         if (replay === undefined || index !== nextIndex) {
           if (isFirst) this.gaps.startIndex = index - 1n;
-          else this.gaps.resumptions.push(index);
-          isWhole = index === 1n && !hasEarlierState;
-          replay = format.createReplay({ isWhole, isWanted });
+          else this.gaps.indexesAfterGaps.push(index);
+          isComplete = index === 1n && !hasEarlierState;
+          replay = format.createReplay({ isComplete, isRequested });
         }
-        const state: SavedReplay | undefined = isWhole ? undefined : await readSavedState(index - 1n);
-        if (state !== undefined) [replay, isWhole] = [state.replay, true];
-        const restored = needsRestored && state !== undefined ? [...state.replay.listItems()] : undefined;
-        if (isFirst) this.gaps.isStartUnknown = !isWhole;
+        // If a snapshot ends just before this entry, continue from it, because it knows all keys.
+        const savedState: SavedReplay | undefined = isComplete ? undefined : await readSavedState(index - 1n);
+        if (savedState !== undefined) [replay, isComplete] = [savedState.replay, true];
+        const restoredItems =
+          needsRestored && savedState !== undefined ? [...savedState.replay.listItems()] : undefined;
+        if (isFirst) this.gaps.isStartUnknown = !isComplete;
         nextIndex = index + 1n;
-        entries.push({ found, frame, restored, effect: replay.apply(frame) });
-        if (!slice.isExpired) continue;
+        entries.push({ segmentItem, frame, restored: restoredItems, effect: replay.apply(frame) });
+        if (!timeSlice.isExpired) continue;
         yield entries;
         entries = [];
-        slice.restart();
+        timeSlice.restart();
       }
       yield entries;
     }

@@ -21,19 +21,22 @@ export async function measureLogAndState(
   if (format?.state === undefined) return undefined;
   const file = join(dirname(path), format.state.path);
   // Ignore errors: log statistics do not need the database.
-  const space = await measureFile(file, format.state.format, onProgress).catch(() => undefined);
-  return space && { ...space, parts: [{ name: 'log', bytes: await readLogSize(location) }, ...space.parts] };
+  const usage = await measureFile(file, format.state.format, onProgress).catch(() => undefined);
+  return usage && { ...usage, parts: [{ name: 'log', bytes: await readLogSize(location) }, ...usage.parts] };
 }
 
-/** Breaks down the disk usage of a foreign database or backup. Returns undefined for other files. Errors: `damaged`. */
+/**
+ * Breaks down the disk usage of a database or backup of a foreign system, such as etcd. Returns undefined for other
+ * files. Errors: `damaged`.
+ */
 export async function measureStateFile(
   path: string,
   onProgress?: OnProgress,
 ): Promise<SpaceReport | undefined> {
   const format = await detectStateFormat(path);
   if (format === undefined) return undefined;
-  const space = await measureFile(path, format, onProgress);
-  if (space !== undefined) return space;
+  const usage = await measureFile(path, format, onProgress);
+  if (usage !== undefined) return usage;
   throw new RaftError('damaged', `${path} is damaged.`, {
     suggestions: [`raft log verify ${quoteShellArg(path)}`],
   });
@@ -44,23 +47,23 @@ async function measureFile(
   format: StateFormat,
   onProgress: OnProgress = () => {},
 ): Promise<SpaceReport | undefined> {
-  const space = await runFileReader(file, (bytes) =>
+  const usage = await runFileReader(file, (bytes) =>
     withProgress(format.readSpace(bytes), bytes, onProgress),
   );
-  return space && { file, ...space };
+  return usage && { file, ...usage };
 }
 
 /**
- * Wraps a reader to report its progress. Some ranges are read twice, so progress can reach 100% before the reader
- * finishes.
+ * Passes on a parser's requests for byte ranges, and reports their total as progress. Some ranges are read twice, so
+ * progress can reach 100% before the parser finishes.
  */
-function* withProgress<T>(reading: ReadSteps<T>, totalBytes: number, onProgress: OnProgress): ReadSteps<T> {
+function* withProgress<T>(steps: ReadSteps<T>, totalBytes: number, onProgress: OnProgress): ReadSteps<T> {
   let doneBytes = 0;
-  let step = reading.next();
+  let step = steps.next();
   while (step.done !== true) {
     doneBytes = Math.min(totalBytes, doneBytes + step.value.length);
     onProgress(doneBytes, totalBytes);
-    step = reading.next(yield step.value);
+    step = steps.next(yield step.value);
   }
   return step.value;
 }

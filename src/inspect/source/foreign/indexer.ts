@@ -7,14 +7,20 @@ import type { SegmentItem } from '../log-file.ts';
 import { readFileSize } from '../progress.ts';
 import { ForeignTail, type TailItem } from './tail.ts';
 
-/** Builds the row index of a foreign log, and updates it as the log grows. */
+/**
+ * Builds the row index (which maps each displayed row to a place in a file) for the log of etcd, Consul, Nomad or
+ * Vault, and updates it as the log grows.
+ */
 export class ForeignIndexer implements Indexer {
   readonly index = new RowIndex();
   readonly #location: LogLocation;
   readonly #tail: ForeignTail;
   readonly #selector: Selector | undefined;
-  /** The row counts without any damage at the tail, which may be a write in progress. */
-  #settled = { rowCount: 0, skippedCount: 0 };
+  /**
+   * The row counts before any damage at the tail. Such damage may be a write in progress, so an update drops its
+   * rows.
+   */
+  #confirmedCounts = { rowCount: 0, skippedCount: 0 };
   /** The locations of the parts seen so far, for each multi-entry command whose last part has not arrived. */
   readonly #pendingParts = new Map<bigint, readonly RecordLocation[]>();
 
@@ -31,7 +37,7 @@ export class ForeignIndexer implements Indexer {
       await Promise.all(this.#location.segments.map(({ path }) => readFileSize(path).catch(() => 0))),
     );
     for await (const items of this.#tail.poll()) {
-      if (!isChanged) this.index.truncate(this.#settled.rowCount, this.#settled.skippedCount);
+      if (!isChanged) this.index.truncate(this.#confirmedCounts.rowCount, this.#confirmedCounts.skippedCount);
       isChanged = true;
       for (const item of items) this.#add(item);
       await onProgress?.({ doneBytes: Math.min(totalBytes, this.index.extent.offset), totalBytes });
@@ -44,10 +50,10 @@ export class ForeignIndexer implements Indexer {
     this.index.startSegment(segment);
     const isShown = this.#selector?.evaluate(item).isShown !== false;
     if (item.type === 'entry')
-      this.index.addForeign(item.frame, { isShown, ...this.#trackParts(segment, item) });
+      this.index.addForeignEntry(item.frame, { isShown, ...this.#trackParts(segment, item) });
     else if (isShown) this.index.addDamage(item.problem);
     if (!isProvisional)
-      this.#settled = { rowCount: this.index.rowCount, skippedCount: this.index.skippedCount };
+      this.#confirmedCounts = { rowCount: this.index.rowCount, skippedCount: this.index.skippedCount };
   }
 
   /**
@@ -58,13 +64,13 @@ export class ForeignIndexer implements Indexer {
     segment: SegmentItem['segment'],
     { frame: { offset, foreign } }: Extract<SegmentItem['item'], { readonly type: 'entry' }>,
   ): { readonly earlierParts?: readonly RecordLocation[] } {
-    if (foreign?.partOf === undefined) return {};
-    const earlierParts = this.#pendingParts.get(foreign.partOf) ?? [];
+    if (foreign?.splitCommandId === undefined) return {};
+    const earlierParts = this.#pendingParts.get(foreign.splitCommandId) ?? [];
     if (foreign.payload.whole === null) {
-      this.#pendingParts.set(foreign.partOf, [...earlierParts, { segment, offset }]);
+      this.#pendingParts.set(foreign.splitCommandId, [...earlierParts, { segment, offset }]);
       return {};
     }
-    this.#pendingParts.delete(foreign.partOf);
+    this.#pendingParts.delete(foreign.splitCommandId);
     return { earlierParts };
   }
 }

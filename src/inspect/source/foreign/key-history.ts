@@ -18,24 +18,28 @@ import {
 import type { ForeignFormat } from '../../systems/log-format.ts';
 import { LogTimes } from './log-times.ts';
 
-/** A row of `raft log blame` for a foreign log. */
+/** A row of `raft log blame` for a foreign log: one of etcd, Consul, Nomad or Vault. */
 export interface ForeignKeyChange extends KeyChange {
   /** The revision that the change created. Null if the system has no revisions, or if the entry changed nothing. */
   readonly revision: string | null;
   /**
-   * The precision of `time`: the entry was written exactly at it, about then, or at some point after it. Null without
-   * a time.
+   * The precision of `time`: the entry was written at exactly that time, about then, or at some point after it. Null
+   * if `time` is null.
    */
-  readonly timeIs: TimeHint['is'] | null;
+  readonly timeIs: TimeHint['precision'] | null;
   /** The member that received the request, and the client program that sent it. Null if unknown. */
   readonly member: string | null;
   readonly program: string | null;
+  /** A description of the change, for display. */
   readonly change: string;
   /** The reason why the requested change was rejected; null if it was applied. */
   readonly refusal: string | null;
 }
 
-/** A change that an entry made to a key, or tried to make. `change` is undefined if it was rejected. */
+/**
+ * A change that an entry made to a key, or tried to make. `change` is undefined if it was rejected, and `effect` is
+ * the outcome of the whole entry.
+ */
 interface ChangeAttempt {
   readonly index: bigint;
   readonly term: bigint;
@@ -47,7 +51,7 @@ interface ChangeAttempt {
 
 /** Records the key changes in a foreign log, including rejected attempts. */
 export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEffect> {
-  readonly revisesRows = true;
+  readonly mayReviseEarlierChanges = true;
   readonly #format: ForeignFormat;
   readonly #options: RecorderOptions;
   readonly #times = new LogTimes();
@@ -59,7 +63,10 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
     this.#options = options;
   }
 
-  record({ found, frame, effect }: ReplayedEntry<ForeignEffect>, sink: ChangeSink<ChangeAttempt>): void {
+  record(
+    { segmentItem, frame, effect }: ReplayedEntry<ForeignEffect>,
+    sink: ChangeSink<ChangeAttempt>,
+  ): void {
     const { index } = frame;
     const { key: onlyKey, secrets } = this.#options;
     if (effect.time !== undefined) this.#times.addHint(index, effect.time);
@@ -69,13 +76,14 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
       const attempt = findAttempt(frame, effect, key);
       if (attempt === undefined) continue;
       const { change } = attempt;
-      isSecretEntry ??= secrets?.isSecret(frame, found.segment);
+      isSecretEntry ??= secrets?.isSecret(frame, segmentItem.segment);
       if (secrets !== undefined && (isSecretEntry === true || change?.isSecret === true)) {
         this.#secretKeys.add(key);
-        secrets.hasShown ||= !secrets.areMasked;
+        secrets.hasShownSecret ||= !secrets.areMasked;
       }
-      const last = change && sink.lastOf(key);
-      if (last !== undefined) last.revision ??= change?.revisionBefore || undefined;
+      // This change may reveal the revision that the key's previous change created.
+      const previousAttempt = change && sink.findLatest(key);
+      if (previousAttempt !== undefined) previousAttempt.revision ??= change?.revisionBefore || undefined;
       const valueBytes = (change?.before?.length ?? 0) + (change?.after?.length ?? 0);
       sink.add({ key, index, item: attempt, valueBytes, isRefused: change === undefined });
     }
@@ -92,7 +100,7 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
   }
 }
 
-/** Records the deletes that also cover keys that no entry has shown. */
+/** Records the range deletes of an entry. They can also remove keys that appear nowhere in the log. */
 function recordRangeDeletes(frame: LogEntry, effect: ForeignEffect, sink: ChangeSink<ChangeAttempt>): void {
   for (const change of effect.changes) {
     const { key, covers } = change;
@@ -122,7 +130,7 @@ function findAttempt(frame: LogEntry, effect: ForeignEffect, key: string): Chang
 }
 
 function toAttempt({ index, term }: LogEntry, effect: ForeignEffect, change: ForeignChange): ChangeAttempt {
-  const op = change.isUnsure ? 'unknown' : change.after === null ? 'delete' : 'put';
+  const op = change.isOutcomeUnknown ? 'unknown' : change.after === null ? 'delete' : 'put';
   return { index, term, op, effect, change, revision: effect.revision };
 }
 
@@ -150,7 +158,7 @@ function toForeignKeyChange(
     term: String(term),
     revision: revision === undefined ? null : String(revision),
     time: time === undefined ? null : formatUtcTime(time.timeMs),
-    timeIs: time?.is ?? null,
+    timeIs: time?.precision ?? null,
     op,
     caller: user,
     get program() {
@@ -158,13 +166,16 @@ function toForeignKeyChange(
     },
     member,
     get change() {
-      const found = getDescription();
-      if (found === undefined) return `not changed: ${refusal}`;
+      const changeDescription = getDescription();
+      if (changeDescription === undefined) return `not changed: ${refusal}`;
       const summary =
-        areMasked && found.words !== '' ? describeMaskedChange(found, change?.after) : found.words;
-      // A known revision, which the key's next change can supply, proves that this change was applied.
+        areMasked && changeDescription.text !== ''
+          ? describeMaskedChange(changeDescription, change?.after)
+          : changeDescription.text;
+      // No caveat is needed if the revision is known (the key's next change can reveal it): that proves the change
+      // was applied.
       const caveat = change === undefined || revision !== undefined ? '' : formatAssumption(change);
-      return [summary, found.more, caveat].filter(Boolean).join(', ');
+      return [summary, changeDescription.suffix, caveat].filter(Boolean).join(', ');
     },
     refusal: change === undefined ? refusal : null,
     get before() {

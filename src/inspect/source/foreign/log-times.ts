@@ -1,3 +1,6 @@
+// Estimates when the entries of a foreign log (etcd, Consul, Nomad, Vault) were written. Only some entries contain a
+// timestamp, called a hint: the entry was written at that time (`exact`), near it (`about`), or later (`after`).
+
 import type { TimeHint } from '../../systems/foreign-replay.ts';
 
 /** Hints less than this far apart count as approximately the same time. */
@@ -18,25 +21,24 @@ export interface TimedIndexRange {
   /**
    * The nearest known times before and after the range, in Unix milliseconds. Undefined if the log has no such hint.
    */
-  readonly afterMs: number | undefined;
-  readonly beforeMs: number | undefined;
+  readonly earlierHintMs: number | undefined;
+  readonly laterHintMs: number | undefined;
 }
 
 /** The last entry known to have been written by a given time. */
 export interface LastEntryEstimate {
   readonly index: bigint;
   /** Later entries up to this index may also have been written by that time. */
-  readonly mayBeThrough?: bigint;
+  readonly latestPossibleIndex?: bigint;
 }
 
-/** Estimates when the entries of a foreign log were written, from the time hints that some entries contain. */
+/** Collects the hints of one log, and maps between indexes and times. */
 export class LogTimes {
   readonly #hints: IndexedHint[] = [];
   /** For each file, its last index and its modification time, which is an upper bound for its entries. */
   readonly #fileEnds: { readonly index: bigint; readonly timeMs: number }[] = [];
 
-  /** Whether any entry has provided a time hint. */
-  get areKnown(): boolean {
+  get hasHints(): boolean {
     return this.#hints.length > 0;
   }
 
@@ -50,9 +52,9 @@ export class LogTimes {
     const last = this.#hints.at(-1);
     const isTooSoon = last !== undefined && hint.timeMs < last.timeMs + HINT_INTERVAL_MS;
     if (
-      hint.is === 'exact' ||
+      hint.precision === 'exact' ||
       !isTooSoon ||
-      (last.is === 'after' && hint.is === 'about' && hint.timeMs >= last.timeMs)
+      (last.precision === 'after' && hint.precision === 'about' && hint.timeMs >= last.timeMs)
     )
       this.#hints.push({ index, ...hint });
   }
@@ -62,16 +64,21 @@ export class LogTimes {
     this.#fileEnds.push({ index, timeMs });
   }
 
+  /** Returns the entries that may have been written between two times, given in Unix milliseconds. */
   findRange(sinceMs: number, untilMs: number): TimedIndexRange {
-    const before = this.#hints.findLast(({ timeMs, is }) => is !== 'after' && timeMs < sinceMs);
-    const oldFile = this.#fileEnds.findLast(({ timeMs }) => timeMs < sinceMs);
-    const next = this.#hints.find(({ timeMs }) => timeMs > untilMs);
-    const lastBefore = [before?.index ?? 0n, oldFile?.index ?? 0n].reduce((a, b) => (a > b ? a : b));
+    const earlierHint = this.#hints.findLast(
+      ({ timeMs, precision }) => precision !== 'after' && timeMs < sinceMs,
+    );
+    const earlierFileEnd = this.#fileEnds.findLast(({ timeMs }) => timeMs < sinceMs);
+    const laterHint = this.#hints.find(({ timeMs }) => timeMs > untilMs);
+    const lastEarlierIndex = [earlierHint?.index ?? 0n, earlierFileEnd?.index ?? 0n].reduce((a, b) =>
+      a > b ? a : b,
+    );
     return {
-      from: lastBefore + 1n,
-      to: next && next.index - 1n,
-      afterMs: before?.timeMs,
-      beforeMs: next?.timeMs,
+      from: lastEarlierIndex + 1n,
+      to: laterHint && laterHint.index - 1n,
+      earlierHintMs: earlierHint?.timeMs,
+      laterHintMs: laterHint?.timeMs,
     };
   }
 
@@ -81,26 +88,28 @@ export class LogTimes {
     const next = this.#hints.find((hint) => hint.timeMs > timeMs);
     const last = this.#hints.findLast((hint) => hint.timeMs <= timeMs);
     if (last === undefined) return undefined;
-    const through = next === undefined ? lastIndex : next.index - 1n;
-    if (last.is === 'about') return { index: last.index, mayBeThrough: through };
+    const lastCandidateIndex = next === undefined ? lastIndex : next.index - 1n;
+    if (last.precision === 'about') return { index: last.index, latestPossibleIndex: lastCandidateIndex };
     // Entries after an `after` hint may have been written at any time before the next hint.
     const untilMs = next?.timeMs ?? Number.POSITIVE_INFINITY;
-    return last.is === 'after' && untilMs - last.timeMs >= SAME_TIME_TOLERANCE_MS
+    return last.precision === 'after' && untilMs - last.timeMs >= SAME_TIME_TOLERANCE_MS
       ? undefined
-      : { index: through };
+      : { index: lastCandidateIndex };
   }
 
   /** Estimates when an entry was written. Returns undefined if no hint applies to it. */
   estimateTime(index: bigint): TimeHint | undefined {
-    const at = this.#findLastHint(index);
-    const [before, next] = [this.#hints[at], this.#hints[at + 1]];
-    if (before?.index === index && before.is !== 'after') return { timeMs: before.timeMs, is: before.is };
-    const isClose =
-      next !== undefined && next.timeMs - (before?.timeMs ?? next.timeMs) < SAME_TIME_TOLERANCE_MS;
-    const near = before?.is === 'after' ? next : (before ?? next);
-    if (isClose && near !== undefined && near.is !== 'after') return { timeMs: near.timeMs, is: 'about' };
+    const position = this.#findLastHint(index);
+    const [previous, next] = [this.#hints[position], this.#hints[position + 1]];
+    if (previous?.index === index && previous.precision !== 'after')
+      return { timeMs: previous.timeMs, precision: previous.precision };
+    const areHintsClose =
+      next !== undefined && next.timeMs - (previous?.timeMs ?? next.timeMs) < SAME_TIME_TOLERANCE_MS;
+    const nearest = previous?.precision === 'after' ? next : (previous ?? next);
+    if (areHintsClose && nearest !== undefined && nearest.precision !== 'after')
+      return { timeMs: nearest.timeMs, precision: 'about' };
     // The previous hint is only a lower bound: much time may have passed since.
-    return before && { timeMs: before.timeMs, is: 'after' };
+    return previous && { timeMs: previous.timeMs, precision: 'after' };
   }
 
   /** Returns the position of the last hint at or before `index`, or -1 if there is none. */

@@ -6,17 +6,20 @@ import type { LogProgress } from '../progress.ts';
 import { LogTimes } from './log-times.ts';
 import { ForeignScan } from './scan.ts';
 
-/** Scans a foreign log and collects the time hints of its entries and files. */
+/**
+ * Scans the log of etcd, Consul, Nomad or Vault, and collects what shows when its entries were written: the
+ * timestamps in some entries (hints) and the modification times of the files.
+ */
 export async function readLogTimes(
   location: LogLocation,
   progress?: LogProgress,
 ): Promise<{ readonly times: LogTimes; readonly lastIndex: bigint }> {
   const clock = location.segments[0].format?.createClock?.();
   const times = new LogTimes();
-  let last: LogEntry | undefined;
+  let lastEntry: LogEntry | undefined;
   const scan = new ForeignScan(location, {
     onEntry: (frame) => {
-      last = frame;
+      lastEntry = frame;
       const hint = clock === undefined ? getExactTime(frame) : clock.observe(frame);
       if (hint !== undefined) times.addHint(frame.index, hint);
     },
@@ -24,13 +27,13 @@ export async function readLogTimes(
   });
   for (const segment of location.segments) {
     for await (const _ of scan.read(segment, location))
-      if (last !== undefined) progress?.({ segment, item: { type: 'entry', frame: last } });
-    if (last !== undefined) times.addFileEnd(last.index, (await stat(segment.path)).mtimeMs);
+      if (lastEntry !== undefined) progress?.({ segment, item: { type: 'entry', frame: lastEntry } });
+    if (lastEntry !== undefined) times.addFileEnd(lastEntry.index, (await stat(segment.path)).mtimeMs);
   }
-  return { times, lastIndex: last?.index ?? 0n };
+  return { times, lastIndex: lastEntry?.index ?? 0n };
 }
 
 function getExactTime({ foreign }: LogEntry): TimeHint | undefined {
   const timeMs = foreign?.payload.timeMs;
-  return timeMs === undefined ? undefined : { timeMs, is: 'exact' };
+  return timeMs === undefined ? undefined : { timeMs, precision: 'exact' };
 }

@@ -10,7 +10,7 @@ interface ForeignReadOptions extends ReadOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Reads a foreign log one item at a time. See `readForeignBatches`. */
+/** Reads a foreign log (etcd, Consul, Nomad, Vault) one item at a time. See `readForeignBatches`. */
 export async function* readForeignLog(
   ...args: Parameters<typeof readForeignBatches>
 ): AsyncGenerator<SegmentItem, void> {
@@ -19,26 +19,27 @@ export async function* readForeignLog(
 
 /**
  * Reads a foreign log in batches, because awaiting each item takes longer than reading it. `onStartKnown` receives
- * the reader once it knows how the log starts. Throws if `signal` aborts.
+ * the reader once it knows whether an earlier state precedes the log. Throws if `signal` aborts.
  *
  * In an append-only log, a new leader overwrites entries by appending others with the same indexes. Committed entries
- * are never overwritten, so a log that records its commit index is read in one pass. Any other append-only log is
- * first scanned for overwritten entries, unless `marksOverwritten` is false.
+ * are never overwritten, so a log that records its commit index (a format that records its cluster id does both) is
+ * read in one pass. Any other append-only log is first scanned for overwritten entries, unless `marksOverwritten` is
+ * false.
  */
 export async function* readForeignBatches(
   location: LogLocation,
-  onLearned: (reader: ForeignReader) => void = () => {},
+  onStartKnown: (reader: ForeignReader) => void = () => {},
   { marksOverwritten = true, signal }: ForeignReadOptions = {},
 ): AsyncGenerator<readonly SegmentItem[], void> {
   const [{ format }] = location.segments;
-  const marks = marksOverwritten && format?.isAppendOnly === true;
-  if (marks && format.recordsClusterId) yield* readInOnePass(location, onLearned, signal);
-  else yield* readWithPrescan(location, { marks, onStartKnown: onLearned, signal });
+  const needsOverwriteCheck = marksOverwritten && format?.isAppendOnly === true;
+  if (needsOverwriteCheck && format.recordsClusterId) yield* readInOnePass(location, onStartKnown, signal);
+  else yield* readWithPrescan(location, { needsOverwriteCheck, onStartKnown: onStartKnown, signal });
 }
 
 async function* readInOnePass(
   location: LogLocation,
-  onLearned: (reader: ForeignReader) => void,
+  onStartKnown: (reader: ForeignReader) => void,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<readonly SegmentItem[], void> {
   const buffer = new UncommittedBuffer();
@@ -52,39 +53,39 @@ async function* readInOnePass(
     for await (const _ of scan.read(segment, location)) {
       signal?.throwIfAborted();
       if (scan.reader.isStartKnown !== true) continue;
-      if (!hasNotified) onLearned(scan.reader);
+      if (!hasNotified) onStartKnown(scan.reader);
       hasNotified = true;
       yield buffer.takeCommitted(scan.reader.committedThrough);
     }
   }
-  if (!hasNotified) onLearned(scan.reader);
+  if (!hasNotified) onStartKnown(scan.reader);
   yield buffer.takeAll();
 }
 
 async function* readWithPrescan(
   location: LogLocation,
   {
-    marks,
+    needsOverwriteCheck,
     onStartKnown,
     signal,
   }: Pick<ForeignReadOptions, 'signal'> & {
-    readonly marks: boolean;
+    readonly needsOverwriteCheck: boolean;
     readonly onStartKnown: (reader: ForeignReader) => void;
   },
 ): AsyncGenerator<readonly SegmentItem[], void> {
   const overwrites = new OverwriteTracker();
-  if (marks) {
-    let seen = 0;
-    const entry = ({ index }: LogEntry) => overwrites.observe(seen++, index);
-    const prescan = new ForeignScan(location, { onEntry: entry, onProblem: () => {} });
+  if (needsOverwriteCheck) {
+    let entriesSeen = 0;
+    const onEntry = ({ index }: LogEntry) => overwrites.observe(entriesSeen++, index);
+    const prescan = new ForeignScan(location, { onEntry: onEntry, onProblem: () => {} });
     await prescan.readAll(location, signal);
     onStartKnown(prescan.reader);
   }
   let items: LogItem[] = [];
-  let position = 0;
+  let entryNumber = 0;
   const scan = new ForeignScan(location, {
     onEntry: (frame) => {
-      const isOverwritten = overwrites.isOverwritten(position++, frame.index);
+      const isOverwritten = overwrites.isOverwritten(entryNumber++, frame.index);
       items.push(isOverwritten ? { type: 'entry', frame, isOverwritten } : { type: 'entry', frame });
     },
     onProblem: (problem) => items.push({ type: 'problem', problem }),
@@ -105,9 +106,9 @@ async function* readWithPrescan(
 class UncommittedBuffer {
   #items: SegmentItem[] = [];
 
-  add(found: SegmentItem): void {
-    if (found.item.type === 'entry') this.#markOverwrittenFrom(found.item.frame.index);
-    this.#items.push(found);
+  add(segmentItem: SegmentItem): void {
+    if (segmentItem.item.type === 'entry') this.#markOverwrittenFrom(segmentItem.item.frame.index);
+    this.#items.push(segmentItem);
   }
 
   /** Removes and returns, in order, the items before the first entry that can still be overwritten. */
@@ -129,10 +130,10 @@ class UncommittedBuffer {
   /** Marks the entries from `index` on as overwritten: Raft rewrites an index only after truncating the log there. */
   #markOverwrittenFrom(index: bigint): void {
     for (let at = this.#items.length - 1; at >= 0; at--) {
-      const found = this.#items[at];
-      if (found?.item.type !== 'entry' || found.item.isOverwritten === true) continue;
-      if (found.item.frame.index < index) return;
-      this.#items[at] = { ...found, item: { ...found.item, isOverwritten: true } };
+      const buffered = this.#items[at];
+      if (buffered?.item.type !== 'entry' || buffered.item.isOverwritten === true) continue;
+      if (buffered.item.frame.index < index) return;
+      this.#items[at] = { ...buffered, item: { ...buffered.item, isOverwritten: true } };
     }
   }
 }

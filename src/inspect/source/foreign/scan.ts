@@ -9,8 +9,8 @@ import { runFileReader } from './server-files.ts';
 const REREADS_MAX = 10;
 
 /**
- * Reads the files of a foreign log. The server may be writing to the log, so damage at the tail counts only if the
- * file did not change during the read.
+ * Reads the files of a foreign log (etcd, Consul, Nomad, Vault). The server may be writing to the log, so damage at
+ * the tail counts only if the file did not change during the read.
  */
 export class ForeignScan {
   readonly reader: ForeignReader;
@@ -24,26 +24,27 @@ export class ForeignScan {
     this.#visitor = visitor;
     if (first.format === undefined) throw new Error(`${first.path} has no format`);
     this.#isAppendOnly = first.format.isAppendOnly;
-    const problem = (found: Problem) => this.#handleProblem(found);
-    this.reader = first.format.createReader({ ...visitor, onProblem: problem });
+    const onProblem = (found: Problem) => this.#handleProblem(found);
+    this.reader = first.format.createReader({ ...visitor, onProblem: onProblem });
   }
 
   /** Reads one file. Yields after each chunk, so that the caller can process what the visitor received. */
   async *read(segment: SegmentFile, { segments, end }: LogLocation): AsyncGenerator<void, void> {
     const isLast = end === 'last' && segment === segments.at(-1);
+    // Some formats list their segments in a separate file, the catalog, which must be read first.
     const { catalog } = this.reader;
     if (catalog !== undefined) await runFileReader(join(dirname(segment.path), catalog.name), catalog.read);
     await using file = await LogFile.open(segment.path);
     for (let rereads = 0; ; rereads++) {
-      const before = await file.readVersion();
+      const before = await file.readSizeAndMtime();
       this.#fileBytes = before.bytes;
       yield* this.#readOnce(file, { name: segment.name, fileBytes: before.bytes, isLast });
-      const after = await file.readVersion();
+      const after = await file.readSizeAndMtime();
       const isUnchanged = after.bytes === before.bytes && after.modifiedMs === before.modifiedMs;
-      const found = this.#takeTailProblem();
-      if (found?.fatal === true && !isUnchanged && rereads < REREADS_MAX) continue;
-      if (found === undefined) return;
-      this.#visitor.onProblem(found);
+      const tailProblem = this.#takeTailProblem();
+      if (tailProblem?.fatal === true && !isUnchanged && rereads < REREADS_MAX) continue;
+      if (tailProblem === undefined) return;
+      this.#visitor.onProblem(tailProblem);
       yield;
       return;
     }
@@ -56,20 +57,20 @@ export class ForeignScan {
   }
 
   async *#readOnce(file: LogFile, fileInfo: ForeignFile): AsyncGenerator<void, void> {
-    const reading = this.reader.read(fileInfo);
-    for (let step = reading.next(); step.done !== true; ) {
+    const steps = this.reader.read(fileInfo);
+    for (let step = steps.next(); step.done !== true; ) {
       // Each chunk gets a new buffer, because the entries are views of it.
       const { buffer, byteOffset, length } = await file.read(step.value.position, step.value.length);
       // Pass a plain `Uint8Array`: slicing a `Buffer` is several times slower.
-      step = reading.next(new Uint8Array(buffer, byteOffset, length));
+      step = steps.next(new Uint8Array(buffer, byteOffset, length));
       yield;
     }
   }
 
   #takeTailProblem(): Problem | undefined {
-    const found = this.#tailProblem;
+    const problem = this.#tailProblem;
     this.#tailProblem = undefined;
-    return found;
+    return problem;
   }
 
   #handleProblem(problem: Problem): void {

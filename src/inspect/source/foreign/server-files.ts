@@ -8,8 +8,8 @@ import { LogFile } from '../log-file.ts';
 import { createUnreadableLogError } from '../read-error.ts';
 
 /**
- * Gives a format read access to the files around its log directory. Errors: `not-permitted`, `disk-failed`;
- * `too-large` for a file over `bytesMax`.
+ * Gives the parser of a foreign log (etcd, Consul, Nomad, Vault) read access to the server's other files, by paths
+ * relative to `directory`. Errors: `not-permitted`, `disk-failed`; `too-large` for a file over `bytesMax`.
  */
 export function createServerFiles(
   directory: string,
@@ -19,28 +19,28 @@ export function createServerFiles(
     directory,
     absoluteDirectory: resolve(directory),
     list: async (path) => {
-      const wanted = join(directory, path);
-      return await readdir(wanted).catch((error: unknown) => {
+      const fullPath = join(directory, path);
+      return await readdir(fullPath).catch((error: unknown) => {
         if (isNotFoundError(error)) return [];
-        throw createUnreadableLogError(wanted, error);
+        throw createUnreadableLogError(fullPath, error);
       });
     },
-    read: async (path, reading) =>
+    read: async (path, createSteps) =>
       await runFileReader(join(directory, path), (fileBytes) => {
         if (fileBytes > bytesMax)
           throw new RaftError('too-large', `${path} has more than ${bytesMax} bytes.`);
-        return reading(fileBytes);
+        return createSteps(fileBytes);
       }),
   };
 }
 
 /**
- * Runs a reader, a generator that requests byte ranges, against a file and returns its result. Returns undefined if
- * the file does not exist. Errors: `not-permitted`, `disk-failed`.
+ * Runs a parser against a file and returns its result. The parser is a generator that yields the byte ranges that it
+ * needs. Returns undefined if the file does not exist. Errors: `not-permitted`, `disk-failed`.
  */
 export async function runFileReader<T>(
   path: string,
-  createReader: (fileBytes: number) => ReadSteps<T>,
+  createSteps: (fileBytes: number) => ReadSteps<T>,
 ): Promise<T | undefined> {
   const file = await LogFile.open(path).catch((error: unknown) => {
     if (error instanceof RaftError && error.code === 'no-such-file') return undefined;
@@ -48,9 +48,9 @@ export async function runFileReader<T>(
   });
   if (file === undefined) return undefined;
   try {
-    const reader = createReader((await file.readVersion()).bytes);
-    let step = reader.next();
-    while (step.done !== true) step = reader.next(await file.read(step.value.position, step.value.length));
+    const steps = createSteps((await file.readSizeAndMtime()).bytes);
+    let step = steps.next();
+    while (step.done !== true) step = steps.next(await file.read(step.value.position, step.value.length));
     return step.value;
   } finally {
     await file[Symbol.asyncDispose]();

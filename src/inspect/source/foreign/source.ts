@@ -70,8 +70,9 @@ export class ForeignSource implements LogSource {
     const reports = verifyForeignLog(this.#location, options);
     let step = await reports.next();
     for (; step.done !== true; step = await reports.next()) yield step.value;
-    const isWhole = this.#format.layout === undefined || this.#location.kind === 'directory';
-    const log = { ...step.value, isWhole, readMembers: () => this.#readMembers() };
+    // A format without a `layout` keeps its entire log in one file.
+    const isComplete = this.#format.layout === undefined || this.#location.kind === 'directory';
+    const log = { ...step.value, isComplete, readMembers: () => this.#readMembers() };
     const directory = dirname(this.#location.segments[0].path);
     const { states, failure, advice, restorable } = await this.#format.diagnoseStartup(
       log,
@@ -132,10 +133,10 @@ export class ForeignSource implements LogSource {
    * Scans the last file and returns the reader. Returns undefined if the format does not record the cluster id there.
    */
   async #scanLastSegment(): Promise<ForeignReader | undefined> {
-    const last = this.#location.segments.at(-1);
-    if (!this.#format.recordsClusterId || last === undefined) return undefined;
+    const lastSegment = this.#location.segments.at(-1);
+    if (!this.#format.recordsClusterId || lastSegment === undefined) return undefined;
     const scan = new ForeignScan(this.#location, { onEntry: () => {}, onProblem: () => {} });
-    for await (const _ of scan.read(last, this.#location));
+    for await (const _ of scan.read(lastSegment, this.#location));
     return scan.reader;
   }
 
@@ -146,9 +147,9 @@ export class ForeignSource implements LogSource {
       if (member !== undefined) members.set(member.id, { ...members.get(member.id), ...member });
     };
     for (const member of await this.#readSnapshotMembers()) mergeMember(member);
-    const entry = ({ foreign }: { readonly foreign?: ForeignDetails }) =>
+    const onEntry = ({ foreign }: { readonly foreign?: ForeignDetails }) =>
       mergeMember(foreign?.payload.member);
-    await new ForeignScan(this.#location, { onEntry: entry, onProblem: () => {} }).readAll(this.#location);
+    await new ForeignScan(this.#location, { onEntry: onEntry, onProblem: () => {} }).readAll(this.#location);
     return members;
   }
 
@@ -182,10 +183,10 @@ class ForeignFollower implements Follower {
     for await (const items of this.#tail.poll()) {
       confirmedDamage = undefined;
       this.#suspectedDamage = undefined;
-      for (const found of items) {
-        if (!found.isProvisional) yield { type: 'item', ...found };
-        else if (found.item.type === 'problem' && !isUnfinishedTail(found.item.problem))
-          this.#suspectedDamage = found;
+      for (const tailItem of items) {
+        if (!tailItem.isProvisional) yield { type: 'item', ...tailItem };
+        else if (tailItem.item.type === 'problem' && !isUnfinishedTail(tailItem.item.problem))
+          this.#suspectedDamage = tailItem;
       }
     }
     if (confirmedDamage === undefined) return;
@@ -198,7 +199,7 @@ class ForeignFollower implements Follower {
 export async function* verifyForeignLog(
   location: LogLocation,
   { onProgress }: VerifyOptions = {},
-): AsyncGenerator<VerifyReport, Omit<CheckedLog, 'readMembers' | 'isWhole'>> {
+): AsyncGenerator<VerifyReport, Omit<CheckedLog, 'readMembers' | 'isComplete'>> {
   const totalBytes = await readLogSize(location);
   let tally = new SegmentTally();
   const scan = new ForeignScan(location, {
@@ -224,7 +225,9 @@ export async function* verifyForeignLog(
   return { ok, facts, committedThrough, first, last };
 }
 
+/** Accumulates the verification report of one file. */
 class SegmentTally {
+  // The offset of the last entry read, for progress reports.
   offset = 0;
   #entries = 0;
   first: Position | undefined;

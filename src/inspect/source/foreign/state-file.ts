@@ -1,4 +1,5 @@
-// Recognizes, checks and reads the state files of etcd, Consul, Nomad and Vault: databases, snapshots and backups.
+// Recognizes, checks and reads the state files of the "foreign" systems etcd, Consul, Nomad and Vault: databases,
+// snapshots and backups.
 
 import { createReadStream } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
@@ -33,7 +34,7 @@ const LOG_BUCKET = 'logs';
  * The names of log files, which may legitimately be empty or only preallocated. Any other file is expected to be a
  * backup or a database.
  */
-const LOG_NAME = /\.(log|wal)$|^raft\.db$/;
+const LOG_NAME_PATTERN = /\.(log|wal)$|^raft\.db$/;
 
 const GZIP_MAGIC = [0x1f, 0x8b] as const;
 
@@ -49,9 +50,9 @@ export async function checkStateFile(
   const head = await readBytes(path, 0, BOLT_HEAD_BYTES).catch(() => new Uint8Array());
   if (isGzip(head)) return await checkBackup(path, quotedPath, onProgress);
   if (!isBoltFile(head)) return (await checkSnapshotFile(path)) ?? (await checkEmptyFile(path, head));
-  const names = await readBucketNames(path);
-  const format = STATE_FORMATS.find(({ isState }) => isState(names));
-  if (format === undefined && !names.includes(LOG_BUCKET) && basename(path) !== LOG_FILE) {
+  const bucketNames = await readBucketNames(path);
+  const format = STATE_FORMATS.find(({ isState }) => isState(bucketNames));
+  if (format === undefined && !bucketNames.includes(LOG_BUCKET) && basename(path) !== LOG_FILE) {
     const problems = ['the list of its buckets is damaged, so it is unknown which program has written it'];
     const advice = ['If it is a backup, use another one.'];
     return { report: { file: path, ok: false, facts: [], problems }, system: 'bbolt', advice };
@@ -84,22 +85,22 @@ async function readBucketNames(path: string): Promise<readonly string[]> {
 /** Detects the format of a foreign database or backup. Returns undefined for other files. */
 export async function detectStateFormat(path: string): Promise<StateFormat | undefined> {
   const head = await readBytes(path, 0, BOLT_HEAD_BYTES).catch(() => new Uint8Array());
-  const names = isBoltFile(head) ? await readBucketNames(path) : [];
-  return STATE_FORMATS.find(({ isState }) => isState(names));
+  const bucketNames = isBoltFile(head) ? await readBucketNames(path) : [];
+  return STATE_FORMATS.find(({ isState }) => isState(bucketNames));
 }
 
 /** Reads the keys in a foreign database or backup. Returns undefined for other files. Errors: `damaged`. */
 export async function readStateFileKeys(
   path: string,
-  isWanted: (key: string) => boolean,
+  isRequested: (key: string) => boolean,
 ): Promise<KeyState | undefined> {
   const readKeys = (await detectStateFormat(path))?.readKeys;
   const head = await readBytes(path, 0, BOLT_HEAD_BYTES).catch(() => new Uint8Array());
   if (readKeys === undefined && !isGzip(head)) return undefined;
   const saved =
     readKeys === undefined
-      ? await readBackupKeys(path, isWanted)
-      : await runFileReader(path, () => readKeys(isWanted));
+      ? await readBackupKeys(path, isRequested)
+      : await runFileReader(path, () => readKeys(isRequested));
   if (saved !== undefined) return { index: saved.index, term: saved.term, items: saved.replay.listItems() };
   throw new RaftError('damaged', `${path} is damaged, or it changes all the time.`, {
     suggestions: [`raft log verify ${quoteShellArg(path)}`],
@@ -111,14 +112,14 @@ export async function readStateFileKeys(
  * Returns undefined if the file contains data.
  */
 async function checkEmptyFile(path: string, head: Uint8Array): Promise<CheckedState | undefined> {
-  if (LOG_NAME.test(basename(path)) || head.some((byte) => byte !== 0)) return undefined;
-  const found = await stat(path).catch(() => undefined);
-  if (found?.isFile() !== true) return undefined;
+  if (LOG_NAME_PATTERN.test(basename(path)) || head.some((byte) => byte !== 0)) return undefined;
+  const stats = await stat(path).catch(() => undefined);
+  if (stats?.isFile() !== true) return undefined;
   const dataEnd = await runFileReader(path, (bytes) =>
     findDataEnd(new FileWindow(bytes, SCAN_CHUNK_BYTES), 0),
   );
   if (dataEnd !== 0) return undefined;
-  const problems = [found.size === 0 ? 'it is empty' : `it has only zeros, ${pluralize(found.size, 'byte')}`];
+  const problems = [stats.size === 0 ? 'it is empty' : `it has only zeros, ${pluralize(stats.size, 'byte')}`];
   const advice = ['If it is a backup, use another one.'];
   return { report: { file: path, ok: false, facts: [], problems }, system: 'unknown', advice };
 }
@@ -133,13 +134,15 @@ async function checkBackup(
   quotedPath: string,
   onProgress?: OnProgress,
 ): Promise<CheckedState | undefined> {
-  const check = new BackupChecker();
+  const checker = new BackupChecker();
   const totalBytes = await readFileSize(path);
-  const readingProblem = await readCompressed(path, check, (bytes) => onProgress?.(bytes, totalBytes));
-  if (!check.isBackup) return undefined;
-  const report = check.report(readingProblem);
-  const advice = report.ok ? suggestBackupRestore(check.program, quotedPath) : ['Use another backup.'];
-  return { report: { file: path, ...report }, system: check.program ?? 'hashicorp/raft', advice };
+  const decompressionProblem = await readCompressed(path, checker, (bytes) =>
+    onProgress?.(bytes, totalBytes),
+  );
+  if (!checker.isBackup) return undefined;
+  const report = checker.report(decompressionProblem);
+  const advice = report.ok ? suggestBackupRestore(checker.program, quotedPath) : ['Use another backup.'];
+  return { report: { file: path, ...report }, system: checker.program ?? 'hashicorp/raft', advice };
 }
 
 /**
@@ -148,24 +151,24 @@ async function checkBackup(
  */
 async function readBackupKeys(
   path: string,
-  isWanted: (key: string) => boolean,
+  isRequested: (key: string) => boolean,
 ): Promise<SavedReplay | undefined> {
-  const rows = new SnapshotLoader(isWanted);
-  const check = new BackupChecker((bytes) => rows.feed(bytes));
-  const { ok, facts } = check.report(await readCompressed(path, check, () => {}));
-  const { replay } = rows;
-  if (!check.isBackup || !ok || replay === undefined) return undefined;
+  const loader = new SnapshotLoader(isRequested);
+  const checker = new BackupChecker((bytes) => loader.feed(bytes));
+  const { ok, facts } = checker.report(await readCompressed(path, checker, () => {}));
+  const { replay } = loader;
+  if (!checker.isBackup || !ok || replay === undefined) return undefined;
   const [index, term] = ['index', 'term'].map((name) => BigInt(findFact(facts, name) ?? 0));
   return { replay, index: index ?? 0n, term: term ?? 0n };
 }
 
 /**
- * Decompresses a file into `check`. Returns a description of the damage if decompression fails. Errors:
+ * Decompresses a file and feeds it to `checker`. Returns a description of the damage if decompression fails. Errors:
  * `not-permitted`, `disk-failed`.
  */
 async function readCompressed(
   path: string,
-  check: BackupChecker,
+  checker: BackupChecker,
   onBytes: (bytes: number) => void,
 ): Promise<string | undefined> {
   const file = createReadStream(path);
@@ -174,9 +177,9 @@ async function readCompressed(
   file.once('error', (error) => contents.destroy(createUnreadableLogError(path, error)));
   try {
     for await (const chunk of file.pipe(contents)) {
-      check.feed(chunk);
+      checker.feed(chunk);
       onBytes(file.bytesRead);
-      if (!check.isBackup) return undefined;
+      if (!checker.isBackup) return undefined;
     }
     return undefined;
   } catch (error) {

@@ -12,19 +12,20 @@ import { readLogTimes } from './read-times.ts';
 import { createServerFiles } from './server-files.ts';
 
 /**
- * Starts a replay of a foreign log for the goal `state`, from the newest saved state at or before the requested
- * entry. The batches throw `unsupported` if the log's start was compacted and there is no such state.
+ * Starts a replay that rebuilds the keys of etcd, Consul, Nomad or Vault as of the requested entry or time. It starts
+ * from the newest saved state (a snapshot or database) at or before that entry. Reading `batches` throws
+ * `unsupported` if the log's start was compacted and there is no such state.
  */
 export async function openStateReplay(
   location: LogLocation,
   format: ForeignFormat,
-  { at: until, isWanted, progress }: StateRequest,
+  { at: target, isWanted, progress }: StateRequest,
 ): Promise<LogReplay<ForeignEffect>> {
-  const last = until instanceof Date ? await findLastEntryByTime(location, until) : undefined;
-  const at = until instanceof Date ? last?.index : until;
-  const { saved, newer } = await findSavedState(location, at, isWanted);
+  const estimate = target instanceof Date ? await findLastEntryByTime(location, target) : undefined;
+  const targetIndex = target instanceof Date ? estimate?.index : target;
+  const { saved, newer } = await findSavedState(location, targetIndex, isWanted);
   const start = { index: saved?.index ?? 0n, term: saved?.term ?? 0n };
-  const replay = saved?.replay ?? format.createReplay({ isWhole: true, isWanted });
+  const replay = saved?.replay ?? format.createReplay({ isComplete: true, isRequested: isWanted });
   let hasEarlierState = false;
   const onStartKnown = (reader: ForeignReader) => {
     hasEarlierState = reader.hasEarlierState === true;
@@ -32,55 +33,59 @@ export async function openStateReplay(
   async function* applyEntries(): AsyncGenerator<readonly ReplayedEntry<ForeignEffect>[], void> {
     let { index } = start;
     for await (const batch of readForeignBatches(location, onStartKnown)) {
-      for (const found of batch) {
-        progress?.(found);
-        const { item } = found;
+      for (const segmentItem of batch) {
+        progress?.(segmentItem);
+        const { item } = segmentItem;
         if (item.type === 'problem' || item.isOverwritten === true || item.frame.index <= index) continue;
         const { frame } = item;
-        if (index === at) return;
+        if (index === targetIndex) return;
         const isNext = frame.index === index + 1n;
         if (index === start.index && (!isNext || (saved === undefined && hasEarlierState)))
           throw createUnknownStateError(location, newer.filter((each) => each >= frame.index - 1n).at(-1));
         if (!isNext) throw createLogGapError(location, index);
         index = frame.index;
-        yield [{ found, frame, effect: replay.apply(frame) }];
+        yield [{ segmentItem, frame, effect: replay.apply(frame) }];
       }
     }
   }
   return {
     start,
-    note: last && describeTimeUncertainty(last),
-    gaps: { startIndex: start.index, isStartUnknown: false, resumptions: [] },
+    note: estimate && describeTimeUncertainty(estimate),
+    gaps: { startIndex: start.index, isStartUnknown: false, indexesAfterGaps: [] },
     batches: applyEntries(),
     listItems: () => replay.listItems(),
     createRecorder: (options) => new ForeignRecorder(format, options),
   };
 }
 
-function describeTimeUncertainty({ index, mayBeThrough = index }: LastEntryEstimate): string | undefined {
-  return mayBeThrough <= index
+function describeTimeUncertainty({
+  index,
+  latestPossibleIndex = index,
+}: LastEntryEstimate): string | undefined {
+  return latestPossibleIndex <= index
     ? undefined
-    : `Entries of this log have no times. Those up to index ${mayBeThrough} may be from before that time, too.`;
+    : `Entries of this log have no times. Those up to index ${latestPossibleIndex} may be from before that time, too.`;
 }
 
 /**
- * Finds the newest saved state at or before `at`, if any. `newer` lists the indexes of the saved states that were
- * skipped, newest first.
+ * Finds the newest readable saved state at or before `targetIndex`, if any. `skippedIndexes` lists the saved states
+ * that were too new or unreadable, newest first.
  */
 async function findSavedState(
   { segments: [{ path, format }] }: LogLocation,
-  at: bigint | undefined,
-  isWanted: StateRequest['isWanted'],
+  targetIndex: bigint | undefined,
+  isRequested: StateRequest['isWanted'],
 ): Promise<{ readonly saved?: SavedReplay; readonly newer: readonly bigint[] }> {
-  const newer: bigint[] = [];
+  const skippedIndexes: bigint[] = [];
   for (const state of (await format?.listSavedStates?.(createServerFiles(dirname(path)))) ?? []) {
-    const isNewer = at !== undefined && state.index !== undefined && state.index > at;
-    const saved = isNewer ? undefined : await state.read(isWanted);
+    const isNewer = targetIndex !== undefined && state.index !== undefined && state.index > targetIndex;
+    const saved = isNewer ? undefined : await state.read(isRequested);
     const index = saved?.index ?? state.index;
-    if (saved !== undefined && (at === undefined || saved.index <= at)) return { saved, newer };
-    if (index !== undefined) newer.push(index);
+    if (saved !== undefined && (targetIndex === undefined || saved.index <= targetIndex))
+      return { saved, newer: skippedIndexes };
+    if (index !== undefined) skippedIndexes.push(index);
   }
-  return { newer };
+  return { newer: skippedIndexes };
 }
 
 function createLogGapError(location: LogLocation, index: bigint): RaftError {
@@ -89,22 +94,22 @@ function createLogGapError(location: LogLocation, index: bigint): RaftError {
   });
 }
 
-function createUnknownStateError(location: LogLocation, knownFrom: bigint | undefined): RaftError {
-  const first = 'The log does not begin with its first entry';
-  return knownFrom === undefined
-    ? new RaftError('unsupported', `${first}, and there is no whole state beside it.`, {
+function createUnknownStateError(location: LogLocation, firstKnownIndex: bigint | undefined): RaftError {
+  const reason = 'The log does not begin with its first entry';
+  return firstKnownIndex === undefined
+    ? new RaftError('unsupported', `${reason}, and there is no whole state beside it.`, {
         suggestions: [`raft log verify ${quoteShellArg(location.path)}`],
       })
-    : new RaftError('unsupported', `${first}, so the state is known from index ${knownFrom} on.`, {
+    : new RaftError('unsupported', `${reason}, so the state is known from index ${firstKnownIndex} on.`, {
         suggestions: ['Use a later index or time, or a backup from before.'],
       });
 }
 
-/** Finds the last entry written by `time`. Throws `usage` if the log's time hints do not determine it. */
+/** Finds the last entry written by `time`. Throws `usage` if the timestamps in the log do not determine it. */
 async function findLastEntryByTime(location: LogLocation, time: Date): Promise<LastEntryEstimate> {
   const { times, lastIndex } = await readLogTimes(location);
-  const last = times.findLastEntryBy(time.getTime(), lastIndex);
-  if (last !== undefined) return last;
+  const estimate = times.findLastEntryBy(time.getTime(), lastIndex);
+  if (estimate !== undefined) return estimate;
   throw new RaftError(
     'usage',
     `Nothing in ${location.path} tells which entries are older than ${time.toISOString()}.`,

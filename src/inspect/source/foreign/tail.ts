@@ -11,18 +11,18 @@ export interface TailItem extends SegmentItem {
   readonly isProvisional: boolean;
 }
 
-/** Reads a foreign log incrementally while its server writes to it. */
+/** Reads the log of etcd, Consul, Nomad or Vault incrementally while its server writes to it. */
 export class ForeignTail {
   #location: LogLocation;
   readonly #scan: ForeignScan;
   #pendingItems: LogItem[] = [];
-  #current: SegmentFile;
+  #currentSegment: SegmentFile;
   /** The path, size and modification time of the last file read, to detect whether it has changed. */
-  #version = '';
+  #lastFingerprint = '';
 
   constructor(location: LogLocation) {
     this.#location = location;
-    this.#current = location.segments[0];
+    this.#currentSegment = location.segments[0];
     this.#scan = new ForeignScan(location, {
       onEntry: (frame) => this.#pendingItems.push({ type: 'entry', frame }),
       onProblem: (problem) => this.#pendingItems.push({ type: 'problem', problem }),
@@ -32,29 +32,32 @@ export class ForeignTail {
   /** Yields the new items in batches, or nothing if the files have not changed. */
   async *poll(): AsyncGenerator<readonly TailItem[], void> {
     if (this.#location.kind === 'directory') this.#location = await locateAnyLog(this.#location.path);
-    // The current file may be gone: servers delete old files, and raft-wal also deletes the newest one if a new
-    // leader overwrites all its entries.
+    // The current file may be gone: servers delete old files, and HashiCorp's raft-wal also deletes the newest one if
+    // a new leader overwrites all its entries.
     const { segments } = this.#location;
-    const from = segments.findIndex(({ name }) => name >= this.#current.name);
-    const later = segments.slice(from);
-    for (const segment of later) {
+    const currentPosition = segments.findIndex(({ name }) => name >= this.#currentSegment.name);
+    const remainingSegments = segments.slice(currentPosition);
+    for (const segment of remainingSegments) {
       await using file = await LogFile.open(segment.path);
-      const { bytes, modifiedMs } = await file.readVersion();
-      const version = `${segment.path} ${bytes} ${modifiedMs}`;
-      if (version === this.#version) continue;
+      const { bytes, modifiedMs } = await file.readSizeAndMtime();
+      const fingerprint = `${segment.path} ${bytes} ${modifiedMs}`;
+      if (fingerprint === this.#lastFingerprint) continue;
       for await (const _ of this.#scan.read(segment, this.#location)) {
-        yield this.#takeItems(segment, segment === later.at(-1) ? bytes : Number.POSITIVE_INFINITY);
+        yield this.#takeItems(
+          segment,
+          segment === remainingSegments.at(-1) ? bytes : Number.POSITIVE_INFINITY,
+        );
       }
-      this.#current = segment;
-      this.#version = version;
+      this.#currentSegment = segment;
+      this.#lastFingerprint = fingerprint;
     }
   }
 
-  #takeItems(segment: SegmentFile, endBytes: number): readonly TailItem[] {
+  #takeItems(segment: SegmentFile, tailOffset: number): readonly TailItem[] {
     const items = this.#pendingItems.map((item) => {
-      const isAtEnd = item.type === 'problem' && item.problem.offset + item.problem.length >= endBytes;
-      const isOpen = isAtEnd && segment.format?.isAppendOnly === true;
-      return { segment, item, isProvisional: isOpen };
+      const isAtEnd = item.type === 'problem' && item.problem.offset + item.problem.length >= tailOffset;
+      const isProvisional = isAtEnd && segment.format?.isAppendOnly === true;
+      return { segment, item, isProvisional: isProvisional };
     });
     this.#pendingItems = [];
     return items;

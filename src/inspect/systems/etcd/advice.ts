@@ -1,4 +1,5 @@
-// Builds the `etcdctl` and `etcdutl` commands that are suggested for replacing or restoring a broken etcd member.
+// Builds the `etcdctl` and `etcdutl` commands that are suggested for replacing or restoring a broken etcd member. A
+// member's "state" is its database, `member/snap/db`.
 
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { ForeignMember } from '../foreign-entry.ts';
@@ -28,7 +29,7 @@ export interface MemberArguments {
   readonly peerUrls: string;
   /** All members, in the syntax of `--initial-cluster`. */
   readonly initialCluster: string;
-  readonly hasOthers: boolean;
+  readonly hasOtherMembers: boolean;
   readonly dataDirectory: string;
   /** Unused names in the data directory: one to move the member's files aside to, and one to restore into. */
   readonly oldDirectory: string;
@@ -45,16 +46,18 @@ export async function collectMemberArguments(
   state: EtcdState | undefined,
 ): Promise<MemberArguments> {
   const id = log && findFact(log.facts, 'member');
-  const stateMembers = state?.members ?? [];
+  const databaseMembers = state?.members ?? [];
   const logMembers = (await log?.readMembers()) ?? new Map<string, ForeignMember>();
   const members =
-    stateMembers.length > 0
-      ? stateMembers
+    databaseMembers.length > 0
+      ? databaseMembers
       : [...logMembers.values()].filter(({ isRemoved }) => isRemoved !== true);
   const onlyMember = members.length === 1 ? members[0] : undefined;
-  const known =
-    id === undefined ? onlyMember : (stateMembers.find((member) => member.id === id) ?? logMembers.get(id));
-  const self = { id: '', ...PLACEHOLDER_MEMBER, ...known };
+  const knownSelf =
+    id === undefined
+      ? onlyMember
+      : (databaseMembers.find((member) => member.id === id) ?? logMembers.get(id));
+  const self = { id: '', ...PLACEHOLDER_MEMBER, ...knownSelf };
   const isInDataDirectory = MEMBER_SUBDIRECTORY_PATTERN.test(files.directory);
   const takenNames = isInDataDirectory ? await files.list('../..') : [];
   return {
@@ -64,7 +67,7 @@ export async function collectMemberArguments(
     initialCluster: quoteShellArg(
       (members.length === 0 ? [self] : members).map(formatInitialClusterEntry).join(','),
     ),
-    hasOthers: members.length !== 1,
+    hasOtherMembers: members.length !== 1,
     dataDirectory: isInDataDirectory
       ? quoteShellArg(files.directory.replace(MEMBER_SUBDIRECTORY_PATTERN, '') || '.')
       : 'DATA-DIRECTORY',
@@ -94,29 +97,34 @@ export function suggestMemberRejoin(
 
 /**
  * Returns the steps that bootstrap a new cluster from the member's database, or from a backup if the database is not
- * intact.
+ * intact. The first line is a heading; the commands follow, indented by two spaces.
  */
 export function suggestStateRestore(args: MemberArguments, state: EtcdState | undefined): readonly string[] {
-  const { name, peerUrls, initialCluster, hasOthers, dataDirectory, oldDirectory, restoreDirectory } = args;
+  const { name, peerUrls, initialCluster, hasOtherMembers, dataDirectory, oldDirectory, restoreDirectory } =
+    args;
   const isIntact = state?.ok === true;
-  const whichState = hasOthers ? 'that of the member with the highest consistent index' : 'this one is whole';
+  const stateChoiceText = hasOtherMembers
+    ? 'that of the member with the highest consistent index'
+    : 'this one is whole';
   const file = isIntact ? `${dataDirectory}/member/snap/db --skip-hash-check` : 'BACKUP';
   return [
     isIntact
-      ? `restore a state (${whichState}):`
-      : `restore the last backup${hasOthers ? ', or member/snap/db of another member with --skip-hash-check' : ''}:`,
+      ? `restore a state (${stateChoiceText}):`
+      : `restore the last backup${hasOtherMembers ? ', or member/snap/db of another member with --skip-hash-check' : ''}:`,
     `  etcdutl snapshot restore ${file} --data-dir ${dataDirectory}/${restoreDirectory} \\`,
     `    --name ${name} --initial-advertise-peer-urls ${peerUrls} --initial-cluster ${initialCluster}`,
     `  mv ${dataDirectory}/member ${dataDirectory}/${oldDirectory} && mv ${dataDirectory}/${restoreDirectory}/member ${dataDirectory}/`,
     `  rmdir ${dataDirectory}/${restoreDirectory}`,
     `  chown -R --reference=${dataDirectory} ${dataDirectory}/member`,
-    ...(hasOthers ? ['  # The same on each member, from the same file, with its own name and URL.'] : []),
+    ...(hasOtherMembers
+      ? ['  # The same on each member, from the same file, with its own name and URL.']
+      : []),
   ];
 }
 
 /**
- * Returns the commands that restore an intact database. Returns undefined if it is damaged or has no consistent
- * index.
+ * Returns the commands that restore an intact database, without heading or indentation. Returns undefined if it is
+ * damaged or has no consistent index (etcd's name for the last applied index).
  */
 export function buildRestorableState(
   args: MemberArguments,
@@ -127,25 +135,22 @@ export function buildRestorableState(
   return { through: BigInt(state.consistentIndex), commands: commands.map((line) => line.slice(2)) };
 }
 
-/**
- * Returns the steps that restore an intact database file without a trailing hash, or none if it has one. `path` is
- * quoted for a shell.
- */
-export function suggestRestoreWithoutHash(path: string, { facts }: StateReport): readonly string[] {
+/** Returns the steps that restore an intact database file without a trailing hash, or none if it has one. */
+export function suggestRestoreWithoutHash(quotedPath: string, { facts }: StateReport): readonly string[] {
   if (findFact(facts, 'hash') !== undefined) return [];
   return [
     'It has no SHA-256 at its end. A copy of member/snap/db never has one, but a backup does: then its end is missing.',
     'To restore it:',
-    `  etcdutl snapshot restore ${path} --skip-hash-check`,
+    `  etcdutl snapshot restore ${quotedPath} --skip-hash-check`,
   ];
 }
 
-/** Returns advice for a damaged backup. `path` is quoted for a shell. */
-export function suggestOtherBackup(path: string): readonly string[] {
+/** Returns advice for a damaged backup. */
+export function suggestOtherBackup(quotedPath: string): readonly string[] {
   return [
     'Save a new backup if the cluster runs: etcdctl snapshot save FILE',
     'If not, restore another backup, or member/snap/db of a member. `raft log verify FILE` checks both.',
     'If there is none, and only the hash of this one is wrong, restore it with its wrong bytes:',
-    `  etcdutl snapshot restore ${path} --skip-hash-check`,
+    `  etcdutl snapshot restore ${quotedPath} --skip-hash-check`,
   ];
 }

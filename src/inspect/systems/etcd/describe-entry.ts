@@ -5,7 +5,7 @@ import { areBytesEqual, compareBytes, decodeUtf8, encodeUtf8, tryDecodeUtf8 } fr
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { quoteValue } from '../../../lib/text/quote.ts';
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
-import type { ForeignMember, ForeignPayload, KeyChange } from '../foreign-entry.ts';
+import type { ForeignMember, ForeignPayload, RequestedChange } from '../foreign-entry.ts';
 import { formatKubernetesValue, summarizeKubernetesValue } from './kubernetes/describe-object.ts';
 
 /** The types of entries (raftpb.EntryType). */
@@ -20,7 +20,7 @@ export const REMOVE_MEMBER = 1n;
 interface RequestSummary {
   /** Builds the description on demand, because values are long and most callers need only the keys. */
   readonly describe: () => string;
-  readonly changes?: readonly KeyChange[];
+  readonly changes?: readonly RequestedChange[];
   readonly member?: ForeignMember;
 }
 
@@ -67,8 +67,8 @@ export function formatEtcdId(id: bigint): string {
 /** Summarizes a raftpb.ConfChange. Its context field describes the member in JSON. */
 function summarizeConfChange(change: ProtoMessage): RequestSummary {
   const id = formatEtcdId(change.getUint64(3));
-  const removed = change.getUint64(2) === REMOVE_MEMBER ? { isRemoved: true as const } : {};
-  const member: ForeignMember = { id, ...parseMemberAttributes(change.getString(4)), ...removed };
+  const removalField = change.getUint64(2) === REMOVE_MEMBER ? { isRemoved: true as const } : {};
+  const member: ForeignMember = { id, ...parseMemberAttributes(change.getString(4)), ...removalField };
   const name = member.name === undefined ? '' : ` (${member.name})`;
   const address = member.peerUrls === undefined ? '' : ` at ${member.peerUrls.join(', ')}`;
   return {
@@ -204,19 +204,23 @@ export function findResourcePrefix(key: string): string | undefined {
   return RESOURCE_PREFIX_PATTERN.exec(key)?.[0];
 }
 
-function buildGroupField(key: string): Pick<KeyChange, 'group'> {
+/** Returns the property that groups a Kubernetes key under its resource type in statistics. */
+function buildGroupField(key: string): Pick<RequestedChange, 'group'> {
   const group = findResourcePrefix(key);
   return group === undefined ? {} : { group };
 }
 
 function summarizeDelete(deleteRange: ProtoMessage): RequestSummary {
   const key = deleteRange.getString(1);
-  const end = deleteRange.getBytes(2);
-  const isRange = end.length > 0;
-  const isOpen = end.length === 1 && end[0] === 0;
+  const rangeEnd = deleteRange.getBytes(2);
+  const isRange = rangeEnd.length > 0;
+  // In etcd, a range end of one zero byte means "to the last key".
+  const isUnbounded = rangeEnd.length === 1 && rangeEnd[0] === 0;
   const covers = (other: string) => {
     const bytes = encodeUtf8(other);
-    return compareBytes(bytes, deleteRange.getBytes(1)) >= 0 && (isOpen || compareBytes(bytes, end) < 0);
+    return (
+      compareBytes(bytes, deleteRange.getBytes(1)) >= 0 && (isUnbounded || compareBytes(bytes, rangeEnd) < 0)
+    );
   };
   return {
     describe: () => `delete ${describeKeyRange(deleteRange)}`,
@@ -235,17 +239,17 @@ function describeRead(range: ProtoMessage): string {
 /** Describes a single key, a prefix, or a range with an exclusive end. */
 function describeKeyRange(range: ProtoMessage): string {
   const key = range.getBytes(1);
-  const end = range.getBytes(2);
-  const first = quote(decodeUtf8(key));
-  if (end.length === 0) return first;
-  if (end.length === 1 && end[0] === 0) return `all keys from ${first} on`;
+  const rangeEnd = range.getBytes(2);
+  const quotedKey = quote(decodeUtf8(key));
+  if (rangeEnd.length === 0) return quotedKey;
+  if (rangeEnd.length === 1 && rangeEnd[0] === 0) return `all keys from ${quotedKey} on`;
   const isPrefix =
-    end.length === key.length &&
-    end.at(-1) === (key.at(-1) ?? 0) + 1 &&
-    areBytesEqual(end.subarray(0, -1), key.subarray(0, -1));
+    rangeEnd.length === key.length &&
+    rangeEnd.at(-1) === (key.at(-1) ?? 0) + 1 &&
+    areBytesEqual(rangeEnd.subarray(0, -1), key.subarray(0, -1));
   return isPrefix
-    ? `all keys that begin with ${first}`
-    : `all keys from ${first} to before ${quote(decodeUtf8(end))}`;
+    ? `all keys that begin with ${quotedKey}`
+    : `all keys from ${quotedKey} to before ${quote(decodeUtf8(rangeEnd))}`;
 }
 
 /**
@@ -256,16 +260,16 @@ function summarizeTransaction(txn: ProtoMessage): RequestSummary {
   const success = txn.getMessages(2).map(summarizeRequestOp);
   const failure = txn.getMessages(3).map(summarizeRequestOp);
   const describe = () => {
-    const [only, ...others] = success.flatMap(({ changes = [] }) => changes);
+    const [firstChange, ...otherChanges] = success.flatMap(({ changes = [] }) => changes);
     const conditions = txn
       .getMessages(1)
-      .map((compare) => describeCondition(compare, others.length === 0 ? only?.key : undefined));
-    const when = conditions.length === 0 ? '' : `, if ${conditions.join(' and ')}`;
+      .map((compare) => describeCondition(compare, otherChanges.length === 0 ? firstChange?.key : undefined));
+    const ifClause = conditions.length === 0 ? '' : `, if ${conditions.join(' and ')}`;
     // Show the failure branch only if it writes. Most clients just read the key again there.
-    const otherwise = failure.some(({ changes = [] }) => changes.length > 0)
+    const elseClause = failure.some(({ changes = [] }) => changes.length > 0)
       ? `, else ${describeSteps(failure)}`
       : '';
-    return `${describeSteps(success)}${when}${otherwise}`;
+    return `${describeSteps(success)}${ifClause}${elseClause}`;
   };
   return { describe, changes: [...success, ...failure].flatMap(({ changes = [] }) => changes) };
 }
@@ -291,7 +295,7 @@ function summarizeRequestOp(step: ProtoMessage): RequestSummary {
  * `onlyChangedKey` is set if the transaction changes a single key, which is then called "it".
  */
 function describeCondition(compare: ProtoMessage, onlyChangedKey: string | undefined): string {
-  const result = ['=', '>', '<', '!='][Number(compare.getUint64(1))] ?? '?';
+  const operator = ['=', '>', '<', '!='][Number(compare.getUint64(1))] ?? '?';
   const target = Number(compare.getUint64(2));
   const key = compare.getString(3);
   const targetName = ['version', 'create revision', 'revision', 'value', 'lease'][target] ?? 'something';
@@ -299,9 +303,9 @@ function describeCondition(compare: ProtoMessage, onlyChangedKey: string | undef
     target === 3 ? formatValue(compare.getBytes(7)) : String(compare.getUint64([4, 5, 6, 7, 8][target] ?? 0));
   const determiner = key === onlyChangedKey ? 'its' : 'the';
   // A key that does not exist has revision and version 0.
-  if (result === '=' && value === '0' && target <= 2)
+  if (operator === '=' && value === '0' && target <= 2)
     return `${key === onlyChangedKey ? 'it' : quote(key)} does not exist`;
-  return `${determiner} ${targetName}${key === onlyChangedKey ? '' : ` of ${quote(key)}`} ${result} ${value}`;
+  return `${determiner} ${targetName}${key === onlyChangedKey ? '' : ` of ${quote(key)}`} ${operator} ${value}`;
 }
 
 function describeAlarm(alarm: ProtoMessage): string {

@@ -14,47 +14,53 @@ import {
   suggestMemberRejoin,
   suggestStateRestore,
 } from './advice.ts';
-import { readMemberFiles, readStateFile, STATE_FILE } from './member-files.ts';
+import { ETCD_DATABASE_PATH, readMemberDatabase, readMemberFiles } from './member-files.ts';
 import type { EtcdState } from './replay/database.ts';
 import { findStartupFailure, type StartupFailure } from './startup-failure.ts';
 
 const MISSING_DATABASE_WARNING =
   'member/snap/db is missing or empty. etcd would make it again from its log, without what a restored backup had.';
 
-/** Matches a `wal` directory outside `member`, as after a backup of `member` was restored one level too high. */
+/**
+ * Matches a `wal` directory outside `member`, as when a backup of `member` was unpacked directly into the data
+ * directory.
+ */
 const MISPLACED_WAL_PATTERN = /^(.*)(?<!\/member)\/wal$/;
 
 const MEMBER_WAL_PATTERN = /^(.*)\/member\/wal$/;
 
 /** Predicts whether an etcd member would start on its files, and suggests repair steps if not. */
 export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): Promise<StartupDiagnosis> {
-  const memberFiles = log.isWhole ? await readMemberFiles(files) : undefined;
-  const state = memberFiles?.state;
-  const states = new Map<string, StateReport>(state === undefined ? [] : [[STATE_FILE, state]]);
+  // The member's other files matter only if the entire log was checked, not just one of its files.
+  const memberFiles = log.isComplete ? await readMemberFiles(files) : undefined;
+  const database = memberFiles?.database;
+  const reportsByPath = new Map<string, StateReport>(
+    database === undefined ? [] : [[ETCD_DATABASE_PATH, database]],
+  );
   const failure =
-    memberFiles && (findStartupFailure(memberFiles, log) ?? (state && (await findMisplacedFiles(files))));
+    memberFiles && (findStartupFailure(memberFiles, log) ?? (database && (await findMisplacedFiles(files))));
   if (failure === undefined && log.ok) {
-    if (memberFiles === undefined) return { states, advice: [] };
+    if (memberFiles === undefined) return { states: reportsByPath, advice: [] };
     return {
-      states,
+      states: reportsByPath,
       advice: [
-        ...(state === undefined ? [MISSING_DATABASE_WARNING] : []),
+        ...(database === undefined ? [MISSING_DATABASE_WARNING] : []),
         ...(await suggestRecoverStrayFiles(files)),
       ],
     };
   }
-  const args = await collectMemberArguments(log, files, state);
+  const args = await collectMemberArguments(log, files, database);
   const advice = {
-    replace: suggestMemberReplacement(args, state),
+    replace: suggestMemberReplacement(args, database),
     'add again': ['To bring it back, on one of the others:', ...suggestMemberRejoin(args, true)],
     none: [],
   }[failure?.remedy ?? 'replace'];
   return {
-    states,
+    states: reportsByPath,
     failure: failure?.text,
     advice: [...(failure?.notes ?? []), ...advice],
     // The database of a removed member does not list that member, so do not offer to restore it.
-    restorable: failure?.remedy === 'add again' ? undefined : buildRestorableState(args, state),
+    restorable: failure?.remedy === 'add again' ? undefined : buildRestorableState(args, database),
   };
 }
 
@@ -62,22 +68,22 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
  * Returns advice for a member that has its database but no WAL. `files` is relative to the directory of the database.
  */
 export async function suggestRecoveryWithoutWal(files: ServerFiles): Promise<readonly string[]> {
-  const state = await readStateFile(files);
+  const database = await readMemberDatabase(files);
   return [
     'Do not start etcd: it would begin a new log, and could lose its next writes.',
     'With --initial-cluster-state=new in a running cluster, it would end: "has already been bootstrapped".',
-    ...suggestMemberReplacement(await collectMemberArguments(undefined, files, state), state),
+    ...suggestMemberReplacement(await collectMemberArguments(undefined, files, database), database),
   ];
 }
 
 export async function findRestorableWithoutWal(files: ServerFiles): Promise<RestorableState | undefined> {
-  const state = await readStateFile(files);
-  return buildRestorableState(await collectMemberArguments(undefined, files, state), state);
+  const database = await readMemberDatabase(files);
+  return buildRestorableState(await collectMemberArguments(undefined, files, database), database);
 }
 
-function suggestMemberReplacement(args: MemberArguments, state: EtcdState | undefined): readonly string[] {
-  const [restoreHeading = '', ...commands] = suggestStateRestore(args, state);
-  if (!args.hasOthers) return [`It is the only member, so ${restoreHeading}`, ...commands];
+function suggestMemberReplacement(args: MemberArguments, database: EtcdState | undefined): readonly string[] {
+  const [restoreHeading = '', ...commands] = suggestStateRestore(args, database);
+  if (!args.hasOtherMembers) return [`It is the only member, so ${restoreHeading}`, ...commands];
   return [
     'If most of the other members run, they have all data. Replace this one. On one of them:',
     ...suggestMemberRejoin(args),
@@ -90,12 +96,12 @@ function suggestMemberReplacement(args: MemberArguments, state: EtcdState | unde
 async function findMisplacedFiles(files: ServerFiles): Promise<StartupFailure | undefined> {
   const directory = MISPLACED_WAL_PATTERN.exec(files.absoluteDirectory)?.[1];
   if (directory === undefined) return undefined;
-  const path = quoteShellArg(directory);
+  const quotedPath = quoteShellArg(directory);
   return {
-    text: `With ${path} as its data directory, etcd would start empty: it looks for wal and snap in ${path}/member.`,
+    text: `With ${quotedPath} as its data directory, etcd would start empty: it looks for wal and snap in ${quotedPath}/member.`,
     notes: [
       'To move them, with etcd stopped:',
-      ...suggestMoveIntoMember(path, await files.list('..')),
+      ...suggestMoveIntoMember(quotedPath, await files.list('..')),
       'If this is only a copy of `member`, it is whole.',
     ],
     remedy: 'none',
@@ -109,19 +115,19 @@ async function findMisplacedFiles(files: ServerFiles): Promise<StartupFailure | 
 async function suggestRecoverStrayFiles(files: ServerFiles): Promise<readonly string[]> {
   const directory = MEMBER_WAL_PATTERN.exec(files.absoluteDirectory)?.[1];
   if (directory === undefined || !(await files.list('../../snap')).includes('db')) return [];
-  const path = quoteShellArg(directory);
+  const quotedPath = quoteShellArg(directory);
   return [
-    `etcd does not use ${path}/wal and ${path}/snap. If they have the data that you miss, with etcd stopped:`,
-    ...suggestMoveIntoMember(path, await files.list('../..')),
+    `etcd does not use ${quotedPath}/wal and ${quotedPath}/snap. If they have the data that you miss, with etcd stopped:`,
+    ...suggestMoveIntoMember(quotedPath, await files.list('../..')),
   ];
 }
 
-function suggestMoveIntoMember(path: string, takenNames: readonly string[]): readonly string[] {
+function suggestMoveIntoMember(quotedPath: string, takenNames: readonly string[]): readonly string[] {
   return [
     ...(takenNames.includes('member')
-      ? [`  mv ${path}/member ${path}/${findUnusedName('member.old', takenNames)}`]
+      ? [`  mv ${quotedPath}/member ${quotedPath}/${findUnusedName('member.old', takenNames)}`]
       : []),
-    `  mkdir -m 700 ${path}/member && mv ${path}/wal ${path}/snap ${path}/member/`,
-    `  chown -R --reference=${path} ${path}/member`,
+    `  mkdir -m 700 ${quotedPath}/member && mv ${quotedPath}/wal ${quotedPath}/snap ${quotedPath}/member/`,
+    `  chown -R --reference=${quotedPath} ${quotedPath}/member`,
   ];
 }

@@ -24,6 +24,7 @@ export function decodeWalEntry(
     else reader.skip();
   }
   const isEmpty = command.length === 0;
+  // The highest raftpb.EntryType is 2 (EntryConfChangeV2).
   if (!reader.isValid || index === 0n || term === 0n || type > 2 || (isEmpty && type === ENTRY_CONF_CHANGE))
     return undefined;
   const foreign = new ForeignDetails(() => decodeEtcdPayload(type, command), bytes, { crc });

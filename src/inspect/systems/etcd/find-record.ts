@@ -1,5 +1,5 @@
 // Reads records from an etcd WAL file, and finds the next record after damage. Checksums are chained: each record's
-// CRC continues from the CRC of the previous record.
+// CRC continues from the CRC of the previous record. A `FileWindow` buffers one chunk of the file.
 
 import { getUint32 } from '../../../lib/bytes.ts';
 import { crc32c } from '../../../logfmt/crc.ts';
@@ -8,8 +8,8 @@ import { decodeRecordHead, RECORD_HEAD_BYTES, type RecordHead } from './wal-reco
 
 const SECTOR_BYTES = 512;
 
-/** The size of a record header: the LENGTH and PADDING fields. */
-const LENGTH_BYTES = 8;
+/** The size of the field that starts a record: 7 bytes for the length, then one that encodes the padding. */
+const LENGTH_FIELD_BYTES = 8;
 
 /** A complete WAL record. `data` is a view of the window's buffer. */
 export interface WalRecord {
@@ -41,30 +41,32 @@ export function getBufferedRecord(window: FileWindow, offset: number): WalRecord
 }
 
 export interface RecordSearch {
-  readonly from: number;
+  readonly fromOffset: number;
+  /** The offset at which the file's trailing zeros begin. */
   readonly dataEnd: number;
   /** The candidate checksums that the next record's CRC may continue from. */
   readonly previousCrcs: readonly number[];
 }
 
 /**
- * Finds the next record after damage, and the checksum that its CRC continues from (`before`). Values can contain
- * arbitrary bytes, so a candidate must chain either from the damaged record or to its own successor.
+ * Finds the next record after damage, and the checksum that its CRC continues from, if known. Values can contain
+ * arbitrary bytes, so a candidate must chain either from the damaged record or to its own successor. `budget` limits
+ * the bytes to checksum.
  */
 export function* findNextRecord(
   window: FileWindow,
-  { from, dataEnd, previousCrcs }: RecordSearch,
+  { fromOffset, dataEnd, previousCrcs }: RecordSearch,
   budget: { bytesLeft: number },
 ): ReadSteps<{ readonly offset: number; readonly before: number | undefined } | undefined> {
-  for (let offset = from; offset < dataEnd && budget.bytesLeft > 0; offset += 8) {
+  // Records are aligned to 8 bytes.
+  for (let offset = fromOffset; offset < dataEnd && budget.bytesLeft > 0; offset += 8) {
     const candidate = yield* readWalRecord(window, offset);
     if (candidate === undefined) continue;
     const { head, data } = candidate;
     budget.bytesLeft -= (previousCrcs.length + 1) * head.bytes;
     const { crc, type } = head;
-    const before =
-      type === 'crc' ? crc : previousCrcs.find((previousCrc) => crc32c(data, previousCrc) === crc);
-    if (before !== undefined) return { offset, before };
+    const previousCrc = type === 'crc' ? crc : previousCrcs.find((seed) => crc32c(data, seed) === crc);
+    if (previousCrc !== undefined) return { offset, before: previousCrc };
     const end = offset + head.bytes;
     const successor = end < dataEnd ? yield* readWalRecord(window, end) : undefined;
     budget.bytesLeft -= successor?.head.bytes ?? 0;
@@ -82,15 +84,16 @@ export function* findNextRecord(
  * the file, or one of its sectors is all zeros.
  */
 export function* isTornRecord(window: FileWindow, offset: number): ReadSteps<boolean> {
-  if (!(yield* window.load(offset, LENGTH_BYTES))) return true;
-  const at = offset - window.chunkOffset;
-  // Mask out the highest byte, which is PADDING.
-  const length = getUint32(window.bytes, at) + (getUint32(window.bytes, at + 4) & 0xffffff) * 2 ** 32;
+  if (!(yield* window.load(offset, LENGTH_FIELD_BYTES))) return true;
+  const windowOffset = offset - window.chunkOffset;
+  // Mask out the highest byte, which encodes the padding.
+  const length =
+    getUint32(window.bytes, windowOffset) + (getUint32(window.bytes, windowOffset + 4) & 0xffffff) * 2 ** 32;
   // A zero length is preallocated space.
   if (length === 0) return true;
-  const end = offset + LENGTH_BYTES + length;
+  const end = offset + LENGTH_FIELD_BYTES + length;
   if (end > window.fileBytes) return true;
-  for (let from = offset + LENGTH_BYTES; from < end; ) {
+  for (let from = offset + LENGTH_FIELD_BYTES; from < end; ) {
     const to = Math.min(end, (Math.floor(from / SECTOR_BYTES) + 1) * SECTOR_BYTES);
     if (yield* isAllZeros(window, from, to)) return true;
     from = to;

@@ -1,4 +1,4 @@
-// Describes etcd's write-ahead log and database to the log inspector.
+// Tells the log inspector how to read etcd's write-ahead log (`ETCD`) and its database (`ETCD_STATE`).
 
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { ForeignFormat, QuorumLossRecovery, StateFormat } from '../log-format.ts';
@@ -47,8 +47,10 @@ const WAL_PATH_PATTERN = /(?:^|\/)member\/wal\/[^/]+$/;
 
 const FORCE_NEW_CLUSTER: QuorumLossRecovery = {
   discardsUncommitted: true,
-  suggestCommand: (file) => {
-    const directory = WAL_PATH_PATTERN.test(file) ? file.replace(WAL_PATH_PATTERN, '') || '.' : 'DIRECTORY';
+  suggestCommand: (walPath) => {
+    const directory = WAL_PATH_PATTERN.test(walPath)
+      ? walPath.replace(WAL_PATH_PATTERN, '') || '.'
+      : 'DIRECTORY';
     return `etcd --data-dir ${quoteShellArg(directory)} --force-new-cluster   # only once, with its other options`;
   },
 };
@@ -82,7 +84,7 @@ export const ETCD: ForeignFormat = {
   createReplay: EtcdEffects.create,
   state: { path: '../snap/db', format: ETCD_STATE },
   listSavedStates: (files) => [
-    { read: (isWanted) => files.read('../snap/db', () => readSavedKeys(isWanted)) },
+    { read: (isRequested) => files.read('../snap/db', () => readSavedKeys(isRequested)) },
   ],
   formatValue: formatKubernetesValue,
   quorumLossRecovery: FORCE_NEW_CLUSTER,

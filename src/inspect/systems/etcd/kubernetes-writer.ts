@@ -1,3 +1,6 @@
+// Finds out which client last wrote a Kubernetes object. Kubernetes records its writers, called managers, in
+// `metadata.managedFields`. The numbers compared with `readTag()` are protobuf field numbers.
+
 import { areBytesEqual, decodeUtf8, encodeUtf8, startsWith, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
 
@@ -18,8 +21,8 @@ export function findKubernetesWriter(value: Uint8Array): string | undefined {
   if (!startsWith(value, PROTOBUF_PREFIX)) return value[0] === OPEN_BRACE ? findJsonWriter(value) : undefined;
   const envelope = new FieldReader(value, PROTOBUF_PREFIX.length);
   if (envelope.readTag() !== 1) return undefined;
-  const type = envelope.readMessage();
-  return envelope.readTag() === 2 ? findProtobufWriter(envelope.readMessage(), type) : undefined;
+  const typeMeta = envelope.readMessage();
+  return envelope.readTag() === 2 ? findProtobufWriter(envelope.readMessage(), typeMeta) : undefined;
 }
 
 /**
@@ -48,20 +51,20 @@ function findJsonWriter(value: Uint8Array): string | undefined {
  * Returns the latest manager in an object's metadata (field 1) or, for a node's Lease, the holder (field 1 of the
  * spec, which is field 2).
  */
-function findProtobufWriter(object: FieldReader, type: FieldReader): string | undefined {
+function findProtobufWriter(object: FieldReader, typeMeta: FieldReader): string | undefined {
   if (object.readTag() !== 1) return undefined;
   const metadata = object.readMessage();
   let manager: Uint8Array | undefined;
-  let lastTime = -1;
+  let lastTimeSeconds = -1;
   // meta/v1.ObjectMeta: namespace = 3, managedFields = 17.
   for (let field = metadata.readTag(); field !== 0; field = metadata.readTag()) {
     if (field === 3) {
-      if (areBytesEqual(metadata.readBytes(), NODE_LEASE_NAMESPACE) && isLease(type))
+      if (areBytesEqual(metadata.readBytes(), NODE_LEASE_NAMESPACE) && isLease(typeMeta))
         return readLeaseHolder(object);
     } else if (field === 17) {
       const write = readManagedFieldsEntry(metadata.readMessage());
-      if (write.time < lastTime) continue;
-      lastTime = write.time;
+      if (write.time < lastTimeSeconds) continue;
+      lastTimeSeconds = write.time;
       manager = write.manager;
     } else metadata.skip();
   }
@@ -69,10 +72,10 @@ function findProtobufWriter(object: FieldReader, type: FieldReader): string | un
 }
 
 /** Whether a runtime.TypeMeta (apiVersion = 1, kind = 2) has the kind `Lease`. */
-function isLease(type: FieldReader): boolean {
-  for (let field = type.readTag(); field !== 0; field = type.readTag()) {
-    if (field === 2) return areBytesEqual(type.readBytes(), LEASE_KIND);
-    type.skip();
+function isLease(typeMeta: FieldReader): boolean {
+  for (let field = typeMeta.readTag(); field !== 0; field = typeMeta.readTag()) {
+    if (field === 2) return areBytesEqual(typeMeta.readBytes(), LEASE_KIND);
+    typeMeta.skip();
   }
   return false;
 }
@@ -94,13 +97,13 @@ function readManagedFieldsEntry(entry: FieldReader): {
   readonly time: number;
 } {
   let manager: Uint8Array | undefined;
-  let time = 0;
+  let timeSeconds = 0;
   for (let field = entry.readTag(); field !== 0; field = entry.readTag()) {
     if (field === 1) manager = entry.readBytes();
     else if (field === 4) {
-      const seconds = entry.readMessage();
-      if (seconds.readTag() === 1) time = seconds.readNumber();
+      const timestamp = entry.readMessage();
+      if (timestamp.readTag() === 1) timeSeconds = timestamp.readNumber();
     } else entry.skip();
   }
-  return { manager, time };
+  return { manager, time: timeSeconds };
 }

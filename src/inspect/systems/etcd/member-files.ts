@@ -6,24 +6,25 @@ import { checkEtcdDatabase, type EtcdState } from './replay/database.ts';
 import { decodeSnapshotPosition } from './snap-file.ts';
 import { findLastEntryIndex, StartupWalReader, type StopPoint } from './startup-reader.ts';
 
+/** Paths in this file are relative to `member/wal`. */
 const SNAP_DIRECTORY = '../snap';
 
-export const STATE_FILE = `${SNAP_DIRECTORY}/db`;
+export const ETCD_DATABASE_PATH = `${SNAP_DIRECTORY}/db`;
 
 /** Matches `SEQ-INDEX.wal`, both in hex. */
 const WAL_NAME_PATTERN = /^([0-9a-f]{16})-([0-9a-f]{16})\.wal$/;
 
-/** How often at most the WAL is read again because etcd is writing to it. */
+/** The maximum number of times that the WAL is read again because etcd is writing to it. */
 const REREADS_MAX = 5;
 
 /** What etcd would find in a member's files at startup. */
 export interface MemberFiles {
   /** The database `member/snap/db`; undefined if it is missing or empty. */
-  readonly state: EtcdState | undefined;
+  readonly database: EtcdState | undefined;
   /** Where etcd would stop reading the WAL. */
-  readonly stop: StopPoint | undefined;
+  readonly stopPoint: StopPoint | undefined;
   /** The two WAL files on either side of a gap in the sequence numbers. */
-  readonly gap: readonly [string, string] | undefined;
+  readonly sequenceGap: readonly [string, string] | undefined;
   /** The index of the newest usable snapshot; 0 if there is none. */
   readonly snapshotIndex: number;
   /**
@@ -37,37 +38,38 @@ export interface MemberFiles {
   readonly hasStartFile: boolean;
   /** The index of the last entry; undefined if entries are missing after the snapshot. */
   readonly lastIndex: number | undefined;
-  readonly commit: number;
+  readonly commitIndex: number;
   /** The index of the entry that removes this member; 0 if there is none. */
-  readonly removedAt: number;
+  readonly removalIndex: number;
 }
 
 export async function readMemberFiles(files: ServerFiles): Promise<MemberFiles> {
   const snapshotNames = await files.list(SNAP_DIRECTORY);
   // Read the database before the WAL. etcd writes each entry to the WAL first, so the database cannot appear to be
   // ahead.
-  const state = await readStateFile(files);
-  const logNames = (await files.list('.')).filter((name) => WAL_NAME_PATTERN.test(name)).sort();
-  const log = await readWalUntilStable(files, logNames);
-  const snapshotIndex = await findNewestSnapshotIndex(files, snapshotNames, log);
-  const startFile = logNames.findLast((name) => parseFirstIndex(name) <= snapshotIndex);
+  const database = await readMemberDatabase(files);
+  const walNames = (await files.list('.')).filter((name) => WAL_NAME_PATTERN.test(name)).sort();
+  const wal = await readWalUntilStable(files, walNames);
+  const snapshotIndex = await findNewestSnapshotIndex(files, snapshotNames, wal);
+  const startFile = walNames.findLast((name) => parseFirstIndex(name) <= snapshotIndex);
   return {
-    state,
-    stop: log.stop,
-    gap: findSequenceGap(logNames),
+    database,
+    stopPoint: wal.stopPoint,
+    sequenceGap: findSequenceGap(walNames),
     snapshotIndex,
     hasLeaderSnapshot: snapshotNames.includes(`${snapshotIndex.toString(16).padStart(16, '0')}.snap.db`),
-    hasMetadata: log.hasMetadata,
+    hasMetadata: wal.hasMetadata,
     hasStartFile: startFile !== undefined,
-    lastIndex: startFile === undefined ? undefined : findLastEntryIndex(log.runs, snapshotIndex, startFile),
-    commit: log.commit,
-    removedAt: log.removedAt,
+    lastIndex:
+      startFile === undefined ? undefined : findLastEntryIndex(wal.entryRuns, snapshotIndex, startFile),
+    commitIndex: wal.commitIndex,
+    removalIndex: wal.removalIndex,
   };
 }
 
 /** Reads the member's database. Returns undefined if it is missing or empty, in which case etcd creates a new one. */
-export async function readStateFile(files: ServerFiles): Promise<EtcdState | undefined> {
-  return await files.read(STATE_FILE, function* (fileBytes) {
+export async function readMemberDatabase(files: ServerFiles): Promise<EtcdState | undefined> {
+  return await files.read(ETCD_DATABASE_PATH, function* (fileBytes) {
     return fileBytes === 0 ? undefined : yield* checkEtcdDatabase(fileBytes);
   });
 }
@@ -79,14 +81,15 @@ export async function readStateFile(files: ServerFiles): Promise<EtcdState | und
 async function readWalUntilStable(files: ServerFiles, names: readonly string[]): Promise<StartupWalReader> {
   let previous: StartupWalReader | undefined;
   for (let rereads = 0; ; rereads++) {
-    const log = new StartupWalReader();
+    const wal = new StartupWalReader();
     for (const name of names) {
       const isLast = name === names.at(-1);
-      await files.read(name, (fileBytes): ReadSteps<void> => log.read({ name, fileBytes, isLast }));
+      await files.read(name, (fileBytes): ReadSteps<void> => wal.read({ name, fileBytes, isLast }));
     }
-    const isStable = log.stop?.error === undefined || log.stop.offset === previous?.stop?.offset;
-    if (isStable || rereads === REREADS_MAX) return log;
-    previous = log;
+    const isStable =
+      wal.stopPoint?.error === undefined || wal.stopPoint.offset === previous?.stopPoint?.offset;
+    if (isStable || rereads === REREADS_MAX) return wal;
+    previous = wal;
   }
 }
 
@@ -97,18 +100,18 @@ async function readWalUntilStable(files: ServerFiles, names: readonly string[]):
 async function findNewestSnapshotIndex(
   files: ServerFiles,
   names: readonly string[],
-  { snapshots, commit }: StartupWalReader,
+  { snapshots, commitIndex }: StartupWalReader,
 ): Promise<number> {
-  const committed = snapshots.filter(({ index }) => index <= commit);
+  const committedSnapshots = snapshots.filter(({ index }) => index <= commitIndex);
   for (const name of names
     .filter((name) => name.endsWith('.snap'))
     .toSorted()
     .reverse()) {
-    const found = await files.read(`${SNAP_DIRECTORY}/${name}`, function* (length) {
+    const snapshot = await files.read(`${SNAP_DIRECTORY}/${name}`, function* (length) {
       return decodeSnapshotPosition(yield { position: 0, length });
     });
-    if (committed.some(({ index, term }) => index === found?.index && term === found.term))
-      return found?.index ?? 0;
+    if (committedSnapshots.some(({ index, term }) => index === snapshot?.index && term === snapshot.term))
+      return snapshot?.index ?? 0;
   }
   return 0;
 }

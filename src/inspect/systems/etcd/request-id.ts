@@ -13,7 +13,7 @@ const COUNTER_BITS = 8;
 /** The period of the 40-bit timestamp, about 34 years. It last wrapped around in November 2004. */
 const TIMESTAMP_WRAP_MS = 2 ** 40;
 
-/** The shortest time in which a member can restart and accept a request. */
+/** A lower bound for the time that a member needs to restart and accept a request. */
 const RESTART_GAP_MS_MIN = 500;
 
 /** How many low bits of the receiving member's ID form the start of a request ID (pkg/idutil). */
@@ -23,29 +23,29 @@ const MEMBER_ID_BITS = 16;
 export class EtcdClock {
   readonly #startMsByMember = new Map<bigint, number>();
 
-  /** Returns a time hint for the entry, if there is one. Call it in log order. */
+  /** Returns an estimate of when the entry was written, if the entry allows one. Call it in log order. */
   observe({ command }: Pick<LogEntry, 'command'>): TimeHint | undefined {
     return this.inferTime(decodeEtcdRequest(command), command);
   }
 
-  /** Returns a time hint for an already decoded entry. `request` is undefined if the command is not a v3 request. */
+  /** Like `observe`, for an already decoded entry. `request` is undefined if the command is not a v3 request. */
   inferTime(request: EtcdRequest | undefined, command: Uint8Array): TimeHint | undefined {
     if (request === undefined) return this.#detectProcessStart(decodeLegacyRequestId(command));
     return findObjectTimeHint(request.operation) ?? this.#detectProcessStart(request.header.id);
   }
 
   /**
-   * Returns the start time in a request ID if this is the first request of a process. Only that request is close to
-   * the time in its ID.
+   * Returns the process start time in a request ID, as a lower bound, if this is the first request of that process.
+   * Only that request is close to the time in its ID.
    */
   #detectProcessStart(id: bigint): TimeHint | undefined {
     if (id === 0n) return undefined;
     const startMs = TIMESTAMP_WRAP_MS + Number(BigInt.asUintN(48, id) >> BigInt(COUNTER_BITS));
-    const member = id >> 48n;
+    const memberIdSuffix = id >> 48n;
     // Counter overflow advances the time by one millisecond per 256 requests, so allow a small difference.
-    const isSameProcess = startMs - (this.#startMsByMember.get(member) ?? 0) < RESTART_GAP_MS_MIN;
-    this.#startMsByMember.set(member, startMs);
-    return isSameProcess ? undefined : { timeMs: startMs, is: 'after' };
+    const isSameProcess = startMs - (this.#startMsByMember.get(memberIdSuffix) ?? 0) < RESTART_GAP_MS_MIN;
+    this.#startMsByMember.set(memberIdSuffix, startMs);
+    return isSameProcess ? undefined : { timeMs: startMs, precision: 'after' };
   }
 }
 
@@ -53,19 +53,22 @@ export class EtcdClock {
 function findObjectTimeHint(operation: EtcdRequest['operation']): TimeHint | undefined {
   const [step] = operation.type === 'transaction' ? operation.success : [operation];
   const timeMs = step?.type === 'put' ? findKubernetesWriteTime(step.value) : undefined;
-  return timeMs === undefined ? undefined : { timeMs, is: 'about' };
+  return timeMs === undefined ? undefined : { timeMs, precision: 'about' };
 }
 
 /** Maps a request ID to the name of the member that received the request. */
 export class RequestOrigins {
-  readonly #names = new Map<bigint, string>();
+  readonly #namesByIdSuffix = new Map<bigint, string>();
 
   addMember({ id, name }: ForeignMember): void {
-    if (name !== undefined) this.#names.set(BigInt.asUintN(MEMBER_ID_BITS, BigInt(`0x${id}`)), name);
+    if (name !== undefined)
+      this.#namesByIdSuffix.set(BigInt.asUintN(MEMBER_ID_BITS, BigInt(`0x${id}`)), name);
   }
 
   findMemberName({ id }: Pick<RequestHeader, 'id'>): string | undefined {
-    const idSuffix = id >> 48n;
-    return id === 0n ? undefined : (this.#names.get(idSuffix) ?? `…${formatEtcdId(idSuffix)}`);
+    const memberIdSuffix = id >> 48n;
+    return id === 0n
+      ? undefined
+      : (this.#namesByIdSuffix.get(memberIdSuffix) ?? `…${formatEtcdId(memberIdSuffix)}`);
   }
 }

@@ -1,4 +1,5 @@
-// Decodes the v3 requests in etcd log entries (etcdserverpb.InternalRaftRequest) into typed operations.
+// Decodes the v3 requests in etcd log entries (etcdserverpb.InternalRaftRequest) into typed operations. The numbers
+// compared with `field` are protobuf field numbers.
 
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
@@ -21,7 +22,9 @@ export interface Put {
   readonly value: Uint8Array;
   /** The ID of the lease to attach; 0n for none. */
   readonly lease: bigint;
+  /** etcd's `prev_kv`: the response contains the previous value. */
   readonly readsPrevious: boolean;
+  /** etcd's `ignore_value`: the key keeps its current value. Likewise, `keepsLease` is `ignore_lease`. */
   readonly keepsValue: boolean;
   readonly keepsLease: boolean;
 }
@@ -37,8 +40,8 @@ export interface Range extends KeyRange {
   readonly revision: bigint;
 }
 
-/** A condition of a transaction. */
-export type Compare = KeyRange & { readonly result: (typeof COMPARE_RESULTS)[number] } & (
+/** A condition of a transaction: compares the `target` property of each key in the range with `value`. */
+export type Compare = KeyRange & { readonly operator: (typeof COMPARE_OPERATORS)[number] } & (
     | { readonly target: 'version' | 'createRevision' | 'modRevision' | 'lease'; readonly value: bigint }
     | { readonly target: 'value'; readonly value: Uint8Array }
   );
@@ -186,14 +189,14 @@ function decodeTransaction(bytes: Uint8Array): Transaction {
 /** Decodes an etcdserverpb.RequestOp. Returns an empty list for an unknown kind of operation. */
 function decodeRequestOp(bytes: Uint8Array): readonly Operation[] {
   const reader = new FieldReader(bytes);
-  const step = reader.readTag();
-  if (step === 1) return [decodeRange(reader.readBytes())];
-  if (step === 2) return [decodePut(reader.readBytes())];
-  if (step === 3) return [decodeDeleteRange(reader.readBytes())];
-  return step === 4 ? [decodeTransaction(reader.readBytes())] : [];
+  const field = reader.readTag();
+  if (field === 1) return [decodeRange(reader.readBytes())];
+  if (field === 2) return [decodePut(reader.readBytes())];
+  if (field === 3) return [decodeDeleteRange(reader.readBytes())];
+  return field === 4 ? [decodeTransaction(reader.readBytes())] : [];
 }
 
-const COMPARE_RESULTS = ['=', '>', '<', '!='] as const;
+const COMPARE_OPERATORS = ['=', '>', '<', '!='] as const;
 const COMPARE_TARGETS = ['version', 'createRevision', 'modRevision', 'value', 'lease'] as const;
 
 /** The field number of the operand for each of `COMPARE_TARGETS`. */
@@ -203,33 +206,33 @@ const COMPARE_VALUE_FIELDS = [4, 5, 6, 7, 8] as const;
 function decodeCompare(bytes: Uint8Array): Compare {
   const reader = new FieldReader(bytes);
   // Avoid array destructuring: it is slower, and this runs for nearly every entry.
-  let result = 0;
-  let target = 0;
+  let operatorCode = 0;
+  let targetCode = 0;
   let key = NO_KEY;
   let end = NO_KEY;
-  let number = 0n;
+  let integerValue = 0n;
   let value: Uint8Array = EMPTY_BYTES;
   let valueField = 0;
   for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
-    if (field === 1) result = reader.readNumber();
-    else if (field === 2) target = reader.readNumber();
+    if (field === 1) operatorCode = reader.readNumber();
+    else if (field === 2) targetCode = reader.readNumber();
     else if (field === 3) key = toBinaryKey(reader.readBytes());
     else if (field === 64) end = toBinaryKey(reader.readBytes());
     else {
       valueField = field;
-      if (reader.isNumber) number = BigInt.asIntN(64, reader.readUint64());
+      if (reader.isNumber) integerValue = BigInt.asIntN(64, reader.readUint64());
       else value = reader.readBytes();
     }
   }
-  if (valueField !== COMPARE_VALUE_FIELDS[target]) {
-    number = 0n;
+  if (valueField !== COMPARE_VALUE_FIELDS[targetCode]) {
+    integerValue = 0n;
     value = EMPTY_BYTES;
   }
-  const operator = COMPARE_RESULTS[result] ?? '=';
-  const targetName = COMPARE_TARGETS[target] ?? 'version';
+  const operator = COMPARE_OPERATORS[operatorCode] ?? '=';
+  const targetName = COMPARE_TARGETS[targetCode] ?? 'version';
   return targetName === 'value'
-    ? { key, end, result: operator, target: targetName, value }
-    : { key, end, result: operator, target: targetName, value: number };
+    ? { key, end, operator: operator, target: targetName, value }
+    : { key, end, operator: operator, target: targetName, value: integerValue };
 }
 
 /** The empty key. As the `end` of a range, it selects a single key. */

@@ -8,15 +8,15 @@ import { findKubernetesKind } from './kubernetes/describe-object.ts';
 export function maskEtcdSecrets<Entry extends EntryContent>(entry: Entry): Entry {
   // Only client requests can contain secrets.
   if (entry.foreign?.payload.shownKind !== 'command') return entry;
-  const data = replaceProtoFields(entry.command, maskRequest);
-  return createMaskedEntry(entry, data, () => decodeEtcdPayload(ENTRY_NORMAL, data));
+  const maskedCommand = replaceProtoFields(entry.command, maskRequest);
+  return createMaskedEntry(entry, maskedCommand, () => decodeEtcdPayload(ENTRY_NORMAL, maskedCommand));
 }
 
 /** Masks one field of an etcdserverpb.InternalRaftRequest. Field 4 is a put, and field 6 a transaction. */
 function maskRequest(field: number, request: Uint8Array): Uint8Array {
   switch (field) {
     case 4:
-      return maskValue(request, { key: 1, value: 2 });
+      return maskValue(request, { keyField: 1, valueField: 2 });
     case 6:
       return replaceProtoFields(request, maskTransaction);
     // A login: name = 1, password = 2, token = 3.
@@ -36,21 +36,22 @@ function maskRequest(field: number, request: Uint8Array): Uint8Array {
 
 /** Masks one field of an etcdserverpb.TxnRequest: compare = 1, success = 2, failure = 3. */
 function maskTransaction(field: number, step: Uint8Array): Uint8Array {
-  if (field === 1) return maskValue(step, { key: 3, value: 7 });
+  if (field === 1) return maskValue(step, { keyField: 3, valueField: 7 });
   // etcdserverpb.RequestOp: put = 2, transaction = 4.
-  return replaceProtoFields(step, (operation, request) => {
-    if (operation === 2) return maskValue(request, { key: 1, value: 2 });
-    return operation === 4 ? replaceProtoFields(request, maskTransaction) : request;
+  return replaceProtoFields(step, (opField, request) => {
+    if (opField === 2) return maskValue(request, { keyField: 1, valueField: 2 });
+    return opField === 4 ? replaceProtoFields(request, maskTransaction) : request;
   });
 }
 
+/** Masks the value in a put or a comparison if it is a Kubernetes Secret. */
 function maskValue(
   request: Uint8Array,
-  fields: { readonly key: number; readonly value: number },
+  fieldNumbers: { readonly keyField: number; readonly valueField: number },
 ): Uint8Array {
-  const key = ProtoMessage.decode(request)?.getString(fields.key) ?? '';
+  const key = ProtoMessage.decode(request)?.getString(fieldNumbers.keyField) ?? '';
   return replaceProtoFields(request, (field, value) =>
-    field === fields.value && isKubernetesSecret(key, value) ? SECRET_MASK : value,
+    field === fieldNumbers.valueField && isKubernetesSecret(key, value) ? SECRET_MASK : value,
   );
 }
 

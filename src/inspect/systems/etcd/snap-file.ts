@@ -8,7 +8,7 @@ import { parseMemberAttributes } from './describe-entry.ts';
 
 /**
  * Returns the members listed in a snapshot file, or none if it is damaged. The file is two nested protobuf messages
- * around the v2 store as JSON.
+ * around a JSON dump of etcd's legacy (v2) store, which has the members under `/0/members`.
  */
 export function decodeSnapshotMembers(bytes: Uint8Array): readonly ForeignMember[] {
   // snappb.Snapshot: data = 2; raftpb.Snapshot: data = 1.
@@ -30,6 +30,7 @@ export function decodeSnapshotMembers(bytes: Uint8Array): readonly ForeignMember
 export function decodeSnapshotPosition(
   bytes: Uint8Array,
 ): { readonly index: number; readonly term: number } | undefined {
+  // snappb.Snapshot: crc = 1, data = 2. raftpb.Snapshot: metadata = 2, which has index = 2 and term = 3.
   const file = ProtoMessage.decode(bytes);
   const data = file?.getBytes(2) ?? EMPTY_BYTES;
   if (data.length === 0 || Number(file?.getUint64(1)) !== crc32c(data)) return undefined;

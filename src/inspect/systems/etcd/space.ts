@@ -6,19 +6,22 @@ import type { StateSpace } from '../log-format.ts';
 import { decodeUint64BE, isTombstone } from './replay/revisions.ts';
 import { type BinaryKey, toBinaryKey } from './request.ts';
 
-/** Breaks down the space used by a member's database or a backup. Returns undefined if both meta pages are damaged. */
+/**
+ * Breaks down the space used by an etcd database or a backup. Returns undefined if both meta pages of the bbolt file
+ * are damaged.
+ */
 export function* readEtcdSpace(fileBytes: number): ReadSteps<StateSpace | undefined> {
-  const records = new KeySpaceCounter();
+  const counter = new KeySpaceCounter();
   const usage = yield* readPageUsage(fileBytes, (bucket, items) => {
-    if (bucket === 'key') for (const item of items) records.addRecord(item);
+    if (bucket === 'key') for (const item of items) counter.addRecord(item);
   });
   if (usage === undefined) return undefined;
-  const { currentBytes, oldBytes, revision } = records;
+  const { currentBytes, oldBytes, lastRevision } = counter;
   return {
     isExact: usage.isExact,
     parts: [
       { name: 'currentKeys', bytes: currentBytes },
-      { name: 'oldRevisions', bytes: oldBytes, freedBy: `etcdctl compact ${revision}` },
+      { name: 'oldRevisions', bytes: oldBytes, freedBy: `etcdctl compact ${lastRevision}` },
       { name: 'pageOverhead', bytes: Math.max(0, usage.used - currentBytes - oldBytes) },
       { name: 'freePages', bytes: usage.free, freedBy: 'etcdctl defrag' },
       { name: 'unusedEnd', bytes: usage.preallocated },
@@ -33,19 +36,19 @@ class KeySpaceCounter {
   currentBytes = 0;
   /** The size of tombstones and superseded records. */
   oldBytes = 0;
-  revision = 0;
+  lastRevision = 0;
   readonly #currentBytesByKey = new Map<BinaryKey, number>();
 
-  addRecord({ key: revision, value }: BoltItem): void {
+  addRecord({ key: recordKey, value }: BoltItem): void {
     const record = new FieldReader(value);
     if (record.readTag() !== 1) return;
     const key = toBinaryKey(record.readBytes());
-    const bytes = revision.length + value.length;
-    this.revision = decodeUint64BE(revision);
+    const bytes = recordKey.length + value.length;
+    this.lastRevision = decodeUint64BE(recordKey);
     const previousBytes = this.#currentBytesByKey.get(key) ?? 0;
     this.currentBytes -= previousBytes;
     this.oldBytes += previousBytes;
-    if (isTombstone(revision)) {
+    if (isTombstone(recordKey)) {
       this.oldBytes += bytes;
       this.#currentBytesByKey.delete(key);
     } else {

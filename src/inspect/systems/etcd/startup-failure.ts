@@ -6,7 +6,10 @@ export interface StartupFailure {
   readonly text: string;
   /** Additional lines with caveats that affect what to do. */
   readonly notes?: readonly string[];
-  /** Which repair steps to suggest. Defaults to `replace`. */
+  /**
+   * Which repair steps to suggest: `replace` the member (the default), `add again` a member that its cluster has
+   * removed, or `none`.
+   */
   readonly remedy?: 'replace' | 'add again' | 'none';
 }
 
@@ -15,65 +18,67 @@ export interface StartupFailure {
  * undefined if etcd would start with all its data.
  */
 export function findStartupFailure(memberFiles: MemberFiles, log: CheckedLog): StartupFailure | undefined {
-  const { state, stop, gap, snapshotIndex, lastIndex, commit, removedAt } = memberFiles;
-  const stateIndex = state?.consistentIndex ?? 0;
-  if (state?.isReadable === false) return { text: 'Do not start etcd: its state is damaged.' };
-  if (gap !== undefined)
-    return createRefusal(
-      `log files between ${gap.join(' and ')} are missing`,
-      stop?.error ?? 'file not found',
+  const { database, stopPoint, sequenceGap, snapshotIndex, lastIndex, commitIndex, removalIndex } =
+    memberFiles;
+  const appliedIndex = database?.consistentIndex ?? 0;
+  if (database?.isReadable === false) return { text: 'Do not start etcd: its state is damaged.' };
+  if (sequenceGap !== undefined)
+    return createStartupRefusal(
+      `log files between ${sequenceGap.join(' and ')} are missing`,
+      stopPoint?.error ?? 'file not found',
     );
-  if (stop?.error !== undefined) return createRefusal('its log is damaged', stop.error);
+  if (stopPoint?.error !== undefined) return createStartupRefusal('its log is damaged', stopPoint.error);
   if (lastIndex === undefined)
-    return createRefusal(
+    return createStartupRefusal(
       `its log lacks entries after ${snapshotIndex}`,
       memberFiles.hasStartFile ? 'wal: slice bounds out of range' : 'wal: file not found',
     );
   if (!memberFiles.hasMetadata)
-    return createRefusal('its log has no valid beginning', 'cannot use none as id');
-  if (snapshotIndex > stateIndex && !memberFiles.hasLeaderSnapshot) {
+    return createStartupRefusal('its log has no valid beginning', 'cannot use none as id');
+  if (snapshotIndex > appliedIndex && !memberFiles.hasLeaderSnapshot) {
     const error = 'failed to recover v3 backend from snapshot';
-    if (state === undefined)
+    if (database === undefined)
       return {
-        ...createRefusal('member/snap/db is missing or empty', error),
+        ...createStartupRefusal('member/snap/db is missing or empty', error),
         notes: ['If this is only a copy of the log, copy that file too.'],
       };
-    return createRefusal(
-      `its state ends with entry ${stateIndex}, before the snapshot ${snapshotIndex}`,
+    return createStartupRefusal(
+      `its state ends with entry ${appliedIndex}, before the snapshot ${snapshotIndex}`,
       error,
     );
   }
-  if (commit > lastIndex)
-    return createRefusal(
-      `its log ends with entry ${lastIndex}, but entries up to ${commit} are committed`,
-      `state.commit ${commit} is out of range`,
+  if (commitIndex > lastIndex)
+    return createStartupRefusal(
+      `its log ends with entry ${lastIndex}, but entries up to ${commitIndex} are committed`,
+      `state.commit ${commitIndex} is out of range`,
     );
-  if (removedAt > 0)
+  if (removalIndex > 0)
     return {
-      ...createRefusal(
-        `entry ${removedAt} removes it from its cluster`,
+      ...createStartupRefusal(
+        `entry ${removalIndex} removes it from its cluster`,
         'the member has been permanently removed from the cluster',
       ),
       remedy: 'add again',
     };
-  if (stateIndex > lastIndex)
+  if (appliedIndex > lastIndex)
     return {
-      text: `Do not start etcd: its log ends with entry ${lastIndex}, but its state has entry ${stateIndex}.`,
+      text: `Do not start etcd: its log ends with entry ${lastIndex}, but its state has entry ${appliedIndex}.`,
       notes: [
-        ...(state?.members.length === 1
+        ...(database?.members.length === 1
           ? []
           : [
-              `While its leader runs on, it would end: "tocommit(${stateIndex}) is out of range [lastIndex(${lastIndex})]".`,
+              `While its leader runs on, it would end: "tocommit(${appliedIndex}) is out of range [lastIndex(${lastIndex})]".`,
               'After a restart of all members, it would start and catch up.',
             ]),
-        `Alone, it would start, but lose the next ${stateIndex - lastIndex} writes.`,
+        `Alone, it would start, but lose the next ${appliedIndex - lastIndex} writes.`,
       ],
     };
   return findSilentTruncation(memberFiles, lastIndex, log) ?? findUnnoticedDamage(memberFiles, log);
 }
 
-function createRefusal(why: string, error: string): StartupFailure {
-  return { text: `etcd would not start, because ${why}: "${error}"` };
+/** Creates a failure that gives the reason and quotes the error that etcd would print. */
+function createStartupRefusal(reason: string, etcdError: string): StartupFailure {
+  return { text: `etcd would not start, because ${reason}: "${etcdError}"` };
 }
 
 /**
@@ -81,21 +86,21 @@ function createRefusal(why: string, error: string): StartupFailure {
  * extend past the end of the file.
  */
 function findSilentTruncation(
-  { stop, state }: MemberFiles,
+  { stopPoint, database }: MemberFiles,
   lastIndex: number,
   { ok, last, committedThrough }: CheckedLog,
 ): StartupFailure | undefined {
-  if (ok || stop?.hasMore !== true) return undefined;
-  // A sole member commits only what is already on its disk. In a larger cluster, one write can carry both an entry
-  // and its commit index.
-  const wasOnDisk = state?.members.length === 1 && committedThrough > lastIndex;
+  if (ok || stopPoint?.hasTrailingData !== true) return undefined;
+  // A sole member commits only what is already on its disk, so a commit index beyond the damage proves a loss. In a
+  // larger cluster, one torn write can carry both an entry and its commit index.
+  const wasOnDisk = database?.members.length === 1 && committedThrough > lastIndex;
   const lastReadableIndex = Number(last?.index ?? 0n);
-  const entries =
+  const deletedEntriesText =
     lastReadableIndex > lastIndex + 1
       ? `entries ${lastIndex + 1} to ${lastReadableIndex}`
       : `entry ${lastIndex + 1}`;
   return {
-    text: `When etcd starts, it deletes ${entries} from its log${lastReadableIndex > lastIndex ? '' : ', and all after it'}.`,
+    text: `When etcd starts, it deletes ${deletedEntriesText} from its log${lastReadableIndex > lastIndex ? '' : ', and all after it'}.`,
     notes: wasOnDisk
       ? ['They were committed, so its disk has lost data: do not start it.']
       : [
@@ -106,8 +111,8 @@ function findSilentTruncation(
 }
 
 /** Detects damage that etcd would not notice at startup. */
-function findUnnoticedDamage({ state }: MemberFiles, { ok }: CheckedLog): StartupFailure | undefined {
-  if (state?.ok === false)
+function findUnnoticedDamage({ database }: MemberFiles, { ok }: CheckedLog): StartupFailure | undefined {
+  if (database?.ok === false)
     return { text: 'etcd would start, but the end of its state is missing, and maybe values with it.' };
   if (ok) return undefined;
   return {

@@ -8,8 +8,8 @@ import type { ForeignFile } from '../log-format.ts';
 import { ENTRY_CONF_CHANGE, REMOVE_MEMBER } from './describe-entry.ts';
 import { isTornRecord } from './find-record.ts';
 
-/** The size of a record header: the LENGTH and PADDING fields. */
-const LENGTH_BYTES = 8;
+/** The size of the field that starts a record: 7 bytes for the length, then one that encodes the padding. */
+const LENGTH_FIELD_BYTES = 8;
 
 /** The types of WAL records. */
 const METADATA_RECORD = 1;
@@ -22,14 +22,14 @@ interface DecodedRecord {
   readonly type: number;
   readonly crc: number;
   readonly data: Uint8Array;
-  readonly end: number;
+  readonly endOffset: number;
 }
 
 /** A range of consecutive entries in one file. A later run overwrites entries with the same index. */
 interface EntryRun {
   readonly file: string;
-  readonly first: number;
-  last: number;
+  readonly firstIndex: number;
+  lastIndex: number;
 }
 
 /** The point at which etcd stops reading the WAL. */
@@ -39,7 +39,7 @@ export interface StopPoint {
   /** The error with which etcd exits. If undefined, etcd truncates the WAL here and starts. */
   readonly error?: string;
   /** Whether nonzero data follows, which etcd would truncate. */
-  readonly hasMore?: boolean;
+  readonly hasTrailingData?: boolean;
 }
 
 /**
@@ -47,14 +47,14 @@ export interface StopPoint {
  * etcd rejects. In contrast, `WalReader` continues after damage.
  */
 export class StartupWalReader {
-  readonly runs: EntryRun[] = [];
+  readonly entryRuns: EntryRun[] = [];
   readonly snapshots: { readonly index: number; readonly term: number }[] = [];
-  commit = 0;
-  stop: StopPoint | undefined;
+  commitIndex = 0;
+  stopPoint: StopPoint | undefined;
   /** The index of the entry that removes this member from its cluster; 0 if there is none. */
-  removedAt = 0;
+  removalIndex = 0;
   #metadata = EMPTY_BYTES;
-  #crc = 0;
+  #previousCrc = 0;
 
   get hasMetadata(): boolean {
     return this.#metadata.length > 0;
@@ -64,14 +64,18 @@ export class StartupWalReader {
   *read({ name, fileBytes, isLast }: ForeignFile): ReadSteps<void> {
     const window = new FileWindow(fileBytes, SCAN_CHUNK_BYTES);
     let offset = 0;
-    while (this.stop === undefined) {
+    while (this.stopPoint === undefined) {
       const record = yield* this.#decode(window, offset, isLast);
       if (record === 'end' && !isLast) return;
       const error = typeof record === 'string' ? record : this.#acceptRecord(record, name);
-      if (typeof record !== 'string' && error === undefined) offset = record.end;
+      if (typeof record !== 'string' && error === undefined) offset = record.endOffset;
       else if (isLast && (error === 'end' || error === 'unexpected EOF'))
-        this.stop = { file: name, offset, hasMore: (yield* findDataEnd(window, offset)) > offset };
-      else this.stop = { file: name, offset, error: error ?? '' };
+        this.stopPoint = {
+          file: name,
+          offset,
+          hasTrailingData: (yield* findDataEnd(window, offset)) > offset,
+        };
+      else this.stopPoint = { file: name, offset, error: error ?? '' };
     }
   }
 
@@ -81,15 +85,16 @@ export class StartupWalReader {
    */
   *#decode(window: FileWindow, offset: number, isLast: boolean): ReadSteps<DecodedRecord | string> {
     if (offset === window.fileBytes) return 'end';
-    if (!(yield* window.load(offset, LENGTH_BYTES))) return 'unexpected EOF';
+    if (!(yield* window.load(offset, LENGTH_FIELD_BYTES))) return 'unexpected EOF';
     const low = getUint32(window.bytes, offset - window.chunkOffset);
     const high = getUint32(window.bytes, offset - window.chunkOffset + 4);
     if (low === 0 && high === 0) return 'end';
     const length = (high & 0xff_ffff) * 2 ** 32 + low;
     const padding = high >= 2 ** 31 ? (high >>> 24) & 7 : 0;
-    const end = offset + LENGTH_BYTES + length + padding;
-    if (end > window.fileBytes || !(yield* window.load(offset, end - offset))) return 'unexpected EOF';
-    const start = offset - window.chunkOffset + LENGTH_BYTES;
+    const endOffset = offset + LENGTH_FIELD_BYTES + length + padding;
+    if (endOffset > window.fileBytes || !(yield* window.load(offset, endOffset - offset)))
+      return 'unexpected EOF';
+    const start = offset - window.chunkOffset + LENGTH_FIELD_BYTES;
     const reader = new FieldReader(window.bytes, start, start + length);
     let type = 0;
     let crc = 0;
@@ -100,21 +105,22 @@ export class StartupWalReader {
       else if (field === 3) data = reader.readBytes();
       else reader.skip();
     }
-    const isValid = reader.isValid && (type === CRC_RECORD || crc32c(data, this.#crc) === crc);
-    if (isValid) return { type, crc, data, end };
+    const isValid = reader.isValid && (type === CRC_RECORD || crc32c(data, this.#previousCrc) === crc);
+    if (isValid) return { type, crc, data, endOffset };
     if (reader.isTruncated || (isLast && (yield* isTornRecord(window, offset)))) return 'unexpected EOF';
     return reader.isValid ? 'walpb: crc mismatch' : 'proto: cannot parse';
   }
 
   /** Processes a decoded record. Returns etcd's error message if etcd would reject it, otherwise undefined. */
   #acceptRecord({ type, crc, data }: DecodedRecord, file: string): string | undefined {
-    if (type === CRC_RECORD && this.#crc !== 0 && crc !== this.#crc) return 'wal: crc mismatch';
-    this.#crc = crc;
+    if (type === CRC_RECORD && this.#previousCrc !== 0 && crc !== this.#previousCrc)
+      return 'wal: crc mismatch';
+    this.#previousCrc = crc;
     if (type === CRC_RECORD) return undefined;
     if (type === ENTRY_RECORD) return this.#acceptEntry(data, file);
     const message = ProtoMessage.decode(data);
     if (message === undefined) return 'proto: cannot parse';
-    if (type === STATE_RECORD) this.commit = Number(message.getUint64(3));
+    if (type === STATE_RECORD) this.commitIndex = Number(message.getUint64(3));
     else if (type === SNAPSHOT_RECORD)
       this.snapshots.push({ index: Number(message.getUint64(1)), term: Number(message.getUint64(2)) });
     else if (type !== METADATA_RECORD) return `unexpected block type ${type}`;
@@ -136,18 +142,19 @@ export class StartupWalReader {
       else reader.skip();
     }
     if (!reader.isValid) return 'proto: cannot parse';
-    const run = this.runs.at(-1);
-    if (run?.file === file && run.last + 1 === index) run.last = index;
-    else this.runs.push({ file, first: index, last: index });
-    if (index <= this.removedAt) this.removedAt = 0;
-    if (type === ENTRY_CONF_CHANGE && this.#isSelfRemoval(content)) this.removedAt = index;
+    const run = this.entryRuns.at(-1);
+    if (run?.file === file && run.lastIndex + 1 === index) run.lastIndex = index;
+    else this.entryRuns.push({ file, firstIndex: index, lastIndex: index });
+    // A new leader has overwritten the entry that removed this member.
+    if (index <= this.removalIndex) this.removalIndex = 0;
+    if (type === ENTRY_CONF_CHANGE && this.#isSelfRemoval(content)) this.removalIndex = index;
     return undefined;
   }
 
   #isSelfRemoval(content: Uint8Array): boolean {
     const change = ProtoMessage.decode(content);
-    const member = ProtoMessage.decode(this.#metadata)?.getUint64(1);
-    return change?.getUint64(2) === REMOVE_MEMBER && change.getUint64(3) === member;
+    const selfId = ProtoMessage.decode(this.#metadata)?.getUint64(1);
+    return change?.getUint64(2) === REMOVE_MEMBER && change.getUint64(3) === selfId;
   }
 }
 
@@ -160,12 +167,12 @@ export function findLastEntryIndex(
   snapshotIndex: number,
   startFile: string,
 ): number | undefined {
-  let last = snapshotIndex;
+  let lastIndex = snapshotIndex;
   for (const run of runs) {
-    const first = Math.max(run.first, snapshotIndex + 1);
-    if (run.file < startFile || run.last < first) continue;
-    if (first > last + 1) return undefined;
-    last = run.last;
+    const firstIndex = Math.max(run.firstIndex, snapshotIndex + 1);
+    if (run.file < startFile || run.lastIndex < firstIndex) continue;
+    if (firstIndex > lastIndex + 1) return undefined;
+    lastIndex = run.lastIndex;
   }
-  return last;
+  return lastIndex;
 }

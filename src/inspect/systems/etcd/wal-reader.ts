@@ -23,20 +23,20 @@ import { RECORD_HEAD_BYTES, type RecordType } from './wal-record.ts';
 interface ReadProgress {
   /** The checksum that the next record's CRC continues from; undefined if damage has made it unknown. */
   readonly crc: number | undefined;
-  readonly last: Position | undefined;
+  readonly lastEntry: Position | undefined;
   /** The index of the last snapshot. Entries may resume right after it. */
   readonly snapshotIndex: bigint;
   /** Whether a gap before the next entry is acceptable, as it is at the start and after damaged records. */
-  readonly mayLackEntries: boolean;
+  readonly isGapAllowed: boolean;
   /** The type of the last record; undefined at the start and after damage. */
   readonly previousType: RecordType | undefined;
 }
 
 const INITIAL_PROGRESS: ReadProgress = {
   crc: undefined,
-  last: undefined,
+  lastEntry: undefined,
   snapshotIndex: 0n,
-  mayLackEntries: true,
+  isGapAllowed: true,
   previousType: undefined,
 };
 
@@ -50,9 +50,10 @@ export class WalReader implements ForeignReader {
   /** Where to resume if the same file is read again. */
   #resumeAt = { name: '', offset: 0, progress: INITIAL_PROGRESS };
   #hardState = { term: 0n, vote: 0n, commit: 0n };
-  #hasRequests = false;
+  #hasSeenClientRequest = false;
   /**
-   * Whether the member was restored from a backup. Its log then has the membership and a snapshot before any request.
+   * Whether the member was restored from a backup, so that it had data before its first entry. Such a log has a
+   * snapshot record before its first client request.
    */
   hasEarlierState = false;
   #member: { readonly id: bigint; readonly cluster: bigint } | undefined;
@@ -62,7 +63,7 @@ export class WalReader implements ForeignReader {
   }
 
   get isStartKnown(): boolean {
-    return this.#hasRequests;
+    return this.#hasSeenClientRequest;
   }
 
   get committedThrough(): bigint {
@@ -103,6 +104,7 @@ export class WalReader implements ForeignReader {
     let window = new FileWindow(file.fileBytes, SCAN_CHUNK_BYTES);
     // Limit the work on files crafted to look like many long records.
     const budget = { bytesLeft: 16 * file.fileBytes + 64 * SCAN_CHUNK_BYTES };
+    // The offset at which the file's trailing zeros begin. It is computed at the first invalid record.
     let dataEnd = 0;
     let offset = startOffset;
     while (offset < window.fileBytes) {
@@ -131,17 +133,17 @@ export class WalReader implements ForeignReader {
         window = new FileWindow(file.fileBytes, SCAN_CHUNK_BYTES);
         continue;
       }
-      const isUnfinished = file.isLast && (yield* isTornRecord(window, offset));
+      const isTorn = file.isLast && (yield* isTornRecord(window, offset));
       this.#reportDamage(record, {
         offset,
         end: next?.offset ?? window.fileBytes,
-        isTorn: isUnfinished,
+        isTorn: isTorn,
         isTail: next === undefined,
       });
       this.#progress = {
         ...this.#progress,
         crc: next?.before,
-        mayLackEntries: true,
+        isGapAllowed: true,
         previousType: undefined,
       };
       if (next === undefined) return;
@@ -151,18 +153,19 @@ export class WalReader implements ForeignReader {
 
   /** Reports committed entries that are missing at the end of the log. etcd refuses to start without them. */
   #checkCommitted(offset: number): void {
-    const { last, snapshotIndex, mayLackEntries } = this.#progress;
-    const lastIndex = last === undefined || last.index < snapshotIndex ? snapshotIndex : last.index;
+    const { lastEntry, snapshotIndex, isGapAllowed } = this.#progress;
+    const lastIndex =
+      lastEntry === undefined || lastEntry.index < snapshotIndex ? snapshotIndex : lastEntry.index;
     const { commit } = this.#hardState;
-    if (mayLackEntries || commit <= lastIndex) return;
+    if (isGapAllowed || commit <= lastIndex) return;
     const detail = `the log ends with entry ${lastIndex}, but entries up to ${commit} are committed`;
     this.#report({ kind: 'index-gap', offset, end: offset, detail, fatal: true });
   }
 
   /** Whether the record's CRC continues the checksum chain of the previous records. */
   #hasValidCrc({ head: { type, crc }, data }: WalRecord): boolean {
-    const before = this.#progress.crc;
-    return before === undefined || (type === 'crc' ? before : crc32c(data, before)) === crc;
+    const previousCrc = this.#progress.crc;
+    return previousCrc === undefined || (type === 'crc' ? previousCrc : crc32c(data, previousCrc)) === crc;
   }
 
   /** Processes a record. Returns false if its content does not match its type field, which no checksum covers. */
@@ -184,7 +187,7 @@ export class WalReader implements ForeignReader {
       this.#member = { id: first, cluster: second };
     }
     if (type === 'snapshot' && numbers.length !== 2) return false;
-    if (type === 'snapshot' && first > 0n && !this.#hasRequests) this.hasEarlierState = true;
+    if (type === 'snapshot' && first > 0n && !this.#hasSeenClientRequest) this.hasEarlierState = true;
     const snapshotIndex = type === 'snapshot' ? first : this.#progress.snapshotIndex;
     this.#progress = { ...this.#progress, crc, snapshotIndex, previousType: type };
     return true;
@@ -192,23 +195,25 @@ export class WalReader implements ForeignReader {
 
   #acceptEntry(record: WalRecord): boolean {
     const entry = decodeWalEntry(record.data, record.offset, record.head);
-    const { last, snapshotIndex, mayLackEntries } = this.#progress;
-    // A `state` record with a damaged type decodes as an entry whose term is the vote, so reject huge terms.
-    if (entry === undefined || entry.term > (last?.term ?? 0n) + BigInt(TERM_JUMP_MAX)) return false;
-    const lastIndex = last === undefined || last.index < snapshotIndex ? snapshotIndex : last.index;
-    if (!mayLackEntries && entry.index > lastIndex + 1n) {
+    const { lastEntry, snapshotIndex, isGapAllowed } = this.#progress;
+    // A `state` record with a damaged type field decodes as an entry, with the vote (a member ID) as its term. So
+    // reject huge terms.
+    if (entry === undefined || entry.term > (lastEntry?.term ?? 0n) + BigInt(TERM_JUMP_MAX)) return false;
+    const lastIndex =
+      lastEntry === undefined || lastEntry.index < snapshotIndex ? snapshotIndex : lastEntry.index;
+    if (!isGapAllowed && entry.index > lastIndex + 1n) {
       const detail = `index ${entry.index} follows ${lastIndex}`;
       const location = { offset: record.offset, length: 0, index: lastIndex + 1n };
       this.#visitor.onProblem({ kind: 'index-gap', ...location, detail, fatal: true });
     }
     this.#progress = {
       crc: record.head.crc,
-      last: entry,
+      lastEntry: entry,
       snapshotIndex,
-      mayLackEntries: false,
+      isGapAllowed: false,
       previousType: 'entry',
     };
-    this.#hasRequests ||= decodeEtcdRequest(entry.command) !== undefined;
+    this.#hasSeenClientRequest ||= decodeEtcdRequest(entry.command) !== undefined;
     this.#visitor.onEntry(entry);
     return true;
   }
@@ -219,22 +224,22 @@ export class WalReader implements ForeignReader {
     { offset, dataEnd }: { readonly offset: number; readonly dataEnd: number },
   ): RecordSearch {
     const { crc } = this.#progress;
-    // Either the stored checksum or the data is damaged. The intact one still gives the checksum that the next record
-    // continues from.
-    const continuations =
+    // Either the stored checksum or the data is damaged. Whichever is intact still gives the checksum that the next
+    // record continues from, so try both.
+    const previousCrcs =
       record === undefined ? [] : [record.head.crc, ...(crc === undefined ? [] : [crc32c(record.data, crc)])];
-    return { from: offset + 8, dataEnd, previousCrcs: continuations };
+    return { fromOffset: offset + 8, dataEnd, previousCrcs: previousCrcs };
   }
 
   /** Identifies a damaged record in a message, by the entry that it holds or follows. */
   #describeRecord(record: WalRecord | undefined): string {
-    const last = this.#progress.last?.index;
-    if (last === undefined) return 'a record before the first entry';
+    const lastIndex = this.#progress.lastEntry?.index;
+    if (lastIndex === undefined) return 'a record before the first entry';
     const isEntry = record?.head.type === 'entry';
     const entry = isEntry ? decodeWalEntry(record.data, record.offset, record.head) : undefined;
-    return entry?.index === last + 1n
+    return entry?.index === lastIndex + 1n
       ? `the record of entry ${entry.index}`
-      : `the record after entry ${last}`;
+      : `the record after entry ${lastIndex}`;
   }
 
   /**
@@ -242,22 +247,22 @@ export class WalReader implements ForeignReader {
    * valid records follow, and deletes everything from there on.
    */
   #reportDamage(record: WalRecord | undefined, { offset, end, isTorn, isTail }: DamagedRegion): void {
-    const name = this.#describeRecord(record);
+    const recordText = this.#describeRecord(record);
     if (isTail && isTorn) {
-      const detail = `${name} was not written to its end. etcd removes it when it starts`;
+      const detail = `${recordText} was not written to its end. etcd removes it when it starts`;
       this.#report({ kind: 'torn-tail', offset, end, detail, fatal: false });
       return;
     }
-    const after = isTail ? ', and no valid record follows' : '';
+    const tailNote = isTail ? ', and no valid record follows' : '';
     const warning = isTorn ? '. When etcd starts, it deletes this record and all after it' : '';
-    const detail = `${name} is damaged${after}${warning}`;
+    const detail = `${recordText} is damaged${tailNote}${warning}`;
     this.#report({ kind: 'checksum-mismatch', offset, end, detail, fatal: true });
   }
 
   #report({ offset, end, ...rest }: Omit<Problem, 'length' | 'index'> & { readonly end: number }): void {
-    const last = this.#progress.last?.index;
-    const index = last === undefined ? {} : { index: last + 1n };
-    this.#visitor.onProblem({ ...rest, ...index, offset, length: end - offset });
+    const lastIndex = this.#progress.lastEntry?.index;
+    const indexField = lastIndex === undefined ? {} : { index: lastIndex + 1n };
+    this.#visitor.onProblem({ ...rest, ...indexField, offset, length: end - offset });
   }
 }
 

@@ -41,13 +41,17 @@ export interface RecordHead {
 }
 
 /**
- * Decodes the start of the record at `at`, or returns undefined if RECORD is invalid. Verifies neither the checksum
- * nor the data.
+ * Decodes the start of the record at `offset`, or returns undefined if RECORD is invalid. Verifies neither the
+ * checksum nor the data.
  */
-export function decodeRecordHead(bytes: Uint8Array, at: number): RecordHead | undefined {
+export function decodeRecordHead(bytes: Uint8Array, offset: number): RecordHead | undefined {
   // Check the tags of `type` and `crc` first, which rejects nearly every offset without a record.
-  if (bytes[at + HEADER_BYTES] !== 0x08 || bytes[at + HEADER_BYTES + 2] !== 0x10) return undefined;
-  const reader = new FieldReader(bytes, at + HEADER_BYTES, Math.min(bytes.length, at + RECORD_HEAD_BYTES));
+  if (bytes[offset + HEADER_BYTES] !== 0x08 || bytes[offset + HEADER_BYTES + 2] !== 0x10) return undefined;
+  const reader = new FieldReader(
+    bytes,
+    offset + HEADER_BYTES,
+    Math.min(bytes.length, offset + RECORD_HEAD_BYTES),
+  );
   reader.readTag();
   const type = RECORD_TYPES[reader.readNumber() - 1];
   reader.readTag();
@@ -57,19 +61,19 @@ export function decodeRecordHead(bytes: Uint8Array, at: number): RecordHead | un
   const isInvalid =
     type === undefined || !reader.isValid || crc > 0xffff_ffff || (dataBytes === 0) === hasData;
   if (isInvalid || dataBytes > DATA_BYTES_MAX) return undefined;
-  const dataAt = reader.offset - at;
-  const length = dataAt + dataBytes - HEADER_BYTES;
+  const dataOffset = reader.offset - offset;
+  const length = dataOffset + dataBytes - HEADER_BYTES;
   const padding = (8 - (length % 8)) % 8;
-  const isSound =
-    getUint32(bytes, at) === length &&
-    getUint32(bytes, at + 4) === (padding === 0 ? 0 : (0x80 + padding) * 2 ** 24);
+  const hasValidLength =
+    getUint32(bytes, offset) === length &&
+    getUint32(bytes, offset + 4) === (padding === 0 ? 0 : (0x80 + padding) * 2 ** 24);
   return {
     type,
     crc,
-    dataOffset: dataAt,
+    dataOffset: dataOffset,
     dataBytes,
     bytes: HEADER_BYTES + length + padding,
-    hasValidLength: isSound,
+    hasValidLength: hasValidLength,
   };
 }
 

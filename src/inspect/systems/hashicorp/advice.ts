@@ -18,16 +18,16 @@ const COMMANDS_BY_PROGRAM: Readonly<Record<Program, OperatorCommands>> = {
 export interface ServerDetails {
   readonly id: string | undefined;
   /** Whether it is certainly the only server of its cluster. */
-  readonly isAlone: boolean;
-  /** The data directory, quoted for a shell; undefined for a copied log. */
+  readonly isOnlyServer: boolean;
+  /** The data directory, quoted for a shell; undefined if the log is a copy outside of one. */
   readonly dataDirectory: string | undefined;
-  /** The names in the data directory. */
-  readonly filesThere: readonly string[];
+  /** The names of the files and folders in the data directory. */
+  readonly dataDirectoryNames: readonly string[];
   /**
    * The path of the server's intact state (`vault.db` or the newest snapshot), relative to the data directory;
    * undefined if it has none.
    */
-  readonly ownState: string | undefined;
+  readonly localStatePath: string | undefined;
 }
 
 /**
@@ -47,15 +47,18 @@ export const PEERS_JSON_RECOVERY: QuorumLossRecovery = {
 export function suggestServerReplacement(program: Program, server: ServerDetails): readonly string[] {
   const { statePaths, idLocationHint, removePeer, joinSteps, restoreNewCluster, port } =
     COMMANDS_BY_PROGRAM[program];
-  const { id, isAlone, dataDirectory: directory = 'DATA-DIRECTORY', ownState } = server;
+  const { id, isOnlyServer, dataDirectory: directory = 'DATA-DIRECTORY', localStatePath } = server;
   const resetLines = [...suggestMoveAside(statePaths, server).lines, `# Start ${program}.`];
-  const ownStateSteps =
-    ownState === undefined ? undefined : suggestOwnStateRecovery(program, { ...server, ownState });
-  const how = ownStateSteps === undefined ? 'restore the last backup' : describeOwnStateRecovery(program);
-  if (isAlone)
+  const localStateSteps =
+    localStatePath === undefined
+      ? undefined
+      : suggestLocalStateRecovery(program, { ...server, localStatePath });
+  const recoverySummary =
+    localStateSteps === undefined ? 'restore the last backup' : describeLocalStateRecovery(program);
+  if (isOnlyServer)
     return [
-      `It is the only server, so ${how}. With ${program} stopped:`,
-      ...indent(ownStateSteps ?? [...resetLines, ...restoreNewCluster('BACKUP')]),
+      `It is the only server, so ${recoverySummary}. With ${program} stopped:`,
+      ...indent(localStateSteps ?? [...resetLines, ...restoreNewCluster('BACKUP')]),
     ];
   return [
     'If most of the other servers run, they have all data. Replace this one. On one of them:',
@@ -65,11 +68,11 @@ export function suggestServerReplacement(program: Program, server: ServerDetails
     `If most of them are lost, but one is whole, let that one go on alone. On it, with ${program} stopped:`,
     `  ${suggestPeersFile(directory, port)}`,
     `  # Start ${program}. Then replace the others as above.`,
-    ...(ownStateSteps === undefined
+    ...(localStateSteps === undefined
       ? ['If none is whole, begin a new cluster with the last backup:']
       : [
-          `If none is whole, or this is the only one, ${how}. With ${program} stopped:`,
-          ...indent(ownStateSteps),
+          `If none is whole, or this is the only one, ${recoverySummary}. With ${program} stopped:`,
+          ...indent(localStateSteps),
           'If only a backup is left, begin a new cluster with that:',
         ]),
     ...indent(restoreNewCluster('BACKUP')),
@@ -77,40 +80,44 @@ export function suggestServerReplacement(program: Program, server: ServerDetails
 }
 
 /**
- * Summarizes the steps of `suggestOwnStateRecovery` as a clause. A backup may be newer than a snapshot, because later
- * entries are only in the log.
+ * Summarizes the steps of `suggestLocalStateRecovery` as a clause. For Consul and Nomad it also mentions a backup,
+ * which may be newer than the last snapshot.
  */
-export function describeOwnStateRecovery(program: Program): string {
+export function describeLocalStateRecovery(program: Program): string {
   return program === 'Vault'
     ? 'go on with vault.db, which has its data'
     : 'begin anew with its last snapshot, or with a backup if that is newer';
 }
 
-/** Returns the steps that restart a server on its own, from the state next to its log. */
-export function suggestOwnStateRecovery(
+/** Returns the steps that restart a server as a cluster of one, from its snapshot or `vault.db`. */
+export function suggestLocalStateRecovery(
   program: Program,
-  server: ServerDetails & { readonly ownState: string },
+  server: ServerDetails & { readonly localStatePath: string },
 ): readonly string[] {
   const { statePaths, startFromStateSteps, restoreNewCluster, port } = COMMANDS_BY_PROGRAM[program];
-  const { isAlone, dataDirectory: directory = 'DATA-DIRECTORY' } = server;
+  const { isOnlyServer, dataDirectory: directory = 'DATA-DIRECTORY' } = server;
   if (startFromStateSteps !== undefined) {
-    const raft = `${directory}/raft`;
-    const peers = [
-      `mkdir ${raft} && chown --reference=${directory} ${raft}`,
+    const raftDirectory = `${directory}/raft`;
+    const peersFileSteps = [
+      `mkdir ${raftDirectory} && chown --reference=${directory} ${raftDirectory}`,
       // The state lists the other servers too, and this server would wait for them.
       suggestPeersFile(directory, port),
     ];
-    return [...suggestMoveAside(['raft'], server).lines, ...(isAlone ? [] : peers), ...startFromStateSteps];
+    return [
+      ...suggestMoveAside(['raft'], server).lines,
+      ...(isOnlyServer ? [] : peersFileSteps),
+      ...startFromStateSteps,
+    ];
   }
   const { place, lines } = suggestMoveAside(statePaths, server);
-  const snapshot = `${place}/${server.ownState}`;
+  const snapshotDirectory = `${place}/${server.localStatePath}`;
   const files = 'meta.json state.bin';
   return [
     ...lines,
     // Without -b1, tar pads the archive with zeros, which the programs reject.
-    `(cd ${snapshot} && sha256sum ${files} > SHA256SUMS && tar -b1 -cf - ${files} SHA256SUMS | gzip > state.snap)`,
+    `(cd ${snapshotDirectory} && sha256sum ${files} > SHA256SUMS && tar -b1 -cf - ${files} SHA256SUMS | gzip > state.snap)`,
     `# Start ${program}, and wait until it is leader.`,
-    ...restoreNewCluster(`${snapshot}/state.snap`),
+    ...restoreNewCluster(`${snapshotDirectory}/state.snap`),
   ];
 }
 
@@ -120,31 +127,31 @@ function suggestPeersFile(directory: string, port: number): string {
 }
 
 /**
- * Returns the commands that move the state files into a new subdirectory of the data directory, and that subdirectory
- * as `place`.
+ * Returns the commands that move the state files into a new subdirectory of the data directory, and that
+ * subdirectory.
  */
 function suggestMoveAside(
-  state: readonly string[],
-  { dataDirectory: directory = 'DATA-DIRECTORY', filesThere }: ServerDetails,
+  statePaths: readonly string[],
+  { dataDirectory: directory = 'DATA-DIRECTORY', dataDirectoryNames }: ServerDetails,
 ): { readonly place: string; readonly lines: readonly string[] } {
-  const isPresent = (name: string) => filesThere.includes(name);
-  const files = (state.some(isPresent) ? state.filter(isPresent) : state)
+  const isPresent = (name: string) => dataDirectoryNames.includes(name);
+  const files = (statePaths.some(isPresent) ? statePaths.filter(isPresent) : statePaths)
     .map((name) => `${directory}/${name}`)
     .join(' ');
-  const place = `${directory}/${findUnusedName('damaged', filesThere)}`;
-  return { place, lines: [`mkdir ${place} && mv ${files} ${place}/`] };
+  const asideDirectory = `${directory}/${findUnusedName('damaged', dataDirectoryNames)}`;
+  return { place: asideDirectory, lines: [`mkdir ${asideDirectory} && mv ${files} ${asideDirectory}/`] };
 }
 
 function indent(lines: readonly string[]): readonly string[] {
   return lines.map((line) => `  ${line}`);
 }
 
-/** Returns instructions for restoring an intact backup. `path` is quoted for a shell. */
-export function suggestBackupRestore(program: Program | undefined, path: string): readonly string[] {
+/** Returns instructions for restoring an intact backup. */
+export function suggestBackupRestore(program: Program | undefined, quotedPath: string): readonly string[] {
   const programs =
     program === undefined ? Object.values(COMMANDS_BY_PROGRAM) : [COMMANDS_BY_PROGRAM[program]];
   return [
     'This gives a running cluster its state:',
-    ...programs.map((each) => `  ${each.restoreRunningCluster(path)}`),
+    ...programs.map((each) => `  ${each.restoreRunningCluster(quotedPath)}`),
   ];
 }

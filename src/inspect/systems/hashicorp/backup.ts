@@ -22,8 +22,8 @@ const RETAINED_PREFIX_BYTES_MAX = 64 * 1024;
 const END_BLOCKS = 2;
 
 interface ArchivedFile {
-  readonly sum: Sha256;
-  readonly start: Uint8Array;
+  readonly hash: Sha256;
+  readonly prefix: Uint8Array;
 }
 
 /**
@@ -42,11 +42,14 @@ export class BackupChecker {
 
   feed(chunk: Uint8Array): void {
     for (const { name, bytes } of this.#archive.feed(chunk)) {
-      const { sum, start } = this.#files.get(name) ?? { sum: new Sha256(), start: EMPTY_BYTES };
-      sum.update(bytes);
+      const { hash, prefix } = this.#files.get(name) ?? { hash: new Sha256(), prefix: EMPTY_BYTES };
+      hash.update(bytes);
       if (name === STATE_FILE) this.#onState(bytes);
-      const more = bytes.subarray(0, RETAINED_PREFIX_BYTES_MAX - start.length);
-      this.#files.set(name, { sum, start: more.length === 0 ? start : concatBytes([start, more]) });
+      const prefixExtension = bytes.subarray(0, RETAINED_PREFIX_BYTES_MAX - prefix.length);
+      this.#files.set(name, {
+        hash,
+        prefix: prefixExtension.length === 0 ? prefix : concatBytes([prefix, prefixExtension]),
+      });
     }
   }
 
@@ -59,7 +62,8 @@ export class BackupChecker {
   get program(): Program | undefined {
     if (this.#files.has(SEALED_CHECKSUMS_FILE)) return 'Vault';
     const state = this.#getFilePrefix(STATE_FILE);
-    // The states of Consul and Nomad both start with a MessagePack map. Nomad's is empty.
+    // The states of Consul and Nomad both start with a MessagePack map. Consul's has the key `LastIndex`; Nomad's is
+    // empty (0x80).
     if (decodeUtf8(state.subarray(2, 11)) === 'LastIndex') return 'Consul';
     return state[0] === 0x80 ? 'Nomad' : undefined;
   }
@@ -80,15 +84,16 @@ export class BackupChecker {
   }
 
   #checkFiles(): readonly string[] {
-    const sums = new Map(
+    const checksumsByName = new Map(
       decodeUtf8(this.#getFilePrefix(CHECKSUMS_FILE))
         .split('\n')
+        // Each line has 64 hex digits, two spaces and a file name.
         .map((line) => [line.slice(66), line.slice(0, 64)]),
     );
     return [META_FILE, STATE_FILE, CHECKSUMS_FILE].flatMap((name) => {
       const file = this.#files.get(name);
       if (file === undefined) return `it has no ${name}`;
-      return name === CHECKSUMS_FILE || file.sum.finish() === sums.get(name)
+      return name === CHECKSUMS_FILE || file.hash.finish() === checksumsByName.get(name)
         ? []
         : `the checksum of ${name} does not match`;
     });
@@ -121,6 +126,6 @@ export class BackupChecker {
   }
 
   #getFilePrefix(name: string): Uint8Array {
-    return this.#files.get(name)?.start ?? EMPTY_BYTES;
+    return this.#files.get(name)?.prefix ?? EMPTY_BYTES;
   }
 }

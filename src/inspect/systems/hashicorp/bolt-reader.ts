@@ -24,27 +24,29 @@ const TREE_DEPTH_MAX = 32;
 interface TreeWalk {
   readonly meta: BoltMeta;
   /** The key at which the walk starts. Smaller keys are skipped. */
-  readonly from: Uint8Array;
-  /** Handles the items of a leaf. Returns false if they no longer belong to this transaction. */
+  readonly startKey: Uint8Array;
+  /** Handles the items of a leaf. Returns false if a later transaction has overwritten them. */
   readonly onLeaf: (items: readonly BoltItem[]) => ReadSteps<boolean> | boolean;
 }
 
 /**
- * Reads the entries of a raft-boltdb file, even while its server writes to it.
+ * Reads the entries of a raft-boltdb file (`raft.db`, a bbolt database), even while its server writes to it.
  *
- * bbolt writes changed pages over pages that no transaction needs anymore, so a transaction's tree is intact only
- * until the second transaction after it. But a log grows at its end and its other pages stay unchanged, so the reader
- * continues as long as each entry follows the previous one. Otherwise it checks for a later transaction and, if there
- * is one, restarts after the last entry read.
+ * bbolt reuses freed pages, so the page tree of one transaction can be overwritten from the second transaction after
+ * it on. A log only grows at its end, though, so most pages stay unchanged. The reader therefore continues as long as
+ * each entry follows the previous one. If one does not, it checks for a later transaction and, if there is one,
+ * restarts after the last entry read.
  */
 export class BoltReader implements ForeignReader {
+  // hashicorp/raft does not store its commit index.
   readonly committedThrough = 0n;
   readonly #visitor: ForeignVisitor;
-  readonly #entries = new EntryDecoder();
-  #last: Position | undefined;
-  #conf: ReadonlyMap<string, Uint8Array> = new Map();
-  /** Whether entries may be missing before the next one, because their page is damaged. */
-  #mayLackEntries = true;
+  readonly #decoder = new EntryDecoder();
+  #lastEntry: Position | undefined;
+  /** The contents of the bucket `conf`: the term and the vote. */
+  #stableValues: ReadonlyMap<string, Uint8Array> = new Map();
+  /** Whether a gap before the next entry is acceptable, as it is at the start and after damage. */
+  #isGapAllowed = true;
   #fileBytes = 0;
   /** The remaining read budget. It ends the walk if a damaged tree has a cycle. */
   #bytesLeft = 0;
@@ -55,7 +57,7 @@ export class BoltReader implements ForeignReader {
   }
 
   get facts(): readonly ForeignFact[] {
-    return [...this.#entries.facts, ...listStableStoreFacts(this.#conf, decodeUint64BE)];
+    return [...this.#decoder.facts, ...listStableStoreFacts(this.#stableValues, decodeUint64BE)];
   }
 
   *read({ fileBytes }: ForeignFile): ReadSteps<void> {
@@ -63,9 +65,9 @@ export class BoltReader implements ForeignReader {
     let meta: BoltMeta | undefined;
     for (let rereads = 0; rereads < REREADS_MAX; rereads++) {
       meta = yield* readBoltMeta();
-      const previous = this.#last;
+      const previous = this.#lastEntry;
       if (meta !== undefined && (yield* this.#readBuckets(meta))) return yield* this.#checkMeta();
-      if (this.#last !== previous) rereads = 0;
+      if (this.#lastEntry !== previous) rereads = 0;
     }
     const detail =
       meta === undefined
@@ -91,21 +93,22 @@ export class BoltReader implements ForeignReader {
     // Pages with overflow are read twice, the first time to learn their length.
     this.#bytesLeft = 2 * this.#fileBytes + meta.pageSize;
     const buckets: BoltItem[] = [];
-    const from = new Uint8Array(0);
-    const collect = (into: BoltItem[]) => (items: readonly BoltItem[]) => {
+    const startKey = new Uint8Array(0);
+    const createCollector = (into: BoltItem[]) => (items: readonly BoltItem[]) => {
       into.push(...items);
       return true;
     };
-    if (!(yield* this.#walkTree(meta.rootPage, { meta, from, onLeaf: collect(buckets) }))) return false;
+    if (!(yield* this.#walkTree(meta.rootPage, { meta, startKey, onLeaf: createCollector(buckets) })))
+      return false;
     const conf: BoltItem[] = [];
     const confBucket = findBucketRoot(buckets, 'conf');
     if (
       confBucket !== undefined &&
-      !(yield* this.#walkTree(confBucket, { meta, from, onLeaf: collect(conf) }))
+      !(yield* this.#walkTree(confBucket, { meta, startKey, onLeaf: createCollector(conf) }))
     )
       return false;
     if (!(yield* isLatestTransaction(meta))) return false;
-    this.#conf = new Map(conf.map((item) => [decodeUtf8(item.key), item.value]));
+    this.#stableValues = new Map(conf.map((item) => [decodeUtf8(item.key), item.value]));
     const logs = findBucketRoot(buckets, 'logs');
     if (logs === undefined) {
       const detail = 'it has no bucket "logs", so it is not from raft-boltdb';
@@ -114,7 +117,7 @@ export class BoltReader implements ForeignReader {
     }
     return yield* this.#walkTree(logs, {
       meta,
-      from: encodeIndexKey(this.#last?.index ?? 0n),
+      startKey: encodeIndexKey(this.#lastEntry?.index ?? 0n),
       onLeaf: (items) => this.#acceptEntries(items, meta),
     });
   }
@@ -124,14 +127,14 @@ export class BoltReader implements ForeignReader {
     const page = typeof root === 'number' ? yield* this.#readPage(root, walk.meta, depth) : root;
     switch (page.type) {
       case 'leaf': {
-        const result = walk.onLeaf(page.items.filter(({ key }) => compareBytes(key, walk.from) >= 0));
+        const result = walk.onLeaf(page.items.filter(({ key }) => compareBytes(key, walk.startKey) >= 0));
         return typeof result === 'boolean' ? result : yield* result;
       }
       case 'branch':
         for (const [i, child] of page.children.entries()) {
           const next = page.children[i + 1];
-          const isBefore = next !== undefined && compareBytes(next.key, walk.from) <= 0;
-          if (!isBefore && !(yield* this.#walkTree(child.pageId, walk, depth + 1))) return false;
+          const isBeforeStartKey = next !== undefined && compareBytes(next.key, walk.startKey) <= 0;
+          if (!isBeforeStartKey && !(yield* this.#walkTree(child.pageId, walk, depth + 1))) return false;
         }
         return true;
       case 'damaged':
@@ -142,12 +145,12 @@ export class BoltReader implements ForeignReader {
   }
 
   *#readPage(pageId: number, meta: BoltMeta, depth: number): ReadSteps<BoltPage> {
-    const reading = readBoltPage(pageId, meta);
-    let step = reading.next();
+    const steps = readBoltPage(pageId, meta);
+    let step = steps.next();
     while (step.done !== true) {
       this.#bytesLeft -= step.value.length;
       if (this.#bytesLeft < 0 || depth > TREE_DEPTH_MAX) return { type: 'damaged' };
-      step = reading.next(yield step.value);
+      step = steps.next(yield step.value);
     }
     return step.value;
   }
@@ -156,7 +159,7 @@ export class BoltReader implements ForeignReader {
     for (const { key, value, valueOffset } of items) {
       const index = decodeUint64BE(key);
       const entry = decodeBoltEntry(value);
-      const { index: lastIndex = 0n, term: lastTerm } = this.#last ?? {};
+      const { index: lastIndex = 0n, term: lastTerm } = this.#lastEntry ?? {};
       if (index === lastIndex && entry?.term === lastTerm) continue;
       const isNext = entry?.index === index && index === lastIndex + 1n;
       if (!isNext && !(yield* isLatestTransaction(meta))) return false;
@@ -170,19 +173,19 @@ export class BoltReader implements ForeignReader {
           detail,
           fatal: true,
         });
-        this.#mayLackEntries = true;
+        this.#isGapAllowed = true;
         continue;
       }
       if (index === lastIndex) {
         const detail = `a new leader has replaced entry ${index}, and maybe others before. Open the log again to see them`;
         this.#visitor.onProblem({ kind: 'index-repeat', ...region, index, detail });
-      } else if (!isNext && !this.#mayLackEntries) {
+      } else if (!isNext && !this.#isGapAllowed) {
         const detail = `index ${index} follows ${lastIndex}: a snapshot has the entries between`;
         this.#visitor.onProblem({ kind: 'index-gap', ...region, index: lastIndex + 1n, detail });
       }
-      this.#last = entry;
-      this.#mayLackEntries = false;
-      this.#visitor.onEntry(this.#entries.decode(entry, { offset: valueOffset, recordBytes: value.length }));
+      this.#lastEntry = entry;
+      this.#isGapAllowed = false;
+      this.#visitor.onEntry(this.#decoder.decode(entry, { offset: valueOffset, recordBytes: value.length }));
     }
     return true;
   }
@@ -194,7 +197,7 @@ export class BoltReader implements ForeignReader {
     const region = { offset, length: Math.min(pageSize, this.#fileBytes - offset) };
     const detail = `page ${page} is damaged, and with it the entries that it has or leads to`;
     this.#visitor.onProblem({ kind: 'damaged-page', ...region, detail, fatal: true });
-    this.#mayLackEntries = true;
+    this.#isGapAllowed = true;
   }
 }
 

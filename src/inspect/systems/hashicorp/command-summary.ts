@@ -4,9 +4,9 @@ import { decodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { quoteValue } from '../../../lib/text/quote.ts';
 import { isMsgpackMap, type MsgpackValue } from '../../../logfmt/containers/msgpack.ts';
-import type { ForeignPayload, KeyChange } from '../foreign-entry.ts';
+import type { ForeignPayload, RequestedChange } from '../foreign-entry.ts';
 
-/** A command's description, the keys that it changes, and its client. */
+/** A command's one-line description (`words`), the keys that it changes, and its client. */
 export interface CommandSummary extends Pick<ForeignPayload, 'words' | 'changes' | 'client'> {
   /** The program that wrote the command, if its form shows it. */
   readonly program?: Program;
@@ -19,13 +19,13 @@ export type Program = 'Consul' | 'Nomad' | 'Vault';
 export function summarizeMessage(
   program: Program,
   name: string,
-  { fields, changes }: { readonly fields: MsgpackValue; readonly changes: readonly KeyChange[] },
+  { fields, changes }: { readonly fields: MsgpackValue; readonly changes: readonly RequestedChange[] },
 ): CommandSummary {
-  const words = changes.length === 0 ? formatMsgpackValue(fields) : changes.map(describeChange).join('; ');
-  return { program, words: `${name}: ${words}`, changes };
+  const details = changes.length === 0 ? formatMsgpackValue(fields) : changes.map(describeChange).join('; ');
+  return { program, words: `${name}: ${details}`, changes };
 }
 
-function describeChange({ op, key, value }: KeyChange): string {
+function describeChange({ op, key, value }: RequestedChange): string {
   return `${op} ${quote(key)}${value === '' ? '' : ` = ${quoteValue(value)}`}`;
 }
 
@@ -42,7 +42,7 @@ function toJsonValue(value: MsgpackValue): unknown {
   return Array.isArray(value) ? value.map(toJsonValue) : value;
 }
 
-/** Returns the `bytes` field of a `KeyChange` if the value is binary, and an empty object otherwise. */
+/** Returns the `bytes` field of a `RequestedChange` if the value is binary, and an empty object otherwise. */
 export function buildBytesField(value: MsgpackValue | undefined): { readonly bytes?: Uint8Array } {
   return value instanceof Uint8Array && tryDecodeUtf8(value) === undefined ? { bytes: value } : {};
 }

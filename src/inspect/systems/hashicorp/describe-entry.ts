@@ -1,4 +1,5 @@
-// Describes the entries of a hashicorp/raft log, whichever program wrote them.
+// Describes the entries of a hashicorp/raft log, whichever program wrote them. `words` is an entry's one-line
+// description.
 
 import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { decodeMsgpack, isMsgpackMap, type MsgpackMap } from '../../../logfmt/containers/msgpack.ts';

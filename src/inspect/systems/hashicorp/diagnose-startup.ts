@@ -1,3 +1,6 @@
+// Predicts whether a Consul, Nomad or Vault server would start on its files. Its "state" is what it loads before it
+// replays the log: the newest snapshot, or `vault.db`.
+
 import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
@@ -13,23 +16,23 @@ export interface LogStoreDetails {
   /** The path of `raft`, relative to the log directory. */
   readonly raftDirectory: string;
   /** What happens if a server starts on a damaged log, as a clause. */
-  readonly onDamage: string;
+  readonly damageConsequence: string;
   /** Why the server would not start, according to the store's other files. */
   readonly failure?: string | undefined;
   /** Rereads the index of the last entry. Defined only for a store that rejects an entry after a gap. */
-  readonly readLast?: () => Promise<bigint | undefined>;
+  readonly readLastIndex?: () => Promise<bigint | undefined>;
 }
 
 /** Matches a path that ends in `raft` or `raft/wal`. */
 const RAFT_DIRECTORY_PATTERN = /(^|\/)raft(\/wal)?\/?$/;
 
-/** Predicts whether a Consul, Nomad or Vault server would start on its files, and advises its operator if not. */
+/** Diagnoses a server's files, and advises its operator if it would not start. */
 export async function diagnoseHashicorpStartup(
   log: CheckedLog,
   files: ServerFiles,
   store: LogStoreDetails,
 ): Promise<StartupDiagnosis> {
-  if (!log.isWhole && log.ok) return { states: new Map(), advice: [] };
+  if (!log.isComplete && log.ok) return { states: new Map(), advice: [] };
   const { raftDirectory } = store;
   const dataDirectoryNames = await files.list(`${raftDirectory}/..`);
   const program =
@@ -38,15 +41,18 @@ export async function diagnoseHashicorpStartup(
     program === 'Vault'
       ? await readVaultState(`${raftDirectory}/..`, files)
       : await checkSnapshots(raftDirectory, files);
-  const isCopy = !dataDirectoryNames.includes('serf') && !dataDirectoryNames.includes('node-id');
-  const startupFailure = log.isWhole
+  // A real data directory contains `serf` or `node-id`. Without them, the log was probably copied without its state.
+  const isOutsideDataDirectory =
+    !dataDirectoryNames.includes('serf') && !dataDirectoryNames.includes('node-id');
+  const startupFailure = log.isComplete
     ? (store.failure ??
       findMissingVaultState(log, files, { state, program }) ??
-      findStateFailure(log, state, isCopy) ??
+      findStateFailure(log, state, isOutsideDataDirectory) ??
       (await findLogBehindState(log, state, store)))
     : undefined;
-  const onDamage = log.first === undefined ? 'would not start, because its log is damaged' : store.onDamage;
-  const failure = startupFailure ?? (log.ok ? undefined : onDamage);
+  const damageConsequence =
+    log.first === undefined ? 'would not start, because its log is damaged' : store.damageConsequence;
+  const failure = startupFailure ?? (log.ok ? undefined : damageConsequence);
   if (failure === undefined) {
     const [intact, damaged] = [true, false].map((ok) =>
       [...state.reports].filter(([, each]) => each.ok === ok),
@@ -60,7 +66,7 @@ export async function diagnoseHashicorpStartup(
   }
   const server = {
     ...(await collectServerDetails(log, files, { state, store, program })),
-    filesThere: dataDirectoryNames,
+    dataDirectoryNames: dataDirectoryNames,
   };
   const advice =
     program === undefined
@@ -75,30 +81,35 @@ export async function diagnoseHashicorpStartup(
 function findStateFailure(
   { first }: CheckedLog,
   { reports, index, preventsStart }: SavedState,
-  isCopy: boolean,
+  isOutsideDataDirectory: boolean,
 ): string | undefined {
   if (preventsStart) return 'would not start, because its state is damaged';
-  if (first === undefined || first.index <= (index ?? 0n) + 1n || (reports.size === 0 && isCopy))
+  if (
+    first === undefined ||
+    first.index <= (index ?? 0n) + 1n ||
+    (reports.size === 0 && isOutsideDataDirectory)
+  )
     return undefined;
-  const state = index === undefined ? 'it has no snapshot' : `its state ends with entry ${index}`;
-  return `would not start: ${state}, but its log begins with entry ${first.index}`;
+  const stateText = index === undefined ? 'it has no snapshot' : `its state ends with entry ${index}`;
+  return `would not start: ${stateText}, but its log begins with entry ${first.index}`;
 }
 
 /**
- * Reports a log that ends before the state. A server appends after its state, unless a leader sends the missing
- * entries. `raft.db` allows that gap, but `raft/wal` rejects the next entry with "non-monotonic log entries".
+ * Reports a log that ends before the state. The server would append its next entry after the state's index, leaving a
+ * gap in the log, unless a leader sends the missing entries. `raft.db` allows that gap, but `raft/wal` rejects the
+ * entry with "non-monotonic log entries".
  */
 async function findLogBehindState(
   { last }: CheckedLog,
   { index }: SavedState,
-  { readLast }: LogStoreDetails,
+  { readLastIndex }: LogStoreDetails,
 ): Promise<string | undefined> {
   const isBehindState = (end: bigint | undefined) => end !== undefined && index !== undefined && end < index;
   // Reread the log, because a running server may have written to both the log and the state in the meantime.
-  if (readLast === undefined || !isBehindState(last?.index)) return undefined;
-  const end = await readLast();
-  if (!isBehindState(end)) return undefined;
-  return `may stay sealed or without a leader: its log ends with entry ${end}, but its state has entry ${index}`;
+  if (readLastIndex === undefined || !isBehindState(last?.index)) return undefined;
+  const lastIndex = await readLastIndex();
+  if (!isBehindState(lastIndex)) return undefined;
+  return `may stay sealed or without a leader: its log ends with entry ${lastIndex}, but its state has entry ${index}`;
 }
 
 /** Reports a missing or empty `vault.db`. Vault then starts as a new server and creates an empty file. */
@@ -135,8 +146,8 @@ function describeMissingFiles(
 }
 
 function findRecordedProgram({ facts }: CheckedLog): Program | undefined {
-  const written = findFact(facts, 'program');
-  return written === 'Consul' || written === 'Nomad' || written === 'Vault' ? written : undefined;
+  const program = findFact(facts, 'program');
+  return program === 'Consul' || program === 'Nomad' || program === 'Vault' ? program : undefined;
 }
 
 /** Infers the program from the names in the data directory and in `raft`, for a log whose entries do not show it. */
@@ -157,7 +168,7 @@ async function collectServerDetails(
     readonly store: LogStoreDetails;
     readonly program: Program | undefined;
   },
-): Promise<Omit<ServerDetails, 'filesThere'>> {
+): Promise<Omit<ServerDetails, 'dataDirectoryNames'>> {
   const { state, store, program } = context;
   const id = (await files.read(`${store.raftDirectory}/../node-id`, readText))?.trim();
   // A damaged or short log may miss servers that joined later. Vault also lists them in its state.
@@ -168,9 +179,9 @@ async function collectServerDetails(
     ((isLogComplete ? findFact(facts, 'servers') : undefined) ?? stateServers)?.split(', ') ?? [];
   return {
     id,
-    isAlone: servers.length === 1 && (id === undefined || servers[0]?.startsWith(`${id} at `) === true),
+    isOnlyServer: servers.length === 1 && (id === undefined || servers[0]?.startsWith(`${id} at `) === true),
     dataDirectory: findQuotedDataDirectory(files),
-    ownState: state.path,
+    localStatePath: state.path,
   };
 }
 

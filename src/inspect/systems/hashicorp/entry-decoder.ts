@@ -1,6 +1,6 @@
 import type { LogEntry } from '../foreign-entry.ts';
 import type { ForeignFact } from '../log-format.ts';
-import { ChunkAssembler, type RecordLocation } from './chunk-assembler.ts';
+import { ChunkAssembler, type RecordInfo } from './chunk-assembler.ts';
 import type { Program } from './command-summary.ts';
 import {
   CONFIGURATION_LOG_TYPE,
@@ -10,11 +10,12 @@ import {
 } from './describe-entry.ts';
 import type { RaftLog } from './raft-log.ts';
 
-/** How many commands are examined to identify the program before giving up. */
+/** How many commands are examined to identify the program (Consul, Nomad or Vault) before giving up. */
 const COMMANDS_TRIED_MAX = 100;
 
 /**
- * Decodes the entries of a log in order, and collects what they show about the cluster: its program and its servers.
+ * Decodes the entries of a hashicorp/raft log in order, and collects what they show about the cluster: its program
+ * and its servers.
  */
 export class EntryDecoder {
   readonly #assembler = new ChunkAssembler();
@@ -29,8 +30,9 @@ export class EntryDecoder {
     ];
   }
 
-  decode(log: RaftLog, location: RecordLocation): LogEntry {
+  decode(log: RaftLog, location: RecordInfo): LogEntry {
     if (log.type === CONFIGURATION_LOG_TYPE) this.#servers = decodeServers(log.data) ?? this.#servers;
+    // Type 0 is a command.
     if (log.type === 0 && this.#program === undefined && this.#commandsTried < COMMANDS_TRIED_MAX) {
       this.#commandsTried++;
       this.#program = summarizeCommand(log.data).program;

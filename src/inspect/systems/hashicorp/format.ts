@@ -27,24 +27,24 @@ export const RAFT_BOLTDB: ForeignFormat = {
   hasOwnFirstConfiguration: true,
   createReader: (visitor) => new BoltReader(visitor),
   measureRecord: measureMsgpack,
-  decodeEntry: (bytes, offset, earlier = []) => {
+  decodeEntry: (bytes, offset, earlierChunks = []) => {
     const assembler = new ChunkAssembler();
     const decodeRecord = (record: Uint8Array) => {
       const recordBytes = measureMsgpack(record);
       const log = decodeBoltEntry(record.subarray(0, recordBytes));
       return log && assembler.toEntry(log, { offset, recordBytes });
     };
-    return [...earlier, bytes].map(decodeRecord).at(-1);
+    return [...earlierChunks, bytes].map(decodeRecord).at(-1);
   },
   maskSecrets: maskHashicorpSecrets,
   createWritesExtractor: () => extractHashicorpWrites,
-  createReplay: (start) => new ProgramReplay(start),
+  createReplay: (options) => new ProgramReplay(options),
   listSavedStates: async (files) => await listSavedStates('.', files),
   state: { path: '../vault.db', format: VAULT_STATE },
   quorumLossRecovery: PEERS_JSON_RECOVERY,
   diagnoseStartup: (log, files) =>
     diagnoseHashicorpStartup(log, files, {
       raftDirectory: '.',
-      onDamage: 'may not start on this log, or fail later when it needs the damaged entries',
+      damageConsequence: 'may not start on this log, or fail later when it needs the damaged entries',
     }),
 };

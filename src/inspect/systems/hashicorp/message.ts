@@ -14,7 +14,7 @@ export interface MsgpackCommand {
 /** Clears the highest bit of the type, a flag that lets older versions ignore the message. */
 const TYPE_MASK = 0x7f;
 
-/** Returns undefined if the command has another form. */
+/** Decodes a type byte and its fields. Returns undefined if the command has another form. */
 export function decodeMsgpackCommand(data: Uint8Array): MsgpackCommand | undefined {
   const body = extractBody(data);
   const fields = decodeMsgpack(body);
@@ -33,8 +33,8 @@ export function getMessageType(data: Uint8Array): number {
  */
 function extractBody(data: Uint8Array): Uint8Array {
   const body = data.subarray(1);
-  const inner = decodeMsgpack(body);
-  if (!(inner instanceof Uint8Array) || measureMsgpack(body) !== body.length) return body;
-  const rest = inner.subarray(measureMsgpack(inner));
-  return rest.length > 0 && measureMsgpack(rest) === rest.length ? rest : body;
+  const wrapper = decodeMsgpack(body);
+  if (!(wrapper instanceof Uint8Array) || measureMsgpack(body) !== body.length) return body;
+  const afterKind = wrapper.subarray(measureMsgpack(wrapper));
+  return afterKind.length > 0 && measureMsgpack(afterKind) === afterKind.length ? afterKind : body;
 }

@@ -1,11 +1,11 @@
 import type { MissingLogCase, ServerFiles } from '../log-format.ts';
-import { describeOwnStateRecovery, suggestOwnStateRecovery, suggestServerReplacement } from './advice.ts';
+import { describeLocalStateRecovery, suggestLocalStateRecovery, suggestServerReplacement } from './advice.ts';
 import { findQuotedDataDirectory } from './diagnose-startup.ts';
 import { checkSnapshots } from './snapshots.ts';
 
 /**
- * Consul and Nomad write `peers.info` into `raft` on their first start. Consul has that directory in its data
- * directory, Nomad in `server`.
+ * The files that identify a Consul or Nomad server: both write `peers.info` into `raft` on their first start. Consul
+ * has `raft` in its data directory, Nomad in the subdirectory `server`.
  */
 const PEERS_INFO_PATHS = ['raft/peers.info', 'server/raft/peers.info', 'peers.info'] as const;
 
@@ -17,24 +17,30 @@ export const MISSING_RAFT_DB_CASES: readonly MissingLogCase[] = PEERS_INFO_PATHS
 }));
 
 async function suggestRecoveryWithoutLog(files: ServerFiles): Promise<readonly string[]> {
-  const { path: ownState, preventsStart } = await checkSnapshots('.', files);
+  const { path: localStatePath, preventsStart } = await checkSnapshots('.', files);
+  // Only Nomad writes the file `raft/version`.
   const program = (await files.list('.')).includes('version') ? 'Nomad' : 'Consul';
   const dataDirectory = findQuotedDataDirectory(files);
-  const server = { id: undefined, isAlone: false, dataDirectory, filesThere: await files.list('..') };
+  const server = {
+    id: undefined,
+    isOnlyServer: false,
+    dataDirectory,
+    dataDirectoryNames: await files.list('..'),
+  };
   if (preventsStart)
     return [
       `raft.db is missing or empty, and the snapshots are damaged, so ${program} would not start.`,
-      ...suggestServerReplacement(program, { ...server, ownState }),
+      ...suggestServerReplacement(program, { ...server, localStatePath }),
     ];
   const restartAdvice =
     'raft.db is missing or empty. If the other servers run, start this one: they send it everything.';
-  if (ownState === undefined)
+  if (localStatePath === undefined)
     return [restartAdvice, 'If it is the only one, start it and restore the last backup.'];
   // With its snapshots in place, the server would run but restart from term 1. It would then delete its new
   // snapshots, because the old ones have a higher term, and so lose the entries in between.
   return [
     restartAdvice,
-    `If it is the only one, do not start it yet, but ${describeOwnStateRecovery(program)}. With ${program} stopped:`,
-    ...suggestOwnStateRecovery(program, { ...server, ownState }).map((line) => `  ${line}`),
+    `If it is the only one, do not start it yet, but ${describeLocalStateRecovery(program)}. With ${program} stopped:`,
+    ...suggestLocalStateRecovery(program, { ...server, localStatePath }).map((line) => `  ${line}`),
   ];
 }

@@ -1,6 +1,6 @@
 import type { Program } from './command-summary.ts';
 
-/** The shell commands and paths that the operators of one program use for recovery. */
+/** The shell commands and paths that the operators of Consul, Nomad or Vault use for recovery. */
 export interface OperatorCommands {
   readonly program: Program;
   /**
@@ -11,8 +11,8 @@ export interface OperatorCommands {
   /** A clause that tells the operator where to find a server's ID. */
   readonly idLocationHint: string;
   /**
-   * Returns the command that removes a server. It also works if the server is no longer a member because another one
-   * was recovered alone.
+   * Returns the command that removes a server. The command does nothing if the server is no longer a member, as after
+   * another server was recovered as a cluster of one.
    */
   readonly removePeer: (id: string) => string;
   /** The default port on which the other servers reach this one. */
@@ -20,8 +20,8 @@ export interface OperatorCommands {
   /** The steps that make an empty server a member after it has started. */
   readonly joinSteps: readonly string[];
   /**
-   * The steps that start a server from the state next to its log. Undefined if the program must restore that state as
-   * a backup instead.
+   * The steps that start a server from its database, without a log. Undefined if the program must instead restore its
+   * snapshot as a backup.
    */
   readonly startFromStateSteps?: readonly string[];
   /** Returns the command that restores a backup into a running cluster. */

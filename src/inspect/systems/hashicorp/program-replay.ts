@@ -16,27 +16,29 @@ interface RestoredReplays {
  */
 export class ProgramReplay implements ForeignReplay {
   readonly #options: ForeignReplayOptions;
-  readonly #keys: KeyReplay;
-  #consul: ConsulReplay | undefined;
+  readonly #keyReplay: KeyReplay;
+  #consulReplay: ConsulReplay | undefined;
 
   constructor(options: ForeignReplayOptions, restored?: RestoredReplays) {
     this.#options = options;
-    this.#keys = restored?.keys ?? new KeyReplay(options);
-    this.#consul = restored?.consul;
+    this.#keyReplay = restored?.keys ?? new KeyReplay(options);
+    this.#consulReplay = restored?.consul;
   }
 
   apply(entry: LogEntry): ForeignEffect {
     const payload = entry.foreign?.payload;
+    // For a command that is split across entries, `whole` is the reassembled command in the last one, and null before
+    // it.
     const data = payload?.whole === undefined ? entry.command : payload.whole;
     const request = payload?.shownKind === 'command' && data !== null ? decodeConsulRequest(data) : undefined;
-    if (request === undefined) return this.#keys.apply(entry);
-    this.#consul ??= new ConsulReplay(this.#options);
-    const effect = this.#consul.apply(request, entry.index);
+    if (request === undefined) return this.#keyReplay.apply(entry);
+    this.#consulReplay ??= new ConsulReplay(this.#options);
+    const effect = this.#consulReplay.apply(request, entry.index);
     const timeMs = payload?.timeMs;
-    return timeMs === undefined ? effect : { ...effect, time: { timeMs, is: 'exact' } };
+    return timeMs === undefined ? effect : { ...effect, time: { timeMs, precision: 'exact' } };
   }
 
   listItems(): Iterable<ForeignItem> {
-    return this.#consul?.items() ?? this.#keys.listItems();
+    return this.#consulReplay?.listItems() ?? this.#keyReplay.listItems();
   }
 }

@@ -7,6 +7,7 @@ import type { ForeignFact } from '../log-format.ts';
 
 /** An entry as hashicorp/raft stores it (`raft.Log`). */
 export interface RaftLog extends Position {
+  /** hashicorp/raft's `LogType`, such as 0 for a command and 5 for a configuration. */
   readonly type: number;
   readonly data: Uint8Array;
   readonly extensions: Uint8Array;
@@ -50,6 +51,7 @@ function toUnixMs(seconds: bigint, nanoseconds: number): number | undefined {
     : Number(seconds) * 1_000 + Math.floor(nanoseconds / 1e6);
 }
 
+/** Returns the term and, if the server has voted in that term, its vote, as name-value pairs for a report. */
 export function listStableStoreFacts(
   values: StableValues,
   decodeNumber: (bytes: Uint8Array) => bigint | undefined,

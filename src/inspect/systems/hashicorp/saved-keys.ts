@@ -15,26 +15,26 @@ export async function listSavedStates(
   files: ServerFiles,
 ): Promise<readonly SavedStateSource[]> {
   const snapshots = await listHashicorpSnapshots(raftDirectory, files);
-  const database = `${raftDirectory}/../${VAULT_DATABASE_FILE}`;
+  const vaultDatabasePath = `${raftDirectory}/../${VAULT_DATABASE_FILE}`;
   return [
     ...snapshots.map(({ path, index, term }) => ({
       index,
-      read: async (isWanted: (key: string) => boolean) => {
+      read: async (isRequested: (key: string) => boolean) => {
         if ((await findSnapshotProblem(path, files)) !== undefined) return undefined;
-        const replay = await files.read(`${path}/state.bin`, () => readSnapshotRows(isWanted));
+        const replay = await files.read(`${path}/state.bin`, () => readSnapshotRows(isRequested));
         return replay && { replay, index, term };
       },
     })),
-    { read: async (isWanted) => await files.read(database, () => readVaultKeys(isWanted)) },
+    { read: async (isRequested) => await files.read(vaultDatabasePath, () => readVaultKeys(isRequested)) },
   ];
 }
 
-function* readSnapshotRows(isWanted: (key: string) => boolean): ReadSteps<ForeignReplay | undefined> {
-  const rows = new SnapshotLoader(isWanted);
+function* readSnapshotRows(isRequested: (key: string) => boolean): ReadSteps<ForeignReplay | undefined> {
+  const loader = new SnapshotLoader(isRequested);
   for (let position = 0; ; ) {
     const chunk = yield { position, length: SCAN_CHUNK_BYTES };
-    rows.feed(chunk);
+    loader.feed(chunk);
     position += chunk.length;
-    if (chunk.length < SCAN_CHUNK_BYTES) return rows.replay;
+    if (chunk.length < SCAN_CHUNK_BYTES) return loader.replay;
   }
 }

@@ -3,8 +3,8 @@
 import { decodeUtf8 } from '../../../lib/bytes.ts';
 
 /**
- * Match the dotted paths of the Consul and Nomad fields that contain secrets. An ACL token has a public `AccessorID`
- * and a secret `SecretID`. Before Consul 1.4, the `ID` of an ACL was the secret.
+ * Patterns for the dotted paths of the Consul and Nomad fields that contain secrets. An ACL token has a public
+ * `AccessorID` and a secret `SecretID`. Before Consul 1.4, the `ID` of an ACL was the secret.
  */
 const SECRET_PATH_PATTERNS = [
   /(?:Token|Secret(?:ID)?|\.ACL\.ID|PrivateKey|SigningKey|KeyEncryptionKey|JWT|JWKS|Password|Authorization)$/,
@@ -19,7 +19,7 @@ const SECRET_KEYWORDS = 'passw(?:or)?d|passphrase|secret|token|credential|(?:api
 /** Matches user-chosen names that suggest a secret, in keys of the key-value store and in custom fields. */
 const SECRET_NAME_PATTERN = new RegExp(`${SECRET_KEYWORDS}|(?<![a-z])(?:pass|pwd?)(?![a-z])`, 'i');
 
-/** Matches the PascalCase names of the programs' own fields. */
+/** Matches the PascalCase names of Consul's and Nomad's built-in fields. */
 const BUILT_IN_FIELD_PATTERN = /^[A-Z]\w*[a-z]\w*$/;
 
 /**

@@ -15,11 +15,12 @@ const COMMAND_LOG_TYPE = 0;
 
 /**
  * Returns the entry with the secrets in Consul's and Nomad's messages masked. Vault's values are already encrypted. A
- * chunked command shows no bytes at all, because a secret can be in any chunk.
+ * command that is split across entries shows no bytes at all, because a secret can be in any of them.
  */
 export function maskHashicorpSecrets<Entry extends EntryContent>(entry: Entry): Entry {
   const payload = entry.foreign?.payload;
   if (payload?.shownKind !== 'command') return entry;
+  // For a split command, `whole` is the reassembled command in the last entry, and null in the earlier ones.
   const { whole, timeMs } = payload;
   if (whole === null) return createMaskedEntry(entry, SECRET_MASK, () => payload);
   const data = whole ?? entry.command;
@@ -38,29 +39,29 @@ function maskMessage(data: Uint8Array): Uint8Array {
   const fields = decodeMsgpack(body);
   if (fields === undefined || measureMsgpack(body) !== body.length) return data;
   // Consul's configuration entries wrap their fields in a byte string, after the entry's kind.
-  const isInner = fields instanceof Uint8Array;
-  const inner = isInner ? fields.subarray(measureMsgpack(fields)) : body;
-  const masked = maskFields(inner, isInner ? decodeMsgpack(inner) : fields);
-  if (masked === inner) return data;
-  const kind = isInner ? fields.subarray(0, measureMsgpack(fields)) : undefined;
+  const isWrapped = fields instanceof Uint8Array;
+  const fieldBytes = isWrapped ? fields.subarray(measureMsgpack(fields)) : body;
+  const masked = maskFields(fieldBytes, isWrapped ? decodeMsgpack(fieldBytes) : fields);
+  if (masked === fieldBytes) return data;
+  const kindBytes = isWrapped ? fields.subarray(0, measureMsgpack(fields)) : undefined;
   return concatBytes([
     data.subarray(0, 1),
-    kind === undefined ? masked : encodeMsgpackString(concatBytes([kind, masked])),
+    kindBytes === undefined ? masked : encodeMsgpackString(concatBytes([kindBytes, masked])),
   ]);
 }
 
 function maskFields(bytes: Uint8Array, fields: MsgpackValue | undefined): Uint8Array {
   const pieces: Uint8Array[] = [];
-  let copiedTo = 0;
+  let copiedUntil = 0;
   for (const secret of fields === undefined ? [] : findSecrets(fields)) {
-    const from = secret.byteOffset - bytes.byteOffset;
+    const secretOffset = secret.byteOffset - bytes.byteOffset;
     pieces.push(
-      bytes.subarray(copiedTo, from - measureStringHeader(bytes, from, secret.length)),
+      bytes.subarray(copiedUntil, secretOffset - measureStringHeader(bytes, secretOffset, secret.length)),
       encodeMsgpackString(SECRET_MASK),
     );
-    copiedTo = from + secret.length;
+    copiedUntil = secretOffset + secret.length;
   }
-  return pieces.length === 0 ? bytes : concatBytes([...pieces, bytes.subarray(copiedTo)]);
+  return pieces.length === 0 ? bytes : concatBytes([...pieces, bytes.subarray(copiedUntil)]);
 }
 
 /** Finds the secret values in a message, in order. They are views of the message's bytes. */
@@ -90,16 +91,18 @@ function hasSecretsInside(value: Uint8Array, path: string): boolean {
 }
 
 /**
- * Returns the size of the MessagePack header (type and length) before the string at `at`. The header has several
- * forms.
+ * Returns the size of the MessagePack header (type and length) before the string at `offset`: 1 byte for a fixstr, 2
+ * for bin8 or str8, 3 for bin16 or str16, and otherwise 5.
  */
-function measureStringHeader(bytes: Uint8Array, at: number, length: number): number {
-  if (length < 32 && bytes[at - 1] === 0xa0 + length) return 1;
+function measureStringHeader(bytes: Uint8Array, offset: number, length: number): number {
+  if (length < 32 && bytes[offset - 1] === 0xa0 + length) return 1;
   const isHeaderType = (type: number | undefined, ...types: readonly number[]) => types.includes(type ?? 0);
-  if (length < 2 ** 8 && bytes[at - 1] === length && isHeaderType(bytes[at - 2], 0xc4, 0xd9)) return 2;
-  return isHeaderType(bytes[at - 3], 0xc5, 0xda) ? 3 : 5;
+  if (length < 2 ** 8 && bytes[offset - 1] === length && isHeaderType(bytes[offset - 2], 0xc4, 0xd9))
+    return 2;
+  return isHeaderType(bytes[offset - 3], 0xc5, 0xda) ? 3 : 5;
 }
 
+/** Encodes a MessagePack fixstr (0xa0) or str32 (0xdb). */
 function encodeMsgpackString(bytes: Uint8Array): Uint8Array {
   if (bytes.length < 32) return concatBytes([Uint8Array.of(0xa0 + bytes.length), bytes]);
   const head = new Uint8Array(5);

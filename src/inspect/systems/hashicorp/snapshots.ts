@@ -15,9 +15,9 @@ import { formatServerList } from './entry-decoder.ts';
  */
 const SNAPSHOT_NAME_PATTERN = /^(\d+)-(\d+)-\d+$/;
 
-/** The state that a server loads on startup, before it replays the later entries. */
+/** The snapshot or database that a server loads on startup, before it replays the later entries. */
 export interface SavedState {
-  /** The reports of the states that were checked, by path relative to the log directory. */
+  /** The result for each snapshot or database that was checked, by path relative to the log directory. */
   readonly reports: ReadonlyMap<string, StateReport>;
   /** The path of the intact state, relative to the data directory; undefined if there is none. */
   readonly path: string | undefined;
@@ -70,7 +70,7 @@ export async function listHashicorpSnapshots(
 export async function checkSnapshots(raftDirectory: string, files: ServerFiles): Promise<SavedState> {
   const directory = `${raftDirectory}/snapshots`;
   const reports = new Map<string, StateReport>();
-  let isRefused = false;
+  let preventsStart = false;
   for (const { name, path, index } of await listHashicorpSnapshots(raftDirectory, files)) {
     const meta = await files.read(`${path}/meta.json`, readSnapshotMeta);
     const problem = await findSnapshotProblem(path, files, meta);
@@ -86,9 +86,9 @@ export async function checkSnapshots(raftDirectory: string, files: ServerFiles):
         preventsStart: false,
         servers: meta?.servers,
       };
-    isRefused ||= meta !== undefined;
+    preventsStart ||= meta !== undefined;
   }
-  return { reports, path: undefined, index: undefined, preventsStart: isRefused };
+  return { reports, path: undefined, index: undefined, preventsStart: preventsStart };
 }
 
 /** Returns why a server cannot load a snapshot, or undefined if it can. */
@@ -115,11 +115,11 @@ function* readSnapshotMeta(fileBytes: number): ReadSteps<SnapshotMeta | undefine
     }: Partial<Record<string, unknown>> = JSON.parse(text ?? '');
     if (typeof bytes !== 'number' || typeof crc !== 'string') return undefined;
     const { Servers: servers }: { Servers?: unknown } = configuration ?? {};
-    const listed = Array.isArray(servers) ? servers : [];
+    const serverList = Array.isArray(servers) ? servers : [];
     return {
       bytes,
       crc,
-      servers: formatServerList(listed.map(({ ID: id, Address: address }) => ({ id, address }))),
+      servers: formatServerList(serverList.map(({ ID: id, Address: address }) => ({ id, address }))),
     };
   } catch {
     // The caller reports the file as damaged.
@@ -128,15 +128,15 @@ function* readSnapshotMeta(fileBytes: number): ReadSteps<SnapshotMeta | undefine
 }
 
 function* computeStateChecksum(): ReadSteps<Pick<SnapshotMeta, 'bytes' | 'crc'>> {
-  const sum = new Crc64();
+  const crc64 = new Crc64();
   let bytes = 0;
   for (;;) {
     const chunk = yield { position: bytes, length: SCAN_CHUNK_BYTES };
-    sum.update(chunk);
+    crc64.update(chunk);
     bytes += chunk.length;
     if (chunk.length < SCAN_CHUNK_BYTES) break;
   }
-  const value = new DataView(new ArrayBuffer(8));
-  value.setBigUint64(0, sum.value);
-  return { bytes, crc: btoa(String.fromCharCode(...new Uint8Array(value.buffer))) };
+  const crcBytes = new DataView(new ArrayBuffer(8));
+  crcBytes.setBigUint64(0, crc64.value);
+  return { bytes, crc: btoa(String.fromCharCode(...new Uint8Array(crcBytes.buffer))) };
 }

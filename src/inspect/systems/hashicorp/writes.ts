@@ -1,14 +1,15 @@
-import type { EntryWrites, KeyChange, LogEntry } from '../foreign-entry.ts';
+import type { EntryWrites, LogEntry, RequestedChange } from '../foreign-entry.ts';
 
 /** The operations that write a value. */
 const OPERATIONS_WITH_VALUE: ReadonlySet<string> = new Set(['put', 'set', 'cas', 'lock', 'unlock']);
 
+/** Returns the keys that a Consul, Nomad or Vault entry writes, and its client, for statistics. */
 export function extractHashicorpWrites({ foreign }: LogEntry): EntryWrites {
   const { shownKind: kind = 'unknown', client, changes = [] } = foreign?.payload ?? {};
   return { kind, client, changes: changes.map(toWrite) };
 }
 
-function toWrite({ op, key, group, value, bytes, isRead }: KeyChange) {
+function toWrite({ op, key, group, value, bytes, isRead }: RequestedChange) {
   return {
     op,
     key,

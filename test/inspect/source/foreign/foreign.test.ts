@@ -129,17 +129,17 @@ describe('a comparison of the logs of other systems', () => {
     const [noState = '', damaged = '', whole = ''] = members;
     await rm(join(noState, 'member/snap/db'));
     await dir.write('damaged/member/snap/db', new Uint8Array(40_960));
-    const { best, unfit } = await compare(noState, damaged, whole);
-    expect([best?.log, unfit]).toEqual([whole, [noState, damaged]]);
+    const { best, damagedServers } = await compare(noState, damaged, whole);
+    expect([best?.log, damagedServers]).toEqual([whole, [noState, damaged]]);
     expect(await compare(noState, damaged)).toMatchObject({ best: undefined, unfit: [noState, damaged] });
   });
 
   it('proposes a whole state beside a damaged log, if no whole member has as much', async () => {
     // The state of one has entry 80, the log of the other ends with 61.
-    const { best, unfit } = await compare('etcd/kubernetes', 'etcd/end-lost');
+    const { best, damagedServers } = await compare('etcd/kubernetes', 'etcd/end-lost');
     expect(best).toMatchObject({ log: 'etcd/end-lost', isRestore: true });
     expect(best?.command).toMatch(/^etcdutl snapshot restore .*end-lost\/member\/snap\/db --skip-hash-check/);
-    expect(unfit).toEqual(['etcd/end-lost']);
+    expect(damagedServers).toEqual(['etcd/end-lost']);
   });
 });
 

@@ -273,11 +273,18 @@ describe('whether a server would start', () => {
         { name: 'program', value: 'Vault' },
         { name: 'servers', value: 'v1 at 10.0.0.1:8201' },
       ];
-      const log = { ok: true, isWhole: true, facts, committedThrough: 0n, first: position, last: position };
+      const log = {
+        ok: true,
+        isComplete: true,
+        facts,
+        committedThrough: 0n,
+        first: position,
+        last: position,
+      };
       const { advice } = await diagnoseHashicorpStartup(
         { ...log, readMembers: async () => new Map() },
         createServerFiles(join(FIXTURES, 'vault/v1/raft')),
-        { raftDirectory: '.', onDamage: '', readLast: async () => 1n },
+        { raftDirectory: '.', damageConsequence: '', readLastIndex: async () => 1n },
       );
       expect(advice[0]).toMatch(/^If most of the other servers run/);
     });
@@ -292,14 +299,21 @@ describe('whether a server would start', () => {
   });
 
   it('does not cost the only server of Vault its data', () => {
-    const names = { id: undefined, isAlone: true, dataDirectory: 'DIR', filesThere: ['raft', 'vault.db'] };
-    expect(suggestServerReplacement('Vault', { ...names, ownState: 'vault.db' })).toEqual([
+    const names = {
+      id: undefined,
+      isOnlyServer: true,
+      dataDirectory: 'DIR',
+      dataDirectoryNames: ['raft', 'vault.db'],
+    };
+    expect(suggestServerReplacement('Vault', { ...names, localStatePath: 'vault.db' })).toEqual([
       'It is the only server, so go on with vault.db, which has its data. With Vault stopped:',
       '  mkdir DIR/damaged && mv DIR/raft DIR/damaged/',
       '  # Start Vault.',
       '  vault operator unseal',
     ]);
-    expect(suggestServerReplacement('Vault', { ...names, ownState: undefined })[1]).toContain('DIR/vault.db');
+    expect(suggestServerReplacement('Vault', { ...names, localStatePath: undefined })[1]).toContain(
+      'DIR/vault.db',
+    );
   });
 
   it('depends on whether its cluster still knows it, if Vault has lost its log', async () => {

@@ -8,7 +8,7 @@ import { createLogSource } from '../../../../src/inspect/source/create-source.ts
 import type { ForeignKeyChange } from '../../../../src/inspect/source/foreign/key-history.ts';
 import { readStateFileKeys } from '../../../../src/inspect/source/foreign/state-file.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
-import { ForeignDetails, type KeyChange } from '../../../../src/inspect/systems/foreign-entry.ts';
+import { ForeignDetails, type RequestedChange } from '../../../../src/inspect/systems/foreign-entry.ts';
 import { KeyReplay } from '../../../../src/inspect/systems/hashicorp/key-replay.ts';
 import { decodeUtf8 } from '../../../../src/lib/bytes.ts';
 import { collect, TempDir } from '../../temp-dir.ts';
@@ -126,7 +126,7 @@ it('behind damage, no write is said to have failed because of what is missing', 
     '/registry/pods/default/web-1',
   );
 
-  expect(history.resumedAt).toBe(13n);
+  expect(history.indexAfterLastGap).toBe(13n);
   expect(await collect(history.changes)).toMatchObject([
     { index: '13', change: 'written: Pod, nginx:1.25, Running', refusal: null },
     { index: '28', change: 'DELETED', refusal: null },
@@ -134,15 +134,15 @@ it('behind damage, no write is said to have failed because of what is missing', 
 });
 
 it('in a compacted log of Consul, a condition on a key that no entry has shown counts as true', () => {
-  const replay = new KeyReplay({ isWhole: false, isWanted: () => true });
-  const apply = (index: bigint, change: KeyChange) => {
+  const replay = new KeyReplay({ isComplete: false, isRequested: () => true });
+  const apply = (index: bigint, change: RequestedChange) => {
     const payload = { kind: 'foreign', shownKind: 'command', words: '', changes: [change] } as const;
     const foreign = new ForeignDetails(() => payload, 0);
     return replay.apply({ offset: 0, index, term: 1n, command: new Uint8Array(), foreign });
   };
   const swap = { op: 'cas', key: 'k', value: 'x', ifIndex: 50n };
 
-  expect(apply(100n, swap).changes[0]?.describe().words).toBe('written: "x"');
+  expect(apply(100n, swap).changes[0]?.describe().text).toBe('written: "x"');
   expect(apply(101n, swap)).toMatchObject({ changes: [], refusal: 'its condition was false' });
   expect(apply(102n, { op: 'delete', key: 'other', value: '' }).changes).toHaveLength(1);
 });

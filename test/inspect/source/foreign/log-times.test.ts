@@ -3,12 +3,12 @@ import { LogTimes } from '../../../../src/inspect/source/foreign/log-times.ts';
 
 it('an entry without a time has that of one close by, or is only known to be later', () => {
   const times = new LogTimes();
-  times.addHint(2n, { timeMs: 1_000, is: 'after' });
-  times.addHint(5n, { timeMs: 9_000, is: 'about' });
-  times.addHint(8n, { timeMs: 19_000, is: 'about' });
+  times.addHint(2n, { timeMs: 1_000, precision: 'after' });
+  times.addHint(5n, { timeMs: 9_000, precision: 'about' });
+  times.addHint(8n, { timeMs: 19_000, precision: 'about' });
   // A client that is late says nothing about the time of its entry.
-  times.addHint(9n, { timeMs: 3_000, is: 'about' });
-  times.addHint(12n, { timeMs: 900_000, is: 'after' });
+  times.addHint(9n, { timeMs: 3_000, precision: 'about' });
+  times.addHint(12n, { timeMs: 900_000, precision: 'after' });
 
   expect(times.estimateTime(1n)).toBeUndefined();
   expect(times.estimateTime(3n)).toEqual({ timeMs: 9_000, is: 'about' });
@@ -21,9 +21,9 @@ it('an entry without a time has that of one close by, or is only known to be lat
 
 it('selects the entries that may have been written in a span of time', () => {
   const times = new LogTimes();
-  times.addHint(2n, { timeMs: 1_000, is: 'after' });
-  times.addHint(5n, { timeMs: 9_000, is: 'about' });
-  times.addHint(8n, { timeMs: 19_000, is: 'about' });
+  times.addHint(2n, { timeMs: 1_000, precision: 'after' });
+  times.addHint(5n, { timeMs: 9_000, precision: 'about' });
+  times.addHint(8n, { timeMs: 19_000, precision: 'about' });
 
   expect(times.findRange(10_000, 15_000)).toEqual({ from: 6n, to: 7n, afterMs: 9_000, beforeMs: 19_000 });
   // A member that started at 1,000 can have written entry 3 at any time since.
@@ -35,16 +35,16 @@ it('selects the entries that may have been written in a span of time', () => {
 
 it('forgets what replaced entries said', () => {
   const times = new LogTimes();
-  times.addHint(5n, { timeMs: 9_000, is: 'about' });
-  times.addHint(6n, { timeMs: 50_000, is: 'about' });
-  times.addHint(5n, { timeMs: 30_000, is: 'about' });
+  times.addHint(5n, { timeMs: 9_000, precision: 'about' });
+  times.addHint(6n, { timeMs: 50_000, precision: 'about' });
+  times.addHint(5n, { timeMs: 30_000, precision: 'about' });
   expect(times.estimateTime(6n)).toEqual({ timeMs: 30_000, is: 'after' });
 });
 
 it('does not tell the state at a time if only the start of a member is known before', () => {
   const times = new LogTimes();
-  times.addHint(2n, { timeMs: 1_000, is: 'after' });
-  times.addHint(90n, { timeMs: 9_000_000, is: 'after' });
+  times.addHint(2n, { timeMs: 1_000, precision: 'after' });
+  times.addHint(90n, { timeMs: 9_000_000, precision: 'after' });
   expect(times.findLastEntryBy(500_000, 99n)).toBeUndefined();
   expect(times.findLastEntryBy(9_500_000, 99n)).toBeUndefined();
   // All of the file was written before.

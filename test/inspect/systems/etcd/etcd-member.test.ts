@@ -10,7 +10,7 @@ const MEMBER = join(import.meta.dirname, '../../../fixtures/etcd/kubernetes/memb
 
 const LOG: CheckedLog = {
   ok: true,
-  isWhole: true,
+  isComplete: true,
   facts: [],
   committedThrough: 61n,
   first: { index: 1n, term: 1n },

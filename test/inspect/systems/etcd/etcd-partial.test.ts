@@ -27,12 +27,12 @@ function mistakesIn(told: ForeignEffect, truth: ForeignEffect): readonly string[
 }
 
 function isWrong(
-  { key, before, after, isUnsure, assumes, covers }: ForeignChange,
+  { key, before, after, isOutcomeUnknown, assumption, covers }: ForeignChange,
   { changes }: ForeignEffect,
 ): boolean {
-  if (isUnsure === true || covers !== undefined) return false;
+  if (isOutcomeUnknown === true || covers !== undefined) return false;
   const real = changes.find((change) => change.key === key);
-  if (real === undefined) return assumes === undefined;
+  if (real === undefined) return assumption === undefined;
   return (before !== null && !isSame(before, real.before)) || !isSame(after, real.after);
 }
 
@@ -42,15 +42,17 @@ function isSame(a: Uint8Array | null, b: Uint8Array | null): boolean {
 
 it.each([5, 40, 200, 412, 700, 1000])('without the entries up to %i, nothing false is said', async (last) => {
   const isWanted = () => true;
-  const whole = EtcdEffects.create({ isWhole: true, isWanted });
-  const partial = EtcdEffects.create({ isWhole: false, isWanted });
+  const whole = EtcdEffects.create({ isComplete: true, isRequested: isWanted });
+  const partial = EtcdEffects.create({ isComplete: false, isRequested: isWanted });
   const mistakes: string[] = [];
   let sureCount = 0;
   for (const entry of await entriesIn('mixed')) {
     const truth = whole.apply(entry);
     if (entry.index <= last) continue;
     const told = partial.apply(entry);
-    sureCount += told.changes.filter(({ isUnsure, assumes }) => !isUnsure && assumes === undefined).length;
+    sureCount += told.changes.filter(
+      ({ isOutcomeUnknown, assumption }) => !isOutcomeUnknown && assumption === undefined,
+    ).length;
     // The keys on a lease are only known if they were written since.
     if (!entry.foreign?.payload.words.startsWith('revoke lease'))
       mistakes.push(...mistakesIn(told, truth).map((mistake) => `${entry.index}: ${mistake}`));

@@ -82,7 +82,7 @@ const PUT = {
 it('without the first entries, the revision of a change is the one that the next client gives', () => {
   const store = new PartialKeyStore();
   const isAsRead = (value: bigint) =>
-    store.evaluateCondition({ target: 'modRevision', result: '=', value, key: KEY, end: NO_KEY });
+    store.evaluateCondition({ target: 'modRevision', operator: '=', value, key: KEY, end: NO_KEY });
   expect(isAsRead(50n)).toBe('assumed');
   expect(store.put(KEY, Buffer.from('x'), 7n)).toMatchObject({ revisionBefore: 50 });
   // Nobody can have read it before it was changed.

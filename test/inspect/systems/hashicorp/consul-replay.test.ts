@@ -127,15 +127,15 @@ describe('the history of a key in Consul', () => {
   });
 
   it('does not guess what the missing first entries decide', async () => {
-    const replay = new ProgramReplay({ isWhole: false, isWanted: all });
+    const replay = new ProgramReplay({ isComplete: false, isRequested: all });
     const words: Record<string, string> = {};
     for await (const { item } of (await sourceIn(CONSUL)).read()) {
       if (item.type === 'problem' || item.frame.index < 16n) continue;
       // The session of `locks/deploy` was created by entry 19.
       if (item.frame.index === 19n) continue;
       for (const { key, describe } of replay.apply(item.frame).changes) {
-        const { words: what, more } = describe();
-        words[`${item.frame.index} ${key}`] = [what, more].filter(Boolean).join(', ');
+        const { text: what, suffix } = describe();
+        words[`${item.frame.index} ${key}`] = [what, suffix].filter(Boolean).join(', ');
       }
     }
     expect(words).toMatchObject({

@@ -17,10 +17,13 @@ const ENCRYPTED_PREFIX = encodeUtf8('k8s:enc:');
 /** A Kubernetes object as stored in etcd. */
 export interface KubernetesObject {
   readonly kind: string;
-  /** The summary fields that people look for first, such as image, phase and replicas. */
-  readonly fields: ReadonlyMap<string, string>;
-  /** All values by path, except `managedFields`. */
-  readonly tree: ReadonlyMap<string, string>;
+  /**
+   * The fields that people look for first, such as image, phase and replicas. For JSON, all fields outside the
+   * metadata.
+   */
+  readonly summaryFields: ReadonlyMap<string, string>;
+  /** All values by dotted path, except `managedFields`. For JSON, only the metadata. */
+  readonly valuesByPath: ReadonlyMap<string, string>;
 }
 
 /** Decodes an etcd value as a Kubernetes object, or returns undefined if it is not one. */
@@ -33,8 +36,8 @@ export function decodeKubernetesObject(value: Uint8Array): KubernetesObject | un
 function decodeEncryptedHeader(value: Uint8Array): KubernetesObject {
   const head = decodeUtf8(value.subarray(ENCRYPTED_PREFIX.length, ENCRYPTED_PREFIX.length + 200));
   const [keyDescription = ''] = /^(?:[\w.-]+:){0,3}/.exec(head) ?? [];
-  const fields = new Map([['key', keyDescription.slice(0, -1)]]);
-  return { kind: 'encrypted by Kubernetes', fields, tree: fields };
+  const summaryFields = new Map([['key', keyDescription.slice(0, -1)]]);
+  return { kind: 'encrypted by Kubernetes', summaryFields, valuesByPath: summaryFields };
 }
 
 /**
@@ -44,7 +47,7 @@ function decodeEncryptedHeader(value: Uint8Array): KubernetesObject {
 export function formatKubernetesValue(value: Uint8Array): string | undefined {
   const object = value[0] === OPEN_BRACE ? undefined : decodeKubernetesObject(value);
   if (object === undefined) return undefined;
-  const lines = [...object.tree].map(([path, text]) =>
+  const lines = [...object.valuesByPath].map(([path, text]) =>
     text.includes('\n') ? `${path}:\n  ${text.trimEnd().replaceAll('\n', '\n  ')}` : `${path}: ${text}`,
   );
   return [`kind: ${object.kind}`, ...lines].join('\n');
@@ -60,11 +63,11 @@ const LISTED_CHANGES_MAX = 4;
  * Describes how an object changed, such as `phase: Pending -> Running`. Returns an empty string if no field changed.
  */
 export function describeObjectDiff(before: KubernetesObject, after: KubernetesObject): string {
-  const summaryChanges = listDifferences(before.fields, after.fields);
+  const summaryChanges = listDifferences(before.summaryFields, after.summaryFields);
   if (summaryChanges.length > 0) return summaryChanges.join(', ');
-  const all = listDifferences(before.tree, after.tree);
-  const nonTimeChanges = all.filter((words) => !TIMESTAMP_PATTERN.test(words));
-  const listed = (nonTimeChanges.length > 0 ? nonTimeChanges : all).slice(0, LISTED_CHANGES_MAX);
+  const allChanges = listDifferences(before.valuesByPath, after.valuesByPath);
+  const nonTimeChanges = allChanges.filter((change) => !TIMESTAMP_PATTERN.test(change));
+  const listed = (nonTimeChanges.length > 0 ? nonTimeChanges : allChanges).slice(0, LISTED_CHANGES_MAX);
   const omittedCount = Math.max(0, nonTimeChanges.length - LISTED_CHANGES_MAX);
   const descriptions = listed.map((each) => each.replace(/^(?:metadata|spec|status)\./, ''));
   return [...descriptions, ...(omittedCount > 0 ? [`and ${omittedCount} more`] : [])].join(', ');
@@ -75,8 +78,8 @@ function listDifferences(
   after: ReadonlyMap<string, string>,
 ): readonly string[] {
   return [...new Set([...before.keys(), ...after.keys()])].flatMap((name) => {
-    const [old, now] = [before.get(name), after.get(name)];
-    return old === now ? [] : [`${name}: ${old ?? '(none)'} -> ${now ?? '(none)'}`];
+    const [oldValue, newValue] = [before.get(name), after.get(name)];
+    return oldValue === newValue ? [] : [`${name}: ${oldValue ?? '(none)'} -> ${newValue ?? '(none)'}`];
   });
 }
 
@@ -89,8 +92,8 @@ export function summarizeKubernetesValue(value: Uint8Array): string | undefined 
   return object && summarizeKubernetesObject(object);
 }
 
-export function summarizeKubernetesObject({ kind, fields }: KubernetesObject): string {
-  return [kind, ...fields.values()].join(', ');
+export function summarizeKubernetesObject({ kind, summaryFields }: KubernetesObject): string {
+  return [kind, ...summaryFields.values()].join(', ');
 }
 
 /**
@@ -101,9 +104,10 @@ export function findKubernetesWriteTime(value: Uint8Array): number | undefined {
   if (!startsWith(value, PROTOBUF_PREFIX)) return undefined;
   // Decode only the type, which comes first, because most values are of other kinds.
   const envelope = new FieldReader(value, PROTOBUF_PREFIX.length);
-  const type = envelope.readTag() === 1 ? envelope.readMessage() : undefined;
-  while (type !== undefined && type.readTag() === 1) type.skip();
-  const extractTime = TIME_EXTRACTORS[type === undefined ? '' : decodeUtf8(type.readBytes())];
+  const typeMeta = envelope.readTag() === 1 ? envelope.readMessage() : undefined;
+  // Skip `apiVersion` (field 1) to reach `kind`.
+  while (typeMeta !== undefined && typeMeta.readTag() === 1) typeMeta.skip();
+  const extractTime = TIME_EXTRACTORS[typeMeta === undefined ? '' : decodeUtf8(typeMeta.readBytes())];
   const object = extractTime && ProtoMessage.decode(value.subarray(PROTOBUF_PREFIX.length))?.getMessage(2);
   return object && extractTime(object);
 }
@@ -173,15 +177,17 @@ function flattenJson(tree: object, path = ''): Readonly<Record<string, string>> 
 function createObject(
   kind: string,
   fields: Readonly<Record<string, string | undefined>>,
-  buildTree: () => KubernetesObject['tree'],
+  buildValuesByPath: () => KubernetesObject['valuesByPath'],
 ): KubernetesObject {
-  const shown = Object.entries(fields).flatMap(([name, value]) => (value ? [[name, value] as const] : []));
+  const nonEmptyFields = Object.entries(fields).flatMap(([name, value]) =>
+    value ? [[name, value] as const] : [],
+  );
   return {
     kind,
-    fields: new Map(shown),
-    // Build the tree lazily: most objects are shown only as a one-line summary.
-    get tree() {
-      return buildTree();
+    summaryFields: new Map(nonEmptyFields),
+    // Lazy, because most objects are shown only as a one-line summary.
+    get valuesByPath() {
+      return buildValuesByPath();
     },
   };
 }

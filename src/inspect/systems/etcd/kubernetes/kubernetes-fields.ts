@@ -8,7 +8,7 @@ import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 /**
  * The fields of the common types, numbered as in k8s.io/api (generated.proto). A field is written `number:name`, with
  * `(Type)` for a message. `*` marks a list, `?` a boolean, and `-` a field to omit. Unlisted fields are shown by
- * number.
+ * number. The types `Time`, `Map` and `Quantities` are built into `addBytes`.
  */
 const SCHEMAS: Readonly<Record<string, string>> = {
   Object: '1:metadata(Meta)',
@@ -104,7 +104,8 @@ const DEPTH_MAX = 40;
 interface FieldSchema {
   readonly name: string;
   readonly type: string | undefined;
-  readonly mark: string | undefined;
+  /** `*` for a list, `?` for a boolean. */
+  readonly modifier: string | undefined;
 }
 
 const parsedSchemas = new Map<string, ReadonlyMap<number, FieldSchema>>();
@@ -112,9 +113,12 @@ const parsedSchemas = new Map<string, ReadonlyMap<number, FieldSchema>>();
 function getFieldSchemas(type: string): ReadonlyMap<number, FieldSchema> {
   const cached = parsedSchemas.get(type);
   if (cached !== undefined) return cached;
-  const found = (SCHEMAS[type] ?? '').matchAll(/(\d+):([\w-]+)([*?])?(?:\((\w+)\))?/g);
+  const matches = (SCHEMAS[type] ?? '').matchAll(/(\d+):([\w-]+)([*?])?(?:\((\w+)\))?/g);
   const fields = new Map(
-    Array.from(found, ([, number, name = '', mark, inner]) => [Number(number), { name, mark, type: inner }]),
+    Array.from(matches, ([, fieldNumber, name = '', modifier, messageType]) => [
+      Number(fieldNumber),
+      { name, modifier, type: messageType },
+    ]),
   );
   parsedSchemas.set(type, fields);
   return fields;
@@ -122,9 +126,9 @@ function getFieldSchemas(type: string): ReadonlyMap<number, FieldSchema> {
 
 /** Returns the values of an object by path, such as `spec.containers.web.image`. */
 export function flattenKubernetesObject(kind: string, object: ProtoMessage): ReadonlyMap<string, string> {
-  const leaves = new Map<string, string>();
-  addMessage(leaves, object, { type: kind in SCHEMAS ? kind : 'Object', path: '', depth: 0 });
-  return leaves;
+  const valuesByPath = new Map<string, string>();
+  addMessage(valuesByPath, object, { type: kind in SCHEMAS ? kind : 'Object', path: '', depth: 0 });
+  return valuesByPath;
 }
 
 interface FieldContext {
@@ -134,26 +138,27 @@ interface FieldContext {
 }
 
 function addMessage(
-  leaves: Map<string, string>,
+  valuesByPath: Map<string, string>,
   message: ProtoMessage,
   { type = '', path, depth }: FieldContext,
 ): void {
   const fields = getFieldSchemas(type);
-  for (const number of message.fieldNumbers) {
-    const { name, mark, type: inner } = fields.get(number) ?? { name: String(number) };
+  for (const fieldNumber of message.fieldNumbers) {
+    const { name, modifier, type: messageType } = fields.get(fieldNumber) ?? { name: String(fieldNumber) };
     if (name === '-') continue;
-    const values = message.getValues(number);
-    const names = mark === '*' || values.length > 1 ? nameListElements(values) : undefined;
+    const values = message.getValues(fieldNumber);
+    const elementNames = modifier === '*' || values.length > 1 ? nameListElements(values) : undefined;
     values.forEach((value, i) => {
       const context = {
-        type: inner,
-        path: `${path}${name}${names === undefined ? '' : `.${names[i]}`}`,
+        type: messageType,
+        path: `${path}${name}${elementNames === undefined ? '' : `.${elementNames[i]}`}`,
         depth,
       };
-      if (typeof value !== 'bigint') addBytes(leaves, value, context);
-      else if (mark === '?') leaves.set(context.path, String(value !== 0n));
+      if (typeof value !== 'bigint') addBytes(valuesByPath, value, context);
+      else if (modifier === '?') valuesByPath.set(context.path, String(value !== 0n));
       // Hide zeros in unlisted fields: most of them are simply unset.
-      else if (fields.has(number) || value !== 0n) leaves.set(context.path, String(BigInt.asIntN(64, value)));
+      else if (fields.has(fieldNumber) || value !== 0n)
+        valuesByPath.set(context.path, String(BigInt.asIntN(64, value)));
     });
   }
 }
@@ -171,23 +176,27 @@ function nameListElements(values: readonly (bigint | Uint8Array)[]): readonly st
   return areUsableNames ? names : names.map((_, i) => String(i));
 }
 
-function addBytes(leaves: Map<string, string>, bytes: Uint8Array, { type, path, depth }: FieldContext): void {
+function addBytes(
+  valuesByPath: Map<string, string>,
+  bytes: Uint8Array,
+  { type, path, depth }: FieldContext,
+): void {
   if (bytes.length === 0) return;
   const message = depth < DEPTH_MAX ? ProtoMessage.decode(bytes) : undefined;
   const text = toPrintableText(bytes);
   if (type === 'Time') {
     const time = decodeKubernetesTime(message);
-    if (time !== undefined) leaves.set(path, new Date(time).toISOString());
+    if (time !== undefined) valuesByPath.set(path, new Date(time).toISOString());
   } else if (type === 'Map' || type === 'Quantities') {
     const value = type === 'Map' ? message?.getBytes(2) : message?.getMessage(2)?.getBytes(1);
-    leaves.set(
+    valuesByPath.set(
       `${path}.${message?.getString(1) ?? ''}`,
       toPrintableText(value ?? bytes) ?? pluralize(bytes.length, 'byte'),
     );
   } else if (message !== undefined && (type !== undefined || text === undefined || text.startsWith('\n')))
     // A message whose first field is a string starts with the tag 0x0a, a newline, so it can pass for text.
-    addMessage(leaves, message, { type, path: `${path}.`, depth: depth + 1 });
-  else leaves.set(path, text ?? pluralize(bytes.length, 'byte'));
+    addMessage(valuesByPath, message, { type, path: `${path}.`, depth: depth + 1 });
+  else valuesByPath.set(path, text ?? pluralize(bytes.length, 'byte'));
 }
 
 function toPrintableText(bytes: Uint8Array): string | undefined {
@@ -202,9 +211,9 @@ function toPrintableText(bytes: Uint8Array): string | undefined {
 export function decodeKubernetesTime(time: ProtoMessage | undefined): number | undefined {
   const seconds = Number(time?.getUint64(1) ?? 0n);
   // A value beyond the year 9999 is not a real timestamp.
-  if (time === undefined || seconds === 0 || seconds > SECONDS_MAX) return undefined;
+  if (time === undefined || seconds === 0 || seconds > EPOCH_SECONDS_MAX) return undefined;
   return seconds * 1000 + Math.floor(Number(time.getUint64(2)) / 1_000_000);
 }
 
 /** The end of the year 9999, in epoch seconds. */
-const SECONDS_MAX = 253_402_300_799;
+const EPOCH_SECONDS_MAX = 253_402_300_799;

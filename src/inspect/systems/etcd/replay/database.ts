@@ -1,4 +1,5 @@
-// Checks the integrity of etcd's database, `member/snap/db`, or of a backup of it.
+// Checks the integrity of etcd's database, `member/snap/db`, or of a backup of it. The database is a bbolt file:
+// pages that hold named buckets. The bucket `key` contains the revisions of the users' keys.
 
 import { areBytesEqual, decodeUtf8 } from '../../../../lib/bytes.ts';
 import { type BucketRoot, readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buckets.ts';
@@ -14,12 +15,12 @@ import { decodeUint64BE, RevisionCounter } from './revisions.ts';
 
 const SHA256_BYTES = 32;
 
-/** A file is a backup if its length is a multiple of this size plus the 32-byte hash (etcdutl: hasChecksum). */
+/** A backup is a whole number of sectors plus a 32-byte hash, which is how it is recognized (etcdutl: hasChecksum). */
 const SECTOR_BYTES = 512;
 
 /**
- * How often at most the file is read again because etcd wrote to it. Files above `REREAD_FILE_BYTES_MAX` are read
- * only once.
+ * The maximum number of times that the file is read again because etcd wrote to it. Files above
+ * `REREAD_FILE_BYTES_MAX` are read only once.
  */
 const REREADS_MAX = 3;
 const REREAD_FILE_BYTES_MAX = 64 * 1024 * 1024;
@@ -78,18 +79,18 @@ export function* checkEtcdDatabase(fileBytes: number): ReadSteps<EtcdState> {
   const hashMatches = isBackup ? yield* hasValidHash(databaseBytes) : undefined;
   if (hashMatches === false)
     problems.push('its SHA-256 is wrong, so bytes have changed since it was saved: "expected sha256"');
-  const checked = isBeingWritten ? 'little, because etcd is writing to it' : 'structure, not values';
+  const checkScopeText = isBeingWritten ? 'little, because etcd is writing to it' : 'structure, not values';
   return {
     ok: problems.length === 0,
     facts: [
       // Omit these numbers for a damaged or changing file, because they would be wrong.
       ...(problemsInPages.length === 0 && !isBeingWritten
-        ? [createFact('revision', revisions.last), createFact('keys', revisions.liveKeys)]
+        ? [createFact('revision', revisions.lastRevision), createFact('keys', revisions.liveKeyCount)]
         : []),
       ...(consistentIndex === 0 ? [] : [createFact('consistentIndex', consistentIndex)]),
       createFact('bytes', fileBytes),
       hashMatches === undefined
-        ? createFact('checked', checked)
+        ? createFact('checked', checkScopeText)
         : createFact('hash', hashMatches ? 'right' : 'wrong'),
     ],
     problems,
@@ -105,29 +106,29 @@ function createFact(name: string, value: number | string) {
 
 function* readContents(): ReadSteps<DatabaseContents> {
   const problems: string[] = [];
-  const onDamage = (page: number, why: string) => {
-    problems.push(`page ${page} is damaged: ${why}`);
+  const onDamage = (page: number, reason: string) => {
+    problems.push(`page ${page} is damaged: ${reason}`);
   };
-  const found = yield* readBuckets(onDamage);
-  const seen = new Set<number>();
+  const database = yield* readBuckets(onDamage);
+  const visitedPages = new Set<number>();
   function* checkBucket(name: string, checkItem: (item: BoltItem) => string | undefined): ReadSteps<void> {
-    const root: BucketRoot | undefined = found?.buckets.get(name);
-    if (found === undefined || root === undefined) return;
-    const onItems = (all: readonly BoltItem[]) => {
-      for (const item of all) {
+    const root: BucketRoot | undefined = database?.buckets.get(name);
+    if (database === undefined || root === undefined) return;
+    const onItems = (items: readonly BoltItem[]) => {
+      for (const item of items) {
         const problem = checkItem(item);
         if (problem !== undefined) problems.push(problem);
       }
     };
-    yield* readBucket(root, found.meta, { onItems, onDamage }, seen);
+    yield* readBucket(root, database.meta, { onItems, onDamage }, visitedPages);
   }
-  if (found === undefined) problems.push('both copies of its metadata are damaged: "invalid database"');
-  const values = new Map<string, Uint8Array>();
+  if (database === undefined) problems.push('both copies of its metadata are damaged: "invalid database"');
+  const metaValues = new Map<string, Uint8Array>();
   const members: ForeignMember[] = [];
-  for (const name of found?.buckets.keys() ?? []) {
+  for (const name of database?.buckets.keys() ?? []) {
     if (name === 'key') continue;
     yield* checkBucket(name, ({ key, value }) => {
-      if (name === 'meta') values.set(decodeUtf8(key), value);
+      if (name === 'meta') metaValues.set(decodeUtf8(key), value);
       if (name === 'members')
         members.push({ id: decodeUtf8(key), ...parseMemberAttributes(decodeUtf8(value)) });
       const isValid = !PROTOBUF_BUCKETS.has(name) || ProtoMessage.decode(value) !== undefined;
@@ -135,12 +136,12 @@ function* readContents(): ReadSteps<DatabaseContents> {
     });
   }
   const revisions = new RevisionCounter({
-    compacted: decodeUint64BE(values.get('finishedCompactRev')),
-    scheduled: decodeUint64BE(values.get('scheduledCompactRev')),
+    compacted: decodeUint64BE(metaValues.get('finishedCompactRev')),
+    scheduled: decodeUint64BE(metaValues.get('scheduledCompactRev')),
   });
   yield* checkBucket('key', (item) => revisions.addRecord(item));
-  const consistentIndex = decodeUint64BE(values.get('consistent_index'));
-  return { meta: found?.meta, problems, revisions, consistentIndex, members };
+  const consistentIndex = decodeUint64BE(metaValues.get('consistent_index'));
+  return { meta: database?.meta, problems, revisions, consistentIndex, members };
 }
 
 /**

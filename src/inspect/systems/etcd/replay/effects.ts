@@ -8,7 +8,7 @@ import {
   type ForeignItem,
   type ForeignReplay,
   type ForeignReplayOptions,
-  UNKNOWN_CHANGE,
+  UNKNOWN_CHANGE_TEXT,
 } from '../../foreign-replay.ts';
 import { formatEtcdId } from '../describe-entry.ts';
 import {
@@ -31,7 +31,7 @@ export class EtcdEffects implements ForeignReplay {
   readonly #replay: EtcdReplay;
   readonly #origins = new RequestOrigins();
   readonly #clock = new EtcdClock();
-  readonly #isWanted: (key: BinaryKey) => boolean;
+  readonly #isRequested: (key: BinaryKey) => boolean;
 
   /**
    * Whether the start of the log is missing. The revision of a change is then known only from the key's next change.
@@ -40,18 +40,18 @@ export class EtcdEffects implements ForeignReplay {
     return this.#replay.keys instanceof PartialKeyStore;
   }
 
-  constructor(replay: EtcdReplay, isWanted: (key: BinaryKey) => boolean) {
+  constructor(replay: EtcdReplay, isRequested: (key: BinaryKey) => boolean) {
     this.#replay = replay;
-    this.#isWanted = isWanted;
+    this.#isRequested = isRequested;
   }
 
-  static create({ isWhole, isWanted }: ForeignReplayOptions): EtcdEffects {
-    const isWantedKey = (key: BinaryKey) => isWanted(formatKey(key));
+  static create({ isComplete, isRequested }: ForeignReplayOptions): EtcdEffects {
+    const isRequestedKey = (key: BinaryKey) => isRequested(formatKey(key));
     return new EtcdEffects(
-      isWhole
-        ? new EtcdReplay({ keys: new KeyStore(isWantedKey), permissions: new AuthStore() })
-        : new EtcdReplay({ keys: new PartialKeyStore(isWantedKey) }),
-      isWantedKey,
+      isComplete
+        ? new EtcdReplay({ keys: new KeyStore(isRequestedKey), permissions: new AuthStore() })
+        : new EtcdReplay({ keys: new PartialKeyStore(isRequestedKey) }),
+      isRequestedKey,
     );
   }
 
@@ -69,7 +69,7 @@ export class EtcdEffects implements ForeignReplay {
     const member = this.#origins.findMemberName(header);
     return {
       changes: changes
-        .filter(({ key, covers }) => covers !== undefined || this.#isWanted(key))
+        .filter(({ key, covers }) => covers !== undefined || this.#isRequested(key))
         .map((change) => toForeignChange(change, reasonSuffix)),
       revision: changes.length === 0 || this.#isPartial ? undefined : this.#replay.keys.revision,
       refusal,
@@ -96,6 +96,7 @@ export class EtcdEffects implements ForeignReplay {
   }
 }
 
+/** etcd's notation for the range of all keys: both ends are a single zero byte. */
 const ALL_KEYS = { key: toBinaryKey(Uint8Array.of(0)), end: toBinaryKey(Uint8Array.of(0)) };
 
 function formatKey(key: BinaryKey): string {
@@ -103,15 +104,15 @@ function formatKey(key: BinaryKey): string {
 }
 
 function toForeignChange(change: StoreChange, reasonSuffix: string): ForeignChange {
-  const { key, before, after, revisionBefore, isUnknown = false, assumes, covers } = change;
+  const { key, before, after, revisionBefore, isUnknown = false, assumption, covers } = change;
   const [oldValue, newValue] = [before?.value ?? null, after?.value ?? null];
   return {
     key: formatKey(key),
     before: oldValue === UNKNOWN_VALUE ? null : oldValue,
     after: newValue === UNKNOWN_VALUE ? null : newValue,
     revisionBefore,
-    assumes,
-    ...(isUnknown || newValue === UNKNOWN_VALUE ? { isUnsure: true } : {}),
+    assumption,
+    ...(isUnknown || newValue === UNKNOWN_VALUE ? { isOutcomeUnknown: true } : {}),
     ...(covers === undefined ? {} : { covers: (text) => covers(toBinaryKey(encodeUtf8(text))) }),
     get isSecret() {
       return [oldValue, newValue].some(
@@ -120,11 +121,11 @@ function toForeignChange(change: StoreChange, reasonSuffix: string): ForeignChan
     },
     // Describe lazily: only a few changes are shown, and decoding an object is slow.
     describe: () => {
-      if (isUnknown) return { words: '', more: UNKNOWN_CHANGE };
+      if (isUnknown) return { text: '', suffix: UNKNOWN_CHANGE_TEXT };
       const object = newValue === null ? undefined : decodeKubernetesObject(newValue);
       const program = newValue === null ? undefined : findKubernetesWriter(newValue);
       const words = `${describeChange(oldValue, newValue, object)}${reasonSuffix}`;
-      return { words, isCreation: oldValue === null && newValue !== UNKNOWN_VALUE, program };
+      return { text: words, isCreation: oldValue === null && newValue !== UNKNOWN_VALUE, program };
     },
   };
 }
@@ -132,20 +133,20 @@ function toForeignChange(change: StoreChange, reasonSuffix: string): ForeignChan
 function describeChange(
   before: Uint8Array | null,
   after: Uint8Array | null,
-  object: KubernetesObject | undefined,
+  newObject: KubernetesObject | undefined,
 ): string {
   if (after === null) return 'DELETED';
   if (after === UNKNOWN_VALUE) return 'written again, unchanged';
   if (before === null || before === UNKNOWN_VALUE) {
-    const summary = object === undefined ? formatValue(after) : summarizeKubernetesObject(object);
+    const summary = newObject === undefined ? formatValue(after) : summarizeKubernetesObject(newObject);
     return `${before === null ? 'created' : 'written'}: ${summary}`;
   }
   const oldObject = decodeKubernetesObject(before);
-  if (object === undefined || oldObject === undefined)
+  if (newObject === undefined || oldObject === undefined)
     return `${formatValue(before)} -> ${formatValue(after)}`;
-  const changed = describeObjectDiff(oldObject, object);
-  if (changed !== '') return changed;
-  return areBytesEqual(before, after) ? 'written again, unchanged' : `${object.kind} changed`;
+  const diffText = describeObjectDiff(oldObject, newObject);
+  if (diffText !== '') return diffText;
+  return areBytesEqual(before, after) ? 'written again, unchanged' : `${newObject.kind} changed`;
 }
 
 /** Formats a text value in quotes, and a binary value as its length. */

@@ -30,10 +30,13 @@ export interface StoreChange {
   /** The revision of the key's previous change; undefined if unknown. */
   readonly revisionBefore?: number | undefined;
   /** An assumption that the change depends on and the log cannot confirm, as a clause such as `it existed`. */
-  readonly assumes?: string | undefined;
+  readonly assumption?: string | undefined;
   /** Whether it is unknown if the change took place. If so, `after` is meaningless. */
   readonly isUnknown?: boolean;
-  /** Set only for a range delete of keys that the log has never shown: tests whether `key` is one of them. */
+  /**
+   * Set only for a range delete, if the range may contain keys that appear nowhere in the log: tests whether a key is
+   * one of those.
+   */
   readonly covers?: (key: BinaryKey) => boolean;
 }
 
@@ -43,20 +46,22 @@ export const UNKNOWN_VALUE: Uint8Array = new Uint8Array(0);
 /** The values that transaction conditions compare against for a key that does not exist. */
 const MISSING_KEY = { createRevision: 0, modRevision: 0, version: 0, lease: 0n };
 
-/** An in-memory model of etcd's key space at one revision, with the leases that keys are attached to. */
+/**
+ * An in-memory model of etcd's key space at one revision, with the leases that keys are attached to. A range whose
+ * `end` is `NO_KEY` is a single key. `PartialKeyStore` extends it for logs whose start is missing.
+ */
 export class KeyStore {
   revision = 1;
   /** The revision of the last compaction. Older revisions cannot be read. */
   #compactedRevision = -1;
   readonly #items = new Map<BinaryKey, StoredKey>();
-  readonly #sorted = new SortedKeys();
-  /** The keys attached to each lease, by lease ID. */
-  readonly #leases = new Map<bigint, Set<BinaryKey>>();
-  readonly #isWanted: (key: BinaryKey) => boolean;
+  readonly #sortedKeys = new SortedKeys();
+  readonly #keysByLease = new Map<bigint, Set<BinaryKey>>();
+  readonly #isRequested: (key: BinaryKey) => boolean;
 
-  /** `isWanted` selects the keys whose values are stored in full. Other long values are reduced to a fingerprint. */
-  constructor(isWanted: (key: BinaryKey) => boolean = () => true) {
-    this.#isWanted = isWanted;
+  /** `isRequested` selects the keys whose values are stored in full. Other long values are reduced to a fingerprint. */
+  constructor(isRequested: (key: BinaryKey) => boolean = () => true) {
+    this.#isRequested = isRequested;
   }
 
   get size(): number {
@@ -80,7 +85,7 @@ export class KeyStore {
       if (this.#items.has(range.key)) yield range.key;
       return;
     }
-    for (const key of this.#sorted.from(range.key)) {
+    for (const key of this.#sortedKeys.from(range.key)) {
       if (!isKeyInRange(key as BinaryKey, range)) return;
       yield key as BinaryKey;
     }
@@ -91,17 +96,17 @@ export class KeyStore {
    * false.
    */
   evaluateCondition(condition: Compare): Certainty {
-    const { target, result, value, key } = condition;
-    const found = this.#listItemsInRange(condition);
+    const { target, operator, value, key } = condition;
+    const items = this.#listItemsInRange(condition);
     if (target === 'value') {
       const expected = this.#retainValue(key, value);
       return (
-        found.length > 0 &&
-        found.every((item) => matchesComparison(compareBytes(item.value, expected), result))
+        items.length > 0 &&
+        items.every((item) => matchesComparison(compareBytes(item.value, expected), operator))
       );
     }
-    return (found.length === 0 ? [MISSING_KEY] : found).every((item) =>
-      matchesComparison(compareBigInts(BigInt.asIntN(64, BigInt(item[target])), value), result),
+    return (items.length === 0 ? [MISSING_KEY] : items).every((item) =>
+      matchesComparison(compareBigInts(BigInt.asIntN(64, BigInt(item[target])), value), operator),
     );
   }
 
@@ -123,9 +128,9 @@ export class KeyStore {
       lease,
     };
     this.#items.set(key, after);
-    if (before === undefined) this.#sorted.add(key);
-    else if (before.lease !== lease) this.#leases.get(before.lease)?.delete(key);
-    this.#leases.get(lease)?.add(key);
+    if (before === undefined) this.#sortedKeys.add(key);
+    else if (before.lease !== lease) this.#keysByLease.get(before.lease)?.delete(key);
+    this.#keysByLease.get(lease)?.add(key);
     return { key, before, after };
   }
 
@@ -139,8 +144,8 @@ export class KeyStore {
   delete(key: BinaryKey): StoreChange {
     const before = this.#items.get(key);
     this.#items.delete(key);
-    this.#sorted.remove(key);
-    this.#leases.get(before?.lease ?? 0n)?.delete(key);
+    this.#sortedKeys.remove(key);
+    this.#keysByLease.get(before?.lease ?? 0n)?.delete(key);
     return { key, before, after: undefined };
   }
 
@@ -158,8 +163,8 @@ export class KeyStore {
   }
 
   /** Marks a change as depending on an assumption that the log cannot confirm. */
-  markAssumed(change: StoreChange, assumes: string): StoreChange {
-    return { ...change, assumes };
+  markAssumed(change: StoreChange, assumption: string): StoreChange {
+    return { ...change, assumption };
   }
 
   /** Makes the revisions before `revision` unreadable. */
@@ -173,32 +178,32 @@ export class KeyStore {
   }
 
   hasLease(id: bigint): Certainty {
-    return this.#leases.has(id);
+    return this.#keysByLease.has(id);
   }
 
   grantLease(id: bigint): void {
-    if (!this.#leases.has(id)) this.#leases.set(id, new Set());
+    if (!this.#keysByLease.has(id)) this.#keysByLease.set(id, new Set());
   }
 
   /** Returns the keys attached to a lease, sorted. */
   listLeaseKeys(lease: bigint): readonly BinaryKey[] {
-    return [...(this.#leases.get(lease) ?? [])].sort();
+    return [...(this.#keysByLease.get(lease) ?? [])].sort();
   }
 
   /** Removes a lease and returns the keys that were attached to it. The caller deletes them. */
   revokeLease(id: bigint): readonly BinaryKey[] {
     const keys = this.listLeaseKeys(id);
-    this.#leases.delete(id);
+    this.#keysByLease.delete(id);
     return keys;
   }
 
   #retainValue(key: BinaryKey, value: Uint8Array): Uint8Array {
-    return value === UNKNOWN_VALUE ? value : copyOrFingerprint(value, this.#isWanted(key));
+    return value === UNKNOWN_VALUE ? value : copyOrFingerprint(value, this.#isRequested(key));
   }
 }
 
-function matchesComparison(order: number, expected: Compare['result']): boolean {
-  if (expected === '=') return order === 0;
-  if (expected === '!=') return order !== 0;
-  return expected === '>' ? order > 0 : order < 0;
+function matchesComparison(order: number, operator: Compare['operator']): boolean {
+  if (operator === '=') return order === 0;
+  if (operator === '!=') return order !== 0;
+  return operator === '>' ? order > 0 : order < 0;
 }

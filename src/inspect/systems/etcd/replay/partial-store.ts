@@ -1,19 +1,23 @@
 import { type BinaryKey, type Compare, isKeyInRange, type KeyRange, NO_KEY } from '../request.ts';
 import { type Certainty, KeyStore, type StoreChange, UNKNOWN_VALUE } from './key-store.ts';
 
+/** A placeholder for a key whose value and revisions are unknown. */
 const UNKNOWN_KEY = { value: UNKNOWN_VALUE, createRevision: 0, modRevision: 0, version: 0, lease: 0n };
 
 /** How many deleted ranges are remembered. Keys in older ranges become unknown again. */
 const DELETED_RANGES_MAX = 1_000;
 
 /**
- * A key store for a log whose first entries are missing. A key that no entry has shown is unknown, with one
- * exception: a client that compares a key's revision has read that revision, so the condition can fail only through a
- * later change of the key. The revisions of the changes themselves are unknown. Each key's `modRevision` is therefore
- * the lower revision from before its last change.
+ * A key store for an etcd log whose first entries are missing.
+ *
+ * Nothing is known about a key until an entry names it. However, a client that compares a key's revision has read
+ * that revision, so the condition can fail only if the key has changed since.
+ *
+ * The revision that a change creates is unknown. A key's `modRevision` therefore holds the revision from before its
+ * last change, which is a lower bound.
  */
 export class PartialKeyStore extends KeyStore {
-  /** The revision that the current request's conditions compare each key with. */
+  /** For each key, the revision that the current request's conditions expect it to have. */
   readonly #comparedRevisions = new Map<BinaryKey, number>();
   readonly #deletedKeys = new Set<BinaryKey>();
   /** Keys whose state has become unknown. This overrides a deleted range. */
@@ -21,7 +25,7 @@ export class PartialKeyStore extends KeyStore {
   /** Keys whose last change depends on an assumption that the log cannot confirm. */
   readonly #assumedKeys = new Set<BinaryKey>();
   /** Whether each lease exists, for the leases granted or revoked in the available entries. */
-  readonly #leases = new Map<bigint, boolean>();
+  readonly #leaseExists = new Map<bigint, boolean>();
   #deletedRanges: readonly KeyRange[] = [];
 
   override beginRequest(): void {
@@ -48,7 +52,8 @@ export class PartialKeyStore extends KeyStore {
   }
 
   override evaluateCondition(condition: Compare): Certainty {
-    const { key, end, target, result, value } = condition;
+    // An `end` of `NO_KEY` means that the condition tests a single key.
+    const { key, end, target, operator, value } = condition;
     if (end !== NO_KEY) return 'unknown';
     const exists = this.has(key);
     if (exists === false) return super.evaluateCondition(condition);
@@ -60,9 +65,9 @@ export class PartialKeyStore extends KeyStore {
     if (target === 'lease') return 'unknown';
     // An existing key has revisions and a version of at least 1.
     const lowerBound = exists === true ? 1n : 0n;
-    if (result === '<') return value <= lowerBound ? false : 'unknown';
-    if (value < lowerBound) return result !== '=';
-    if (target !== 'modRevision' || result !== '=') return 'unknown';
+    if (operator === '<') return value <= lowerBound ? false : 'unknown';
+    if (value < lowerBound) return operator !== '=';
+    if (target !== 'modRevision' || operator !== '=') return 'unknown';
     const lastComparedRevision = item?.modRevision ?? -1;
     if (Number(value) <= lastComparedRevision) return false;
     this.#comparedRevisions.set(key, Number(value));
@@ -82,20 +87,20 @@ export class PartialKeyStore extends KeyStore {
     super.delete(key);
     this.#deletedKeys.add(key);
     const isCertain = before !== UNKNOWN_KEY || revisionBefore !== undefined;
-    const assumes = isCertain ? undefined : 'it existed';
-    return { key, before, after: undefined, revisionBefore: revisionBefore, assumes };
+    const assumption = isCertain ? undefined : 'it existed';
+    return { key, before, after: undefined, revisionBefore: revisionBefore, assumption };
   }
 
   override deleteRange(range: KeyRange): readonly StoreChange[] {
     const changes = super.deleteRange(range);
     if (range.end === NO_KEY) return changes;
-    const others = this.#createUnseenKeysChange(range);
+    const unseenKeysChange = this.#createUnseenKeysChange(range);
     this.#deletedRanges = [...this.#deletedRanges, range].slice(-DELETED_RANGES_MAX);
-    return [{ ...others, assumes: 'it existed' }, ...changes];
+    return [{ ...unseenKeysChange, assumption: 'it existed' }, ...changes];
   }
 
   override markUnknown(key: BinaryKey): StoreChange {
-    const change = { ...super.markUnknown(key), assumes: undefined };
+    const change = { ...super.markUnknown(key), assumption: undefined };
     this.#deletedKeys.delete(key);
     this.#unknownKeys.add(key);
     return change;
@@ -111,14 +116,14 @@ export class PartialKeyStore extends KeyStore {
       : [{ ...this.#createUnseenKeysChange(range), isUnknown: true }, ...changes];
   }
 
-  override markAssumed(change: StoreChange, assumes: string): StoreChange {
+  override markAssumed(change: StoreChange, assumption: string): StoreChange {
     if (change.after !== undefined) this.#assumedKeys.add(change.key);
     // After an assumed delete, the key may still exist, so its state is unknown.
     else if (change.covers === undefined) this.markUnknown(change.key);
-    return super.markAssumed(change, assumes);
+    return super.markAssumed(change, assumption);
   }
 
-  /** Creates one change that stands for all keys in `range` that no entry has shown. */
+  /** Creates one change that stands for all keys in `range` that no entry has named. */
   #createUnseenKeysChange(range: KeyRange): StoreChange {
     const deletedRanges = this.#deletedRanges;
     const covers = (key: BinaryKey) =>
@@ -136,27 +141,28 @@ export class PartialKeyStore extends KeyStore {
     const exists = this.has(key);
     const item = this.get(key);
     const comparedRevision = this.#comparedRevisions.get(key);
-    // An uncertain last change is confirmed if the client has read a revision later than the one before that change.
+    // The key's last change may have been only assumed. A client that has since read a newer revision confirms it.
     const isConfirmed = comparedRevision !== undefined && (item?.modRevision ?? 0) > 0;
     const isKnown = exists === true || isConfirmed;
-    const given = isKnown || item === undefined ? comparedRevision : undefined;
+    const revisionBefore = isKnown || item === undefined ? comparedRevision : undefined;
     for (const keys of [this.#comparedRevisions, this.#deletedKeys, this.#unknownKeys, this.#assumedKeys])
       keys.delete(key);
-    if (exists === false || comparedRevision === 0) return { before: undefined, revisionBefore: given };
-    return { before: isKnown ? item : UNKNOWN_KEY, revisionBefore: given };
+    if (exists === false || comparedRevision === 0)
+      return { before: undefined, revisionBefore: revisionBefore };
+    return { before: isKnown ? item : UNKNOWN_KEY, revisionBefore: revisionBefore };
   }
 
   override hasLease(id: bigint): Certainty {
-    return this.#leases.get(id) ?? 'assumed';
+    return this.#leaseExists.get(id) ?? 'assumed';
   }
 
   override grantLease(id: bigint): void {
     super.grantLease(id);
-    this.#leases.set(id, true);
+    this.#leaseExists.set(id, true);
   }
 
   override revokeLease(id: bigint): readonly BinaryKey[] {
-    this.#leases.set(id, false);
+    this.#leaseExists.set(id, false);
     return super.revokeLease(id);
   }
 

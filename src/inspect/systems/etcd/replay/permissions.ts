@@ -36,8 +36,8 @@ const ACCESS_BY_PERMISSION_TYPE: readonly (readonly Access[])[] = [['read'], ['w
 export class AuthStore {
   #isEnabled = false;
   #revision = 1;
-  readonly #roles = new Map<string, readonly Permission[]>();
-  readonly #users = new Map<string, ReadonlySet<string>>();
+  readonly #permissionsByRole = new Map<string, readonly Permission[]>();
+  readonly #rolesByUser = new Map<string, ReadonlySet<string>>();
 
   /**
    * Applies a request that changes users or roles. `field` is its field number in InternalRaftRequest; 1000 enables
@@ -46,7 +46,7 @@ export class AuthStore {
   applyAuthRequest(field: number, data: Uint8Array, header: RequestHeader): void {
     const request = ProtoMessage.decode(data);
     if (request === undefined || !this.#isAdministrator(header)) return;
-    if (field === 1000) this.#isEnabled = this.#users.get(ROOT)?.has(ROOT) === true;
+    if (field === 1000) this.#isEnabled = this.#rolesByUser.get(ROOT)?.has(ROOT) === true;
     else if (this.#apply(field, request)) this.#revision++;
   }
 
@@ -59,13 +59,14 @@ export class AuthStore {
   /** Restores a user from an encoded authpb.User. */
   restoreUser(value: Uint8Array): void {
     const user = ProtoMessage.decode(value);
-    if (user !== undefined) this.#users.set(user.getString(1), new Set(user.getStrings(3)));
+    if (user !== undefined) this.#rolesByUser.set(user.getString(1), new Set(user.getStrings(3)));
   }
 
   /** Restores a role from an encoded authpb.Role. */
   restoreRole(value: Uint8Array): void {
     const role = ProtoMessage.decode(value);
-    if (role !== undefined) this.#roles.set(role.getString(1), role.getMessages(2).map(decodePermission));
+    if (role !== undefined)
+      this.#permissionsByRole.set(role.getString(1), role.getMessages(2).map(decodePermission));
   }
 
   /** Returns the reason why an operation is refused, as a clause, or undefined if it is permitted. */
@@ -83,10 +84,10 @@ export class AuthStore {
     if (!this.#isEnabled) return undefined;
     if (header.authRevision === 0) return 'the client did not log in';
     if (header.authRevision < this.#revision) return 'users or roles had just changed';
-    const roles = this.#users.get(header.user);
+    const roles = this.#rolesByUser.get(header.user);
     if (roles === undefined) return `there is no user ${header.user}`;
     if (roles.has(ROOT)) return undefined;
-    const permissions = [...roles].flatMap((role) => this.#roles.get(role) ?? []);
+    const permissions = [...roles].flatMap((role) => this.#permissionsByRole.get(role) ?? []);
     const forbidden = listAccesses().find(([access, range]) => !isRangePermitted(permissions, access, range));
     if (forbidden === undefined) return undefined;
     const [access, { key }] = forbidden;
@@ -94,7 +95,7 @@ export class AuthStore {
   }
 
   #isAdministrator({ user }: RequestHeader): boolean {
-    return !this.#isEnabled || this.#users.get(user)?.has(ROOT) === true;
+    return !this.#isEnabled || this.#rolesByUser.get(user)?.has(ROOT) === true;
   }
 
   /**
@@ -105,8 +106,8 @@ export class AuthStore {
   #apply(field: number, request: ProtoMessage): boolean {
     const name = request.getString(1);
     const role = request.getString(2);
-    const roles = this.#users.get(name);
-    const permissions = this.#roles.get(name);
+    const roles = this.#rolesByUser.get(name);
+    const permissions = this.#permissionsByRole.get(name);
     // etcd refuses to remove root access, because nobody could administer the cluster afterwards.
     const removesRootAccess =
       name === ROOT && (field === 1101 || field === 1201 || (field === 1105 && role === ROOT));
@@ -119,50 +120,52 @@ export class AuthStore {
       }
       case 1100:
         if (roles !== undefined || name === '') return false;
-        this.#users.set(name, new Set());
+        this.#rolesByUser.set(name, new Set());
         return true;
       case 1101:
-        return this.#users.delete(name);
+        return this.#rolesByUser.delete(name);
       case 1103:
         return roles !== undefined;
       case 1104:
-        if (roles === undefined || roles.has(role) || (role !== ROOT && !this.#roles.has(role))) return false;
-        this.#users.set(name, new Set([...roles, role]));
+        if (roles === undefined || roles.has(role) || (role !== ROOT && !this.#permissionsByRole.has(role)))
+          return false;
+        this.#rolesByUser.set(name, new Set([...roles, role]));
         return true;
       case 1105:
         if (roles?.has(role) !== true) return false;
-        this.#users.set(name, new Set([...roles].filter((each) => each !== role)));
+        this.#rolesByUser.set(name, new Set([...roles].filter((each) => each !== role)));
         return true;
       case 1200:
         if (permissions !== undefined || name === '') return false;
-        this.#roles.set(name, []);
+        this.#permissionsByRole.set(name, []);
         return true;
       case 1201:
-        for (const [user, all] of this.#users)
-          this.#users.set(user, new Set([...all].filter((each) => each !== name)));
-        return this.#roles.delete(name);
+        for (const [user, userRoles] of this.#rolesByUser)
+          this.#rolesByUser.set(user, new Set([...userRoles].filter((each) => each !== name)));
+        return this.#permissionsByRole.delete(name);
       case 1203: {
         const granted = request.getMessage(2);
         if (permissions === undefined || granted === undefined) return false;
         const permission = decodePermission(granted);
         const { key, end } = permission;
         if (key === NO_KEY || (end !== NO_KEY && end !== OPEN_END && end <= key)) return false;
-        // etcd compares only the first permission with this key, so duplicates can remain next to the new one.
+        // etcd replaces only the first permission with this key, and only if its range is the same, so duplicates can
+        // remain.
         const firstMatch = permissions.find((each) => each.key >= key);
-        const rest = permissions.filter(
+        const otherPermissions = permissions.filter(
           (each) => each !== firstMatch || createOtherRangeFilter(permission)(each),
         );
-        this.#roles.set(
+        this.#permissionsByRole.set(
           name,
-          [...rest, permission].sort((a, b) => (a.key === b.key ? 0 : a.key < b.key ? -1 : 1)),
+          [...otherPermissions, permission].sort((a, b) => (a.key === b.key ? 0 : a.key < b.key ? -1 : 1)),
         );
         return true;
       }
       case 1204: {
         const revoked = { key: toBinaryKey(request.getBytes(2)), end: toBinaryKey(request.getBytes(3)) };
-        const rest = permissions?.filter(createOtherRangeFilter(revoked)) ?? [];
-        if (permissions === undefined || rest.length === permissions.length) return false;
-        this.#roles.set(name, rest);
+        const otherPermissions = permissions?.filter(createOtherRangeFilter(revoked)) ?? [];
+        if (permissions === undefined || otherPermissions.length === permissions.length) return false;
+        this.#permissionsByRole.set(name, otherPermissions);
         return true;
       }
       default:
@@ -177,6 +180,7 @@ function decodePermission(message: ProtoMessage): Permission {
   return { key: toBinaryKey(message.getBytes(2)), end: toBinaryKey(message.getBytes(3)), access };
 }
 
+/** Returns a filter that keeps the permissions whose range differs from the given one. */
 function createOtherRangeFilter({ key, end }: KeyRange): (permission: Permission) => boolean {
   return (permission) => permission.key !== key || permission.end !== end;
 }
@@ -211,25 +215,28 @@ function listRequiredAccesses(operation: Operation, leases: Leases): readonly Re
   }
 }
 
-/** Whether the permissions together grant `access` to the entire range. */
+/**
+ * Whether the permissions together grant `access` to the entire range. A range whose `end` is `NO_KEY` is a single
+ * key.
+ */
 function isRangePermitted(
   permissions: readonly Permission[],
   access: Access,
   { key, end }: KeyRange,
 ): boolean {
-  const last = end === NO_KEY ? (`${key}\0` as BinaryKey) : end;
-  let from: BinaryKey = key;
+  const rangeEnd = end === NO_KEY ? (`${key}\0` as BinaryKey) : end;
+  let cursor: BinaryKey = key;
   for (;;) {
-    const next = permissions
-      .filter((each) => each.access.includes(access) && isKeyInRange(from, each))
+    const coveredUntil = permissions
+      .filter((each) => each.access.includes(access) && isKeyInRange(cursor, each))
       .map((each) => (each.end === NO_KEY ? (`${each.key}\0` as BinaryKey) : each.end))
       .reduce<BinaryKey | undefined>(
         (a, b) => (a === undefined || isEarlierRangeEnd(a, b) ? b : a),
         undefined,
       );
-    if (next === undefined) return false;
-    if (!isEarlierRangeEnd(next, last)) return true;
-    from = next;
+    if (coveredUntil === undefined) return false;
+    if (!isEarlierRangeEnd(coveredUntil, rangeEnd)) return true;
+    cursor = coveredUntil;
   }
 }
 

@@ -23,11 +23,11 @@ export interface EtcdApplyResult {
 
 /** The operations that a request executes, with nested transactions flattened. */
 interface ChosenBranch {
-  readonly taken: readonly Operation[];
-  /** Whether the transaction's conditions held. */
-  readonly holds: Certainty;
+  readonly operations: readonly Operation[];
+  /** Whether the transaction's conditions held. It can be `assumed` or `unknown` if the start of the log is missing. */
+  readonly conditionsHold: Certainty;
   /** The operations that ran instead if an assumed condition was in fact false. */
-  readonly otherwise?: readonly Operation[];
+  readonly fallbackOperations?: readonly Operation[];
 }
 
 /** Something that must be true for an operation to succeed, such as that its lease exists. */
@@ -78,30 +78,36 @@ export class EtcdReplay {
   #applyOperation(operation: Operation): EtcdApplyResult {
     this.keys.beginRequest();
     const {
-      taken,
-      holds,
-      otherwise = [],
+      operations,
+      conditionsHold,
+      fallbackOperations = [],
     }: ChosenBranch = operation.type === 'transaction'
       ? this.#chooseBranch(operation)
-      : { taken: [operation], holds: true };
-    if (holds === 'unknown')
-      return { changes: [...taken, ...otherwise].flatMap((step) => this.#markUnknown(step)) };
-    const preconditions = taken.flatMap((step) => this.#listPreconditions(step));
-    const missing = preconditions.find((precondition) => precondition.isMet === false);
-    if (missing !== undefined) {
-      const others = otherwise.flatMap((step) => this.#markUnknown(step));
-      return others.length === 0 ? createRefusedResult(missing.refusal) : { changes: others };
+      : { operations: [operation], conditionsHold: true };
+    if (conditionsHold === 'unknown')
+      return { changes: [...operations, ...fallbackOperations].flatMap((step) => this.#markUnknown(step)) };
+    const preconditions = operations.flatMap((step) => this.#listPreconditions(step));
+    const unmetPrecondition = preconditions.find((precondition) => precondition.isMet === false);
+    if (unmetPrecondition !== undefined) {
+      const uncertainChanges = fallbackOperations.flatMap((step) => this.#markUnknown(step));
+      return uncertainChanges.length === 0
+        ? createRefusedResult(unmetPrecondition.refusal)
+        : { changes: uncertainChanges };
     }
-    const assumes =
-      holds === 'assumed' ? CONDITION_HELD : preconditions.find(({ isMet }) => isMet !== true)?.assumption;
+    const assumption =
+      conditionsHold === 'assumed'
+        ? CONDITION_HELD
+        : preconditions.find(({ isMet }) => isMet !== true)?.assumption;
     const revision = this.keys.revision + 1;
-    const changes = taken.flatMap((step) => this.#execute(step, revision));
+    const changes = operations.flatMap((step) => this.#execute(step, revision));
     if (changes.length > 0) this.keys.revision = revision;
-    if (assumes !== undefined) {
-      const others = otherwise.flatMap((step) => this.#markUnknown(step, changes));
-      return { changes: [...others, ...changes.map((change) => this.keys.markAssumed(change, assumes))] };
+    if (assumption !== undefined) {
+      const uncertainChanges = fallbackOperations.flatMap((step) => this.#markUnknown(step, changes));
+      return {
+        changes: [...uncertainChanges, ...changes.map((change) => this.keys.markAssumed(change, assumption))],
+      };
     }
-    return holds === false ? { changes, refusal: 'its condition was false' } : { changes };
+    return conditionsHold === false ? { changes, refusal: 'its condition was false' } : { changes };
   }
 
   /**
@@ -110,27 +116,32 @@ export class EtcdReplay {
    */
   #chooseBranch({ compare, success, failure }: Transaction): ChosenBranch {
     const results = compare.map((condition) => this.keys.evaluateCondition(condition));
-    const holds = CONJUNCTION_PRECEDENCE.find((certainty) => results.includes(certainty)) ?? true;
-    const branch = holds === 'unknown' ? [...success, ...failure] : holds === false ? failure : success;
-    const parts = branch.map(
+    const conditionsHold = CONJUNCTION_PRECEDENCE.find((certainty) => results.includes(certainty)) ?? true;
+    const branch =
+      conditionsHold === 'unknown' ? [...success, ...failure] : conditionsHold === false ? failure : success;
+    const nestedBranches = branch.map(
       (step): ChosenBranch =>
-        step.type === 'transaction' ? this.#chooseBranch(step) : { taken: [step], holds: true },
+        step.type === 'transaction' ? this.#chooseBranch(step) : { operations: [step], conditionsHold: true },
     );
     const uncertainty = (['unknown', 'assumed'] as const).find(
-      (certainty) => holds === certainty || parts.some((part) => part.holds === certainty),
+      (certainty) =>
+        conditionsHold === certainty || nestedBranches.some((nested) => nested.conditionsHold === certainty),
     );
     return {
-      taken: parts.flatMap(({ taken }) => taken),
-      holds: uncertainty ?? holds,
-      otherwise: holds === 'assumed' ? failure : parts.flatMap(({ otherwise = [] }) => otherwise),
+      operations: nestedBranches.flatMap(({ operations }) => operations),
+      conditionsHold: uncertainty ?? conditionsHold,
+      fallbackOperations:
+        conditionsHold === 'assumed'
+          ? failure
+          : nestedBranches.flatMap(({ fallbackOperations = [] }) => fallbackOperations),
     };
   }
 
   #listPreconditions(operation: Operation): readonly Precondition[] {
     if (operation.type === 'range') {
       const refusal = `it reads revision ${operation.revision}, which was compacted or did not exist yet`;
-      const isThere = this.keys.canRead(operation.revision);
-      return [{ isMet: isThere, refusal, assumption: `revision ${operation.revision} could be read` }];
+      const isReadable = this.keys.canRead(operation.revision);
+      return [{ isMet: isReadable, refusal, assumption: `revision ${operation.revision} could be read` }];
     }
     if (operation.type !== 'put') return [];
     const { key, lease, keepsValue, keepsLease } = operation;
@@ -155,12 +166,14 @@ export class EtcdReplay {
     return operation.type === 'delete' ? this.keys.deleteRange(operation) : [];
   }
 
-  /** Marks the keys of an operation that may or may not have run as unknown. Skips the keys in `changed`. */
-  #markUnknown(operation: Operation, changed: readonly StoreChange[] = []): readonly StoreChange[] {
+  /** Marks the keys of an operation that may or may not have run as unknown. Skips the keys in `knownChanges`. */
+  #markUnknown(operation: Operation, knownChanges: readonly StoreChange[] = []): readonly StoreChange[] {
     if (operation.type === 'transaction')
-      return [...operation.success, ...operation.failure].flatMap((step) => this.#markUnknown(step, changed));
+      return [...operation.success, ...operation.failure].flatMap((step) =>
+        this.#markUnknown(step, knownChanges),
+      );
     if (operation.type === 'range') return [];
-    const isUnchanged = (key: BinaryKey) => !changed.some((change) => change.key === key);
+    const isUnchanged = (key: BinaryKey) => !knownChanges.some((change) => change.key === key);
     if (operation.type === 'delete') return this.keys.markRangeUnknown(operation, isUnchanged);
     return isUnchanged(operation.key) ? [this.keys.markUnknown(operation.key)] : [];
   }
@@ -175,7 +188,10 @@ export class EtcdReplay {
     );
   }
 
-  /** Applies a compaction (field 7), a lease grant (8), a lease revocation (9), an alarm (10) or an auth request. */
+  /**
+   * Applies a compaction (field 7 of InternalRaftRequest), a lease grant (8), a lease revocation (9), an alarm (10)
+   * or an auth request.
+   */
   #applyOther({ field, data }: OtherRequest, header: RequestHeader): EtcdApplyResult {
     const request = ProtoMessage.decode(data);
     if (request === undefined) return NO_CHANGES;

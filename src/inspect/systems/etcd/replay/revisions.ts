@@ -9,19 +9,22 @@ const REVISION_KEY_BYTES = 17;
 const UNDERSCORE = 0x5f;
 
 /** The byte `t`, which is appended to the record key of a delete. */
-const TOMBSTONE = 0x74;
+const TOMBSTONE_MARKER = 0x74;
 
-/** Validates the records of the `key` bucket, and tracks the latest revision and the number of live keys. */
+/**
+ * Validates the records of the `key` bucket, and tracks the latest revision and the number of live keys. It starts
+ * from the revisions of the last finished (`compacted`) and the last requested (`scheduled`) compaction.
+ */
 export class RevisionCounter {
   /** The revision of the last change or compaction. */
-  last: number;
+  lastRevision: number;
   /** The number of keys that currently exist. */
-  liveKeys = 0;
-  readonly #compacted: number;
+  liveKeyCount = 0;
+  readonly #compactedRevision: number;
 
   constructor({ compacted, scheduled }: { readonly compacted: number; readonly scheduled: number }) {
-    this.#compacted = compacted;
-    this.last = Math.max(1, compacted, scheduled);
+    this.#compactedRevision = compacted;
+    this.lastRevision = Math.max(1, compacted, scheduled);
   }
 
   /** Counts a record. Returns a description of the problem if it is invalid, otherwise undefined. */
@@ -29,25 +32,25 @@ export class RevisionCounter {
     if (isBucket || key.length < REVISION_KEY_BYTES || key[8] !== UNDERSCORE)
       return 'has a key that is no revision';
     const revision = decodeUint64BE(key);
-    this.last = Math.max(this.last, revision);
+    this.lastRevision = Math.max(this.lastRevision, revision);
     const version = decodeVersion(value);
     if (version === undefined) return `revision ${revision} cannot be decoded`;
     // A compaction leaves one record for each key that existed at that time. After it, each new key starts with
     // version 1.
     const isDelete = isTombstone(key);
-    if (revision <= this.#compacted) this.liveKeys += isDelete || version === 0 ? 0 : 1;
-    else if (isDelete) this.liveKeys--;
-    else if (version === 1) this.liveKeys++;
+    if (revision <= this.#compactedRevision) this.liveKeyCount += isDelete || version === 0 ? 0 : 1;
+    else if (isDelete) this.liveKeyCount--;
+    else if (version === 1) this.liveKeyCount++;
     return undefined;
   }
 }
 
 /** Whether a record key marks a delete. */
 export function isTombstone(key: Uint8Array): boolean {
-  return key[REVISION_KEY_BYTES] === TOMBSTONE;
+  return key[REVISION_KEY_BYTES] === TOMBSTONE_MARKER;
 }
 
-/** Returns the `version` field of an mvccpb.KeyValue, or undefined if the message cannot be decoded. */
+/** Returns the `version` (field 4) of an mvccpb.KeyValue, or undefined if the message cannot be decoded. */
 function decodeVersion(value: Uint8Array): number | undefined {
   const reader = new FieldReader(value);
   let version = 0;

@@ -12,36 +12,38 @@ import { AuthStore } from './permissions.ts';
 import { ALARM_ACTIVATE, EtcdReplay } from './replay.ts';
 import { decodeUint64BE, isTombstone } from './revisions.ts';
 
-/** How often at most the file is read again because etcd wrote to it during the read. */
+/** The maximum number of times that the file is read again because etcd wrote to it during the read. */
 const REREADS_MAX = 5;
 
 /**
- * Loads the keys from etcd's database or a backup of it, as the starting point for replaying the log. Returns
- * undefined if a page is damaged or etcd keeps writing to the file.
+ * Loads the keys from etcd's database or a backup of it, as the starting point for replaying the log. `isRequested`
+ * selects the keys whose values are needed. Returns undefined if a page is damaged or etcd keeps writing to the file.
  */
-export function* readSavedKeys(isWanted: (key: string) => boolean): ReadSteps<SavedReplay | undefined> {
+export function* readSavedKeys(isRequested: (key: string) => boolean): ReadSteps<SavedReplay | undefined> {
   for (let rereads = 0; rereads <= REREADS_MAX; rereads++) {
-    const before = yield* readBoltMeta();
-    const saved = yield* readAhead(readDatabase((key) => isWanted(decodeUtf8(Buffer.from(key, 'latin1')))));
-    const after = yield* readBoltMeta();
-    if (before?.transactionId === after?.transactionId) return saved;
+    const metaBefore = yield* readBoltMeta();
+    const saved = yield* readAhead(
+      readDatabase((key) => isRequested(decodeUtf8(Buffer.from(key, 'latin1')))),
+    );
+    const metaAfter = yield* readBoltMeta();
+    if (metaBefore?.transactionId === metaAfter?.transactionId) return saved;
   }
   return undefined;
 }
 
-function* readDatabase(isWanted: (key: BinaryKey) => boolean): ReadSteps<SavedReplay | undefined> {
+function* readDatabase(isRequested: (key: BinaryKey) => boolean): ReadSteps<SavedReplay | undefined> {
   let isDamaged = false;
   const onDamage = () => {
     isDamaged = true;
   };
-  const found = yield* readBuckets(onDamage);
-  if (found === undefined) return undefined;
-  const keys = new KeyStore(isWanted);
+  const database = yield* readBuckets(onDamage);
+  if (database === undefined) return undefined;
+  const keys = new KeyStore(isRequested);
   const permissions = new AuthStore();
   const replay = new EtcdReplay({ keys, permissions });
-  const meta = new Map<string, number>();
+  const metaValues = new Map<string, number>();
   const handlersByBucket: Readonly<Record<string, (item: BoltItem) => void>> = {
-    meta: ({ key, value }) => meta.set(decodeUtf8(key), decodeUint64BE(value)),
+    meta: ({ key, value }) => metaValues.set(decodeUtf8(key), decodeUint64BE(value)),
     auth: ({ key, value }) => permissions.restoreSetting(decodeUtf8(key), value),
     authUsers: ({ value }) => permissions.restoreUser(value),
     authRoles: ({ value }) => permissions.restoreRole(value),
@@ -60,20 +62,23 @@ function* readDatabase(isWanted: (key: BinaryKey) => boolean): ReadSteps<SavedRe
   };
   // Order matters: leases are loaded before keys, so that each key can be attached to its lease.
   for (const name of Object.keys(handlersByBucket)) {
-    const root = found.buckets.get(name);
-    const onItems = (all: readonly BoltItem[]) => {
-      for (const item of all) handlersByBucket[name]?.(item);
+    const root = database.buckets.get(name);
+    const onItems = (items: readonly BoltItem[]) => {
+      for (const item of items) handlersByBucket[name]?.(item);
     };
-    if (root !== undefined) yield* readBucket(root, found.meta, { onItems, onDamage });
+    if (root !== undefined) yield* readBucket(root, database.meta, { onItems, onDamage });
   }
   if (isDamaged) return undefined;
-  const compacted = Math.max(meta.get('finishedCompactRev') ?? 0, meta.get('scheduledCompactRev') ?? 0);
-  keys.revision = Math.max(keys.revision, compacted);
-  if (compacted > 0) keys.compact(compacted);
+  const compactedRevision = Math.max(
+    metaValues.get('finishedCompactRev') ?? 0,
+    metaValues.get('scheduledCompactRev') ?? 0,
+  );
+  keys.revision = Math.max(keys.revision, compactedRevision);
+  if (compactedRevision > 0) keys.compact(compactedRevision);
   return {
-    replay: new EtcdEffects(replay, isWanted),
-    index: BigInt(meta.get('consistent_index') ?? 0),
-    term: BigInt(meta.get('term') ?? 0),
+    replay: new EtcdEffects(replay, isRequested),
+    index: BigInt(metaValues.get('consistent_index') ?? 0),
+    term: BigInt(metaValues.get('term') ?? 0),
   };
 }
 

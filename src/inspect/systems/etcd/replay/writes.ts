@@ -9,7 +9,7 @@ import { RequestOrigins } from '../request-id.ts';
 /**
  * Creates a function that extracts the writes and the client of each etcd entry. The client is the authenticated
  * user, otherwise the program or node that the Kubernetes object names, otherwise the member that received the
- * request. Most entries are puts, so these are decoded only as far as needed.
+ * request. Most entries are writes, so these are decoded only as far as needed.
  */
 export function createEtcdWritesExtractor(members: readonly ForeignMember[]): WritesExtractor {
   const origins = new RequestOrigins();
@@ -45,14 +45,15 @@ function describeOrigin(origins: RequestOrigins, id: bigint): string | undefined
  * The field numbers of the operations in etcdserverpb.RequestOp. In etcdserverpb.InternalRaftRequest, each is higher
  * by 2.
  */
-const PUT = 2;
-const DELETE = 3;
-const TRANSACTION = 4;
+const PUT_FIELD = 2;
+const DELETE_FIELD = 3;
+const TRANSACTION_FIELD = 4;
 const HEADER_FIELD = 100;
 
 /** A minimal decoding of a request: only its writes and its sender. `decodeEtcdRequest` is the full decoder. */
 class WriteRequest {
   readonly changes: KeyWrite[] = [];
+  /** The value of the first put in the request. */
   firstValue: Uint8Array | undefined;
   user = '';
   id = 0n;
@@ -62,11 +63,11 @@ class WriteRequest {
     const request = new FieldReader(bytes);
     let hasOperation = false;
     for (let field = request.readTag(); field !== 0; field = request.readTag()) {
-      const kind = field - 2;
+      const opField = field - 2;
       if (field === HEADER_FIELD) this.#readHeader(request.readMessage());
-      else if (!request.isNumber && kind >= PUT && kind <= TRANSACTION) {
+      else if (!request.isNumber && opField >= PUT_FIELD && opField <= TRANSACTION_FIELD) {
         hasOperation = true;
-        this.#readOperation(kind, request.readMessage());
+        this.#readOperation(opField, request.readMessage());
       } else if (field === 1) request.skip();
       // Anything else is a different kind of request, a membership change or a v2 API request.
       else break;
@@ -82,10 +83,10 @@ class WriteRequest {
     }
   }
 
-  #readOperation(kind: number, operation: FieldReader): void {
-    if (kind === PUT) this.#readPut(operation);
-    if (kind === DELETE) this.#readDelete(operation);
-    if (kind !== TRANSACTION) return;
+  #readOperation(opField: number, operation: FieldReader): void {
+    if (opField === PUT_FIELD) this.#readPut(operation);
+    if (opField === DELETE_FIELD) this.#readDelete(operation);
+    if (opField !== TRANSACTION_FIELD) return;
     for (let field = operation.readTag(); field !== 0; field = operation.readTag()) {
       // etcdserverpb.TxnRequest: compare = 1, success = 2, failure = 3.
       if (field === 1) operation.skip();

@@ -22,15 +22,17 @@ export interface ConsulSession {
   readonly behavior: SessionBehavior;
 }
 
-/** Called for each session that is invalidated. `why` gives the reason as a clause. */
-type SessionEndHandler = (id: string, session: RowLookup<ConsulSession>, why: string) => void;
+/** Called for each session that is invalidated. `reason` is a clause. */
+type SessionEndHandler = (id: string, session: RowLookup<ConsulSession>, reason: string) => void;
 
 /** The check through which Consul notices that a node has failed. */
 const NODE_HEALTH_CHECK = 'serfhealth';
 
 /**
  * A model of Consul's sessions and of the nodes, services and checks that they depend on
- * (agent/consul/state/catalog.go, session.go). A method that can fail returns the reason, or undefined on success.
+ * (agent/consul/state/catalog.go, session.go). A method that can fail returns the reason, or undefined on success. A
+ * table lookup gives null if the row does not exist, and undefined if that is unknown because the log's start is
+ * missing.
  */
 export class ConsulCatalog {
   readonly #nodes: Table<CatalogNode>;
@@ -40,12 +42,12 @@ export class ConsulCatalog {
   readonly #sessions: Table<ConsulSession>;
   readonly #onSessionEnd: SessionEndHandler;
 
-  constructor(journal: UndoJournal, isWhole: boolean, onEnd: SessionEndHandler) {
-    this.#nodes = new Table(journal, isWhole);
-    this.#services = new Table(journal, isWhole);
-    this.#checks = new Table(journal, isWhole);
-    this.#sessions = new Table(journal, isWhole);
-    this.#onSessionEnd = onEnd;
+  constructor(journal: UndoJournal, isComplete: boolean, onSessionEnd: SessionEndHandler) {
+    this.#nodes = new Table(journal, isComplete);
+    this.#services = new Table(journal, isComplete);
+    this.#checks = new Table(journal, isComplete);
+    this.#sessions = new Table(journal, isComplete);
+    this.#onSessionEnd = onSessionEnd;
   }
 
   getSession(id: string): RowLookup<ConsulSession> {
@@ -60,7 +62,7 @@ export class ConsulCatalog {
     const failure = this.setNode(name, getTextField(request, 'ID'));
     if (failure !== undefined) return failure;
     if (service !== undefined) this.setService(name, getTextField(service, 'ID'));
-    return checks.map((check) => this.setCheck(check)).find((why) => why !== undefined);
+    return checks.map((check) => this.setCheck(check)).find((reason) => reason !== undefined);
   }
 
   setNode(name: string, id: string): string | undefined {
@@ -68,8 +70,8 @@ export class ConsulCatalog {
     if (id !== '' && node?.id !== id) {
       const health = this.#checks.get(toTableKey(name, NODE_HEALTH_CHECK));
       if (node && node.id !== '' && health?.isCritical === false) return 'another node has this name';
-      const renamed = this.#nodes.listByPrefix('').find(([, each]) => each.id === id);
-      if (renamed !== undefined) this.removeNode(renamed[1].name);
+      const nodeWithSameId = this.#nodes.listByPrefix('').find(([, each]) => each.id === id);
+      if (nodeWithSameId !== undefined) this.removeNode(nodeWithSameId[1].name);
     }
     this.#nodes.set(toTableKey(name), { id: id || (node?.id ?? ''), name });
     return undefined;
@@ -102,9 +104,9 @@ export class ConsulCatalog {
   }
 
   removeNode(name: string): void {
-    const why = 'the node was deregistered';
+    const reason = 'the node was deregistered';
     for (const [id, { node }] of this.#sessions.listByPrefix(''))
-      if (toTableKey(node) === toTableKey(name)) this.invalidateSession(id, why);
+      if (toTableKey(node) === toTableKey(name)) this.invalidateSession(id, reason);
     for (const table of [this.#services, this.#checks]) {
       for (const [key] of table.listByPrefix(toTableKey(name, ''))) table.set(key, null);
       table.markPrefixDeleted(toTableKey(name, ''));
@@ -146,11 +148,11 @@ export class ConsulCatalog {
     this.#sessions.set(getTextField(saved, 'ID'), decodeSession(saved));
   }
 
-  invalidateSession(id: string, why: string): void {
+  invalidateSession(id: string, reason: string): void {
     const session = this.#sessions.get(id);
     if (session === null) return;
     this.deleteSession(id);
-    this.#onSessionEnd(id, session, why);
+    this.#onSessionEnd(id, session, reason);
   }
 
   /** Deletes a session without releasing its locks, as Consul does in a transaction. */
@@ -158,11 +160,11 @@ export class ConsulCatalog {
     this.#sessions.set(id, null);
   }
 
-  #invalidateCheckSessions(node: string, check: string, why: string): void {
+  #invalidateCheckSessions(node: string, check: string, reason: string): void {
     const dependsOnCheck = (session: ConsulSession) =>
       toTableKey(session.node) === toTableKey(node) && session.checks.includes(check.toLowerCase());
     for (const [id, session] of this.#sessions.listByPrefix(''))
-      if (dependsOnCheck(session)) this.invalidateSession(id, why);
+      if (dependsOnCheck(session)) this.invalidateSession(id, reason);
   }
 }
 

@@ -2,7 +2,7 @@
 
 import { isMsgpackMap, type MsgpackMap, type MsgpackValue } from '../../../../logfmt/containers/msgpack.ts';
 import { ProtoMessage as Protobuf } from '../../../../logfmt/containers/protobuf.ts';
-import type { KeyChange } from '../../foreign-entry.ts';
+import type { RequestedChange } from '../../foreign-entry.ts';
 import {
   buildBytesField,
   type CommandSummary,
@@ -52,7 +52,7 @@ export function summarizeConsulCommand(data: Uint8Array): CommandSummary | undef
     const node = findNodeName(fields);
     return node === undefined ? command : { ...command, client: node };
   }
-  // Other programs built on hashicorp/raft use this message form too.
+  // Another program built on hashicorp/raft may also write a type byte followed by MessagePack.
   return { words: `message ${type}: ${formatMsgpackValue(fields)}`, changes: listKeyChanges(fields) };
 }
 
@@ -92,19 +92,20 @@ function findNodeName(fields: MsgpackValue): string | undefined {
 const READ_VERB_PATTERN = /^(?:get|check)/;
 
 /** Lists the key-value changes in a message: a single one, or those of a transaction. */
-function listKeyChanges(fields: MsgpackValue): readonly KeyChange[] {
+function listKeyChanges(fields: MsgpackValue): readonly RequestedChange[] {
   if (!isMsgpackMap(fields)) return [];
   const operations = fields.get('Ops');
   const steps = Array.isArray(operations) ? operations : [fields];
-  return steps.filter(isMsgpackMap).flatMap((step: MsgpackMap): readonly KeyChange[] => {
-    const inner = step.get('KV');
-    const operation = isMsgpackMap(inner) ? inner : step;
-    const item = operation.get('DirEnt');
-    if (!isMsgpackMap(item)) return [];
+  return steps.filter(isMsgpackMap).flatMap((step: MsgpackMap): readonly RequestedChange[] => {
+    const kvStep = step.get('KV');
+    const operation = isMsgpackMap(kvStep) ? kvStep : step;
+    // `DirEnt` is Consul's name for a key with its value and metadata.
+    const kvEntry = operation.get('DirEnt');
+    if (!isMsgpackMap(kvEntry)) return [];
     const op = formatMsgpackValue(operation.get('Op') ?? operation.get('Verb') ?? null);
-    const key = formatMsgpackValue(item.get('Key'));
+    const key = formatMsgpackValue(kvEntry.get('Key'));
     const covers = (other: string) => other.startsWith(key);
-    const bytes = item.get('Value');
+    const bytes = kvEntry.get('Value');
     const value = formatMsgpackValue(bytes);
     return [
       {

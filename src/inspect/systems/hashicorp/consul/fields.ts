@@ -15,8 +15,8 @@ export function getUint64Field(fields: MsgpackMap, name: string): bigint {
 
 /** Returns a nested map, or undefined if the field is missing or is not a map. */
 export function getMapField(fields: MsgpackMap, name: string): MsgpackMap | undefined {
-  const part = fields.get(name);
-  return isMsgpackMap(part) ? part : undefined;
+  const value = fields.get(name);
+  return isMsgpackMap(value) ? value : undefined;
 }
 
 export function getListField(fields: MsgpackMap, name: string): readonly MsgpackValue[] {

@@ -21,21 +21,24 @@ export interface ConsulItem {
 /** What an entry did to a key. */
 export interface KeyEvent {
   readonly key: string;
-  /** The previous item; null if the key did not exist, undefined if the log has not shown it. */
+  /**
+   * The previous item; null if the key did not exist, undefined if that is unknown because the log's start is
+   * missing.
+   */
   readonly before: RowLookup<ConsulItem>;
   /** The new item; null if it was deleted, undefined if the outcome depends on a session that is unknown. */
   readonly after: RowLookup<ConsulItem>;
   /** The reason for an indirect change, such as the end of a session, as a clause. */
   readonly cause?: string | undefined;
+  /** Set for a lock or unlock if the log does not show who held the lock, and so whether the operation succeeded. */
+  readonly isLockUncertain?: boolean;
   /**
-   * Set if the change happened only if the lock was free, or was held by the releasing session, and the log does not
-   * show which.
+   * Set only for a bulk delete, if it may include keys that appear nowhere in the log: tests whether a key is one of
+   * those.
    */
-  readonly isUnsure?: boolean;
-  /** Set only for a bulk delete of keys that the log has never shown: tests whether a key is among them. */
   readonly covers?: (key: string) => boolean;
   /** An assumption that the change depends on and the log cannot confirm, as a clause. */
-  readonly assumes?: string;
+  readonly assumption?: string;
 }
 
 /** Operations that fail if the key is not as expected. */
@@ -60,16 +63,16 @@ export class ConsulKeyStore {
   /** The locks that sessions hold, keyed by `SESSION/KEY`. */
   readonly #locks: Table<object>;
   readonly #isComplete: boolean;
-  readonly #isWanted: (key: string) => boolean;
+  readonly #isRequested: (key: string) => boolean;
   #events = new Map<string, KeyEvent>();
-  /** Whether the current entry has a condition on a key that the log has not shown. */
-  #isAssumed = false;
+  /** Whether the current entry has a condition on a key whose state is unknown. */
+  #isConditionAssumed = false;
 
-  constructor(journal: UndoJournal, isWhole: boolean, isWanted: (key: string) => boolean) {
-    this.#items = new Table(journal, isWhole);
+  constructor(journal: UndoJournal, isComplete: boolean, isRequested: (key: string) => boolean) {
+    this.#items = new Table(journal, isComplete);
     this.#locks = new Table(journal, true);
-    this.#isComplete = isWhole;
-    this.#isWanted = isWanted;
+    this.#isComplete = isComplete;
+    this.#isRequested = isRequested;
   }
 
   get items(): readonly (readonly [string, ConsulItem])[] {
@@ -80,8 +83,8 @@ export class ConsulKeyStore {
   takeEvents(): readonly KeyEvent[] {
     const events = [...this.#events.values()];
     if (events.length > 0) this.#events = new Map();
-    if (!this.#isAssumed) return events;
-    this.#isAssumed = false;
+    if (!this.#isConditionAssumed) return events;
+    this.#isConditionAssumed = false;
     for (const { key, after, covers } of events)
       if (covers === undefined) this.#store(key, after ? { ...after, isAssumed: true } : undefined);
     return events.map((event) => ({ ...event, assumes: 'its condition held' }));
@@ -90,7 +93,7 @@ export class ConsulKeyStore {
   /** Discards the events of an entry that failed. */
   dropEvents(): readonly KeyEvent[] {
     this.#events = new Map();
-    this.#isAssumed = false;
+    this.#isConditionAssumed = false;
     return [];
   }
 
@@ -103,18 +106,19 @@ export class ConsulKeyStore {
     });
   }
 
-  /**
-   * Applies an operation to a key. Returns the reason if it fails. `hasSession` is undefined if it is unknown whether
-   * the operation's session exists.
-   */
-  apply(op: string, entry: MsgpackMap, { index, hasSession, isKnown }: OperationContext): string | undefined {
+  /** Applies an operation to a key. Returns the reason if it fails. */
+  apply(
+    op: string,
+    entry: MsgpackMap,
+    { index, hasSession, isSessionTracked }: OperationContext,
+  ): string | undefined {
     const key = getTextField(entry, 'Key');
     const session = getTextField(entry, 'Session');
-    const expected = getUint64Field(entry, 'ModifyIndex');
-    const before = this.#getConfirmed(key, expected);
+    const expectedIndex = getUint64Field(entry, 'ModifyIndex');
+    const before = this.#getConfirmed(key, expectedIndex);
     // Assume that an unknown key was as the client expected, because the client had read it.
-    const isIndexMismatch = before !== undefined && (before?.modifyIndex ?? 0n) !== expected;
-    this.#isAssumed ||= before === undefined && CONDITIONAL_OPERATIONS.has(op);
+    const isIndexMismatch = before !== undefined && (before?.modifyIndex ?? 0n) !== expectedIndex;
+    this.#isConditionAssumed ||= before === undefined && CONDITIONAL_OPERATIONS.has(op);
     const holder = before === null ? '' : before?.session;
     const requested = { ...this.#decodeItem(entry), modifyIndex: index };
     switch (op) {
@@ -138,12 +142,12 @@ export class ConsulKeyStore {
       case 'lock': {
         if (hasSession === false || session === '') return 'its session did not exist';
         const isHeldByOther = holder !== undefined && holder !== '' && holder !== session;
-        if (isHeldByOther && isKnown(holder)) return 'another session holds the lock';
+        if (isHeldByOther && isSessionTracked(holder)) return 'another session holds the lock';
         const lockIndex = (before?.lockIndex ?? 0n) + (holder === session ? 0n : 1n);
         this.#put(
           key,
           { ...requested, session, lockIndex },
-          { isUnsure: holder === undefined || isHeldByOther },
+          { isLockUncertain: holder === undefined || isHeldByOther },
         );
         return undefined;
       }
@@ -153,7 +157,7 @@ export class ConsulKeyStore {
         this.#put(
           key,
           { ...requested, session: '', lockIndex: before?.lockIndex ?? 0n },
-          { isUnsure: holder === undefined },
+          { isLockUncertain: holder === undefined },
         );
         return undefined;
       case 'get':
@@ -188,7 +192,7 @@ export class ConsulKeyStore {
     return {
       value: copyOrFingerprint(
         value instanceof Uint8Array ? value : EMPTY_BYTES,
-        this.#isWanted(getTextField(entry, 'Key')),
+        this.#isRequested(getTextField(entry, 'Key')),
       ),
       flags: getUint64Field(entry, 'Flags'),
       lockIndex: getUint64Field(entry, 'LockIndex'),
@@ -196,19 +200,19 @@ export class ConsulKeyStore {
   }
 
   /**
-   * Returns a key's item. If its last change is only assumed, the key becomes unknown unless `expected` is the index
-   * of that change.
+   * Returns a key's item. If its last change is only assumed, the key becomes unknown, unless `expectedIndex` is the
+   * index of that change, which proves that a client has seen it.
    */
-  #getConfirmed(key: string, expected: bigint): RowLookup<ConsulItem> {
+  #getConfirmed(key: string, expectedIndex: bigint): RowLookup<ConsulItem> {
     const item = this.#items.get(key);
-    if (item?.isAssumed === true && item.modifyIndex !== expected) this.#store(key, undefined);
+    if (item?.isAssumed === true && item.modifyIndex !== expectedIndex) this.#store(key, undefined);
     return this.#items.get(key);
   }
 
   /** Writes a key unless it would stay the same, in which case Consul does not touch it. */
-  #put(key: string, after: ConsulItem, why: Pick<KeyEvent, 'cause' | 'isUnsure'> = {}): void {
+  #put(key: string, after: ConsulItem, details: Pick<KeyEvent, 'cause' | 'isLockUncertain'> = {}): void {
     const before = this.#items.get(key);
-    if (!before || !isSameItem(before, after)) this.#recordChange({ key, before, after, ...why });
+    if (!before || !isSameItem(before, after)) this.#recordChange({ key, before, after, ...details });
   }
 
   #delete(key: string, cause?: string): void {
@@ -224,12 +228,12 @@ export class ConsulKeyStore {
   }
 
   #recordChange(event: KeyEvent): void {
-    const { key, after, isUnsure } = event;
+    const { key, after, isLockUncertain } = event;
     const earlier = this.#events.get(key);
     this.#events.set(key, earlier === undefined ? event : { ...event, before: earlier.before });
-    this.#store(key, isUnsure ? undefined : after);
+    this.#store(key, isLockUncertain ? undefined : after);
     // The session may have acquired the lock, so its invalidation may affect this key.
-    if (isUnsure && after?.session) this.#locks.set(`${after.session}/${key}`, after);
+    if (isLockUncertain && after?.session) this.#locks.set(`${after.session}/${key}`, after);
   }
 
   #store(key: string, item: RowLookup<ConsulItem>): void {
@@ -242,9 +246,10 @@ export class ConsulKeyStore {
 
 interface OperationContext {
   readonly index: bigint;
+  /** Whether the operation's session exists; undefined if unknown. */
   readonly hasSession: boolean | undefined;
   /** Whether the replay tracks a session, and so would have seen it end. */
-  readonly isKnown: (session: string) => boolean;
+  readonly isSessionTracked: (session: string) => boolean;
 }
 
 interface SessionEnd {

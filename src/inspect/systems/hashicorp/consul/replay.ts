@@ -16,8 +16,8 @@ import { type ConsulItem, ConsulKeyStore, type KeyEvent } from './key-store.ts';
 import { type RowLookup, UndoJournal } from './tables.ts';
 
 /**
- * The message types that change keys, or the catalog that sessions depend on. A snapshot uses the same types for its
- * rows.
+ * The message types that change keys, or the catalog (nodes, services and checks) that sessions depend on. A snapshot
+ * uses the same types for its rows.
  */
 const REGISTER = 0;
 const DEREGISTER = 1;
@@ -40,19 +40,19 @@ export class ConsulReplay {
   readonly #catalog: ConsulCatalog;
   #index = 0n;
   /** Whether the current entry has a condition on the catalog, which this replay cannot evaluate. */
-  #isConditional = false;
+  #hasCatalogCondition = false;
 
-  constructor({ isWhole, isWanted }: ForeignReplayOptions) {
-    this.#keys = new ConsulKeyStore(this.#journal, isWhole, isWanted);
-    this.#catalog = new ConsulCatalog(this.#journal, isWhole, (id, session, why) => {
-      const cause = `${describeSession(id, session)} ended: ${why}`;
+  constructor({ isComplete, isRequested }: ForeignReplayOptions) {
+    this.#keys = new ConsulKeyStore(this.#journal, isComplete, isRequested);
+    this.#catalog = new ConsulCatalog(this.#journal, isComplete, (id, session, reason) => {
+      const cause = `${describeSession(id, session)} ended: ${reason}`;
       this.#keys.releaseSessionLocks(id, session?.behavior, { index: this.#index, cause });
     });
   }
 
   apply({ type, fields }: MsgpackCommand, index: bigint): ForeignEffect {
     this.#index = index;
-    this.#isConditional = false;
+    this.#hasCatalogCondition = false;
     const failure = isMsgpackMap(fields) ? this.#applyRequest(type, fields) : undefined;
     // A failed request is rolled back completely.
     if (failure !== undefined) this.#journal.rollBack();
@@ -74,7 +74,7 @@ export class ConsulReplay {
     this.#journal.commit();
   }
 
-  *items(): Generator<ForeignItem> {
+  *listItems(): Generator<ForeignItem> {
     for (const [key, { value, flags, session, lockIndex, modifyIndex }] of this.#keys.items)
       yield {
         key,
@@ -98,12 +98,13 @@ export class ConsulReplay {
   }
 
   #applyKeyOperation(op: string, request: MsgpackMap): string | undefined {
+    // `DirEnt` is Consul's name for a key with its value and metadata.
     const entry = getMapField(request, 'DirEnt');
     if (entry === undefined) return undefined;
     const session = this.#catalog.getSession(getTextField(entry, 'Session'));
     const hasSession = session === undefined ? undefined : session !== null;
-    const isKnown = (id: string) => this.#catalog.getSession(id) !== undefined;
-    return this.#keys.apply(op, entry, { index: this.#index, hasSession, isKnown });
+    const isSessionTracked = (id: string) => this.#catalog.getSession(id) !== undefined;
+    return this.#keys.apply(op, entry, { index: this.#index, hasSession, isSessionTracked });
   }
 
   #applySessionRequest(request: MsgpackMap): string | undefined {
@@ -118,25 +119,27 @@ export class ConsulReplay {
     const steps = getListField(request, 'Ops').filter(isMsgpackMap);
     for (const step of steps) {
       const kind = [...step.keys()].find((name) => getMapField(step, name) !== undefined) ?? '';
-      const part = getMapField(step, kind);
-      const failure = part && this.#applyTransactionStep(kind, part);
+      const operation = getMapField(step, kind);
+      const failure = operation && this.#applyTransactionStep(kind, operation);
       if (failure === undefined) continue;
-      const key = getMapField(part ?? step, 'DirEnt');
-      const target = key === undefined ? kind : quote(getTextField(key, 'Key'));
-      return steps.length === 1 ? failure : `${failure} (${getTextField(part ?? step, 'Verb')} ${target})`;
+      const kvEntry = getMapField(operation ?? step, 'DirEnt');
+      const target = kvEntry === undefined ? kind : quote(getTextField(kvEntry, 'Key'));
+      return steps.length === 1
+        ? failure
+        : `${failure} (${getTextField(operation ?? step, 'Verb')} ${target})`;
     }
     return undefined;
   }
 
-  #applyTransactionStep(kind: string, part: MsgpackMap): string | undefined {
-    const verb = getTextField(part, 'Verb');
-    if (kind === 'KV') return this.#applyKeyOperation(verb, part);
-    this.#isConditional ||= verb.endsWith('cas') || verb === 'get';
+  #applyTransactionStep(kind: string, operation: MsgpackMap): string | undefined {
+    const verb = getTextField(operation, 'Verb');
+    if (kind === 'KV') return this.#applyKeyOperation(verb, operation);
+    this.#hasCatalogCondition ||= verb.endsWith('cas') || verb === 'get';
     const isDelete = verb.startsWith('delete');
     const isSet = verb === 'set' || verb === 'cas';
-    const object = getMapField(part, kind);
+    const object = getMapField(operation, kind);
     if (object === undefined) return undefined;
-    const node = getTextField(kind === 'Service' ? part : object, 'Node');
+    const node = getTextField(kind === 'Service' ? operation : object, 'Node');
     if (kind === 'Session' && isDelete) this.#catalog.deleteSession(getTextField(object, 'ID'));
     if (kind === 'Node' && isSet) return this.#catalog.setNode(node, getTextField(object, 'ID'));
     if (kind === 'Node' && isDelete) this.#catalog.removeNode(node);
@@ -148,20 +151,20 @@ export class ConsulReplay {
   }
 
   #toForeignChange(event: KeyEvent): ForeignChange {
-    const { key, before, after, covers, assumes } = event;
+    const { key, before, after, covers, assumption } = event;
     const holder = after?.session ?? '';
     const session = this.#catalog.getSession(holder);
-    const condition = this.#isConditional ? 'if its condition on the catalog held' : '';
+    const condition = this.#hasCatalogCondition ? 'if its condition on the catalog held' : '';
     const describe = () => {
-      const { words, more } = describeKeyEvent(event, () => describeSession(holder, session));
-      return { words, more: [more, condition].filter(Boolean).join(', ') };
+      const { text, suffix } = describeKeyEvent(event, () => describeSession(holder, session));
+      return { text, suffix: [suffix, condition].filter(Boolean).join(', ') };
     };
     return {
       key,
       before: before?.value ?? null,
       after: after?.value ?? null,
-      isUnsure: after === undefined,
-      assumes,
+      isOutcomeUnknown: after === undefined,
+      assumption,
       get isSecret() {
         return [before, after].some((item) => item != null && isSecretKeyValue(key, item.value));
       },
@@ -175,26 +178,26 @@ function isSecretKeyValue(key: string, value: Uint8Array): boolean {
   return isSecretValue(value, '.DirEnt.Value', key);
 }
 
-/** Describes what an entry did to a key. `describeHolder` names the session that acquired its lock. */
-function describeKeyEvent(
-  event: KeyEvent,
-  describeHolder: () => string,
-): Omit<ChangeDescription, 'program'> {
-  const { before, after, cause, assumes } = event;
-  const because = cause === undefined ? [] : [`because ${cause}`];
+/**
+ * Describes what an entry did to a key. `describeHolder` names the session that acquired its lock. An item is null if
+ * the key does not exist, and undefined if its state is unknown.
+ */
+function describeKeyEvent(event: KeyEvent, describeHolder: () => string): Omit<ChangeDescription, 'program'> {
+  const { before, after, cause, assumption } = event;
+  const causeClauses = cause === undefined ? [] : [`because ${cause}`];
   if (after === undefined)
-    return { words: '', more: ['released or DELETED, if it held the lock', ...because].join(', ') };
+    return { text: '', suffix: ['released or DELETED, if it held the lock', ...causeClauses].join(', ') };
   if (after === null)
     return {
-      words: 'DELETED',
-      more: before === undefined && assumes === undefined ? 'if it existed' : because.join(),
+      text: 'DELETED',
+      suffix: before === undefined && assumption === undefined ? 'if it existed' : causeClauses.join(),
     };
-  const words = describeValueChange(before, after);
-  const lock = describeLockChange(event, after, describeHolder);
+  const valueText = describeValueChange(before, after);
+  const lockText = describeLockChange(event, after, describeHolder);
   return {
-    words: words || (lock === '' ? 'written again' : ''),
+    text: valueText || (lockText === '' ? 'written again' : ''),
     isCreation: before === null,
-    more: [lock, ...because].filter(Boolean).join(', '),
+    suffix: [lockText, ...causeClauses].filter(Boolean).join(', '),
   };
 }
 
@@ -214,13 +217,13 @@ function describeValueChange(before: RowLookup<ConsulItem>, { value, flags }: Co
 }
 
 function describeLockChange(
-  { before, isUnsure }: KeyEvent,
+  { before, isLockUncertain }: KeyEvent,
   after: ConsulItem,
   describeHolder: () => string,
 ): string {
   const holder = before?.session ?? '';
-  if (holder === (after.session ?? '') && !isUnsure) return '';
-  const words = after.session ? `locked by ${describeHolder()}` : 'released';
-  if (!isUnsure) return words;
-  return after.session ? `${words}, if it was free` : `${words}, if its session held the lock`;
+  if (holder === (after.session ?? '') && !isLockUncertain) return '';
+  const lockText = after.session ? `locked by ${describeHolder()}` : 'released';
+  if (!isLockUncertain) return lockText;
+  return after.session ? `${lockText}, if it was free` : `${lockText}, if its session held the lock`;
 }

@@ -5,18 +5,18 @@ import { SortedKeys } from '../../../../lib/sorted-keys.ts';
 
 /** Undoes the changes of one entry in all tables if any part of the entry fails. */
 export class UndoJournal {
-  readonly #undo: (() => void)[] = [];
+  readonly #undoSteps: (() => void)[] = [];
 
   record(undo: () => void): void {
-    this.#undo.push(undo);
+    this.#undoSteps.push(undo);
   }
 
   commit(): void {
-    this.#undo.length = 0;
+    this.#undoSteps.length = 0;
   }
 
   rollBack(): void {
-    for (let undo = this.#undo.pop(); undo !== undefined; undo = this.#undo.pop()) undo();
+    for (let undo = this.#undoSteps.pop(); undo !== undefined; undo = this.#undoSteps.pop()) undo();
   }
 }
 
@@ -28,7 +28,7 @@ export class Table<Row extends object> {
   readonly #journal: UndoJournal;
   readonly #isComplete: boolean;
   readonly #rows = new Map<string, Row | null>();
-  readonly #keys = new SortedKeys();
+  readonly #sortedKeys = new SortedKeys();
   readonly #deletedPrefixes: string[] = [];
   /** Keys whose rows have become unknown, even if they are under a deleted prefix. */
   readonly #unknownKeys = new Set<string>();
@@ -55,18 +55,18 @@ export class Table<Row extends object> {
 
   /** Lists the rows whose keys start with a prefix, in key order. */
   listByPrefix(prefix: string): readonly (readonly [string, Row])[] {
-    const found: [string, Row][] = [];
-    for (const key of this.#keys.from(prefix)) {
+    const rows: [string, Row][] = [];
+    for (const key of this.#sortedKeys.from(prefix)) {
       if (!key.startsWith(prefix)) break;
       const row = this.#rows.get(key);
-      if (row) found.push([key, row]);
+      if (row) rows.push([key, row]);
     }
-    return found;
+    return rows;
   }
 
   /**
-   * Records that all rows under a prefix were deleted, including rows that the log has never shown. Returns a test
-   * for whether a key is one of those unseen rows, which is valid until the next change.
+   * Records that all rows under a prefix were deleted, including unknown ones. Returns a function that tests whether
+   * a key is one of those unknown rows. The function is valid until the next change.
    */
   markPrefixDeleted(prefix: string): (key: string) => boolean {
     const earlierCount = this.#deletedPrefixes.length;
@@ -88,7 +88,7 @@ export class Table<Row extends object> {
     else this.#rows.set(key, row);
     if (row === undefined && !this.#isComplete) this.#unknownKeys.add(key);
     else this.#unknownKeys.delete(key);
-    if (hadRow && !row) this.#keys.remove(key);
-    if (!hadRow && row) this.#keys.add(key);
+    if (hadRow && !row) this.#sortedKeys.remove(key);
+    if (!hadRow && row) this.#sortedKeys.add(key);
   }
 }

@@ -2,7 +2,7 @@
 
 import { EMPTY_BYTES } from '../../../../lib/bytes.ts';
 import { isMsgpackMap, type MsgpackMap, type MsgpackValue } from '../../../../logfmt/containers/msgpack.ts';
-import type { KeyChange } from '../../foreign-entry.ts';
+import type { RequestedChange } from '../../foreign-entry.ts';
 import { type CommandSummary, formatMsgpackValue, summarizeMessage } from '../command-summary.ts';
 import { decodeMsgpackCommand } from '../message.ts';
 
@@ -22,7 +22,7 @@ export function summarizeNomadCommand(data: Uint8Array): CommandSummary | undefi
 /** The operations that apply only if the variable has not changed since `ModifyIndex`. */
 const CONDITIONAL_OPERATIONS: ReadonlySet<string> = new Set(['cas', 'delete-cas']);
 
-function listKeyChanges(fields: MsgpackMap): readonly KeyChange[] {
+function listKeyChanges(fields: MsgpackMap): readonly RequestedChange[] {
   const variable = decodeNomadVariable(fields.get('Var'));
   if (variable === undefined) return [];
   const { key, bytes, index } = variable;
@@ -35,11 +35,11 @@ export function decodeNomadVariable(
   fields: MsgpackValue | undefined,
 ): { readonly key: string; readonly bytes: Uint8Array; readonly index: bigint } | undefined {
   if (!isMsgpackMap(fields) || !fields.has('Path') || !fields.has('KeyID')) return undefined;
-  const [data, index] = [fields.get('Data'), fields.get('ModifyIndex')];
+  const [data, modifyIndex] = [fields.get('Data'), fields.get('ModifyIndex')];
   return {
     key: formatMsgpackValue(fields.get('Path')),
     bytes: data instanceof Uint8Array ? data : EMPTY_BYTES,
-    index: typeof index === 'number' || typeof index === 'bigint' ? BigInt(index) : 0n,
+    index: typeof modifyIndex === 'number' || typeof modifyIndex === 'bigint' ? BigInt(modifyIndex) : 0n,
   };
 }
 

@@ -35,6 +35,7 @@ interface VaultState extends StateReport {
   /** The index of the last entry applied to the database. */
   readonly index: bigint;
   readonly term: bigint;
+  /** `ID at ADDRESS` for each server, separated by commas. */
   readonly servers: string;
 }
 
@@ -45,32 +46,32 @@ export const VAULT_STATE: StateFormat = {
   check: checkVaultDatabase,
   readSpace: readVaultSpace,
   readKeys: readVaultKeys,
-  suggestRepair: (path, filesThere) => {
-    const [, directory, closingQuote = ''] = /^(.*)\/vault\.db('?)$/.exec(path) ?? [];
-    const dataDirectory = path === VAULT_DATABASE_FILE ? '.' : directory && directory + closingQuote;
+  suggestRepair: (quotedPath, dataDirectoryNames) => {
+    const [, directory, closingQuote = ''] = /^(.*)\/vault\.db('?)$/.exec(quotedPath) ?? [];
+    const dataDirectory = quotedPath === VAULT_DATABASE_FILE ? '.' : directory && directory + closingQuote;
     return suggestServerReplacement('Vault', {
       id: undefined,
-      isAlone: false,
+      isOnlyServer: false,
       dataDirectory,
-      filesThere,
-      ownState: undefined,
+      dataDirectoryNames,
+      localStatePath: undefined,
     });
   },
   withoutLog: {
     file: VAULT_DATABASE_FILE,
     suggestRecovery: async (files) => {
-      const { path: ownState, servers, reports } = await readVaultState('.', files);
-      if (ownState !== undefined && servers?.split(', ').length === 1) {
-        const filesThere = await files.list('.');
-        if (!filesThere.includes('raft'))
+      const { path: localStatePath, servers, reports } = await readVaultState('.', files);
+      if (localStatePath !== undefined && servers?.split(', ').length === 1) {
+        const dataDirectoryNames = await files.list('.');
+        if (!dataDirectoryNames.includes('raft'))
           return ['It is the only server, so start it. vault.db has its data.'];
         const server = {
           id: undefined,
-          isAlone: true,
+          isOnlyServer: true,
           dataDirectory: quoteShellArg(files.directory),
-          filesThere,
+          dataDirectoryNames,
         };
-        return suggestServerReplacement('Vault', { ...server, ownState });
+        return suggestServerReplacement('Vault', { ...server, localStatePath });
       }
       const [report] = reports.values();
       const isEmpty = report === undefined || (report.ok && findFact(report.facts, 'keys') === '0');
@@ -78,11 +79,11 @@ export const VAULT_STATE: StateFormat = {
         const problem = isEmpty
           ? 'vault.db is empty, too. Vault would run, but stay sealed and uninitialized.'
           : 'vault.db is damaged, too, so Vault would not start.';
-        const server = { id: undefined, isAlone: false, dataDirectory: quoteShellArg(files.directory) };
-        const filesThere = await files.list('.');
+        const server = { id: undefined, isOnlyServer: false, dataDirectory: quoteShellArg(files.directory) };
+        const dataDirectoryNames = await files.list('.');
         return [
           problem,
-          ...suggestServerReplacement('Vault', { ...server, filesThere, ownState: undefined }),
+          ...suggestServerReplacement('Vault', { ...server, dataDirectoryNames, localStatePath: undefined }),
         ];
       }
       return [
@@ -112,9 +113,9 @@ export async function readVaultState(dataDirectory: string, files: ServerFiles):
  * Loads the keys in `vault.db`, as the starting point for a replay. Returns undefined if the file is damaged or Vault
  * keeps writing to it.
  */
-export function* readVaultKeys(isWanted: (key: string) => boolean): ReadSteps<SavedReplay | undefined> {
+export function* readVaultKeys(isRequested: (key: string) => boolean): ReadSteps<SavedReplay | undefined> {
   for (let rereads = 0; rereads <= REREADS_MAX; rereads++) {
-    const replay = new KeyReplay({ isWhole: true, isWanted });
+    const replay = new KeyReplay({ isComplete: true, isRequested });
     const state = yield* readAhead(
       readDatabase(({ key, value }) => replay.restore(decodeUtf8(key), value, 0n)),
     );
@@ -142,23 +143,24 @@ function* readDatabase(
   const onDamage = (page: number) => {
     problems.push(`page ${page} is damaged`);
   };
-  const found = yield* readBuckets(onDamage);
-  if (found === undefined) problems.push('both copies of its metadata are damaged');
+  const database = yield* readBuckets(onDamage);
+  if (database === undefined) problems.push('both copies of its metadata are damaged');
   const config = new Map<string, Uint8Array>();
   let keyCount = 0;
   for (const name of BUCKETS) {
-    const root = found?.buckets.get(name);
-    const onItems = (all: readonly BoltItem[]) => {
+    const root = database?.buckets.get(name);
+    const onItems = (items: readonly BoltItem[]) => {
       if (name === 'data') {
-        keyCount += all.length;
-        for (const item of onItem === undefined ? [] : all) onItem?.(item);
-      } else for (const { key, value } of all) config.set(decodeUtf8(key), value);
+        keyCount += items.length;
+        for (const item of onItem === undefined ? [] : items) onItem?.(item);
+      } else for (const { key, value } of items) config.set(decodeUtf8(key), value);
     };
-    if (found !== undefined && root !== undefined) yield* readBucket(root, found.meta, { onItems, onDamage });
+    if (database !== undefined && root !== undefined)
+      yield* readBucket(root, database.meta, { onItems, onDamage });
   }
   // Vault's `IndexValue` message: term = 1, index = 2.
-  const latest = ProtoMessage.decode(config.get('latest_indexes') ?? EMPTY_BYTES);
-  const [term, index] = [latest?.getUint64(1) ?? 0n, latest?.getUint64(2) ?? 0n];
+  const latestIndexes = ProtoMessage.decode(config.get('latest_indexes') ?? EMPTY_BYTES);
+  const [term, index] = [latestIndexes?.getUint64(1) ?? 0n, latestIndexes?.getUint64(2) ?? 0n];
   // Vault's `ConfigurationValue` message: servers = 2, each with id = 2 and address = 3.
   const servers = (ProtoMessage.decode(config.get('latest_config') ?? EMPTY_BYTES)?.getMessages(2) ?? []).map(
     (server) => ({ id: server.getString(2), address: server.getString(3) }),
@@ -174,7 +176,7 @@ function* readDatabase(
     index,
     term,
     servers: formatServerList(servers),
-    transaction: found?.meta.transactionId,
+    transaction: database?.meta.transactionId,
   };
 }
 

@@ -1,8 +1,8 @@
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
-import type { KeyChange } from '../../foreign-entry.ts';
+import type { RequestedChange } from '../../foreign-entry.ts';
 import { type CommandSummary, formatTextOrSize, quote } from '../command-summary.ts';
 
-/** The names of the operations that change a key, by type. */
+/** The names of the operations that change a key, by Vault's `op_type`. */
 const WRITE_OPERATIONS: Readonly<Record<number, string>> = { 1: 'delete', 2: 'put' };
 
 /** The names of the operations that change no key. A transaction logs its reads so that they can be verified again. */
@@ -32,7 +32,7 @@ export function summarizeVaultCommand(data: Uint8Array): CommandSummary | undefi
       ? type in OTHER_OPERATIONS
       : (type in WRITE_OPERATIONS || type in OTHER_OPERATIONS) && /^[\x20-\x7e]+$/.test(key);
   if (operations.length === 0 || !operations.every(isVaultOperation)) return undefined;
-  const words = operations.map(({ type, key, value }) =>
+  const descriptions = operations.map(({ type, key, value }) =>
     [
       WRITE_OPERATIONS[type] ?? OTHER_OPERATIONS[type],
       key === '' ? '' : quote(key),
@@ -41,11 +41,12 @@ export function summarizeVaultCommand(data: Uint8Array): CommandSummary | undefi
       .filter((word) => word !== '')
       .join(' '),
   );
-  const changes = operations.flatMap(({ type, key, value, text }): readonly KeyChange[] => {
+  const changes = operations.flatMap(({ type, key, value, text }): readonly RequestedChange[] => {
     const op = WRITE_OPERATIONS[type];
     return op === undefined ? [] : [{ op, key, value: text, ...(op === 'put' ? { bytes: value } : {}) }];
   });
+  // The mount that a key belongs to is reported as the client that wrote it.
   const mount = MOUNT_PREFIX_PATTERN.exec(changes[0]?.key ?? '')?.[0];
-  const client = mount === undefined ? {} : { client: mount };
-  return { program: 'Vault', words: words.join('; '), changes, ...client };
+  const clientField = mount === undefined ? {} : { client: mount };
+  return { program: 'Vault', words: descriptions.join('; '), changes, ...clientField };
 }

@@ -1,4 +1,5 @@
-// Reads the catalog of raft-wal, `wal-meta.db`, which lists the log's segment files and stores the term and the vote.
+// Reads the catalog of HashiCorp's raft-wal, `wal-meta.db`, which lists the log's segment files and stores the term
+// and the vote.
 
 import { decodeUtf8, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buckets.ts';
@@ -26,13 +27,16 @@ export interface ListedSegment {
 export interface WalCatalog {
   /** The segments in order; empty before the first start. */
   readonly segments: readonly ListedSegment[];
-  /** The term and the vote, under hashicorp/raft's key names. Numbers are little-endian here. */
-  readonly stable: ReadonlyMap<string, Uint8Array>;
+  /**
+   * hashicorp/raft's stable store: the term and the vote, under that library's key names. Numbers are little-endian
+   * here.
+   */
+  readonly stableValues: ReadonlyMap<string, Uint8Array>;
 }
 
 /**
- * Reads `wal-meta.db`, a bbolt file. The bucket `wal-meta` contains the segment list as JSON, and `stable` the term
- * and the vote. Returns undefined if the file is damaged.
+ * Reads `wal-meta.db`, a bbolt file. The bucket `wal-meta` contains the segment list as JSON under the key `m`, and
+ * the bucket `stable` contains the term and the vote. Returns undefined if the file is damaged or keeps changing.
  */
 export function* readWalCatalog(): ReadSteps<WalCatalog | undefined> {
   for (let rereads = 0; rereads < REREADS_MAX; rereads++) {
@@ -40,11 +44,11 @@ export function* readWalCatalog(): ReadSteps<WalCatalog | undefined> {
     const onDamage = () => {
       isDamaged = true;
     };
-    const found = yield* readBuckets(onDamage);
-    if (found === undefined) return undefined;
-    const { buckets, meta } = found;
+    const database = yield* readBuckets(onDamage);
+    if (database === undefined) return undefined;
+    const { buckets, meta } = database;
     const items: BoltItem[] = [];
-    const visitor = { onItems: (more: readonly BoltItem[]) => items.push(...more), onDamage };
+    const visitor = { onItems: (batch: readonly BoltItem[]) => items.push(...batch), onDamage };
     for (const name of ['stable', 'wal-meta']) {
       const root = buckets.get(name);
       if (root !== undefined) yield* readBucket(root, meta, visitor);
@@ -54,7 +58,7 @@ export function* readWalCatalog(): ReadSteps<WalCatalog | undefined> {
     const segments = parseSegmentList(values.get('m'));
     return isDamaged || !buckets.has('wal-meta') || segments === undefined
       ? undefined
-      : { segments, stable: values };
+      : { segments, stableValues: values };
   }
   return undefined;
 }
@@ -74,6 +78,7 @@ function toListedSegment(segment: { ID?: unknown; BaseIndex?: unknown; SealTime?
   return {
     id: Number(segment.ID),
     firstIndex: Number(segment.BaseIndex),
+    // An unsealed segment has Go's zero time, which is in the year 1.
     isSealed: !String(segment.SealTime).startsWith('0001-'),
   };
 }
@@ -84,9 +89,10 @@ export async function findWalOpenFailure(files: ServerFiles): Promise<string | u
   const names = await files.list('.');
   const catalog = await files.read(CATALOG_FILE, readWalCatalog);
   if (catalog === undefined) {
-    const isCopy = !/(^|\/)wal\/?$/.test(files.directory);
+    // Segments outside a `wal` directory are probably a copy, which need not include the catalog.
+    const isOutsideWalDirectory = !/(^|\/)wal\/?$/.test(files.directory);
     if (!names.includes(CATALOG_FILE))
-      return isCopy ? undefined : `would not start, because ${CATALOG_FILE} is missing`;
+      return isOutsideWalDirectory ? undefined : `would not start, because ${CATALOG_FILE} is missing`;
     return `would not start, because ${CATALOG_FILE} is damaged`;
   }
   const sealedNames = catalog.segments.filter((segment) => segment.isSealed).map(formatWalSegmentName);

@@ -33,27 +33,27 @@ export const RAFT_WAL: ForeignFormat = {
   hasOwnFirstConfiguration: true,
   createReader: (visitor) => new RaftWalReader(visitor),
   measureRecord: measureWalFrame,
-  decodeEntry: (bytes, offset, earlier = []) => {
+  decodeEntry: (bytes, offset, earlierChunks = []) => {
     const assembler = new ChunkAssembler();
     const decodeRecord = (record: Uint8Array) => {
       const frame = decodeWalFrame(record, offset);
       const log = frame && decodeRaftWalEntry(frame.data);
       return log && assembler.toEntry(log, { offset, recordBytes: frame.frameBytes });
     };
-    return [...earlier, bytes].map(decodeRecord).at(-1);
+    return [...earlierChunks, bytes].map(decodeRecord).at(-1);
   },
   maskSecrets: maskHashicorpSecrets,
   createWritesExtractor: () => extractHashicorpWrites,
-  createReplay: (start) => new ProgramReplay(start),
+  createReplay: (options) => new ProgramReplay(options),
   listSavedStates: async (files) => await listSavedStates('..', files),
   state: { path: '../../vault.db', format: VAULT_STATE },
   quorumLossRecovery: PEERS_JSON_RECOVERY,
   diagnoseStartup: async (log, files) =>
     await diagnoseHashicorpStartup(log, files, {
       raftDirectory: '..',
-      onDamage:
+      damageConsequence:
         'would start on this log, because it checks only the last write. But it would lack entries or use damaged ones',
       failure: await findWalOpenFailure(files),
-      readLast: () => readLastWalIndex(files),
+      readLastIndex: () => readLastWalIndex(files),
     }),
 };

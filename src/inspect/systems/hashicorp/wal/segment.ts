@@ -18,7 +18,7 @@ const ENTRY_FRAME = 1;
 const INDEX_FRAME = 2;
 const COMMIT_FRAME = 3;
 
-/** 0x58EB6B0D */
+/** The magic number 0x58EB6B0D, as a little-endian uint64. */
 const MAGIC = Uint8Array.of(0x0d, 0x6b, 0xeb, 0x58, 0, 0, 0, 0);
 
 /** raft-wal rejects longer entries. */
@@ -41,8 +41,9 @@ export interface WalFrame {
 /** Frames that were written together, and share one checksum. */
 export interface WalBatch {
   readonly entries: readonly WalFrame[];
-  readonly end: number;
+  readonly endOffset: number;
   readonly crc: number;
+  /** Whether `crc`, the stored checksum, matches the frames. */
   readonly isIntact: boolean;
 }
 
@@ -52,31 +53,39 @@ export interface WalBatch {
  */
 export function* readWalBatch(
   window: FileWindow,
-  start: number,
+  startOffset: number,
   budget: { bytesLeft: number },
 ): ReadSteps<WalBatch | undefined> {
   const entries: WalFrame[] = [];
-  let offset = start;
+  let offset = startOffset;
   let crc = 0;
-  if (start === 0) {
+  if (startOffset === 0) {
     if (!(yield* window.load(0, SEGMENT_HEADER_BYTES))) return undefined;
     crc = crc32c(window.bytes.subarray(0, SEGMENT_HEADER_BYTES));
     offset = SEGMENT_HEADER_BYTES;
   }
   while (budget.bytesLeft > 0 && (yield* window.load(offset, FRAME_HEADER_BYTES))) {
-    const at = offset - window.chunkOffset;
-    const type = getUint32(window.bytes, at);
-    const value = getUint32(window.bytes, at + 4);
+    const windowOffset = offset - window.chunkOffset;
+    const type = getUint32(window.bytes, windowOffset);
+    const lengthOrCrc = getUint32(window.bytes, windowOffset + 4);
     if (type === COMMIT_FRAME)
-      return { entries, end: offset + FRAME_HEADER_BYTES, crc: value, isIntact: value === crc };
-    const bytes = computePaddedFrameBytes(value);
-    const isFrame = (type === ENTRY_FRAME || type === INDEX_FRAME) && bytes <= FRAME_BYTES_MAX;
-    if (!isFrame || !(yield* window.load(offset, bytes))) return undefined;
-    budget.bytesLeft -= bytes;
-    const frame = window.bytes.subarray(offset - window.chunkOffset, offset - window.chunkOffset + bytes);
+      return {
+        entries,
+        endOffset: offset + FRAME_HEADER_BYTES,
+        crc: lengthOrCrc,
+        isIntact: lengthOrCrc === crc,
+      };
+    const frameBytes = computePaddedFrameBytes(lengthOrCrc);
+    const isFrame = (type === ENTRY_FRAME || type === INDEX_FRAME) && frameBytes <= FRAME_BYTES_MAX;
+    if (!isFrame || !(yield* window.load(offset, frameBytes))) return undefined;
+    budget.bytesLeft -= frameBytes;
+    const frame = window.bytes.subarray(
+      offset - window.chunkOffset,
+      offset - window.chunkOffset + frameBytes,
+    );
     crc = crc32c(frame, crc);
-    if (type === ENTRY_FRAME) entries.push({ offset, frameBytes: bytes, data: getFrameData(frame) });
-    offset += bytes;
+    if (type === ENTRY_FRAME) entries.push({ offset, frameBytes: frameBytes, data: getFrameData(frame) });
+    offset += frameBytes;
   }
   return undefined;
 }

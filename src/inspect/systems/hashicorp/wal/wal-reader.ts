@@ -16,23 +16,27 @@ import { CATALOG_FILE, readWalCatalog, type WalCatalog } from './catalog.ts';
 import { decodeRaftWalEntry } from './entry.ts';
 import { parseWalSegmentName, readWalBatch, type WalBatch } from './segment.ts';
 
-/** Frames start at multiples of this offset. */
+/** Frames (the records in a segment) start at multiples of this offset. */
 const FRAME_ALIGNMENT_BYTES = 8;
 
 interface ReadProgress {
-  readonly last: Position | undefined;
-  /** Whether entries may be missing before the next one, because they are damaged. */
-  readonly mayLackEntries: boolean;
+  readonly lastEntry: Position | undefined;
+  /** Whether a gap before the next entry is acceptable, as it is at the start and after damage. */
+  readonly isGapAllowed: boolean;
 }
 
-/** Reads the segments of raft-wal. */
+/**
+ * Reads the segments of HashiCorp's raft-wal, reports damage and continues after it. A batch is a group of entries
+ * that were written together and share one checksum.
+ */
 export class RaftWalReader implements ForeignReader {
+  // hashicorp/raft does not store its commit index.
   readonly committedThrough = 0n;
   readonly catalog = { name: CATALOG_FILE, read: () => this.#readCatalog() } as const;
   readonly #visitor: ForeignVisitor;
-  readonly #entries = new EntryDecoder();
+  readonly #decoder = new EntryDecoder();
   #catalog: WalCatalog | undefined;
-  #progress: ReadProgress = { last: undefined, mayLackEntries: true };
+  #progress: ReadProgress = { lastEntry: undefined, isGapAllowed: true };
   /** Where reading resumes if the same file is read again. */
   #resumeAt = { name: '', offset: 0, progress: this.#progress };
 
@@ -44,8 +48,8 @@ export class RaftWalReader implements ForeignReader {
     const decodeUint64LE = (bytes: Uint8Array) =>
       bytes.length === 8 ? new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(0, true) : undefined;
     return [
-      ...this.#entries.facts,
-      ...listStableStoreFacts(this.#catalog?.stable ?? new Map(), decodeUint64LE),
+      ...this.#decoder.facts,
+      ...listStableStoreFacts(this.#catalog?.stableValues ?? new Map(), decodeUint64LE),
     ];
   }
 
@@ -63,13 +67,14 @@ export class RaftWalReader implements ForeignReader {
     let window = new FileWindow(file.fileBytes, SCAN_CHUNK_BYTES);
     // Limits the work on files crafted to look like many long batches.
     const budget = { bytesLeft: 16 * file.fileBytes + 64 * SCAN_CHUNK_BYTES };
-    // Searched for only once, because a busy server would always have written more, and the rest of the file is long.
+    // The offset at which the file's trailing zeros begin. It is computed only once: scanning the rest of the file is
+    // slow, and a busy server would have written more every time.
     let dataEnd: number | undefined;
     for (let offset = this.#resumeAt.offset; offset < window.fileBytes; ) {
       const batch = yield* readWalBatch(window, offset, budget);
       if (batch?.isIntact === true) {
         this.#acceptBatch(batch);
-        offset = batch.end;
+        offset = batch.endOffset;
         this.#resumeAt = { name: file.name, offset, progress: this.#progress };
         continue;
       }
@@ -79,36 +84,41 @@ export class RaftWalReader implements ForeignReader {
         this.#report({ kind: 'zero-tail', offset, end: window.fileBytes, detail, fatal: false });
         return;
       }
-      const next = yield* findNextBatch(window, {
-        from: batch?.end ?? offset + FRAME_ALIGNMENT_BYTES,
+      const nextOffset = yield* findNextBatch(window, {
+        fromOffset: batch?.endOffset ?? offset + FRAME_ALIGNMENT_BYTES,
         dataEnd,
         budget,
       });
       // The server may have been writing this batch during the read. If another batch follows, this one is complete
       // by now.
       window = new FileWindow(file.fileBytes, SCAN_CHUNK_BYTES);
-      if (next !== undefined && (yield* readWalBatch(window, offset, budget))?.isIntact === true) continue;
-      this.#reportDamage(file, { offset, end: next ?? window.fileBytes, isTail: next === undefined });
-      if (next === undefined) return;
-      offset = next;
+      if (nextOffset !== undefined && (yield* readWalBatch(window, offset, budget))?.isIntact === true)
+        continue;
+      this.#reportDamage(file, {
+        offset,
+        end: nextOffset ?? window.fileBytes,
+        isTail: nextOffset === undefined,
+      });
+      if (nextOffset === undefined) return;
+      offset = nextOffset;
     }
   }
 
   #acceptBatch({ entries }: WalBatch): void {
     for (const { offset, frameBytes, data } of entries) {
       const log = decodeRaftWalEntry(data);
-      const { last, mayLackEntries } = this.#progress;
-      const isAfterGap = log !== undefined && last !== undefined && log.index > last.index + 1n;
+      const { lastEntry, isGapAllowed } = this.#progress;
+      const isAfterGap = log !== undefined && lastEntry !== undefined && log.index > lastEntry.index + 1n;
       if (log === undefined) {
         const detail = 'an entry cannot be decoded';
         this.#report({ kind: 'checksum-mismatch', offset, end: offset + frameBytes, detail, fatal: true });
-      } else if (isAfterGap && !mayLackEntries) {
-        const detail = `index ${log.index} follows ${last.index}: the file with the entries between is missing`;
+      } else if (isAfterGap && !isGapAllowed) {
+        const detail = `index ${log.index} follows ${lastEntry.index}: the file with the entries between is missing`;
         this.#report({ kind: 'index-gap', offset, end: offset, detail, fatal: true });
       }
-      this.#progress = { last: log ?? last, mayLackEntries: log === undefined };
+      this.#progress = { lastEntry: log ?? lastEntry, isGapAllowed: log === undefined };
       if (log !== undefined)
-        this.#visitor.onEntry(this.#entries.decode(log, { offset, recordBytes: frameBytes }));
+        this.#visitor.onEntry(this.#decoder.decode(log, { offset, recordBytes: frameBytes }));
     }
   }
 
@@ -120,9 +130,9 @@ export class RaftWalReader implements ForeignReader {
     { isLast }: ForeignFile,
     damage: Pick<ProblemRange, 'offset' | 'end'> & { readonly isTail: boolean },
   ): void {
-    const index = (this.#progress.last?.index ?? 0n) + 1n;
+    const index = (this.#progress.lastEntry?.index ?? 0n) + 1n;
     const { isTail, ...range } = damage;
-    this.#progress = { ...this.#progress, mayLackEntries: true };
+    this.#progress = { ...this.#progress, isGapAllowed: true };
     if (isTail && isLast) {
       const detail = `the last write did not finish or is damaged. Its entries, from ${index} on, are dropped at the next start`;
       this.#report({ kind: 'torn-tail', ...range, detail, fatal: false });
@@ -140,7 +150,7 @@ export class RaftWalReader implements ForeignReader {
 type ProblemRange = Omit<Problem, 'length'> & { readonly end: number };
 
 interface BatchSearch {
-  readonly from: number;
+  readonly fromOffset: number;
   readonly dataEnd: number;
   readonly budget: { bytesLeft: number };
 }
@@ -148,9 +158,9 @@ interface BatchSearch {
 /** Finds the offset of the next intact batch. A batch's checksum matches only from its true start. */
 function* findNextBatch(
   window: FileWindow,
-  { from, dataEnd, budget }: BatchSearch,
+  { fromOffset, dataEnd, budget }: BatchSearch,
 ): ReadSteps<number | undefined> {
-  for (let offset = from; offset < dataEnd && budget.bytesLeft > 0; offset += FRAME_ALIGNMENT_BYTES) {
+  for (let offset = fromOffset; offset < dataEnd && budget.bytesLeft > 0; offset += FRAME_ALIGNMENT_BYTES) {
     budget.bytesLeft -= FRAME_ALIGNMENT_BYTES;
     const batch = yield* readWalBatch(window, offset, budget);
     if (batch?.isIntact === true) return offset;
@@ -162,14 +172,14 @@ function* findNextBatch(
 export async function readLastWalIndex(files: ServerFiles): Promise<bigint | undefined> {
   const names = (await files.list('.')).filter((name) => parseWalSegmentName(name) !== undefined).sort();
   for (const name of names.reverse()) {
-    let last: bigint | undefined;
+    let lastIndex: bigint | undefined;
     const onEntry = ({ index }: Position) => {
-      last = index;
+      lastIndex = index;
     };
     const reader = new RaftWalReader({ onEntry, onProblem: () => {} });
     await files.read(CATALOG_FILE, reader.catalog.read);
     await files.read(name, (fileBytes) => reader.read({ name, fileBytes, isLast: true }));
-    if (last !== undefined) return last;
+    if (lastIndex !== undefined) return lastIndex;
   }
   return undefined;
 }
