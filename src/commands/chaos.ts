@@ -10,7 +10,7 @@ import { VIOLATION_EXIT_CODE } from '../cli/trials/simulation-report.ts';
 import { requirePresent } from '../lib/assert.ts';
 import { toRaftError } from '../lib/errors.ts';
 import { formatJsonLine } from '../lib/text/json-line.ts';
-import { toFoundCluster } from '../operate/found-cluster.ts';
+import { toTargetCluster } from '../operate/found-cluster.ts';
 import { requireCluster } from '../operate/local/cluster-file.ts';
 import { watchCluster } from '../operate/monitor/watch-cluster.ts';
 import { type InjectedFault, withFaultEvents } from '../operate/recording/with-faults.ts';
@@ -75,7 +75,7 @@ Ctrl-C ends the faults early.`;
       stop: stop.signal,
       actions: await createChaosActions(cluster),
       log: (sentence) => {
-        faults.push({ atMs: Date.now(), words: sentence });
+        faults.push({ atMs: Date.now(), description: sentence });
         const atMs = Math.round(chaos.getProgress().elapsedMs);
         area?.clear();
         this.printResult(
@@ -103,7 +103,7 @@ Ctrl-C ends the faults early.`;
     const chaosFinished = new AbortController();
     const watch = async () => {
       const overviews = watchCluster({
-        ...toFoundCluster(cluster),
+        ...toTargetCluster(cluster),
         intervalMs: RECORDING_INTERVAL_MS,
         signal: chaosFinished.signal,
       });

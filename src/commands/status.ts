@@ -8,7 +8,7 @@ import { createUsageError } from '../cli/flags/parse-values.ts';
 import { escapeLinesIfTty } from '../cli/io/terminal.ts';
 import { getExitCode } from '../lib/errors.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';
-import type { FoundCluster } from '../operate/found-cluster.ts';
+import type { TargetCluster } from '../operate/found-cluster.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import { renderRemovedNodes } from '../operate/local/cluster-status.ts';
 import { readLinkFaults } from '../operate/local/link-faults.ts';
@@ -70,7 +70,7 @@ If all members are down, give their data directories, or copies of them: it says
   }
 }
 
-async function formatStatusReport(overview: ClusterOverview, { cluster }: FoundCluster): Promise<string> {
+async function formatStatusReport(overview: ClusterOverview, { cluster }: TargetCluster): Promise<string> {
   const text = renderClusterStatus(overview);
   if (cluster === undefined) return text;
   const extraLines = [

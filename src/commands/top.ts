@@ -115,7 +115,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
 
   async #replay(file: string, html: string | undefined): Promise<void> {
     const recording = await readRecording(file);
-    this.noteIfDefined(recording.damage);
+    this.noteIfDefined(recording.damageWarning);
     const { header, overviews } = recording;
     if (html !== undefined) {
       await writeRecordingPage(html, header, overviews);

@@ -1,5 +1,5 @@
-// Decides whether a node can be stopped without losing quorum. A stop can be reserved through a lock in the cluster,
-// so that concurrent scripts do not stop too many nodes together.
+// Decides whether a node can be stopped without losing quorum, and returns a permit if so. A permit can include a
+// reservation: a lock in the cluster that keeps concurrent scripts from stopping too many nodes together.
 
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
@@ -19,7 +19,7 @@ import { quoteShellArg } from '../lib/text/quote.ts';
 import { nodeId } from '../raft/model/brands.ts';
 import type { LockHolder } from '../raft/model/lock.ts';
 import { parseReservationName, RESERVATION_PREFIX } from '../raft/model/lock.ts';
-import type { FoundCluster } from './found-cluster.ts';
+import type { TargetCluster } from './found-cluster.ts';
 import { findStopBlocker } from './health/stop-safety.ts';
 import { observeCluster } from './monitor/watch-cluster.ts';
 
@@ -29,7 +29,7 @@ export interface StopOptions {
   /** Reserves the stop for this long, in milliseconds. */
   readonly reserveMs?: number | undefined;
   /** Whether to share an existing reservation of the same node that `owner` holds. Default: never. */
-  readonly sharesWith?: (owner: string) => boolean;
+  readonly canShareWith?: (owner: string) => boolean;
   /** A prefix for the owner name of the reservation. */
   readonly ownerPrefix?: string;
   /** How long to keep retrying while the stop is denied, in milliseconds. */
@@ -40,82 +40,93 @@ export interface StopOptions {
   readonly signal?: AbortSignal;
 }
 
+/** The permission to stop the node with this `id` and `name`. */
 export interface StopPermit {
   readonly id: string;
   readonly name: string;
-  /** The log index of the reservation; null if none was made. */
+  /** The log index of the reservation, which is also the id of its lease; null if no reservation was made. */
   readonly index: number | null;
 }
 
 interface StopRequest extends Omit<StopPermit, 'index'> {
-  readonly found: FoundCluster;
+  readonly targetCluster: TargetCluster;
   readonly client: RaftClient;
 }
 
 /**
- * Resolves with a permit if the cluster keeps its majority without `node`. Errors: `quorum-at-risk` with the reason,
- * `usage`.
+ * Resolves with a permit if the cluster keeps its majority without the node. Errors: `quorum-at-risk` with the
+ * reason, `usage`.
  */
 export async function requestStopPermit(
-  found: FoundCluster,
-  node: string,
+  targetCluster: TargetCluster,
+  nodeNameOrId: string,
   options: StopOptions = {},
 ): Promise<StopPermit> {
   const { waitMs = 0, ownerPrefix = '', signal, onWait } = options;
   const startedMs = performance.now();
   // A unique owner name makes retries idempotent: a repeated request gets the reservation of the first one.
   const owner = `${ownerPrefix}${hostname()}:${process.pid}:${randomBytes(2).toString('hex')}`;
-  let reason: string | undefined;
+  let lastReason: string | undefined;
   for (;;) {
     try {
-      return await runStopRequest(found, node, (request) => checkAndReserve(request, owner, options));
+      return await runStopRequest(targetCluster, nodeNameOrId, (request) =>
+        checkAndReserve(request, owner, options),
+      );
     } catch (error) {
       const { code, message } = toRaftError(error);
       const isDenied = code === 'quorum-at-risk';
       const retryLimitMs = isDenied ? waitMs : Math.max(waitMs, 2 * CLIENT_TIMEOUT_MS);
       if ((!isDenied && !isOutage(error)) || performance.now() - startedMs >= retryLimitMs) throw error;
-      if (message !== reason) onWait?.(message);
-      reason = message;
+      if (message !== lastReason) onWait?.(message);
+      lastReason = message;
       await delay(RETRY_MS, undefined, { signal });
     }
   }
 }
 
 /** Releases the reservations of a node. The returned `index` is null if it had none. */
-export function releaseStopReservations(found: FoundCluster, node: string): Promise<StopPermit> {
-  return runStopRequest(found, node, async ({ client, id, name }) => {
-    const first = (await fetchReservations(client)).get(id);
-    let current = first;
-    while (current !== undefined) {
-      const { index } = await client.command(JSON.stringify({ op: 'release', lease: current.lease }));
-      const next = (await fetchReservations(client)).get(id);
-      // Also release an older, shared reservation that has become the holder. A newer one belongs to a script that
-      // was waiting for this release.
-      current = next !== undefined && next.lease < index ? next : undefined;
+export function releaseStopReservations(
+  targetCluster: TargetCluster,
+  nodeNameOrId: string,
+): Promise<StopPermit> {
+  return runStopRequest(targetCluster, nodeNameOrId, async ({ client, id, name }) => {
+    const firstHolder = (await fetchReservations(client)).get(id);
+    let holder = firstHolder;
+    while (holder !== undefined) {
+      const { index } = await client.command(JSON.stringify({ op: 'release', lease: holder.lease }));
+      const nextHolder = (await fetchReservations(client)).get(id);
+      // A lease id is a log index, so a lower one means a shared reservation from before this release: release it
+      // too. A higher one belongs to a script that was waiting for this release.
+      holder = nextHolder !== undefined && nextHolder.lease < index ? nextHolder : undefined;
     }
-    return { id, name, index: first?.lease ?? null };
+    return { id, name, index: firstHolder?.lease ?? null };
   });
 }
 
 /** Releases only the reservation of this permit. */
-export async function releaseStopPermit(found: FoundCluster, { id, index }: StopPermit): Promise<void> {
+export async function releaseStopPermit(
+  targetCluster: TargetCluster,
+  { id, index }: StopPermit,
+): Promise<void> {
   if (index === null) return;
-  await runStopRequest(found, id, ({ client }) =>
+  await runStopRequest(targetCluster, id, ({ client }) =>
     client.command(JSON.stringify({ op: 'release', lease: index })),
   );
 }
 
+/** Resolves the node's id and name, and runs `action` with a client that is closed afterwards. */
 async function runStopRequest<T>(
-  found: FoundCluster,
-  node: string,
+  targetCluster: TargetCluster,
+  nodeNameOrId: string,
   action: (request: StopRequest) => Promise<T>,
 ): Promise<T> {
-  const view = await fetchClusterView(found, CLIENT_TIMEOUT_MS);
+  const view = await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS);
+  // If no node responded, `requireLeader` throws the error that explains it.
   if (view.source === undefined) requireLeader(view);
-  const { id, name } = requireKnownNode(view, node);
+  const { id, name } = requireKnownNode(view, nodeNameOrId);
   const client = createClient(toClientOptions(view));
   try {
-    return await action({ found, client, id, name: name ?? id });
+    return await action({ targetCluster, client, id, name: name ?? id });
   } finally {
     client.close();
   }
@@ -126,32 +137,32 @@ async function runStopRequest<T>(
  * between followers, but only the leader can order concurrent requests.
  */
 async function checkAndReserve(
-  { found, client, id, name }: StopRequest,
+  { targetCluster, client, id, name }: StopRequest,
   owner: string,
-  { reserveMs: ttlMs, sharesWith }: StopOptions,
+  { reserveMs: ttlMs, canShareWith }: StopOptions,
 ): Promise<StopPermit> {
-  const observation = await observeCluster(found);
+  const observation = await observeCluster(targetCluster);
   const hasLocks = (observation.leader?.stats.locks?.count ?? 0) > 0;
-  const reserved = hasLocks ? await fetchReservations(client) : new Map<string, LockHolder>();
-  const reason = findStopBlocker(observation, id, { reserved: [...reserved.keys()] });
+  const reservations = hasLocks ? await fetchReservations(client) : new Map<string, LockHolder>();
+  const reason = findStopBlocker(observation, id, { reserved: [...reservations.keys()] });
   const listOtherNames = (ids: Iterable<string>) =>
     [...new Set(ids)]
       .filter((each) => each !== id)
       .map((each) => observation.nodes.find((node) => node.id === each)?.name ?? each);
-  if (reason !== undefined) throw createStopDeniedError(name, reason, listOtherNames(reserved.keys()));
+  if (reason !== undefined) throw createStopDeniedError(name, reason, listOtherNames(reservations.keys()));
   if (ttlMs === undefined) return { id, name, index: null };
-  const holder = reserved.get(id);
-  const isShared = holder !== undefined && sharesWith?.(holder.owner) === true;
-  const { index, ...absences } = await client.reserveStop({ id: nodeId(id), ttlMs, owner, isShared });
+  const holder = reservations.get(id);
+  const isShared = holder !== undefined && canShareWith?.(holder.owner) === true;
+  const { index, ...unavailableNodes } = await client.reserveStop({ id: nodeId(id), ttlMs, owner, isShared });
   if (index !== null) return { id, name, index };
-  if (!isShared && absences.reserved.includes(id))
+  if (!isShared && unavailableNodes.reserved.includes(id))
     throw new RaftError('quorum-at-risk', `The stop of ${name} is already reserved.`, {
       suggestions: suggestRelease([name]),
     });
   throw createStopDeniedError(
     name,
-    findStopBlocker(observation, id, absences) ?? 'The members are changing.',
-    listOtherNames(absences.reserved),
+    findStopBlocker(observation, id, unavailableNodes) ?? 'The members are changing.',
+    listOtherNames(unavailableNodes.reserved),
   );
 }
 
@@ -165,9 +176,9 @@ async function fetchReservations(client: RaftClient): Promise<ReadonlyMap<string
   );
 }
 
-function createStopDeniedError(name: string, reason: string, reserved: readonly string[]): RaftError {
+function createStopDeniedError(name: string, reason: string, reservedNames: readonly string[]): RaftError {
   return new RaftError('quorum-at-risk', `Do not stop ${name}. ${reason}`, {
-    suggestions: ['raft status   # shows the state of each node', ...suggestRelease(reserved)],
+    suggestions: ['raft status   # shows the state of each node', ...suggestRelease(reservedNames)],
   });
 }
 

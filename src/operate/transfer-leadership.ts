@@ -13,34 +13,36 @@ import { RaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';
 import { nodeId } from '../raft/model/brands.ts';
-import type { FoundCluster } from './found-cluster.ts';
+import type { TargetCluster } from './found-cluster.ts';
 
 /**
  * Transfers leadership to the named voter, or to the one with the most complete log, and returns the new leader.
  * Errors: `usage` if the node has no vote, `unreachable` if it is down.
  */
 export async function transferLeadership(
-  found: FoundCluster,
-  node: string | undefined,
+  targetCluster: TargetCluster,
+  nodeNameOrId: string | undefined,
   timeoutMs = CLIENT_TIMEOUT_MS,
 ): Promise<Leader> {
-  const view = await fetchClusterView(found, timeoutMs);
-  // If the leader does not respond to this client, another node may still be able to forward the request to it.
-  const leader = (view.silentLeader === undefined ? undefined : view.source) ?? requireLeader(view);
-  const target = node === undefined ? null : nodeId(requireKnownNode(view, node).id);
-  if (target !== null) assertCanLead(view, leader, target);
+  const view = await fetchClusterView(targetCluster, timeoutMs);
+  // If the leader does not respond to this client, use another node's status: that node may still be able to forward
+  // the request to the leader.
+  const clusterStatus = (view.silentLeader === undefined ? undefined : view.source) ?? requireLeader(view);
+  const targetId = nodeNameOrId === undefined ? null : nodeId(requireKnownNode(view, nodeNameOrId).id);
+  if (targetId !== null) assertCanLead(view, clusterStatus, targetId);
   const client = createClient({ ...toClientOptions(view), timeoutMs });
   try {
-    await client.transferLeadership(target);
+    await client.transferLeadership(targetId);
     return await client.leader();
   } finally {
     client.close();
   }
 }
 
-function assertCanLead(view: ClusterView, leader: NodeStatus, id: string): void {
+/** Throws if the node is not a voter, or if it responds to neither the leader (`isHeard`) nor this client. */
+function assertCanLead(view: ClusterView, clusterStatus: NodeStatus, id: string): void {
   const name = getNodeNameOrId(view, id);
-  const member = leader.members.find((each) => each.id === id);
+  const member = clusterStatus.members.find((each) => each.id === id);
   if (member === undefined || member.part === 'learner') {
     throw new RaftError('usage', `${name} cannot lead: it has no vote.`, {
       suggestions:

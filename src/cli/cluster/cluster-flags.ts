@@ -4,7 +4,7 @@
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { formatTlsFlag, quoteShellArg } from '../../lib/text/quote.ts';
-import { COMMAND_START, formatDirFlag, TLS_DIR } from '../../operate/local/names.ts';
+import { COMMAND_START_PATTERN, formatDirFlag, TLS_DIR } from '../../operate/local/names.ts';
 import { parseTlsFiles } from '../flags/parse-values.ts';
 
 /** The parsed values of `serverFlags`. */
@@ -45,7 +45,7 @@ const DIRECTORY_COMMANDS = "chaos|cluster|recover|(?:log \\w+|node rejoin) (?!-|
  * or the next `&&`.
  */
 const COMMAND_PATTERN = new RegExp(
-  `${COMMAND_START}raft (?:(${ONLINE_COMMANDS})|${DIRECTORY_COMMANDS})\\b.*?(?=$| {3}#| && )`,
+  `${COMMAND_START_PATTERN}raft (?:(${ONLINE_COMMANDS})|${DIRECTORY_COMMANDS})\\b.*?(?=$| {3}#| && )`,
   'gm',
 );
 

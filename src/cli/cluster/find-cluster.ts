@@ -5,7 +5,7 @@ import { toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { getDefaultScheme, type Scheme } from '../../lib/node-url.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
-import { type FoundCluster, toFoundCluster } from '../../operate/found-cluster.ts';
+import { type TargetCluster, toTargetCluster } from '../../operate/found-cluster.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
 import { createUsageError, parseNodeUrls } from '../flags/parse-values.ts';
 import { getServerVariable, getTlsVariable, type ServerFlags } from './cluster-flags.ts';
@@ -14,7 +14,7 @@ import { getServerVariable, getTlsVariable, type ServerFlags } from './cluster-f
  * Finds the cluster by `--server`, `--dir`, RAFT_SERVER or the default directory, in this order. Throws `no-such-file`
  * if there is none.
  */
-export async function findCluster(flags: ServerFlags): Promise<FoundCluster> {
+export async function findCluster(flags: ServerFlags): Promise<TargetCluster> {
   const variable = getServerVariable(flags);
   const tls = flags.tls ?? getTlsVariable();
   const servers =
@@ -25,7 +25,7 @@ export async function findCluster(flags: ServerFlags): Promise<FoundCluster> {
     flags.dir,
     'Or choose another one: --dir DIR, or --server URL if it has no cluster directory.',
   );
-  const found = toFoundCluster(cluster);
+  const found = toTargetCluster(cluster);
   return flags.tls === undefined ? found : { ...found, credentials: await loadCredentials(flags.tls) };
 }
 

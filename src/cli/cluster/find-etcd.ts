@@ -4,7 +4,7 @@ import * as Flags from '@oclif/core/flags';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { getDefaultScheme } from '../../lib/node-url.ts';
 import type { MemberTls } from '../../operate/etcd/member-client.ts';
-import type { FoundCluster } from '../../operate/found-cluster.ts';
+import type { TargetCluster } from '../../operate/found-cluster.ts';
 import { readCluster } from '../../operate/local/cluster-file.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import { serverFlags } from '../flags/flags.ts';
@@ -41,7 +41,7 @@ interface EtcdFlags extends ServerFlags {
 }
 
 /** Finds a cluster of any system that `raft status` and `raft top` can show. */
-export async function findAnyCluster(flags: EtcdFlags): Promise<FoundCluster> {
+export async function findAnyCluster(flags: EtcdFlags): Promise<TargetCluster> {
   const { endpoints, isEtcd } = await resolveEndpoints(flags);
   if (endpoints === undefined) {
     rejectEtcdFlags(flags);
@@ -67,12 +67,14 @@ export async function findAnyCluster(flags: EtcdFlags): Promise<FoundCluster> {
   const watcher = new EtcdWatcher({
     urls,
     tls,
-    login,
+    credentials: login,
     etcdctl: {
       flags: Object.fromEntries(
         Object.entries(given).flatMap(([name, value]) => (value ? [[name, value]] : [])),
       ),
-      variables: ['endpoints', ...Object.keys(given)].filter((name) => getEtcdVariable(name) !== undefined),
+      flagsFromEnvironment: ['endpoints', ...Object.keys(given)].filter(
+        (name) => getEtcdVariable(name) !== undefined,
+      ),
     },
   });
   return { servers: urls, cluster: undefined, credentials: undefined, watcher };

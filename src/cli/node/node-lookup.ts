@@ -14,7 +14,7 @@ export function createNodeLookup({ dir }: Cluster) {
   return {
     async output(name: string): Promise<readonly string[]> {
       const nodes = await find(name);
-      const lines = await Promise.all(nodes.map(({ output }) => readRecentLines(output)));
+      const lines = await Promise.all(nodes.map(({ outputPath }) => readRecentLines(outputPath)));
       return Promise.all(lines.flat().map(async (line) => withLocalTime(await names.replaceIds(line))));
     },
     async log(name: string): Promise<FoundLog & { readonly timeNear: typeof parseTimeNear }> {

@@ -36,19 +36,19 @@ function toClusterOverview({ cluster: { isCut }, nodes, atMs, faults }: SimView)
   const known = nodes.map(({ id, address }) => ({ id, name: `node${id}`, url: address }));
   const answers = nodes.map((node) => simulateProbe(node, atMs));
   return withFaultEvents(
-    buildOverview(buildObservation(answers, { known, userCuts }, atMs), { isLocal: false }),
+    buildOverview(buildObservation(answers, { knownNodes: known, userCuts }, atMs), { isLocal: false }),
     faults,
   );
 }
 
 function simulateProbe(node: SimNode, atMs: number): ProbeResult {
   const { address: url, server, pausedWork, failure } = node;
-  if (pausedWork !== undefined) return { url, answer: { type: 'paused', reason: 'its process is paused' } };
+  if (pausedWork !== undefined) return { url, response: { type: 'paused', reason: 'its process is paused' } };
   const status = getNodeStatus(node);
   if (status === undefined || server === undefined) {
     const isStarting = server !== undefined && failure === undefined;
-    if (isStarting) return { url, answer: { type: 'starting', reason: 'it is reading its log' } };
-    return { url, answer: { type: 'stopped', reason: failure?.message ?? 'its process has ended' } };
+    if (isStarting) return { url, response: { type: 'starting', reason: 'it is reading its log' } };
+    return { url, response: { type: 'stopped', reason: failure?.message ?? 'its process has ended' } };
   }
   const stats = server.stats();
   // Simulated node clocks jump, so convert event times to the simulator's clock.
@@ -64,7 +64,7 @@ function simulateProbe(node: SimNode, atMs: number): ProbeResult {
   return {
     url,
     answeredAtMs: atMs,
-    answer: {
+    response: {
       type: 'report',
       report: { status: { ...status, ...identity }, stats: { ...stats, atMs, events } },
     },

@@ -45,7 +45,7 @@ Restore it with raft snapshot restore. Ctrl-C stops the command. Exit code 0 mea
       dir: args.backup,
       keepMs: flags.keep,
       isOnce: flags.once,
-      stop: stop.signal,
+      stopSignal: stop.signal,
       report: (event) =>
         this.printResult(
           { atMs: Date.now(), ...event },

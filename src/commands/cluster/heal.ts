@@ -1,7 +1,7 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { NO_LINK_FAULTS } from '../../lib/link-faults.ts';
-import { toFoundCluster } from '../../operate/found-cluster.ts';
+import { toTargetCluster } from '../../operate/found-cluster.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { setLinkFaults } from '../../operate/local/link-faults.ts';
@@ -39,6 +39,6 @@ export class ClusterHeal extends BaseCommand {
 
 /** Whether any link between the nodes is reported as broken. Undefined if no node reports its links. */
 async function hasBlockedLinks(cluster: Cluster): Promise<boolean | undefined> {
-  const overview = await fetchClusterOverview(toFoundCluster(cluster)).catch(() => undefined);
+  const overview = await fetchClusterOverview(toTargetCluster(cluster)).catch(() => undefined);
   return overview?.cutLinks && overview.cutLinks.length > 0;
 }

@@ -53,7 +53,7 @@ export class ClusterLogs extends BaseCommand {
     this.#nameWidth = Math.max(...nodes.map(({ name }) => name.length));
     const recentLines: OutputLine[] = [];
     for (const node of nodes) {
-      const reader = new OutputReader(node.output);
+      const reader = new OutputReader(node.outputPath);
       readers.set(node.name, reader);
       for (const line of await reader.skipToLast(flags.lines ?? DEFAULT_LINES))
         recentLines.push({ node: node.name, line });

@@ -7,7 +7,7 @@ import { requiredNodesArgument, splitNodeNames } from '../../cli/node/arguments.
 import { changeMembers, type PlanMembers } from '../../client/admin/change-members.ts';
 import { getStableMembership, planRemoval } from '../../client/protocol/membership-plan.ts';
 import { MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
-import { toFoundCluster } from '../../operate/found-cluster.ts';
+import { toTargetCluster } from '../../operate/found-cluster.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
 import { removeNodeFiles } from '../../operate/local/join-node.ts';
@@ -76,7 +76,7 @@ you add --purge, but the cluster cannot use it again.`;
       throw createUsageError('This would remove every voter.', ['To stop all nodes: raft cluster down']);
     };
     const request = {
-      found: toFoundCluster(cluster),
+      found: toTargetCluster(cluster),
       plan,
       dependsOnCurrentMembers: true,
       isForced,

@@ -101,7 +101,7 @@ nodes keep running.`;
       dir: flags.dir ?? DEFAULT_CLUSTER_DIR,
       machine: flags.machine,
       tls: flags.tls,
-      isNew: snapshot !== undefined,
+      mustBeNew: snapshot !== undefined,
     });
     const ignored = describeIgnoredFlags(prepared, size);
     if (ignored !== undefined) this.note(ignored);
@@ -169,7 +169,7 @@ nodes keep running.`;
   async #stayInForeground(cluster: Cluster, children: readonly LaunchedNode[]): Promise<void> {
     const names = new NodeNames(cluster.dir);
     const stoppedCleanly = await superviseCluster(cluster, children, {
-      stop: this.#stop.signal,
+      stopSignal: this.#stop.signal,
       onLine: async (line) => {
         const text = await names.replaceIds(line.line);
         this.printResult(line, () => formatOutputLine(line.node, text));

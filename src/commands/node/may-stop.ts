@@ -59,7 +59,7 @@ A reservation ends when the node has started again and caught up, or its time is
     const permit = await requestStopPermit(found, args.node, {
       reserveMs: flags.reserve,
       waitMs: flags.wait,
-      sharesWith: () => flags.share,
+      canShareWith: () => flags.share,
       onWait: (reason) => this.note(escapeLineIfTty(`Waiting: ${reason}`)),
     });
     const reserved =

@@ -15,7 +15,7 @@ import { readNodeIdentity } from '../../node/data-directory.ts';
 import { moveDataAside } from '../../node/recovery/move-data-aside.ts';
 import { prepareRejoin, removeStoppedMember, requireCanRejoin } from '../../node/recovery/rejoin.ts';
 import { readStartupSettings } from '../../node/startup-settings.ts';
-import { toFoundCluster } from '../../operate/found-cluster.ts';
+import { toTargetCluster } from '../../operate/found-cluster.ts';
 import { editCluster, readCluster, requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { readClusterDocument } from '../../operate/local/cluster-status.ts';
 import { getLocalCertificatePath, isTlsNode } from '../../operate/local/cluster-tls.ts';
@@ -61,7 +61,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     const cluster = await requireCluster(dir);
     const [node] = selectNodes(cluster, [name]);
     if (node === undefined) return;
-    const found = toFoundCluster(cluster);
+    const found = toTargetCluster(cluster);
     const certificate = await loadCredentials(
       isTlsNode(node) ? [getLocalCertificatePath(cluster, node)] : undefined,
     );

@@ -19,6 +19,7 @@ export interface BackupContents {
   readonly ranges: readonly { readonly from: RestorePoint; readonly to: RestorePoint }[];
   /** The highest index in any file. If it is past the end of the last range, an earlier file is missing. */
   readonly lastIndex: number;
+  /** The log index of each snapshot. */
   readonly snapshots: readonly number[];
   readonly files: number;
   readonly bytes: number;
@@ -26,23 +27,24 @@ export interface BackupContents {
 
 /** Summarizes what a backup can restore. Reads only the first snapshot and the last file header of each range. */
 export async function readBackupContents(backup: Backup): Promise<BackupContents> {
-  const { dir, snapshots, entries } = backup;
+  const { dir, snapshots, entriesFiles } = backup;
   const ranges: { from: RestorePoint; to: RestorePoint }[] = [];
   let clusterId: string | null = null;
-  for (const span of listRestoreChains(backup)) {
-    const info = await readBackupSnapshotInfo(span.snapshot).catch(catchDamage);
+  for (const chain of listRestoreChains(backup)) {
+    const info = await readBackupSnapshotInfo(chain.snapshot).catch(catchDamage);
+    // Start over without the damaged snapshot: a later one may still restore part of this range.
     if (info instanceof RaftError)
       return await readBackupContents({
         ...backup,
-        snapshots: snapshots.filter((file) => file !== span.snapshot),
+        snapshots: snapshots.filter((file) => file !== chain.snapshot),
       });
     clusterId = info.clusterId;
     ranges.push({
       from: toRestorePoint(info.index, info.timeMs),
-      to: toRestorePoint(span.last, await readLastEntryTime(span, info.timeMs)),
+      to: toRestorePoint(chain.last, await readLastEntryTime(chain, info.timeMs)),
     });
   }
-  const files = [...snapshots, ...entries];
+  const files = [...snapshots, ...entriesFiles];
   return {
     dir,
     clusterId,
@@ -54,13 +56,17 @@ export async function readBackupContents(backup: Backup): Promise<BackupContents
   };
 }
 
-async function readLastEntryTime({ files }: RestoreChain, startMs: number | null): Promise<number | null> {
+async function readLastEntryTime(
+  { files }: RestoreChain,
+  snapshotTimeMs: number | null,
+): Promise<number | null> {
   for (const file of files.toReversed()) {
     const header = await readEntriesHeader(file).catch(catchDamage);
     if (header instanceof RaftError) return null;
+    // `timesMs` holds the earliest and the latest timestamp in the file.
     if (header.timesMs !== null) return header.timesMs[1];
   }
-  return startMs;
+  return snapshotTimeMs;
 }
 
 export function toRestorePoint(index: number, timeMs: number | null): RestorePoint {

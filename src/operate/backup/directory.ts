@@ -25,20 +25,20 @@ export interface EntriesFile {
 export interface Backup {
   readonly dir: string;
   readonly snapshots: readonly BackupSnapshotFile[];
-  readonly entries: readonly EntriesFile[];
+  readonly entriesFiles: readonly EntriesFile[];
   /**
-   * Anchor files, each with the log entry at a snapshot's index. They tie the snapshot to the cluster's log. Backups
-   * written by 0.2.0 have none.
+   * Anchor files, each with the last log entries up to a snapshot's index. Comparing them with the cluster's log
+   * shows whether the snapshot belongs to that log. Backups written by release 0.2.0 have none.
    */
   readonly anchors: readonly BackupSnapshotFile[];
-  /** Start markers. The last one gives the index of the oldest snapshot that must exist. */
-  readonly starts: readonly { readonly path: string; readonly index: number }[];
+  /** The last start marker gives the index of the oldest snapshot that must exist. */
+  readonly startMarkers: readonly { readonly path: string; readonly index: number }[];
   /** Gap markers: ranges of entries that the backup never received. It resumed with a snapshot at `last`. */
   readonly gaps: readonly Omit<EntriesFile, 'isMerged'>[];
-  /** Incarnation ids of all nodes that the backup has seen in the cluster. */
+  /** The incarnations (random ids of data directories) of all nodes that the backup has seen in the cluster. */
   readonly incarnations: readonly string[];
   /** Paths of temporary files that are being written, or were left behind by a killed process. */
-  readonly unfinished: readonly string[];
+  readonly unfinishedPaths: readonly string[];
 }
 
 /**
@@ -118,21 +118,21 @@ export async function listBackup(dir: string): Promise<Backup> {
   return {
     dir,
     snapshots: listIndexedFiles(SNAPSHOT_NAME),
-    entries: matchNames(ENTRIES_NAME).map(([name, first, last, merged]) => ({
+    entriesFiles: matchNames(ENTRIES_NAME).map(([name, first, last, merged]) => ({
       path: join(dir, name),
       first: Number(first),
       last: Number(last),
       isMerged: merged !== undefined,
     })),
     anchors: listIndexedFiles(ANCHOR_NAME),
-    starts: listIndexedFiles(START_NAME),
+    startMarkers: listIndexedFiles(START_NAME),
     gaps: matchNames(GAP_NAME).map(([name, first, last]) => ({
       path: join(dir, name),
       first: Number(first),
       last: Number(last),
     })),
     incarnations: matchNames(INCARNATION_NAME).map(([, name = '']) => name),
-    unfinished: matchNames(UNFINISHED_NAME).map(({ input }) => join(dir, input)),
+    unfinishedPaths: matchNames(UNFINISHED_NAME).map(({ input }) => join(dir, input)),
   };
 }
 
@@ -159,10 +159,10 @@ export async function withBackup<T>(dir: string, read: (backup: Backup) => Promi
       return await read(backup);
     } catch (error) {
       if (toRaftError(error).code !== 'no-such-file') throw error;
-      const listed = [...backup.snapshots, ...backup.entries];
+      const previousFiles = [...backup.snapshots, ...backup.entriesFiles];
       backup = await requireBackup(dir);
-      const remaining = new Set([...backup.snapshots, ...backup.entries].map(({ path }) => path));
-      if (listed.every(({ path }) => remaining.has(path))) throw error;
+      const remainingPaths = new Set([...backup.snapshots, ...backup.entriesFiles].map(({ path }) => path));
+      if (previousFiles.every(({ path }) => remainingPaths.has(path))) throw error;
     }
   }
 }
@@ -187,12 +187,16 @@ export async function requireBackupOrEmpty(dir: string): Promise<void> {
 
 export function withoutBackupFile(backup: Backup, file: object): Backup {
   const isOther = (other: object) => other !== file;
-  return { ...backup, snapshots: backup.snapshots.filter(isOther), entries: backup.entries.filter(isOther) };
+  return {
+    ...backup,
+    snapshots: backup.snapshots.filter(isOther),
+    entriesFiles: backup.entriesFiles.filter(isOther),
+  };
 }
 
 /** Returns the highest log index in any file of the backup. */
-export function getLastBackupIndex({ snapshots, entries }: Backup): number {
-  return entries.reduce((highest, { last }) => Math.max(highest, last), snapshots.at(-1)?.index ?? 0);
+export function getLastBackupIndex({ snapshots, entriesFiles }: Backup): number {
+  return entriesFiles.reduce((highest, { last }) => Math.max(highest, last), snapshots.at(-1)?.index ?? 0);
 }
 
 /**
@@ -201,13 +205,14 @@ export function getLastBackupIndex({ snapshots, entries }: Backup): number {
  */
 export function buildRestoreChain(
   snapshot: BackupSnapshotFile,
-  { entries }: Pick<Backup, 'entries'>,
+  { entriesFiles }: Pick<Backup, 'entriesFiles'>,
 ): RestoreChain {
   const files: EntriesFile[] = [];
   const getLastIndex = (file: EntriesFile | undefined) => file?.last ?? snapshot.index;
-  for (const file of entries) {
+  for (const file of entriesFiles) {
     if (file.first > getLastIndex(files.at(-1)) + 1) break;
     if (file.last <= getLastIndex(files.at(-1))) continue;
+    // Drop the previous file if this one makes it unnecessary.
     if (file.first <= getLastIndex(files.at(-2)) + 1) files.pop();
     files.push(file);
   }

@@ -1,5 +1,5 @@
 // Reads and writes the individual files of a backup. An entries file is gzipped: one line of JSON as header, then the
-// log frames.
+// entries as frames (their on-disk records in a log).
 
 import { createReadStream, existsSync } from 'node:fs';
 import { readFile, rename } from 'node:fs/promises';
@@ -30,7 +30,10 @@ const FORMAT = 'raft-backup';
 const VERSION = 1;
 const LINE_FEED = 0x0a;
 
-/** The header is a separate gzip member, so that it and its checksum lie within this many bytes. */
+/**
+ * The header is compressed as a separate gzip member, so it can be decompressed and verified from this many leading
+ * bytes.
+ */
 const HEADER_BYTES_MAX = 1_024;
 
 /** The position of an entry in the log of a particular cluster. */
@@ -68,7 +71,7 @@ function getLastPosition({ after, entries }: EntryBatch): ClusterLogPosition {
 
 export async function writeEntriesFile(
   dir: string,
-  content: EntryBatch,
+  batch: EntryBatch,
   { isMerged = false } = {},
 ): Promise<void> {
   const {
@@ -76,7 +79,7 @@ export async function writeEntriesFile(
     entries,
     frames,
     stateHash,
-  } = content;
+  } = batch;
   const header: EntriesHeader = {
     after: { clusterId, index, term },
     timesMs: computeTimeRange(entries),
@@ -85,7 +88,7 @@ export async function writeEntriesFile(
   const line = `${JSON.stringify({ format: FORMAT, version: VERSION, ...header })}\n`;
   const gzipMembers = [line, frames].map((part) => promisify(gzip)(part, { level: constants.Z_BEST_SPEED }));
   await writeBackupFile(
-    getEntriesPath(dir, { first: index + 1, last: getLastPosition(content).index, isMerged }),
+    getEntriesPath(dir, { first: index + 1, last: getLastPosition(batch).index, isMerged }),
     await Promise.all(gzipMembers),
   );
 }
@@ -107,8 +110,9 @@ export async function readEntriesHeader(file: EntriesFile): Promise<EntriesHeade
 }
 
 /**
- * Streams a snapshot into the backup. The file is discarded if `accept` throws. Throws `unreachable` if the snapshot
- * arrives damaged, and any error from `chunks`.
+ * Streams a snapshot into the backup. Its index is known only once it has arrived, so the file is named last. The
+ * file is discarded if `accept` throws. Throws `unreachable` if the snapshot arrives damaged, and any error from
+ * `chunks`.
  */
 export async function writeBackupSnapshot(
   dir: string,
@@ -117,8 +121,8 @@ export async function writeBackupSnapshot(
 ): Promise<SnapshotInfo> {
   let info: SnapshotInfo | undefined;
   await writeBackupFile(getBackupSnapshotPath(dir, 0), chunks, {
-    async choosePath(temporary) {
-      info = await verifySnapshotFile(temporary);
+    async choosePath(temporaryPath) {
+      info = await verifySnapshotFile(temporaryPath);
       if (info === undefined) throw new RaftError('unreachable', 'The snapshot arrived damaged.');
       await accept?.(info);
       const path = getBackupSnapshotPath(dir, info.index);
@@ -128,13 +132,14 @@ export async function writeBackupSnapshot(
       return path;
     },
   });
-  const saved = requirePresent(info, 'what was checked');
-  const { starts, snapshots } = await listBackup(dir);
-  if (starts.length === 0) await writeMarker(getStartMarkerPath(dir, (snapshots[0] ?? saved).index));
-  return saved;
+  const savedInfo = requirePresent(info, 'what was checked');
+  const { startMarkers, snapshots } = await listBackup(dir);
+  if (startMarkers.length === 0)
+    await writeMarker(getStartMarkerPath(dir, (snapshots[0] ?? savedInfo).index));
+  return savedInfo;
 }
 
-/** Saves the last entries up to a snapshot's index, to compare them with the cluster's log later. */
+/** Saves a snapshot's anchor: the last entries up to its index, which are later compared with the cluster's log. */
 export function writeAnchor(dir: string, index: number, entries: readonly Entry[]): Promise<void> {
   return writeBackupFile(getAnchorPath(dir, index), [encodeFrames(entries)], { overwrite: true });
 }
@@ -164,8 +169,8 @@ export async function readBackupSnapshotInfo(file: BackupSnapshotFile): Promise<
   return info;
 }
 
-export function createDamagedFileError({ path }: { readonly path: string }, what: string): RaftError {
-  return new RaftError('damaged', `${path} ${what}.`);
+export function createDamagedFileError({ path }: { readonly path: string }, problem: string): RaftError {
+  return new RaftError('damaged', `${path} ${problem}.`);
 }
 
 /** A `catch` handler that returns a `damaged` error and rethrows all others. */

@@ -5,7 +5,7 @@ import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { makeDirectories } from '../../lib/sys/owner.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import type { FoundCluster } from '../found-cluster.ts';
+import type { TargetCluster } from '../found-cluster.ts';
 import { buildRestoreChain, getLastBackupIndex, listBackup, requireBackupOrEmpty } from './directory.ts';
 import type { BackupReporter } from './events.ts';
 import { deleteLeftovers, isSnapshotDue, mergeSmallFiles } from './maintenance.ts';
@@ -14,7 +14,7 @@ import { BackupSource } from './source.ts';
 import { findRestoreProblem } from './state-at.ts';
 import { BackupWriter, catchOutage } from './writer.ts';
 
-/** How often new entries are fetched. This leaves time to try a second node within a second. */
+/** How often new entries are fetched. It is short enough that, if one node fails, another is tried within a second. */
 const POLL_MS = 400;
 
 /** Outages shorter than this, such as elections, are not reported. */
@@ -32,7 +32,7 @@ export interface BackupOptions {
   readonly keepMs?: number | undefined;
   /** Whether to return once everything that was committed at the start is saved. */
   readonly isOnce?: boolean;
-  readonly stop: AbortSignal;
+  readonly stopSignal: AbortSignal;
   readonly report: BackupReporter;
 }
 
@@ -41,16 +41,16 @@ export interface BackupOptions {
  * latest state can be restored. Throws `no-leader` if no node responds at the start, `damaged`, and the errors of
  * `BackupWriter`.
  */
-export async function runBackup(found: FoundCluster, options: BackupOptions): Promise<void> {
+export async function runBackup(targetCluster: TargetCluster, options: BackupOptions): Promise<void> {
   const { dir, keepMs, isOnce, report } = options;
-  const view = await fetchClusterView(found, CLIENT_TIMEOUT_MS);
+  const view = await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS);
   const { clusterId, commitIndex } = (isOnce === true ? undefined : view.source) ?? requireLeader(view);
   await makeDirectories(dir).catch((cause: unknown) => {
     throw createWriteError(dir, cause);
   });
   await requireBackupOrEmpty(dir);
   if (keepMs !== undefined) report({ type: 'keeping', keepMs });
-  const source = new BackupSource({ ...found, clusterId }, view);
+  const source = new BackupSource({ ...targetCluster, clusterId }, view);
   try {
     const runner = new BackupRunner(source, options);
     await (isOnce === true ? runner.runOnce(commitIndex) : runner.run());
@@ -66,6 +66,7 @@ class BackupRunner {
   readonly #options: BackupOptions;
   readonly #writer: BackupWriter;
   readonly #retention: Retention | undefined;
+  /** `following`: caught up with the cluster. `waiting`: an outage has been reported. */
   #state: 'starting' | 'following' | 'waiting' = 'starting';
   #stepQueue: Promise<unknown> = Promise.resolve();
   #hasPruned = false;
@@ -87,29 +88,29 @@ class BackupRunner {
    */
   async run(): Promise<void> {
     const loopExited = new AbortController();
-    const stop = AbortSignal.any([this.#options.stop, loopExited.signal]);
+    const stopSignal = AbortSignal.any([this.#options.stopSignal, loopExited.signal]);
     await Promise.all(
-      [this.#runFetchLoop(stop), this.#runMaintenanceLoop(stop)].map((work) =>
-        work.finally(() => loopExited.abort()),
+      [this.#runFetchLoop(stopSignal), this.#runMaintenanceLoop(stopSignal)].map((loop) =>
+        loop.finally(() => loopExited.abort()),
       ),
     );
   }
 
-  async runOnce(through: number): Promise<void> {
-    await this.#catchUp(through);
-    await this.#runMaintenance({ replays: false });
+  async runOnce(throughIndex: number): Promise<void> {
+    await this.#catchUp(throughIndex);
+    await this.#runMaintenance({ testsRestore: false });
   }
 
   async finish(): Promise<void> {
-    await this.#ensureRestorable({ replays: true });
+    await this.#ensureRestorable({ testsRestore: true });
     this.#options.report({ type: 'stopped', index: this.#writer.index });
   }
 
-  async #runFetchLoop(stop: AbortSignal): Promise<void> {
+  async #runFetchLoop(stopSignal: AbortSignal): Promise<void> {
     const { report } = this.#options;
-    // Fetch one last time after `stop` is aborted.
+    // Fetch one last time after `stopSignal` is aborted.
     for (let isLast = false; !isLast; ) {
-      isLast = stop.aborted;
+      isLast = stopSignal.aborted;
       const startMs = performance.now();
       const result = await this.#step();
       if (result === 'more') continue;
@@ -120,7 +121,7 @@ class BackupRunner {
         report({ type: 'waiting', reason: result.message });
         this.#state = 'waiting';
       }
-      await sleep(startMs + POLL_MS - performance.now(), stop);
+      await sleep(startMs + POLL_MS - performance.now(), stopSignal);
     }
   }
 
@@ -142,8 +143,8 @@ class BackupRunner {
   }
 
   /**
-   * Saves the next page of entries. Returns an outage instead of throwing it. Steps are queued, because a snapshot
-   * calls `#catchUp` while the fetch loop runs.
+   * Saves the next page of entries. Returns `more` if further entries are waiting, `current` if the backup has caught
+   * up, or the error of an outage. Steps are queued, because a snapshot calls `#catchUp` while the fetch loop runs.
    */
   #step(): Promise<'more' | 'current' | RaftError> {
     const step = this.#stepQueue.then(() =>
@@ -162,30 +163,30 @@ class BackupRunner {
   async #advance(): Promise<'more' | 'current'> {
     const startMs = performance.now();
     // After an outage, or if this process was suspended, the cluster or the directory may have been replaced.
-    const isFresh = startMs - this.#lastStepStartMs < OUTAGE_GRACE_MS;
+    const isContinuous = startMs - this.#lastStepStartMs < OUTAGE_GRACE_MS;
     this.#lastStepStartMs = Number.NEGATIVE_INFINITY;
-    if (!isFresh) await this.#writer.checkCluster();
+    if (!isContinuous) await this.#writer.checkCluster();
     if (!this.#hasPruned) await this.#prune();
     const result = await this.#writer.advance();
     [this.#lastStepStartMs, this.#lastSuccessMs] = [startMs, performance.now()];
     return result;
   }
 
-  async #runMaintenanceLoop(stop: AbortSignal): Promise<void> {
+  async #runMaintenanceLoop(stopSignal: AbortSignal): Promise<void> {
     const pauseMs = Math.min(MAINTENANCE_INTERVAL_MS, (this.#options.keepMs ?? Number.POSITIVE_INFINITY) / 2);
-    while (this.#state !== 'following' && !stop.aborted) await sleep(POLL_MS, stop);
-    for (; !stop.aborted; await sleep(pauseMs, stop)) {
-      const replays = performance.now() - this.#lastTestRestoreMs >= TEST_RESTORE_INTERVAL_MS;
+    while (this.#state !== 'following' && !stopSignal.aborted) await sleep(POLL_MS, stopSignal);
+    for (; !stopSignal.aborted; await sleep(pauseMs, stopSignal)) {
+      const testsRestore = performance.now() - this.#lastTestRestoreMs >= TEST_RESTORE_INTERVAL_MS;
       const outage = await this.#writer.checkCluster().catch(catchOutage);
-      if (outage === undefined) await this.#runMaintenance({ replays });
+      if (outage === undefined) await this.#runMaintenance({ testsRestore });
     }
   }
 
-  async #runMaintenance({ replays }: { readonly replays: boolean }): Promise<void> {
+  async #runMaintenance({ testsRestore }: { readonly testsRestore: boolean }): Promise<void> {
     const { dir, keepMs, isOnce, report } = this.#options;
     await this.#prune();
     try {
-      await this.#ensureRestorable({ replays });
+      await this.#ensureRestorable({ testsRestore });
       if (await isSnapshotDue(dir, Date.now(), keepMs)) await this.#addSnapshot();
     } catch (error) {
       const outage = catchOutage(error);
@@ -206,34 +207,34 @@ class BackupRunner {
   }
 
   /**
-   * Ensures that the latest state can be restored, by refetching entries or taking a new snapshot. Without `replays`,
-   * detects only missing files.
+   * Ensures that the latest state can be restored, by refetching entries or taking a new snapshot. With
+   * `testsRestore`, it checks by replaying the files; otherwise it detects only missing files.
    */
-  async #ensureRestorable({ replays }: { readonly replays: boolean }): Promise<void> {
+  async #ensureRestorable({ testsRestore }: { readonly testsRestore: boolean }): Promise<void> {
     const { dir, report } = this.#options;
     await this.#writer.refetchLostEntries().catch(catchOutage);
-    const problem = await this.#findProblem(replays);
+    const problem = await this.#findProblem(testsRestore);
     if (problem !== undefined) {
       report({ type: 'damaged', reason: problem });
       await this.#addSnapshot();
-      const remaining = await this.#findProblem(replays);
-      if (remaining !== undefined)
-        throw new RaftError('damaged', `The last state cannot be restored: ${remaining}`, {
+      const remainingProblem = await this.#findProblem(testsRestore);
+      if (remainingProblem !== undefined)
+        throw new RaftError('damaged', `The last state cannot be restored: ${remainingProblem}`, {
           suggestions: [`raft backup verify ${quoteShellArg(dir)}   # shows what can be restored`],
         });
     }
-    if (replays) this.#lastTestRestoreMs = performance.now();
+    if (testsRestore) this.#lastTestRestoreMs = performance.now();
   }
 
-  async #findProblem(replays: boolean): Promise<string | undefined> {
+  async #findProblem(testsRestore: boolean): Promise<string | undefined> {
     this.#writer.requireDirectory();
-    const saved = this.#writer.index;
+    const savedIndex = this.#writer.index;
     const backup = await listBackup(this.#options.dir);
     const newest = backup.snapshots.at(-1);
     if (newest === undefined) return `${backup.dir} has no snapshot.`;
     const { last } = buildRestoreChain(newest, backup);
-    if (last < Math.max(saved, getLastBackupIndex(backup)))
+    if (last < Math.max(savedIndex, getLastBackupIndex(backup)))
       return `The file with entry ${last + 1} is missing.`;
-    return replays ? (await findRestoreProblem(backup, newest, last))?.message : undefined;
+    return testsRestore ? (await findRestoreProblem(backup, newest, last))?.message : undefined;
   }
 }

@@ -11,11 +11,11 @@ const NEW_DIRECTORY_ADVICE =
 
 /**
  * Requires at least one node that the backup has seen before, and records the new ones. A cluster that was deleted
- * and recreated has the same id, but its nodes have new incarnations. `isProven` skips the check, because a matching
- * log entry has already identified the cluster.
+ * and recreated has the same id, but its nodes have new incarnations (random ids of their data directories). Pass
+ * `isProven` to skip the check if a matching log entry has already identified the cluster.
  *
- * Returns the path of one incarnation marker. Throws `configuration`, or `unreachable` if a known node may be among
- * those that do not respond.
+ * Returns the path of one of the marker files that record an incarnation. Throws `configuration`, or `unreachable` if
+ * a known node may be among those that do not respond.
  */
 export async function verifyAndRecordNodes(
   dir: string,
@@ -24,11 +24,11 @@ export async function verifyAndRecordNodes(
 ): Promise<string> {
   const statuses = view.answers.flatMap(({ status }) => status ?? []);
   if (statuses.length === 0) throw view.refusal ?? new RaftError('unreachable', 'No node answered.');
-  const { incarnations, snapshots, entries } = await listBackup(dir);
-  const unseen = statuses
+  const { incarnations, snapshots, entriesFiles } = await listBackup(dir);
+  const newIncarnations = statuses
     .map(({ incarnation }) => encodeURIComponent(incarnation))
     .filter((name) => !incarnations.includes(name));
-  if (!isProven && snapshots.length + entries.length > 0 && unseen.length === statuses.length) {
+  if (!isProven && snapshots.length + entriesFiles.length > 0 && newIncarnations.length === statuses.length) {
     if (view.source?.members.some(({ id }) => !statuses.some((status) => status.id === id)))
       throw new RaftError(
         'unreachable',
@@ -40,13 +40,17 @@ export async function verifyAndRecordNodes(
       { suggestions: [NEW_DIRECTORY_ADVICE] },
     );
   }
-  for (const name of unseen) await writeMarker(getIncarnationMarkerPath(dir, name));
-  return getIncarnationMarkerPath(dir, requirePresent(unseen[0] ?? incarnations[0], 'a node that was seen'));
+  for (const name of newIncarnations) await writeMarker(getIncarnationMarkerPath(dir, name));
+  return getIncarnationMarkerPath(
+    dir,
+    requirePresent(newIncarnations[0] ?? incarnations[0], 'a node that was seen'),
+  );
 }
 
 /**
  * Whether the cluster lacks the entry at a position that the backup has saved. Only the leader is checked, because
- * only it must have every committed entry (§5.4). False without a leader. The view must be newer than the position.
+ * only it must have every committed entry (§5.4). False without a leader. The view must have been fetched after the
+ * position was saved.
  */
 export function isClusterBehind({ leader }: ClusterView, { index, term }: ClusterLogPosition): boolean {
   return leader !== undefined && (leader.lastIndex < index || leader.term < term);

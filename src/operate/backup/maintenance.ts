@@ -16,14 +16,14 @@ import {
 import { catchDamagedOrMissing, type EntryBatch, readEntriesFile, writeEntriesFile } from './files.ts';
 
 /**
- * How long a superseded file is retained. A copy of the directory that takes less time contains either the file or
- * its replacement.
+ * How long a superseded file is retained. Anyone who copies the backup directory within this time gets either the
+ * file or its replacement.
  */
 const DELETION_DELAY_MS = HOUR_MS;
 
 /**
  * A busy cluster produces 200,000 files a day. Small files are merged in groups of up to this many files, or
- * `MERGE_BYTES_MAX` of frames.
+ * `MERGE_BYTES_MAX` of uncompressed entries.
  */
 const MERGE_FILES_MAX = 256;
 const MERGE_BYTES_MAX = 16 * 1024 * 1024;
@@ -64,65 +64,74 @@ export async function sumFileSizes(files: readonly { readonly path: string }[]):
  */
 export async function deleteLeftovers(dir: string, nowMs: number): Promise<void> {
   const backup = await listBackup(dir);
-  for (const path of backup.unfinished)
+  for (const path of backup.unfinishedPaths)
     if (await isOlderThan(path, nowMs - DELETION_DELAY_MS)) await rm(path, { force: true });
   await deleteSupersededFiles(backup, nowMs - DELETION_DELAY_MS);
 }
 
 export async function mergeSmallFiles(dir: string): Promise<void> {
-  for (const { files } of listRestoreChains(await listBackup(dir))) await mergeSmallRuns(dir, files);
+  for (const { files } of listRestoreChains(await listBackup(dir)))
+    await mergeConsecutiveSmallFiles(dir, files);
 }
 
-async function deleteSupersededFiles({ entries }: Backup, timeMs: number): Promise<void> {
-  let merged: EntriesFile | undefined;
+async function deleteSupersededFiles({ entriesFiles }: Backup, cutoffMs: number): Promise<void> {
+  let coveringFile: EntriesFile | undefined;
   let canDelete: boolean | undefined;
-  for (const file of entries.toSorted((a, b) => a.first - b.first || b.last - a.last)) {
-    if (merged === undefined || file.last > merged.last) [merged, canDelete] = [file, undefined];
+  for (const file of entriesFiles.toSorted((a, b) => a.first - b.first || b.last - a.last)) {
+    if (coveringFile === undefined || file.last > coveringFile.last)
+      [coveringFile, canDelete] = [file, undefined];
     else {
-      canDelete ??= (await isOlderThan(merged.path, timeMs)) && (await isIntact(readEntriesFile(merged)));
+      canDelete ??=
+        (await isOlderThan(coveringFile.path, cutoffMs)) && (await isIntact(readEntriesFile(coveringFile)));
       if (canDelete) await rm(file.path, { force: true });
     }
   }
 }
 
-async function mergeSmallRuns(dir: string, files: readonly EntriesFile[]): Promise<void> {
-  const run: EntriesFile[] = [];
+/** Merges groups of consecutive small files. The last group stays unmerged until it is full or has ended. */
+async function mergeConsecutiveSmallFiles(dir: string, files: readonly EntriesFile[]): Promise<void> {
+  const group: EntriesFile[] = [];
   const flush = async (): Promise<void> => {
-    const small = run.splice(0);
-    if (small.length > 1) await mergeFiles(dir, small).catch(catchDamagedOrMissing);
+    const smallFiles = group.splice(0);
+    if (smallFiles.length > 1) await mergeFiles(dir, smallFiles).catch(catchDamagedOrMissing);
   };
   for (const file of files) {
     const isSmall = !file.isMerged && (await statOrEmpty(file.path)).size < SMALL_FILE_BYTES;
-    // A large file or a gap ends the current run of small files.
-    if (!isSmall || file.first !== (run.at(-1)?.last ?? 0) + 1) await flush();
-    if (isSmall) run.push(file);
-    if (run.length === MERGE_FILES_MAX) await flush();
+    // A large file or a gap ends the current group.
+    if (!isSmall || file.first !== (group.at(-1)?.last ?? 0) + 1) await flush();
+    if (isSmall) group.push(file);
+    if (group.length === MERGE_FILES_MAX) await flush();
   }
 }
 
 async function mergeFiles(dir: string, files: readonly EntriesFile[]): Promise<void> {
-  let parts: EntryBatch[] = [];
+  let batches: EntryBatch[] = [];
   for (const file of files) {
-    const last = await readEntriesFile(file);
-    parts.push(last);
-    const frames = parts.map((part) => part.frames);
+    const lastBatch = await readEntriesFile(file);
+    batches.push(lastBatch);
+    const frames = batches.map((batch) => batch.frames);
     if (file !== files.at(-1) && sum(frames.map(({ length }) => length)) < MERGE_BYTES_MAX) continue;
-    const { after } = parts[0] ?? last;
+    const { after } = batches[0] ?? lastBatch;
     await writeEntriesFile(
       dir,
-      { ...last, after, entries: parts.flatMap(({ entries }) => entries), frames: concatBytes(frames) },
+      {
+        ...lastBatch,
+        after,
+        entries: batches.flatMap(({ entries }) => entries),
+        frames: concatBytes(frames),
+      },
       { isMerged: true },
     );
-    parts = [];
+    batches = [];
   }
 }
 
-async function isIntact(reading: Promise<unknown>): Promise<boolean> {
-  return !((await reading.catch(catchDamagedOrMissing)) instanceof RaftError);
+async function isIntact(readAttempt: Promise<unknown>): Promise<boolean> {
+  return !((await readAttempt.catch(catchDamagedOrMissing)) instanceof RaftError);
 }
 
-async function isOlderThan(path: string, timeMs: number): Promise<boolean> {
-  return (await statOrEmpty(path)).mtimeMs <= timeMs;
+async function isOlderThan(path: string, cutoffMs: number): Promise<boolean> {
+  return (await statOrEmpty(path)).mtimeMs <= cutoffMs;
 }
 
 /** Returns a file's size and modification time. A missing file counts as empty and new. */

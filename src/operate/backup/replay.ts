@@ -13,17 +13,18 @@ import { createDamagedFileError, type EntryBatch, getEntryTime } from './files.t
  * the log position.
  */
 export class BackupReplay {
-  readonly #start: Snapshot;
+  readonly #startSnapshot: Snapshot;
   readonly #replay: Replay | undefined;
   #info: SnapshotInfo;
   #isConfirmed = true;
 
-  constructor(start: Snapshot) {
-    this.#start = start;
-    this.#info = start.info;
-    // Track the empty key, which never exists, so that `Replay` keeps no second copy of the values.
-    this.#replay = isKvSnapshot(decodeSessionSnapshot(start.state).machineSnapshot)
-      ? new Replay(start, '')
+  constructor(startSnapshot: Snapshot) {
+    this.#startSnapshot = startSnapshot;
+    this.#info = startSnapshot.info;
+    // `Replay` keeps its own copy of the values of the keys that it is told to track. Pass the empty key, which never
+    // exists, so that it keeps none.
+    this.#replay = isKvSnapshot(decodeSessionSnapshot(startSnapshot.state).machineSnapshot)
+      ? new Replay(startSnapshot, '')
       : undefined;
   }
 
@@ -36,24 +37,25 @@ export class BackupReplay {
   }
 
   /**
-   * Whether a node's state hash has confirmed all entries applied so far. Always true for state machines that are not
-   * replayed.
+   * Whether the state after the last applied entry has been checked against a state hash that a node reported. Always
+   * true for state machines that are not replayed.
    */
   get isConfirmed(): boolean {
     return this.#isConfirmed || this.#replay === undefined;
   }
 
   /**
-   * Applies the file's next entries, up to index `through`. Returns whether the resulting state was compared with a
-   * node's state hash. Throws `damaged` if the file belongs to another history.
+   * Applies the file's next entries, up to `throughIndex`. `after` is the position of the entry before the file's
+   * first. Returns whether the resulting state was compared with a node's state hash. Throws `damaged` if the file
+   * belongs to another history.
    */
-  apply(file: EntriesFile, { after, entries, stateHash }: EntryBatch, through = file.last): boolean {
+  apply(file: EntriesFile, { after, entries, stateHash }: EntryBatch, throughIndex = file.last): boolean {
     const { clusterId, index, term } = this.#info;
     if (after.clusterId !== clusterId)
       throw createDamagedFileError(file, `belongs to another cluster, ${after.clusterId}`);
     if ((entries[index - file.first] ?? after).term !== term)
       throw createDamagedFileError(file, `does not follow entry ${index} of term ${term}`);
-    for (const entry of entries.slice(index - after.index, through - after.index)) {
+    for (const entry of entries.slice(index - after.index, throughIndex - after.index)) {
       if (entry.term < this.#info.term)
         throw createDamagedFileError(
           file,
@@ -75,8 +77,9 @@ export class BackupReplay {
         ...(configuration && { configuration: { index: entry.index, configuration } }),
       };
     }
+    // The entries may have raised the cluster's feature level beyond what this release supports.
     if ((this.#replay?.level ?? 0) > LEVEL_MAX) throw createOtherVersionError(`Could not apply ${file.path}`);
-    if (through < file.last || stateHash === undefined || this.hash === undefined) return false;
+    if (throughIndex < file.last || stateHash === undefined || this.hash === undefined) return false;
     if (this.hash !== stateHash)
       throw createDamagedFileError(file, `leads to another state than a node had after entry ${file.last}`);
     this.#isConfirmed = true;
@@ -88,8 +91,8 @@ export class BackupReplay {
    * the key-value store.
    */
   toSnapshot(): Snapshot {
-    const { index } = this.#start.info;
-    if (this.#info.index === index) return this.#start;
+    const { index } = this.#startSnapshot.info;
+    if (this.#info.index === index) return this.#startSnapshot;
     if (this.#replay === undefined)
       throw new RaftError(
         'unsupported',

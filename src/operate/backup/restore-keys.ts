@@ -11,7 +11,7 @@ import { decodeKvSnapshot, isKvSnapshot, type KvItem } from '../../raft/kv/kv-sn
 import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
-import type { FoundCluster } from '../found-cluster.ts';
+import type { TargetCluster } from '../found-cluster.ts';
 
 /**
  * A key that differs between the live cluster (`now`) and a snapshot (`restored`). Null means that the key does not
@@ -29,10 +29,10 @@ export interface KeyComparison {
   /** The keys to restore, sorted. */
   readonly changes: readonly KeyDifference[];
   /**
-   * Keys that differ, but have a lease in the snapshot or the cluster. They are not restored: they show who is alive,
-   * which a backup cannot know.
+   * Keys that differ, but have a lease in the snapshot or the cluster. They are not restored: such a key signals that
+   * its owner is alive, which a backup cannot know.
    */
-  readonly leased: readonly string[];
+  readonly leasedKeys: readonly string[];
   /** Whether any key in the snapshot or the cluster has the prefix. */
   readonly hasKeys: boolean;
   /**
@@ -46,8 +46,8 @@ export interface KeyComparison {
  * Fetches a consistent snapshot of the cluster. A key listing would not do: a transaction can commit between two of
  * its pages.
  */
-export async function fetchLiveState(found: FoundCluster, timeoutMs: number): Promise<Snapshot> {
-  const chunks = fetchClusterSnapshot(found.servers, found, timeoutMs);
+export async function fetchLiveState(targetCluster: TargetCluster, timeoutMs: number): Promise<Snapshot> {
+  const chunks = fetchClusterSnapshot(targetCluster.servers, targetCluster, timeoutMs);
   const snapshot = await readSnapshot(createStreamReader(chunks)).finally(() => chunks.return());
   if (snapshot !== undefined) return snapshot;
   throw new RaftError('unreachable', 'The state of the cluster arrived damaged. Nothing was changed.', {
@@ -60,7 +60,7 @@ export function compareKeys(saved: Snapshot, live: Snapshot, prefix: string): Ke
   if (savedState === undefined)
     throw new RaftError('unsupported', 'This is not a backup of the key-value store.');
   if (liveState === undefined) throw createNotKvStoreError();
-  const leased = new Set([...savedState.leases, ...liveState.leases].flatMap(({ keys }) => keys));
+  const keysWithLease = new Set([...savedState.leases, ...liveState.leases].flatMap(({ keys }) => keys));
   const savedItems = new Map<string, KvItem>();
   const differences = new Map<string, KeyDifference>();
   for (const item of savedState.items) {
@@ -82,8 +82,8 @@ export function compareKeys(saved: Snapshot, live: Snapshot, prefix: string): Ke
   return {
     hasKeys: savedCount > 0 || sorted.length > 0,
     isOtherCluster,
-    changes: sorted.filter(({ key }) => !leased.has(key)),
-    leased: sorted.map(({ key }) => key).filter((key) => leased.has(key)),
+    changes: sorted.filter(({ key }) => !keysWithLease.has(key)),
+    leasedKeys: sorted.map(({ key }) => key).filter((key) => keysWithLease.has(key)),
   };
 }
 
@@ -105,14 +105,14 @@ export function buildRestoreTransaction(differences: readonly KeyDifference[]): 
       restored === null ? { op: 'delete', key } : { op: 'put', key, value: restored },
     ),
   };
-  const length = differences.reduce(
+  const totalCharacters = differences.reduce(
     (total, { key, restored }) => total + key.length + (restored?.length ?? 0),
     0,
   );
-  // Check `length` before stringifying: the complete state could exceed the maximum string length.
+  // Check `totalCharacters` before stringifying: the complete state could exceed the maximum string length.
   if (
     differences.length <= TRANSACTION_ITEMS_MAX &&
-    length <= COMMAND_BYTES_MAX &&
+    totalCharacters <= COMMAND_BYTES_MAX &&
     Buffer.byteLength(JSON.stringify({ op: 'txn', ...transaction })) <= COMMAND_BYTES_MAX
   )
     return transaction;

@@ -16,9 +16,9 @@ import {
 /** The last log position in a backup, from which the backup continues. */
 export interface ResumePoint extends ClusterLogPosition {
   /**
-   * The entries from the last timestamped one up to this position. A log with the same bytes has the same history,
-   * whereas entries without a timestamp can be equal in two histories. Empty if the backup does not have these
-   * entries.
+   * The entries from the last one with a timestamp up to this position. If a cluster's log has the same bytes there,
+   * it has the same history. The timestamp is needed because entries without one can be identical in two different
+   * histories. Empty if the backup does not have these entries.
    */
   readonly tail: readonly Entry[];
   /** The snapshot at this position. Set only if no entries file ends here. */
@@ -41,28 +41,29 @@ export function advanceResumePoint({ clusterId, tail }: ResumePoint, entries: re
 
 /** Reads the resume point at `index`, which must be the last index of some file. Throws `damaged`. */
 export async function readResumePoint(backup: Backup, index: number): Promise<ResumePoint> {
-  const file = backup.entries.findLast(({ last }) => last === index);
+  const file = backup.entriesFiles.findLast(({ last }) => last === index);
   if (file === undefined) {
-    const saved = requirePresent(
+    const snapshotFile = requirePresent(
       backup.snapshots.findLast((each) => each.index === index),
       'a snapshot at the end',
     );
-    const snapshot = await readBackupSnapshotInfo(saved).catch(rethrowWithRemovalAdvice(saved));
+    const snapshot = await readBackupSnapshotInfo(snapshotFile).catch(rethrowWithRemovalAdvice(snapshotFile));
     const { clusterId, term } = snapshot;
     return { clusterId, index, term, tail: await readAnchor(backup.dir, index), snapshot };
   }
   const { after, entries } = await readEntriesFile(file).catch(rethrowWithRemovalAdvice(file));
-  const end = advanceResumePoint({ ...after, tail: [] }, entries);
-  if (end.tail.length > 0) return end;
+  const resumePoint = advanceResumePoint({ ...after, tail: [] }, entries);
+  if (resumePoint.tail.length > 0) return resumePoint;
   const hasPrevious =
-    backup.entries.some(({ last }) => last === after.index) ||
+    backup.entriesFiles.some(({ last }) => last === after.index) ||
     backup.snapshots.some((snapshot) => snapshot.index === after.index);
-  return hasPrevious ? advanceResumePoint(await readResumePoint(backup, after.index), entries) : end;
+  return hasPrevious ? advanceResumePoint(await readResumePoint(backup, after.index), entries) : resumePoint;
 }
 
 /**
  * Whether a snapshot can be the state right after `tail`. A snapshot records the latest timestamp of its entries, so
- * an entry written after a rollback has a later one. True for an empty tail.
+ * a tail with a later timestamp is from another history, for example one written after a rollback. True for an empty
+ * tail.
  */
 export function canTailPrecedeSnapshot(tail: readonly Entry[], { term, timeMs }: SnapshotInfo): boolean {
   const [timestamped, last] = [tail[0], tail.at(-1)];

@@ -51,20 +51,21 @@ export class Retention {
   /** Deletes everything before the newest expired snapshot that can be restored. */
   async prune(clocks: Clocks): Promise<void> {
     const backup = await listBackup(this.#dir);
-    for (const base of backup.snapshots.toReversed()) {
-      const expiredFiles = findFilesBefore(backup, base);
+    for (const baseSnapshot of backup.snapshots.toReversed()) {
+      const expiredFiles = findFilesBefore(backup, baseSnapshot);
       if (expiredFiles.length === 0) return;
-      const timeMs = await readSnapshotTime(backup, base);
-      if (timeMs === null || !(await this.#isExpired(base, timeMs, clocks))) continue;
-      if (await this.#hasRecentFile(backup, base, clocks)) continue;
+      const timeMs = await readSnapshotTime(backup, baseSnapshot);
+      if (timeMs === null || !(await this.#isExpired(baseSnapshot, timeMs, clocks))) continue;
+      if (await this.#hasRecentFile(backup, baseSnapshot, clocks)) continue;
       // Replay one more entry, to prove that the snapshot matches the entries that are retained.
-      const next = Math.min(base.index + 1, buildRestoreChain(base, backup).last);
-      if ((await findRestoreProblem(backup, base, next)) !== undefined) continue;
+      const nextIndex = Math.min(baseSnapshot.index + 1, buildRestoreChain(baseSnapshot, backup).last);
+      if ((await findRestoreProblem(backup, baseSnapshot, nextIndex)) !== undefined) continue;
       const bytes = await sumFileSizes(expiredFiles);
-      // Move the start marker first, so that the deleted files are never reported as lost.
-      await moveStartMarker(backup, base.index);
+      // The start marker names the oldest snapshot that must exist. Move it first, so that the deleted files are
+      // never reported as lost.
+      await moveStartMarker(backup, baseSnapshot.index);
       for (const { path } of expiredFiles) await rm(path, { force: true });
-      this.#report({ type: 'deleted', index: base.index, timeMs, files: expiredFiles.length, bytes });
+      this.#report({ type: 'deleted', index: baseSnapshot.index, timeMs, files: expiredFiles.length, bytes });
       return;
     }
   }
@@ -91,17 +92,22 @@ export class Retention {
   }
 
   /**
-   * Whether any file before `base` is still within the retention period. If the backup runs on the leader's host, one
-   * clock that was behind for a while makes `base` look expired by both times.
+   * Whether any file before `baseSnapshot` is still within the retention period. If the backup runs on the leader's
+   * host, file times and entry timestamps come from one clock. If that clock was behind for a while, `baseSnapshot`
+   * looks expired by both.
    */
-  async #hasRecentFile(backup: Backup, base: BackupSnapshotFile, { localMs }: Clocks): Promise<boolean> {
+  async #hasRecentFile(
+    backup: Backup,
+    baseSnapshot: BackupSnapshotFile,
+    { localMs }: Clocks,
+  ): Promise<boolean> {
     const isRecent = (timeMs: number) => localMs - timeMs < this.#keepMs;
     for (const file of backup.snapshots) {
-      if (file.index >= base.index || !isRecent((await statOrEmpty(file.path)).mtimeMs)) continue;
+      if (file.index >= baseSnapshot.index || !isRecent((await statOrEmpty(file.path)).mtimeMs)) continue;
       if (isRecent((await readSnapshotTime(backup, file)) ?? 0)) return true;
     }
-    for (const file of backup.entries) {
-      if (file.last > base.index || !isRecent((await statOrEmpty(file.path)).mtimeMs)) continue;
+    for (const file of backup.entriesFiles) {
+      if (file.last > baseSnapshot.index || !isRecent((await statOrEmpty(file.path)).mtimeMs)) continue;
       // Check the entry timestamps too, because a merged file is newer than its entries.
       const header = await readEntriesHeader(file).catch(catchDamagedOrMissing);
       if (!(header instanceof RaftError) && isRecent(header.timesMs?.[1] ?? 0)) return true;
@@ -111,19 +117,21 @@ export class Retention {
 }
 
 function findFilesBefore(
-  { snapshots, anchors, starts, entries, gaps }: Backup,
-  base: BackupSnapshotFile,
+  { snapshots, anchors, startMarkers, entriesFiles, gaps }: Backup,
+  baseSnapshot: BackupSnapshotFile,
 ): readonly { readonly path: string }[] {
   return [
     // The last start marker is renamed, not deleted.
-    ...[...snapshots, ...anchors, ...starts.slice(0, -1)].filter(({ index }) => index < base.index),
-    ...[...entries, ...gaps].filter(({ last }) => last <= base.index),
+    ...[...snapshots, ...anchors, ...startMarkers.slice(0, -1)].filter(
+      ({ index }) => index < baseSnapshot.index,
+    ),
+    ...[...entriesFiles, ...gaps].filter(({ last }) => last <= baseSnapshot.index),
   ];
 }
 
 /**
- * Returns a snapshot's time, or null if unknown. Prefers its anchor: the snapshot records the highest timestamp in
- * the log, which stays in the future after a single wrong clock.
+ * Returns a snapshot's time, or null if unknown. Prefers its anchor, the saved copy of its last entries: the snapshot
+ * itself records the highest timestamp in the log, which stays in the future after a single wrong clock.
  */
 async function readSnapshotTime({ dir }: Backup, snapshot: BackupSnapshotFile): Promise<number | null> {
   const [timestamped] = await readAnchor(dir, snapshot.index);
@@ -136,9 +144,9 @@ async function readSnapshotTime({ dir }: Backup, snapshot: BackupSnapshotFile): 
  * Moves the start marker to `index`. Renames it if possible, because a full disk may have no room even for an empty
  * file.
  */
-async function moveStartMarker({ dir, starts }: Backup, index: number): Promise<void> {
-  const [start, path] = [starts.at(-1), getStartMarkerPath(dir, index)];
-  if (start === undefined) return await writeMarker(path);
-  if (start.index < index) await rename(start.path, path).catch(() => writeMarker(path));
+async function moveStartMarker({ dir, startMarkers }: Backup, index: number): Promise<void> {
+  const [marker, path] = [startMarkers.at(-1), getStartMarkerPath(dir, index)];
+  if (marker === undefined) return await writeMarker(path);
+  if (marker.index < index) await rename(marker.path, path).catch(() => writeMarker(path));
   await syncDirectory(dir);
 }

@@ -10,7 +10,7 @@ import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { encodeFrames } from '../../logfmt/frame.ts';
 import { ExpectedCluster, HttpAgents } from '../../net/http/agents.ts';
 import type { Entry } from '../../raft/model/entry.ts';
-import type { FoundCluster } from '../found-cluster.ts';
+import type { TargetCluster } from '../found-cluster.ts';
 import { createDivergedHistoryError } from './identity.ts';
 import { findTail } from './resume-point.ts';
 
@@ -24,7 +24,7 @@ const READ_TIMEOUT_MS = { min: 500, max: 16_000 } as const;
 const UNREACHABLE_NODE_WAIT_MS = 10_000;
 
 /** Timeout for reading a node's clock. */
-const CLOCK_WAIT_MS = 2_000;
+const CLOCK_READ_TIMEOUT_MS = 2_000;
 
 /**
  * A request for this index returns no entries, so it is the cheapest way to read a node's clock from the `Date`
@@ -34,8 +34,8 @@ const INDEX_BEYOND_ANY_LOG = 10 ** 15 - 1;
 
 interface PageRequirements {
   /** A node that lacks the entry at this index is stale. */
-  readonly through: number;
-  /** The entries that the page must start with. */
+  readonly throughIndex: number;
+  /** Entries that the backup already has, and that the page must start with (see `ResumePoint.tail`). */
   readonly tail?: readonly Entry[];
 }
 
@@ -45,30 +45,32 @@ interface PageRequirements {
  */
 export class BackupSource {
   readonly clusterId: string | undefined;
-  readonly #found: FoundCluster;
+  readonly #targetCluster: TargetCluster;
   readonly #agents: HttpAgents;
   #servers: string[];
   #readTimeoutMs: number = READ_TIMEOUT_MS.min;
   /** The highest commit index that any node has reported. */
   #commitIndex = 0;
+  /** Since when reads have failed with `compacted` while some node was unreachable. */
   #compactedSinceMs: number | undefined;
 
-  constructor(found: FoundCluster, view: ClusterView) {
-    this.clusterId = found.clusterId;
-    this.#found = found;
+  constructor(targetCluster: TargetCluster, view: ClusterView) {
+    this.clusterId = targetCluster.clusterId;
+    this.#targetCluster = targetCluster;
     this.#agents = new HttpAgents(
       { keepAlive: true },
-      found.credentials,
-      new ExpectedCluster(found.clusterId),
+      targetCluster.credentials,
+      new ExpectedCluster(targetCluster.clusterId),
     );
     this.#servers = rankServers(view);
   }
 
   /**
-   * Fetches a page of entries starting at `from`, from a node that has at least the entries up to `through`. The page
-   * is empty if there are no more. Throws `compacted` if no responding node has them.
+   * Fetches a page of entries starting at `from`, from a node that has at least the entries up to
+   * `required.throughIndex`. The page is empty if there are no more. Throws `compacted` if no responding node has
+   * them.
    */
-  async read(from: number, required: PageRequirements = { through: from - 1 }): Promise<FetchedLog> {
+  async read(from: number, required: PageRequirements = { throughIndex: from - 1 }): Promise<FetchedLog> {
     for (;;) {
       const result = await this.#tryEachNode(from, required);
       if (!Array.isArray(result)) {
@@ -84,13 +86,16 @@ export class BackupSource {
   }
 
   /**
-   * Fetches the entries after `tail`. The same response includes the node's own copy of `tail`, which proves that
-   * they continue it. Returns undefined if no node can serve that copy. Throws `configuration` if the copy differs.
+   * Fetches the entries after `tail`, the last entries in the backup. The same response includes the node's copy of
+   * `tail`, which proves that the new entries continue it. Returns undefined if no node can serve that copy. Throws
+   * `configuration` if the copy differs.
    */
   async readAfter(tail: readonly Entry[]): Promise<FetchedLog | undefined> {
     const from = tail[0]?.index;
     if (from === undefined) return undefined;
-    const page = await this.read(from, { through: from + tail.length - 1, tail }).catch(ignoreUnavailable);
+    const page = await this.read(from, { throughIndex: from + tail.length - 1, tail }).catch(
+      ignoreUnavailable,
+    );
     return (
       page && {
         ...page,
@@ -100,23 +105,26 @@ export class BackupSource {
     );
   }
 
-  /** Fetches the tail of the log up to `through` (see `ResumePoint.tail`). Empty if no node can serve it. */
-  async readTail(through: number): Promise<readonly Entry[]> {
-    for (let from = through; from > 0; from--) {
-      const page = await this.read(from, { through }).catch(ignoreUnavailable);
+  /**
+   * Fetches the entries from the last timestamped one up to `throughIndex` (see `ResumePoint.tail`). Empty if no node
+   * can serve them.
+   */
+  async readTail(throughIndex: number): Promise<readonly Entry[]> {
+    for (let from = throughIndex; from > 0; from--) {
+      const page = await this.read(from, { throughIndex }).catch(ignoreUnavailable);
       if (page === undefined) break;
-      const tail = findTail(page.entries.slice(0, through - from + 1));
+      const tail = findTail(page.entries.slice(0, throughIndex - from + 1));
       if (tail.length > 0) return tail;
     }
     return [];
   }
 
   /**
-   * Returns the earliest time on the nodes' clocks, because one node may share its clock with the backup. NaN if no
-   * node responds.
+   * Returns the earliest time on the nodes' clocks. One node would not be an independent check, because it may share
+   * its host's clock with the backup. NaN if no node responds.
    */
   async readClock(): Promise<number> {
-    const request = { from: INDEX_BEYOND_ANY_LOG, idleTimeoutMs: CLOCK_WAIT_MS };
+    const request = { from: INDEX_BEYOND_ANY_LOG, idleTimeoutMs: CLOCK_READ_TIMEOUT_MS };
     const pages = await Promise.all(
       this.#servers.map((server) => fetchLog(this.#agents, { server, ...request }).catch(() => undefined)),
     );
@@ -132,12 +140,12 @@ export class BackupSource {
         toRaftError,
       );
       const failure =
-        page instanceof RaftError ? page : this.#checkStaleness(server, page, from, required.through);
+        page instanceof RaftError ? page : this.#checkStaleness(server, page, from, required.throughIndex);
       if (failure !== undefined) {
         failures.push(failure);
         this.#servers = [...this.#servers.filter((other) => other !== server), server];
       }
-      if (page instanceof RaftError || !acceptPage(page, required, failure !== undefined)) continue;
+      if (page instanceof RaftError || !isPageUsable(page, required, failure !== undefined)) continue;
       if (performance.now() - startMs < READ_TIMEOUT_MS.min) this.#readTimeoutMs = READ_TIMEOUT_MS.min;
       return page;
     }
@@ -147,13 +155,13 @@ export class BackupSource {
   }
 
   downloadSnapshot(): AsyncIterable<Uint8Array> {
-    return fetchSnapshot([...this.#servers], this.#found, CLIENT_TIMEOUT_MS);
+    return fetchSnapshot([...this.#servers], this.#targetCluster, CLIENT_TIMEOUT_MS);
   }
 
   /** Refreshes the list of servers, because the membership can change while a backup runs. */
   async refreshMembers(): Promise<ClusterView> {
-    const servers = [...new Set([...this.#found.servers, ...this.#servers])];
-    const view = await fetchClusterView({ ...this.#found, servers }, 0);
+    const servers = [...new Set([...this.#targetCluster.servers, ...this.#servers])];
+    const view = await fetchClusterView({ ...this.#targetCluster, servers }, 0);
     if (view.leader === undefined) return view;
     this.#servers = rankServers(view);
     // The cluster may have been rolled back to an index that the backup has not passed yet, so lower the expected
@@ -170,10 +178,10 @@ export class BackupSource {
     server: string,
     { entries, commitIndex }: FetchedLog,
     from: number,
-    through: number,
+    throughIndex: number,
   ): RaftError | undefined {
     if (commitIndex === null) return new RaftError('no-leader', `${server} knows no leader.`);
-    const requiredIndex = Math.max(this.#commitIndex, through);
+    const requiredIndex = Math.max(this.#commitIndex, throughIndex);
     this.#commitIndex = Math.max(this.#commitIndex, commitIndex);
     const availableIndex = Math.min(commitIndex, from - 1 + entries.length);
     return availableIndex < requiredIndex
@@ -186,16 +194,16 @@ export class BackupSource {
  * Whether a page is usable. A page from a stale node is usable if it contains new entries. Throws `configuration` if
  * the cluster has a different history.
  */
-function acceptPage(
+function isPageUsable(
   { entries, commitIndex }: FetchedLog,
-  { through, tail = [] }: PageRequirements,
+  { throughIndex, tail = [] }: PageRequirements,
   isStale: boolean,
 ): boolean {
   const differing = tail.find(({ term, command }, at) => {
     const nodeEntry = entries[at];
     return nodeEntry !== undefined && (nodeEntry.term !== term || !areBytesEqual(nodeEntry.command, command));
   });
-  if (differing === undefined) return !isStale || (entries.at(-1)?.index ?? 0) > through;
+  if (differing === undefined) return !isStale || (entries.at(-1)?.index ?? 0) > throughIndex;
   // A mismatch from a node without a leader proves nothing: the node may be left over from an earlier cluster.
   if (commitIndex === null) return false;
   throw createDivergedHistoryError(`its entry ${differing.index} differs`);

@@ -1,4 +1,5 @@
-// Restores the state of a backup at a log index, and finds the index that corresponds to a time.
+// Restores the state of a backup at a log index, and finds the index that corresponds to a time. A restore chain is a
+// snapshot and the entry files that follow it without a gap.
 
 import { TimeSearch } from '../../inspect/replay/time-search.ts';
 import { RaftError } from '../../lib/errors.ts';
@@ -48,12 +49,12 @@ async function replayTo<T>(
   index: number,
   getResult: (replay: BackupReplay) => T,
 ): Promise<T> {
-  let damage: RaftError | undefined;
-  for (let usable = backup; ; ) {
-    const base = usable.snapshots.findLast((snapshot) => snapshot.index <= index);
-    const chain = base && buildRestoreChain(base, usable);
+  let firstDamageError: RaftError | undefined;
+  for (let remainingBackup = backup; ; ) {
+    const baseSnapshot = remainingBackup.snapshots.findLast((snapshot) => snapshot.index <= index);
+    const chain = baseSnapshot && buildRestoreChain(baseSnapshot, remainingBackup);
     if (chain === undefined || chain.last < index)
-      throw damage ?? createNotInBackupError(backup, `after index ${index}`);
+      throw firstDamageError ?? createNotInBackupError(backup, `after index ${index}`);
     let currentFile: object = chain.snapshot;
     try {
       const replay = new BackupReplay(await readBackupSnapshot(chain.snapshot));
@@ -66,16 +67,16 @@ async function replayTo<T>(
       await confirmReplay(replay, chain);
       return result;
     } catch (error) {
-      const found = catchDamage(error);
-      damage ??= withVerifyAdvice(backup, found);
-      usable = withoutBackupFile(usable, currentFile);
+      const damageError = catchDamage(error);
+      firstDamageError ??= withVerifyAdvice(backup, damageError);
+      remainingBackup = withoutBackupFile(remainingBackup, currentFile);
     }
   }
 }
 
 /**
- * Continues the replay up to the next state hash from a node, if the files reach one. A backup written by 0.2.0 can
- * have entries of another history after a snapshot, and only that hash reveals it. Throws `damaged`.
+ * Continues the replay up to the next state hash that a node recorded, if the files reach one. In a backup written by
+ * 0.2.0, the entries after a snapshot can come from a diverged log, and only that hash reveals it. Throws `damaged`.
  */
 async function confirmReplay(replay: BackupReplay, { files }: RestoreChain): Promise<void> {
   for (const file of files.filter(({ last }) => last > replay.info.index)) {
@@ -91,54 +92,58 @@ async function confirmReplay(replay: BackupReplay, { files }: RestoreChain): Pro
  * file, and `usage` if the clock was set back across that time.
  */
 export async function findBackupIndexAt(backup: Backup, timeMs: number): Promise<number> {
-  let damage: RaftError | undefined;
-  for (let usable = backup; ; ) {
-    const searchIntactFiles = new TimeSearch(timeMs);
-    const failure = await searchSpans(
-      searchIntactFiles,
-      listRestoreChains(usable),
+  let firstDamageError: RaftError | undefined;
+  for (let remainingBackup = backup; ; ) {
+    const search = new TimeSearch(timeMs);
+    const failure = await searchChains(
+      search,
+      listRestoreChains(remainingBackup),
       getLastBackupIndex(backup),
     );
     if (failure === undefined) {
-      const index = searchIntactFiles.findIndex('--index');
+      // `--index` is the flag that the error suggests if the time is ambiguous.
+      const index = search.findIndex('--index');
       if (index === undefined)
-        throw damage ?? createNotInBackupError(backup, `at ${formatZonedTime(timeMs)}`);
+        throw firstDamageError ?? createNotInBackupError(backup, `at ${formatZonedTime(timeMs)}`);
       return Number(index);
     }
     // Search again without the damaged file, so that its entries count as missing.
-    damage ??= withVerifyAdvice(backup, failure.error);
-    usable = withoutBackupFile(usable, failure.file);
+    firstDamageError ??= withVerifyAdvice(backup, failure.error);
+    remainingBackup = withoutBackupFile(remainingBackup, failure.file);
   }
 }
 
-/** Feeds the times of all spans to `search`. Stops at the first damaged file and returns it. */
-async function searchSpans(
-  searchIntactFiles: TimeSearch,
+/** Feeds the entry timestamps of all chains to `search`. Stops at the first damaged file and returns it. */
+async function searchChains(
+  search: TimeSearch,
   chains: readonly RestoreChain[],
   lastIndex: number,
 ): Promise<{ file: object; error: RaftError } | undefined> {
   for (const { snapshot, files, last } of chains) {
     const info = await readBackupSnapshotInfo(snapshot).catch(catchDamage);
     if (info instanceof RaftError) return { file: snapshot, error: info };
-    searchIntactFiles.resumeAt(info.timeMs ?? 0);
-    let reached = snapshot.index;
+    search.resumeAt(info.timeMs ?? 0);
+    let observedThroughIndex = snapshot.index;
     for (const file of files) {
-      const times = await readEntryTimes(file, searchIntactFiles).catch(catchDamage);
+      const times = await readEntryTimes(file, search).catch(catchDamage);
       if (times instanceof RaftError) return { file, error: times };
       for (const [index, entryMs] of times) {
-        if (index <= reached) continue;
-        searchIntactFiles.observe(BigInt(index), entryMs);
-        reached = index;
+        if (index <= observedThroughIndex) continue;
+        search.observe(BigInt(index), entryMs);
+        observedThroughIndex = index;
       }
     }
-    if (last === lastIndex) searchIntactFiles.observeEnd(BigInt(last));
+    if (last === lastIndex) search.observeEnd(BigInt(last));
   }
   return undefined;
 }
 
 type EntryTime = readonly [index: number, timeMs: number];
 
-/** Returns at least each entry at which the log passes the time of `search`. Reads only the header if that is enough. */
+/**
+ * Returns the timestamps in `file` that the search needs: at least those where the log crosses the target time. Reads
+ * only the header if its time range shows that the file has no crossing.
+ */
 async function readEntryTimes(
   file: EntriesFile,
   { timeMs, isPast }: TimeSearch,

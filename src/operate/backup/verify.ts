@@ -37,16 +37,16 @@ type ProgressCallback = (doneBytes: number, totalBytes: number) => void;
  */
 export function verifyBackup(
   backup: Backup,
-  progress: ProgressCallback = () => {},
+  onProgress: ProgressCallback = () => {},
 ): Promise<BackupVerifyResult> {
-  return new BackupVerifier(backup).run(progress);
+  return new BackupVerifier(backup).run(onProgress);
 }
 
 class BackupVerifier {
   readonly #backup: Backup;
   /** Snapshots that the replay has not reached yet. */
   readonly #pendingSnapshots: BackupSnapshotFile[];
-  readonly #unusable = new Set<object>();
+  readonly #unusableFiles = new Set<object>();
   readonly #problems: string[] = [];
   readonly #ranges: { readonly from: RestorePoint; to: RestorePoint }[] = [];
   /** The replay in progress. Undefined after a state mismatch, until the next snapshot. */
@@ -60,14 +60,14 @@ class BackupVerifier {
     this.#pendingSnapshots = [...backup.snapshots];
   }
 
-  async run(progress: ProgressCallback): Promise<BackupVerifyResult> {
-    const { dir, snapshots, entries } = this.#backup;
-    const totalBytes = await sumFileSizes(entries);
+  async run(onProgress: ProgressCallback): Promise<BackupVerifyResult> {
+    const { dir, snapshots, entriesFiles } = this.#backup;
+    const totalBytes = await sumFileSizes(entriesFiles);
     let doneBytes = 0;
-    for (const file of entries) {
+    for (const file of entriesFiles) {
       await this.#runCheck(file, () => this.#checkEntries(file));
       doneBytes += await sumFileSizes([file]);
-      progress(doneBytes, totalBytes);
+      onProgress(doneBytes, totalBytes);
     }
     for (const file of this.#pendingSnapshots.splice(0))
       await this.#runCheck(file, () => this.#checkSnapshot(file));
@@ -77,8 +77,8 @@ class BackupVerifier {
       throw this.#missingFileError;
     // List the directory again, to distinguish lost files from those that retention has just deleted.
     const problems = [...this.#problems, ...describeMissingFiles(await listBackup(dir))];
-    const isUsable = (file: object) => !this.#unusable.has(file);
-    const files = [...snapshots, ...entries].filter(isUsable);
+    const isUsable = (file: object) => !this.#unusableFiles.has(file);
+    const files = [...snapshots, ...entriesFiles].filter(isUsable);
     return {
       dir,
       clusterId: this.#clusterId,
@@ -97,10 +97,10 @@ class BackupVerifier {
     try {
       await check();
     } catch (error) {
-      this.#unusable.add(file);
-      const loss = catchDamagedOrMissing(error);
-      if (loss.code === 'no-such-file') this.#missingFileError = loss;
-      else this.#problems.push(loss.message);
+      this.#unusableFiles.add(file);
+      const fileError = catchDamagedOrMissing(error);
+      if (fileError.code === 'no-such-file') this.#missingFileError = fileError;
+      else this.#problems.push(fileError.message);
     }
   }
 
@@ -108,8 +108,10 @@ class BackupVerifier {
     const content = await readEntriesFile(file);
     const applyThrough = (index: number): void => {
       const replay = this.#replay;
+      // Skip if there is no replay, it has already reached `index`, or entries are missing before this file.
       if (replay === undefined || replay.info.index >= index || replay.info.index + 1 < file.first) return;
       this.#replay = undefined;
+      // `#replay` stays unset if `apply` throws on a state mismatch.
       if (replay.apply(file, content, index)) this.#hashesMatched++;
       this.#replay = replay;
       if (replay.isConfirmed) this.#extendRange();
@@ -123,15 +125,15 @@ class BackupVerifier {
   }
 
   async #checkSnapshot(file: BackupSnapshotFile): Promise<void> {
-    const saved = new BackupReplay(await readBackupSnapshot(file));
-    const { clusterId, index, timeMs } = saved.info;
+    const fromSnapshot = new BackupReplay(await readBackupSnapshot(file));
+    const { clusterId, index, timeMs } = fromSnapshot.info;
     this.#clusterId ??= clusterId;
     if (clusterId !== this.#clusterId)
       throw createDamagedFileError(file, `belongs to another cluster, ${clusterId}`);
-    const replayed = this.#replay?.info.index === index ? this.#replay : undefined;
-    if (replayed?.hash !== undefined) {
-      if (saved.hash !== replayed.hash) {
-        if (!replayed.isConfirmed) this.#replay = undefined;
+    const fromEntries = this.#replay?.info.index === index ? this.#replay : undefined;
+    if (fromEntries?.hash !== undefined) {
+      if (fromSnapshot.hash !== fromEntries.hash) {
+        if (!fromEntries.isConfirmed) this.#replay = undefined;
         throw createDamagedFileError(file, 'has another state than the entries before it lead to');
       }
       this.#hashesMatched++;
@@ -139,7 +141,7 @@ class BackupVerifier {
     this.#extendRange();
     const restorePoint = toRestorePoint(index, timeMs);
     if (this.#ranges.at(-1)?.to.index !== index) this.#ranges.push({ from: restorePoint, to: restorePoint });
-    this.#replay = saved;
+    this.#replay = fromSnapshot;
   }
 
   /**
@@ -154,22 +156,33 @@ class BackupVerifier {
 }
 
 /**
- * Describes each missing file. From the start marker on, every entry must be in a file or a recorded gap. There must
- * be a snapshot at the start, and at the end of each gap.
+ * Describes each missing file. The start marker records the index at which the backup begins; a gap marker records
+ * entries that the backup could not fetch. From the start on, every entry must be in a file or a gap, and there must
+ * be a snapshot at the start and at the end of each gap.
  */
-function describeMissingFiles({ dir, snapshots, entries, starts, gaps }: Backup): readonly string[] {
-  const start = (starts.at(-1) ?? snapshots[0])?.index ?? 0;
-  const problems = [start, ...gaps.map(({ last }) => last)]
-    .filter((needed) => needed >= start && !snapshots.some(({ index }) => index === needed))
+function describeMissingFiles({
+  dir,
+  snapshots,
+  entriesFiles,
+  startMarkers,
+  gaps,
+}: Backup): readonly string[] {
+  const startIndex = (startMarkers.at(-1) ?? snapshots[0])?.index ?? 0;
+  const problems = [startIndex, ...gaps.map(({ last }) => last)]
+    .filter(
+      (requiredIndex) =>
+        requiredIndex >= startIndex && !snapshots.some(({ index }) => index === requiredIndex),
+    )
     .map((index) => `${getBackupSnapshotPath(dir, index)} is missing.`);
-  let reached = start;
-  for (const { first, last } of [...entries, ...gaps].sort((a, b) => a.first - b.first)) {
-    if (first > reached + 1) problems.push(`A file is missing between index ${reached} and ${first}.`);
-    reached = Math.max(reached, last);
+  let coveredThroughIndex = startIndex;
+  for (const { first, last } of [...entriesFiles, ...gaps].sort((a, b) => a.first - b.first)) {
+    if (first > coveredThroughIndex + 1)
+      problems.push(`A file is missing between index ${coveredThroughIndex} and ${first}.`);
+    coveredThroughIndex = Math.max(coveredThroughIndex, last);
   }
-  if (reached < (snapshots.at(-1)?.index ?? 0))
+  if (coveredThroughIndex < (snapshots.at(-1)?.index ?? 0))
     problems.push(
-      `The entries between index ${reached} and the last snapshot are missing: a file was lost, or the backup has not fetched them yet.`,
+      `The entries between index ${coveredThroughIndex} and the last snapshot are missing: a file was lost, or the backup has not fetched them yet.`,
     );
   return problems;
 }

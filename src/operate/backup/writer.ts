@@ -1,3 +1,6 @@
+// Writes a continuous backup. The resume point is the last saved log position. Its tail is the entries from the last
+// timestamped one up to that position: a cluster whose log has the same tail has the same history.
+
 import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isOutage, OUTAGE_RETRY_MS } from '../../client/coordination/store.ts';
@@ -29,10 +32,10 @@ import {
 } from './resume-point.ts';
 import type { BackupSource } from './source.ts';
 
-/** Largest tail that is refetched from an idle cluster on every poll, which is several times a second. */
+/** Largest tail that is refetched from an idle cluster on every poll. Polls happen several times a second. */
 const POLLED_TAIL_BYTES_MAX = 64 * 1024;
 
-const ATTEMPTS_MAX = 3;
+const OUTAGE_ATTEMPTS_MAX = 3;
 
 /**
  * Appends entries and snapshots to a backup, after checking that they belong to the backup's history. Throws
@@ -76,25 +79,28 @@ export class BackupWriter {
     this.requireDirectory();
     const backup = await listBackup(this.#dir);
     if (getLastBackupIndex(backup) <= this.index) return;
-    const end = await readResumePoint(backup, getLastBackupIndex(backup));
+    const resumePoint = await readResumePoint(backup, getLastBackupIndex(backup));
     const { clusterId } = this.#source;
-    if (end.clusterId !== clusterId)
-      throw createOtherClusterBackupError(this.#dir, `its id is ${end.clusterId}, not ${clusterId}`);
-    if (end.index > this.index) this.#resumePoint = end;
+    if (resumePoint.clusterId !== clusterId)
+      throw createOtherClusterBackupError(this.#dir, `its id is ${resumePoint.clusterId}, not ${clusterId}`);
+    if (resumePoint.index > this.index) this.#resumePoint = resumePoint;
   }
 
   /** Checks that the cluster is the one being backed up and has the same history, and records its nodes. */
   async checkCluster(): Promise<void> {
     await this.#loadResumePoint();
-    const end = this.#resumePoint;
+    const resumePoint = this.#resumePoint;
     const view = await this.#source.refreshMembers();
-    if (end !== undefined && isClusterBehind(view, end))
-      throw createDivergedHistoryError(`it does not have entry ${end.index} of term ${end.term}`);
-    const result = end && (await this.#hasSameHistory(end).catch(catchOutage));
+    if (resumePoint !== undefined && isClusterBehind(view, resumePoint))
+      throw createDivergedHistoryError(
+        `it does not have entry ${resumePoint.index} of term ${resumePoint.term}`,
+      );
+    const historyMatch = resumePoint && (await this.#hasSameHistory(resumePoint).catch(catchOutage));
     this.requireDirectory();
-    // Check the nodes before throwing an outage, because a new cluster without a leader also looks like one.
-    this.#markerPath = await verifyAndRecordNodes(this.#dir, view, { isProven: result === true });
-    if (result instanceof RaftError) throw result;
+    // Check the nodes before throwing an outage, because a recreated cluster without a leader also looks like one. A
+    // matching history has already identified the cluster, so it may then have only unknown nodes.
+    this.#markerPath = await verifyAndRecordNodes(this.#dir, view, { isProven: historyMatch === true });
+    if (historyMatch instanceof RaftError) throw historyMatch;
   }
 
   /**
@@ -109,8 +115,8 @@ export class BackupWriter {
   }
 
   /**
-   * Saves the next page of entries, or a snapshot if no page provably continues the backup. Must not be called
-   * concurrently.
+   * Saves the next page of entries, or a snapshot if no page provably continues the backup. Returns `current` if the
+   * backup has caught up, or `more` if the caller should call again at once. Must not be called concurrently.
    */
   async advance(): Promise<'more' | 'current'> {
     this.requireDirectory();
@@ -132,11 +138,12 @@ export class BackupWriter {
    * Whether an idle cluster still has no new entries. This shortcut applies only if comparing histories is expensive:
    * the tail is large, or there is none and a snapshot would be needed.
    */
-  async #isStillIdle(end: ResumePoint): Promise<boolean> {
-    const isCheap = end.tail.length > 0 && countBytes(end.tail) <= POLLED_TAIL_BYTES_MAX;
-    if (end !== this.#idleResumePoint || isCheap) return false;
+  async #isStillIdle(resumePoint: ResumePoint): Promise<boolean> {
+    const isComparisonCheap =
+      resumePoint.tail.length > 0 && countBytes(resumePoint.tail) <= POLLED_TAIL_BYTES_MAX;
+    if (resumePoint !== this.#idleResumePoint || isComparisonCheap) return false;
     try {
-      return (await this.#source.read(end.index + 1)).entries.length === 0;
+      return (await this.#source.read(resumePoint.index + 1)).entries.length === 0;
     } catch (error) {
       if (toRaftError(error).code === 'compacted') return false;
       throw error;
@@ -152,15 +159,19 @@ export class BackupWriter {
         );
     });
     const { clusterId, index, term } = snapshot;
-    const { entries, gaps, starts } = await listBackup(this.#dir);
+    const { entriesFiles, gaps, startMarkers } = await listBackup(this.#dir);
     // Start the gap after the highest saved entry, even if an earlier file was lost: a lost file must not be recorded
     // as a gap.
-    const from =
-      1 + [...entries, ...gaps].reduce((max, { last }) => Math.max(max, last), starts.at(-1)?.index ?? 0);
-    if (from <= index) await writeMarker(getGapMarkerPath(this.#dir, from, index));
-    if (from < index) this.#report({ type: 'gap', from, to: index - 1 });
-    // Write the anchor last. If the process is killed before this, the next run takes another snapshot, so the gap is
-    // always recorded.
+    const gapStartIndex =
+      1 +
+      [...entriesFiles, ...gaps].reduce(
+        (max, { last }) => Math.max(max, last),
+        startMarkers.at(-1)?.index ?? 0,
+      );
+    if (gapStartIndex <= index) await writeMarker(getGapMarkerPath(this.#dir, gapStartIndex, index));
+    if (gapStartIndex < index) this.#report({ type: 'gap', from: gapStartIndex, to: index - 1 });
+    // Write the anchor (the file that stores the snapshot's tail) last. If the process is killed before this, the
+    // next run takes another snapshot, so the gap is always recorded.
     if (tail.length > 0) await writeAnchor(this.#dir, index, tail);
     this.#resumePoint = { clusterId, index, term, tail, snapshot };
     if (tail.length > 0) return 'more';
@@ -209,10 +220,10 @@ export class BackupWriter {
   async refetchLostEntries(): Promise<void> {
     for (;;) {
       const backup = await listBackup(this.#dir);
-      const newest = backup.snapshots.at(-1);
-      const reached = newest && buildRestoreChain(newest, backup).last;
-      if (reached === undefined || reached >= this.index) return;
-      const after = await readResumePoint(backup, reached).catch(catchDamagedOrMissing);
+      const newestSnapshot = backup.snapshots.at(-1);
+      const restorableThroughIndex = newestSnapshot && buildRestoreChain(newestSnapshot, backup).last;
+      if (restorableThroughIndex === undefined || restorableThroughIndex >= this.index) return;
+      const after = await readResumePoint(backup, restorableThroughIndex).catch(catchDamagedOrMissing);
       if (after instanceof RaftError) return;
       const page = await this.#source.readAfter(after.tail);
       if (page === undefined || page.entries.length === 0) return;
@@ -233,7 +244,7 @@ function canSnapshotFollow(info: SnapshotInfo, { index, term, snapshot }: Resume
 }
 
 async function retryOutages<T>(action: () => Promise<T>): Promise<T> {
-  for (let attempts = 1; attempts < ATTEMPTS_MAX; attempts++) {
+  for (let attempts = 1; attempts < OUTAGE_ATTEMPTS_MAX; attempts++) {
     const result = await action().catch(catchOutage);
     if (!(result instanceof RaftError)) return result;
     await delay(OUTAGE_RETRY_MS);

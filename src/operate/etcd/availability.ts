@@ -4,34 +4,38 @@ import { type EtcdMember, type EtcdObservation, isAtQuota, isMemberRunning } fro
 
 /** Which etcd voters take part in writes, as far as is known. */
 export interface Availability {
-  /** The number of voters. */
-  readonly voters: number;
+  /** The number of voters, including members that are known only from peer metrics. */
+  readonly voterCount: number;
   readonly quorum: number;
   /** Voters that follow the leader. */
   readonly serving: readonly EtcdMember[];
   /** How many serving voters can fail without stopping writes. */
   readonly toleratedFailures: number;
   /** Followers that do not hear from each other, which limits who can be elected if the leader fails. */
-  readonly disconnected: readonly EtcdMember[];
+  readonly disconnectedFollowers: readonly EtcdMember[];
   /** Voters that certainly take no part in writes: they are down, or running without following the leader. */
-  readonly idle: readonly EtcdMember[];
+  readonly notServing: readonly EtcdMember[];
 }
 
 export function computeAvailability(observation: EtcdObservation): Availability {
-  const voting = observation.members.filter(({ isLearner }) => !isLearner);
-  const voters = voting.length + observation.unseenCount;
-  const quorum = getQuorumSize(voters);
-  const serving = voting.filter((member) => isServing(member, observation));
-  const apart = serving.filter((member) => member.lacksPeers && member !== observation.leader);
-  // Followers that are disconnected from each other cannot vote for each other, so count at most one of them.
-  const discounted = apart.length === 0 ? 0 : Math.max(1, apart.length - 1);
+  const votingMembers = observation.members.filter(({ isLearner }) => !isLearner);
+  const voterCount = votingMembers.length + observation.unknownPeerCount;
+  const quorum = getQuorumSize(voterCount);
+  const serving = votingMembers.filter((member) => isServing(member, observation));
+  const disconnectedFollowers = serving.filter(
+    (member) => member.isMissingPeerTraffic && member !== observation.leader,
+  );
+  // Followers that are disconnected from each other cannot vote for each other, so only one of them counts. A single
+  // such follower does not count at all.
+  const excludedCount =
+    disconnectedFollowers.length === 0 ? 0 : Math.max(1, disconnectedFollowers.length - 1);
   return {
-    voters,
+    voterCount,
     quorum,
     serving,
-    toleratedFailures: Math.max(0, serving.length - discounted - quorum),
-    disconnected: apart,
-    idle: voting.filter((member) => isIdle(member, observation)),
+    toleratedFailures: Math.max(0, serving.length - excludedCount - quorum),
+    disconnectedFollowers: disconnectedFollowers,
+    notServing: votingMembers.filter((member) => isKnownNotServing(member, observation)),
   };
 }
 
@@ -39,16 +43,16 @@ export function computeAvailability(observation: EtcdObservation): Availability 
 export function classifyEtcdWrites(observation: EtcdObservation): ClusterOverview['writes'] {
   // etcd rejects most writes while an alarm is active.
   if (observation.alarms.length > 0 || observation.members.some(isAtQuota)) return 'refused';
-  const { voters, quorum, serving, idle } = computeAvailability(observation);
+  const { voterCount, quorum, serving, notServing } = computeAvailability(observation);
   if (serving.length >= quorum) return 'accepted';
   const { members } = observation;
   // No member was identified, and the given addresses may be only a minority.
   if (members.every(({ id }) => id === null)) return 'unknown';
   // If all members refuse connections, no peer can confirm that they are down, but clients have nowhere to write.
-  const isGone = ({ probeFailure, clientUrls }: EtcdMember) =>
+  const refusesConnections = ({ probeFailure, clientUrls }: EtcdMember) =>
     probeFailure?.type === 'refused' && clientUrls.length > 0;
-  if (members.length > 0 && members.every(isGone)) return 'refused';
-  return idle.length > voters - quorum ? 'refused' : 'unknown';
+  if (members.length > 0 && members.every(refusesConnections)) return 'refused';
+  return notServing.length > voterCount - quorum ? 'refused' : 'unknown';
 }
 
 /**
@@ -69,11 +73,11 @@ function isServing(member: EtcdMember, { leader, hasLeader }: EtcdObservation): 
   if (!hasLeader || (leader !== null && isDown(leader))) return false;
   if (!isMemberRunning(member)) return isOutOfReach(member);
   const { facts } = member;
-  // The member follows the leader, but its responses do not arrive.
+  // The peers receive nothing from this follower, so its acknowledgements do not reach the leader.
   if (member !== leader && member.isHeard === false) return false;
   return facts.hasLeader && (facts.leaderId === null || leader === null || facts.leaderId === leader.id);
 }
 
-function isIdle(member: EtcdMember, observation: EtcdObservation): boolean {
+function isKnownNotServing(member: EtcdMember, observation: EtcdObservation): boolean {
   return isMemberRunning(member) ? !isServing(member, observation) : isDown(member);
 }

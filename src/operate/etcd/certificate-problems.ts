@@ -15,8 +15,8 @@ export function diagnoseClientCertificate({ cert, ca }: MemberTls): string | und
   const expiresAtMs = Date.parse(certificate.validTo);
   if (expiresAtMs < Date.now()) return `it expired on ${new Date(expiresAtMs).toISOString().slice(0, 10)}`;
   // Despite its name, `keyUsage` holds the extended key usage.
-  const uses: readonly string[] | undefined = certificate.keyUsage;
-  if (uses !== undefined && !uses.includes(CLIENT_AUTH_OID))
+  const extendedKeyUsages: readonly string[] | undefined = certificate.keyUsage;
+  if (extendedKeyUsages !== undefined && !extendedKeyUsages.includes(CLIENT_AUTH_OID))
     return 'it is not for clients (extendedKeyUsage)';
   const authorities = typeof ca === 'string' ? (ca.match(/-----BEGIN .+?-----END [^-]+-----/gs) ?? []) : [];
   const isFromOtherAuthority =
@@ -24,15 +24,14 @@ export function diagnoseClientCertificate({ cert, ca }: MemberTls): string | und
   return isFromOtherAuthority ? 'it is not from the authority in --cacert' : undefined;
 }
 
-/**
- * Suggests a fix if this host rejected a member's certificate. Returns undefined if `reason` is about something else.
- */
+/** Suggests a fix if this host rejected a member's certificate. Returns undefined if `failure` has another cause. */
 export function suggestServerCertificateFix(
   failure: ProbeFailure | undefined,
-  name: string,
+  memberName: string,
 ): string | undefined {
   const cause = failure?.denial?.cause;
-  if (cause === 'server-expired') return `Renew the certificate of ${name}, which is in its --cert-file.`;
+  if (cause === 'server-expired')
+    return `Renew the certificate of ${memberName}, which is in its --cert-file.`;
   if (!isCertificateProblem(cause)) return undefined;
-  return `Compare the certificate in the --cert-file of ${name} with its address, and with the authority in --cacert here.`;
+  return `Compare the certificate in the --cert-file of ${memberName} with its address, and with the authority in --cacert here.`;
 }

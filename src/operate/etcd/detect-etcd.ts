@@ -15,7 +15,7 @@ const TIMEOUT_MS = 1_000;
 /** etcd's registered port. If nothing responds, it is the only hint that the program is etcd. */
 const ETCD_PORT = '2379';
 
-/** What Consul, Nomad or Vault reports about itself without a token, and its own commands that show more. */
+/** What Consul, Nomad or Vault reports about itself without a token, and the commands of its CLI that show more. */
 interface HashicorpStatus {
   readonly sentence: string;
   readonly commands: readonly string[];
@@ -34,35 +34,42 @@ export async function detectEtcd(
 ): Promise<readonly string[] | undefined> {
   // Skip certificate verification: the program's name is not a secret, and the CA may not be known yet.
   const client = new MemberClient({ ...tls, rejectUnauthorized: false });
-  let hasAnswer = false;
+  let hasResponse = false;
   let grpcUrl: string | undefined;
   const verifyingClient = new MemberClient(tls);
-  const others = new Map<string, HashicorpStatus>();
+  const hashicorpStatuses = new Map<string, HashicorpStatus>();
   const probes = urls.map(async (url) => {
-    const answer = await probeVersion(client, url);
+    const firstProbe = await probeVersion(client, url);
     // etcd closes a plain HTTP connection to a TLS port without a response, whereas our own nodes respond.
-    const isClosed = answer === 'closed' && url.startsWith('http:');
-    const finalAnswer = isClosed ? await probeVersion(client, toHttpsUrl(url)) : answer;
+    const needsHttps = firstProbe === 'closed' && url.startsWith('http:');
+    const probe = needsHttps ? await probeVersion(client, toHttpsUrl(url)) : firstProbe;
     // With TLS 1.3, a server rejects a client without a certificate only after the connection is established.
-    if (finalAnswer === 'closed' && tls.cert === undefined) return 'certificate' as const;
-    hasAnswer ||= finalAnswer !== undefined;
-    if (finalAnswer === 'grpc') grpcUrl = url;
-    if (finalAnswer === 'other') {
-      const probeUrl = isClosed ? toHttpsUrl(url) : url;
+    if (probe === 'closed' && tls.cert === undefined) return 'certificate' as const;
+    hasResponse ||= probe !== undefined;
+    if (probe === 'grpc') grpcUrl = url;
+    if (probe === 'other') {
+      const probeUrl = needsHttps ? toHttpsUrl(url) : url;
       const createGetter = (sender: MemberClient) => (path: string) =>
         sender.send(probeUrl, { ...ETCD_REQUESTS.version, path }, { timeoutMs: TIMEOUT_MS });
-      const other = await probeHashicorpServer(probeUrl, createGetter(client), createGetter(verifyingClient));
-      if (other !== undefined) others.set(url, other);
+      const status = await probeHashicorpServer(
+        probeUrl,
+        createGetter(client),
+        createGetter(verifyingClient),
+      );
+      if (status !== undefined) hashicorpStatuses.set(url, status);
     }
-    if (typeof finalAnswer !== 'boolean') throw new Error('no answer');
-    return !finalAnswer ? ('node' as const) : isClosed ? urls.map(toHttpsUrl) : urls;
+    // Reject an inconclusive probe, so that `Promise.any` waits for another address.
+    if (typeof probe !== 'boolean') throw new Error('no answer');
+    // `node` means one of our own nodes; a list of URLs means etcd.
+    return !probe ? ('node' as const) : needsHttps ? urls.map(toHttpsUrl) : urls;
   });
-  const found = await Promise.any(probes).catch(() => undefined);
+  const detected = await Promise.any(probes).catch(() => undefined);
   client.close();
   verifyingClient.close();
-  if (found === 'node') return undefined;
-  if (found === undefined && others.size > 0) throw createUnsupportedProgramError(urls, others);
-  if (found === undefined && grpcUrl !== undefined)
+  if (detected === 'node') return undefined;
+  if (detected === undefined && hashicorpStatuses.size > 0)
+    throw createUnsupportedProgramError(urls, hashicorpStatuses);
+  if (detected === undefined && grpcUrl !== undefined)
     throw new RaftError(
       'unreachable',
       `${grpcUrl} answers only gRPC, as etcd does with --listen-client-http-urls.`,
@@ -70,8 +77,9 @@ export async function detectEtcd(
         suggestions: ['Give the addresses in that flag of etcd, or those in its --listen-metrics-urls.'],
       },
     );
-  if (!hasAnswer && found === undefined && urls.every((url) => new URL(url).port === ETCD_PORT)) return urls;
-  if (found !== 'certificate') return found;
+  if (!hasResponse && detected === undefined && urls.every((url) => new URL(url).port === ETCD_PORT))
+    return urls;
+  if (detected !== 'certificate') return detected;
   throw new RaftError(
     'not-permitted',
     `${urls.map(toHttpsUrl).join(', ')} ${urls.length === 1 ? 'asks' : 'ask'} for the certificate of a client.`,
@@ -83,21 +91,24 @@ export async function detectEtcd(
 
 function createUnsupportedProgramError(
   urls: readonly string[],
-  others: ReadonlyMap<string, HashicorpStatus>,
+  hashicorpStatuses: ReadonlyMap<string, HashicorpStatus>,
 ): RaftError {
-  const sentences = urls.map((url) => others.get(url)?.sentence ?? `The state of ${url} is unknown.`);
+  const sentences = urls.map(
+    (url) => hashicorpStatuses.get(url)?.sentence ?? `The state of ${url} is unknown.`,
+  );
   return new RaftError(
     'unsupported',
     `${sentences.join(' ')} raft does not diagnose this program while it runs.`,
     {
-      suggestions: urls.flatMap((url) => others.get(url)?.commands ?? []),
+      suggestions: urls.flatMap((url) => hashicorpStatuses.get(url)?.commands ?? []),
     },
   );
 }
 
 /**
  * Requests `/version`. Returns true for etcd, false for any other JSON response (as from our own nodes), `other` for
- * a program that does not respond with JSON, and undefined if nothing responds.
+ * a program that does not respond with JSON, `grpc` for one that speaks only HTTP/2, `closed` if the server closed
+ * the connection after the request, and undefined if nothing responds.
  */
 async function probeVersion(
   client: MemberClient,
@@ -121,37 +132,38 @@ function toHttpsUrl(url: string): string {
 }
 
 /**
- * Returns the status of the Consul, Nomad or Vault server at `url`, if there is one. `get` accepts any certificate
- * and only identifies the program. The state comes only from `getTrusted`.
+ * Returns the status of the Consul, Nomad or Vault server at `url`, if there is one. `getUnverified` accepts any
+ * certificate and only identifies the program. The state comes only from `getVerified`.
  */
 async function probeHashicorpServer(
   url: string,
-  get: HttpGet,
-  getTrusted: HttpGet,
+  getUnverified: HttpGet,
+  getVerified: HttpGet,
 ): Promise<HashicorpStatus | undefined> {
-  const name = await identifyProgram(get);
-  if (name === undefined || name === 'etcd') return undefined;
+  const program = await identifyProgram(getUnverified);
+  if (program === undefined || program === 'etcd') return undefined;
   const address = quoteShellArg(url);
   const buildStatus = (state: string, ...commands: string[]) => ({
-    sentence: `${name} at ${url} ${state}.`,
+    sentence: `${program} at ${url} ${state}.`,
     commands,
   });
-  const statusExchange = await getTrusted(name === 'Vault' ? '/v1/sys/seal-status' : '/v1/status/leader');
+  const statusExchange = await getVerified(program === 'Vault' ? '/v1/sys/seal-status' : '/v1/status/leader');
   const json = statusExchange.type === 'answered' ? tryParseJsonBytes(statusExchange.body) : undefined;
-  const failure =
+  const unknownStateText =
     statusExchange.type === 'failed' ? `is in an unknown state: ${statusExchange.reason}` : undefined;
-  if (name !== 'Vault') {
+  if (program !== 'Vault') {
     // Even with `-stale`, Consul lists no peers if it has had no leader since it started.
-    const consul = json === '' ? 'members' : 'operator raft list-peers -stale';
-    const nomad = name === 'Consul' ? [] : [`nomad operator raft list-peers -stale -address=${address}`];
+    const consulSubcommand = json === '' ? 'members' : 'operator raft list-peers -stale';
+    const nomadCommands =
+      program === 'Consul' ? [] : [`nomad operator raft list-peers -stale -address=${address}`];
     return buildStatus(
-      failure ?? describeReportedLeader(json),
-      `consul ${consul} -http-addr=${address}`,
-      ...nomad,
+      unknownStateText ?? describeReportedLeader(json),
+      `consul ${consulSubcommand} -http-addr=${address}`,
+      ...nomadCommands,
     );
   }
   const formatVaultCommand = (command: string) => `vault ${command} -address=${address}`;
-  if (failure !== undefined) return buildStatus(failure, formatVaultCommand('status'));
+  if (unknownStateText !== undefined) return buildStatus(unknownStateText, formatVaultCommand('status'));
   if (getField(json, 'initialized') === false)
     return buildStatus('is not initialized', formatVaultCommand('status'));
   if (getField(json, 'sealed') === true)
@@ -161,7 +173,7 @@ async function probeHashicorpServer(
     );
   if (getField(json, 'storage_type') !== 'raft')
     return buildStatus('does not report Raft as its storage', formatVaultCommand('status'));
-  const leaderExchange = await getTrusted('/v1/sys/leader');
+  const leaderExchange = await getVerified('/v1/sys/leader');
   const leader =
     leaderExchange.type === 'answered'
       ? getField(tryParseJsonBytes(leaderExchange.body), 'leader_address')

@@ -40,27 +40,30 @@ const EXPIRY_WARNING_MS = 30 * DAY_MS;
 const SHORT_LIFETIME_MS = 7 * DAY_MS;
 
 function shouldWarnOfExpiry(validity: Validity, nowMs: number): boolean {
-  const isShort = validity.endsMs - validity.startsMs <= SHORT_LIFETIME_MS;
-  return isShort ? isDueForRenewal(validity, nowMs) : validity.endsMs - nowMs < EXPIRY_WARNING_MS;
+  const isShortLived = validity.endsMs - validity.startsMs <= SHORT_LIFETIME_MS;
+  return isShortLived ? isDueForRenewal(validity, nowMs) : validity.endsMs - nowMs < EXPIRY_WARNING_MS;
 }
 
 const findExpiringEtcdCertificates: EtcdRule = ({ atMs, members }) =>
   members.filter(isMemberRunning).flatMap((member): readonly Finding[] => {
-    const { validity } = member.answer;
+    const { validity } = member.pollResult;
     if (validity === undefined || !shouldWarnOfExpiry(validity, atMs)) return [];
     const days = Math.floor((validity.endsMs - atMs) / DAY_MS);
     const when = days < 1 ? 'today' : `in ${pluralize(days, 'day')}`;
     const message = `The certificate of ${member.name} expires ${when}.`;
     const text = `Renew it, and put the new one in the place of the old: etcd reads it again for each connection.`;
-    return [{ code: 'certificate-expires', nodes: [member], message, next: [{ text }] }];
+    return [{ code: 'certificate-expires', nodes: [member], message, suggestions: [{ text }] }];
   });
 
-/** Reports members whose addresses were not given, if the member list is unavailable. */
-const findUnseenMembers: EtcdRule = ({ unseenCount, members }) => {
-  if (unseenCount === 0) return [];
-  const message = `The cluster has ${pluralize(unseenCount, 'more member')}, whose ${unseenCount === 1 ? 'address is' : 'addresses are'} not known: ${formatNodeNames(members.filter(isMemberRunning))} does not give the list.`;
+/**
+ * Reports members that are known only from peer metrics: the member list is unavailable, and the user did not give
+ * their addresses.
+ */
+const findUnseenMembers: EtcdRule = ({ unknownPeerCount, members }) => {
+  if (unknownPeerCount === 0) return [];
+  const message = `The cluster has ${pluralize(unknownPeerCount, 'more member')}, whose ${unknownPeerCount === 1 ? 'address is' : 'addresses are'} not known: ${formatNodeNames(members.filter(isMemberRunning))} does not give the list.`;
   const text = 'Give the addresses of all members with --endpoints or --server.';
-  return [{ code: 'out-of-reach', nodes: [], message, next: [{ text }] }];
+  return [{ code: 'out-of-reach', nodes: [], message, suggestions: [{ text }] }];
 };
 
 /** All health rules for etcd. Order matters: causes come before their effects. */
@@ -90,12 +93,15 @@ const RULES: readonly EtcdRule[] = [
   findUnlistedAddresses,
 ];
 
-/** Runs all rules and returns the problems of an etcd cluster, root cause first. */
+/**
+ * Runs all rules and returns the problems of an etcd cluster, root cause first. `etcdctl` formats suggested commands.
+ */
 export function diagnoseEtcd(
   observation: EtcdObservation,
   etcdctl: EtcdRuleContext['etcdctl'],
 ): readonly Problem[] {
-  const apply = (rule: EtcdRule, explained: ReadonlySet<EtcdMember>) =>
+  const applyRule = (rule: EtcdRule, explained: ReadonlySet<EtcdMember>) =>
     rule(observation, { explained, etcdctl });
-  return runRules(RULES, observation.members, apply, { isLocal: false });
+  // `isLocal` is false because `raft cluster` cannot start or stop etcd members.
+  return runRules(RULES, observation.members, applyRule, { isLocal: false });
 }

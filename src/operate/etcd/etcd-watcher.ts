@@ -26,8 +26,11 @@ const RESPONSE_TIMEOUT_MS = 2_500;
 /** Interval between fetches of the metrics and the member list. */
 const METRICS_INTERVAL_MS = 5_000;
 
-/** Delay before a second reading. Some facts need two, such as disk latency and which members hear from each other. */
-const FIRST_INTERVAL_MS = 1_000;
+/**
+ * Delay before the metrics are read a second time. Some facts need two readings, such as disk latency and which
+ * members hear from each other.
+ */
+const SECOND_READING_DELAY_MS = 1_000;
 
 /** How long to wait for a new leader. An election takes one or two election timeouts, of one second by default. */
 const ELECTION_WAIT_MS = 2_500;
@@ -39,8 +42,8 @@ const LOGIN_NEEDS_LEADER_REASON = 'it cannot log in anybody without a leader';
 export interface EtcdTarget {
   readonly urls: readonly string[];
   readonly tls?: MemberTls;
-  /** Credentials. Each login appends an entry to the cluster's log. */
-  readonly login?: { readonly name: string; readonly password: string } | undefined;
+  /** The etcd user to log in as. Each login appends an entry to the cluster's log. */
+  readonly credentials?: { readonly name: string; readonly password: string } | undefined;
   readonly etcdctl: EtcdctlOptions;
 }
 
@@ -49,48 +52,49 @@ export class EtcdWatcher {
   readonly #target: EtcdTarget;
   readonly #client: MemberClient;
   /** The latest poll result for each address. */
-  readonly #answers = new Poller<MemberPollResult>();
+  readonly #poller = new Poller<MemberPollResult>();
   readonly #login: EtcdLogin | undefined;
-  #hashRound = 0;
-  #last: EtcdObservation | undefined;
+  /** Incremented whenever the members' data may have changed, so that their data hashes are fetched again. */
+  #hashGeneration = 0;
+  #lastObservation: EtcdObservation | undefined;
   #leaderSinceMs: number | undefined;
 
   constructor(target: EtcdTarget) {
     this.#target = target;
     this.#client = new MemberClient(target.tls);
-    const { login, urls } = target;
-    this.#login = login && new EtcdLogin(this.#client, urls, login);
+    const { credentials, urls } = target;
+    this.#login = credentials && new EtcdLogin(this.#client, urls, credentials);
   }
 
   async poll(waitMs: number): Promise<ClusterOverview> {
-    if (this.#last === undefined) await this.#collectBaseline(waitMs);
+    if (this.#lastObservation === undefined) await this.#collectBaseline(waitMs);
     else {
       await this.#pollAll(waitMs, METRICS_INTERVAL_MS);
-      // Poll the others again for evidence: who is still connected to the failed member, and whether there is a new
-      // leader.
-      if (this.#hasNewProblem(this.#last)) {
+      // Poll the responsive members again for evidence: which are still connected to the failed member, and whether
+      // there is a new leader.
+      if (this.#hasNewProblem(this.#lastObservation)) {
         await this.#pollResponsive(0);
-        await delay(FIRST_INTERVAL_MS);
+        await delay(SECOND_READING_DELAY_MS);
         await this.#pollResponsive(0);
       }
     }
     const observation = this.#observe();
     this.#throwIfForbidden();
-    const events = collectEtcdEvents(observation, this.#last);
+    const events = collectEtcdEvents(observation, this.#lastObservation);
     this.#recordObservation(observation);
-    const past = {
+    const pollHistory = {
       leaderForMs: this.#leaderSinceMs === undefined ? null : performance.now() - this.#leaderSinceMs,
       events,
     };
     const { etcdctl } = this.#target;
     const needsRoot = this.#listResponses().some(({ refusal }) => refusal === ROOT_ONLY_REASON);
-    const overview = buildEtcdOverview(observation, past, (members, command) =>
+    const overview = buildEtcdOverview(observation, pollHistory, (members, command) =>
       formatEtcdctlCommand(needsRoot ? addRootUser(etcdctl) : etcdctl, members, command),
     );
     const { system } = overview;
-    const logins = this.#login?.count ?? 0;
-    if (system === undefined || logins === 0) return overview;
-    const title = `${system.title}. Logging in has written ${pluralize(logins, 'entry', 'entries')} to its log.`;
+    const loginCount = this.#login?.count ?? 0;
+    if (system === undefined || loginCount === 0) return overview;
+    const title = `${system.title}. Logging in has written ${pluralize(loginCount, 'entry', 'entries')} to its log.`;
     return { ...overview, system: { ...system, title } };
   }
 
@@ -103,10 +107,10 @@ export class EtcdWatcher {
     if (this.#listResponses().length === 0) return;
     // It takes longer to see whether followers hear from each other, because they exchange only keep-alives.
     const hasFollowers = this.#observe().members.filter(isMemberRunning).length > 2;
-    await delay(hasFollowers ? KEEP_ALIVE_WINDOW_MS : FIRST_INTERVAL_MS);
+    await delay(hasFollowers ? KEEP_ALIVE_WINDOW_MS : SECOND_READING_DELAY_MS);
     await this.#pollResponsive(0);
-    const endMs = performance.now() + ELECTION_WAIT_MS;
-    while (this.#isElecting() && performance.now() < endMs) {
+    const deadlineMs = performance.now() + ELECTION_WAIT_MS;
+    while (this.#isElecting() && performance.now() < deadlineMs) {
       await delay(ELECTION_POLL_MS);
       await this.#pollResponsive(0);
     }
@@ -116,13 +120,13 @@ export class EtcdWatcher {
    * Whether a member that was healthy in the last poll is now unresponsive, has no leader, or follows a different
    * one.
    */
-  #hasNewProblem(last: EtcdObservation): boolean {
+  #hasNewProblem(previous: EtcdObservation): boolean {
     const isHealthy = ({ members, leader }: EtcdObservation, id: string | null): boolean => {
       const facts = members.find((member) => member.id === id)?.facts;
       return facts?.hasLeader === true && (facts.leaderId ?? leader?.id) === leader?.id;
     };
-    const now = this.#observe();
-    return now.members.some(({ id }) => isHealthy(last, id) && !isHealthy(now, id));
+    const current = this.#observe();
+    return current.members.some(({ id }) => isHealthy(previous, id) && !isHealthy(current, id));
   }
 
   /** Whether a new leader is likely soon: there is none, and a majority of voters is up. */
@@ -134,84 +138,87 @@ export class EtcdWatcher {
     return members.some(isMemberRunning) && isLeaderless && 2 * upCount > voters.length;
   }
 
-  /** Polls the given addresses, then the client URLs of the members that did not respond at one of them. */
-  async #pollAll(waitMs: number, metricsAfterMs: number): Promise<void> {
+  /**
+   * Polls the given addresses, then the client URLs of the members that did not respond at one of them. Metrics
+   * younger than `metricsMaxAgeMs` are reused; 0 always fetches them.
+   */
+  async #pollAll(waitMs: number, metricsMaxAgeMs: number): Promise<void> {
     const sinceMs = performance.now();
     const { urls } = this.#target;
-    await this.#pollAddresses(urls, { waitMs, freshSinceMs: sinceMs, metricsAfterMs });
+    await this.#pollAddresses(urls, { waitMs, freshSinceMs: sinceMs, metricsMaxAgeMs });
     const { members } = this.#observe();
-    const others = members.flatMap(({ answer, clientUrls }) =>
-      answer === undefined || !urls.includes(answer.url) ? clientUrls : [],
+    const advertisedUrls = members.flatMap(({ pollResult, clientUrls }) =>
+      pollResult === undefined || !urls.includes(pollResult.url) ? clientUrls : [],
     );
-    await this.#pollAddresses(others, { waitMs, freshSinceMs: sinceMs, metricsAfterMs });
-    this.#answers.retain([...urls, ...others]);
+    await this.#pollAddresses(advertisedUrls, { waitMs, freshSinceMs: sinceMs, metricsMaxAgeMs });
+    this.#poller.retain([...urls, ...advertisedUrls]);
   }
 
   /** Polls only the addresses that responded last time. The others would time out again. */
-  async #pollResponsive(metricsAfterMs: number): Promise<void> {
+  async #pollResponsive(metricsMaxAgeMs: number): Promise<void> {
     const urls = this.#listResponses().map(({ url }) => url);
     await this.#pollAddresses(urls, {
       waitMs: RESPONSE_TIMEOUT_MS,
       freshSinceMs: performance.now(),
-      metricsAfterMs,
+      metricsMaxAgeMs,
     });
   }
 
   #pollAddresses(
     urls: readonly string[],
-    options: PollOptions & { readonly metricsAfterMs: number },
+    options: PollOptions & { readonly metricsMaxAgeMs: number },
   ): Promise<void> {
     const failure = { type: 'silent', reason: 'there was no answer yet' } as const;
     const requests = urls.map((url) => ({
       key: url,
       initial: { url, failure, readings: [] },
-      send: () => this.#queryMember(url, options.metricsAfterMs),
+      send: () => this.#queryMember(url, options.metricsMaxAgeMs),
     }));
-    return this.#answers.poll(requests, options);
+    return this.#poller.poll(requests, options);
   }
 
   /** Queries one address, and logs in if the member requires it. */
-  async #queryMember(url: string, metricsAfterMs: number): Promise<MemberPollResult> {
-    const before = this.#answers.getLast(url);
-    const askWith = (token: string | undefined, afterMs: number): Promise<MemberPollResult> => {
-      const hashRound = this.#hashRound;
-      const options = { timeoutMs: RESPONSE_TIMEOUT_MS, token, metricsAfterMs: afterMs, hashRound };
-      return pollMember(this.#client, url, before, options);
+  async #queryMember(url: string, metricsMaxAgeMs: number): Promise<MemberPollResult> {
+    const previous = this.#poller.getLast(url);
+    const pollWithToken = (token: string | undefined, maxAgeMs: number): Promise<MemberPollResult> => {
+      const hashGeneration = this.#hashGeneration;
+      const options = { timeoutMs: RESPONSE_TIMEOUT_MS, token, metricsMaxAgeMs: maxAgeMs, hashGeneration };
+      return pollMember(this.#client, url, previous, options);
     };
     const token = this.#login?.token;
-    let answer = await askWith(token, metricsAfterMs);
-    if (needsLogin(answer, token)) {
+    let result = await pollWithToken(token, metricsMaxAgeMs);
+    if (needsLogin(result, token)) {
       await this.#login?.renew(token);
       // A member lists the other members only after the login.
-      if (this.#login?.token !== token) answer = await askWith(this.#login?.token, 0);
+      if (this.#login?.token !== token) result = await pollWithToken(this.#login?.token, 0);
     }
-    const isWaiting = this.#login !== undefined && this.#login.token === undefined;
+    const isLoginPending = this.#login !== undefined && this.#login.token === undefined;
     const refusal =
-      isWaiting && answer.refusal === ROOT_ONLY_REASON ? LOGIN_NEEDS_LEADER_REASON : answer.refusal;
+      isLoginPending && result.refusal === ROOT_ONLY_REASON ? LOGIN_NEEDS_LEADER_REASON : result.refusal;
     return {
-      ...answer,
+      ...result,
       refusal,
-      answeredAtMs: answer.failure === undefined ? Date.now() : before?.answeredAtMs,
+      answeredAtMs: result.failure === undefined ? Date.now() : previous?.answeredAtMs,
     };
   }
 
   #listResponses(): readonly MemberPollResult[] {
-    return this.#answers.listLast().filter(({ failure }) => failure === undefined);
+    return this.#poller.listLast().filter(({ failure }) => failure === undefined);
   }
 
   #observe(): EtcdObservation {
-    return buildEtcdObservation(this.#answers.listWithLateness(), Date.now());
+    return buildEtcdObservation(this.#poller.listWithLateness(), Date.now());
   }
 
   /** Throws `not-permitted` if no member accepts this client, since the cluster's state is then unknown. */
   #throwIfForbidden(): void {
-    const answers = this.#answers.listLast();
-    const hasNoData = answers.every(({ status, readings }) => status === undefined && readings.length === 0);
-    const refused = answers.find(
+    const results = this.#poller.listLast();
+    const hasNoData = results.every(({ status, readings }) => status === undefined && readings.length === 0);
+    const rejected = results.find(
       ({ refusal, failure }) => refusal !== undefined || failure?.type === 'forbidden',
     );
-    if (!hasNoData || refused === undefined) return;
-    const reason = refused.refusal ?? refused.failure?.reason ?? '';
+    if (!hasNoData || rejected === undefined) return;
+    const reason = rejected.refusal ?? rejected.failure?.reason ?? '';
     const { tls = {}, etcdctl } = this.#target;
     const certificateProblem =
       reason === CERTIFICATE_REJECTED_REASON ? diagnoseClientCertificate(tls) : undefined;
@@ -223,22 +230,22 @@ export class EtcdWatcher {
       (reason === LOGIN_NEEDS_LEADER_REASON
         ? 'Start the members that are down, then try again.'
         : undefined) ??
-      suggestServerCertificateFix(refused.failure, withoutScheme(refused.url)) ??
+      suggestServerCertificateFix(rejected.failure, withoutScheme(rejected.url)) ??
       (certificateProblem === undefined
         ? 'Give the same as to etcdctl: --cacert FILE, --cert FILE and --key FILE, or --user NAME.'
         : 'Give another one: --cert FILE --key FILE');
-    throw new RaftError('not-permitted', `The state of this etcd is not known. ${refused.url}: ${why}.`, {
+    throw new RaftError('not-permitted', `The state of this etcd is not known. ${rejected.url}: ${why}.`, {
       suggestions: [advice],
     });
   }
 
   #recordObservation(observation: EtcdObservation): void {
-    const before = this.#last;
-    if (before !== undefined) {
-      if (computeDataFingerprint(observation) !== computeDataFingerprint(before)) this.#hashRound++;
-      if (observation.leader?.id !== before.leader?.id) this.#leaderSinceMs = performance.now();
+    const previous = this.#lastObservation;
+    if (previous !== undefined) {
+      if (computeDataFingerprint(observation) !== computeDataFingerprint(previous)) this.#hashGeneration++;
+      if (observation.leader?.id !== previous.leader?.id) this.#leaderSinceMs = performance.now();
     }
-    this.#last = observation;
+    this.#lastObservation = observation;
   }
 }
 

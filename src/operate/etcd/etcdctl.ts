@@ -5,8 +5,8 @@ import type { EtcdMember } from './observation.ts';
 export interface EtcdctlOptions {
   /** Flag values by name without the dashes, such as `cacert`. */
   readonly flags: Readonly<Record<string, string>>;
-  /** Flags that are set through the environment, such as `endpoints` for `ETCDCTL_ENDPOINTS`. */
-  readonly variables: readonly string[];
+  /** Names of the flags that are set through the environment, such as `endpoints` for `ETCDCTL_ENDPOINTS`. */
+  readonly flagsFromEnvironment: readonly string[];
 }
 
 /**
@@ -14,14 +14,14 @@ export interface EtcdctlOptions {
  * set, so such a variable is overridden instead.
  */
 export function formatEtcdctlCommand(
-  { flags, variables }: EtcdctlOptions,
+  { flags, flagsFromEnvironment }: EtcdctlOptions,
   members: readonly EtcdMember[],
   command: string,
 ): string {
   const endpoints = members.map(getGrpcEndpoint).join(',');
-  const all = Object.entries({ endpoints, ...flags }).filter(([, value]) => value !== '');
-  const asVariables = all.filter(([name]) => variables.includes(name));
-  const asFlags = all.filter(([name]) => !variables.includes(name));
+  const settings = Object.entries({ endpoints, ...flags }).filter(([, value]) => value !== '');
+  const asVariables = settings.filter(([name]) => flagsFromEnvironment.includes(name));
+  const asFlags = settings.filter(([name]) => !flagsFromEnvironment.includes(name));
   return [
     ...asVariables.map(([name, value]) => `${toEnvironmentVariable(name)}=${quoteShellArg(value)}`),
     'etcdctl',
@@ -35,7 +35,7 @@ export function formatEtcdctlCommand(
  * `ETCDCTL_USER` if it is set, because that user was not tried.
  */
 export function addRootUser(options: EtcdctlOptions): EtcdctlOptions {
-  return options.variables.includes('user')
+  return options.flagsFromEnvironment.includes('user')
     ? options
     : { ...options, flags: { ...options.flags, user: 'root' } };
 }

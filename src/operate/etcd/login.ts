@@ -11,20 +11,20 @@ const RETRY_INTERVAL_MS = 5_000;
 
 /** Obtains and renews an etcd auth token on demand. */
 export class EtcdLogin {
-  readonly #user: { readonly name: string; readonly password: string };
+  readonly #credentials: { readonly name: string; readonly password: string };
   readonly #client: Pick<MemberClient, 'send'>;
   readonly #urls: readonly string[];
   #token: string | undefined;
-  #count = 0;
+  #loginCount = 0;
   #pendingLogin: Promise<void> | undefined;
   #lastAttemptMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     client: Pick<MemberClient, 'send'>,
     urls: readonly string[],
-    user: { readonly name: string; readonly password: string },
+    credentials: { readonly name: string; readonly password: string },
   ) {
-    this.#user = user;
+    this.#credentials = credentials;
     this.#client = client;
     this.#urls = urls;
   }
@@ -36,7 +36,7 @@ export class EtcdLogin {
 
   /** The number of successful logins, each of which appended an entry to the cluster's log. */
   get count(): number {
-    return this.#count;
+    return this.#loginCount;
   }
 
   /** Replaces `rejectedToken` with a new token. Throws `not-permitted` if the name or password is rejected. */
@@ -53,7 +53,7 @@ export class EtcdLogin {
   }
 
   async #authenticate(): Promise<void> {
-    const { name, password } = this.#user;
+    const { name, password } = this.#credentials;
     const request = buildLoginRequest(name, password);
     for (const url of this.#urls) {
       const exchange = await this.#client.send(url, request, { timeoutMs: TIMEOUT_MS });
@@ -63,7 +63,7 @@ export class EtcdLogin {
       const token = getField(json, 'token');
       if (typeof token === 'string') {
         this.#token = token;
-        this.#count++;
+        this.#loginCount++;
         return;
       }
       const reason = String(getField(json, 'message') ?? decodeUtf8(exchange.body).trim().slice(0, 500));

@@ -19,7 +19,7 @@ const HANDSHAKE_INTERVAL_MS = 60_000;
 
 interface MemberConnection {
   /** When the sockets were last replaced, on the monotonic clock. */
-  renewedMs: number;
+  reconnectedAtMs: number;
   readonly agent: PlainAgent;
   /** The validity period of the certificate that the member presented. */
   validity?: Validity;
@@ -44,13 +44,13 @@ export class MemberClient {
     { timeoutMs, token }: { readonly timeoutMs: number; readonly token?: string | undefined },
   ): Promise<ExchangeResult> {
     const connection = this.#getConnection(url);
-    const { agent, validity, renewedMs } = connection;
-    if (validity !== undefined && performance.now() - renewedMs >= HANDSHAKE_INTERVAL_MS) {
-      connection.renewedMs = performance.now();
+    const { agent, validity, reconnectedAtMs } = connection;
+    if (validity !== undefined && performance.now() - reconnectedAtMs >= HANDSHAKE_INTERVAL_MS) {
+      connection.reconnectedAtMs = performance.now();
       for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy();
     }
     const { method, path, body, bytesMax } = request;
-    const call = {
+    const httpRequest = {
       method,
       path,
       headers: token === undefined ? {} : { authorization: token },
@@ -58,11 +58,16 @@ export class MemberClient {
       timeoutMs,
       responseBytesMax: bytesMax,
     };
-    const exchange = await sendHttpRequest({ findAgent: () => agent, expectedCluster: undefined }, url, call);
+    // `cluster` is undefined because only our own nodes check a cluster id.
+    const exchange = await sendHttpRequest(
+      { findAgent: () => agent, expectedCluster: undefined },
+      url,
+      httpRequest,
+    );
     // Retry a read once: the member may have closed the idle connection.
-    const isBroken = exchange.type === 'failed' && exchange.code === 'ECONNRESET';
-    return isBroken && request.writes !== true
-      ? sendHttpRequest({ findAgent: () => agent, expectedCluster: undefined }, url, call)
+    const wasReset = exchange.type === 'failed' && exchange.code === 'ECONNRESET';
+    return wasReset && request.writes !== true
+      ? sendHttpRequest({ findAgent: () => agent, expectedCluster: undefined }, url, httpRequest)
       : exchange;
   }
 
@@ -76,8 +81,8 @@ export class MemberClient {
   }
 
   #getConnection(url: string): MemberConnection {
-    const known = this.#connections.get(url);
-    if (known !== undefined) return known;
+    const existing = this.#connections.get(url);
+    if (existing !== undefined) return existing;
     const options = { keepAlive: true, lookup: lookUpHost };
     const checkIdentity = (host: string, certificate: PeerCertificate): Error | undefined => {
       const { valid_from, valid_to } = certificate;
@@ -85,9 +90,10 @@ export class MemberClient {
       return checkServerIdentity(host, certificate);
     };
     const connection: MemberConnection = {
-      renewedMs: performance.now(),
+      reconnectedAtMs: performance.now(),
       agent: url.startsWith('https:')
-        ? new Agent({ ...options, ...this.#tls, checkServerIdentity: checkIdentity, maxCachedSessions: 0 })
+        ? // Disable session resumption, which would skip the certificate check.
+          new Agent({ ...options, ...this.#tls, checkServerIdentity: checkIdentity, maxCachedSessions: 0 })
         : new PlainAgent(options),
     };
     this.#connections.set(url, connection);

@@ -18,20 +18,20 @@ export interface MetricsReading {
 }
 
 /** Matches the few metrics that are used, out of more than a thousand lines. */
-const WANTED_METRICS =
+const USED_METRICS_PATTERN =
   /^(etcd_(cluster_version|debugging_mvcc_(compact|current)_revision|disk_wal_fsync_duration_seconds_bucket|mvcc_db_total_size_in(_use_in)?_bytes|network_(active_peers|peer_received_bytes_total|peer_round_trip_time_seconds_bucket)|server_(has_leader|heartbeat_send_failures_total|id|is_leader|is_learner|leader_changes_seen_total|proposals_(applied|committed|pending)(_total)?|quota_backend_bytes|version))|process_(cpu_seconds_total|resident_memory_bytes|start_time_seconds))[{ ]/;
 
-const LINE = /^(\w+)(?:\{(.*)\})? (\S+)/;
-const LABEL = /(\w+)="((?:[^"\\]|\\.)*)"/g;
+const SAMPLE_LINE_PATTERN = /^(\w+)(?:\{(.*)\})? (\S+)/;
+const LABEL_PATTERN = /(\w+)="((?:[^"\\]|\\.)*)"/g;
 
 /** Parses the Prometheus text format. Returns undefined if the metrics are not etcd's. */
 export function parsePrometheusText(text: string): Metrics | undefined {
   const metrics = new Map<string, MetricSample[]>();
   for (const line of text.split('\n')) {
-    if (!WANTED_METRICS.test(line)) continue;
-    const [, name = '', labels = '', value] = LINE.exec(line) ?? [];
+    if (!USED_METRICS_PATTERN.test(line)) continue;
+    const [, name = '', labels = '', value] = SAMPLE_LINE_PATTERN.exec(line) ?? [];
     const sample = {
-      labels: Object.fromEntries([...labels.matchAll(LABEL)].map(([, key, text]) => [key, text])),
+      labels: Object.fromEntries([...labels.matchAll(LABEL_PATTERN)].map(([, key, text]) => [key, text])),
       value: value === '+Inf' ? Number.POSITIVE_INFINITY : Number(value),
     };
     const samples = metrics.get(name);
@@ -48,10 +48,10 @@ export function getGauge(metrics: Metrics | undefined, name: string): number | n
 
 /** Returns all metrics that have no labels, for inclusion in a report. */
 export function collectGauges(metrics: Metrics | undefined): Readonly<Record<string, number>> {
-  const all = [...(metrics ?? [])].flatMap(([name, [first]]) =>
+  const gauges = [...(metrics ?? [])].flatMap(([name, [first]]) =>
     first === undefined || Object.keys(first.labels).length > 0 ? [] : [[name, first.value] as const],
   );
-  return Object.fromEntries(all);
+  return Object.fromEntries(gauges);
 }
 
 /** Returns a label of an info metric, such as a version. */
@@ -62,11 +62,11 @@ export function getMetricLabel(metrics: Metrics | undefined, name: string, label
 
 /** Returns how much a counter grew between two readings. Null if it is missing, or was reset by a restart. */
 export function computeCounterIncrease(
-  before: MetricsReading | undefined,
-  now: MetricsReading | undefined,
+  previous: MetricsReading | undefined,
+  current: MetricsReading | undefined,
   name: string,
 ): number | null {
-  const [from, to] = [getGauge(before?.metrics, name), getGauge(now?.metrics, name)];
+  const [from, to] = [getGauge(previous?.metrics, name), getGauge(current?.metrics, name)];
   return from === null || to === null || to < from ? null : to - from;
 }
 
@@ -78,22 +78,23 @@ export interface DurationHistogram {
 }
 
 /**
- * Returns the histogram of the samples between two readings, or since the process started if `before` is undefined.
- * `to` selects one peer.
+ * Returns the histogram of the samples between two readings, or since the process started if `previous` is undefined.
+ * `to` selects one peer by its member id.
  */
 export function computeHistogram(
-  before: MetricsReading | undefined,
-  now: MetricsReading | undefined,
+  previous: MetricsReading | undefined,
+  current: MetricsReading | undefined,
   { name, to }: { readonly name: string; readonly to?: string },
 ): DurationHistogram {
   const getBuckets = (reading: MetricsReading | undefined) =>
     (reading?.metrics.get(`${name}_bucket`) ?? []).filter(
       ({ labels }) => to === undefined || labels.To === to,
     );
-  const earlier = getBuckets(before);
-  const buckets = getBuckets(now).map(({ labels, value }) => ({
+  const previousBuckets = getBuckets(previous);
+  // Prometheus buckets are cumulative: each counts all samples up to its bound `le`, in seconds.
+  const buckets = getBuckets(current).map(({ labels, value }) => ({
     limitMs: labels.le === '+Inf' ? Number.POSITIVE_INFINITY : 1000 * Number(labels.le),
-    count: value - (earlier.find((each) => each.labels.le === labels.le)?.value ?? 0),
+    count: value - (previousBuckets.find((each) => each.labels.le === labels.le)?.value ?? 0),
   }));
   // A negative count means that the process restarted between the two readings.
   const isRestarted = buckets.some(({ count }) => count < 0);

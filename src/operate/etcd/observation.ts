@@ -13,8 +13,11 @@ import { hasHeardFromPeer, isMissingKeepAlives } from './traffic.ts';
 
 /** The hash of everything a member stores: its keys, and also the member list, which has no revision. */
 export interface DataHash {
-  /** The `hashRound` in which the hash was fetched. Only hashes of the same round and revision are comparable. */
-  readonly round: number;
+  /**
+   * The `hashGeneration` at which the hash was fetched: a counter that the watcher increments when the data may have
+   * changed. Only hashes of the same generation and revision are comparable.
+   */
+  readonly generation: number;
   readonly revision?: string;
   /** The hash; undefined if the member did not return it in time. */
   readonly value?: number | undefined;
@@ -35,9 +38,10 @@ export interface MemberPollResult {
   readonly members?: readonly ListedMember[] | undefined;
   /** Alarms from `/health`, for members that withhold their status. */
   readonly alarms?: readonly Alarm[] | undefined;
-  /** The metrics readings of the last minute, newest last. */
+  /** The scrapes of `/metrics` from the last minute, newest last. */
   readonly readings: readonly MetricsReading[];
   readonly hash?: DataHash | undefined;
+  /** The validity period of the member's TLS certificate. */
   readonly validity?: Validity | undefined;
   readonly clock?: ClockOffset | undefined;
 }
@@ -60,8 +64,9 @@ export interface MemberFacts {
 
 /** An etcd member as the rules see it. The inherited `report` is always null, because only our own nodes have one. */
 export interface EtcdMember extends ObservedNode {
+  /** Null if the member did not respond. */
   readonly facts: MemberFacts | null;
-  readonly answer: MemberPollResult | undefined;
+  readonly pollResult: MemberPollResult | undefined;
   readonly isLearner: boolean;
   /** False if the member was added but has never started. */
   readonly hasStarted: boolean;
@@ -73,10 +78,13 @@ export interface EtcdMember extends ObservedNode {
   /** Like `isHeard`, but also false if all peers report that they have no active connection to this member. */
   readonly isConnected: boolean | null;
   /** Whether this member receives nothing from at least one running peer. */
-  readonly lacksPeers: boolean;
+  readonly isMissingPeerTraffic: boolean;
 }
 
-export type RunningMember = EtcdMember & { readonly facts: MemberFacts; readonly answer: MemberPollResult };
+export type RunningMember = EtcdMember & {
+  readonly facts: MemberFacts;
+  readonly pollResult: MemberPollResult;
+};
 
 export function isMemberRunning(member: EtcdMember): member is RunningMember {
   return member.facts !== null;
@@ -107,7 +115,7 @@ export interface EtcdObservation {
   readonly hasLeader: boolean;
   readonly alarms: readonly Alarm[];
   /** The number of members known only from peer metrics, without a list entry or an address. */
-  readonly unseenCount: number;
+  readonly unknownPeerCount: number;
   /** Responses of members that were removed but do not know it yet. */
   readonly removed: readonly MemberPollResult[];
   /** Responses of members that have the same cluster id but another leader, and a majority by their own member list. */
@@ -115,48 +123,57 @@ export interface EtcdObservation {
   /** Given addresses that do not respond and are not in the member list. */
   readonly unlisted: readonly MemberPollResult[];
   /** Responses from given addresses that belong to other clusters. */
-  readonly otherClusterAnswers: readonly MemberPollResult[];
+  readonly otherClusterResults: readonly MemberPollResult[];
 }
 
-/** For this long after a member's last response, the traffic that its peers report may predate its exit. */
+/**
+ * For this long after a member's last response, the traffic that its peers report from it may predate its exit, and
+ * so does not prove that it runs.
+ */
 const RECENTLY_GONE_MS = 10_000;
 
-export function buildEtcdObservation(answers: readonly MemberPollResult[], atMs: number): EtcdObservation {
-  const clusterId = answers.find(({ status }) => status !== undefined)?.status?.clusterId ?? null;
+export function buildEtcdObservation(
+  pollResults: readonly MemberPollResult[],
+  atMs: number,
+): EtcdObservation {
+  const clusterId = pollResults.find(({ status }) => status !== undefined)?.status?.clusterId ?? null;
   const isOtherCluster = ({ status }: MemberPollResult) =>
     status !== undefined && status.clusterId !== clusterId;
-  const ownAnswers = answers.filter((answer) => !isOtherCluster(answer));
-  const splitOff = findMajorityGroups(ownAnswers).slice(1).flat();
-  const listed = findNewestMemberList(ownAnswers.filter((answer) => !splitOff.includes(answer)));
-  const identified = ownAnswers.flatMap((answer) => {
-    const id = getMemberId(answer);
-    return id === null ? [] : [{ id, answer }];
+  const clusterResults = pollResults.filter((pollResult) => !isOtherCluster(pollResult));
+  const splitOff = findMajorityGroups(clusterResults).slice(1).flat();
+  const memberList = findNewestMemberList(
+    clusterResults.filter((pollResult) => !splitOff.includes(pollResult)),
+  );
+  const identified = clusterResults.flatMap((pollResult) => {
+    const id = getMemberId(pollResult);
+    return id === null ? [] : [{ id, pollResult }];
   });
   const isRemoved = ({ id }: { readonly id: string }) =>
-    listed.length > 0 && listed.every((each) => each.id !== id);
+    memberList.length > 0 && memberList.every((each) => each.id !== id);
   const running = identified.filter((each) => !isRemoved(each));
-  const metrics = running.flatMap(({ answer }) => answer.readings.at(-1)?.metrics ?? []);
-  const ids = new Set([...listed, ...running].map(({ id }) => id));
-  const peers = metrics.flatMap((each) => each.get('etcd_network_active_peers') ?? []);
-  const remotes = new Set(peers.flatMap(({ labels }) => labels.Remote ?? []));
+  const metrics = running.flatMap(({ pollResult }) => pollResult.readings.at(-1)?.metrics ?? []);
+  const ids = new Set([...memberList, ...running].map(({ id }) => id));
+  const activePeerSamples = metrics.flatMap((each) => each.get('etcd_network_active_peers') ?? []);
+  const peerIds = new Set(activePeerSamples.flatMap(({ labels }) => labels.Remote ?? []));
   // If there is a member list, unlisted peers were removed: metrics retain them until the process exits.
-  const unseen = listed.length > 0 ? 0 : [...remotes].filter((id) => !ids.has(id)).length;
-  const shown = running.filter(({ answer }) => !splitOff.includes(answer));
-  const leaderId = findLeaderId(shown.map(({ id, answer }) => collectMemberFacts(id, answer)));
+  const unknownPeerCount = memberList.length > 0 ? 0 : [...peerIds].filter((id) => !ids.has(id)).length;
+  const mainGroup = running.filter(({ pollResult }) => !splitOff.includes(pollResult));
+  const leaderId = findLeaderId(mainGroup.map(({ id, pollResult }) => collectMemberFacts(id, pollResult)));
   const members = [...ids].map((id): EtcdMember => {
-    const entry = listed.find((each) => each.id === id);
-    const answer = running.find((each) => each.id === id)?.answer;
+    const entry = memberList.find((each) => each.id === id);
+    const pollResult = running.find((each) => each.id === id)?.pollResult;
     const clientUrls = entry?.clientUrls ?? [];
-    const url = answer?.url ?? clientUrls[0] ?? entry?.peerUrls[0] ?? '';
-    const links = peers.filter(({ labels }) => labels.Remote === id);
-    const hasStarted = entry === undefined || entry.name !== '' || answer !== undefined;
+    const url = pollResult?.url ?? clientUrls[0] ?? entry?.peerUrls[0] ?? '';
+    const incomingLinks = activePeerSamples.filter(({ labels }) => labels.Remote === id);
+    const hasStarted = entry === undefined || entry.name !== '' || pollResult !== undefined;
     const failure =
-      answer === undefined ? classifyMissingMember(clientUrls, ownAnswers, hasStarted) : undefined;
-    const answeredAtMs = (answer ?? ownAnswers.find((each) => clientUrls.includes(each.url)))?.answeredAtMs;
-    const isGone =
-      answer === undefined && atMs - (answeredAtMs ?? Number.NEGATIVE_INFINITY) < RECENTLY_GONE_MS;
+      pollResult === undefined ? classifyMissingMember(clientUrls, clusterResults, hasStarted) : undefined;
+    const answeredAtMs = (pollResult ?? clusterResults.find((each) => clientUrls.includes(each.url)))
+      ?.answeredAtMs;
+    const isRecentlyGone =
+      pollResult === undefined && atMs - (answeredAtMs ?? Number.NEGATIVE_INFINITY) < RECENTLY_GONE_MS;
     const heard = isHeardByPeers(running, id, leaderId);
-    const isHeard = heard === true && isGone ? null : heard;
+    const isHeard = heard === true && isRecentlyGone ? null : heard;
     return {
       id,
       name: entry?.name || withoutScheme(url),
@@ -164,60 +181,68 @@ export function buildEtcdObservation(answers: readonly MemberPollResult[], atMs:
       state:
         failure === undefined ? 'running' : isHeard === true ? 'unreachable' : classifyMemberState(failure),
       report: null,
-      isLate: answer?.isLate === true,
+      isLate: pollResult?.isLate === true,
       answeredAtMs,
       probeFailure: failure,
-      clock: answer?.clock,
-      facts: answer === undefined ? null : collectMemberFacts(id, answer),
-      answer,
-      isLearner: entry?.isLearner ?? answer?.status?.isLearner ?? isLearner(answer),
+      clock: pollResult?.clock,
+      facts: pollResult === undefined ? null : collectMemberFacts(id, pollResult),
+      pollResult,
+      isLearner: entry?.isLearner ?? pollResult?.status?.isLearner ?? isLearner(pollResult),
       hasStarted,
       peerUrls: entry?.peerUrls ?? [],
       clientUrls,
       isHeard,
-      isConnected: isHeard ?? (links.length > 0 && links.every(({ value }) => value === 0) ? false : null),
-      lacksPeers:
-        answer !== undefined &&
+      isConnected:
+        isHeard ??
+        (incomingLinks.length > 0 && incomingLinks.every(({ value }) => value === 0) ? false : null),
+      isMissingPeerTraffic:
+        pollResult !== undefined &&
         isMissingKeepAlives(
-          answer.readings,
-          running.filter((each) => each.id !== id).map((each) => each.answer.readings),
+          pollResult.readings,
+          running.filter((each) => each.id !== id).map((each) => each.pollResult.readings),
         ),
     };
   });
   // Without a member list, unidentified addresses cannot be matched to members, so each is listed by itself.
-  const unknown =
-    listed.length > 0
+  const unidentified =
+    memberList.length > 0
       ? []
-      : ownAnswers.filter((answer) => getMemberId(answer) === null).map(toUnidentifiedMember);
+      : clusterResults.filter((pollResult) => getMemberId(pollResult) === null).map(toUnidentifiedMember);
   const facts = members.flatMap((member) => member.facts ?? []);
   const namedLeader = members.find(({ id }) => id === leaderId) ?? null;
   const isDeposed = namedLeader !== null && hasLostLeadership(namedLeader, members);
   return {
     atMs,
     clusterId,
-    members: [...members, ...unknown].sort(compareNodes),
+    members: [...members, ...unidentified].sort(compareNodes),
     leader: isDeposed ? null : namedLeader,
     hasLeader: !isDeposed && facts.some(({ hasLeader }) => hasLeader),
     alarms: dedupeAlarms(
-      running.flatMap(({ answer }) => answer.alarms ?? parseAlarms(answer.status?.errors ?? [])),
+      running.flatMap(({ pollResult }) => pollResult.alarms ?? parseAlarms(pollResult.status?.errors ?? [])),
     ),
-    unseenCount: Math.max(0, unseen - unknown.length),
-    removed: identified.filter(isRemoved).flatMap(({ answer }) => (splitOff.includes(answer) ? [] : answer)),
+    unknownPeerCount: Math.max(0, unknownPeerCount - unidentified.length),
+    removed: identified
+      .filter(isRemoved)
+      .flatMap(({ pollResult }) => (splitOff.includes(pollResult) ? [] : pollResult)),
     splitOff,
-    unlisted: ownAnswers.filter((answer) => isUnlisted(answer, listed)),
-    otherClusterAnswers: answers.filter(isOtherCluster),
+    unlisted: clusterResults.filter((pollResult) => isUnlisted(pollResult, memberList)),
+    otherClusterResults: pollResults.filter(isOtherCluster),
   };
 }
 
-function findNewestMemberList(answers: readonly MemberPollResult[]): readonly ListedMember[] {
-  const lists = answers.filter(({ members }) => members !== undefined);
-  const [newest] = lists.toSorted((a, b) => (b.status?.commitIndex ?? 0) - (a.status?.commitIndex ?? 0));
+function findNewestMemberList(pollResults: readonly MemberPollResult[]): readonly ListedMember[] {
+  const resultsWithList = pollResults.filter(({ members }) => members !== undefined);
+  const [newest] = resultsWithList.toSorted(
+    (a, b) => (b.status?.commitIndex ?? 0) - (a.status?.commitIndex ?? 0),
+  );
   return newest?.members ?? [];
 }
 
-function isUnlisted({ url, failure }: MemberPollResult, listed: readonly ListedMember[]): boolean {
+function isUnlisted({ url, failure }: MemberPollResult, memberList: readonly ListedMember[]): boolean {
   return (
-    failure !== undefined && listed.length > 0 && !listed.some(({ clientUrls }) => clientUrls.includes(url))
+    failure !== undefined &&
+    memberList.length > 0 &&
+    !memberList.some(({ clientUrls }) => clientUrls.includes(url))
   );
 }
 
@@ -225,16 +250,18 @@ function isUnlisted({ url, failure }: MemberPollResult, listed: readonly ListedM
  * Groups the responses by leader, and returns the groups that are a majority of their own member list, largest first.
  * Raft allows only one such group, but `--force-new-cluster` rewrites the list and keeps the cluster id.
  */
-function findMajorityGroups(answers: readonly MemberPollResult[]): readonly (readonly MemberPollResult[])[] {
+function findMajorityGroups(
+  pollResults: readonly MemberPollResult[],
+): readonly (readonly MemberPollResult[])[] {
   // Key by member id: a member may respond at two addresses and, during an election, name a different leader at each.
-  const leaders = new Map(answers.map(({ status }) => [status?.id, status?.leaderId]));
-  return [...new Set(leaders.values())]
+  const leaderIdByMember = new Map(pollResults.map(({ status }) => [status?.id, status?.leaderId]));
+  return [...new Set(leaderIdByMember.values())]
     .flatMap((leaderId) => {
       if (!leaderId) return [];
-      const group = answers.filter(({ status }) => leaders.get(status?.id) === leaderId);
-      const listed = group.find(({ members }) => members !== undefined)?.members ?? [];
-      const voters = listed.filter(({ isLearner }) => !isLearner);
-      const votes = voters.filter(({ id }) => leaders.get(id) === leaderId).length;
+      const group = pollResults.filter(({ status }) => leaderIdByMember.get(status?.id) === leaderId);
+      const memberList = group.find(({ members }) => members !== undefined)?.members ?? [];
+      const voters = memberList.filter(({ isLearner }) => !isLearner);
+      const votes = voters.filter(({ id }) => leaderIdByMember.get(id) === leaderId).length;
       return votes >= getQuorumSize(voters.length) ? [{ group, votes }] : [];
     })
     .sort((a, b) => b.votes - a.votes)
@@ -243,12 +270,12 @@ function findMajorityGroups(answers: readonly MemberPollResult[]): readonly (rea
 
 /** Whether any other member receives messages from member `id`; null if unknown. */
 function isHeardByPeers(
-  running: readonly { readonly id: string; readonly answer: MemberPollResult }[],
+  running: readonly { readonly id: string; readonly pollResult: MemberPollResult }[],
   id: string,
   leaderId: string | null,
 ): boolean | null {
   const others = running.filter((each) => each.id !== id);
-  const heard = others.map(({ answer }) => hasHeardFromPeer(answer.readings, id, leaderId));
+  const heard = others.map(({ pollResult }) => hasHeardFromPeer(pollResult.readings, id, leaderId));
   return heard.includes(true) ? true : heard.includes(false) ? false : null;
 }
 
@@ -256,8 +283,8 @@ function getMemberId({ status, readings }: MemberPollResult): string | null {
   return status?.id ?? getMetricLabel(readings.at(-1)?.metrics, 'etcd_server_id', 'server_id');
 }
 
-function isLearner(answer: MemberPollResult | undefined): boolean {
-  return getGauge(answer?.readings.at(-1)?.metrics, 'etcd_server_is_learner') === 1;
+function isLearner(pollResult: MemberPollResult | undefined): boolean {
+  return getGauge(pollResult?.readings.at(-1)?.metrics, 'etcd_server_is_learner') === 1;
 }
 
 function collectMemberFacts(id: string, { status, readings }: MemberPollResult): MemberFacts {
@@ -298,27 +325,27 @@ function findLeaderId(facts: readonly MemberFacts[]): string | null {
  * steps down within an election timeout.
  */
 function hasLostLeadership(
-  { id, facts, answer, isConnected }: EtcdMember,
+  { id, facts, pollResult, isConnected }: EtcdMember,
   members: readonly EtcdMember[],
 ): boolean {
   if (facts === null) return false;
   // Also check the leader's own connections: one direction is enough for it to keep leading.
-  const ownLinks = answer?.readings.at(-1)?.metrics.get('etcd_network_active_peers') ?? [];
-  const isAlone = isConnected === false && ownLinks.every(({ value }) => value === 0);
+  const outgoingLinks = pollResult?.readings.at(-1)?.metrics.get('etcd_network_active_peers') ?? [];
+  const isAlone = isConnected === false && outgoingLinks.every(({ value }) => value === 0);
   return facts.leaderId !== id || (isAlone && members.filter(({ isLearner }) => !isLearner).length > 1);
 }
 
 /** Returns why a listed member did not respond. */
 function classifyMissingMember(
   clientUrls: readonly string[],
-  answers: readonly MemberPollResult[],
+  pollResults: readonly MemberPollResult[],
   hasStarted: boolean,
 ): ProbeFailure {
   if (!hasStarted) return { type: 'stopped', reason: 'it was added, but has never started' };
-  const answersAtUrls = answers.filter(({ url }) => clientUrls.includes(url));
-  const failure = answersAtUrls.find((answer) => answer.failure !== undefined)?.failure;
+  const resultsAtUrls = pollResults.filter(({ url }) => clientUrls.includes(url));
+  const failure = resultsAtUrls.find((pollResult) => pollResult.failure !== undefined)?.failure;
   if (failure !== undefined) return failure;
-  const [other] = answersAtUrls;
+  const [other] = resultsAtUrls;
   // Many members advertise http://localhost:2379, which leads to whichever member runs on this host.
   if (other !== undefined)
     return { type: 'stranger', reason: `another member answers at its address ${withoutScheme(other.url)}` };
@@ -339,14 +366,14 @@ function toUnidentifiedMember({ url, failure, refusal, answeredAtMs }: MemberPol
     probeFailure,
     clock: undefined,
     facts: null,
-    answer: undefined,
+    pollResult: undefined,
     isLearner: false,
     hasStarted: true,
     peerUrls: [],
     clientUrls: [],
     isHeard: null,
     isConnected: null,
-    lacksPeers: false,
+    isMissingPeerTraffic: false,
   };
 }
 

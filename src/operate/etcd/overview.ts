@@ -1,3 +1,6 @@
+// Converts an observation of etcd into a `ClusterOverview`, the summary that is also shown for our own clusters.
+// Fields that etcd has no equivalent for are null.
+
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/overview.ts';
 import { classifyEtcdWrites, computeAvailability, isDown, isOutOfReach } from './availability.ts';
 import { diagnoseEtcd } from './diagnose.ts';
@@ -8,6 +11,7 @@ import { computeFsyncHistogram, findMedianRoundTrip, getLastTwoReadings } from '
 
 /** What is known from earlier polls of the cluster. */
 export interface PollHistory {
+  /** How long the current leader has led; null if no change of leader was observed. */
   readonly leaderForMs: number | null;
   readonly events: readonly ClusterEvent[];
 }
@@ -27,13 +31,13 @@ export function buildEtcdOverview(
     atMs,
     system: {
       title: formatTitle(observation),
-      answers: members.filter(isMemberRunning).map(({ name, url, facts, answer }) => ({
+      answers: members.filter(isMemberRunning).map(({ name, url, facts, pollResult }) => ({
         name,
         url,
         ...facts,
-        errors: answer.status?.errors ?? [],
-        refusal: answer.refusal ?? null,
-        metrics: collectGauges(answer.readings.at(-1)?.metrics),
+        errors: pollResult.status?.errors ?? [],
+        refusal: pollResult.refusal ?? null,
+        metrics: collectGauges(pollResult.readings.at(-1)?.metrics),
       })),
     },
     leader: hasLeader && leader !== null && !isDown(leader) ? leader.id : null,
@@ -56,7 +60,7 @@ function formatTitle({ clusterId, members }: EtcdObservation): string {
   if (members.every(({ id }) => id === null)) return 'Assuming etcd: no answer confirms it.';
   const versions = new Set(members.flatMap(({ facts }) => facts?.version ?? []));
   const version = versions.size === 1 ? ` ${[...versions][0]}` : '';
-  const refusal = members.find(isMemberRunning)?.answer.refusal;
+  const refusal = members.find(isMemberRunning)?.pollResult.refusal;
   if (clusterId === null && refusal !== undefined) return `etcd${version}, from its metrics: ${refusal}`;
   return `etcd${version}${clusterId === null ? '' : `, cluster ${clusterId}`}`;
 }
@@ -66,9 +70,9 @@ function buildMemberOverview(member: EtcdMember, { leader }: EtcdObservation): N
   const isLeader = facts?.leaderId !== null && facts?.leaderId === id;
   const leaderCommitIndex = leader?.facts?.commitIndex ?? null;
   const commitIndex = facts?.commitIndex ?? null;
-  const [before, now] = getLastTwoReadings(member.answer?.readings ?? []);
-  const cpuSeconds = computeCounterIncrease(before, now, 'process_cpu_seconds_total');
-  const disk = isMemberRunning(member) ? computeFsyncHistogram(member) : undefined;
+  const [previous, current] = getLastTwoReadings(member.pollResult?.readings ?? []);
+  const cpuSeconds = computeCounterIncrease(previous, current, 'process_cpu_seconds_total');
+  const fsyncHistogram = isMemberRunning(member) ? computeFsyncHistogram(member) : undefined;
   return {
     id,
     name,
@@ -79,6 +83,7 @@ function buildMemberOverview(member: EtcdMember, { leader }: EtcdObservation): N
     answeredAtMs,
     version: facts?.version ?? null,
     role: facts === null ? null : isLeader ? 'leader' : facts.hasLeader ? 'follower' : 'candidate',
+    // Voter or learner; null for an address whose member is unidentified.
     part: id === null ? null : isLearner ? 'learner' : 'voter',
     term: facts?.term ?? null,
     // etcd does not report entries beyond the commit index.
@@ -91,12 +96,16 @@ function buildMemberOverview(member: EtcdMember, { leader }: EtcdObservation): N
         : Math.max(0, leaderCommitIndex - commitIndex),
     lagMs: null,
     lastContactMs: null,
-    diskP50Ms: toFiniteOrNull(disk?.findQuantileBucket(0.5)?.[1]),
-    diskP99Ms: toFiniteOrNull(disk?.findQuantileBucket(0.99)?.[1]),
+    // Each latency is the upper bound of the histogram bucket that contains the quantile.
+    diskP50Ms: toFiniteOrNull(fsyncHistogram?.findQuantileBucket(0.5)?.[1]),
+    diskP99Ms: toFiniteOrNull(fsyncHistogram?.findQuantileBucket(0.99)?.[1]),
     roundTripMs: member === leader ? null : toFiniteOrNull(findMedianRoundTrip(leader, member)?.[1]),
     loopDelayMs: null,
-    cpu: cpuSeconds === null || !before || !now ? null : (1000 * cpuSeconds) / (now.atMs - before.atMs),
-    memoryBytes: getGauge(now?.metrics, 'process_resident_memory_bytes'),
+    cpu:
+      cpuSeconds === null || !previous || !current
+        ? null
+        : (1000 * cpuSeconds) / (current.atMs - previous.atMs),
+    memoryBytes: getGauge(current?.metrics, 'process_resident_memory_bytes'),
     logBytes: null,
     diskFreeBytes: null,
   };

@@ -18,10 +18,10 @@ const READINGS_RETENTION_MS = 65_000;
 export interface PollMemberOptions {
   readonly timeoutMs: number;
   readonly token?: string | undefined;
-  /** Minimum time between two fetches of the metrics, which cost a member ten times as much as its status. */
-  readonly metricsAfterMs: number;
+  /** Metrics younger than this are reused, because fetching them costs a member ten times as much as its status. */
+  readonly metricsMaxAgeMs: number;
   /** While a `CORRUPT` alarm is active, each member's data hash is fetched once per value of this counter. */
-  readonly hashRound: number;
+  readonly hashGeneration: number;
 }
 
 /**
@@ -46,8 +46,9 @@ export async function pollMember(
   const status =
     statusExchange.status === 200 ? parseEtcdStatus(tryParseJsonBytes(statusExchange.body)) : undefined;
   const isCorrupt = parseAlarms(status?.errors ?? []).some(({ type }) => type === 'CORRUPT');
-  const isHashCurrent = previous?.hash?.round === options.hashRound && previous.status?.id === status?.id;
-  const answer: MemberPollResult = {
+  const isHashCurrent =
+    previous?.hash?.generation === options.hashGeneration && previous.status?.id === status?.id;
+  const result: MemberPollResult = {
     url,
     status,
     refusal: status === undefined ? describeStatusRefusal(statusExchange) : undefined,
@@ -58,24 +59,27 @@ export async function pollMember(
     validity: client.getCertificateValidity(url),
     clock: estimateOffsetFromDate(statusExchange, sentMs),
   };
-  const readMs = answer.readings.at(-1)?.atMs ?? Number.NEGATIVE_INFINITY;
-  if (sentMs - readMs < options.metricsAfterMs) return answer;
-  const [members, metrics, health] = await Promise.all([
+  const lastReadingMs = result.readings.at(-1)?.atMs ?? Number.NEGATIVE_INFINITY;
+  if (sentMs - lastReadingMs < options.metricsMaxAgeMs) return result;
+  const [membersExchange, metricsExchange, healthExchange] = await Promise.all([
     client.send(url, ETCD_REQUESTS.members, options),
     client.send(url, ETCD_REQUESTS.metrics, options),
     status === undefined ? client.send(url, ETCD_REQUESTS.health, options) : undefined,
   ]);
-  const hash =
-    isCorrupt && answer.hash === undefined ? await client.send(url, ETCD_REQUESTS.hash, options) : undefined;
+  const hashExchange =
+    isCorrupt && result.hash === undefined ? await client.send(url, ETCD_REQUESTS.hash, options) : undefined;
   return {
-    ...answer,
-    members: parseBodyIfOk(members, (body) => parseMemberList(tryParseJsonBytes(body))) ?? answer.members,
-    alarms: health?.type === 'answered' ? parseHealthAlarms(health.body) : undefined,
+    ...result,
+    members:
+      parseBodyIfOk(membersExchange, (body) => parseMemberList(tryParseJsonBytes(body))) ?? result.members,
+    alarms: healthExchange?.type === 'answered' ? parseHealthAlarms(healthExchange.body) : undefined,
     hash:
-      hash === undefined ? answer.hash : { round: options.hashRound, ...parseBodyIfOk(hash, parseDataHash) },
+      hashExchange === undefined
+        ? result.hash
+        : { generation: options.hashGeneration, ...parseBodyIfOk(hashExchange, parseDataHash) },
     readings: appendReading(
-      answer.readings,
-      parseBodyIfOk(metrics, (body) => parsePrometheusText(decodeUtf8(body))),
+      result.readings,
+      parseBodyIfOk(metricsExchange, (body) => parsePrometheusText(decodeUtf8(body))),
       status?.term,
     ),
   };
@@ -117,7 +121,7 @@ function parseHealthAlarms(body: Uint8Array): MemberPollResult['alarms'] {
   return parseAlarms(typeof reason === 'string' ? [reason] : []);
 }
 
-function parseDataHash(body: Uint8Array): Omit<DataHash, 'round'> {
+function parseDataHash(body: Uint8Array): Omit<DataHash, 'generation'> {
   const json = tryParseJsonBytes(body);
   const hash = getField(json, 'hash');
   return {
@@ -126,7 +130,10 @@ function parseDataHash(body: Uint8Array): Omit<DataHash, 'round'> {
   };
 }
 
-/** Estimates a member's clock offset from the `Date` header, which has a resolution of one second. */
+/**
+ * Estimates a member's clock offset from the `Date` header. The header has a resolution of one second, so this
+ * assumes the middle of that second and adds 500 ms to the error.
+ */
 function estimateOffsetFromDate(exchange: ExchangeResult, sentMs: number): MemberPollResult['clock'] {
   const atMs = exchange.type === 'answered' ? Date.parse(exchange.headers.date ?? '') : Number.NaN;
   if (Number.isNaN(atMs)) return undefined;
@@ -151,6 +158,7 @@ function classifyRequestFailure(
     const reason = `${withoutScheme(url)} answers only gRPC: give the address in its --listen-client-http-urls`;
     return { type: 'unreachable', reason };
   }
+  // `HPE_` codes come from Node's HTTP parser: the response is not HTTP.
   if (code.startsWith('HPE_'))
     return { type: 'unreachable', reason: `${withoutScheme(url)} is not for HTTP` };
   if (sent && cause === 'connection') {

@@ -2,9 +2,12 @@ import type { Finding } from '../health/finding.ts';
 import type { EtcdMember, EtcdObservation } from './observation.ts';
 
 export interface EtcdRuleContext {
-  /** Members for which an earlier rule found a problem, which may be the cause of later ones. */
+  /**
+   * Members that an earlier rule has reported. Later rules skip them, so that the effects of one cause are not
+   * reported again.
+   */
   readonly explained: ReadonlySet<EtcdMember>;
-  /** Formats an `etcdctl` command for these members that can be pasted. */
+  /** Formats a ready-to-paste `etcdctl` command whose endpoints are `members`. */
   readonly etcdctl: (members: readonly EtcdMember[], command: string) => string;
 }
 

@@ -1,4 +1,5 @@
-// Infers which etcd members hear from each other, from the counters of bytes received from peers.
+// Infers which etcd members hear from each other, from the counters of bytes received from peers. A reading is one
+// scrape of a member's `/metrics`.
 
 import { getGauge, type MetricsReading } from './metrics.ts';
 
@@ -29,15 +30,15 @@ const RECEIVED_BYTES_METRIC = 'etcd_network_peer_received_bytes_total';
  */
 export function hasHeardFromPeer(
   readings: readonly MetricsReading[],
-  peer: string,
-  leader: string | null,
+  peerId: string,
+  leaderId: string | null,
 ): boolean | null {
-  const growth = measureReceivedBytes(readings, peer, HEARTBEAT_WINDOW_MS);
-  if (growth === null || growth.bytes > 0) return growth && true;
-  const wasLeader = [growth.before, growth.now].every(
+  const received = measureReceivedBytes(readings, peerId, HEARTBEAT_WINDOW_MS);
+  if (received === null || received.bytes > 0) return received && true;
+  const wasLeader = [received.before, received.now].every(
     ({ metrics }) => getGauge(metrics, 'etcd_server_is_leader') === 1,
   );
-  return wasLeader || peer === leader ? false : null;
+  return wasLeader || peerId === leaderId ? false : null;
 }
 
 /**
@@ -48,10 +49,17 @@ export function isMissingKeepAlives(
   readings: readonly MetricsReading[],
   peerReadings: readonly (readonly MetricsReading[])[],
 ): boolean {
-  const growth = measureReceivedBytes(readings, '0', KEEP_ALIVE_WINDOW_MS - JITTER_MS);
-  if (growth === null || !peerReadings.every((each) => hasRunSince(each, growth.before.atMs))) return false;
-  const intervals = Math.floor((growth.now.atMs - growth.before.atMs - JITTER_MS) / KEEP_ALIVE_INTERVAL_MS);
-  return growth.bytes < KEEP_ALIVE_BYTES * (CONNECTIONS_PER_PEER * peerReadings.length * intervals - 1);
+  // etcd counts all keep-alives under the peer id `0`.
+  const received = measureReceivedBytes(readings, '0', KEEP_ALIVE_WINDOW_MS - JITTER_MS);
+  if (received === null || !peerReadings.every((each) => hasRunSince(each, received.before.atMs)))
+    return false;
+  const keepAliveIntervals = Math.floor(
+    (received.now.atMs - received.before.atMs - JITTER_MS) / KEEP_ALIVE_INTERVAL_MS,
+  );
+  // Expect one keep-alive per connection and interval, and tolerate the loss of one.
+  return (
+    received.bytes < KEEP_ALIVE_BYTES * (CONNECTIONS_PER_PEER * peerReadings.length * keepAliveIntervals - 1)
+  );
 }
 
 /** Whether not even keep-alives reach a member. False if unknown. */
@@ -64,25 +72,26 @@ export function hasNoPeerTraffic(readings: readonly MetricsReading[]): boolean {
  * changes its start time.
  */
 function hasRunSince(readings: readonly MetricsReading[], sinceMs: number): boolean {
+  // Allow 500 ms, because the members are not all scraped at the same instant.
   const first = readings.findLast(({ atMs }) => atMs <= sinceMs + 500);
-  const [from, to] = [first, readings.at(-1)].map((each) =>
+  const [earlierStartTime, latestStartTime] = [first, readings.at(-1)].map((each) =>
     getGauge(each?.metrics, 'process_start_time_seconds'),
   );
-  return first !== undefined && from === to;
+  return first !== undefined && earlierStartTime === latestStartTime;
 }
 
 /**
  * Returns the bytes received from `peer` since the newest reading that is at least `ageMs` old. Null if there is no
  * such reading, or after a restart. Keep-alives are counted under peer `0`.
  */
-function measureReceivedBytes(readings: readonly MetricsReading[], peer: string, ageMs: number) {
+function measureReceivedBytes(readings: readonly MetricsReading[], peerId: string, minAgeMs: number) {
   const now = readings.at(-1);
-  const before = readings.findLast(({ atMs }) => now !== undefined && now.atMs - atMs >= ageMs);
+  const before = readings.findLast(({ atMs }) => now !== undefined && now.atMs - atMs >= minAgeMs);
   if (now === undefined || before === undefined || !now.metrics.has(RECEIVED_BYTES_METRIC)) return null;
-  const [from, to] = [before, now].map(
+  const [earlierBytes, latestBytes] = [before, now].map(
     ({ metrics }) =>
-      metrics.get(RECEIVED_BYTES_METRIC)?.find(({ labels }) => labels.From === peer)?.value ?? 0,
+      metrics.get(RECEIVED_BYTES_METRIC)?.find(({ labels }) => labels.From === peerId)?.value ?? 0,
   );
-  const bytes = (to ?? 0) - (from ?? 0);
+  const bytes = (latestBytes ?? 0) - (earlierBytes ?? 0);
   return bytes < 0 ? null : { before, now, bytes };
 }

@@ -16,9 +16,12 @@ import { computeUpgradeProgress } from './upgrade.ts';
 import { findLargestVoterGroup, isMajority } from './voter-groups.ts';
 import { hasWriteQuorum, isNewlyElected, isQuorumKeepingUp } from './write-quorum.ts';
 
-/** Builds the overview that `raft status` and `raft top` show. `context` determines which commands are suggested. */
+/**
+ * Summarizes one poll of a cluster as the overview that `raft status` and `raft top` show. `context` determines which
+ * commands are suggested.
+ */
 export function buildOverview(observation: Observation, context: SuggestionContext): ClusterOverview {
-  const { atMs, leader, silentLeader, source, nodes } = observation;
+  const { atMs, leader, silentLeader, membershipSource, nodes } = observation;
   const locks = leader?.stats.locks;
   const events = mergeNodeEvents(nodes);
   return {
@@ -27,13 +30,14 @@ export function buildOverview(observation: Observation, context: SuggestionConte
     leaderForMs: leader?.stats.leaderForMs ?? null,
     canWrite: classifyWrites(observation) === 'accepted',
     writes: classifyWrites(observation),
-    canElect: source !== null && isMajority(findLargestVoterGroup(observation), source.members),
-    // On a network this slow, the remaining nodes may fail to elect a new leader.
+    canElect:
+      membershipSource !== null && isMajority(findLargestVoterGroup(observation), membershipSource.members),
+    // If a link is slow, the remaining nodes may fail to elect a new leader, so no failure counts as tolerated.
     toleratedFailures:
       findSlowLink(observation) === undefined ? countToleratedFailures(markLostLogsAsDown(observation)) : 0,
     nodes: nodes.map((node) => buildNodeOverview(node, observation)),
     cutLinks: listCutLinks(observation),
-    configuration: source?.configuration ?? null,
+    configuration: membershipSource?.configuration ?? null,
     upgrade: computeUpgradeProgress(observation),
     ...(locks === undefined || locks.count === 0 ? {} : { locks }),
     problems: diagnose(observation, context),
@@ -43,7 +47,7 @@ export function buildOverview(observation: Observation, context: SuggestionConte
 }
 
 function classifyWrites(observation: Observation): ClusterOverview['writes'] {
-  const { leader, silentLeader, source, nodes } = observation;
+  const { leader, silentLeader, membershipSource, nodes } = observation;
   if (leader !== null) {
     if (isStateFull(leader) || !hasWriteQuorum(observation)) return 'refused';
     const { commitIndex, lastIndex } = leader.status;
@@ -53,21 +57,21 @@ function classifyWrites(observation: Observation): ClusterOverview['writes'] {
     return isQuorumKeepingUp(observation) && !mayBeDeposed ? 'accepted' : 'unknown';
   }
   // Only processes on this host can be known to be stopped or paused.
-  const areDown = nodes.every(
+  const areAllDown = nodes.every(
     ({ probeFailure }) => probeFailure?.type === 'stopped' || probeFailure?.type === 'paused',
   );
   const isUnknown =
     silentLeader !== null ||
     nodes.some(({ state }) => state === 'incompatible') ||
-    (source === null && !areDown) ||
+    (membershipSource === null && !areAllDown) ||
     listUnreachableMajority(observation).length > 0;
   return isUnknown ? 'unknown' : 'refused';
 }
 
-function buildNodeOverview(node: ObservedNode, { leader, source }: Observation): NodeOverview {
+function buildNodeOverview(node: ObservedNode, { leader, membershipSource }: Observation): NodeOverview {
   const { id, name, url, state, report, probeFailure, answeredAtMs = null } = node;
-  const member = source?.members.find((each) => each.id === id);
-  const isNew = report?.status.members.length === 0;
+  const member = membershipSource?.members.find((each) => each.id === id);
+  const hasNoConfiguration = report?.status.members.length === 0;
   const peer = leader?.stats.peers.find((each) => each.id === id);
   const isLeader = leader !== null && leader.status.id === id;
   // A match index of 0 means that the leader has not reached the node yet.
@@ -83,7 +87,11 @@ function buildNodeOverview(node: ObservedNode, { leader, source }: Observation):
     answeredAtMs,
     version: report?.status.version ?? null,
     role: report?.status.role ?? null,
-    part: id === null || source === null ? null : (member?.part ?? (isNew ? null : 'removed')),
+    // Voter or learner. A node that is not a member was removed, unless it has never had a configuration.
+    part:
+      id === null || membershipSource === null
+        ? null
+        : (member?.part ?? (hasNoConfiguration ? null : 'removed')),
     term: report?.status.term ?? null,
     lastIndex: report?.status.lastIndex ?? null,
     commitIndex: report?.status.commitIndex ?? null,
@@ -104,8 +112,8 @@ function buildNodeOverview(node: ObservedNode, { leader, source }: Observation):
 }
 
 /**
- * Merges the nodes' per-second metrics of the last minute, during which several may have led. A leader loses its
- * metrics when it exits, so its seconds are null.
+ * Merges the nodes' per-second metrics of the last minute, during which several nodes may have led. A leader's
+ * metrics are lost when it exits, so the seconds in which it led are null.
  */
 function buildRecentHistory(
   nodes: readonly ObservedNode[],
@@ -116,18 +124,18 @@ function buildRecentHistory(
     ({ commandsPerSecond }) => commandsPerSecond,
     (a, b) => a + b,
   );
-  const lostPeriods = listLeaderships({ atMs, events }).filter(({ node, fromMs }) => {
+  const periodsWithoutMetrics = listLeaderships({ atMs, events }).filter(({ node, fromMs }) => {
     const isStillRunning = nodes.some((each) => each.name === node && isRunning(each));
     return (
       !isStillRunning ||
       events.some((event) => event.type === 'started' && event.node === node && event.atMs > fromMs)
     );
   });
-  const isInLostPeriod = (secondMs: number): boolean =>
-    lostPeriods.some(({ fromMs, toMs }) => secondMs > fromMs && secondMs - SECOND_MS < toMs);
+  const lacksMetricsAt = (secondMs: number): boolean =>
+    periodsWithoutMetrics.some(({ fromMs, toMs }) => secondMs > fromMs && secondMs - SECOND_MS < toMs);
   return {
     writesPerSecond: writes.map((value, i) =>
-      value === 0 && isInLostPeriod(atMs - (writes.length - 1 - i) * SECOND_MS) ? null : value,
+      value === 0 && lacksMetricsAt(atMs - (writes.length - 1 - i) * SECOND_MS) ? null : value,
     ),
     commitP99Ms: combineSeries(nodes, ({ commitP99Ms }) => commitP99Ms, Math.max),
   };
@@ -139,11 +147,13 @@ function combineSeries(
   getSeries: (history: History) => readonly (number | null)[],
   combine: (a: number, b: number) => number,
 ): readonly (number | null)[] {
-  const all = nodes.filter(isRunning).map(({ report }) => getSeries(report.stats.history));
-  const length = Math.max(0, ...all.map((values) => values.length));
+  const seriesPerNode = nodes.filter(isRunning).map(({ report }) => getSeries(report.stats.history));
+  const length = Math.max(0, ...seriesPerNode.map((values) => values.length));
   return Array.from({ length }, (_, i) => {
     // Align the series at their ends, where the newest value is.
-    const known = all.map((values) => values.at(i - length) ?? null).filter((value) => value !== null);
-    return known.length === 0 ? null : known.reduce((a, b) => combine(a, b));
+    const samples = seriesPerNode
+      .map((values) => values.at(i - length) ?? null)
+      .filter((value) => value !== null);
+    return samples.length === 0 ? null : samples.reduce((a, b) => combine(a, b));
   });
 }

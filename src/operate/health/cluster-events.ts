@@ -3,7 +3,7 @@ import type { ServiceEvent } from '../../raft/stats.ts';
 import type { ObservedNode } from './observation.ts';
 import type { ClusterEvent } from './overview.ts';
 
-/** Maximum number of events in an overview. */
+/** Maximum number of events in a `ClusterOverview`. */
 export const EVENTS_MAX = 50;
 
 /**
@@ -13,8 +13,8 @@ export const EVENTS_MAX = 50;
 export function mergeNodeEvents(nodes: readonly ObservedNode[]): readonly ClusterEvent[] {
   const getName = (id: string): string => nodes.find((node) => node.id === id)?.name ?? id;
   const events = nodes.flatMap((node) =>
-    (node.report?.stats.events ?? []).flatMap((event, i, all): readonly ClusterEvent[] => {
-      const message = shouldListEvent(event, all.slice(0, i))
+    (node.report?.stats.events ?? []).flatMap((event, i, nodeEvents): readonly ClusterEvent[] => {
+      const message = shouldListEvent(event, nodeEvents.slice(0, i))
         ? describeServiceEvent(event, getName)
         : undefined;
       if (message === undefined) return [];
@@ -24,22 +24,22 @@ export function mergeNodeEvents(nodes: readonly ObservedNode[]): readonly Cluste
       if (event.type === 'slow')
         return [event.what === 'process' ? { ...base, pausedMs: event.tookMs } : base];
       if (event.type !== 'started' && event.type !== 'role') return [base];
-      const nextLeaderEvent = all.slice(i + 1).find(({ type }) => type === 'leader');
-      const leaderlessMs = nextLeaderEvent && { leaderlessMs: nextLeaderEvent.atMs - atMs };
+      const nextLeaderEvent = nodeEvents.slice(i + 1).find(({ type }) => type === 'leader');
+      const leaderlessField = nextLeaderEvent && { leaderlessMs: nextLeaderEvent.atMs - atMs };
       const awayMs = event.type === 'started' ? estimateDowntimeMs(node, atMs, nodes) : undefined;
-      return [{ ...base, ...leaderlessMs, ...(awayMs === undefined ? {} : { awayMs }) }];
+      return [{ ...base, ...leaderlessField, ...(awayMs === undefined ? {} : { awayMs }) }];
     }),
   );
-  const listed = new Set<string>();
-  const isFirst = ({ type, message, term }: ClusterEvent): boolean => {
+  const listedMessages = new Set<string>();
+  const isFirstOccurrence = ({ type, message, term }: ClusterEvent): boolean => {
     if (type !== 'configuration' && term === undefined) return true;
-    const isNew = !listed.has(message);
-    listed.add(message);
+    const isNew = !listedMessages.has(message);
+    listedMessages.add(message);
     return isNew;
   };
   return events
     .sort((a, b) => a.atMs - b.atMs)
-    .filter(isFirst)
+    .filter(isFirstOccurrence)
     .slice(-EVENTS_MAX)
     .reverse();
 }
@@ -56,14 +56,15 @@ function estimateDowntimeMs(
   startedMs: number,
   nodes: readonly ObservedNode[],
 ): number | undefined {
-  const heardMs = nodes.flatMap(({ report }) => {
+  const lastHeardTimesMs = nodes.flatMap(({ report }) => {
+    // `lastMs` is how long ago the peer saw the node return from a restart; `lastAwayMs` how long it had been gone.
     const { lastMs, lastAwayMs } = report?.stats.peers.find((peer) => peer.id === id)?.restarts ?? {};
     if (report === null || lastMs == null || lastAwayMs === undefined) return [];
     const returnedAtMs = report.stats.atMs - lastMs;
     // Ignore an earlier restart: this peer has not heard from the new process yet.
     return returnedAtMs < startedMs - CLOCK_TOLERANCE_MS ? [] : [returnedAtMs - lastAwayMs];
   });
-  const awayMs = startedMs - Math.max(...heardMs);
+  const awayMs = startedMs - Math.max(...lastHeardTimesMs);
   return Number.isFinite(awayMs) && awayMs > 0 ? awayMs : undefined;
 }
 

@@ -1,4 +1,5 @@
-// Labels and sentences for a `ClusterOverview`, shared by the commands and screens that show one.
+// Labels and sentences for a `ClusterOverview`, shared by the commands and screens that show one. A node's `part` is
+// its membership status: voter or learner, or joining, leaving or removed.
 
 import { assertNever } from '../../lib/assert.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
@@ -16,10 +17,9 @@ export function getNodeLabelById({ nodes }: Pick<ClusterOverview, 'nodes'>, id: 
 }
 
 /**
- * Returns a short label for a node's role, or for why it has none. `leader` is the id of the leader that a majority
- * follows.
+ * Returns a short label for a node's role, or for why it has none. `leaderId` is the leader that a majority follows.
  */
-export function formatNodeRole(node: NodeOverview, leader: string | null): string {
+export function formatNodeRole(node: NodeOverview, leaderId: string | null): string {
   const { state, role, part, id } = node;
   if (part === 'removed') return part;
   switch (state) {
@@ -43,7 +43,7 @@ export function formatNodeRole(node: NodeOverview, leader: string | null): strin
       return 'no answer';
     case 'leader':
       // A partitioned leader may not know yet that it has been replaced.
-      return id === leader ? role : 'no quorum';
+      return id === leaderId ? role : 'no quorum';
     case 'candidate':
     case 'pre-candidate':
       return 'candidate';

@@ -90,8 +90,8 @@ const RULES: readonly Rule[] = [
 ];
 
 /**
- * Runs all rules and returns the problems, root cause first. Suggested commands do not yet have the flags that select
- * the cluster.
+ * Runs all rules and returns the problems, root cause first. The caller must still add the flags that select the
+ * cluster to the suggested commands.
  */
 export function diagnose(observation: Observation, context: SuggestionContext): readonly Problem[] {
   return runRules(RULES, observation.nodes, (rule, explained) => rule(observation, explained), context);

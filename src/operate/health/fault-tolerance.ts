@@ -34,10 +34,12 @@ export function canReplaceLeader(observation: Observation): boolean {
   return canSurviveWithout(observation, new Set([observation.leader?.status.id ?? '']));
 }
 
-/** Whether some node could lead if the nodes in `ids` failed. */
-export function canSurviveWithout(observation: Observation, ids: ReadonlySet<string>): boolean {
-  const sets = getVoterSets(observation.leader?.status.members ?? []);
-  return listPotentialLeaders(observation).some((candidate) => countSpareVotes(candidate, ids, sets) >= 0);
+/** Whether some node could lead if the nodes in `failedIds` failed. */
+export function canSurviveWithout(observation: Observation, failedIds: ReadonlySet<string>): boolean {
+  const voterSets = getVoterSets(observation.leader?.status.members ?? []);
+  return listPotentialLeaders(observation).some(
+    (candidate) => countSpareVotes(candidate, failedIds, voterSets) >= 0,
+  );
 }
 
 /** Returns the ids of the voters that follow the leader and are healthy. */
@@ -48,9 +50,9 @@ export function listReliableVoters(observation: Observation): readonly string[] 
 /** Whether another node could become leader, counting the current leader's vote. */
 export function canTransferLeadership(observation: Observation): boolean {
   const { id, members } = observation.leader?.status ?? { id: '', members: [] };
-  const sets = getVoterSets(members);
+  const voterSets = getVoterSets(members);
   return listPotentialLeaders(observation).some(
-    (candidate) => candidate.id !== id && countSpareVotes(candidate, new Set(), sets) >= 0,
+    (candidate) => candidate.id !== id && countSpareVotes(candidate, new Set(), voterSets) >= 0,
   );
 }
 
@@ -71,7 +73,7 @@ function listPotentialLeaders(observation: Observation): readonly PotentialLeade
       return {
         id: member.id,
         node,
-        follows:
+        isHealthyFollower:
           canAcknowledgeWrites(member, node, leader) &&
           canOpenConnections(node) &&
           !isNodeStalling(node) &&
@@ -82,14 +84,17 @@ function listPotentialLeaders(observation: Observation): readonly PotentialLeade
     from: ObservedNode | undefined,
     to: ObservedNode | undefined,
   ): boolean | undefined => from && to && isAcceptedBy(from, to);
-  const running = voters.filter(
-    ({ node, follows }) =>
-      follows || (node !== undefined && canVote(node) && canRequestVote(leaderNode, node) === false),
+  const ableToVote = voters.filter(
+    ({ node, isHealthyFollower }) =>
+      isHealthyFollower ||
+      (node !== undefined && canVote(node) && canRequestVote(leaderNode, node) === false),
   );
-  return running
-    .filter(({ follows }) => follows)
+  return ableToVote
+    .filter(({ isHealthyFollower }) => isHealthyFollower)
     .map(({ id, node }) => {
-      const followers = running.filter((other) => canRequestVote(node, other.node) ?? other.follows);
+      const followers = ableToVote.filter(
+        (other) => canRequestVote(node, other.node) ?? other.isHealthyFollower,
+      );
       return { id, followers: new Set(followers.map((other) => other.id)) };
     });
 }
@@ -111,48 +116,52 @@ function canOpenConnections(node: ObservedNode | undefined): boolean {
 }
 
 /**
- * Returns how many voters can fail, in the worst case, while some candidate keeps a majority in every voter set (§6).
+ * Returns how many voters can fail, in the worst case, while some candidate keeps a majority in every voter set.
+ * There are two sets during joint consensus (§6).
  */
 export function computeFaultTolerance(
   candidates: readonly PotentialLeader[],
-  sets: readonly (readonly MemberStatus[])[],
+  voterSets: readonly (readonly MemberStatus[])[],
 ): number {
-  const margins = candidates.map((candidate) => countSpareVotes(candidate, new Set(), sets));
-  for (let failures = 1; ; failures++) {
-    // A candidate with that many spare votes is stopped only by failing itself. Skip the search if there are too many
-    // of those.
-    const resilientCount = margins.filter((margin) => margin >= failures).length;
-    if (resilientCount <= failures && canFailuresPreventElection(candidates, sets, failures))
-      return failures - 1;
+  const spareVoteCounts = candidates.map((candidate) => countSpareVotes(candidate, new Set(), voterSets));
+  for (let failureCount = 1; ; failureCount++) {
+    // A candidate with at least `failureCount` spare votes is stopped only if it fails itself. If there are more such
+    // candidates than failures, one of them survives, so skip the search.
+    const resilientCount = spareVoteCounts.filter((margin) => margin >= failureCount).length;
+    if (resilientCount <= failureCount && canFailuresPreventElection(candidates, voterSets, failureCount))
+      return failureCount - 1;
   }
 }
 
-/** Whether some set of `failures` failed voters leaves no candidate with a majority. */
+/** Whether some set of `failureCount` failed voters leaves no candidate with a majority. */
 function canFailuresPreventElection(
   candidates: readonly PotentialLeader[],
-  sets: readonly (readonly MemberStatus[])[],
-  failures: number,
+  voterSets: readonly (readonly MemberStatus[])[],
+  failureCount: number,
 ): boolean {
-  const tried = new Set<string>();
-  const search = (failed: ReadonlySet<string>): boolean => {
-    const key = [...failed].sort().join();
-    if (tried.has(key)) return false;
-    tried.add(key);
-    if (tried.size > FAILURE_SETS_MAX) return true;
-    const failuresLeft = failures - failed.size;
+  const triedSets = new Set<string>();
+  const search = (failedIds: ReadonlySet<string>): boolean => {
+    const key = [...failedIds].sort().join();
+    if (triedSets.has(key)) return false;
+    triedSets.add(key);
+    if (triedSets.size > FAILURE_SETS_MAX) return true;
+    const failuresLeft = failureCount - failedIds.size;
     const viable = candidates
-      .map((candidate) => ({ candidate, spare: countSpareVotes(candidate, failed, sets) }))
-      .filter(({ spare }) => spare >= 0)
-      .sort((a, b) => a.spare - b.spare);
+      .map((candidate) => ({ candidate, spareVotes: countSpareVotes(candidate, failedIds, voterSets) }))
+      .filter(({ spareVotes }) => spareVotes >= 0)
+      .sort((a, b) => a.spareVotes - b.spareVotes);
     const [weakest] = viable;
     if (weakest === undefined) return true;
-    // These candidates keep a majority whichever other voters fail, so they must be among the failed ones.
+    // These candidates keep a majority whichever other voters fail, so an election is prevented only if they all fail
+    // themselves.
     const resilientIds = viable
-      .filter(({ spare }) => spare >= failuresLeft)
+      .filter(({ spareVotes }) => spareVotes >= failuresLeft)
       .map(({ candidate }) => candidate.id);
     if (resilientIds.length > failuresLeft) return false;
-    if (resilientIds.length > 0) return search(new Set([...failed, ...resilientIds]));
-    return [...weakest.candidate.followers].some((id) => !failed.has(id) && search(new Set([...failed, id])));
+    if (resilientIds.length > 0) return search(new Set([...failedIds, ...resilientIds]));
+    return [...weakest.candidate.followers].some(
+      (id) => !failedIds.has(id) && search(new Set([...failedIds, id])),
+    );
   };
   return search(new Set());
 }
@@ -160,13 +169,13 @@ function canFailuresPreventElection(
 /** Returns how many more followers a candidate can lose and keep a majority. Negative if it cannot lead. */
 function countSpareVotes(
   { id, followers }: PotentialLeader,
-  failed: ReadonlySet<string>,
-  sets: readonly (readonly MemberStatus[])[],
+  failedIds: ReadonlySet<string>,
+  voterSets: readonly (readonly MemberStatus[])[],
 ): number {
-  if (failed.has(id)) return -1;
-  const spares = sets.map((voters) => {
-    const left = voters.filter((voter) => followers.has(voter.id) && !failed.has(voter.id));
-    return left.length - getQuorumSize(voters.length);
+  if (failedIds.has(id)) return -1;
+  const spareVotesPerSet = voterSets.map((voters) => {
+    const remainingVoters = voters.filter((voter) => followers.has(voter.id) && !failedIds.has(voter.id));
+    return remainingVoters.length - getQuorumSize(voters.length);
   });
-  return Math.min(...spares);
+  return Math.min(...spareVotesPerSet);
 }

@@ -12,10 +12,10 @@ import type { Problem } from './overview.ts';
  */
 export type Rule = (observation: Observation, explained: ReadonlySet<ObservedNode>) => readonly Finding[];
 
-/** A problem as a rule returns it, before formatting. `next` holds the suggested next steps, best first. */
+/** A problem as a rule returns it, before formatting. The best suggestion comes first. */
 export interface Finding extends Omit<Problem, 'nodes' | 'suggestions'> {
   readonly nodes: readonly ObservedNode[];
-  readonly next: readonly Suggestion[];
+  readonly suggestions: readonly Suggestion[];
 }
 
 /**
@@ -37,7 +37,10 @@ export function hasDamagedData({ probeFailure }: ObservedNode): boolean {
   return probeFailure?.isDamaged === true;
 }
 
-/** Returns why a probe was rejected: the code that came with the failure, else what the text of an older release shows. */
+/**
+ * Returns why a probe (a request for a node's report) was rejected. Releases up to 0.2.0 send no structured cause, so
+ * it is then parsed from the reason text.
+ */
 export function findDenial(failure: ProbeFailure | undefined): Denial | undefined {
   return failure && (failure.denial ?? parseLegacyDenial(failure.reason));
 }
@@ -46,17 +49,19 @@ export function findDenial(failure: ProbeFailure | undefined): Denial | undefine
 export function suggestRestarts(nodes: readonly ObservedNode[]): readonly Suggestion[] {
   const paused = nodes.filter(({ state }) => state === 'paused');
   // These nodes come with their own suggestions: a restart would fail with the same error.
-  const failed = nodes.filter(({ probeFailure }) => (probeFailure?.suggestions ?? []).length > 0);
+  const withOwnSuggestions = nodes.filter(({ probeFailure }) => (probeFailure?.suggestions ?? []).length > 0);
   const others = nodes.filter(
-    (node) => !paused.includes(node) && !failed.includes(node) && node.state !== 'starting',
+    (node) => !paused.includes(node) && !withOwnSuggestions.includes(node) && node.state !== 'starting',
   );
   // Only processes of a local cluster are known to be stopped. Such a cluster may also have remote members.
   const stopped = others.filter(({ probeFailure }) => probeFailure?.type === 'stopped');
   const unresolved = others.filter(({ probeFailure }) => probeFailure?.type === 'unresolved');
   // Unresponsive and unreachable nodes may still be running, and a restart could destroy evidence of the cause.
-  const silent = others.filter(({ probeFailure }) => probeFailure?.type === 'silent');
+  const unresponsive = others.filter(({ probeFailure }) => probeFailure?.type === 'silent');
   const unreachable = others.filter(({ probeFailure }) => probeFailure?.type === 'unreachable');
-  const rest = others.filter((node) => ![stopped, unresolved, silent, unreachable].flat().includes(node));
+  const rest = others.filter(
+    (node) => ![stopped, unresolved, unresponsive, unreachable].flat().includes(node),
+  );
   return [
     ...suggestIfAny(paused, (nodeArguments) => ({
       local: `cluster resume ${nodeArguments}`,
@@ -67,14 +72,16 @@ export function suggestRestarts(nodes: readonly ObservedNode[]): readonly Sugges
       else: formatRestartAdvice(stopped),
     })),
     ...suggestIfAny(rest, () => ({ text: formatRestartAdvice(rest) })),
-    ...suggestIfAny(silent, () => ({
-      text: `Check on the machine of ${formatNodeNames(silent)} whether the process is paused, short of CPU, or waits for its disk.`,
+    ...suggestIfAny(unresponsive, () => ({
+      text: `Check on the machine of ${formatNodeNames(unresponsive)} whether the process is paused, short of CPU, or waits for its disk.`,
     })),
     ...suggestIfAny(unreachable, () => ({
       text: `Check the machine and the network of ${formatNodeNames(unreachable)}.`,
     })),
     ...suggestIfAny(unresolved, () => ({ text: `Check the address of ${formatNodeNames(unresolved)}.` })),
-    ...failed.flatMap(({ probeFailure }) => (probeFailure?.suggestions ?? []).map((text) => ({ text }))),
+    ...withOwnSuggestions.flatMap(({ probeFailure }) =>
+      (probeFailure?.suggestions ?? []).map((text) => ({ text })),
+    ),
   ];
 }
 
@@ -86,8 +93,8 @@ function suggestIfAny(
 }
 
 /**
- * Returns advice for nodes at whose address nothing listens. From here, a process that exited looks like one that
- * listens elsewhere.
+ * Returns advice for nodes at whose address nothing listens. This host cannot distinguish a process that exited from
+ * one that listens elsewhere.
  */
 function formatRestartAdvice(nodes: readonly ObservedNode[]): string {
   // Do not name the address flag: this text is also used for other programs, such as etcd.
@@ -113,20 +120,20 @@ export function describeMissingNodes(nodes: readonly ObservedNode[]): string {
 /** Describes nodes with the same kind of failure, as a phrase to follow their names: `are down`. */
 export function describeProbeFailure(nodes: readonly ObservedNode[]): string {
   const probeFailure = nodes[0]?.probeFailure;
-  const [isOne, reason] = [nodes.length === 1, probeFailure?.reason ?? ''];
-  const are = isOne ? 'is' : 'are';
-  const doNot = isOne ? 'does not' : 'do not';
+  const [isSingular, reason] = [nodes.length === 1, probeFailure?.reason ?? ''];
+  const are = isSingular ? 'is' : 'are';
+  const doNot = isSingular ? 'does not' : 'do not';
   switch (probeFailure?.type) {
     case 'stopped':
-      return isOne && reason !== '' ? `is down: ${reason}` : `${are} down`;
+      return isSingular && reason !== '' ? `is down: ${reason}` : `${are} down`;
     case 'paused':
       return `${are} paused`;
     case 'starting':
-      return `${are} starting${isOne ? `: ${reason}` : ''}`;
+      return `${are} starting${isSingular ? `: ${reason}` : ''}`;
     case 'incompatible':
-      return `${isOne ? 'runs' : 'run'} the first release`;
+      return `${isSingular ? 'runs' : 'run'} the first release`;
     case 'silent':
-      return `${isOne ? 'accepts' : 'accept'} connections, but ${doNot} answer`;
+      return `${isSingular ? 'accepts' : 'accept'} connections, but ${doNot} answer`;
     case undefined:
       return `${doNot} answer`;
     default:
@@ -136,6 +143,6 @@ export function describeProbeFailure(nodes: readonly ObservedNode[]): string {
 
 /** Joins node names for a sentence: `node1, node2 and node3`. */
 export function formatNodeNames(nodes: readonly ObservedNode[]): string {
-  const all = nodes.map(({ name }) => name);
-  return all.length < 2 ? (all[0] ?? '') : `${all.slice(0, -1).join(', ')} and ${all.at(-1)}`;
+  const names = nodes.map(({ name }) => name);
+  return names.length < 2 ? (names[0] ?? '') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 }

@@ -1,7 +1,7 @@
 import type { BlockedLink } from '../../lib/link-faults.ts';
 import type { ProbeResult } from './observation.ts';
 
-/** Time for a node to notice that a partition has healed. It sends a hello to each peer every second. */
+/** Time for a node to notice that a partition has healed. It sends a hello (a handshake) to each peer every second. */
 const HEALING_MS = 2_500;
 
 /**
@@ -9,40 +9,44 @@ const HEALING_MS = 2_500;
  * as broken.
  */
 export class HealedLinkFilter {
-  #cuts: readonly BlockedLink[] = [];
-  #healed: readonly (BlockedLink & { readonly untilMs: number })[] = [];
+  #blockedLinks: readonly BlockedLink[] = [];
+  #recentlyHealed: readonly (BlockedLink & { readonly untilMs: number })[] = [];
 
   /**
-   * Returns `answers` without the status of recently healed links. `cuts` are the links that the user currently
-   * blocks.
+   * Returns `results` without the status of recently healed links. `blockedLinks` are the links that the user
+   * currently blocks.
    */
   dropStaleLinks(
-    answers: readonly ProbeResult[],
-    cuts: readonly BlockedLink[],
+    results: readonly ProbeResult[],
+    blockedLinks: readonly BlockedLink[],
     nowMs: number,
   ): readonly ProbeResult[] {
-    const isCut = ({ from, to }: BlockedLink) => cuts.some((cut) => cut.from === from && cut.to === to);
-    const justHealed = this.#cuts.filter((cut) => !isCut(cut));
-    this.#cuts = cuts;
-    this.#healed = [
-      ...this.#healed.filter(({ untilMs }) => untilMs > nowMs),
-      ...justHealed.map((cut) => ({ ...cut, untilMs: nowMs + HEALING_MS })),
+    const isBlocked = ({ from, to }: BlockedLink) =>
+      blockedLinks.some((link) => link.from === from && link.to === to);
+    const justHealed = this.#blockedLinks.filter((link) => !isBlocked(link));
+    this.#blockedLinks = blockedLinks;
+    this.#recentlyHealed = [
+      ...this.#recentlyHealed.filter(({ untilMs }) => untilMs > nowMs),
+      ...justHealed.map((link) => ({ ...link, untilMs: nowMs + HEALING_MS })),
     ];
-    if (this.#healed.length === 0) return answers;
-    const urls = new Map(
-      answers.flatMap(({ url, answer }) =>
-        answer.type === 'report' ? [[String(answer.report.status.id), url] as const] : [],
+    if (this.#recentlyHealed.length === 0) return results;
+    const urlsById = new Map(
+      results.flatMap(({ url, response }) =>
+        response.type === 'report' ? [[String(response.report.status.id), url] as const] : [],
       ),
     );
-    return answers.map((each) => {
-      const { url, answer } = each;
-      if (answer.type !== 'report') return each;
-      const { stats } = answer.report;
+    return results.map((result) => {
+      const { url, response } = result;
+      if (response.type !== 'report') return result;
+      const { stats } = response.report;
       const links = stats.links?.filter(
-        ({ id }) => !this.#healed.some(({ from, to }) => from === url && to === urls.get(id)),
+        ({ id }) => !this.#recentlyHealed.some(({ from, to }) => from === url && to === urlsById.get(id)),
       );
-      if (links === undefined) return each;
-      return { ...each, answer: { ...answer, report: { ...answer.report, stats: { ...stats, links } } } };
+      if (links === undefined) return result;
+      return {
+        ...result,
+        response: { ...response, report: { ...response.report, stats: { ...stats, links } } },
+      };
     });
   }
 }

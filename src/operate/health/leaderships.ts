@@ -16,18 +16,19 @@ export function listLeaderships({
   atMs,
   events,
 }: Pick<ClusterOverview, 'atMs' | 'events'>): readonly Leadership[] {
-  const elections = events.filter(({ type }) => type === 'role').toReversed();
-  return elections.flatMap(({ node, term, atMs: fromMs }, i): readonly Leadership[] => {
+  // A `role` event with a term is an election. Without one, the node stepped down or lost contact with its leader.
+  const roleEvents = events.filter(({ type }) => type === 'role').toReversed();
+  return roleEvents.flatMap(({ node, term, atMs: fromMs }, i): readonly Leadership[] => {
     if (term === undefined) return [];
-    const later = elections.slice(i + 1);
-    const successor = later.find((event) => event.term !== undefined)?.node;
-    const end = later.find(
+    const laterEvents = roleEvents.slice(i + 1);
+    const successor = laterEvents.find((event) => event.term !== undefined)?.node;
+    const endEvent = laterEvents.find(
       (event) =>
         event.term !== undefined ||
         event.node === node ||
         successor === undefined ||
         event.node === successor,
     );
-    return [{ node, term, fromMs, toMs: end?.atMs ?? atMs }];
+    return [{ node, term, fromMs, toMs: endEvent?.atMs ?? atMs }];
   });
 }

@@ -1,4 +1,5 @@
-// Determines which directed links between nodes work, from the results of the hellos that each node sends to its peers.
+// Determines which directed links between nodes work, from the results of the hellos (handshakes) that each node
+// sends to its peers every second.
 
 import type { Observation, ObservedNode } from './observation.ts';
 import type { CutLink } from './overview.ts';
@@ -7,19 +8,19 @@ import type { CutLink } from './overview.ts';
 const LINK_TIMEOUT_MS = 3_000;
 
 /**
- * Whether `from` reports that it can connect to `to`. Undefined if unknown: releases up to d840308 do not report
- * links, and a node that has just started, stopped or been paused has had no time to respond.
+ * Whether `from` reports that it can connect to `to`. Undefined if unknown: nodes of releases up to 0.1.0 do not
+ * report links, and a node that has just started, stopped or been paused has had no time to respond.
  */
 export function canReach(from: ObservedNode, to: ObservedNode): boolean | undefined {
   return isLinkUp(from, to, 'reachedMs');
 }
 
 /**
- * Whether `by` accepts messages from `from`, and so can vote for it; undefined if unknown, as for `canReach`. A node
- * accepts nothing from a new process until it can connect back to it.
+ * Whether `receiver` accepts messages from `sender`, and so can vote for it; undefined if unknown, as for `canReach`.
+ * A node accepts nothing from a new process until it can connect back to it.
  */
-export function isAcceptedBy(from: ObservedNode, by: ObservedNode): boolean | undefined {
-  return isLinkUp(from, by, 'acceptedMs');
+export function isAcceptedBy(sender: ObservedNode, receiver: ObservedNode): boolean | undefined {
+  return isLinkUp(sender, receiver, 'acceptedMs');
 }
 
 /**
@@ -45,8 +46,9 @@ function isLinkUp(
 ): boolean | undefined {
   const link = from.report?.stats.links?.find(({ id }) => id === to.id);
   if (link === undefined || from.isLate || to.isLate) return undefined;
-  const lastMs = link[key];
-  if (lastMs !== null && lastMs < LINK_TIMEOUT_MS) return true;
+  const sinceSuccessMs = link[key];
+  if (sinceSuccessMs !== null && sinceSuccessMs < LINK_TIMEOUT_MS) return true;
+  // `greetedForMs` is how long `from` has been sending hellos to `to`. Until the timeout, silence proves nothing.
   return link.greetedForMs < LINK_TIMEOUT_MS || !isWarmedUp(to) ? undefined : false;
 }
 

@@ -18,9 +18,9 @@ import type { NodeOverview } from './overview.ts';
 /** The result of probing one address from this host. */
 export interface ProbeResult {
   readonly url: string;
-  /** Whether the latest probe is still pending, so that `answer` is from an earlier one. */
+  /** Whether the latest probe is still pending, so that `response` is from an earlier one. */
   readonly isLate?: boolean;
-  readonly answer: NodeProbeResult | ProbeFailure;
+  readonly response: NodeProbeResult | ProbeFailure;
   /** When the address last returned a report, in milliseconds since 1970. */
   readonly answeredAtMs?: number | undefined;
   /** The node's clock offset; undefined without a report. */
@@ -28,8 +28,10 @@ export interface ProbeResult {
 }
 
 /**
- * Why a probe returned no report. Besides the types of `NodeProbeFailure`, `stopped` means that the node's process belongs on
- * this host and is not running, and `foreign` that a node of another cluster responds at its address.
+ * Why a probe returned no report. Among the types of `NodeProbeFailure`, `silent` means that the node accepts
+ * connections but does not respond, and `stranger` that the responder is not the expected node. In addition,
+ * `stopped` means that the node's process belongs on this host and is not running, and `foreign` that a node of
+ * another cluster responds at its address.
  */
 export interface ProbeFailure {
   readonly type: NodeProbeFailure['type'] | 'stopped' | 'foreign';
@@ -40,9 +42,9 @@ export interface ProbeFailure {
   /** Whether the node has reported that its data is damaged or gone. */
   readonly isDamaged?: boolean;
   /** The id of the node that responded instead of the expected one. */
-  readonly foreignId?: string;
+  readonly responderId?: string;
   /** Whether the node that responded instead has never had a leader. */
-  readonly isNew?: boolean;
+  readonly isResponderNew?: boolean;
   /** Known fixes. For a node that exited with an error, these are the suggestions of that error. */
   readonly suggestions?: readonly string[];
 }
@@ -51,7 +53,7 @@ export interface ProbeFailure {
 export interface PeerProbe {
   readonly from: string;
   readonly to: string;
-  readonly answer: NodeProbeResult | ProbeFailure;
+  readonly response: NodeProbeResult | ProbeFailure;
 }
 
 /** A node as seen in one poll. It appears once even if it has several addresses. */
@@ -97,10 +99,11 @@ export interface Observation {
   /** A leader that a majority still hears from, but whose report is unavailable. */
   readonly silentLeader: ObservedNode | null;
   /** The status from which the membership is taken: the leader's, or else the one with the newest configuration. */
-  readonly source: NodeStatus | null;
+  readonly membershipSource: NodeStatus | null;
   readonly peerProbes: readonly PeerProbe[];
   /** Whether `raft cluster partition` has blocked links in this cluster. */
   readonly isCutByUser: boolean;
+  /** The directed links that `raft cluster partition` blocks. */
   readonly userCuts: readonly BlockedLink[];
   /** The last error of each local node that is in a restart loop, by node id. */
   readonly lastErrors: ReadonlyMap<string, string>;
@@ -115,7 +118,8 @@ export interface NodeCopy {
 
 /** Inputs to `buildObservation` other than the probe results. */
 export interface ObservationContext {
-  readonly known: readonly KnownNode[];
+  /** The nodes that the local cluster's directory lists, which identifies those that do not respond. */
+  readonly knownNodes: readonly KnownNode[];
   /** The expected cluster id. Defaults to the cluster that most responding nodes belong to. */
   readonly clusterId?: string | undefined;
   readonly peerProbes?: readonly PeerProbe[];
@@ -129,54 +133,61 @@ export interface ObservationContext {
  * configurations that other nodes report.
  */
 export function buildObservation(
-  answers: readonly ProbeResult[],
+  results: readonly ProbeResult[],
   context: ObservationContext,
   atMs: number,
 ): Observation {
-  const { known, isCutByUser = false, userCuts = [], lastErrors = new Map() } = context;
-  const clusterId = context.clusterId ?? inferClusterId(answers);
-  const peerProbes = (context.peerProbes ?? []).map(({ from, to, answer }) => ({
+  const { knownNodes, isCutByUser = false, userCuts = [], lastErrors = new Map() } = context;
+  const clusterId = context.clusterId ?? inferClusterId(results);
+  const peerProbes = (context.peerProbes ?? []).map(({ from, to, response }) => ({
     from,
     to,
-    answer: checkNodeId(checkClusterId(answer, clusterId), to),
+    answer: checkNodeId(checkClusterId(response, clusterId), to),
   }));
-  const ownAnswers = answers.map((each) => ({ ...each, answer: checkClusterId(each.answer, clusterId) }));
+  const directResults = results.map((each) => ({
+    ...each,
+    answer: checkClusterId(each.response, clusterId),
+  }));
   const relayedReports = new Map(
-    peerProbes.flatMap(({ to, answer }) => (answer.type === 'report' ? [[to, answer.report] as const] : [])),
+    peerProbes.flatMap(({ to, response }) =>
+      response.type === 'report' ? [[to, response.report] as const] : [],
+    ),
   );
   const members = [
-    ...ownAnswers.map(({ answer }) => answer),
-    ...peerProbes.map(({ answer }) => answer),
-  ].flatMap((answer) => (answer.type === 'report' ? answer.report.status.members : []));
+    ...directResults.map(({ response }) => response),
+    ...peerProbes.map(({ response }) => response),
+  ].flatMap((response) => (response.type === 'report' ? response.report.status.members : []));
   const nodes = new Map<string, ObservedNode>();
   const copies: NodeCopy[] = [];
   const newestStatus = findNewestConfiguration(
-    ownAnswers.flatMap(({ answer }) => (answer.type === 'report' ? answer.report.status : [])),
+    directResults.flatMap(({ response }) => (response.type === 'report' ? response.report.status : [])),
   );
-  const isAtItsAddress = ({ url, answer }: ProbeResult): boolean =>
-    answer.type === 'report' &&
-    newestStatus?.members.some((member) => member.id === answer.report.status.id && member.url === url) ===
+  const isAtConfiguredAddress = ({ url, response }: ProbeResult): boolean =>
+    response.type === 'report' &&
+    newestStatus?.members.some((member) => member.id === response.report.status.id && member.url === url) ===
       true;
   // If two processes have the same id, prefer the one at the configured address.
-  const corrected = rejectMisroutedAnswers(ownAnswers, newestStatus?.members ?? []);
-  const byAddress = [
-    ...corrected.filter(isAtItsAddress),
-    ...corrected.filter((each) => !isAtItsAddress(each)),
+  const corrected = rejectMisroutedResults(directResults, newestStatus?.members ?? []);
+  const configuredAddressFirst = [
+    ...corrected.filter(isAtConfiguredAddress),
+    ...corrected.filter((each) => !isAtConfiguredAddress(each)),
   ];
-  for (const { url, answer, answeredAtMs, clock, isLate = false } of byAddress) {
-    const direct = answer.type === 'report' ? answer.report : null;
-    const knownNode = known.find((node) => node.url === url);
-    const id = direct?.status.id ?? knownNode?.id ?? members.find((member) => member.url === url)?.id ?? null;
-    const report = direct ?? relayedReports.get(id ?? '') ?? null;
-    const name = report?.status.name || known.find((node) => node.id === id)?.name || withoutScheme(url);
-    const first = nodes.get(id ?? url);
-    if (first?.report != null) {
+  for (const { url, response, answeredAtMs, clock, isLate = false } of configuredAddressFirst) {
+    const directReport = response.type === 'report' ? response.report : null;
+    const knownNode = knownNodes.find((node) => node.url === url);
+    const id =
+      directReport?.status.id ?? knownNode?.id ?? members.find((member) => member.url === url)?.id ?? null;
+    const report = directReport ?? relayedReports.get(id ?? '') ?? null;
+    const name = report?.status.name || knownNodes.find((node) => node.id === id)?.name || withoutScheme(url);
+    const existing = nodes.get(id ?? url);
+    if (existing?.report != null) {
       // Only a different pid means a copy: a moved node is gone from its old address, and one process can have
       // several addresses.
-      if (direct !== null && direct.status.pid !== first.report.status.pid) copies.push({ node: first, url });
+      if (directReport !== null && directReport.status.pid !== existing.report.status.pid)
+        copies.push({ node: existing, url });
       continue;
     }
-    const probeFailure = answer.type === 'report' ? undefined : answer;
+    const probeFailure = response.type === 'report' ? undefined : response;
     nodes.set(id ?? url, {
       id,
       name,
@@ -186,7 +197,7 @@ export function buildObservation(
       state: classifyNodeState(report, probeFailure),
       isLate,
       answeredAtMs,
-      clock: direct === null ? undefined : clock,
+      clock: directReport === null ? undefined : clock,
     });
   }
   const reports = [...nodes.values()].flatMap(({ report }) => report ?? []);
@@ -195,12 +206,12 @@ export function buildObservation(
     .filter((node) => mayBeOnlyOutOfReach(node, peerProbes))
     .flatMap(({ id }) => id ?? []);
   const leader = findLeaderWithQuorum(statuses, outOfReachIds);
-  const source = leader ?? findNewestConfiguration(statuses) ?? null;
-  for (const { id, url } of source?.members ?? []) {
+  const membershipSource = leader ?? findNewestConfiguration(statuses) ?? null;
+  for (const { id, url } of membershipSource?.members ?? []) {
     // Two members may be configured with the same address. List the one that was not found there, too.
     const nodeAtUrl = [...nodes.values()].find((node) => node.url === url);
     if (nodes.has(id) || url === null || nodeAtUrl === undefined) continue;
-    const name = known.find((node) => node.id === id)?.name ?? `node ${id}`;
+    const name = knownNodes.find((node) => node.id === id)?.name ?? `node ${id}`;
     const probeFailure =
       nodeAtUrl.report === null ? nodeAtUrl.probeFailure : toAddressTakenFailure(nodeAtUrl.report);
     const node = { id, name, url, report: null, probeFailure, state: classifyNodeState(null, probeFailure) };
@@ -213,7 +224,7 @@ export function buildObservation(
     nodes: [...nodes.values()].sort(compareNodes),
     silentLeader: leader === undefined ? (silentLeader ?? null) : null,
     leader: reports.find(({ status }) => status === leader) ?? null,
-    source,
+    membershipSource,
     peerProbes,
     isCutByUser,
     userCuts,
@@ -224,29 +235,29 @@ export function buildObservation(
 
 /**
  * Turns a response into a failure if it came from another member's address and the same process also responds at its
- * own. This host then resolves both names to one node.
+ * configured one. That happens if this host resolves both host names to one node.
  */
-function rejectMisroutedAnswers(
-  answers: readonly ProbeResult[],
+function rejectMisroutedResults(
+  results: readonly ProbeResult[],
   members: readonly MemberStatus[],
 ): readonly ProbeResult[] {
   const getConfiguredUrl = (id: string) => members.find((member) => member.id === id)?.url;
-  const isAtOwnAddress = ({ id, pid }: NodeStatus) =>
-    answers.some(
-      ({ url, answer }) =>
+  const respondsAtConfiguredAddress = ({ id, pid }: NodeStatus) =>
+    results.some(
+      ({ url, response }) =>
         url === getConfiguredUrl(id) &&
-        answer.type === 'report' &&
-        answer.report.status.id === id &&
-        answer.report.status.pid === pid,
+        response.type === 'report' &&
+        response.report.status.id === id &&
+        response.report.status.pid === pid,
     );
-  return answers.map((each) => {
-    const { url, answer } = each;
-    if (answer.type !== 'report') return each;
-    const { status } = answer.report;
+  return results.map((each) => {
+    const { url, response } = each;
+    if (response.type !== 'report') return each;
+    const { status } = response.report;
     const isOtherMembersAddress =
       members.some((member) => member.url === url) && getConfiguredUrl(status.id) !== url;
-    return isOtherMembersAddress && isAtOwnAddress(status)
-      ? { ...each, answer: toAddressTakenFailure(answer.report) }
+    return isOtherMembersAddress && respondsAtConfiguredAddress(status)
+      ? { ...each, response: toAddressTakenFailure(response.report) }
       : each;
   });
 }
@@ -261,7 +272,7 @@ function mayBeOnlyOutOfReach(
 ): boolean {
   if (report !== null || probeFailure === undefined) return false;
   if (probeFailure.type === 'forbidden') return true;
-  const hasFailedProbe = peerProbes.some(({ to, answer }) => to === id && answer.type !== 'report');
+  const hasFailedProbe = peerProbes.some(({ to, response }) => to === id && response.type !== 'report');
   return !hasFailedProbe && ['silent', 'unreachable', 'unresolved'].includes(probeFailure.type);
 }
 
@@ -288,16 +299,19 @@ function mayStillLead({ state, report }: ObservedNode): boolean {
 }
 
 /** Returns the id of the cluster whose configuration contains the most probed addresses. */
-function inferClusterId(answers: readonly ProbeResult[]): string | undefined {
-  const statuses = answers.flatMap(({ answer }) => (answer.type === 'report' ? answer.report.status : []));
+function inferClusterId(results: readonly ProbeResult[]): string | undefined {
+  const statuses = results.flatMap(({ response }) =>
+    response.type === 'report' ? response.report.status : [],
+  );
   const countClaimedAddresses = (clusterId: string): number => {
     const members = statuses
       .filter((status) => status.clusterId === clusterId)
       .flatMap((status) => status.members);
-    return answers.filter(({ url }) => members.some((member) => member.url === url)).length;
+    return results.filter(({ url }) => members.some((member) => member.url === url)).length;
   };
   // Break ties by responding nodes: after a restore, the old and the new cluster claim the same addresses.
-  const countNodes = (wanted: string) => statuses.filter(({ clusterId }) => clusterId === wanted).length;
+  const countNodes = (candidateId: string) =>
+    statuses.filter(({ clusterId }) => clusterId === candidateId).length;
   return statuses
     .map(({ clusterId }) => clusterId)
     .toSorted(
@@ -306,29 +320,32 @@ function inferClusterId(answers: readonly ProbeResult[]): string | undefined {
 }
 
 /** Turns a report into a failure if it is from a node other than `id`. */
-function checkNodeId(answer: ProbeResult['answer'], id: string): ProbeResult['answer'] {
-  return answer.type === 'report' && answer.report.status.id !== id
-    ? toAddressTakenFailure(answer.report)
-    : answer;
+function checkNodeId(response: ProbeResult['response'], id: string): ProbeResult['response'] {
+  return response.type === 'report' && response.report.status.id !== id
+    ? toAddressTakenFailure(response.report)
+    : response;
 }
 
 function toAddressTakenFailure({ status }: NodeReport): ProbeFailure {
   return {
     type: 'stranger',
-    foreignId: status.id,
+    responderId: status.id,
     reason: `${status.name || `node ${status.id}`} answers there`,
   };
 }
 
 /** Turns a report into a failure if it is from another cluster. */
-function checkClusterId(answer: ProbeResult['answer'], clusterId: string | undefined): ProbeResult['answer'] {
-  if (answer.type !== 'report' || answer.report.status.clusterId === clusterId) return answer;
-  const { id, name, pid, clusterId: other, commitIndex } = answer.report.status;
+function checkClusterId(
+  response: ProbeResult['response'],
+  clusterId: string | undefined,
+): ProbeResult['response'] {
+  if (response.type !== 'report' || response.report.status.clusterId === clusterId) return response;
+  const { id, name, pid, clusterId: otherClusterId, commitIndex } = response.report.status;
   return {
     type: 'foreign',
-    foreignId: id,
-    isNew: commitIndex === 0,
-    reason: `a node of the cluster ${other} answers there: ${name || `node ${id}`}, process ${pid}`,
+    responderId: id,
+    isResponderNew: commitIndex === 0,
+    reason: `a node of the cluster ${otherClusterId} answers there: ${name || `node ${id}`}, process ${pid}`,
   };
 }
 

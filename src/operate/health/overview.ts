@@ -13,9 +13,12 @@ export interface ClusterOverview {
   readonly leader: string | null;
   /** How long the leader has been leading; null if unknown. */
   readonly leaderForMs: number | null;
-  /** Whether writes are accepted. */
+  /** Shorthand for `writes === 'accepted'`. */
   readonly canWrite: boolean;
-  /** `unknown` if the nodes that would know do not respond, such as a leader that its followers still hear from. */
+  /**
+   * Whether writes are accepted, refused or `unknown`. It is unknown if the nodes that could tell do not respond,
+   * such as a leader that its followers still hear from.
+   */
   readonly writes: 'accepted' | 'refused' | 'unknown';
   /** Whether enough voters are running and connected to elect a leader. */
   readonly canElect: boolean;
@@ -41,7 +44,7 @@ export interface ClusterOverview {
   };
 }
 
-/** The ids of two running nodes, of which `from` cannot reach `to`. */
+/** A directed link between two running nodes, by id: `from` cannot reach `to`. */
 export interface CutLink {
   readonly from: string;
   readonly to: string;
@@ -106,7 +109,10 @@ export interface NodeOverview {
   readonly diskFreeBytes: number | null;
 }
 
-/** The progress of an upgrade, in cluster feature levels (see `LEVEL_MAX`). */
+/**
+ * The progress of an upgrade. The feature level versions the rules of the replicated state, and can be raised once
+ * all members support the new level (see `LEVEL_MAX`).
+ */
 export interface UpgradeProgress {
   /** The cluster's feature level; null if no node responds. */
   readonly level: number | null;
@@ -118,7 +124,9 @@ export interface UpgradeProgress {
   readonly heldBackBy: readonly string[];
 }
 
+/** The stable identifier of a kind of problem, for scripts. */
 export type ProblemCode =
+  // Nodes run the first release (data format 1), which cannot work with later ones.
   | 'first-release'
   | 'other-cluster'
   | 'other-program'
@@ -127,6 +135,7 @@ export type ProblemCode =
   | 'node-moved'
   | 'node-copied'
   | 'out-of-reach'
+  // The leader does not respond to this host, but its followers still hear from it.
   | 'leader-silent'
   | 'no-quorum'
   | 'no-leader'
@@ -137,15 +146,19 @@ export type ProblemCode =
   | 'log-lost'
   | 'disk-full'
   | 'disk-fails'
+  // The state has reached its quota.
   | 'state-full'
   | 'large-writes'
   | 'slow-disk'
   | 'many-watches'
+  // A node's process gets too little CPU time.
   | 'starved'
   | 'overload'
   | 'slow-network'
   | 'node-behind'
+  // A node has lost data or runs on an older copy of it, and so does not vote.
   | 'node-outdated'
+  // A membership change cannot finish.
   | 'change-stuck'
   | 'frequent-elections'
   | 'not-added'
@@ -169,6 +182,7 @@ export interface Problem {
 
 export interface ClusterEvent {
   readonly atMs: number;
+  /** The name of the node that the event is about. */
   readonly node: string;
   /**
    * `answers`: this host saw the node exit, stop responding or respond again. `fault`: a fault that a test injected,

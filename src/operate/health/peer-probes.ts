@@ -10,7 +10,7 @@ export interface PeerProbeRequest {
   readonly to: string;
 }
 
-/** How many members probe each missing node. */
+/** How many members probe each node that this host or the leader cannot reach. */
 const PROBERS_PER_NODE_MAX = 2;
 
 /**
@@ -21,18 +21,21 @@ export function planPeerProbes({
   nodes,
   leader,
   silentLeader,
-  source,
+  membershipSource,
 }: Observation): readonly PeerProbeRequest[] {
-  const members = nodes.filter(({ id }) => source?.members.some((member) => member.id === id) === true);
-  const answering = members.filter(({ probeFailure }) => probeFailure === undefined);
+  const members = nodes.filter(
+    ({ id }) => membershipSource?.members.some((member) => member.id === id) === true,
+  );
+  const responding = members.filter(({ probeFailure }) => probeFailure === undefined);
+  // `silentLeader` is a leader that its followers hear from but whose report is unavailable.
   if (leader === null && silentLeader === null)
-    return answering.flatMap((from) => members.flatMap((to) => buildProbeRequest(from, to)));
-  const isUnheard = ({ id }: ObservedNode): boolean =>
+    return responding.flatMap((from) => members.flatMap((to) => buildProbeRequest(from, to)));
+  const isUnheardByLeader = ({ id }: ObservedNode): boolean =>
     leader?.status.members.some((member) => member.id === id && member.isHeard === false) === true;
   const isLeader = ({ report }: ObservedNode): boolean => report !== null && report === leader;
-  const probers = [...answering.filter(isLeader), ...answering.filter((node) => !isLeader(node))];
+  const probers = [...responding.filter(isLeader), ...responding.filter((node) => !isLeader(node))];
   return members
-    .filter((node) => node.probeFailure !== undefined || isUnheard(node))
+    .filter((node) => node.probeFailure !== undefined || isUnheardByLeader(node))
     .flatMap((to) => probers.slice(0, PROBERS_PER_NODE_MAX).flatMap((from) => buildProbeRequest(from, to)));
 }
 

@@ -16,19 +16,24 @@ const LINGER_MS = 8_000;
 
 /** Keeps short-lived problems on the screen for a few seconds, so that they can be read. */
 export class ProblemDebouncer {
-  readonly #seen = new Map<string, { readonly problem: Problem; readonly atMs: number }>();
+  readonly #lastDetected = new Map<string, { readonly problem: Problem; readonly atMs: number }>();
 
   /** Returns the current problems, followed by recently detected ones whose nodes have no current problem. */
   update(problems: readonly Problem[], nowMs: number): readonly Problem[] {
-    const keys = new Set(problems.map(getProblemKey));
+    const currentKeys = new Set(problems.map(getProblemKey));
     for (const problem of problems)
-      if (FLAPPING_CODES.has(problem.code)) this.#seen.set(getProblemKey(problem), { problem, atMs: nowMs });
-    for (const [key, { atMs }] of this.#seen) if (nowMs - atMs > LINGER_MS) this.#seen.delete(key);
-    const affected = new Set(problems.flatMap(({ nodes }) => nodes));
-    const earlier = [...this.#seen]
-      .filter(([key, { problem }]) => !keys.has(key) && !problem.nodes.some((name) => affected.has(name)))
+      if (FLAPPING_CODES.has(problem.code))
+        this.#lastDetected.set(getProblemKey(problem), { problem, atMs: nowMs });
+    for (const [key, { atMs }] of this.#lastDetected)
+      if (nowMs - atMs > LINGER_MS) this.#lastDetected.delete(key);
+    const affectedNodes = new Set(problems.flatMap(({ nodes }) => nodes));
+    const lingering = [...this.#lastDetected]
+      .filter(
+        ([key, { problem }]) =>
+          !currentKeys.has(key) && !problem.nodes.some((name) => affectedNodes.has(name)),
+      )
       .map(([, { problem }]) => problem);
-    return [...problems, ...earlier];
+    return [...problems, ...lingering];
   }
 }
 

@@ -6,7 +6,7 @@ import type { NodeReport } from '../../client/protocol/schema.ts';
 const LOOP_DELAY_P50_MS = 15;
 const LOOP_DELAY_P99_MS = 200;
 
-const BUSY_CPU = 0.8;
+const BUSY_CPU_CORES = 0.8;
 
 /** A leader is overloaded if this many proposals are pending. */
 export const OVERLOAD_PROPOSALS = 200;
@@ -24,7 +24,7 @@ export function isStalling({ stats }: NodeReport): boolean {
 }
 
 export function isCpuSaturated({ stats }: NodeReport): boolean {
-  return (stats.process?.cpu ?? 0) >= BUSY_CPU;
+  return (stats.process?.cpu ?? 0) >= BUSY_CPU_CORES;
 }
 
 export function isBusy(report: NodeReport): boolean {

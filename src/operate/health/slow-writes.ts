@@ -4,11 +4,11 @@ import type { NodeReport } from '../../client/protocol/schema.ts';
 
 /**
  * A disk is slow if its median write takes this long, or one write takes `STUCK_WRITE_MS`. The median needs
- * `WRITES_MIN` samples, or fewer that add up to `WRITES_MS_MIN`.
+ * `WRITES_MIN` samples, or fewer that add up to `SAMPLED_TIME_MS_MIN`.
  */
 const SLOW_DISK_MS = 40;
-const WRITES_MIN = 4;
-const WRITES_MS_MIN = 400;
+const SAMPLES_MIN = 4;
+const SAMPLED_TIME_MS_MIN = 400;
 export const STUCK_WRITE_MS = 1_000;
 
 /** A node is busy for this long after it starts, so its latencies are ignored. */
@@ -25,26 +25,29 @@ const LARGE_COMMAND_BYTES = 50_000;
 export interface SlowWrites {
   readonly tookMs: number;
   /**
-   * Average sizes, if they explain the duration. Undefined if writes are small, or for release d840308, which does
-   * not report sizes.
+   * Average sizes, if they explain the duration. Undefined if writes are small, or for a node of release 0.1.0, which
+   * does not report sizes.
    */
-  readonly large: { readonly writeBytes: number; readonly commandBytes: number } | undefined;
+  readonly largeWriteSizes: { readonly writeBytes: number; readonly commandBytes: number } | undefined;
 }
 
 export function detectSlowWrites({ stats }: NodeReport): SlowWrites | undefined {
   const { latencies, writingForMs, uptimeMs, writes } = stats;
   const { count, p50Ms } = latencies.disk.recent;
   // A process that is short of CPU time also measures slow writes, so raise the thresholds with its event loop delay.
-  const cpuDelayMs = 4 * (latencies.loopDelay.recent.p50Ms ?? 0);
-  const isStuck = writingForMs >= Math.max(STUCK_WRITE_MS, cpuDelayMs);
-  const hasEnoughSamples = count >= WRITES_MIN || count * (p50Ms ?? 0) >= WRITES_MS_MIN;
-  const areSlow =
-    uptimeMs >= STARTUP_GRACE_MS && hasEnoughSamples && (p50Ms ?? 0) >= Math.max(SLOW_DISK_MS, cpuDelayMs);
-  if (!isStuck && !areSlow) return undefined;
+  const cpuDelayThresholdMs = 4 * (latencies.loopDelay.recent.p50Ms ?? 0);
+  // `writingForMs` is how long the write in progress has taken so far.
+  const isStuck = writingForMs >= Math.max(STUCK_WRITE_MS, cpuDelayThresholdMs);
+  const hasEnoughSamples = count >= SAMPLES_MIN || count * (p50Ms ?? 0) >= SAMPLED_TIME_MS_MIN;
+  const isMedianSlow =
+    uptimeMs >= STARTUP_GRACE_MS &&
+    hasEnoughSamples &&
+    (p50Ms ?? 0) >= Math.max(SLOW_DISK_MS, cpuDelayThresholdMs);
+  if (!isStuck && !isMedianSlow) return undefined;
   const tookMs = Math.round(Math.max(p50Ms ?? 0, writingForMs));
-  if (writes === undefined || writes.count === 0) return { tookMs, large: undefined };
+  if (writes === undefined || writes.count === 0) return { tookMs, largeWriteSizes: undefined };
   const writeBytes = writes.bytes / writes.count;
   const commandBytes = writes.bytes / writes.entries;
   const isDueToSize = writeBytes >= HEALTHY_DISK_BYTES_PER_MS * tookMs && commandBytes >= LARGE_COMMAND_BYTES;
-  return { tookMs, large: isDueToSize ? { writeBytes, commandBytes } : undefined };
+  return { tookMs, largeWriteSizes: isDueToSize ? { writeBytes, commandBytes } : undefined };
 }

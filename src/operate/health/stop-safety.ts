@@ -10,8 +10,8 @@ import { markLostLogsAsDown } from './rules/data-integrity-rules.ts';
 const CATCHING_UP_LAG_MS = 1_000;
 
 /**
- * Ids of nodes that cannot be counted on, for reasons that an observation does not show. `reserved` nodes have a
- * pending stop reservation.
+ * Ids of nodes that cannot be counted on, for reasons that an observation does not show. `reserved` nodes have
+ * already been granted permission to stop.
  */
 export interface UnavailableNodes {
   readonly reserved: readonly string[];
@@ -27,34 +27,34 @@ export function findStopBlocker(
 ): string | undefined {
   const { leader, nodes } = observation;
   if (leader === null) return 'No leader answers, so it is not known which nodes have all data.';
-  const adjusted = markLostLogsAsDown(observation);
-  const reliable = listReliableVoters(adjusted);
-  const describeAbsence = (voter: string, node: ObservedNode | undefined): string | undefined => {
-    if (reserved.includes(voter)) return 'is reserved to stop';
+  const observationWithoutLostLogs = markLostLogsAsDown(observation);
+  const reliableIds = listReliableVoters(observationWithoutLostLogs);
+  const describeAbsence = (voterId: string, node: ObservedNode | undefined): string | undefined => {
+    if (reserved.includes(voterId)) return 'is reserved to stop';
     if (node?.report == null) return 'does not answer';
     const lagMs =
-      voter === leader.status.id ? 0 : leader.stats.peers.find((peer) => peer.id === voter)?.lagMs;
-    if ((lagMs ?? CATCHING_UP_LAG_MS) >= CATCHING_UP_LAG_MS || unready.includes(voter))
+      voterId === leader.status.id ? 0 : leader.stats.peers.find((peer) => peer.id === voterId)?.lagMs;
+    if ((lagMs ?? CATCHING_UP_LAG_MS) >= CATCHING_UP_LAG_MS || unready.includes(voterId))
       return 'has not confirmed the latest entries';
-    return reliable.includes(voter) ? undefined : 'is not healthy';
+    return reliableIds.includes(voterId) ? undefined : 'is not healthy';
   };
-  const sets = getVoterSets(leader.status.members);
-  const absent = new Map<string, string>();
-  for (const voter of sets.flat().filter((each) => each.id !== id)) {
+  const voterSets = getVoterSets(leader.status.members);
+  const absenceById = new Map<string, string>();
+  for (const voter of voterSets.flat().filter((each) => each.id !== id)) {
     const node = nodes.find((each) => each.id === voter.id);
     const absence = describeAbsence(voter.id, node);
-    if (absence !== undefined) absent.set(voter.id, `${node?.name ?? voter.id} ${absence}`);
+    if (absence !== undefined) absenceById.set(voter.id, `${node?.name ?? voter.id} ${absence}`);
   }
-  const gone = new Set([id, ...absent.keys()]);
-  if (canSurviveWithout(adjusted, gone)) return undefined;
-  const reasons = absent.size === 0 ? '' : `: ${[...absent.values()].join(', ')}`;
-  for (const voters of sets) {
-    const [left, needed] = [
-      voters.filter((voter) => !gone.has(voter.id)).length,
+  const unavailableIds = new Set([id, ...absenceById.keys()]);
+  if (canSurviveWithout(observationWithoutLostLogs, unavailableIds)) return undefined;
+  const reasons = absenceById.size === 0 ? '' : `: ${[...absenceById.values()].join(', ')}`;
+  for (const voters of voterSets) {
+    const [remainingCount, quorumSize] = [
+      voters.filter((voter) => !unavailableIds.has(voter.id)).length,
       getQuorumSize(voters.length),
     ];
-    if (left < needed)
-      return `That would leave ${left} of ${voters.length} voters, and a majority is ${needed}${reasons}.`;
+    if (remainingCount < quorumSize)
+      return `That would leave ${remainingCount} of ${voters.length} voters, and a majority is ${quorumSize}${reasons}.`;
   }
   return `The voters that would be left are not known to reach each other${reasons}.`;
 }

@@ -1,10 +1,13 @@
+// Reports the progress of a rolling upgrade. The feature level versions the rules of the replicated state: `level` is
+// the one that the cluster uses, and `levelMax` the highest that a release supports.
+
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { pluralizeNoun } from '../../lib/text/pluralize.ts';
 import { getNodeLabel } from './describe-overview.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import type { ClusterOverview, NodeOverview, UpgradeProgress } from './overview.ts';
 
-export function computeUpgradeProgress({ nodes, source }: Observation): UpgradeProgress {
+export function computeUpgradeProgress({ nodes, membershipSource }: Observation): UpgradeProgress {
   // A node that has not been added yet does not know the cluster's feature level.
   const statuses = nodes
     .flatMap(({ report }) => report?.status ?? [])
@@ -12,14 +15,17 @@ export function computeUpgradeProgress({ nodes, source }: Observation): UpgradeP
   if (statuses.length === 0) return { level: null, levelMax: null, heldBackBy: [] };
   const level = Math.max(...statuses.map((status) => status.level ?? 0));
   const levelMax = Math.max(...statuses.map(getLevelMax));
-  const isMember = ({ id }: ObservedNode) => source?.members.some((member) => member.id === id) === true;
+  const isMember = ({ id }: ObservedNode) =>
+    membershipSource?.members.some((member) => member.id === id) === true;
   const isHoldingBack = ({ report }: ObservedNode) =>
     report === null || getLevelMax(report.status) < levelMax;
   const heldBackBy = level === levelMax ? [] : nodes.filter((node) => isMember(node) && isHoldingBack(node));
   return { level, levelMax, heldBackBy: heldBackBy.map(({ name }) => name) };
 }
 
-/** Returns the highest feature level that a node supports. Release d840308 reports none, and supports level 0. */
+/**
+ * Returns the highest feature level that a node supports. A node of release 0.1.0 reports none, and supports level 0.
+ */
 function getLevelMax({ levelMax = 0 }: NodeStatus): number {
   return levelMax;
 }
@@ -54,17 +60,17 @@ export function describeUpgrade({
   // New features cannot be enabled without a leader.
   if (level === levelMax || leader === null) return [`${versionText}.`];
   if (heldBackBy.length > 0) {
-    const old = heldBackBy.filter((name) => !unresponsive.includes(name));
-    const unknown = heldBackBy.filter((name) => unresponsive.includes(name));
-    const needs = [
-      ...(old.length === 0
+    const notUpgraded = heldBackBy.filter((name) => !unresponsive.includes(name));
+    const unknownVersion = heldBackBy.filter((name) => unresponsive.includes(name));
+    const conditions = [
+      ...(notUpgraded.length === 0
         ? []
-        : [`${old.join(', ')} ${pluralizeNoun(old.length, 'runs', 'run')} the new version`]),
-      ...(unknown.length === 0
+        : [`${notUpgraded.join(', ')} ${pluralizeNoun(notUpgraded.length, 'runs', 'run')} the new version`]),
+      ...(unknownVersion.length === 0
         ? []
-        : [`${unknown.join(', ')} ${pluralizeNoun(unknown.length, 'answers', 'answer')}`]),
+        : [`${unknownVersion.join(', ')} ${pluralizeNoun(unknownVersion.length, 'answers', 'answer')}`]),
     ];
-    return [`${versionText}. New features stay off until ${needs.join(' and ')}.`];
+    return [`${versionText}. New features stay off until ${conditions.join(' and ')}.`];
   }
   return [
     // Happens after an upgrade, or in a new cluster whose first leader failed before all members had started.

@@ -17,25 +17,27 @@ function canRequestVote(from: ObservedNode, to: ObservedNode, observation: Obser
 }
 
 /**
- * Whether `from` can reach `to`, as far as is known. A peer probe decides, if there is one. Releases up to d840308 do
- * not report links, so their last contact is used instead, but only some time after they lost the leader: until then,
- * followers hear from no other node.
+ * Whether `from` can reach `to`, as far as is known. A peer probe (a request from one to the other) decides, if there
+ * is one. Nodes of releases up to 0.1.0 do not report links, so their last contact with `to` is used instead. That
+ * works only after they have been leaderless for a while, because followers hear from no node but the leader.
  */
 function mayReach(from: ObservedNode, to: ObservedNode, { peerProbes }: Observation): boolean {
   if (from === to) return true;
   const peerProbe = peerProbes.find((each) => each.from === from.id && each.to === to.id);
-  if (peerProbe !== undefined) return peerProbe.answer.type === 'report';
+  if (peerProbe !== undefined) return peerProbe.response.type === 'report';
   if (from.report?.stats.links !== undefined || getLeaderlessMs(from) < CUT_OFF_MS) return true;
-  const contact = from.report?.stats.peers.find(({ id }) => id === to.id);
-  return contact !== undefined && contact.lastContactMs < CUT_OFF_MS;
+  const peerStats = from.report?.stats.peers.find(({ id }) => id === to.id);
+  return peerStats !== undefined && peerStats.lastContactMs < CUT_OFF_MS;
 }
 
 function getLeaderlessMs({ report }: ObservedNode): number {
   if (report === null) return 0;
-  const last = report.stats.events.findLast(
+  const lastRoleEvent = report.stats.events.findLast(
     ({ type }) => type === 'role' || type === 'leader' || type === 'started',
   );
-  return last === undefined || last.type === 'leader' ? 0 : report.stats.atMs - last.atMs;
+  return lastRoleEvent === undefined || lastRoleEvent.type === 'leader'
+    ? 0
+    : report.stats.atMs - lastRoleEvent.atMs;
 }
 
 /** Whether a node is running and has not lost data. */
@@ -43,7 +45,10 @@ export function canVote(node: ObservedNode): boolean {
   return node.report !== null && !hasLostData(node);
 }
 
-/** Whether a member has lost data: it is outdated, or it knows no members, which means that it has no data at all. */
+/**
+ * Whether a member has lost data: it runs on an older copy of its data, or it knows no members, which means that it
+ * has no data at all.
+ */
 export function hasLostData({ report }: ObservedNode): boolean {
   return report !== null && (report.status.isOutdated || report.status.members.length === 0);
 }
@@ -53,12 +58,12 @@ export function hasLostData({ report }: ObservedNode): boolean {
  * otherwise the largest. Only this group can have a leader.
  */
 export function findLargestVoterGroup(observation: Observation): readonly ObservedNode[] {
-  const { source, nodes } = observation;
-  const voters = nodes.filter((node) => canVote(node) && isVoter(node, source?.members ?? []));
+  const { membershipSource, nodes } = observation;
+  const voters = nodes.filter((node) => canVote(node) && isVoter(node, membershipSource?.members ?? []));
   const groups = voters.map((candidate) =>
     voters.filter((other) => canRequestVote(candidate, other, observation)),
   );
-  const members = source?.members ?? [];
+  const members = membershipSource?.members ?? [];
   return (
     groups.find((group) => isMajority(group, members)) ??
     groups.toSorted((a, b) => b.length - a.length)[0] ??

@@ -22,9 +22,10 @@ export function canAcknowledgeWrites(
 ): boolean {
   const isLeaderNew = isNewlyElected(leader);
   const peer = leader.stats.peers.find((each) => each.id === id);
-  const mayBeHeard =
+  const isWithinGracePeriod =
     node?.report != null && (isLeaderNew || (peer?.lastContactMs ?? CONTACT_GRACE_MS) < CONTACT_GRACE_MS);
-  const isOutOfContact = isHeard === false && !mayBeHeard;
+  // `isHeard` is whether the leader has recently heard from this member.
+  const isOutOfContact = isHeard === false && !isWithinGracePeriod;
   if (isOutOfContact || (node?.report != null && isRefusingWrites(node.report))) return false;
   const lagMs = peer?.lagMs ?? 0;
   if (lagMs >= CLIENT_TIMEOUT_MS || isReplicationStuck(id, leader)) return false;
@@ -41,16 +42,17 @@ function isRefusingWrites({ stats: { disk, writingForMs } }: NodeReport): boolea
 }
 
 /**
- * Whether a member has acknowledged no entry since the election, although every leader starts by appending one. Only
- * short messages then reach it, over a connection that was already open.
+ * Whether a member has acknowledged no entry since the election, although every leader starts by appending one; its
+ * `lagMs` is then null. This happens if only short messages reach the member, over a connection that was already
+ * open.
  */
 export function isReplicationStuck(id: string, leader: NodeReport): boolean {
   return !isNewlyElected(leader) && leader.stats.peers.find((peer) => peer.id === id)?.lagMs === null;
 }
 
 /**
- * Time for a new leader and its followers to hear from each other. Until then, rely on a majority having voted for
- * it.
+ * Time for a new leader and its followers to hear from each other. Until then, the majority that elected the leader
+ * is assumed to follow it.
  */
 const NEW_LEADER_MS = 2_000;
 

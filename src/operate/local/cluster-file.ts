@@ -31,6 +31,7 @@ const TEMPORARY_NAME = /^cluster\.json\..+\.new$/;
 
 /** Settings for a new cluster: one node for each port, on the loopback address. */
 export interface ClusterPlan {
+  /** The state machine that the nodes run, as given to `--machine`. */
   readonly machine: string;
   readonly ports: readonly number[];
   readonly tls?: boolean;
@@ -45,11 +46,11 @@ export async function readCluster(directory: string): Promise<Cluster | undefine
   const bytes = await readFile(join(dir, CLUSTER_FILE)).catch(ignoreIfMissing);
   if (bytes !== undefined) return withClusterCredentials(decodeClusterFile(bytes, dir));
   const names = await readdir(dir).catch(ignoreIfMissing);
-  const other = names?.find((name) => !TEMPORARY_NAME.test(name));
-  if (other === undefined) return undefined;
+  const unrelatedFile = names?.find((name) => !TEMPORARY_NAME.test(name));
+  if (unrelatedFile === undefined) return undefined;
   throw new RaftError(
     'configuration',
-    `${dir} is not a cluster directory: it contains ${other}, but no ${CLUSTER_FILE}.`,
+    `${dir} is not a cluster directory: it contains ${unrelatedFile}, but no ${CLUSTER_FILE}.`,
     { suggestions: ['Choose another directory: --dir DIR'] },
   );
 }
@@ -104,14 +105,16 @@ export async function editCluster(
 }
 
 /**
- * Records which nodes have initialized their data directories. From then on, an empty data directory means that the
- * node lost its data.
+ * Sets `established` on the nodes that have initialized their data directories. From then on, an empty data directory
+ * means that the node lost its data.
  */
 export function markEstablished(cluster: Pick<Cluster, 'dir'>): Promise<Cluster> {
   return editCluster(cluster, async (before) => {
-    const isNew = (node: ClusterNode): boolean => !node.established && hasData(node);
-    if (!before.nodes.some(isNew)) return before;
-    const nodes = before.nodes.map((node) => (isNew(node) ? { ...node, established: true } : node));
+    const isNewlyEstablished = (node: ClusterNode): boolean => !node.established && hasData(node);
+    if (!before.nodes.some(isNewlyEstablished)) return before;
+    const nodes = before.nodes.map((node) =>
+      isNewlyEstablished(node) ? { ...node, established: true } : node,
+    );
     return { ...before, nodes };
   });
 }
@@ -174,12 +177,12 @@ function ignoreIfMissing(error: unknown): undefined {
 /** Reads the local cluster in `dir`, or in the default directory. Throws `no-such-file` if there is none. */
 export async function requireCluster(
   dir: string | undefined,
-  alternative = 'Or choose another directory: --dir DIR',
+  alternativeSuggestion = 'Or choose another directory: --dir DIR',
 ): Promise<Cluster> {
   const directory = dir ?? DEFAULT_CLUSTER_DIR;
   const cluster = await readCluster(directory);
   if (cluster !== undefined) return cluster;
   throw new RaftError('no-such-file', `There is no cluster in ${resolve(directory)}.`, {
-    suggestions: ['Create one: raft cluster up -n 5', alternative],
+    suggestions: ['Create one: raft cluster up -n 5', alternativeSuggestion],
   });
 }

@@ -9,11 +9,14 @@ import { CLUSTER_FILE } from './names.ts';
 
 const FORMAT_VERSION = 1;
 
-/** A local cluster: the content of `cluster.json`, with absolute paths. */
+/**
+ * A local cluster, whose nodes `raft cluster` runs on this host: the content of `cluster.json`, with absolute paths.
+ */
 export interface Cluster {
   /** The cluster directory. */
   readonly dir: string;
   readonly clusterId: string;
+  /** The state machine that the nodes run, as given to `--machine`. */
   readonly machine: string;
   /**
    * The members at creation, including any removed since. Initial nodes are always started with these `--peers`,
@@ -44,12 +47,12 @@ export interface ClusterNode extends ClusterPeer {
   readonly established: boolean;
   /** The role in which the node joined the running cluster. Null for an initial node. */
   readonly joins: 'voter' | 'learner' | null;
-  /** The file that receives the node's output. */
-  readonly output: string;
+  /** The file that receives the node's stdout and stderr. */
+  readonly outputPath: string;
 }
 
 /** A node as stored in `cluster.json`. Paths are relative, so that the directory can be moved. */
-interface StoredNode extends Omit<ClusterNode, 'output' | 'joins'> {
+interface StoredNode extends Omit<ClusterNode, 'outputPath' | 'joins'> {
   readonly joins?: ClusterNode['joins'];
 }
 
@@ -61,7 +64,7 @@ interface StoredCluster extends Omit<Cluster, 'dir' | 'nodes' | 'removed' | 'cre
 export function encodeClusterFile({ dir, nodes, credentials: _, ...cluster }: Cluster): string {
   const stored: StoredCluster = {
     ...cluster,
-    nodes: nodes.map(({ output: _, ...node }) => ({ ...node, dataDir: relative(dir, node.dataDir) })),
+    nodes: nodes.map(({ outputPath: _, ...node }) => ({ ...node, dataDir: relative(dir, node.dataDir) })),
   };
   return `${JSON.stringify({ formatVersion: FORMAT_VERSION, ...stored }, null, 2)}\n`;
 }
@@ -93,8 +96,8 @@ export function getNodePaths(
   dir: string,
   name: string,
   dataDir: string = name,
-): Pick<ClusterNode, 'dataDir' | 'output'> {
-  return { dataDir: resolve(dir, dataDir), output: join(dir, `${name}.out`) };
+): Pick<ClusterNode, 'dataDir' | 'outputPath'> {
+  return { dataDir: resolve(dir, dataDir), outputPath: join(dir, `${name}.out`) };
 }
 
 /** Whether `text` is a valid node name. Node names are also used as file names. */

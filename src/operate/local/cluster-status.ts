@@ -35,8 +35,8 @@ export async function readClusterDocument(
 ): Promise<ClusterDocument> {
   const rows = await Promise.all(nodes.map((node) => readClusterRow(node)));
   const stopped = nodes.filter((_, position) => rows[position]?.state === 'stopped');
-  const removed = stopped.length === 0 ? [] : await findRemovedNodeIds(stopped, cluster);
-  return { dir: cluster.dir, nodes: rows.map((row) => ({ ...row, removed: removed.includes(row.id) })) };
+  const removedIds = stopped.length === 0 ? [] : await findRemovedNodeIds(stopped, cluster);
+  return { dir: cluster.dir, nodes: rows.map((row) => ({ ...row, removed: removedIds.includes(row.id) })) };
 }
 
 /** Tells the user how to clean up removed nodes that are still in the cluster directory. */
@@ -50,10 +50,10 @@ export function renderRemovedNodes(names: readonly string[], dir: string): reado
 
 async function readClusterRow(node: ClusterNode): Promise<Omit<ClusterRow, 'removed'>> {
   const process = await findNodeProcess(node);
-  const { id, name, dataDir, output } = node;
+  const { id, name, dataDir, outputPath } = node;
   const { pid, url } =
     process.state === 'stopped' ? { pid: null, url: node.url } : { ...process.identity, url: process.url };
-  return { id, name, url, pid, state: process.state, dataDir, log: join(dataDir, 'log'), output };
+  return { id, name, url, pid, state: process.state, dataDir, log: join(dataDir, 'log'), output: outputPath };
 }
 
 /**
@@ -70,7 +70,7 @@ async function findRemovedNodeIds(
     (await fetchNodeStatuses(urls, cluster)).filter((status) => status !== undefined),
   );
   if (leader === undefined) return [];
-  // A node that is not `established` is still being added, so it does not count as removed.
+  // A node that is not `established` has never had data: it is still being added, so it does not count as removed.
   return stopped
     .filter(({ id, established }) => established && !leader.members.some((member) => member.id === id))
     .map(({ id }) => id);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { TLS_DIR } from './names.ts';
 
-const CERTIFICATE_DAYS = 3_650;
+const CERTIFICATE_VALIDITY_DAYS = 3_650;
 
 /** Name of the certificate that CLI commands use for a local cluster. */
 const ADMIN_NAME = 'admin';
@@ -30,14 +30,14 @@ export async function withClusterCredentials(cluster: Cluster): Promise<Cluster>
 
 async function issueMissingCertificates(cluster: Cluster): Promise<void> {
   const directory = join(cluster.dir, TLS_DIR);
-  const wanted = [
+  const required = [
     { file: ADMIN_NAME, name: ADMIN_NAME, role: 'admin' } as const,
     ...cluster.nodes.map(({ id }) => ({ file: `node-${id}`, name: id, role: 'peer' }) as const),
   ];
-  const missing = wanted.filter(({ file }) => !existsSync(join(directory, `${file}.pem`)));
+  const missing = required.filter(({ file }) => !existsSync(join(directory, `${file}.pem`)));
   if (missing.length === 0) return;
   const { CertificateAuthority } = await import('../../net/tls/authority.ts');
   const authority = await CertificateAuthority.openOrCreate(directory);
   for (const { file, name, role } of missing)
-    await authority.issueFile(file, { name, role, hosts: [], days: CERTIFICATE_DAYS });
+    await authority.issueFile(file, { name, role, hosts: [], days: CERTIFICATE_VALIDITY_DAYS });
 }

@@ -5,8 +5,8 @@ import { createListenError } from '../../net/http/listen-error.ts';
 const HOST = '127.0.0.1';
 
 /**
- * Stays below the ephemeral ports (32768 and above). Otherwise an outgoing connection could take the port of a
- * stopped node.
+ * The ports to choose from; `before` is exclusive. The range stays below the ephemeral ports (32768 and above), or an
+ * outgoing connection could take the port of a stopped node.
  */
 const PORT_RANGE = { from: 10_240, before: 32_768 } as const;
 

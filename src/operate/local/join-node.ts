@@ -3,7 +3,7 @@ import type { WithProgress } from '../../client/admin/change-members.ts';
 import { fetchClusterView, requireLeader } from '../../client/admin/cluster-view.ts';
 import { createClient } from '../../client/client.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import { toFoundCluster } from '../found-cluster.ts';
+import { toTargetCluster } from '../found-cluster.ts';
 import { markEstablished } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { type LaunchedNode, launchNodes } from './launch.ts';
@@ -14,6 +14,7 @@ import { stopNodes } from './stop-nodes.ts';
 
 const LEADER_WAIT_MS = 5_000;
 
+/** `joins` is the role to wait for: voter or learner. `withProgress` shows progress during the wait. */
 interface JoinOptions extends Pick<NewNode, 'joins'> {
   readonly timeoutMs: number;
   readonly withProgress: WithProgress;
@@ -25,13 +26,13 @@ interface JoinOptions extends Pick<NewNode, 'joins'> {
  * rejection of the node.
  */
 export async function joinNode(cluster: Cluster, options: NewNode & JoinOptions): Promise<ClusterNode> {
-  requireLeader(await fetchClusterView(toFoundCluster(cluster), LEADER_WAIT_MS));
-  const { cluster: after, node } = await addNodeToCluster(cluster, options);
+  requireLeader(await fetchClusterView(toTargetCluster(cluster), LEADER_WAIT_MS));
+  const { cluster: updatedCluster, node } = await addNodeToCluster(cluster, options);
   try {
-    await startMember(after, node, options);
+    await startMember(updatedCluster, node, options);
     return node;
   } catch (thrown) {
-    throw await rollBackJoin(after, node, toRaftError(thrown));
+    throw await rollBackJoin(updatedCluster, node, toRaftError(thrown));
   }
 }
 
@@ -51,12 +52,12 @@ async function waitForMembership(
   { joins, timeoutMs, withProgress }: JoinOptions,
 ): Promise<void> {
   const isMember = async (): Promise<boolean> => {
-    const { leader } = await fetchClusterView(toFoundCluster(cluster), 0);
-    const part = leader?.members.find(({ id }) => id === child.node.id)?.part;
-    return part === joins && leader?.configuration.phase === 'stable';
+    const { leader } = await fetchClusterView(toTargetCluster(cluster), 0);
+    const suffrage = leader?.members.find(({ id }) => id === child.node.id)?.part;
+    return suffrage === joins && leader?.configuration.phase === 'stable';
   };
-  const view = await fetchClusterView(toFoundCluster(cluster), 0);
-  const client = createClient(toFoundCluster(cluster));
+  const view = await fetchClusterView(toTargetCluster(cluster), 0);
+  const client = createClient(toTargetCluster(cluster));
   try {
     await withProgress(client, view, () => waitForJoin(child, isMember, timeoutMs));
   } finally {
@@ -70,7 +71,7 @@ async function waitForMembership(
  */
 async function rollBackJoin(cluster: Cluster, node: ClusterNode, error: RaftError): Promise<RaftError> {
   const { code, message } = error;
-  const { leader } = await fetchClusterView(toFoundCluster(cluster), LEADER_WAIT_MS);
+  const { leader } = await fetchClusterView(toTargetCluster(cluster), LEADER_WAIT_MS);
   const isKnownNonMember =
     leader?.configuration.phase === 'stable' && !leader.members.some(({ id }) => id === node.id);
   if (!isKnownNonMember || code === 'outcome-unknown') {
@@ -91,7 +92,7 @@ async function rollBackJoin(cluster: Cluster, node: ClusterNode, error: RaftErro
 }
 
 /** Deletes a node's data directory and output files. */
-export async function removeNodeFiles({ dataDir, output }: ClusterNode): Promise<void> {
-  for (const path of [dataDir, output, getRotatedOutputPath(output)])
+export async function removeNodeFiles({ dataDir, outputPath }: ClusterNode): Promise<void> {
+  for (const path of [dataDir, outputPath, getRotatedOutputPath(outputPath)])
     await rm(path, { recursive: true, force: true });
 }

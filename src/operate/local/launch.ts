@@ -16,7 +16,10 @@ import { STOP_GRACE_MS } from './stop-nodes.ts';
 export type LaunchMode =
   /** The node ignores Ctrl-C, and stops when the command exits, even by SIGKILL. */
   | 'supervised'
-  /** The node keeps running when the command exits, and when `raft lock` stops the command. */
+  /**
+   * The node keeps running when the command exits, and also when an enclosing `raft lock` stops the command's
+   * processes.
+   */
   | 'detached';
 
 /** How a process exited. Either `code` or `signal` is defined. */
@@ -31,7 +34,7 @@ export interface LaunchedNode {
   readonly pid: number | undefined;
   readonly credentials: Cluster['credentials'];
   /** Byte offset at which this process starts writing to the node's output file, after the output of earlier runs. */
-  readonly outputStart: number;
+  readonly outputStartOffset: number;
   readonly exited: Promise<ProcessExit>;
   /** Sends a signal, unless the process has exited. */
   kill(signal: 'SIGTERM' | 'SIGKILL'): void;
@@ -45,7 +48,7 @@ export async function launchNodes(
   cluster: Cluster,
   nodes: readonly ClusterNode[],
   mode: LaunchMode,
-  getProgram: (node: ClusterNode) => readonly string[] = () => getCurrentProgramArgs(cluster),
+  getProgramArgs: (node: ClusterNode) => readonly string[] = () => getCurrentProgramArgs(cluster),
 ): Promise<readonly LaunchedNode[]> {
   // Imported lazily: loading execa takes longer than most commands run.
   const { execa } = await import('execa');
@@ -53,8 +56,8 @@ export async function launchNodes(
   try {
     for (const node of nodes) outputs.push(await openOutput(node));
     return outputs.map((output) => {
-      const args = [...getProgram(output.node), ...buildNodeArgs(cluster, output.node, mode)];
-      return spawnNode(execa, output, { args, attachment: mode, credentials: cluster.credentials });
+      const args = [...getProgramArgs(output.node), ...buildNodeArgs(cluster, output.node, mode)];
+      return spawnNode(execa, output, { args, mode: mode, credentials: cluster.credentials });
     });
   } finally {
     // The child processes have their own copies of the descriptors.
@@ -67,18 +70,18 @@ interface OutputFile {
   readonly node: ClusterNode;
   readonly file: FileHandle;
   /** The file's size in bytes when it was opened. */
-  readonly start: number;
+  readonly startOffset: number;
 }
 
 interface LaunchOptions extends Pick<LaunchedNode, 'credentials'> {
   readonly args: readonly string[];
-  readonly attachment: LaunchMode;
+  readonly mode: LaunchMode;
 }
 
 function spawnNode(
   execa: typeof Execa,
-  { node, file, start }: OutputFile,
-  { args, attachment: mode, credentials }: LaunchOptions,
+  { node, file, startOffset }: OutputFile,
+  { args, mode: mode, credentials }: LaunchOptions,
 ): LaunchedNode {
   // execa passes a file stream's descriptor to the child, which then writes directly to the file.
   const stream = file.createWriteStream();
@@ -92,6 +95,7 @@ function spawnNode(
     reject: false,
     cleanup: false,
     detached: mode === 'detached',
+    // `raft lock` finds the processes of its command by this variable, so overwrite it.
     env: mode === 'detached' ? { [JOB_VARIABLE]: NO_JOB } : {},
   });
   if (mode === 'detached') {
@@ -103,7 +107,7 @@ function spawnNode(
     node,
     credentials,
     pid: subprocess.pid,
-    outputStart: start,
+    outputStartOffset: startOffset,
     exited,
     kill: (signal) => void subprocess.kill(signal),
   };
@@ -111,14 +115,17 @@ function spawnNode(
 
 async function openOutput(node: ClusterNode): Promise<OutputFile> {
   try {
-    await createFileForOwner(node.output);
-    const file = await open(node.output, 'a');
-    return { node, file, start: (await file.stat()).size };
+    await createFileForOwner(node.outputPath);
+    const file = await open(node.outputPath, 'a');
+    return { node, file, startOffset: (await file.stat()).size };
   } catch (cause) {
     throw new RaftError(
       isPermissionError(cause) ? 'not-permitted' : 'cannot-create',
-      `No node was started: ${node.name} cannot write its output to ${node.output} (${describeSystemError(cause)}).`,
-      { suggestions: [`ls -ld ${quoteShellArg(node.output)}   # shows what it is, and who owns it`], cause },
+      `No node was started: ${node.name} cannot write its output to ${node.outputPath} (${describeSystemError(cause)}).`,
+      {
+        suggestions: [`ls -ld ${quoteShellArg(node.outputPath)}   # shows what it is, and who owns it`],
+        cause,
+      },
     );
   }
 }
@@ -166,7 +173,7 @@ function buildNodeArgs(cluster: Cluster, node: ClusterNode, mode: LaunchMode): r
     `--data-dir=${node.dataDir}`,
     `--cluster-id=${cluster.clusterId}`,
     `--machine=${cluster.machine}`,
-    `--output-file=${node.output}`,
+    `--output-file=${node.outputPath}`,
     `--network-file=${join(cluster.dir, NETWORK_FILE)}`,
     ...(isTlsNode(node) ? ['--tls', getLocalCertificatePath(cluster, node)] : []),
     ...buildMembershipArgs(cluster, node),
@@ -180,14 +187,14 @@ function buildNodeArgs(cluster: Cluster, node: ClusterNode, mode: LaunchMode): r
  * members from its log.
  */
 function buildMembershipArgs({ initialPeers, nodes }: Cluster, node: ClusterNode): readonly string[] {
-  const listen = ['--listen', new URL(node.url).host];
+  const listenArgs = ['--listen', new URL(node.url).host];
   if (node.joins === null) {
-    return ['--peers', initialPeers.map(({ id, url }) => `${id}=${url}`).join(','), ...listen];
+    return ['--peers', initialPeers.map(({ id, url }) => `${id}=${url}`).join(','), ...listenArgs];
   }
-  const others = nodes.filter(({ id }) => id !== node.id).map(({ url }) => url);
+  const otherUrls = nodes.filter(({ id }) => id !== node.id).map(({ url }) => url);
   return [
-    ...listen,
-    ...(others.length === 0 ? [] : ['--join', others.join(',')]),
-    ...(others.length > 0 && node.joins === 'learner' ? ['--learner'] : []),
+    ...listenArgs,
+    ...(otherUrls.length === 0 ? [] : ['--join', otherUrls.join(',')]),
+    ...(otherUrls.length > 0 && node.joins === 'learner' ? ['--learner'] : []),
   ];
 }

@@ -1,3 +1,5 @@
+// Injects network faults (blocked links and delay) into a local cluster, through a file that its nodes poll.
+
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';

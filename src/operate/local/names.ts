@@ -17,8 +17,8 @@ export const NETWORK_FILE = 'network.json';
 export const TLS_DIR = 'tls';
 
 /**
- * Environment variable that a command run by `raft lock` and all its descendants inherit. It identifies the lock jobs
- * that they belong to.
+ * Environment variable that identifies the jobs that a process belongs to. A job is a command run by `raft lock`,
+ * together with all its descendants, which inherit the variable.
  */
 export const JOB_VARIABLE = 'RAFT_LOCK_JOB';
 
@@ -32,12 +32,12 @@ function getProgramName(): string {
 }
 
 /**
- * Regular expression fragment that matches the position where a command starts in a suggestion. After `&&`, a
- * variable assignment may come first.
+ * Regular expression fragment that matches the position where a command starts in a suggestion: at the start of a
+ * line, or after a colon, a pipe or `&&`. After `&&`, a variable assignment may come first.
  */
-export const COMMAND_START = '(?<=^ *|: |\\| |&& (?:[A-Z_]+=\\S+ )?)';
+export const COMMAND_START_PATTERN = '(?<=^ *|: |\\| |&& (?:[A-Z_]+=\\S+ )?)';
 
-const PROGRAM_NAME_PATTERN = new RegExp(`${COMMAND_START}raft (?=[a-z-])`, 'gm');
+const PROGRAM_NAME_PATTERN = new RegExp(`${COMMAND_START_PATTERN}raft (?=[a-z-])`, 'gm');
 
 /** Replaces `raft` with the result of `getProgramName` in commands that the user may paste. */
 export function withProgramName(text: string): string {
@@ -47,7 +47,7 @@ export function withProgramName(text: string): string {
 
 /**
  * Returns ` --dir DIR` for a suggested command, or an empty string if the command finds the directory by default. If
- * RAFT_SERVER is set, the flag is always needed.
+ * `RAFT_SERVER` is set, the flag is always needed, because the command would otherwise use that server.
  */
 export function formatDirFlagIfNeeded(dir: string): string {
   const isDefault = dir === resolve(DEFAULT_CLUSTER_DIR) && (process.env.RAFT_SERVER ?? '') === '';

@@ -3,7 +3,7 @@
 import { appendFileSync } from 'node:fs';
 import { RaftError } from '../../lib/errors.ts';
 import { createLineLogger } from '../../lib/sys/line-logger.ts';
-import { toFoundCluster } from '../found-cluster.ts';
+import { toTargetCluster } from '../found-cluster.ts';
 import { transferLeadership } from '../transfer-leadership.ts';
 import { markEstablished, requireCluster, selectNodes } from './cluster-file.ts';
 import type { Cluster } from './cluster-format.ts';
@@ -23,6 +23,7 @@ export interface TopActions {
   stop(name: string): Promise<string>;
   start(name: string): Promise<string>;
   kill(name: string): Promise<string>;
+  /** Transfers the leadership to the named node. */
   transfer(name: string): Promise<string>;
 }
 
@@ -34,22 +35,23 @@ export async function startStoppedNodes(
   dir: string | undefined,
   names: readonly string[],
 ): Promise<ClusterDocument> {
+  // Record which nodes have data, so that a node that later finds its directory empty knows that it lost data.
   const cluster = await markEstablished(await requireCluster(dir));
   const nodes = selectNodes(cluster, names);
   const rows = (await readClusterDocument(cluster, nodes)).nodes;
-  const removed = rows.filter((row) => row.removed).map(({ name }) => name);
-  if (names.length > 0 && removed.length > 0) {
-    const [message = '', ...suggestions] = renderRemovedNodes(removed, cluster.dir);
+  const removedNames = rows.filter((row) => row.removed).map(({ name }) => name);
+  if (names.length > 0 && removedNames.length > 0) {
+    const [message = '', ...suggestions] = renderRemovedNodes(removedNames, cluster.dir);
     throw new RaftError('configuration', message, { suggestions });
   }
   const toStart = nodes.filter(
     (_, position) => rows[position]?.state === 'stopped' && !rows[position].removed,
   );
   // A port that is in use must not keep the other nodes from starting.
-  const free = await Promise.all(toStart.map((node) => isPortFree(getNodePort(node))));
+  const isPortFreeAt = await Promise.all(toStart.map((node) => isPortFree(getNodePort(node))));
   const children = await launchNodes(
     cluster,
-    toStart.filter((_, position) => free[position]),
+    toStart.filter((_, position) => isPortFreeAt[position]),
     'detached',
   );
   try {
@@ -57,7 +59,7 @@ export async function startStoppedNodes(
   } finally {
     await markEstablished(cluster);
   }
-  const [blocked] = toStart.filter((_, position) => free[position] === false);
+  const [blocked] = toStart.filter((_, position) => isPortFreeAt[position] === false);
   if (blocked !== undefined)
     throw createPortInUseError(getNodePort(blocked), `${blocked.name} was not started`);
   return await readClusterDocument(cluster, nodes);
@@ -79,18 +81,18 @@ export async function signalNodes(
       suggestions: [`Start it: raft cluster start ${node.name}`],
     });
   }
-  const state = STATE_AFTER_SIGNAL[signal];
+  const expectedState = STATE_AFTER_SIGNAL[signal];
   for (const node of nodes) {
     await signalNode(node, signal);
-    if (await waitForState(node, state, STATE_WAIT_MS)) {
+    if (await waitForState(node, expectedState, STATE_WAIT_MS)) {
       // A killed process cannot log its own death, so append the line on its behalf.
-      const logger = createLineLogger('text', (line) => appendFileSync(node.output, line));
+      const logger = createLineLogger('text', (line) => appendFileSync(node.outputPath, line));
       if (signal === 'SIGKILL') logger.info(`${node.name} was killed by ${signal}`);
       continue;
     }
     throw new RaftError(
       'unexpected',
-      `${node.name} is not ${state} ${STATE_WAIT_MS / 1000} s after ${signal}.`,
+      `${node.name} is not ${expectedState} ${STATE_WAIT_MS / 1000} s after ${signal}.`,
       { suggestions: ['raft cluster status   # shows its state'] },
     );
   }
@@ -114,7 +116,7 @@ export function createTopActions({ dir }: Cluster): TopActions {
       return `${name} was killed.`;
     },
     async transfer(name) {
-      const leader = await transferLeadership(toFoundCluster(await requireCluster(dir)), name);
+      const leader = await transferLeadership(toTargetCluster(await requireCluster(dir)), name);
       return `${leader.name} leads in term ${leader.term}.`;
     },
   };

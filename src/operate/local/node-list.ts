@@ -12,6 +12,7 @@ import { getNodePort } from './prepare.ts';
 export interface NewNode {
   /** The node's name. Defaults to `nodeN` with the next unused number. */
   readonly name: string | undefined;
+  /** The role in which the node joins the cluster. */
   readonly joins: 'voter' | 'learner';
 }
 
@@ -27,18 +28,25 @@ export async function addNodeToCluster(
   { name, joins }: NewNode,
 ): Promise<{ readonly cluster: Cluster; readonly node: ClusterNode }> {
   const id = generateNodeId();
-  const after = await editCluster(cluster, async (before) => {
-    if (before.nodes.length >= MEMBERS_MAX)
+  const updated = await editCluster(cluster, async (current) => {
+    if (current.nodes.length >= MEMBERS_MAX)
       throw new RaftError('usage', `A cluster has at most ${MEMBERS_MAX} members.`);
-    const names = await listUsedNames(before);
-    const chosen = name ?? chooseNextName(names);
-    assertNameFree(before, chosen, names);
-    const scheme = before.nodes.some(isTlsNode) ? 'https' : 'http';
-    const url = `${scheme}://127.0.0.1:${await chooseNextPort(before)}`;
-    const node = { id, name: chosen, url, ...getNodePaths(before.dir, chosen), established: false, joins };
-    return { ...before, nodes: [...before.nodes, node] };
+    const usedNames = await listUsedNames(current);
+    const chosenName = name ?? chooseNextName(usedNames);
+    assertNameFree(current, chosenName, usedNames);
+    const scheme = current.nodes.some(isTlsNode) ? 'https' : 'http';
+    const url = `${scheme}://127.0.0.1:${await chooseNextPort(current)}`;
+    const node = {
+      id,
+      name: chosenName,
+      url,
+      ...getNodePaths(current.dir, chosenName),
+      established: false,
+      joins,
+    };
+    return { ...current, nodes: [...current.nodes, node] };
   });
-  return { cluster: after, node: requirePresent(after.nodes.at(-1), 'the new node') };
+  return { cluster: updated, node: requirePresent(updated.nodes.at(-1), 'the new node') };
 }
 
 /**
@@ -46,13 +54,13 @@ export async function addNodeToCluster(
  * directory needs one.
  */
 export function dropNodesFromCluster(cluster: Cluster, ids: readonly string[]): Promise<Cluster> {
-  return editCluster(cluster, async (before) => {
-    const nodes = before.nodes.filter(({ id }) => !ids.includes(id));
-    if (nodes.length === 0) return before;
-    const dropped = before.nodes
+  return editCluster(cluster, async (current) => {
+    const nodes = current.nodes.filter(({ id }) => !ids.includes(id));
+    if (nodes.length === 0) return current;
+    const dropped = current.nodes
       .filter((node) => !nodes.includes(node))
       .map(({ id, name }) => ({ id, name }));
-    return { ...before, nodes, removed: [...before.removed, ...dropped] };
+    return { ...current, nodes, removed: [...current.removed, ...dropped] };
   });
 }
 
@@ -67,7 +75,7 @@ function chooseNextName(names: readonly string[]): string {
   return `node${Math.max(0, ...numbers) + 1}`;
 }
 
-function assertNameFree(cluster: Cluster, name: string, taken: readonly string[]): void {
+function assertNameFree(cluster: Cluster, name: string, usedNames: readonly string[]): void {
   // A number would be mistaken for an id, and `NAME.log` for a node's log.
   if (!isNodeName(name) || /^[\d.]+$/.test(name) || name.endsWith('.log')) {
     throw new RaftError('usage', `"${name}" is not a valid node name.`, {
@@ -79,7 +87,7 @@ function assertNameFree(cluster: Cluster, name: string, taken: readonly string[]
       suggestions: ['raft cluster status   # lists its nodes'],
     });
   }
-  if (!taken.includes(name)) return;
+  if (!usedNames.includes(name)) return;
   throw new RaftError('cannot-create', `${cluster.dir} already contains ${name}.`, {
     suggestions: ['Choose another name. These may be the files of a removed node.'],
   });
@@ -87,7 +95,7 @@ function assertNameFree(cluster: Cluster, name: string, taken: readonly string[]
 
 /** Returns the port after the cluster's highest one, or any free port if that one is in use. */
 async function chooseNextPort({ initialPeers, nodes }: Cluster): Promise<number> {
-  const next = Math.max(...[...initialPeers, ...nodes].map(getNodePort)) + 1;
-  if (next <= PORT_MAX && (await isPortFree(next))) return next;
+  const nextPort = Math.max(...[...initialPeers, ...nodes].map(getNodePort)) + 1;
+  if (nextPort <= PORT_MAX && (await isPortFree(nextPort))) return nextPort;
   return requirePresent((await findFreePorts(1))[0], 'a free port');
 }

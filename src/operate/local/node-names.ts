@@ -14,15 +14,16 @@ export class NodeNames {
   }
 
   async replaceIds(line: string): Promise<string> {
-    const ids = [...line.matchAll(NODE_IDS_PATTERN)].flatMap(([, list = '']) => list.split(', '));
+    const ids = [...line.matchAll(NODE_IDS_PATTERN)].flatMap(([, idList = '']) => idList.split(', '));
     if (ids.length === 0) return line;
     // Reload on an unknown id. A node is always in `cluster.json` before its id appears in any output.
     if (ids.some((id) => !this.#names.has(id))) await this.#loadNames(ids);
-    const named = line.replaceAll(
+    const withNames = line.replaceAll(
       NODE_IDS_PATTERN,
-      (text, list: string) => this.#formatNames(list.split(', ')) ?? text,
+      (text, idList: string) => this.#formatNames(idList.split(', ')) ?? text,
     );
-    return named.replaceAll(/(\S+) \(\1\)/g, '$1');
+    // Collapse `node1 (node1)`, which results if the line had both the name and the id.
+    return withNames.replaceAll(/(\S+) \(\1\)/g, '$1');
   }
 
   /** Returns the sorted names of `ids` as a list, or undefined if none of them is known. */

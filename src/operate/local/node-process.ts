@@ -30,7 +30,7 @@ export type NodeProcess =
       /** The URL that the process listens on. It may differ from `cluster.json` if the node was started by hand. */
       readonly url: string;
       /** Why the node is not listening yet, as recorded in its lock file. See `LockDetails`. */
-      readonly waits?: string | undefined;
+      readonly waitReason?: string | undefined;
     };
 
 export type NodeState = NodeProcess['state'];
@@ -57,8 +57,8 @@ export async function findNodeProcess(
     return { state: 'stopped' };
   const runState = (await readRunState(holder.pid)) ?? (isRunning(holder, source) ? 'running' : 'gone');
   if (runState === 'gone') return { state: 'stopped' };
-  const { pid, startTime, bootId, url = node.url, waits } = holder;
-  return { state: runState, identity: { pid, startTime, bootId }, url, waits };
+  const { pid, startTime, bootId, url = node.url, waits: waitReason } = holder;
+  return { state: runState, identity: { pid, startTime, bootId }, url, waitReason };
 }
 
 /**
@@ -71,9 +71,9 @@ export async function signalNode(
   signal: NodeSignal,
   source = createHostProcessSource(),
 ): Promise<ProcessIdentity | undefined> {
-  const found = await findNodeProcess(node, source);
-  if (found.state === 'stopped') return undefined;
-  const { identity, state, url } = found;
+  const nodeProcess = await findNodeProcess(node, source);
+  if (nodeProcess.state === 'stopped') return undefined;
+  const { identity, state, url } = nodeProcess;
   const respondingId = state === 'paused' ? undefined : await probeNodeId(url);
   if (respondingId !== undefined && respondingId !== node.id) {
     throw new RaftError(
@@ -84,7 +84,7 @@ export async function signalNode(
   }
   // Check again: the process may have exited during the probe, and its pid may have been reused.
   if (!isRunning(identity, source)) return undefined;
-  return kill(identity.pid, signal) ? identity : undefined;
+  return sendSignal(identity.pid, signal) ? identity : undefined;
 }
 
 function probeNodeId(url: string): Promise<string | undefined> {
@@ -114,7 +114,8 @@ export async function waitForProcessExit(
   return (await pollUntil(async () => !isRunning(identity, source) || undefined, timeoutMs)) === true;
 }
 
-function kill(pid: number, signal: NodeSignal): boolean {
+/** Returns false if the process does not exist. Throws `not-permitted`. */
+function sendSignal(pid: number, signal: NodeSignal): boolean {
   try {
     return process.kill(pid, signal);
   } catch (error) {
@@ -131,12 +132,12 @@ function kill(pid: number, signal: NodeSignal): boolean {
  * Undefined if the node is not running, or if the system has no /proc.
  */
 export async function readProgramArgs(node: ClusterNode): Promise<readonly string[] | undefined> {
-  const found = await findNodeProcess(node);
-  if (found.state === 'stopped') return undefined;
-  const text = await readFile(`/proc/${found.identity.pid}/cmdline`, 'utf8').catch(() => '');
+  const nodeProcess = await findNodeProcess(node);
+  if (nodeProcess.state === 'stopped') return undefined;
+  const text = await readFile(`/proc/${nodeProcess.identity.pid}/cmdline`, 'utf8').catch(() => '');
   const [, ...args] = text.split('\0');
-  const end = args.findIndex((arg, i) => arg === 'node' && args[i + 1] === 'run');
-  return end > 0 ? args.slice(0, end) : undefined;
+  const subcommandIndex = args.findIndex((arg, i) => arg === 'node' && args[i + 1] === 'run');
+  return subcommandIndex > 0 ? args.slice(0, subcommandIndex) : undefined;
 }
 
 /**
@@ -144,11 +145,12 @@ export async function readProgramArgs(node: ClusterNode): Promise<readonly strin
  * process, or if the system does not report its state.
  */
 async function readRunState(pid: number): Promise<'running' | 'paused' | 'gone' | undefined> {
-  const letter = process.platform === 'linux' ? await readStateFromProc(pid) : await readStateFromPs(pid);
-  if (letter === undefined) return undefined;
-  if (letter === 'Z' || letter === 'X') return 'gone';
+  const stateLetter =
+    process.platform === 'linux' ? await readStateFromProc(pid) : await readStateFromPs(pid);
+  if (stateLetter === undefined) return undefined;
+  if (stateLetter === 'Z' || stateLetter === 'X') return 'gone';
   // Lowercase `t` counts as running: a process under a debugger or strace stops and continues all the time.
-  return letter === 'T' ? 'paused' : 'running';
+  return stateLetter === 'T' ? 'paused' : 'running';
 }
 
 /**

@@ -30,9 +30,13 @@ export function rotateOutputIfFull(
   truncateSync(path, 0);
 }
 
-/** Returns the last `count` lines of a file after byte `start`, or none if the file is missing. */
-export async function readLastLines(path: string, count: number, start = 0): Promise<readonly string[]> {
-  return takeLastLines((await readFrom(path, start)).bytes, count);
+/** Returns the last `count` lines of a file after byte `startOffset`, or none if the file is missing. */
+export async function readLastLines(
+  path: string,
+  count: number,
+  startOffset = 0,
+): Promise<readonly string[]> {
+  return takeLastLines((await readFrom(path, startOffset)).bytes, count);
 }
 
 const RECENT_BYTES = 64 * 1024;
@@ -43,8 +47,8 @@ export async function readRecentLines(path: string): Promise<readonly string[]> 
     (file) => file.size,
     () => 0,
   );
-  const start = Math.max(0, size - RECENT_BYTES);
-  return (await readLastLines(path, Number.POSITIVE_INFINITY, start)).slice(start === 0 ? 0 : 1);
+  const startOffset = Math.max(0, size - RECENT_BYTES);
+  return (await readLastLines(path, Number.POSITIVE_INFINITY, startOffset)).slice(startOffset === 0 ? 0 : 1);
 }
 
 function takeLastLines(bytes: Buffer, count: number): readonly string[] {
@@ -60,17 +64,17 @@ function takeLastLines(bytes: Buffer, count: number): readonly string[] {
 async function readFrom(
   path: string,
   position: number,
-): Promise<{ readonly start: number; readonly bytes: Buffer }> {
+): Promise<{ readonly startOffset: number; readonly bytes: Buffer }> {
   const file = await open(path, 'r').catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENOENT') throw error;
   });
-  if (file === undefined) return { start: 0, bytes: Buffer.alloc(0) };
+  if (file === undefined) return { startOffset: 0, bytes: Buffer.alloc(0) };
   try {
     const { size } = await file.stat();
-    const start = position > size ? 0 : position;
-    const bytes = Buffer.alloc(size - start);
-    await file.read(bytes, 0, bytes.length, start);
-    return { start, bytes };
+    const startOffset = position > size ? 0 : position;
+    const bytes = Buffer.alloc(size - startOffset);
+    await file.read(bytes, 0, bytes.length, startOffset);
+    return { startOffset, bytes };
   } finally {
     await file.close();
   }
@@ -94,9 +98,9 @@ export class OutputReader {
 
   /** Returns the complete lines added since the last call. */
   async read(): Promise<readonly string[]> {
-    const { start, bytes } = await readFrom(this.#path, this.#position);
+    const { startOffset, bytes } = await readFrom(this.#path, this.#position);
     const complete = bytes.subarray(0, bytes.lastIndexOf(NEWLINE) + 1);
-    this.#position = start + complete.length;
+    this.#position = startOffset + complete.length;
     return takeLastLines(complete, Number.POSITIVE_INFINITY);
   }
 }
@@ -112,16 +116,18 @@ const TIMESTAMP_PATTERN = /^(?:\{"time":")?(\d{4}-\d\d-\d\dT[\d:.]+Z)/;
 
 /** Sorts the lines of several nodes by timestamp, preserving the order of each node's own lines. */
 export function sortOutputByTime(lines: readonly OutputLine[]): readonly OutputLine[] {
-  const latest = new Map<string, string>();
-  const dated = lines.map((line) => {
-    const before = latest.get(line.node) ?? '';
-    const [, time = before] = TIMESTAMP_PATTERN.exec(line.line) ?? [];
+  const lastKeyByNode = new Map<string, string>();
+  const keyedLines = lines.map((line) => {
+    const previousKey = lastKeyByNode.get(line.node) ?? '';
+    const [, time = previousKey] = TIMESTAMP_PATTERN.exec(line.line) ?? [];
     // Never let a node's sort key decrease: its clock may have been set back.
-    const sortKey = time > before ? time : before;
-    latest.set(line.node, sortKey);
-    return { line, place: sortKey };
+    const sortKey = time > previousKey ? time : previousKey;
+    lastKeyByNode.set(line.node, sortKey);
+    return { line, sortKey: sortKey };
   });
-  return dated.sort((a, b) => (a.place === b.place ? 0 : a.place < b.place ? -1 : 1)).map(({ line }) => line);
+  return keyedLines
+    .sort((a, b) => (a.sortKey === b.sortKey ? 0 : a.sortKey < b.sortKey ? -1 : 1))
+    .map(({ line }) => line);
 }
 
 /**
@@ -158,13 +164,15 @@ export interface LastError {
  * Reads the error that a stopped node exited with from its output. Returns undefined if the node was killed or
  * stopped normally.
  */
-export async function readLastError({ output }: Pick<ClusterNode, 'output'>): Promise<LastError | undefined> {
-  const lines = await readLastLines(output, ERROR_LINES_MAX).catch(() => []);
-  const at = lines.findLastIndex((line) => line.startsWith('Error: '));
-  const after = lines.slice(at + 1);
+export async function readLastError({
+  outputPath,
+}: Pick<ClusterNode, 'outputPath'>): Promise<LastError | undefined> {
+  const lines = await readLastLines(outputPath, ERROR_LINES_MAX).catch(() => []);
+  const errorIndex = lines.findLastIndex((line) => line.startsWith('Error: '));
+  const linesAfterError = lines.slice(errorIndex + 1);
   // Suggestions are indented. Any other line after the error comes from a later run.
-  if (at === -1 || !after.every((line) => line.startsWith('  '))) return undefined;
-  const [reason = ''] = (lines[at] ?? '').slice('Error: '.length).split(/\.(?: |$)/);
-  const suggestions = after.map((line) => line.trim());
+  if (errorIndex === -1 || !linesAfterError.every((line) => line.startsWith('  '))) return undefined;
+  const [reason = ''] = (lines[errorIndex] ?? '').slice('Error: '.length).split(/\.(?: |$)/);
+  const suggestions = linesAfterError.map((line) => line.trim());
   return { reason, suggestions, isDamaged: hasRepairSuggestion(suggestions) };
 }

@@ -12,11 +12,12 @@ export interface ClusterRequest {
   readonly count: number | undefined;
   /** The first node's port; the others follow. 0 chooses free ports. */
   readonly basePort: number | undefined;
+  /** The state machine that the nodes run. */
   readonly machine: string | undefined;
   /** Whether to encrypt all connections and require certificates. */
   readonly tls?: boolean;
   /** Whether to fail if the directory already has a cluster. */
-  readonly isNew?: boolean;
+  readonly mustBeNew?: boolean;
 }
 
 export const CLUSTER_DEFAULTS = { count: 5, basePort: 7600, machine: 'kv' } as const;
@@ -27,15 +28,18 @@ const PORT_MAX = 65_535;
  * Reads or creates a cluster, and checks that its nodes can start. Throws `already-running`, `address-in-use`, or
  * `configuration` if the directory contains unrelated files or a different cluster.
  */
-export async function prepareCluster(request: ClusterRequest, source?: ProcessSource): Promise<Cluster> {
+export async function prepareCluster(
+  request: ClusterRequest,
+  processSource?: ProcessSource,
+): Promise<Cluster> {
   const existing = await readCluster(request.dir);
   if (existing === undefined) return createNewCluster(request);
-  if (request.isNew === true)
+  if (request.mustBeNew === true)
     throw new RaftError('configuration', `${existing.dir} already has a cluster.`, {
       suggestions: ['Choose a new directory: --dir DIR --base-port 0'],
     });
   assertSameCluster(existing, request);
-  await assertNoNodeRunning(existing, source);
+  await assertNoNodeRunning(existing, processSource);
   await assertPortsFree(existing.nodes.map(getNodePort), 'Start the other nodes: raft cluster start');
   return existing;
 }
@@ -68,8 +72,8 @@ async function choosePorts(count: number, basePort: number): Promise<readonly nu
  * cluster without TLS.
  */
 function assertSameCluster(cluster: Cluster, { machine, tls }: ClusterRequest): void {
-  const createMismatchError = (what: string): RaftError =>
-    new RaftError('configuration', `The cluster in ${cluster.dir} ${what}.`, {
+  const createMismatchError = (mismatch: string): RaftError =>
+    new RaftError('configuration', `The cluster in ${cluster.dir} ${mismatch}.`, {
       suggestions: [
         'Continue with it: raft cluster up',
         'Or create another one: add --base-port 0 --dir DIR',
@@ -81,8 +85,11 @@ function assertSameCluster(cluster: Cluster, { machine, tls }: ClusterRequest): 
   if (tls === true && !cluster.nodes.some(isTlsNode)) throw createMismatchError('does not use TLS');
 }
 
-async function assertNoNodeRunning(cluster: Cluster, source: ProcessSource | undefined): Promise<void> {
-  const processes = await Promise.all(cluster.nodes.map((node) => findNodeProcess(node, source)));
+async function assertNoNodeRunning(
+  cluster: Cluster,
+  processSource: ProcessSource | undefined,
+): Promise<void> {
+  const processes = await Promise.all(cluster.nodes.map((node) => findNodeProcess(node, processSource)));
   const running = cluster.nodes.filter((_, position) => processes[position]?.state !== 'stopped');
   if (running.length === 0) return;
   const names = running.map((node) => node.name).join(', ');
@@ -96,9 +103,9 @@ async function assertNoNodeRunning(cluster: Cluster, source: ProcessSource | und
 
 /** Throws `address-in-use` if a process listens on one of these ports. */
 async function assertPortsFree(ports: readonly number[], ...suggestions: readonly string[]): Promise<void> {
-  const free = await Promise.all(ports.map(isPortFree));
-  const taken = ports.find((_, position) => free[position] === false);
-  if (taken !== undefined) throw createPortInUseError(taken, 'no node was started', ...suggestions);
+  const isFree = await Promise.all(ports.map(isPortFree));
+  const takenPort = ports.find((_, position) => isFree[position] === false);
+  if (takenPort !== undefined) throw createPortInUseError(takenPort, 'no node was started', ...suggestions);
 }
 
 /**

@@ -33,7 +33,7 @@ const OUTPUT_LINES_SHOWN = 5;
 export interface ReadyCluster {
   readonly leader: NodeStatus;
   /** Nodes that are running, but do not follow the leader. */
-  readonly absent: readonly ClusterNode[];
+  readonly notFollowing: readonly ClusterNode[];
 }
 
 /**
@@ -48,36 +48,39 @@ export async function waitForLeader(
   const failuresMax = children.every(({ node }) => node.established)
     ? Math.floor((children.length - 1) / 2)
     : 0;
-  let latest: LeaderAgreement | undefined;
+  let latestAgreement: LeaderAgreement | undefined;
   const getAcceptableAgreement = () =>
-    latest !== undefined && latest.absent.length <= failuresMax ? latest : undefined;
+    latestAgreement !== undefined && latestAgreement.notFollowing.length <= failuresMax
+      ? latestAgreement
+      : undefined;
   const check = async (running: readonly LaunchedNode[]) => {
     signal.throwIfAborted();
     const statuses = await fetchChildStatuses(running);
     // Fail at once: waiting does not fix a rejected certificate.
-    const refused = statuses.filter(({ refusal }) => refusal !== undefined);
-    if (refused.length > failuresMax && refused[0] !== undefined)
-      throw await createNotFollowingError(refused[0]);
-    latest = findLeaderAgreement(statuses);
-    // Keep waiting for absent nodes whose certificates were not rejected: they may only need more time.
-    return latest?.absent.every(({ refusal }) => refusal !== undefined)
+    const rejected = statuses.filter(({ certificateError }) => certificateError !== undefined);
+    if (rejected.length > failuresMax && rejected[0] !== undefined)
+      throw await createNotFollowingError(rejected[0]);
+    latestAgreement = findLeaderAgreement(statuses);
+    // Keep waiting for nodes that do not follow yet, unless their certificates were rejected: they may only need more
+    // time.
+    return latestAgreement?.notFollowing.every(({ certificateError }) => certificateError !== undefined)
       ? getAcceptableAgreement()
       : undefined;
   };
-  const { leader, absent } = await pollStartup(children, check, {
+  const { leader, notFollowing } = await pollStartup(children, check, {
     ...DEFAULT_START_OPTIONS,
     failuresMax,
     onFailure,
     getFallback: getAcceptableAgreement,
   });
-  for (const answer of absent) onFailure(await createNotFollowingError(answer));
-  return { leader, absent: absent.map(({ child }) => child.node) };
+  for (const childStatus of notFollowing) onFailure(await createNotFollowingError(childStatus));
+  return { leader, notFollowing: notFollowing.map(({ child }) => child.node) };
 }
 
 /** The leader among newly launched nodes, and the nodes that do not follow it. */
 interface LeaderAgreement {
   readonly leader: NodeStatus;
-  readonly absent: readonly ChildStatus[];
+  readonly notFollowing: readonly ChildStatus[];
 }
 
 function findLeaderAgreement(statuses: readonly ChildStatus[]): LeaderAgreement | undefined {
@@ -85,7 +88,7 @@ function findLeaderAgreement(statuses: readonly ChildStatus[]): LeaderAgreement 
   if (leader === undefined) return undefined;
   return {
     leader,
-    absent: statuses.filter(({ status }) => findUnanimousLeader([leader, status]) === undefined),
+    notFollowing: statuses.filter(({ status }) => findUnanimousLeader([leader, status]) === undefined),
   };
 }
 
@@ -93,10 +96,12 @@ function findLeaderAgreement(statuses: readonly ChildStatus[]): LeaderAgreement 
 export async function waitForResponses(children: readonly LaunchedNode[]): Promise<void> {
   await pollStartup(children, async (running) => {
     const statuses = await fetchChildStatuses(running);
-    if (statuses.some(({ status, refusal }) => status === undefined && refusal === undefined))
+    if (
+      statuses.some(({ status, certificateError }) => status === undefined && certificateError === undefined)
+    )
       return undefined;
-    const refused = statuses.find(({ refusal }) => refusal !== undefined);
-    if (refused !== undefined) throw await createNotFollowingError(refused);
+    const rejected = statuses.find(({ certificateError }) => certificateError !== undefined);
+    if (rejected !== undefined) throw await createNotFollowingError(rejected);
     return true;
   });
 }
@@ -163,7 +168,7 @@ interface ChildStatus {
    */
   readonly status: NodeStatus | undefined;
   /** The error if the node and this command do not accept each other's certificates. */
-  readonly refusal: RaftError | undefined;
+  readonly certificateError: RaftError | undefined;
 }
 
 async function fetchChildStatuses(children: readonly LaunchedNode[]): Promise<readonly ChildStatus[]> {
@@ -173,18 +178,18 @@ async function fetchChildStatuses(children: readonly LaunchedNode[]): Promise<re
     const report = reports[position];
     const status = report?.type === 'status' && report.status.pid === child.pid ? report.status : undefined;
     const isRefused = report?.type === 'no-status' && report.error.code === 'not-permitted';
-    return { child, status, refusal: isRefused ? report.error : undefined };
+    return { child, status, certificateError: isRefused ? report.error : undefined };
   });
 }
 
-async function createNotFollowingError({ child, refusal }: ChildStatus): Promise<RaftError> {
+async function createNotFollowingError({ child, certificateError }: ChildStatus): Promise<RaftError> {
   const { name } = child.node;
-  const what =
-    refusal === undefined
+  const message =
+    certificateError === undefined
       ? `${name} runs, but does not follow the leader.${await formatLastOutput(child)}`
-      : `${name} runs, but cannot take part. ${refusal.message}`;
-  return new RaftError('unreachable', what, {
-    suggestions: refusal?.suggestions ?? ['raft status   # shows what is wrong'],
+      : `${name} runs, but cannot take part. ${certificateError.message}`;
+  return new RaftError('unreachable', message, {
+    suggestions: certificateError?.suggestions ?? ['raft status   # shows what is wrong'],
   });
 }
 
@@ -196,16 +201,16 @@ async function createEarlyExitError(child: LaunchedNode, exit: ProcessExit): Pro
   return new RaftError(
     (exit.code !== undefined && ERROR_CODE_BY_EXIT_CODE[exit.code]) || 'unexpected',
     `${node.name} ${describeExit(exit)} while it was starting.${await formatLastOutput(child)}`,
-    { suggestions: [`cat ${quoteShellArg(node.output)}   # shows its full output`] },
+    { suggestions: [`cat ${quoteShellArg(node.outputPath)}   # shows its full output`] },
   );
 }
 
 /** Formats the last lines that a launched node printed, excluding earlier runs, for an error message. */
-async function formatLastOutput({ node, outputStart }: LaunchedNode): Promise<string> {
-  const lines = await readLastLines(node.output, OUTPUT_LINES_SHOWN, outputStart);
-  const names = new NodeNames(dirname(node.output));
-  const named = await Promise.all(lines.map((line) => names.replaceIds(line)));
-  return named.map((line) => `\n  ${node.name} | ${line}`).join('');
+async function formatLastOutput({ node, outputStartOffset }: LaunchedNode): Promise<string> {
+  const lines = await readLastLines(node.outputPath, OUTPUT_LINES_SHOWN, outputStartOffset);
+  const names = new NodeNames(dirname(node.outputPath));
+  const namedLines = await Promise.all(lines.map((line) => names.replaceIds(line)));
+  return namedLines.map((line) => `\n  ${node.name} | ${line}`).join('');
 }
 
 /**

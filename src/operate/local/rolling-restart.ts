@@ -3,7 +3,7 @@ import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import { toFoundCluster } from '../found-cluster.ts';
+import { toTargetCluster } from '../found-cluster.ts';
 import { releaseStopPermit, requestStopPermit, type StopOptions, type StopPermit } from '../stop-permit.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { startStoppedNodes } from './node-actions.ts';
@@ -13,9 +13,13 @@ import { stopNodes } from './stop-nodes.ts';
 /** With fewer voters, stopping any one of them loses the quorum. */
 const VOTERS_MIN = 3;
 
-/** If this command dies, its reservation to stop a node expires after this time. */
+/**
+ * A node is stopped only with a permit, which is backed by a reservation in the cluster that keeps others from
+ * stopping nodes unsafely. If this command dies, the reservation expires after this time.
+ */
 const RESERVATION_TTL_MS = 120_000;
 
+/** Marks the reservations that are held by a rolling restart. */
 const OWNER_PREFIX = 'restart:';
 
 /**
@@ -30,7 +34,7 @@ export async function* runRollingRestart(
   waitMs: number,
   signal: AbortSignal,
 ): AsyncGenerator<ClusterNode, void> {
-  const view = await fetchClusterView(toFoundCluster(cluster), CLIENT_TIMEOUT_MS);
+  const view = await fetchClusterView(toTargetCluster(cluster), CLIENT_TIMEOUT_MS);
   const { id: leaderId, members } = requireLeader(view);
   const voters = members.filter(({ part }) => part !== 'learner');
   if (voters.length < VOTERS_MIN && nodes.some(({ id }) => voters.some((voter) => voter.id === id)))
@@ -41,12 +45,12 @@ export async function* runRollingRestart(
         suggestions: ['raft cluster stop && raft cluster start   # if that is acceptable'],
       },
     );
-  const rank = (id: string) =>
+  const getRestartRank = (id: string) =>
     Number(view.answers.some(({ status }) => status?.id === id)) + Number(id === leaderId);
-  const restartOrder = members.toSorted((a, b) => rank(a.id) - rank(b.id));
+  const restartOrder = members.toSorted((a, b) => getRestartRank(a.id) - getRestartRank(b.id));
   for (const node of restartOrder.flatMap((member) => nodes.filter(({ id }) => id === member.id))) {
     signal.throwIfAborted();
-    const permit = await acquireStopPermit(cluster, node, { waitMs, signal });
+    const permit = await reserveStop(cluster, node, { waitMs, signal });
     try {
       signal.throwIfAborted();
       await stopNodes([node]);
@@ -54,7 +58,7 @@ export async function* runRollingRestart(
       signal.throwIfAborted();
     } catch (error) {
       // If returning the permit fails too, the reservation expires on its own.
-      await releaseStopPermit(toFoundCluster(cluster), permit).catch(() => {});
+      await releaseStopPermit(toTargetCluster(cluster), permit).catch(() => {});
       throw error;
     }
     await waitForCatchUp(cluster, node, waitMs);
@@ -62,17 +66,18 @@ export async function* runRollingRestart(
   }
 }
 
-function acquireStopPermit(cluster: Cluster, { id }: ClusterNode, options: StopOptions): Promise<StopPermit> {
-  const found = toFoundCluster(cluster);
-  return requestStopPermit(found, id, {
+function reserveStop(cluster: Cluster, { id }: ClusterNode, options: StopOptions): Promise<StopPermit> {
+  const targetCluster = toTargetCluster(cluster);
+  return requestStopPermit(targetCluster, id, {
     ...options,
     reserveMs: RESERVATION_TTL_MS,
     ownerPrefix: OWNER_PREFIX,
-    // Never share with another restart: one would stop the process that the other is starting.
-    sharesWith: (owner) => !owner.startsWith(OWNER_PREFIX),
+    // Never share the node's reservation with another restart: one would stop the process that the other is starting.
+    canShareWith: (owner) => !owner.startsWith(OWNER_PREFIX),
   }).catch((error: unknown) => {
-    // Reservations are unsupported during an upgrade and with other state machines, so check without one.
-    if (toRaftError(error).code === 'unsupported') return requestStopPermit(found, id, options);
+    // Reservations are unsupported during an upgrade and with state machines other than the key-value store, so
+    // request a permit without one.
+    if (toRaftError(error).code === 'unsupported') return requestStopPermit(targetCluster, id, options);
     throw error;
   });
 }
@@ -80,7 +85,7 @@ function acquireStopPermit(cluster: Cluster, { id }: ClusterNode, options: StopO
 async function waitForCatchUp(cluster: Cluster, { name, url }: ClusterNode, waitMs: number): Promise<void> {
   let targetIndex: number | undefined;
   const check = async () => {
-    targetIndex ??= (await fetchClusterView(toFoundCluster(cluster), 0)).leader?.commitIndex;
+    targetIndex ??= (await fetchClusterView(toTargetCluster(cluster), 0)).leader?.commitIndex;
     const [status] = await fetchNodeStatuses([url], cluster);
     return targetIndex !== undefined && status?.leaderId != null && status.lastApplied >= targetIndex
       ? status

@@ -3,7 +3,9 @@ import type { ClusterNode } from './cluster-format.ts';
 import { findNodeProcess, type ProcessSource, signalNode, waitForProcessExit } from './node-process.ts';
 
 export type StopResult =
+  // The node was not running.
   | 'was-stopped'
+  // The node exited after SIGTERM.
   | 'stopped'
   /** The node did not stop in time and was killed with SIGKILL. */
   | 'killed';
@@ -11,7 +13,7 @@ export type StopResult =
 export interface StopOptions {
   /** How long to wait after SIGTERM before sending SIGKILL. */
   readonly graceMs?: number;
-  readonly source?: ProcessSource;
+  readonly processSource?: ProcessSource;
 }
 
 /** Default time that a node gets to stop before it is sent SIGKILL. */
@@ -36,16 +38,16 @@ export async function stopNodes(
 
 async function stopNode(
   node: ClusterNode,
-  { graceMs = STOP_GRACE_MS, source }: StopOptions,
+  { graceMs = STOP_GRACE_MS, processSource }: StopOptions,
 ): Promise<StopResult> {
-  const { state } = await findNodeProcess(node, source);
-  const identity = await signalNode(node, 'SIGTERM', source);
+  const { state } = await findNodeProcess(node, processSource);
+  const identity = await signalNode(node, 'SIGTERM', processSource);
   if (identity === undefined) return 'was-stopped';
   // A paused process handles SIGTERM only after SIGCONT.
-  if (state === 'paused') await signalNode(node, 'SIGCONT', source);
-  if (await waitForProcessExit(identity, graceMs, source)) return 'stopped';
-  await signalNode(node, 'SIGKILL', source);
-  if (await waitForProcessExit(identity, KILL_WAIT_MS, source)) return 'killed';
+  if (state === 'paused') await signalNode(node, 'SIGCONT', processSource);
+  if (await waitForProcessExit(identity, graceMs, processSource)) return 'stopped';
+  await signalNode(node, 'SIGKILL', processSource);
+  if (await waitForProcessExit(identity, KILL_WAIT_MS, processSource)) return 'killed';
   throw new RaftError(
     'unexpected',
     `${node.name} (pid ${identity.pid}) is still running ${KILL_WAIT_MS / 1000} s after SIGKILL.`,

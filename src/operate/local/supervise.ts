@@ -9,42 +9,42 @@ import { stopNodes } from './stop-nodes.ts';
 
 export interface SuperviseOptions {
   readonly onLine: (line: OutputLine) => Promise<void>;
-  /** Called if a node's process exits before `stop` is aborted. The node is not restarted. */
+  /** Called if a node's process exits before `stopSignal` is aborted. The node is not restarted. */
   readonly onExit: (node: ClusterNode, exit: ProcessExit) => void;
   /** Aborting this signal stops every node of the cluster directory. */
-  readonly stop: AbortSignal;
+  readonly stopSignal: AbortSignal;
 }
 
 const POLL_MS = 250;
 
 /**
- * Forwards the output of every node in the directory, including nodes added later, until `stop` is aborted or no node
- * is running. Then stops the remaining nodes. Returns true if the nodes were stopped cleanly, by this or another
- * command, and false if they failed or were killed.
+ * Forwards the output of every node in the directory, including nodes added later, until `stopSignal` is aborted or
+ * no node is running. Then stops the remaining nodes. Returns true if the nodes were stopped cleanly, by this or
+ * another command, and false if they failed or were killed.
  */
 export async function superviseCluster(
   cluster: Cluster,
   children: readonly LaunchedNode[],
   options: SuperviseOptions,
 ): Promise<boolean> {
-  const { stop } = options;
+  const { stopSignal } = options;
   const outputDone = new AbortController();
-  const readers = new Map(cluster.nodes.map((node) => [node.name, new OutputReader(node.output)]));
+  const readers = new Map(cluster.nodes.map((node) => [node.name, new OutputReader(node.outputPath)]));
   await Promise.all([...readers.values()].map((reader) => reader.skipToLast(0)));
   const forwarding = forwardLines(followOutputs(readers, outputDone.signal), options);
   for (const { node, exited } of children)
-    void exited.then((exit) => (stop.aborted ? undefined : options.onExit(node, exit)));
+    void exited.then((exit) => (stopSignal.aborted ? undefined : options.onExit(node, exit)));
   let lastRunning: readonly ClusterNode[] = cluster.nodes;
   try {
-    while (!stop.aborted) {
+    while (!stopSignal.aborted) {
       const { nodes } = (await readCluster(cluster.dir)) ?? cluster;
-      for (const { name, output } of nodes)
-        if (!readers.has(name)) readers.set(name, new OutputReader(output));
+      for (const { name, outputPath } of nodes)
+        if (!readers.has(name)) readers.set(name, new OutputReader(outputPath));
       const processes = await Promise.all(nodes.map((node) => findNodeProcess(node)));
       const running = nodes.filter((_, position) => processes[position]?.state !== 'stopped');
       if (running.length === 0) return await wereStoppedCleanly(lastRunning, children);
       lastRunning = running;
-      await sleep(POLL_MS, stop);
+      await sleep(POLL_MS, stopSignal);
     }
     return true;
   } finally {
@@ -68,8 +68,8 @@ async function wereStoppedCleanly(
   lastRunning: readonly ClusterNode[],
   children: readonly LaunchedNode[],
 ): Promise<boolean> {
-  const ownChildren = children.filter(({ node }) => lastRunning.some(({ id }) => id === node.id));
-  const exits = await Promise.all(ownChildren.map((child) => child.exited));
+  const lastRunningChildren = children.filter(({ node }) => lastRunning.some(({ id }) => id === node.id));
+  const exits = await Promise.all(lastRunningChildren.map((child) => child.exited));
   const locks = await Promise.all(lastRunning.map(({ dataDir }) => readLock(dataDir)));
   return locks.includes(undefined) && exits.every(({ code }) => code === undefined || code === 0);
 }

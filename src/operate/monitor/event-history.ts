@@ -4,7 +4,7 @@ import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/over
 import { findPhaseStart } from './timeline/phase.ts';
 import { SILENCE_BEFORE_DOWN_MS } from './timeline/timeline.ts';
 
-/** Retain more events than are shown, because a node may report an old event again. */
+/** More events are retained than shown, to recognize an old event that a node reports again. */
 const RETAINED_EVENTS_MAX = 1_000;
 
 /**
@@ -48,6 +48,7 @@ export class ClusterEventHistory {
         event.message === UNRESPONSIVE_MESSAGE &&
         atMs - event.atMs < SILENCE_BEFORE_DOWN_MS,
     );
+    // A node that was unresponsive just before it went down gets one event, dated at the start of the silence.
     if (unresponsiveEvent !== undefined && node.state === 'stopped')
       this.#eventsByKey.delete(getEventKey(unresponsiveEvent));
     const sinceMs = wasRunning ? (findPhaseStart(node, overview) ?? atMs) : (unresponsiveEvent?.atMs ?? atMs);

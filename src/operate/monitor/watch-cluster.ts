@@ -7,7 +7,7 @@ import { RaftError, toRaftError } from '../../lib/errors.ts';
 import type { KnownNode } from '../../lib/find-node.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import type { ClusterPoller, FoundCluster } from '../found-cluster.ts';
+import type { ClusterPoller, TargetCluster } from '../found-cluster.ts';
 import { buildOverview } from '../health/build-overview.ts';
 import { HealedLinkFilter } from '../health/healing-links.ts';
 import {
@@ -40,14 +40,14 @@ const FIRST_POLL_WAIT_MS = RESPONSE_TIMEOUT_MS + 500;
 /** Later polls wait only this long, and use the previous response of slower nodes. */
 const POLL_WAIT_MS = 400;
 
-export interface WatchClusterOptions extends FoundCluster {
+export interface WatchClusterOptions extends TargetCluster {
   readonly intervalMs: number;
   readonly signal?: AbortSignal;
 }
 
 /** The responses that this process received directly, without the probes between nodes. */
 interface DirectView {
-  readonly answers: readonly ProbeResult[];
+  readonly results: readonly ProbeResult[];
   readonly context: ObservationContext;
   readonly observation: Observation;
 }
@@ -56,47 +56,48 @@ interface DirectView {
  * Polls the cluster once and returns its overview. Throws `not-permitted` if no node returns a report and a
  * certificate was rejected, the node's or this client's.
  */
-export async function fetchClusterOverview(options: FoundCluster): Promise<ClusterOverview> {
-  const watcher = options.watcher ?? new NativeClusterPoller(options);
+export async function fetchClusterOverview(options: TargetCluster): Promise<ClusterOverview> {
+  const poller = options.watcher ?? new NativeClusterPoller(options);
   try {
-    return await watcher.poll(FIRST_POLL_WAIT_MS);
+    return await poller.poll(FIRST_POLL_WAIT_MS);
   } finally {
-    watcher.close();
+    poller.close();
   }
 }
 
 /** Polls the cluster once and returns the raw observation from which an overview is built. */
-export function observeCluster(options: FoundCluster): Promise<Observation> {
-  const watcher = new NativeClusterPoller(options);
-  return watcher.observe(FIRST_POLL_WAIT_MS).finally(() => watcher.close());
+export function observeCluster(options: TargetCluster): Promise<Observation> {
+  const poller = new NativeClusterPoller(options);
+  return poller.observe(FIRST_POLL_WAIT_MS).finally(() => poller.close());
 }
 
 /** Yields an overview immediately, and then every `intervalMs` until `signal` is aborted. */
 export async function* watchCluster(options: WatchClusterOptions): AsyncGenerator<ClusterOverview> {
-  const watcher = options.watcher ?? new NativeClusterPoller(options);
+  const poller = options.watcher ?? new NativeClusterPoller(options);
   const { signal, intervalMs } = options;
-  const stableProblems = new ProblemDebouncer();
-  const events = new ClusterEventHistory();
+  const problemDebouncer = new ProblemDebouncer();
+  const eventHistory = new ClusterEventHistory();
   const timeline = new Timeline({ intervalMs });
   try {
     for (let waitMs = FIRST_POLL_WAIT_MS; signal?.aborted !== true; waitMs = POLL_WAIT_MS) {
-      const polled = await watcher.poll(waitMs);
-      const overview = { ...polled, events: events.update(polled) };
+      const polled = await poller.poll(waitMs);
+      const overview = { ...polled, events: eventHistory.update(polled) };
       timeline.add(overview);
       const startedMs = performance.now();
-      const problems = stableProblems.update(overview.problems, startedMs);
-      // Use our own timeline: a node loses its history when it exits.
+      const problems = problemDebouncer.update(overview.problems, startedMs);
+      // Take the history from the timeline built here: a node loses its own history when it exits.
       yield { ...overview, problems, history: computeLastMinuteHistory(timeline, overview) };
       const sleepMs = Math.max(0, intervalMs - (performance.now() - startedMs));
       await sleep(sleepMs, signal);
     }
   } finally {
-    watcher.close();
+    poller.close();
   }
 }
 
+/** Polls a cluster of our own nodes, as opposed to etcd. A probe is a request for a node's report. */
 class NativeClusterPoller implements ClusterPoller {
-  readonly #options: FoundCluster;
+  readonly #options: TargetCluster;
   readonly #probe: NodeProbe;
   /** The last response from each URL. */
   readonly #responses = new Poller<ProbeResult>();
@@ -105,15 +106,15 @@ class NativeClusterPoller implements ClusterPoller {
    * probes.
    */
   readonly #peerProbes = new Poller<PeerProbe | undefined>();
-  readonly #healing = new HealedLinkFilter();
+  readonly #healedLinkFilter = new HealedLinkFilter();
   /** When the current poll started, on the monotonic clock. */
   #pollStartedMs = 0;
   /** When each address last answered with a report, in milliseconds since 1970. */
-  readonly #answeredAtMs = new Map<string, number>();
+  readonly #lastReportAtMs = new Map<string, number>();
   /** The name and address of each node by id, including nodes that no longer respond. */
   readonly #knownNodes = new Map<string, KnownNode>();
 
-  constructor(options: FoundCluster) {
+  constructor(options: TargetCluster) {
     this.#options = options;
     this.#probe = new NodeProbe(options.credentials);
     for (const { id, name, url } of options.cluster?.nodes ?? []) this.#knownNodes.set(id, { id, name, url });
@@ -131,29 +132,33 @@ class NativeClusterPoller implements ClusterPoller {
     this.#pollStartedMs = performance.now();
     if (waitMs > POLL_WAIT_MS) {
       // Start the peer probes early, so that they overlap with the wait for slow nodes.
-      const early = await this.#observeDirectly(POLL_WAIT_MS);
-      void this.#probePeers(planPeerProbes(early.observation), waitMs);
+      const earlyView = await this.#observeDirectly(POLL_WAIT_MS);
+      void this.#probePeers(planPeerProbes(earlyView.observation), waitMs);
     }
-    const first = await this.#observeDirectly(waitMs);
-    const hasLeader = first.observation.leader !== null;
-    const { answers, context, observation: direct } = hasLeader ? first : await this.#refreshResponses(first);
-    this.#throwIfForbidden(answers);
-    const peerProbes = await this.#probePeers(planPeerProbes(direct), waitMs);
-    const lastErrors = await this.#readLastErrors(direct);
-    return buildObservation(answers, { ...context, peerProbes, lastErrors }, direct.atMs);
+    const firstView = await this.#observeDirectly(waitMs);
+    const hasLeader = firstView.observation.leader !== null;
+    const {
+      results,
+      context,
+      observation: directObservation,
+    } = hasLeader ? firstView : await this.#refreshResponses(firstView);
+    this.#throwIfForbidden(results);
+    const peerProbes = await this.#probePeers(planPeerProbes(directObservation), waitMs);
+    const lastErrors = await this.#readLastErrors(directObservation);
+    return buildObservation(results, { ...context, peerProbes, lastErrors }, directObservation.atMs);
   }
 
   /** Probes the configured servers, and then the other members that they report. */
   async #observeDirectly(waitMs: number): Promise<DirectView> {
     const { servers } = this.#options;
     await this.#probeAll(servers, waitMs);
-    const members = this.#listMemberUrls();
+    const memberUrls = this.#listMemberUrls();
     await this.#probeAll(
-      members.filter((url) => !servers.includes(url)),
+      memberUrls.filter((url) => !servers.includes(url)),
       waitMs,
     );
     // If no node lists an address any more, its node was removed.
-    this.#responses.retain([...servers, ...members]);
+    this.#responses.retain([...servers, ...memberUrls]);
     return this.#buildDirectView();
   }
 
@@ -162,9 +167,9 @@ class NativeClusterPoller implements ClusterPoller {
    * time the old leader has timed out, they may have elected a new one.
    */
   async #refreshResponses({ observation }: DirectView): Promise<DirectView> {
-    const answering = observation.nodes.filter(({ probeFailure }) => probeFailure === undefined);
+    const responding = observation.nodes.filter(({ probeFailure }) => probeFailure === undefined);
     await this.#probeAll(
-      answering.map(({ url }) => url),
+      responding.map(({ url }) => url),
       POLL_WAIT_MS,
       performance.now(),
     );
@@ -177,15 +182,15 @@ class NativeClusterPoller implements ClusterPoller {
     // report may be stale.
     const responses = this.#responses.listWithLateness();
     const userCuts = cluster === undefined ? [] : (await readLinkFaults(cluster)).cuts;
-    const answers = this.#healing.dropStaleLinks(responses, userCuts, performance.now());
+    const results = this.#healedLinkFilter.dropStaleLinks(responses, userCuts, performance.now());
     // Include the cluster directory: for a node that has moved, it still lists the old address.
-    const known = [...this.#knownNodes.values(), ...(cluster?.nodes ?? [])];
-    const context = { known, clusterId, isCutByUser: userCuts.length > 0, userCuts };
-    const observation = buildObservation(answers, context, Date.now());
+    const knownNodes = [...this.#knownNodes.values(), ...(cluster?.nodes ?? [])];
+    const context = { knownNodes, clusterId, isCutByUser: userCuts.length > 0, userCuts };
+    const observation = buildObservation(results, context, Date.now());
     for (const { id, name, url, report } of observation.nodes)
       if (id !== null && report !== null)
         this.#knownNodes.set(id, { id, name: report.status.name ? name : null, url });
-    return { answers, context, observation };
+    return { results, context, observation };
   }
 
   close(): void {
@@ -193,62 +198,66 @@ class NativeClusterPoller implements ClusterPoller {
   }
 
   /** Throws if no node accepts this client, because the state of the cluster is then unknown. */
-  #throwIfForbidden(answers: readonly ProbeResult[]): void {
-    const forbidden = answers.find(({ answer }) => answer.type === 'forbidden')?.answer;
-    const hasNoReports = !answers.some(({ answer }) => answer.type === 'report');
+  #throwIfForbidden(results: readonly ProbeResult[]): void {
+    const forbidden = results.find(({ response }) => response.type === 'forbidden')?.response;
+    const hasNoReports = !results.some(({ response }) => response.type === 'report');
     if (forbidden !== undefined && 'error' in forbidden && hasNoReports) throw forbidden.error;
   }
 
   /** Probes the nodes that have not responded since `sinceMs`, and waits for them for up to `waitMs`. */
   #probeAll(urls: readonly string[], waitMs: number, sinceMs = this.#pollStartedMs): Promise<void> {
-    const answer = { type: 'silent', reason: 'there was no answer yet' } as const;
+    const response = { type: 'silent', reason: 'there was no answer yet' } as const;
     const requests = urls.map((url) => ({
       key: url,
-      initial: { url, answer },
+      initial: { url, response },
       send: () => this.#probeAndTimestamp(url),
     }));
     return this.#responses.poll(requests, { waitMs, freshSinceMs: sinceMs });
   }
 
   async #probeAndTimestamp(url: string): Promise<ProbeResult> {
-    const answer = await this.#probeNode(url);
-    if (answer.answer.type === 'report') this.#answeredAtMs.set(url, Date.now());
-    return { ...answer, answeredAtMs: this.#answeredAtMs.get(url) };
+    const result = await this.#probeNode(url);
+    if (result.response.type === 'report') this.#lastReportAtMs.set(url, Date.now());
+    return { ...result, answeredAtMs: this.#lastReportAtMs.get(url) };
   }
 
   /** Probes one address. If that fails for a node of a local cluster, inspects its process to find the reason. */
   async #probeNode(url: string): Promise<ProbeResult> {
     const node = this.#options.cluster?.nodes.find((each) => each.url === url);
-    // Some tools limit CPU time by pausing a process repeatedly. Such a process still responds, so report a pause
-    // only if the probe fails too.
+    // Check for a pause before probing, but report it only if the probe fails too. Some tools limit CPU time by
+    // pausing a process repeatedly, and such a process still responds.
     const process = node && (await findNodeProcess(node).catch(toRaftError));
     const isPaused = process !== undefined && 'state' in process && process.state === 'paused';
     const sentMs = performance.now();
-    const answer = await this.#probe.fetchReport(url, { timeoutMs: RESPONSE_TIMEOUT_MS });
-    if (answer.type === 'report') {
-      const clock = estimateClockOffset(answer.report.stats.atMs, sentMs, performance.now());
-      return { url, answer, clock };
+    const response = await this.#probe.fetchReport(url, { timeoutMs: RESPONSE_TIMEOUT_MS });
+    if (response.type === 'report') {
+      const clock = estimateClockOffset(response.report.stats.atMs, sentMs, performance.now());
+      return { url, response, clock };
     }
-    if (isPaused) return { url, answer: { type: 'paused', reason: 'its process is paused' } };
-    if (answer.type !== 'refused' || node === undefined) return { url, answer };
-    const found = await findNodeProcess(node).catch(toRaftError);
-    if (found instanceof RaftError) {
+    if (isPaused) return { url, response: { type: 'paused', reason: 'its process is paused' } };
+    if (response.type !== 'refused' || node === undefined) return { url, response };
+    const nodeProcess = await findNodeProcess(node).catch(toRaftError);
+    if (nodeProcess instanceof RaftError) {
       // The node's disk may be gone. Report it as stopped instead of failing: the other nodes can still serve.
-      const { message, suggestions } = found;
-      return { url, answer: { type: 'stopped', reason: message.replace(/\.$/, ''), suggestions } };
+      const { message, suggestions } = nodeProcess;
+      return { url, response: { type: 'stopped', reason: message.replace(/\.$/, ''), suggestions } };
     }
-    if (found.state === 'stopped')
-      return { url, answer: { type: 'stopped', ...((await readLastError(node)) ?? { reason: '' }) } };
-    if (found.waits !== undefined) {
+    if (nodeProcess.state === 'stopped')
+      return { url, response: { type: 'stopped', ...((await readLastError(node)) ?? { reason: '' }) } };
+    if (nodeProcess.waitReason !== undefined) {
       const suggestions = [`raft log repair ${quoteShellArg(node.name)}   # shows what can be done`];
-      return { url, answer: { type: 'starting', reason: found.waits, suggestions, isDamaged: true } };
+      return {
+        url,
+        response: { type: 'starting', reason: nodeProcess.waitReason, suggestions, isDamaged: true },
+      };
     }
-    if (found.url === url) return { url, answer: { type: 'starting', reason: 'it does not listen yet' } };
+    if (nodeProcess.url === url)
+      return { url, response: { type: 'starting', reason: 'it does not listen yet' } };
     // The node listens at a new address. Its own report shows which members know that address.
-    const resultAtNewUrl = await this.#probe.fetchReport(found.url, { timeoutMs: RESPONSE_TIMEOUT_MS });
-    if (resultAtNewUrl.type === 'report') return { url: found.url, answer: resultAtNewUrl };
-    const moved: ProbeFailure = { type: 'refused', reason: `it listens at ${found.url} now` };
-    return { url, answer: moved };
+    const resultAtNewUrl = await this.#probe.fetchReport(nodeProcess.url, { timeoutMs: RESPONSE_TIMEOUT_MS });
+    if (resultAtNewUrl.type === 'report') return { url: nodeProcess.url, response: resultAtNewUrl };
+    const moved: ProbeFailure = { type: 'refused', reason: `it listens at ${nodeProcess.url} now` };
+    return { url, response: moved };
   }
 
   /** Has nodes probe each other, and drops the results of earlier probes that are no longer needed. */
@@ -257,8 +266,8 @@ class NativeClusterPoller implements ClusterPoller {
       key: `${from} ${to}`,
       initial: undefined,
       send: async () => {
-        const answer = await this.#probe.fetchReportVia(url, to, { timeoutMs: RESPONSE_TIMEOUT_MS });
-        return answer === undefined ? undefined : { from, to, answer };
+        const response = await this.#probe.fetchReportVia(url, to, { timeoutMs: RESPONSE_TIMEOUT_MS });
+        return response === undefined ? undefined : { from, to, response };
       },
     }));
     this.#peerProbes.retain(requests.map(({ key }) => key));
@@ -281,7 +290,7 @@ class NativeClusterPoller implements ClusterPoller {
   #listMemberUrls(): readonly string[] {
     const reports = this.#responses
       .listLast()
-      .flatMap(({ answer }) => (answer.type === 'report' ? answer.report : []));
+      .flatMap(({ response }) => (response.type === 'report' ? response.report : []));
     const members = reports.flatMap(({ status }) => status.members);
     return [...new Set(members.flatMap(({ url }) => url ?? []))];
   }

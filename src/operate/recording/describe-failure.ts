@@ -9,19 +9,20 @@ import {
 } from './interruptions.ts';
 
 /**
- * The interval between one leader and the next. If both are undefined, writes were interrupted without a change of
- * leader.
+ * The interval between one leader and the next. If `previous` and `successor` are both undefined, writes were
+ * interrupted without a change of leader.
  */
 export interface LeaderChange extends TimeSpan {
   /** The previous leader. Undefined if there was none. */
-  readonly lost: LeadershipPeriod | undefined;
+  readonly previous: LeadershipPeriod | undefined;
   /** The next leader. Undefined if none has been elected since. */
   readonly successor: LeadershipPeriod | undefined;
 }
 
 /**
  * Two phrases for each reason: one for a failure that ended, and one for a failure that lasted until the end of the
- * recording.
+ * recording. `no-contact` is a running node that did not follow the leader; `cut-off` is an observed network
+ * partition.
  */
 const FAILURE_PHRASES: Readonly<Record<NodeFailure['reason'], readonly [during: string, since: string]>> = {
   down: ['was down', 'went down'],
@@ -39,17 +40,20 @@ export function describeNodeFailure(
   interruptions: WriteInterruptions,
   endMs: number,
 ): string {
-  const { names, reason, others, fromMs, toMs } = failure;
-  const leader = change?.lost?.name;
-  const [during, since] = FAILURE_PHRASES[reason];
-  const verb = toMs === undefined ? since : during;
-  const subject = joinWithAnd(names.map((name) => (name === leader ? `${name} (the leader)` : name)));
-  const from = reason === 'cut-off' ? ` from the other ${others === 1 ? 'node' : `${others} nodes`}` : '';
-  const length = toMs === undefined ? '' : ` for ${formatPreciseDuration(toMs - fromMs)}`;
-  const sentence = `${subject} ${names.length > 1 ? verb.replace(/^was /, 'were ') : verb}${from}${length}.`;
+  const { names, reason, otherSideCount, fromMs, toMs } = failure;
+  const leaderName = change?.previous?.name;
+  const [endedPhrase, ongoingPhrase] = FAILURE_PHRASES[reason];
+  const verb = toMs === undefined ? ongoingPhrase : endedPhrase;
+  const subject = joinWithAnd(names.map((name) => (name === leaderName ? `${name} (the leader)` : name)));
+  const otherSideText =
+    reason === 'cut-off'
+      ? ` from the other ${otherSideCount === 1 ? 'node' : `${otherSideCount} nodes`}`
+      : '';
+  const durationText = toMs === undefined ? '' : ` for ${formatPreciseDuration(toMs - fromMs)}`;
+  const sentence = `${subject} ${names.length > 1 ? verb.replace(/^was /, 'were ') : verb}${otherSideText}${durationText}.`;
   if (change !== undefined) return `${sentence} ${describeSuccession(change, interruptions)}`;
   const span = { fromMs, toMs: toMs ?? endMs };
-  // Compare inclusively: one overview may report both the end of a failure and its effect.
+  // Compare inclusively: one poll may show both the end of a failure and its effect.
   const isInterrupted = [...interruptions.refused, ...interruptions.unknown].some(
     (each) => each.fromMs <= span.toMs && each.toMs >= span.fromMs,
   );
@@ -60,24 +64,24 @@ export function describeNodeFailure(
 
 /** Describes a leader change that no failure explains. */
 export function describeLeaderChange(change: LeaderChange, interruptions: WriteInterruptions): string {
-  const { lost, successor, fromMs, toMs } = change;
+  const { previous, successor, fromMs, toMs } = change;
   const succession = describeSuccession(change, interruptions);
-  if (lost === undefined) return succession;
-  if (successor !== undefined && successor.name !== lost.name && toMs - fromMs < NOTICEABLE_GAP_MS)
-    return `${successor.name} took over from ${lost.name}. Writes were still possible.`;
-  const how = lost.next === 'no-contact' ? 'lost its majority' : 'was not the leader any more';
-  return `${lost.name} ${how}. ${succession}`;
+  if (previous === undefined) return succession;
+  if (successor !== undefined && successor.name !== previous.name && toMs - fromMs < NOTICEABLE_GAP_MS)
+    return `${successor.name} took over from ${previous.name}. Writes were still possible.`;
+  const lossText = previous.nextPhase === 'no-contact' ? 'lost its majority' : 'was not the leader any more';
+  return `${previous.name} ${lossText}. ${succession}`;
 }
 
 function describeSuccession(change: LeaderChange, { refused }: WriteInterruptions): string {
-  const { lost, successor, fromMs, toMs } = change;
+  const { previous, successor, fromMs, toMs } = change;
   const interruption = refused.find((each) => overlaps(each, change));
-  if (lost === undefined && successor === undefined)
+  if (previous === undefined && successor === undefined)
     return `Nobody could write for ${formatPreciseDuration(toMs - fromMs)}.`;
   if (successor === undefined)
     return interruption === undefined ? 'No node has led since then.' : 'Since then, nobody could write.';
   const { name } = successor;
-  const verb = lost === undefined ? 'was elected' : lost.name === name ? 'led again' : 'took over';
+  const verb = previous === undefined ? 'was elected' : previous.name === name ? 'led again' : 'took over';
   if (interruption !== undefined)
     return `Nobody could write for ${formatPreciseDuration(interruption.toMs - interruption.fromMs)}, until ${name} ${verb}.`;
   return `${name} ${verb} ${toMs - fromMs < NOTICEABLE_GAP_MS ? 'at once' : `after ${formatPreciseDuration(toMs - fromMs)}`}.`;

@@ -1,4 +1,5 @@
-// Derives node failures and network partitions from the timeline of a recording.
+// Derives node failures and network partitions from the timeline of a recording. A lane is one node's history: a list
+// of periods, each in one phase, such as leader, follower or down.
 
 import { getNodeLabel } from '../health/describe-overview.ts';
 import type { ClusterOverview } from '../health/overview.ts';
@@ -6,6 +7,7 @@ import type { Phase } from '../monitor/timeline/phase.ts';
 import type { Lane, Period } from '../monitor/timeline/timeline.ts';
 import { ELECTION_MS_MAX, type LeadershipPeriod } from './interruptions.ts';
 
+/** A phase in which a node is out of service. */
 export type AbsentPhase = Exclude<Phase, 'leader' | 'follower'>;
 
 /** An interval during which some nodes were out of service for the same reason. Times are Unix times. */
@@ -14,9 +16,13 @@ export interface NodeFailure {
   /** When the last of the nodes recovered. Undefined if one never did. */
   readonly toMs: number | undefined;
   readonly names: readonly string[];
+  /**
+   * `no-contact`: the node ran, but did not follow the leader. `cut-off`: broken links were reported between these
+   * nodes and all others.
+   */
   readonly reason: AbsentPhase | 'cut-off';
   /** For a partition, the number of nodes on the other side. */
-  readonly others: number;
+  readonly otherSideCount: number;
 }
 
 /**
@@ -31,7 +37,7 @@ interface Partition {
   /** Names of the nodes outside the largest group. */
   readonly names: readonly string[];
   /** Number of nodes in the largest group. */
-  readonly others: number;
+  readonly otherSideCount: number;
 }
 
 export function isAbsentPhase(phase: Phase): phase is AbsentPhase {
@@ -52,26 +58,26 @@ export function findNodeFailures(
   );
   const lostContact = absences.filter(({ reason }) => reason === 'no-contact');
   const endMs = overviews.at(-1)?.atMs ?? 0;
-  const partitions = findPartitions(overviews).map(({ fromMs, toMs, names, others }): NodeFailure => {
+  const partitions = findPartitions(overviews).map(({ fromMs, toMs, names, otherSideCount }): NodeFailure => {
     // Include slightly earlier events: nodes notice a partition one by one, and the broken links are reported a
     // little later.
     const isAffected = (name: string, atMs: number) =>
       names.includes(name) && atMs > fromMs - ELECTION_MS_MAX && atMs <= toMs;
     const contactLosses = lostContact.filter((absence) => isAffected(absence.names[0] ?? '', absence.fromMs));
     const lostLeaderships = leaderships.filter(
-      (leadership) => leadership.next !== undefined && isAffected(leadership.name, leadership.toMs),
+      (leadership) => leadership.nextPhase !== undefined && isAffected(leadership.name, leadership.toMs),
     );
-    const ends = contactLosses.map((absence) => absence.toMs ?? endMs);
+    const recoveryTimes = contactLosses.map((absence) => absence.toMs ?? endMs);
     return {
       fromMs: Math.min(
         fromMs,
         ...contactLosses.map((absence) => absence.fromMs),
         ...lostLeaderships.map((leadership) => leadership.toMs),
       ),
-      toMs: toMs === endMs ? undefined : Math.max(...(ends.length === 0 ? [toMs] : ends)),
+      toMs: toMs === endMs ? undefined : Math.max(...(recoveryTimes.length === 0 ? [toMs] : recoveryTimes)),
       names,
       reason: 'cut-off',
-      others,
+      otherSideCount,
     };
   });
   const isExplained = ({ reason, names, fromMs }: NodeFailure) =>
@@ -92,26 +98,36 @@ function findAbsences(
   { name, periods }: Lane,
   leaderships: readonly LeadershipPeriod[],
 ): readonly NodeFailure[] {
-  const runs: (Period & { readonly phase: AbsentPhase })[][] = [];
+  const streaks: (Period & { readonly phase: AbsentPhase })[][] = [];
   for (const [i, period] of periods.entries()) {
     const { phase } = period;
     if (!isAbsentPhase(phase)) continue;
-    const [run, before] = [runs.at(-1), periods[i - 1]?.phase];
-    const continuesRun =
-      before !== undefined && isAbsentPhase(before) && (before === 'no-contact') === (phase === 'no-contact');
-    if (continuesRun && run !== undefined) run.push({ ...period, phase });
-    else runs.push([{ ...period, phase }]);
+    const [streak, previousPhase] = [streaks.at(-1), periods[i - 1]?.phase];
+    const continuesStreak =
+      previousPhase !== undefined &&
+      isAbsentPhase(previousPhase) &&
+      (previousPhase === 'no-contact') === (phase === 'no-contact');
+    if (continuesStreak && streak !== undefined) streak.push({ ...period, phase });
+    else streaks.push([{ ...period, phase }]);
   }
-  return runs.flatMap((run) => {
-    const [first, last] = [run[0], run.at(-1)];
+  return streaks.flatMap((streak) => {
+    const [first, last] = [streak[0], streak.at(-1)];
     if (first === undefined || last === undefined) return [];
-    const reason = run.find(({ phase }) => phase === 'down' || phase === 'paused')?.phase ?? first.phase;
+    const reason = streak.find(({ phase }) => phase === 'down' || phase === 'paused')?.phase ?? first.phase;
     const span = { fromMs: first.fromMs, toMs: last.toMs };
     // Without a leader, every node loses contact. That is reported as a leader change, not as a failure of this node.
     const isBrief = span.toMs - span.fromMs < CONTACT_LOSS_MS_MIN;
     if (reason === 'no-contact' && (isBrief || !hasLeader(leaderships, span))) return [];
-    const isLast = last.toMs === periods.at(-1)?.toMs;
-    return [{ fromMs: first.fromMs, toMs: isLast ? undefined : last.toMs, names: [name], reason, others: 0 }];
+    const lastsUntilEnd = last.toMs === periods.at(-1)?.toMs;
+    return [
+      {
+        fromMs: first.fromMs,
+        toMs: lastsUntilEnd ? undefined : last.toMs,
+        names: [name],
+        reason,
+        otherSideCount: 0,
+      },
+    ];
   });
 }
 
@@ -159,49 +175,49 @@ function groupSimultaneous(absences: readonly NodeFailure[]): readonly NodeFailu
           ? toMs === each.toMs
           : Math.abs(toMs - each.toMs) < RECOVERY_WINDOW_MS),
     );
-    const other = groups[groupIndex];
-    if (other === undefined) groups.push(absence);
+    const group = groups[groupIndex];
+    if (group === undefined) groups.push(absence);
     else
       groups[groupIndex] = {
-        ...other,
-        names: [...other.names, ...names],
-        toMs: toMs === undefined ? undefined : Math.max(toMs, other.toMs ?? toMs),
+        ...group,
+        names: [...group.names, ...names],
+        toMs: toMs === undefined ? undefined : Math.max(toMs, group.toMs ?? toMs),
       };
   }
   return groups;
 }
 
 function findPartitions(overviews: readonly ClusterOverview[]): readonly Partition[] {
-  const found: Partition[] = [];
+  const partitions: Partition[] = [];
   let previousKey = '';
   for (const overview of overviews) {
     const [largest = [], ...rest] = findConnectedGroups(overview);
     const names = rest.flat().toSorted();
     const key = names.join();
-    const last = found.at(-1);
+    const last = partitions.at(-1);
     if (key !== '' && key === previousKey && last !== undefined)
-      found[found.length - 1] = { ...last, toMs: overview.atMs };
+      partitions[partitions.length - 1] = { ...last, toMs: overview.atMs };
     else if (key !== '')
-      found.push({ fromMs: overview.atMs, toMs: overview.atMs, names, others: largest.length });
+      partitions.push({ fromMs: overview.atMs, toMs: overview.atMs, names, otherSideCount: largest.length });
     previousKey = key;
   }
-  return found;
+  return partitions;
 }
 
 /** Groups the names of the running nodes by which of them can reach each other, largest group first. */
 function findConnectedGroups({ nodes, cutLinks = [] }: ClusterOverview): readonly (readonly string[])[] {
   if (cutLinks.length === 0) return [];
-  const cuts = new Set(cutLinks.map(({ from, to }) => `${from} ${to}`));
-  const rest = new Map(nodes.flatMap((node) => (node.state === 'running' ? [[node.id, node]] : [])));
+  const brokenLinks = new Set(cutLinks.map(({ from, to }) => `${from} ${to}`));
+  const ungrouped = new Map(nodes.flatMap((node) => (node.state === 'running' ? [[node.id, node]] : [])));
   const sides: string[][] = [];
-  for (const [first, node] of rest) {
-    rest.delete(first);
+  for (const [firstId, node] of ungrouped) {
+    ungrouped.delete(firstId);
     const side = [node];
     for (const { id } of side)
-      for (const [other, next] of rest)
-        if (!cuts.has(`${id} ${other}`) || !cuts.has(`${other} ${id}`)) {
-          rest.delete(other);
-          side.push(next);
+      for (const [otherId, otherNode] of ungrouped)
+        if (!brokenLinks.has(`${id} ${otherId}`) || !brokenLinks.has(`${otherId} ${id}`)) {
+          ungrouped.delete(otherId);
+          side.push(otherNode);
         }
     sides.push(side.map(getNodeLabel));
   }

@@ -1,5 +1,5 @@
-// The file format of a recording: a JSON header line, then one JSON line for each cluster overview. Most lines hold
-// only the delta from the previous overview.
+// The file format of a recording: a JSON header line, then one JSON line for each overview (the cluster's state at
+// one poll). Most lines hold only the delta from the previous overview, under the key `change`.
 
 import { RaftError } from '../../lib/errors.ts';
 import { SECOND_MS } from '../../lib/time.ts';
@@ -30,7 +30,7 @@ export function encodeRecordingHeader(header: RecordingHeader): string {
 /** Parses a header line. Returns undefined if `value` is not a header. Throws `unsupported` for a newer format. */
 export function parseRecordingHeader(value: unknown): RecordingHeader | undefined {
   if (getField(value, 'format') !== FORMAT) return undefined;
-  const [intervalMs, version, offset] = ['intervalMs', 'version', 'utcOffsetMinutes'].map((name) =>
+  const [intervalMs, version, utcOffsetMinutes] = ['intervalMs', 'version', 'utcOffsetMinutes'].map((name) =>
     getField(value, name),
   );
   if (getField(value, 'formatVersion') !== FORMAT_VERSION)
@@ -40,7 +40,7 @@ export function parseRecordingHeader(value: unknown): RecordingHeader | undefine
   return {
     intervalMs: typeof intervalMs === 'number' && intervalMs > 0 ? intervalMs : SECOND_MS,
     version: String(version),
-    utcOffsetMinutes: typeof offset === 'number' ? offset : 0,
+    utcOffsetMinutes: typeof utcOffsetMinutes === 'number' ? utcOffsetMinutes : 0,
   };
 }
 
@@ -48,27 +48,31 @@ export function parseRecordingHeader(value: unknown): RecordingHeader | undefine
 export class OverviewEncoder {
   #previous: ClusterOverview | undefined;
 
-  encode(exact: ClusterOverview): string {
-    const overview: ClusterOverview = JSON.parse(JSON.stringify(exact, roundMeasurement));
-    const before = this.#previous;
+  encode(unrounded: ClusterOverview): string {
+    const overview: ClusterOverview = JSON.parse(JSON.stringify(unrounded, roundMeasurement));
+    const previous = this.#previous;
     this.#previous = overview;
-    if (before === undefined) return toJsonLine(overview);
-    const change = computeJsonDelta(omitHistory(before), omitHistory(overview));
+    if (previous === undefined) return toJsonLine(overview);
+    const change = computeJsonDelta(omitEventsAndHistory(previous), omitEventsAndHistory(overview));
     if (change === undefined) return toJsonLine(overview);
-    const [known, now] = [new Set(before.events.map(toEventKey)), new Set(overview.events.map(toEventKey))];
+    const [previousEventKeys, currentEventKeys] = [
+      new Set(previous.events.map(toEventKey)),
+      new Set(overview.events.map(toEventKey)),
+    ];
     const oldestMs = overview.events.at(-1)?.atMs ?? 0;
-    // An earlier event may since have been revised or retracted. In that case, write all events again.
-    const wereEventsRevised = before.events.some(
-      (event) => event.atMs > oldestMs && !now.has(toEventKey(event)),
+    // An earlier event may since have been revised or retracted. In that case, write all events again and set
+    // `areAllEvents`, so that the decoder replaces its list.
+    const wereEventsRevised = previous.events.some(
+      (event) => event.atMs > oldestMs && !currentEventKeys.has(toEventKey(event)),
     );
-    const seconds = countSecondsBetween(before, overview);
+    const seconds = countSecondsBetween(previous, overview);
     const { writesPerSecond, commitP99Ms } = overview.history;
     return toJsonLine({
       change,
       ...(wereEventsRevised ? { areAllEvents: true } : {}),
       events: wereEventsRevised
         ? overview.events
-        : overview.events.filter((event) => !known.has(toEventKey(event))),
+        : overview.events.filter((event) => !previousEventKeys.has(toEventKey(event))),
       history: {
         writesPerSecond: seconds === 0 ? [] : writesPerSecond.slice(-seconds),
         commitP99Ms: seconds === 0 ? [] : commitP99Ms.slice(-seconds),
@@ -90,11 +94,11 @@ export class OverviewDecoder {
   }
 
   #applyDelta(change: unknown, line: unknown): ClusterOverview | undefined {
-    const before = this.#previous;
-    if (before === undefined) return undefined;
-    const now = applyJsonDelta(omitHistory(before), change as Json);
+    const previous = this.#previous;
+    if (previous === undefined) return undefined;
+    const patched = applyJsonDelta(omitEventsAndHistory(previous), change as Json);
     const overview = parseOverview({
-      ...(now as object),
+      ...(patched as object),
       areAllEvents: getField(line, 'areAllEvents'),
       events: getField(line, 'events'),
       history: getField(line, 'history'),
@@ -103,19 +107,19 @@ export class OverviewDecoder {
     const { areAllEvents, events, history, ...rest } = overview as ClusterOverview & {
       readonly areAllEvents?: true;
     };
-    const seconds = countSecondsBetween(before, overview);
+    const seconds = countSecondsBetween(previous, overview);
     const shiftHistory = (old: readonly (number | null)[], values: readonly (number | null)[]) => {
       const gap = Array.from({ length: Math.min(HISTORY_SECONDS, seconds - values.length) }, () => null);
       return [...old, ...gap, ...values].slice(-HISTORY_SECONDS);
     };
     return {
       ...rest,
-      events: [...events, ...(areAllEvents === true ? [] : before.events)]
+      events: [...events, ...(areAllEvents === true ? [] : previous.events)]
         .toSorted((a, b) => b.atMs - a.atMs)
         .slice(0, EVENTS_MAX),
       history: {
-        writesPerSecond: shiftHistory(before.history.writesPerSecond, history.writesPerSecond),
-        commitP99Ms: shiftHistory(before.history.commitP99Ms, history.commitP99Ms),
+        writesPerSecond: shiftHistory(previous.history.writesPerSecond, history.writesPerSecond),
+        commitP99Ms: shiftHistory(previous.history.commitP99Ms, history.commitP99Ms),
       },
     };
   }
@@ -136,13 +140,13 @@ function parseOverview(value: unknown): ClusterOverview | undefined {
     Array.isArray(getField(getField(value, 'history'), 'commitP99Ms'));
   if (!isOverview) return undefined;
   const overview = value as ClusterOverview;
-  const { canWrite, writes, canElect, upgrade, nodes: all } = overview;
+  const { canWrite, writes, canElect, upgrade, nodes: overviewNodes } = overview;
   return {
     ...overview,
     writes: writes ?? (canWrite ? 'accepted' : 'refused'),
     canElect: canElect ?? canWrite,
     upgrade: upgrade ?? { level: null, levelMax: null, heldBackBy: [] },
-    nodes: all.map((node) => ({
+    nodes: overviewNodes.map((node) => ({
       ...node,
       answeredAtMs: node.answeredAtMs ?? null,
       version: node.version ?? null,
@@ -151,12 +155,12 @@ function parseOverview(value: unknown): ClusterOverview | undefined {
 }
 
 /** Drops `events` and `history`, which are encoded incrementally instead of as part of the delta. */
-function omitHistory({ events: _events, history: _history, ...rest }: ClusterOverview): Json {
+function omitEventsAndHistory({ events: _events, history: _history, ...rest }: ClusterOverview): Json {
   return rest as unknown as Json;
 }
 
-function countSecondsBetween(before: ClusterOverview, { atMs }: ClusterOverview): number {
-  const seconds = Math.floor(atMs / SECOND_MS) - Math.floor(before.atMs / SECOND_MS);
+function countSecondsBetween(previous: ClusterOverview, { atMs }: ClusterOverview): number {
+  const seconds = Math.floor(atMs / SECOND_MS) - Math.floor(previous.atMs / SECOND_MS);
   return Math.min(HISTORY_SECONDS, Math.max(0, seconds));
 }
 

@@ -20,19 +20,22 @@ export interface WriteInterruptions {
 /** A period in which one node was the leader. */
 export interface LeadershipPeriod extends Period {
   readonly name: string;
-  /** The node's next phase. Undefined if it was the leader until the end. */
-  readonly next: Phase | undefined;
+  /**
+   * The phase that the node entered afterwards, such as follower or down. Undefined if it was the leader until the
+   * end.
+   */
+  readonly nextPhase: Phase | undefined;
 }
 
-/** Users do not notice a shorter time without a leader. */
+/** A time without a leader that is shorter than this goes unnoticed by users. */
 export const NOTICEABLE_GAP_MS = 100;
 
 /** The longest that an election takes if a majority is available. */
 export const ELECTION_MS_MAX = 3_000;
 
 /**
- * Finds when writes were impossible. An overview covers only one instant, so this also uses the lanes, which show
- * more precisely when there was no leader.
+ * Finds when writes were impossible. An overview shows only the instant of one poll, so this also uses the lanes
+ * (each node's history), which show more precisely when there was no leader.
  */
 export function findWriteInterruptions(
   lanes: readonly Lane[],
@@ -44,7 +47,7 @@ export function findWriteInterruptions(
     ({ fromMs, toMs }) => toMs - fromMs > ELECTION_MS_MAX,
   );
   const leaderless = findLeaderlessSpans(leaderships, overviews).filter(
-    (time) => !unknownSpans.some((unknownSpan) => overlaps(time, unknownSpan)),
+    (leaderlessSpan) => !unknownSpans.some((unknownSpan) => overlaps(leaderlessSpan, unknownSpan)),
   );
   return {
     refused: mergeOverlapping([...leaderless, ...findRefusedSpans(overviews, leaderships)]).filter(
@@ -88,31 +91,31 @@ function findUnknownSpans(overviews: readonly ClusterOverview[]): readonly TimeS
   const unknownSpans: TimeSpan[] = [];
   for (const [i, { atMs, writes }] of overviews.entries()) {
     if (writes !== 'unknown') continue;
-    const before = overviews[i - 1]?.writes === 'unknown' ? unknownSpans.pop() : undefined;
-    unknownSpans.push({ fromMs: before?.fromMs ?? atMs, toMs: atMs });
+    const openSpan = overviews[i - 1]?.writes === 'unknown' ? unknownSpans.pop() : undefined;
+    unknownSpans.push({ fromMs: openSpan?.fromMs ?? atMs, toMs: atMs });
   }
   return unknownSpans;
 }
 
 /** Whether any entry was committed during the span. */
 function hasWrites({ fromMs, toMs }: TimeSpan, overviews: readonly ClusterOverview[]): boolean {
-  const known = overviews
+  const commitIndexes = overviews
     .filter(({ atMs }) => atMs >= fromMs && atMs <= toMs)
     .flatMap(({ nodes }) => {
       const indexes = nodes.flatMap(({ commitIndex }) => commitIndex ?? []);
       return indexes.length === 0 ? [] : [Math.max(...indexes)];
     });
-  return (known.at(-1) ?? 0) > (known[0] ?? 0);
+  return (commitIndexes.at(-1) ?? 0) > (commitIndexes[0] ?? 0);
 }
 
 function mergeOverlapping(spans: readonly TimeSpan[]): readonly TimeSpan[] {
-  const joined: TimeSpan[] = [];
+  const merged: TimeSpan[] = [];
   for (const span of spans.toSorted((a, b) => a.fromMs - b.fromMs)) {
-    const last = joined.at(-1);
-    if (last === undefined || span.fromMs > last.toMs) joined.push(span);
-    else joined[joined.length - 1] = { ...last, toMs: Math.max(last.toMs, span.toMs) };
+    const last = merged.at(-1);
+    if (last === undefined || span.fromMs > last.toMs) merged.push(span);
+    else merged[merged.length - 1] = { ...last, toMs: Math.max(last.toMs, span.toMs) };
   }
-  return joined;
+  return merged;
 }
 
 /** Returns the leadership periods of all nodes in chronological order. */
@@ -121,11 +124,11 @@ export function findLeadershipPeriods(lanes: readonly Lane[]): readonly Leadersh
     const nodeLeaderships: LeadershipPeriod[] = [];
     for (const [i, period] of periods.entries()) {
       if (period.phase !== 'leader') continue;
-      const [last, next] = [nodeLeaderships.at(-1), periods[i + 1]?.phase];
+      const [last, nextPhase] = [nodeLeaderships.at(-1), periods[i + 1]?.phase];
       // Merge periods of the same term: the node remained leader while it was not observed.
       if (last !== undefined && last.term === period.term)
-        nodeLeaderships[nodeLeaderships.length - 1] = { ...last, toMs: period.toMs, next };
-      else nodeLeaderships.push({ ...period, name, next });
+        nodeLeaderships[nodeLeaderships.length - 1] = { ...last, toMs: period.toMs, nextPhase };
+      else nodeLeaderships.push({ ...period, name, nextPhase });
     }
     return nodeLeaderships;
   });

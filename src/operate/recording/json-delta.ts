@@ -8,31 +8,31 @@ export type Json = null | boolean | number | string | readonly Json[] | { readon
  */
 export function computeJsonDelta(before: Json, after: Json): Json | undefined {
   if (!isContainer(before) || !isContainer(after)) return after;
-  const isList = Array.isArray(after);
-  if (isList !== Array.isArray(before)) return undefined;
-  if (isList && !canDiffByIndex(before, after)) return after;
-  const [old, entries] = [new Map(Object.entries(before)), Object.entries(after)];
+  const isArray = Array.isArray(after);
+  if (isArray !== Array.isArray(before)) return undefined;
+  if (isArray && !canDiffByIndex(before, after)) return after;
+  const [unmatched, entries] = [new Map(Object.entries(before)), Object.entries(after)];
   const delta: [string, Json][] = [];
   for (const [key, value] of entries) {
-    const earlier = old.get(key);
-    old.delete(key);
-    if (earlier !== undefined && areJsonEqual(earlier, value)) continue;
-    const part = earlier === undefined ? value : computeJsonDelta(earlier, value);
-    if (part === undefined) return isList ? after : undefined;
-    delta.push([key, part]);
+    const oldValue = unmatched.get(key);
+    unmatched.delete(key);
+    if (oldValue !== undefined && areJsonEqual(oldValue, value)) continue;
+    const childDelta = oldValue === undefined ? value : computeJsonDelta(oldValue, value);
+    if (childDelta === undefined) return isArray ? after : undefined;
+    delta.push([key, childDelta]);
   }
-  return old.size > 0 ? undefined : Object.fromEntries(delta);
+  return unmatched.size > 0 ? undefined : Object.fromEntries(delta);
 }
 
 /** Applies a delta from `computeJsonDelta`. The result shares its unchanged parts with `before`. */
 export function applyJsonDelta(before: Json, delta: Json): Json {
   if (!isContainer(before) || !isContainer(delta) || Array.isArray(delta)) return delta;
-  const old = new Map(Object.entries(before));
-  for (const [key, part] of Object.entries(delta)) {
-    const earlier = old.get(key);
-    old.set(key, earlier === undefined ? part : applyJsonDelta(earlier, part));
+  const result = new Map(Object.entries(before));
+  for (const [key, childDelta] of Object.entries(delta)) {
+    const oldValue = result.get(key);
+    result.set(key, oldValue === undefined ? childDelta : applyJsonDelta(oldValue, childDelta));
   }
-  return Array.isArray(before) ? [...old.values()] : Object.fromEntries(old);
+  return Array.isArray(before) ? [...result.values()] : Object.fromEntries(result);
 }
 
 function isContainer(value: Json): value is Exclude<Json, null | boolean | number | string> {

@@ -4,8 +4,8 @@ import type { ThroughputStep } from '../monitor/timeline/timeline.ts';
 import { type Lane, type Period, SILENCE_BEFORE_DOWN_MS, Timeline } from '../monitor/timeline/timeline.ts';
 
 /**
- * Builds the timeline of a recording, from its first overview on. Corrects the periods with information that arrived
- * later.
+ * Builds the timeline of a recording, from its first overview on: a lane of periods for each node, and steps of write
+ * throughput. Corrects the periods with information that arrived later.
  */
 export function buildRecordedTimeline(
   intervalMs: number,
@@ -27,12 +27,12 @@ export function buildRecordedTimeline(
 /** Merges a brief unresponsive period into the down or paused period that follows it. */
 function absorbBriefSilences(periods: readonly Period[]): readonly Period[] {
   return periods.flatMap((period, i) => {
-    const [before, next] = [periods[i - 1], periods[i + 1]];
+    const [previous, next] = [periods[i - 1], periods[i + 1]];
     const isBrief = ({ fromMs, toMs, phase }: Period) =>
       phase === 'silent' && toMs - fromMs < SILENCE_BEFORE_DOWN_MS;
     if (next !== undefined && isBrief(period) && isDownOrPaused(next.phase)) return [];
-    return before !== undefined && isBrief(before) && isDownOrPaused(period.phase)
-      ? [{ ...period, fromMs: before.fromMs }]
+    return previous !== undefined && isBrief(previous) && isDownOrPaused(period.phase)
+      ? [{ ...period, fromMs: previous.fromMs }]
       : [period];
   });
 }

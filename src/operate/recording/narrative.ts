@@ -1,5 +1,5 @@
 // Turns a recording into a plain-language account of what happened: failures, leader changes and their effect on
-// writes.
+// writes. The inputs are overviews (the cluster's state at each poll) and lanes (each node's history of phases).
 
 import { sum } from '../../lib/math.ts';
 import { formatDuration } from '../../lib/text/format.ts';
@@ -34,6 +34,7 @@ export interface NarrativeEvent {
 }
 
 interface SortableEvent extends NarrativeEvent {
+  /** Whether the event is a fault that a test injected. */
   readonly isFault?: boolean;
 }
 
@@ -89,30 +90,35 @@ function findLeaderChanges(
   { refused }: WriteInterruptions,
   recordingSpan: TimeSpan,
 ): readonly LeaderChange[] {
-  const changes = [undefined, ...leaderships].flatMap((lost, i): readonly LeaderChange[] => {
+  const changes = [undefined, ...leaderships].flatMap((previous, i): readonly LeaderChange[] => {
     const successor = leaderships[i];
     const span = {
-      fromMs: lost?.toMs ?? recordingSpan.fromMs,
+      fromMs: previous?.toMs ?? recordingSpan.fromMs,
       toMs: successor?.fromMs ?? recordingSpan.toMs,
     };
     const isChange =
-      lost === undefined ? successor !== undefined && span.toMs > span.fromMs : lost.next !== undefined;
-    return isChange ? [{ ...span, lost, successor }] : [];
+      previous === undefined
+        ? successor !== undefined && span.toMs > span.fromMs
+        : previous.nextPhase !== undefined;
+    return isChange ? [{ ...span, previous, successor }] : [];
   });
-  const others = refused.filter((each) => !changes.some((change) => overlaps(each, change)));
-  return [...changes, ...others.map((span) => ({ ...span, lost: undefined, successor: undefined }))];
+  const withoutLeaderChange = refused.filter((each) => !changes.some((change) => overlaps(each, change)));
+  return [
+    ...changes,
+    ...withoutLeaderChange.map((span) => ({ ...span, previous: undefined, successor: undefined })),
+  ];
 }
 
 /** Whether `failure` explains `change`: either the leader itself failed, or too few other nodes were left. */
-function didCauseChange(failure: NodeFailure, change: LeaderChange, nodes: number): boolean {
-  const { fromMs, toMs, lost, successor } = change;
+function didCauseChange(failure: NodeFailure, change: LeaderChange, nodeCount: number): boolean {
+  const { fromMs, toMs, previous, successor } = change;
   const { names } = failure;
-  const isFirstElection = lost === undefined && successor !== undefined;
+  const isFirstElection = previous === undefined && successor !== undefined;
   // Recovered nodes elect a leader quickly. If the gap lasts longer than that, it has another cause too.
   const outlastsFailure = toMs - (failure.toMs ?? toMs) > ELECTION_MS_MAX;
   if (isFirstElection || outlastsFailure) return false;
-  const isLeader = lost !== undefined && names.includes(lost.name);
-  return Math.abs(fromMs - failure.fromMs) <= ELECTION_MS_MAX && (isLeader || 2 * names.length >= nodes);
+  const isLeader = previous !== undefined && names.includes(previous.name);
+  return Math.abs(fromMs - failure.fromMs) <= ELECTION_MS_MAX && (isLeader || 2 * names.length >= nodeCount);
 }
 
 function describeStart(first: ClusterOverview): NarrativeEvent {
@@ -131,7 +137,7 @@ function describeEnd(last: ClusterOverview): NarrativeEvent {
   const absentSentences = describeAbsentNodes(last);
   const behind = nodes.filter((node) => !isAbsentPhase(classifyPhase(node, last)) && isBehind(node));
   const allRunning = `All ${pluralize(nodes.length, 'node')} run`;
-  const state =
+  const dataSentences =
     behind.length > 0
       ? [`${joinWithAnd(behind.map(getNodeLabel))} did not have the latest data yet.`]
       : absentSentences.length === 0
@@ -139,12 +145,14 @@ function describeEnd(last: ClusterOverview): NarrativeEvent {
         : [];
   return {
     atMs,
-    text: ['The recording ends.', ...absentSentences, ...state, describeWriteAvailability(last)].join(' '),
+    text: ['The recording ends.', ...absentSentences, ...dataSentences, describeWriteAvailability(last)].join(
+      ' ',
+    ),
   };
 }
 
 /**
- * A follower counts as behind from this lag on. Other systems report their lag only in entries, so
+ * A follower counts as behind from this lag on. Other systems, such as etcd, report their lag only in entries, so
  * `LAG_THRESHOLD_ENTRIES` applies to them.
  */
 const LAG_THRESHOLD_MS = 1_000;
@@ -183,16 +191,16 @@ function describeUnknownSpan({ fromMs, toMs }: TimeSpan): SortableEvent {
 /** Collects membership changes, injected faults and other events that happened during the recording. */
 function collectClusterEvents(overviews: readonly ClusterOverview[]): readonly SortableEvent[] {
   const [first] = overviews;
-  const seen = new Map<string, SortableEvent>();
+  const eventsByKey = new Map<string, SortableEvent>();
   for (const { events } of overviews)
     for (const { atMs, type, node, message } of events) {
       if (atMs <= (first?.atMs ?? 0)) continue;
-      if (type === 'configuration') seen.set(message, { atMs, text: `The ${message}.` });
+      if (type === 'configuration') eventsByKey.set(message, { atMs, text: `The ${message}.` });
       if (type === 'fault')
-        seen.set(`${atMs} ${message}`, { atMs, text: `Fault: ${message}.`, isFault: true });
-      if (type === 'other') seen.set(`${atMs} ${node}`, { atMs, text: `${node} ${message}.` });
+        eventsByKey.set(`${atMs} ${message}`, { atMs, text: `Fault: ${message}.`, isFault: true });
+      if (type === 'other') eventsByKey.set(`${atMs} ${node}`, { atMs, text: `${node} ${message}.` });
     }
-  return [...seen.values()];
+  return [...eventsByKey.values()];
 }
 
 /** Problems that the narrative omits, because the lanes already show them. */
@@ -213,42 +221,42 @@ const PROBLEM_DURATION_MS_MIN = 3_000;
 
 /** Collects the lasting problems that the lanes do not show, each at the time when it was first seen. */
 function collectLastingProblems(overviews: readonly ClusterOverview[]): readonly SortableEvent[] {
-  const seen = new Map<string, SortableEvent & { readonly untilMs: number }>();
+  const eventsByKey = new Map<string, SortableEvent & { readonly untilMs: number }>();
   for (const { atMs, problems } of overviews)
     for (const { code, nodes, message } of problems) {
       const key = `${code} ${nodes.join()}`;
       if (!PROBLEMS_SHOWN_IN_LANES.has(code))
-        seen.set(key, { atMs, text: message, ...seen.get(key), untilMs: atMs });
+        eventsByKey.set(key, { atMs, text: message, ...eventsByKey.get(key), untilMs: atMs });
     }
-  return [...seen.values()].filter(({ atMs, untilMs }) => untilMs - atMs >= PROBLEM_DURATION_MS_MIN);
+  return [...eventsByKey.values()].filter(({ atMs, untilMs }) => untilMs - atMs >= PROBLEM_DURATION_MS_MIN);
 }
 
 /** Summarizes a recording in a sentence or two, starting with whether writes were possible. */
 export function buildHeadline(lanes: readonly Lane[], overviews: readonly ClusterOverview[]): string {
   const { refused, unknown } = findWriteInterruptions(lanes, overviews);
   const endMs = overviews.at(-1)?.atMs ?? 0;
-  const span = formatDuration(endMs - (overviews[0]?.atMs ?? 0));
-  const lengths = refused.map(getDurationMs);
-  const longest = Math.max(0, ...lengths);
-  const total = sum(lengths);
-  const changes = findLeadershipPeriods(lanes).length - 1;
-  const writes =
+  const durationText = formatDuration(endMs - (overviews[0]?.atMs ?? 0));
+  const durationsMs = refused.map(getDurationMs);
+  const longestMs = Math.max(0, ...durationsMs);
+  const totalMs = sum(durationsMs);
+  const leaderChangeCount = findLeadershipPeriods(lanes).length - 1;
+  const writesSentence =
     refused.length > 0
-      ? `Nobody could write for ${formatPreciseDuration(total)}${refused.length > 1 ? ` in total, at most ${formatPreciseDuration(longest)} at a time` : ''}.`
+      ? `Nobody could write for ${formatPreciseDuration(totalMs)}${refused.length > 1 ? ` in total, at most ${formatPreciseDuration(longestMs)} at a time` : ''}.`
       : unknown.length > 0
         ? `As far as is known, writes were always possible.`
         : 'Writes were always possible.';
   return [
-    writes,
+    writesSentence,
     ...(unknown.length > 0
       ? [`For ${formatPreciseDuration(sum(unknown.map(getDurationMs)))}, this is unknown.`]
       : []),
     ...(overviews.at(-1)?.writes === 'refused' ? ['At the end, nobody could write.'] : []),
-    changes < 0
-      ? `No node led in ${span}.`
-      : changes === 0
-        ? `The leader did not change in ${span}.`
-        : `The leader changed ${changes === 1 ? 'once' : pluralize(changes, 'time')} in ${span}.`,
+    leaderChangeCount < 0
+      ? `No node led in ${durationText}.`
+      : leaderChangeCount === 0
+        ? `The leader did not change in ${durationText}.`
+        : `The leader changed ${leaderChangeCount === 1 ? 'once' : pluralize(leaderChangeCount, 'time')} in ${durationText}.`,
   ].join(' ');
 }
 

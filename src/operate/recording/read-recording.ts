@@ -7,12 +7,12 @@ import { tryParseJsonBytes } from '../../net/http/json.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { OverviewDecoder, parseRecordingHeader, type RecordingHeader } from './format.ts';
 
-/** A recorded series of cluster overviews. It has at least one. */
+/** A recorded series of overviews, one for each poll of the cluster. It has at least one. */
 export interface Recording {
   readonly header: RecordingHeader;
   readonly overviews: readonly ClusterOverview[];
   /** A warning for the user if part of the file could not be read. */
-  readonly damage: string | undefined;
+  readonly damageWarning: string | undefined;
 }
 
 /** Enough for an overview of a thousand nodes. */
@@ -27,39 +27,43 @@ export async function readRecording(path: string): Promise<Recording> {
   const overviews: ClusterOverview[] = [];
   let header: RecordingHeader | undefined;
   let lineCount = 0;
-  let damagedLine: number | undefined;
-  const limit = { bytesMax: LINE_BYTES_MAX, createTooLongError: () => createNotRecordingError(path) };
+  let damagedLineNumber: number | undefined;
+  const lineLimit = { bytesMax: LINE_BYTES_MAX, createTooLongError: () => createNotRecordingError(path) };
   try {
-    for await (const lines of readLineBatches(createReadStream(path), limit))
+    for await (const lines of readLineBatches(createReadStream(path), lineLimit))
       for (const line of lines) {
         lineCount++;
         const value = tryParseJsonBytes(line);
         if (lineCount === 1) header = parseRecordingHeader(value);
-        if (damagedLine !== undefined || (lineCount === 1 && header !== undefined)) continue;
+        if (damagedLineNumber !== undefined || (lineCount === 1 && header !== undefined)) continue;
         const overview = decoder.decode(value);
         if (overview === undefined && lineCount === 1) throw createNotRecordingError(path);
-        if (overview === undefined) damagedLine = lineCount;
+        if (overview === undefined) damagedLineNumber = lineCount;
         else overviews.push(overview);
       }
   } catch (error) {
     throw error instanceof RaftError ? error : createReadError(path, error);
   }
   if (header === undefined && overviews.length === 0) throw createNotRecordingError(path);
-  if (overviews.length === 0 && damagedLine !== undefined)
-    throw new RaftError('damaged', `Line ${damagedLine} of ${path} is damaged, and the others build on it.`);
+  if (overviews.length === 0 && damagedLineNumber !== undefined)
+    throw new RaftError(
+      'damaged',
+      `Line ${damagedLineNumber} of ${path} is damaged, and the others build on it.`,
+    );
   if (overviews.length === 0)
     throw new RaftError('damaged', `${path} is empty: its recording ended before the nodes had answered.`);
   return {
     header: header ?? inferHeader(overviews),
     overviews,
-    damage: damagedLine === undefined ? undefined : describeDamage(path, damagedLine, lineCount),
+    damageWarning:
+      damagedLineNumber === undefined ? undefined : describeDamage(path, damagedLineNumber, lineCount),
   };
 }
 
-function describeDamage(path: string, damagedLine: number, lineCount: number): string {
-  return damagedLine === lineCount
+function describeDamage(path: string, damagedLineNumber: number, lineCount: number): string {
+  return damagedLineNumber === lineCount
     ? `The last line of ${path} is incomplete, and is left out.`
-    : `Line ${damagedLine} of ${path} is damaged. It and the ${lineCount - damagedLine} after it are left out.`;
+    : `Line ${damagedLineNumber} of ${path} is damaged. It and the ${lineCount - damagedLineNumber} after it are left out.`;
 }
 
 function createNotRecordingError(path: string): RaftError {

@@ -5,8 +5,7 @@ import type { ClusterOverview } from '../health/overview.ts';
 export interface InjectedFault {
   /** The Unix time of the injection. */
   readonly atMs: number;
-  /** A description of the fault. */
-  readonly words: string;
+  readonly description: string;
 }
 
 /** Returns the overview with `faults` merged into its events. */
@@ -14,11 +13,11 @@ export function withFaultEvents(
   overview: ClusterOverview,
   faults: readonly InjectedFault[],
 ): ClusterOverview {
-  const faultEvents = faults.slice(-EVENTS_MAX).map(({ atMs, words }) => ({
+  const faultEvents = faults.slice(-EVENTS_MAX).map(({ atMs, description }) => ({
     atMs,
     node: 'test',
     type: 'fault' as const,
-    message: words,
+    message: description,
   }));
   const events = [...faultEvents, ...overview.events].toSorted((a, b) => b.atMs - a.atMs);
   return { ...overview, events: events.slice(0, EVENTS_MAX) };

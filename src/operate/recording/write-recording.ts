@@ -5,8 +5,8 @@ import type { ClusterOverview } from '../health/overview.ts';
 import { encodeRecordingHeader, OverviewEncoder, type RecordingHeader } from './format.ts';
 
 /**
- * Writes a recording to a new file, one overview at a time, so that a crash loses at most one. Throws
- * `cannot-create`, `disk-full` or `disk-failed`.
+ * Writes a recording to a new file, one overview (the cluster's state at one poll) at a time, so that a crash loses
+ * at most one. Throws `cannot-create`, `disk-full` or `disk-failed`.
  */
 export class RecordingWriter {
   readonly #path: string;

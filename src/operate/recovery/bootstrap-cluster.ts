@@ -12,10 +12,10 @@ import type { LogStore, OpenedStore } from '../../raft/ports.ts';
 import type { Survivor } from './read-survivor.ts';
 
 export interface BootstrapOptions {
-  /** The surviving data directory. It is only read. */
-  readonly from: Survivor;
+  /** A node's data directory that is left after a loss of quorum. It is only read. */
+  readonly survivor: Survivor;
   /** The new data directory, which must be empty. */
-  readonly to: string;
+  readonly targetDir: string;
   /** The address of the node. */
   readonly url: string;
   /** The id of the new cluster. It differs from the old one, so that nodes of the old cluster are rejected. */
@@ -26,12 +26,17 @@ export interface BootstrapOptions {
  * Bootstraps a new single-node cluster from the log of one survivor. All entries of that log become committed.
  * Errors: `damaged`, and disk errors.
  */
-export async function bootstrapFromSurvivor({ from, to, url, clusterId }: BootstrapOptions): Promise<void> {
-  const { id, name, peers } = from.identity;
-  const disk = await createDisk(to);
+export async function bootstrapFromSurvivor({
+  survivor,
+  targetDir,
+  url,
+  clusterId,
+}: BootstrapOptions): Promise<void> {
+  const { id, name, peers } = survivor.identity;
+  const disk = await createDisk(targetDir);
   const directoryOptions = {
     disk,
-    directory: to,
+    directory: targetDir,
     id,
     name,
     clusterId,
@@ -40,16 +45,17 @@ export async function bootstrapFromSurvivor({ from, to, url, clusterId }: Bootst
   // Record the old initial members, so that the node still accepts the flags that it was first started with.
   const { store, snapshots, self } = await openDataDirectory(directoryOptions, peers);
   try {
-    const newTerm = term(Number(from.lastTerm) + 1);
+    const newTerm = term(Number(survivor.lastTerm) + 1);
     await store.persist({
       hardState: { currentTerm: newTerm, votedFor: null, abstainThrough: INDEX_ZERO },
       entries: [],
     });
-    const snapshotIndex = await copySnapshot(from, { store, snapshots, clusterId });
-    await copyEntries(from, snapshotIndex, store);
+    const snapshotIndex = await copySnapshot(survivor, { store, snapshots, clusterId });
+    await copyEntries(survivor, snapshotIndex, store);
+    // Make this node the only voter. Its incarnation identifies the new data directory.
     const voters = [{ id, url, incarnation: self.incarnation }];
     const command = encodePayload({ kind: 'configuration', configuration: createConfiguration({ voters }) });
-    const index = logIndex(Number(from.lastIndex) + 1);
+    const index = logIndex(Number(survivor.lastIndex) + 1);
     await store.persist({ entries: [{ index, term: newTerm, command }] });
   } finally {
     await store.close();
@@ -59,13 +65,13 @@ export async function bootstrapFromSurvivor({ from, to, url, clusterId }: Bootst
 /** Copies the newest snapshot if it covers entries that the log no longer contains. Returns its index, or 0. */
 async function copySnapshot(
   { name, snapshotPath }: Survivor,
-  to: Pick<OpenedStore, 'store' | 'snapshots'> & { readonly clusterId: string },
+  target: Pick<OpenedStore, 'store' | 'snapshots'> & { readonly clusterId: string },
 ): Promise<bigint> {
   if (snapshotPath === undefined) return 0n;
-  const found = await loadSnapshot(snapshotPath);
-  if (found === undefined) throw new RaftError('damaged', `The snapshot of ${name} is damaged.`);
-  await seedStoreWithSnapshot(to, { ...found.info, clusterId: to.clusterId }, found.state);
-  return BigInt(found.info.index);
+  const snapshot = await loadSnapshot(snapshotPath);
+  if (snapshot === undefined) throw new RaftError('damaged', `The snapshot of ${name} is damaged.`);
+  await seedStoreWithSnapshot(target, { ...snapshot.info, clusterId: target.clusterId }, snapshot.state);
+  return BigInt(snapshot.info.index);
 }
 
 /** Installs a snapshot into an empty store, as if a leader had sent it. */
@@ -75,9 +81,9 @@ export async function seedStoreWithSnapshot(
   state: Uint8Array,
 ): Promise<void> {
   let offset = 0;
-  for (const part of encodeSnapshot(info, [state])) {
-    await snapshots.receive(info.index, offset, part);
-    offset += part.length;
+  for (const chunk of encodeSnapshot(info, [state])) {
+    await snapshots.receive(info.index, offset, chunk);
+    offset += chunk.length;
   }
   await snapshots.received(info.index);
   await store.persist({ snapshot: info, entries: [] });
@@ -91,7 +97,7 @@ async function copyEntries(
 ): Promise<void> {
   if (location === undefined) return;
   let entries: Entry[] = [];
-  let bytes = 0;
+  let batchBytes = 0;
   for await (const { item } of readLog(location)) {
     if (item.type === 'problem') {
       if (!item.problem.fatal) continue;
@@ -99,13 +105,13 @@ async function copyEntries(
     }
     const { index, term: entryTerm, command } = item.frame;
     if (index <= afterIndex || index > lastIndex) continue;
-    // Copy the command: the frame is a view of a buffer that is reused.
+    // Copy the command: the frame (the log record) is a view of a buffer that is reused.
     entries.push({ index: logIndex(Number(index)), term: term(Number(entryTerm)), command: command.slice() });
-    bytes += command.length;
-    if (bytes < APPEND_BYTES_MAX) continue;
+    batchBytes += command.length;
+    if (batchBytes < APPEND_BYTES_MAX) continue;
     await store.persist({ entries });
     entries = [];
-    bytes = 0;
+    batchBytes = 0;
   }
   if (entries.length > 0) await store.persist({ entries });
 }

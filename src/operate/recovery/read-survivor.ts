@@ -23,7 +23,7 @@ import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
 
 /** A node's data directory that is left after a loss of quorum, as the node would find it on startup. */
 export interface Survivor {
-  /** The name that the user gave. */
+  /** The name by which the user referred to the directory. */
   readonly name: string;
   readonly directory: string;
   readonly identity: NodeIdentity;
@@ -36,7 +36,7 @@ export interface Survivor {
   readonly lastTerm: bigint;
   /** The entries up to this index are known to be committed. */
   readonly committedThrough: bigint;
-  /** The first index of each term. Earlier entries are in the snapshot. */
+  /** Each term with its first index (`from`), in order. Entries before the first one are in the snapshot. */
   readonly terms: readonly { readonly from: bigint; readonly term: bigint }[];
   /** The latest configuration in the log; undefined if only the initial one is known. */
   readonly configuration: Configuration | undefined;
@@ -49,8 +49,8 @@ export interface Survivor {
   /** The last index before any damage. The state can be replayed up to here. */
   readonly readableThrough: bigint;
   /**
-   * The node's hard state, where `abstainThrough` includes entries that it would truncate on startup; undefined if it
-   * is unreadable.
+   * The node's hard state; undefined if it is unreadable. Its `abstainThrough`, the highest index that the node may
+   * have acknowledged and then lost, includes entries that it would truncate on startup.
    */
   readonly state: StateRecord | undefined;
   /** Whether a peer has reported to the node that it has lost data. */
@@ -62,21 +62,25 @@ export interface Survivor {
 /** Reads a data directory without changing it. Throws `no-such-file` or `damaged`. */
 export async function readSurvivor(name: string, directory: string): Promise<Survivor> {
   const identity = await readIdentity(directory);
-  const installing = await findInstallingSnapshot(directory);
-  const hasLog = installing === undefined && (await listSegments(join(directory, LOG_DIRECTORY))).length > 0;
+  const installingSnapshotPath = await findInstallingSnapshot(directory);
+  const hasLog =
+    installingSnapshotPath === undefined && (await listSegments(join(directory, LOG_DIRECTORY))).length > 0;
   const location = hasLog ? await locateLog(directory) : undefined;
-  const hint = await readCommitHintFile(directory);
-  const paths =
-    installing === undefined ? (await listSnapshotFiles(directory)).map(({ path }) => path) : [installing];
-  const { path, info } = await findNewestIntactSnapshot(paths);
+  const commitHint = await readCommitHintFile(directory);
+  const snapshotPaths =
+    installingSnapshotPath === undefined
+      ? (await listSnapshotFiles(directory)).map(({ path }) => path)
+      : [installingSnapshotPath];
+  const { path, info } = await findNewestIntactSnapshot(snapshotPaths);
   const snapshotIndex = BigInt(info?.index ?? 0);
   const { logEnd, truncatedThrough, damage, ...content } = await readLogContent(location, info);
   const firstIndex = location?.segments[0].firstIndex ?? 1n;
   const state = await readRecordFile(join(directory, 'state'), decodeState);
   const describeMissingData = () => {
     if (firstIndex > snapshotIndex + 1n) return `no intact snapshot has the entries before ${firstIndex}`;
-    if (!hasLog && paths.length > 0 && info === undefined) return 'the snapshot that replaces it is damaged';
-    if (content.lastIndex < hint) return `it is gone, but entries up to ${hint} are committed`;
+    if (!hasLog && snapshotPaths.length > 0 && info === undefined)
+      return 'the snapshot that replaces it is damaged';
+    if (content.lastIndex < commitHint) return `it is gone, but entries up to ${commitHint} are committed`;
     // A node creates its log before it takes part in any term.
     return !hasLog && info === undefined && state?.currentTerm !== 0 ? 'it is gone' : undefined;
   };
@@ -88,8 +92,8 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
     ...content,
     configuration: content.configurations.at(-1)?.configuration,
     snapshotPath: firstIndex > 1n || logEnd < snapshotIndex ? path : undefined,
-    isBehindSnapshot: installing === undefined && logEnd < snapshotIndex,
-    committedThrough: snapshotIndex > hint ? snapshotIndex : hint,
+    isBehindSnapshot: installingSnapshotPath === undefined && logEnd < snapshotIndex,
+    committedThrough: snapshotIndex > commitHint ? snapshotIndex : commitHint,
     damage: damage ?? describeMissingData(),
     state: state && {
       ...state,
@@ -105,10 +109,10 @@ async function readPeers(
 ): Promise<Pick<Survivor, 'peers' | 'isMarkedOutdated'>> {
   const peers =
     (await readRecordFile(join(directory, 'peers'), decodePeers)) ?? new Map<NodeId, PeerRecord>();
-  const mark = await readBytes(join(directory, 'outdated'), 0, SMALL_BODY_BYTES_MAX);
+  const outdatedMarker = await readBytes(join(directory, 'outdated'), 0, SMALL_BODY_BYTES_MAX);
   const reporter = findOutdatedReporter(
     identity,
-    mark.length === 0 ? undefined : mark,
+    outdatedMarker.length === 0 ? undefined : outdatedMarker,
     peers.get(identity.id),
   );
   return { peers, isMarkedOutdated: reporter !== undefined };
@@ -146,19 +150,19 @@ interface LogContent
 /** Reads the combined content of a snapshot and a log. A torn tail is left out, including any intact entries in it. */
 async function readLogContent(
   location: LogLocation | undefined,
-  info: SnapshotInfo | undefined,
+  snapshotInfo: SnapshotInfo | undefined,
 ): Promise<LogContent> {
-  let [lastIndex, lastTerm] = [BigInt(info?.index ?? 0), BigInt(info?.term ?? 0)];
-  const configurations = info === undefined ? [] : [info.configuration];
+  let [lastIndex, lastTerm] = [BigInt(snapshotInfo?.index ?? 0), BigInt(snapshotInfo?.term ?? 0)];
+  const configurations = snapshotInfo === undefined ? [] : [snapshotInfo.configuration];
   let logEnd = (location?.segments[0].firstIndex ?? 1n) - 1n;
-  let cutThrough = 0n;
+  let truncatedThrough = 0n;
   let readableThrough = lastIndex;
   let isTorn = false;
   let damage: string | undefined;
-  const terms = info === undefined ? [] : [{ from: lastIndex, term: lastTerm }];
+  const terms = snapshotInfo === undefined ? [] : [{ from: lastIndex, term: lastTerm }];
   const onScanned = ({ tornTail }: ScanResult) => {
     if (tornTail?.maybeAcknowledged === true && damage === undefined)
-      cutThrough = tornTail.lastIndex ?? logEnd + 1n;
+      truncatedThrough = tornTail.lastIndex ?? logEnd + 1n;
   };
   for await (const { item } of location === undefined ? [] : readLog(location, { onScanned })) {
     if (item.type === 'problem') {
@@ -184,7 +188,7 @@ async function readLogContent(
     damage,
     readableThrough,
     logEnd,
-    truncatedThrough: cutThrough,
+    truncatedThrough: truncatedThrough,
   };
 }
 
@@ -199,9 +203,9 @@ async function readRecordFile<T>(
 }
 
 async function findNewestIntactSnapshot(
-  paths: readonly string[],
+  snapshotPaths: readonly string[],
 ): Promise<{ readonly path?: string; readonly info?: SnapshotInfo }> {
-  for (const path of paths.toReversed()) {
+  for (const path of snapshotPaths.toReversed()) {
     const info = await verifySnapshotFile(path);
     if (info !== undefined) return { path, info };
   }

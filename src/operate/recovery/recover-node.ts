@@ -8,8 +8,8 @@ import { bootstrapFromSurvivor } from './bootstrap-cluster.ts';
 import type { Survivor } from './read-survivor.ts';
 
 /**
- * Makes a stopped node the only member of a new cluster. Moves its old data into a subdirectory, and returns that
- * path. Errors: those of `bootstrapFromSurvivor` and `moveDataAside`.
+ * Makes a stopped node the only member of a new cluster, based on `survivor`, its data directory. Moves the old data
+ * into a subdirectory, and returns that path. Throws the errors of `bootstrapFromSurvivor` and `moveDataAside`.
  */
 export async function recoverNode(survivor: Survivor, url: string, clusterId: string): Promise<string> {
   const { directory, identity } = survivor;
@@ -17,10 +17,10 @@ export async function recoverNode(survivor: Survivor, url: string, clusterId: st
   const stagingDir = join(directory, STAGING_DIRECTORY);
   await rm(stagingDir, { recursive: true, force: true });
   await makeDirectories(stagingDir);
-  await bootstrapFromSurvivor({ from: survivor, to: stagingDir, url, clusterId });
-  const startup = await readStartupSettings(directory);
+  await bootstrapFromSurvivor({ survivor: survivor, targetDir: stagingDir, url, clusterId });
+  const startupSettings = await readStartupSettings(directory);
   const oldDataDir = await moveDataAside(directory, identity.id, {
-    startup: startup && { ...startup, join: undefined },
+    startup: startupSettings && { ...startupSettings, join: undefined },
   });
   for (const name of (await readdir(stagingDir)).filter((each) => each !== NODE_FILE))
     await rename(join(stagingDir, name), join(directory, name));

@@ -67,10 +67,10 @@ export async function planRecovery(
       `${fromOtherCluster.name} and ${first.name} belong to different clusters.`,
     );
   const differences = await diffSurvivorLogs(rankSurvivors(survivors));
-  const doubtful = survivors.filter((each) =>
+  const possiblyDiverged = survivors.filter((each) =>
     (differences.conflicts > 0 ? isOutdated : mayHaveRunAlone)(each, survivors),
   );
-  const strayed = doubtful.length < survivors.length ? doubtful : [];
+  const strayed = possiblyDiverged.length < survivors.length ? possiblyDiverged : [];
   const trusted = survivors.filter((each) => !strayed.includes(each));
   const mostCommitted = findMostCommitted(trusted);
   const [best = first, ...others] = rankSurvivors(trusted);
@@ -121,14 +121,15 @@ function rankSurvivors(survivors: readonly Survivor[]): readonly Survivor[] {
 /** Whether a survivor certainly lacks an entry that `mostCommitted` knows to be committed. */
 function lacksCommitted(survivor: Survivor, mostCommitted: Survivor): boolean {
   const index = minBigInt(mostCommitted.committedThrough, mostCommitted.lastIndex);
-  const [own, known] = [findTermRun(survivor, index), findTermRun(mostCommitted, index)];
-  const differs = own !== undefined && known !== undefined && own.term !== known.term;
+  const [survivorRun, referenceRun] = [findTermRun(survivor, index), findTermRun(mostCommitted, index)];
+  const differs =
+    survivorRun !== undefined && referenceRun !== undefined && survivorRun.term !== referenceRun.term;
   return survivor.lastIndex < mostCommitted.committedThrough || differs;
 }
 
 /** Returns the index up to which a survivor certainly has the committed entries. */
-function computeSafeIndex(survivor: Survivor, all: readonly Survivor[]): bigint {
-  return all.map((witness) => computeSafeIndexByWitness(survivor, witness)).reduce(maxBigInt);
+function computeSafeIndex(survivor: Survivor, witnesses: readonly Survivor[]): bigint {
+  return witnesses.map((witness) => computeSafeIndexByWitness(survivor, witness)).reduce(maxBigInt);
 }
 
 /**
@@ -145,26 +146,30 @@ function computeSafeIndexByWitness(survivor: Survivor, witness: Survivor): bigin
   )
     return upperBound;
   for (let index = minBigInt(upperBound, witness.lastIndex); ; ) {
-    const own = findTermRun(survivor, index);
-    const known = findTermRun(witness, index);
-    if (own === undefined || known === undefined) return 0n;
-    if (own.term === known.term) return index;
-    index = maxBigInt(own.from, known.from) - 1n;
+    const survivorRun = findTermRun(survivor, index);
+    const referenceRun = findTermRun(witness, index);
+    if (survivorRun === undefined || referenceRun === undefined) return 0n;
+    if (survivorRun.term === referenceRun.term) return index;
+    index = maxBigInt(survivorRun.from, referenceRun.from) - 1n;
   }
 }
 
+/**
+ * Returns the term of the entry at `index`, with that term's first index. Undefined if the entry is in the snapshot.
+ */
 function findTermRun({ terms }: Survivor, index: bigint): Survivor['terms'][number] | undefined {
   return terms.findLast(({ from }) => from <= index);
 }
 
 async function diffSurvivorLogs(survivors: readonly Survivor[]): Promise<DiffSummary> {
-  const logs = diffLogs(
+  const diffSteps = diffLogs(
     survivors.flatMap(({ name, location }) =>
+      // `writer: 'none'`: no running process appends to these logs.
       location === undefined ? [] : { name, location, writer: 'none' },
     ),
   );
   for (;;) {
-    const { done, value } = await logs.next();
+    const { done, value } = await diffSteps.next();
     if (done === true) return value;
   }
 }

@@ -38,6 +38,7 @@ export async function restoreNode({ snapshot, clusterId, members, node }: Restor
     });
   const directoryOptions = { disk, directory, id, name, clusterId, blankDirectory: 'initialize' } as const;
   const opened = await openDataDirectory(directoryOptions, members);
+  // The incarnation, which identifies a member's data directory, is not known yet.
   const voters = members.map((member) => ({ id: member.id, url: member.url ?? null, incarnation: null }));
   const configuration = { index: INDEX_ZERO, configuration: createConfiguration({ voters }) };
   const hardState = { currentTerm: snapshot.info.term, votedFor: null, abstainThrough: INDEX_ZERO };

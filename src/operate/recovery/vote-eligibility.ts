@@ -18,11 +18,11 @@ import type { Survivor } from './read-survivor.ts';
 
 /**
  * Whether a node would vote if it were started. Its log must be intact, it must know its last vote, and it must have
- * every entry that it may have acknowledged, also judged by what `all` survivors recorded about it. Entries that it
- * truncated may be on another voter instead.
+ * every entry that it may have acknowledged, according to its own records and those of the other survivors. Entries
+ * that it truncated may be on another voter instead.
  */
-export function canVote(survivor: Survivor, all: readonly Survivor[]): boolean {
-  return survivor.damage === undefined && !survivor.isBehindSnapshot && hasNoDataLoss(survivor, all);
+export function canVote(survivor: Survivor, allSurvivors: readonly Survivor[]): boolean {
+  return survivor.damage === undefined && !survivor.isBehindSnapshot && hasNoDataLoss(survivor, allSurvivors);
 }
 
 /**
@@ -30,36 +30,41 @@ export function canVote(survivor: Survivor, all: readonly Survivor[]): boolean {
  * (§6).
  */
 export function canWinElection(candidate: Survivor, voters: readonly Survivor[]): boolean {
-  const votes = voters.filter(
+  const supporters = voters.filter(
     (voter) =>
       !hasNewerLog(voter, candidate) &&
       coversTruncatedEntries(candidate, voter) &&
       // A voter with an empty log needs a quorum of its own configuration: see `isProvenFor` in the core.
       (voter.lastIndex > 0n || areQuorum(voters, getSurvivorVoters(voter))),
   );
-  return mayCampaign(candidate, voters) && areQuorum(votes, getSurvivorVoters(candidate));
+  return mayCampaign(candidate, voters) && areQuorum(supporters, getSurvivorVoters(candidate));
 }
 
-/** Whether `survivors` include a majority of each voter group. */
-function areQuorum(survivors: readonly Survivor[], groups: VoterGroups): boolean {
+/** Whether `survivors` include a majority of each voter group. There are two groups during joint consensus. */
+function areQuorum(survivors: readonly Survivor[], voterGroups: VoterGroups): boolean {
   const isPresent = (id: NodeId) => survivors.some(({ identity }) => identity.id === id);
-  return hasMajorities(groups, isPresent);
+  return hasMajorities(voterGroups, isPresent);
 }
 
-/**
- * Whether the log of `source` can replace all of the survivor's damaged entries, so that the survivor could vote
- * again.
- */
+/** Whether the log of `donorSurvivor` can replace all damaged entries of `survivor`, so that it could vote again. */
 export async function canVoteAfterRepair(
   survivor: Survivor,
-  source: Survivor,
-  all: readonly Survivor[],
+  donorSurvivor: Survivor,
+  allSurvivors: readonly Survivor[],
 ): Promise<boolean> {
-  if (survivor.damage === undefined || source.damage !== undefined || !hasNoDataLoss(survivor, all))
+  if (
+    survivor.damage === undefined ||
+    donorSurvivor.damage !== undefined ||
+    !hasNoDataLoss(survivor, allSurvivors)
+  )
     return false;
-  if (survivor.location === undefined || source.location === undefined) return false;
+  if (survivor.location === undefined || donorSurvivor.location === undefined) return false;
   const survey = await surveyLog(survivor.location);
-  await using donor = await Donor.open({ name: source.name, location: source.location, writer: 'none' });
+  await using donor = await Donor.open({
+    name: donorSurvivor.name,
+    location: donorSurvivor.location,
+    writer: 'none',
+  });
   const { verdict, abstainThrough } = await planRepair(survey, donor);
   return verdict === 'repairable' && abstainThrough === undefined;
 }
@@ -68,21 +73,25 @@ export async function canVoteAfterRepair(
  * Whether a node lost data and was a sole voter, with no peer to check against. Its log may then have diverged from
  * the cluster's.
  */
-export function mayHaveRunAlone(survivor: Survivor, all: readonly Survivor[]): boolean {
-  return isOutdated(survivor, all) && isSoleVoter(getSurvivorVoters(survivor), survivor.identity.id);
+export function mayHaveRunAlone(survivor: Survivor, allSurvivors: readonly Survivor[]): boolean {
+  return isOutdated(survivor, allSurvivors) && isSoleVoter(getSurvivorVoters(survivor), survivor.identity.id);
 }
 
-/** Whether a node is known to run on an older copy of its data, or on a new disk. */
+/**
+ * Whether a node is known to run on an older copy of its data, or on a new disk. A new disk shows as another
+ * incarnation, which is the id of a data directory.
+ */
 export function isOutdated(
   { identity, state, lastIndex, isMarkedOutdated }: Survivor,
-  all: readonly Survivor[],
+  allSurvivors: readonly Survivor[],
 ): boolean {
   if (isMarkedOutdated) return true;
-  const records = all.flatMap((other) => other.peers.get(identity.id) ?? []);
-  const expected = findMember(all, identity.id)?.incarnation ?? records[0]?.incarnation;
-  if (expected !== undefined && expected !== identity.incarnation) return true;
+  const peerRecords = allSurvivors.flatMap((other) => other.peers.get(identity.id) ?? []);
+  const expectedIncarnation =
+    findMember(allSurvivors, identity.id)?.incarnation ?? peerRecords[0]?.incarnation;
+  if (expectedIncarnation !== undefined && expectedIncarnation !== identity.incarnation) return true;
   if (state === undefined) return false;
-  return records.some(
+  return peerRecords.some(
     ({ incarnation, startCount, term, commitIndex }) =>
       incarnation === identity.incarnation &&
       (startCount > state.startCount ||
@@ -95,13 +104,18 @@ export function isOutdated(
  * Whether every entry that the node may have acknowledged is still in its log or, after a truncation, in that of a
  * possible candidate.
  */
-function hasNoDataLoss(survivor: Survivor, all: readonly Survivor[]): boolean {
+function hasNoDataLoss(survivor: Survivor, allSurvivors: readonly Survivor[]): boolean {
   const holdsTruncatedEntries = (other: Survivor) =>
-    mayCampaign(other, all) && coversTruncatedEntries(other, survivor) && canVote(other, all);
-  if (survivor.state === undefined || isOutdated(survivor, all)) return false;
+    mayCampaign(other, allSurvivors) &&
+    coversTruncatedEntries(other, survivor) &&
+    canVote(other, allSurvivors);
+  if (survivor.state === undefined || isOutdated(survivor, allSurvivors)) return false;
   if (!isAbstaining(survivor)) return true;
   // A sole voter refuses to start after a truncation: see `restoreCore`.
-  return !isSoleVoter(getSurvivorVoters(survivor), survivor.identity.id) && all.some(holdsTruncatedEntries);
+  return (
+    !isSoleVoter(getSurvivorVoters(survivor), survivor.identity.id) &&
+    allSurvivors.some(holdsTruncatedEntries)
+  );
 }
 
 /**
@@ -112,34 +126,35 @@ function isAbstaining({ state }: Survivor): boolean {
   return (state?.abstainThrough ?? 0) > 0;
 }
 
+/** Returns the voters of the survivor's latest configuration, or else the initial members. */
 function getSurvivorVoters({ configuration, identity }: Survivor): VoterGroups {
   return configuration === undefined ? [identity.peers.map(({ id }) => id)] : getVoterGroups(configuration);
 }
 
 /**
- * Whether a node may start an election. A voter may until it knows that its removal is committed, and a learner may
- * if it blocks a candidate. See `mayCampaign` in the core.
+ * Whether a node may start an election. A voter may, until it knows that its removal is committed. A learner may if
+ * it would deny its vote to a candidate that still counts it as a voter. See `mayCampaign` in the core.
  */
-function mayCampaign(survivor: Survivor, all: readonly Survivor[]): boolean {
+function mayCampaign(survivor: Survivor, allSurvivors: readonly Survivor[]): boolean {
   const { identity, configurations, committedThrough } = survivor;
-  const committed = configurations.findLastIndex(({ index }) => index <= committedThrough);
+  const committedPosition = configurations.findLastIndex(({ index }) => index <= committedThrough);
   const listEligibleIds = (configuration: Configuration) =>
-    blocksCandidate(survivor, all)
+    blocksCandidate(survivor, allSurvivors)
       ? listAllMembers(configuration).map(({ id }) => id)
       : getVoterGroups(configuration).flat();
   const eligibleIds = configurations
-    .slice(Math.max(committed, 0))
+    .slice(Math.max(committedPosition, 0))
     .flatMap(({ configuration }) => listEligibleIds(configuration));
-  const initial = committed === -1 ? identity.peers.map(({ id }) => id) : [];
-  return [...initial, ...eligibleIds].includes(identity.id) && !isAbstaining(survivor);
+  const initialIds = committedPosition === -1 ? identity.peers.map(({ id }) => id) : [];
+  return [...initialIds, ...eligibleIds].includes(identity.id) && !isAbstaining(survivor);
 }
 
-/** Whether a node with an older log would start and request this survivor's vote. */
-function blocksCandidate(survivor: Survivor, all: readonly Survivor[]): boolean {
-  return all.some(
+/** Whether another node would start and request this survivor's vote, and be denied because its log is older. */
+function blocksCandidate(survivor: Survivor, allSurvivors: readonly Survivor[]): boolean {
+  return allSurvivors.some(
     (other) =>
       other.damage === undefined &&
-      !isOutdated(other, all) &&
+      !isOutdated(other, allSurvivors) &&
       hasNewerLog(survivor, other) &&
       getSurvivorVoters(other).flat().includes(survivor.identity.id),
   );
@@ -163,7 +178,7 @@ function hasNewerLog(one: Pick<Survivor, 'lastTerm' | 'lastIndex'>, other: Survi
 }
 
 /** Finds a member in the configuration of the newest log. */
-function findMember(all: readonly Survivor[], id: NodeId): Member | undefined {
-  const newest = all.reduce((a, b) => (hasNewerLog(b, a) ? b : a));
+function findMember(allSurvivors: readonly Survivor[], id: NodeId): Member | undefined {
+  const newest = allSurvivors.reduce((a, b) => (hasNewerLog(b, a) ? b : a));
   return newest.configuration && listAllMembers(newest.configuration).find((member) => member.id === id);
 }

@@ -10,7 +10,7 @@ import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { NO_LINK_FAULTS } from '../../lib/link-faults.ts';
 import { createPrng, nextInteger } from '../../lib/prng.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
-import { toFoundCluster } from '../../operate/found-cluster.ts';
+import { toTargetCluster } from '../../operate/found-cluster.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { pollUntil } from '../../operate/local/poll-until.ts';
 import { systemClock } from '../../raft/clock.ts';
@@ -117,7 +117,7 @@ export class ChaosRun {
   async run(): Promise<ChaosReport> {
     const { cluster, stop, durationMs } = this.#options;
     const members = getStableMembership(
-      requireLeader(await fetchClusterView(toFoundCluster(cluster), 5_000)),
+      requireLeader(await fetchClusterView(toTargetCluster(cluster), 5_000)),
     );
     const stopFaults = new AbortController();
     stop.addEventListener('abort', () => stopFaults.abort());
@@ -194,7 +194,7 @@ export class ChaosRun {
     const { cluster, actions, log } = this.#options;
     log('no more faults');
     const request = {
-      found: toFoundCluster(cluster),
+      found: toTargetCluster(cluster),
       plan: async () => members,
       dependsOnCurrentMembers: true,
       isForced: false,

@@ -3,7 +3,7 @@ import { getStableMembership, planSetMember } from '../../client/protocol/member
 import { RaftError } from '../../lib/errors.ts';
 import { type LinkFaults, NO_LINK_FAULTS } from '../../lib/link-faults.ts';
 import { nextInteger, type Prng } from '../../lib/prng.ts';
-import { toFoundCluster } from '../../operate/found-cluster.ts';
+import { toTargetCluster } from '../../operate/found-cluster.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
 import { selectBlockedLinks } from '../../operate/local/link-faults.ts';
 import { transferLeadership } from '../../operate/transfer-leadership.ts';
@@ -126,7 +126,7 @@ async function chooseNodes({ cluster, prng, faultCount }: FaultContext): Promise
   const first = nodes[faultCount % nodes.length];
   if (first === undefined) return [];
   if (nextInteger(prng, 0, 3) > 0)
-    await ignoreFailure(transferLeadership(toFoundCluster(cluster), first.name, TRANSFER_TIMEOUT_MS));
+    await ignoreFailure(transferLeadership(toTargetCluster(cluster), first.name, TRANSFER_TIMEOUT_MS));
   const others = nodes.filter((node) => node !== first);
   const count = nextInteger(prng, 1, Math.max(1, Math.floor((nodes.length - 1) / 2)));
   const start = nextInteger(prng, 0, others.length);
@@ -136,7 +136,7 @@ async function chooseNodes({ cluster, prng, faultCount }: FaultContext): Promise
 async function setVotingRole(cluster: Cluster, node: ClusterNode, role: 'voter' | 'learner'): Promise<void> {
   const member = { id: nodeId(node.id), url: node.url };
   const plan: PlanMembers = async (_view, leader) => planSetMember(getStableMembership(leader), member, role);
-  const request = { found: toFoundCluster(cluster), plan, dependsOnCurrentMembers: true, isForced: false };
+  const request = { found: toTargetCluster(cluster), plan, dependsOnCurrentMembers: true, isForced: false };
   await changeMembers({ ...request, timeoutMs: CHANGE_TIMEOUT_MS }, (_client, _view, change) => change());
 }
 

@@ -3,7 +3,7 @@ import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { findUnanimousLeader } from '../../client/protocol/leadership.ts';
 import { getStableMembership } from '../../client/protocol/membership-plan.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { toFoundCluster } from '../../operate/found-cluster.ts';
+import { toTargetCluster } from '../../operate/found-cluster.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { pollUntil } from '../../operate/local/poll-until.ts';
 
@@ -22,7 +22,7 @@ export async function requireHealthyCluster(cluster: Cluster): Promise<Cluster> 
     throw new RaftError('configuration', `Chaos needs the key-value store, not "${cluster.machine}".`, {
       suggestions: ['Create another cluster in a new directory: --dir DIR --base-port 0'],
     });
-  const leader = requireLeader(await fetchClusterView(toFoundCluster(cluster), TIMEOUT_MS));
+  const leader = requireLeader(await fetchClusterView(toTargetCluster(cluster), TIMEOUT_MS));
   const { voters } = getStableMembership(leader);
   if (voters.length < VOTERS_MIN)
     throw new RaftError('configuration', `Chaos needs at least ${VOTERS_MIN} voters, so that one may fail.`, {

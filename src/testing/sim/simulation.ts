@@ -79,7 +79,7 @@ export interface SimView {
   /** The simulated wall-clock time, in milliseconds since 1970. */
   readonly atMs: number;
   /** The faults injected so far, each with its time and description. */
-  readonly faults: readonly { readonly atMs: number; readonly words: string }[];
+  readonly faults: readonly { readonly atMs: number; readonly description: string }[];
 }
 
 /** The faults that keep the nodes outside the minimal majority out of service. */
@@ -136,7 +136,7 @@ class Simulation implements LivenessContext {
   readonly #clients: readonly SimClient[];
   readonly #locks: LockWorkload;
   readonly #transcript: string[] = [];
-  readonly #injectedFaults: { readonly atMs: number; readonly words: string }[] = [];
+  readonly #injectedFaults: { readonly atMs: number; readonly description: string }[] = [];
   readonly #hash = createHash('sha256');
   #phase: 'faults' | 'majority' | 'recovery' | 'stuck' = 'faults';
   #violation: Violation | undefined;
@@ -327,7 +327,7 @@ class Simulation implements LivenessContext {
   ): void {
     const words = `node${node.id} ${ALL_FAULTS[fault.kind].description}${when}`;
     this.#log(`${label}: ${words}`);
-    this.#injectedFaults.push({ atMs: this.#getWallMs(), words });
+    this.#injectedFaults.push({ atMs: this.#getWallMs(), description: words });
     ALL_FAULTS[fault.kind].inject(this.#injector, node, fault);
   }
 
@@ -481,7 +481,10 @@ class Simulation implements LivenessContext {
     if (this.#violation !== undefined) return;
     const detail = rawDetail.replace(/_{9,}/g, '…');
     this.#log(`VIOLATION of ${property}: ${detail}`);
-    this.#injectedFaults.push({ atMs: this.#getWallMs(), words: `VIOLATION of ${property}: ${detail}` });
+    this.#injectedFaults.push({
+      atMs: this.#getWallMs(),
+      description: `VIOLATION of ${property}: ${detail}`,
+    });
     this.#violation = { kind, property, detail };
   }
 

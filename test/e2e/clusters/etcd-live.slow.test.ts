@@ -27,7 +27,7 @@ it('watching an idle etcd adds nothing to its log', async ({ skip }) => {
 
 /** A first look sends every request that there is. */
 async function commitIndexAt(url: string): Promise<number> {
-  const watcher = new EtcdWatcher({ urls: [url], etcdctl: { flags: {}, variables: [] } });
+  const watcher = new EtcdWatcher({ urls: [url], etcdctl: { flags: {}, flagsFromEnvironment: [] } });
   try {
     const { nodes } = await watcher.poll(3_000);
     return nodes[0]?.commitIndex ?? 0;

@@ -19,7 +19,7 @@ function overviews() {
   const named = { status: { name: NAME } };
   return Array.from({ length: 20 }, (_, second) => {
     const answers = threeNodes({ 2: second < 10 ? named : null });
-    const context = { known: [{ id: '2', name: NAME, url: 'http://node-2' }] };
+    const context = { knownNodes: [{ id: '2', name: NAME, url: 'http://node-2' }] };
     return buildOverview(buildObservation(answers, context, START_MS + 1_000 * second), { isLocal: true });
   });
 }

@@ -101,9 +101,9 @@ describe('a cluster of three', () => {
   });
 
   it('starts all of its nodes or none if one cannot write its output', async () => {
-    const { output } = await cluster.node('node3');
-    await rm(output);
-    await mkdir(output);
+    const { outputPath } = await cluster.node('node3');
+    await rm(outputPath);
+    await mkdir(outputPath);
     for (const command of [['up', '--detach'], ['start']]) {
       const { code, stdout, stderr } = await cluster.run('cluster', ...command);
       expect({ code, stdout }).toEqual({ code: 73, stdout: '' });
@@ -112,7 +112,7 @@ describe('a cluster of three', () => {
       );
     }
     expect(await cluster.pids()).toEqual([]);
-    await rmdir(output);
+    await rmdir(outputPath);
   });
 
   it('is started by at most one of two concurrent commands', async () => {

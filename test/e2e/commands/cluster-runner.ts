@@ -115,7 +115,7 @@ export class TestCluster {
 
   /** What a node has printed. */
   async output(name: string): Promise<string> {
-    return readFile((await this.node(name)).output, 'utf8');
+    return readFile((await this.node(name)).outputPath, 'utf8');
   }
 
   /** Kills all processes and removes the directory. */

@@ -90,7 +90,7 @@ function backUp(options: Partial<BackupOptions> = {}): Promise<string> {
   const report = (event: BackupEvent) => void events.push(event);
   return runBackup(
     { servers: [url], cluster: undefined, credentials: undefined },
-    { dir, isOnce: true, stop: new AbortController().signal, report, ...options },
+    { dir, isOnce: true, stopSignal: new AbortController().signal, report, ...options },
   ).then(
     () => 'ok',
     (error) => toRaftError(error).code,
@@ -99,7 +99,7 @@ function backUp(options: Partial<BackupOptions> = {}): Promise<string> {
 
 async function follow(): Promise<{ outcome: Promise<string>; stop: () => Promise<string> }> {
   const controller = new AbortController();
-  const outcome = backUp({ isOnce: false, stop: controller.signal });
+  const outcome = backUp({ isOnce: false, stopSignal: controller.signal });
   const stop = () => {
     controller.abort();
     return outcome;
@@ -256,7 +256,7 @@ describe('a backup succeeds only if its last state can be restored', () => {
 
   it('and replaces entries that do not lead to the state of the cluster', async () => {
     await backUp();
-    const [file] = (await listBackup(dir)).entries;
+    const [file] = (await listBackup(dir)).entriesFiles;
     const content = await readEntriesFile(requirePresent(file, 'a file'));
     removeFiles('.entries.gz');
     await writeEntriesFile(dir, { ...content, stateHash: 1 });

@@ -401,7 +401,7 @@ describe('the upkeep', () => {
   it('merges the small files before a large one', async () => {
     for (const last of [2, 3, 10_000, 10_001, 10_002]) await saveThrough(last);
     await mergeSmallFiles(dir);
-    expect((await listBackup(dir)).entries.filter(({ isMerged }) => isMerged)).toMatchObject([
+    expect((await listBackup(dir)).entriesFiles.filter(({ isMerged }) => isMerged)).toMatchObject([
       { first: 2, last: 3 },
     ]);
   });

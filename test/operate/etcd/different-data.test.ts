@@ -29,13 +29,13 @@ function saidAbout(hashes: readonly DataHash[]): string | undefined {
 it.each([
   [
     'of the same round and revision',
-    { round: 1, revision: '62' },
+    { generation: 1, revision: '62' },
     'the data of m1 differs from that of the others',
   ],
-  ['of an earlier round', { round: 0, revision: '62' }, 'the data of the members differs'],
-  ['at another revision', { round: 1, revision: '61' }, 'the data of the members differs'],
+  ['of an earlier round', { generation: 0, revision: '62' }, 'the data of the members differs'],
+  ['at another revision', { generation: 1, revision: '61' }, 'the data of the members differs'],
 ])('a hash %s', (_, first, said) => {
-  const other = { round: 1, revision: '62', value: 7 };
+  const other = { generation: 1, revision: '62', value: 7 };
   expect(saidAbout([{ ...first, value: 8 }, other, other])).toBe(`Reads and writes are refused: ${said}.`);
 });
 
@@ -52,11 +52,15 @@ it('a hash is asked for again in the next round, and forgotten with the alarm', 
     },
   };
   const ask = (before: Parameters<typeof pollMember>[2], hashRound: number) =>
-    pollMember(client, 'http://m1', before, { timeoutMs: 1_000, metricsAfterMs: 0, hashRound });
+    pollMember(client, 'http://m1', before, {
+      timeoutMs: 1_000,
+      metricsMaxAgeMs: 0,
+      hashGeneration: hashRound,
+    });
   const first = await ask(undefined, 1);
-  expect(first.hash).toEqual({ round: 1, revision: '62', value: 1 });
+  expect(first.hash).toEqual({ generation: 1, revision: '62', value: 1 });
   expect((await ask(first, 1)).hash).toEqual(first.hash);
-  expect((await ask(first, 2)).hash).toEqual({ round: 2, revision: '62', value: 2 });
+  expect((await ask(first, 2)).hash).toEqual({ generation: 2, revision: '62', value: 2 });
   errors = [];
   expect((await ask(first, 1)).hash).toBeUndefined();
 });

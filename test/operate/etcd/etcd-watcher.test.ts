@@ -8,8 +8,8 @@ import { formatEtcdctlCommand } from '../../../src/operate/etcd/etcdctl.ts';
 import { MemberClient } from '../../../src/operate/etcd/member-client.ts';
 import { memberServer } from './member-server.ts';
 
-function watcherOf(target: Pick<EtcdTarget, 'urls' | 'login'>): EtcdWatcher {
-  const watcher = new EtcdWatcher({ ...target, etcdctl: { flags: {}, variables: [] } });
+function watcherOf(target: Pick<EtcdTarget, 'urls' | 'credentials'>): EtcdWatcher {
+  const watcher = new EtcdWatcher({ ...target, etcdctl: { flags: {}, flagsFromEnvironment: [] } });
   onTestFinished(() => watcher.close());
   return watcher;
 }
@@ -72,7 +72,7 @@ describe('watching etcd', () => {
 
   it('logs in once, if it is told to, and says so', async () => {
     const { url, requests } = await memberServer({ hasLogin: true });
-    const watcher = watcherOf({ urls: [url], login: { name: 'root', password: 'secret' } });
+    const watcher = watcherOf({ urls: [url], credentials: { name: 'root', password: 'secret' } });
     await watcher.poll(3_000);
     const overview = await watcher.poll(3_000);
     expect(overview.system?.title).toContain('Logging in has written 1 entry to its log.');
@@ -82,7 +82,7 @@ describe('watching etcd', () => {
 
   it('does not log in if no member asks for it', async () => {
     const { url, requests } = await memberServer();
-    await watcherOf({ urls: [url], login: { name: 'root', password: 'secret' } }).poll(3_000);
+    await watcherOf({ urls: [url], credentials: { name: 'root', password: 'secret' } }).poll(3_000);
     expect(requests.filter((request) => request.includes('/auth/'))).toEqual([]);
   });
 
@@ -96,14 +96,14 @@ describe('watching etcd', () => {
 });
 
 it('a command replaces variables that are set, because etcdctl refuses a flag beside its variable', () => {
-  const options = { flags: { cacert: '/etc/my ca.crt', user: 'root' }, variables: ['endpoints'] };
+  const options = { flags: { cacert: '/etc/my ca.crt', user: 'root' }, flagsFromEnvironment: ['endpoints'] };
   expect(formatEtcdctlCommand(options, [], 'alarm disarm')).toBe(
     "etcdctl --cacert='/etc/my ca.crt' --user=root alarm disarm",
   );
   const member = { url: 'http://a:1', clientUrls: [] } as unknown as Parameters<
     typeof formatEtcdctlCommand
   >[1][0];
-  expect(formatEtcdctlCommand({ flags: {}, variables: ['endpoints'] }, [member], 'defrag')).toBe(
+  expect(formatEtcdctlCommand({ flags: {}, flagsFromEnvironment: ['endpoints'] }, [member], 'defrag')).toBe(
     'ETCDCTL_ENDPOINTS=http://a:1 etcdctl defrag',
   );
 });
@@ -119,7 +119,7 @@ it.each([
       else response.writeHead(400).end('{"message":"etcdserver: user name is empty"}');
     }),
   );
-  const watcher = new EtcdWatcher({ urls: [url], etcdctl: { flags: {}, variables } });
+  const watcher = new EtcdWatcher({ urls: [url], etcdctl: { flags: {}, flagsFromEnvironment: variables } });
   onTestFinished(() => watcher.close());
   const { problems, system } = await watcher.poll(3_000);
   expect(system?.title).toBe('etcd, from its metrics: it tells its status only to root (--user root)');

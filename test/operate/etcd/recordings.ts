@@ -35,13 +35,13 @@ export async function recordedOverview(situation: string): Promise<ClusterOvervi
     for (const member of members) {
       atMs = 1000 * member.at;
       const client = clientOf(member, metrics.get(member.member));
-      const options = { timeoutMs: 1_000, metricsAfterMs: 0, hashRound: 0 };
+      const options = { timeoutMs: 1_000, metricsMaxAgeMs: 0, hashGeneration: 0 };
       answers.set(member.url, await pollMember(client, member.url, answers.get(member.url), options));
     }
   }
   const past = { leaderForMs: null, events: [] };
   return buildEtcdOverview(buildEtcdObservation([...answers.values()], atMs), past, (members, command) =>
-    formatEtcdctlCommand({ flags: {}, variables: [] }, members, command),
+    formatEtcdctlCommand({ flags: {}, flagsFromEnvironment: [] }, members, command),
   );
 }
 

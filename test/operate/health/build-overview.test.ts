@@ -8,7 +8,7 @@ import { latency, statsWith, threeNodes } from './reports.ts';
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
 
 function overviewOf(...changes: Parameters<typeof threeNodes>): ClusterOverview {
-  return buildOverview(buildObservation(threeNodes(...changes), { known: KNOWN }, 0), { isLocal: true });
+  return buildOverview(buildObservation(threeNodes(...changes), { knownNodes: KNOWN }, 0), { isLocal: true });
 }
 
 describe('the overview of a cluster', () => {

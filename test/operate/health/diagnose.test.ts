@@ -13,7 +13,7 @@ const { latencies, queues } = statsWith();
 const contact = { roundTrip: latency(1).recent, lagMs: 0, snapshotBytes: null };
 
 function problems(answers: readonly ProbeResult[], place = HERE): readonly Problem[] {
-  return diagnose(buildObservation(answers, { known: KNOWN }, 0), place);
+  return diagnose(buildObservation(answers, { knownNodes: KNOWN }, 0), place);
 }
 
 describe('a healthy cluster', () => {
@@ -67,7 +67,7 @@ describe('a node that does not answer', () => {
     ['silent', /^Check .* node3 whether the process is paused, short of CPU/],
     ['unreachable', /^Check the machine and the network of node3\.$/],
   ] as const)('is not restarted as long as it may run: %s', (type, next) => {
-    const answers = threeNodes({ 3: null }).with(2, { url: 'http://node-3', answer: { type, reason: '' } });
+    const answers = threeNodes({ 3: null }).with(2, { url: 'http://node-3', response: { type, reason: '' } });
 
     expect(problems(answers)[0]?.suggestions).toEqual([expect.stringMatching(next)]);
   });
@@ -127,7 +127,7 @@ describe('a node that does not answer', () => {
       isDamaged: true,
     } as const;
 
-    expect(problems([{ url: one?.url ?? '', answer }, ...others])).toMatchObject([
+    expect(problems([{ url: one?.url ?? '', response: answer }, ...others])).toMatchObject([
       {
         code: 'no-quorum',
         message:
@@ -174,7 +174,7 @@ describe('a node that does not answer', () => {
   it('is resumed if it was paused', () => {
     const answers = threeNodes({ 3: null }).with(2, {
       url: 'http://node-3',
-      answer: { type: 'paused', reason: '' },
+      response: { type: 'paused', reason: '' },
     });
 
     expect(problems(answers)).toMatchObject([

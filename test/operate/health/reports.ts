@@ -51,13 +51,13 @@ export function threeNodes(changes: Readonly<Record<string, Changes | null>> = {
   return ids.map((id): ProbeResult => {
     const change = changes[id];
     const url = `http://node-${id}`;
-    if (change === null) return { url, answer: { type: 'stopped', reason: '' } };
+    if (change === null) return { url, response: { type: 'stopped', reason: '' } };
     const own: Partial<NodeStatus> = id === '1' ? {} : { role: 'follower' };
     const others = peers.filter((peer) => peer.id !== id);
     const report: NodeReport = {
       status: statusOf(id, { leaderId: '1', members, ...own, ...change?.status }),
       stats: statsWith({ peers: others, ...change?.stats }),
     };
-    return { url, answer: { type: 'report', report } };
+    return { url, response: { type: 'report', report } };
   });
 }

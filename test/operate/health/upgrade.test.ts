@@ -11,7 +11,7 @@ it('names the nodes that keep new features off: old ones, and those that do not 
   const old = { status: { version: '1.0.0', level: 0, levelMax: 0 } };
   const wordsOf = (changes: Parameters<typeof threeNodes>[0]) =>
     describeUpgrade(
-      buildOverview(buildObservation(threeNodes(changes), { known: KNOWN }, 0), { isLocal: true }),
+      buildOverview(buildObservation(threeNodes(changes), { knownNodes: KNOWN }, 0), { isLocal: true }),
     );
 
   expect(wordsOf({ 1: upgraded, 2: upgraded, 3: null })).toEqual([
@@ -25,13 +25,13 @@ it('names the nodes that keep new features off: old ones, and those that do not 
 it('a node that has not been added says nothing about an upgrade', () => {
   const added = { status: { members: [], level: 0, levelMax: 1, role: 'follower', leaderId: null } } as const;
   const answers = threeNodes({ 1: added }).slice(0, 1);
-  const overview = buildOverview(buildObservation(answers, { known: KNOWN }, 0), { isLocal: false });
+  const overview = buildOverview(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: false });
   expect(describeUpgrade(overview).join(' ')).not.toContain('upgrade');
 });
 
 it('a new cluster that has not had a leader yet is not being upgraded', () => {
   const alone = { status: { level: 0, levelMax: 1, role: 'candidate', leaderId: null } } as const;
   const answers = threeNodes({ 1: alone, 2: alone, 3: alone });
-  const overview = buildOverview(buildObservation(answers, { known: KNOWN }, 0), { isLocal: false });
+  const overview = buildOverview(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: false });
   expect(describeUpgrade(overview)).toEqual(['Version 0.']);
 });

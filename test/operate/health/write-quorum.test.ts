@@ -9,7 +9,7 @@ const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http:/
 const FULL = { stats: { disk: { ...statsWith().disk, isAlmostFull: true } } };
 
 function overviewOf(answers: ReturnType<typeof threeNodes>) {
-  return buildOverview(buildObservation(answers, { known: KNOWN }, 0), { isLocal: true });
+  return buildOverview(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true });
 }
 
 /** The leader's stats if node 2 lacks entries of this age. */
@@ -46,7 +46,7 @@ it('so does a node that lacks more than clients wait for', () => {
 it('a node whose certificate is refused is not there when another one fails', () => {
   const answers = threeNodes().map((each) =>
     each.url === 'http://node-2'
-      ? { url: each.url, answer: { type: 'forbidden', reason: 'its certificate has expired' } as const }
+      ? { url: each.url, response: { type: 'forbidden', reason: 'its certificate has expired' } as const }
       : each,
   );
   expect(overviewOf(answers)).toMatchObject({ writes: 'accepted', toleratedFailures: 0 });

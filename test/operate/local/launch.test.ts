@@ -8,7 +8,7 @@ it('more nodes than processors get one thread each for the work of V8', () => {
     name: `node${i + 1}`,
     url: '',
     dataDir: '',
-    output: '',
+    outputPath: '',
     established: true,
     joins: null,
   }));

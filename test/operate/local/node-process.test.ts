@@ -116,8 +116,8 @@ describe('stopping nodes', () => {
   it('lets a process stop cleanly', async () => {
     await lockFor(requirePresent(child.pid, 'pid'));
 
-    expect(await stopNodes([node], { graceMs: 60_000, source })).toEqual(['stopped']);
-    expect(await stopNodes([node], { graceMs: 60_000, source })).toEqual(['was-stopped']);
+    expect(await stopNodes([node], { graceMs: 60_000, processSource: source })).toEqual(['stopped']);
+    expect(await stopNodes([node], { graceMs: 60_000, processSource: source })).toEqual(['was-stopped']);
   });
 
   it('resumes a paused process, so that it can stop cleanly', async () => {
@@ -125,14 +125,14 @@ describe('stopping nodes', () => {
     await signalNode(node, 'SIGSTOP', source);
     await waitForState(node, 'paused', 5_000, source);
 
-    expect(await stopNodes([node], { graceMs: 60_000, source })).toEqual(['stopped']);
+    expect(await stopNodes([node], { graceMs: 60_000, processSource: source })).toEqual(['stopped']);
   });
 
   it('kills a process that does not stop in time', async () => {
     const deaf = await startChild("process.on('SIGTERM', () => {})");
     await lockFor(requirePresent(deaf.pid, 'pid'));
 
-    expect(await stopNodes([node], { graceMs: 50, source })).toEqual(['killed']);
+    expect(await stopNodes([node], { graceMs: 50, processSource: source })).toEqual(['killed']);
     expect(await findNodeProcess(node, source)).toEqual({ state: 'stopped' });
   });
 });

@@ -17,7 +17,7 @@ it('marks when nobody could write, so that it differs from a time when nobody wr
   const overviews = Array.from({ length: 12 }, (_, second) => {
     const isLost = second >= 4 && second < 8;
     const answers = threeNodes(isLost ? { 2: null, 3: null } : {});
-    return buildOverview(buildObservation(answers, { known: [] }, startMs + 1_000 * second), {
+    return buildOverview(buildObservation(answers, { knownNodes: [] }, startMs + 1_000 * second), {
       isLocal: true,
     });
   });

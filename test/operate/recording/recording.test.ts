@@ -16,7 +16,7 @@ const HEADER = { version: '0.2.0', intervalMs: 1_000, utcOffsetMinutes: 60 };
 
 /** The overview of a second, in which node 1 leads. */
 function second(at: number, changes: Parameters<typeof threeNodes>[0] = {}): ClusterOverview {
-  const observation = buildObservation(threeNodes(changes), { known: [] }, START_MS + 1_000 * at);
+  const observation = buildObservation(threeNodes(changes), { knownNodes: [] }, START_MS + 1_000 * at);
   return buildOverview(observation, { isLocal: true });
 }
 
@@ -42,9 +42,9 @@ describe('a recording', () => {
   it('gives back what was seen, and later lines say only what is new', async () => {
     const path = record(SECONDS);
 
-    const { header, overviews, damage } = await readRecording(path);
+    const { header, overviews, damageWarning } = await readRecording(path);
 
-    expect([header, damage]).toEqual([HEADER, undefined]);
+    expect([header, damageWarning]).toEqual([HEADER, undefined]);
     expect(withoutPast(overviews)).toEqual(withoutPast(SECONDS));
     const [, first = '', , , last = ''] = readFileSync(path, 'utf8').split('\n');
     expect(last.length).toBeLessThan(first.length / 5);
@@ -80,10 +80,10 @@ describe('a recording', () => {
     const path = record(SECONDS);
     appendFileSync(path, '{"change":{"atMs":18');
 
-    const { overviews, damage } = await readRecording(path);
+    const { overviews, damageWarning } = await readRecording(path);
 
     expect(overviews).toHaveLength(SECONDS.length);
-    expect(damage).toMatch(/^The last line of .* is incomplete, and is left out\.$/);
+    expect(damageWarning).toMatch(/^The last line of .* is incomplete, and is left out\.$/);
   });
 
   it('never replaces a file', () => {

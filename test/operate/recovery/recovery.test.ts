@@ -116,7 +116,7 @@ async function keysAfterRecovery(
   directory: string,
 ): Promise<ReadonlySet<string>> {
   const to = join(directory, 'new');
-  await bootstrapFromSurvivor({ from, to, url: 'local:', clusterId: 'the-new-cluster' });
+  await bootstrapFromSurvivor({ survivor: from, targetDir: to, url: 'local:', clusterId: 'the-new-cluster' });
   const server = createServer({ id: from.identity.id, dataDir: to, apply: new KvMachine() });
   new LocalHub().connect(server);
   await server.start();

@@ -1,5 +1,5 @@
 // Health rules for the availability of etcd: lost quorum, split brain, members that are down or partitioned, and
-// stale addresses.
+// stale addresses. `explained` holds the members that an earlier rule has reported.
 
 import {
   describeMissingNodes,
@@ -27,13 +27,18 @@ const STARTUP_WAIT_SUGGESTION: Suggestion = {
 };
 
 /** Reports given addresses that belong to another cluster. All other rules look at one cluster only. */
-export const findOtherEtcdClusters: EtcdRule = ({ otherClusterAnswers, clusterId }) => {
-  if (otherClusterAnswers.length === 0) return [];
-  const urls = otherClusterAnswers.map(({ url }) => url).join(', ');
-  const ids = [...new Set(otherClusterAnswers.map(({ status }) => status?.clusterId))].join(', ');
+export const findOtherEtcdClusters: EtcdRule = ({ otherClusterResults, clusterId }) => {
+  if (otherClusterResults.length === 0) return [];
+  const urls = otherClusterResults.map(({ url }) => url).join(', ');
+  const ids = [...new Set(otherClusterResults.map(({ status }) => status?.clusterId))].join(', ');
   const message = `The addresses belong to different clusters: ${urls} to ${ids}, the others to ${clusterId}, which is shown.`;
   return [
-    { code: 'other-cluster', nodes: [], message, next: [{ text: 'Give the addresses of one cluster.' }] },
+    {
+      code: 'other-cluster',
+      nodes: [],
+      message,
+      suggestions: [{ text: 'Give the addresses of one cluster.' }],
+    },
   ];
 };
 
@@ -41,22 +46,22 @@ export const findOtherEtcdClusters: EtcdRule = ({ otherClusterAnswers, clusterId
 export const findSplitBrain: EtcdRule = ({ splitOff, members }) => {
   if (splitOff.length === 0) return [];
   const running = members.filter(isMemberRunning);
-  const nodes = running.filter(({ answer }) => splitOff.includes(answer));
+  const nodes = running.filter(({ pollResult }) => splitOff.includes(pollResult));
   const others = formatNodeNames(running.filter((member) => !nodes.includes(member)));
   const splitOffNames =
     nodes.length === splitOff.length ? formatNodeNames(nodes) : splitOff.map(({ url }) => url).join(', ');
   const message = `The cluster has split: writes to ${splitOffNames} do not reach ${others}. Each part has its own leader and member list, as after --force-new-cluster.`;
-  const next = [
+  const suggestions = [
     'Send all clients to one part. Stop the other part, and keep its data directories: they may have writes that exist nowhere else.',
     'raft log diff DIR DIR   # with a data directory of each part: shows where they differ',
   ];
-  return [{ code: 'other-cluster', nodes, message, next: next.map((text) => ({ text })) }];
+  return [{ code: 'other-cluster', nodes, message, suggestions: suggestions.map((text) => ({ text })) }];
 };
 
 /** Reports that too few voters take part in writes. */
 export const findLostEtcdQuorum: EtcdRule = (observation) => {
   const { members, alarms } = observation;
-  const { voters, quorum, serving } = computeAvailability(observation);
+  const { voterCount, quorum, serving } = computeAvailability(observation);
   const missing = members.filter(
     (member) => !isMemberRunning(member) && !member.isLearner && !isOutOfReach(member),
   );
@@ -67,31 +72,33 @@ export const findLostEtcdQuorum: EtcdRule = (observation) => {
   // No member has returned the member list.
   if (running.length === 0 && members.every(({ peerUrls }) => peerUrls.length === 0)) {
     const message = `No member answers: ${describeMissingNodes(missing)}.`;
-    const waiting = missing.some(({ probeFailure }) => probeFailure?.type === 'silent')
+    const startupSuggestions = missing.some(({ probeFailure }) => probeFailure?.type === 'silent')
       ? [STARTUP_WAIT_SUGGESTION]
       : [];
-    const next = [
+    const suggestions = [
       MORE_ENDPOINTS_SUGGESTION,
-      ...waiting,
+      ...startupSuggestions,
       ...suggestMemberRestarts(missing),
       COMPARE_DATA_SUGGESTION,
     ];
-    return [{ code: 'no-quorum', nodes: missing, message, next }];
+    return [{ code: 'no-quorum', nodes: missing, message, suggestions }];
   }
-  const isKnown = classifyEtcdWrites({ ...observation, alarms: [] }) === 'refused';
-  const why = `${describeMissingNodes(missing)}, and ${quorum} of ${voters} voters are needed`;
-  const message = isKnown
+  const isOutageCertain = classifyEtcdWrites({ ...observation, alarms: [] }) === 'refused';
+  const why = `${describeMissingNodes(missing)}, and ${quorum} of ${voterCount} voters are needed`;
+  const message = isOutageCertain
     ? `Writes are not possible: ${why}.`
     : `It is unknown whether writes are possible: ${why}.${describeLeaderless(running)}`;
-  const next = [
-    ...(isKnown ? [] : [{ text: 'Run this command on the machine of a member that does not answer here.' }]),
+  const suggestions = [
+    ...(isOutageCertain
+      ? []
+      : [{ text: 'Run this command on the machine of a member that does not answer here.' }]),
     ...suggestMemberRestarts(missing),
     ...suggestIfUpgradeCrashed(observation),
-    ...(isKnown && alarms.length === 0 && missing.some(({ hasStarted }) => hasStarted)
+    ...(isOutageCertain && alarms.length === 0 && missing.some(({ hasStarted }) => hasStarted)
       ? [COMPARE_DATA_SUGGESTION]
       : []),
   ];
-  return [{ code: isKnown ? 'no-quorum' : 'out-of-reach', nodes: missing, message, next }];
+  return [{ code: isOutageCertain ? 'no-quorum' : 'out-of-reach', nodes: missing, message, suggestions }];
 };
 
 /**
@@ -108,11 +115,11 @@ function describeLeaderless(running: readonly EtcdMember[]): string {
  * members.
  */
 function suggestIfUpgradeCrashed({ members }: EtcdObservation): readonly Suggestion[] {
-  const newer = members.filter(isMemberRunning).find(({ facts: { version, clusterVersion } }) => {
+  const upgradedMember = members.filter(isMemberRunning).find(({ facts: { version, clusterVersion } }) => {
     return clusterVersion === '3.4' && version !== null && !version.startsWith('3.4.');
   });
-  if (newer === undefined) return [];
-  const { version } = newer.facts;
+  if (upgradedMember === undefined) return [];
+  const { version } = upgradedMember.facts;
   const text = `The cluster was being upgraded from 3.4. If the others end with "panic: not implemented", start them with ${version}.`;
   return [{ text }];
 }
@@ -125,17 +132,17 @@ export const findMissingMembers: EtcdRule = (observation, { explained }) => {
     .map((member): Finding => {
       if (isOutOfReach(member)) return buildOutOfReachFinding(member, member === leader);
       const reason = describeProbeFailure([member]);
-      const isSilent = member.probeFailure?.type === 'silent';
+      const isUnresponsive = member.probeFailure?.type === 'silent';
       // The other members get no response either, so the fault is not on this host.
-      const isLost = !isSilent && member.isConnected === false;
-      const peersNote = isLost ? ', and the other members get nothing from it' : '';
+      const isLostToPeers = !isUnresponsive && member.isConnected === false;
+      const peersNote = isLostToPeers ? ', and the other members get nothing from it' : '';
       const subject = member === leader ? `${member.name}, the last leader,` : member.name;
       const leaderNote = member === leader ? ' There is no other leader yet.' : '';
       return {
-        code: isSilent ? 'node-paused' : 'node-down',
+        code: isUnresponsive ? 'node-paused' : 'node-down',
         nodes: [member],
         message: `${subject} ${reason}${peersNote}.${leaderNote}`,
-        next: suggestMemberRestarts([member]),
+        suggestions: suggestMemberRestarts([member]),
       };
     });
 };
@@ -146,8 +153,8 @@ function buildOutOfReachFinding(member: EtcdMember, isLeader: boolean): Finding 
   const text =
     suggestServerCertificateFix(member.probeFailure, member.name) ??
     `Give an address of ${member.name} that works from this machine, with --endpoints or --server.`;
-  const next = [{ text }];
-  return { code: 'out-of-reach', nodes: [member], message, next };
+  const suggestions = [{ text }];
+  return { code: 'out-of-reach', nodes: [member], message, suggestions };
 }
 
 /**
@@ -155,7 +162,10 @@ function buildOutOfReachFinding(member: EtcdMember, isLeader: boolean): Finding 
  * here.
  */
 function suggestMemberRestarts(missing: readonly EtcdMember[]): readonly Suggestion[] {
-  const kinds: readonly (readonly [EtcdMember[], (memberNames: string) => readonly string[]])[] = [
+  const suggestionsByFailure: readonly (readonly [
+    EtcdMember[],
+    (memberNames: string) => readonly string[],
+  ])[] = [
     [
       missing.filter(({ probeFailure }) => probeFailure?.type === 'silent'),
       (memberNames) => [
@@ -163,6 +173,7 @@ function suggestMemberRestarts(missing: readonly EtcdMember[]): readonly Suggest
       ],
     ],
     [
+      // `stranger`: another member responds at this member's address.
       missing.filter(({ probeFailure }) => ['refused', 'stranger'].includes(probeFailure?.type ?? '')),
       (memberNames) => [
         `Start ${memberNames} again.`,
@@ -178,13 +189,13 @@ function suggestMemberRestarts(missing: readonly EtcdMember[]): readonly Suggest
       (memberNames) => [`Check the address of ${memberNames}.`],
     ],
   ];
-  const certificates = missing.flatMap(
+  const certificateFixes = missing.flatMap(
     ({ name, probeFailure }) => suggestServerCertificateFix(probeFailure, name) ?? [],
   );
-  const texts = kinds.flatMap(([members, buildTexts]) =>
+  const texts = suggestionsByFailure.flatMap(([members, buildTexts]) =>
     members.length === 0 ? [] : buildTexts(formatNodeNames(members)),
   );
-  return [...texts, ...certificates].map((text) => ({ text }));
+  return [...texts, ...certificateFixes].map((text) => ({ text }));
 }
 
 /** Reports running voters that do not follow the leader, or whose responses do not reach it. */
@@ -202,12 +213,12 @@ export const findPartitionedMembers: EtcdRule = (observation, { explained }) => 
   );
   if (partitioned.length === 0 || isDown(leader)) return [];
   const [runs, does, it] = partitioned.length === 1 ? ['runs', 'does', 'it'] : ['run', 'do', 'them'];
-  const disk = {
+  const diskSuggestion = {
     text: `iostat -x 1   # on the machine of ${formatNodeNames(partitioned)}: a disk that hangs looks the same`,
   };
-  const isLost = partitioned.every(({ isConnected }) => isConnected === false);
+  const isLostToPeers = partitioned.every(({ isConnected }) => isConnected === false);
   // The member may be following the leader, with only its responses being lost.
-  const message = isLost
+  const message = isLostToPeers
     ? `${formatNodeNames(partitioned)} ${runs}, but ${leader.name}, the leader, gets no answers from ${it}.`
     : `${formatNodeNames(partitioned)} ${runs}, but ${does} not follow ${leader.name}, the leader.`;
   return [
@@ -215,43 +226,58 @@ export const findPartitionedMembers: EtcdRule = (observation, { explained }) => 
       code: 'partition',
       nodes: partitioned,
       message,
-      next: [...suggestTwoWayPeerTest(partitioned[0], leader), disk],
+      suggestions: [...suggestTwoWayPeerTest(partitioned[0], leader), diskSuggestion],
     },
   ];
 };
 
 /** Reports followers that do not hear from each other. Writes are not affected, but the next election is. */
 export const findDisconnectedFollowers: EtcdRule = (observation, { explained, etcdctl }) => {
-  const { disconnected } = computeAvailability(observation);
-  const [first, second] = disconnected;
-  if (first === undefined || disconnected.some((member) => explained.has(member))) return [];
-  // The follower that `first` does not hear from has already been reported as partitioned.
+  const { disconnectedFollowers } = computeAvailability(observation);
+  const [first, second] = disconnectedFollowers;
+  if (first === undefined || disconnectedFollowers.some((member) => explained.has(member))) return [];
+  // With only one disconnected follower, the peer that it misses is probably a running member that an earlier rule
+  // has reported.
   if (second === undefined && [...explained].some(isMemberRunning)) return [];
   const unreachable = findMemberClosedToPeers(observation);
-  if (unreachable !== undefined && !explained.has(unreachable) && !disconnected.includes(unreachable)) {
+  if (
+    unreachable !== undefined &&
+    !explained.has(unreachable) &&
+    !disconnectedFollowers.includes(unreachable)
+  ) {
     const message = `The other members cannot connect to ${unreachable.name} at ${unreachable.peerUrls.join(', ')}. If the leader fails, there may be no new one.`;
-    const update = etcdctl(pickCommandTarget(observation), `member update ${unreachable.id} --peer-urls=URL`);
-    const next = [
+    const updateCommand = etcdctl(
+      pickCommandTarget(observation),
+      `member update ${unreachable.id} --peer-urls=URL`,
+    );
+    const suggestions = [
       ...suggestPeerTest(first, unreachable),
-      { text: `${update}   # if ${unreachable.name} has another address` },
+      { text: `${updateCommand}   # if ${unreachable.name} has another address` },
     ];
-    return [{ code: 'partition', nodes: [unreachable], message, next }];
+    return [{ code: 'partition', nodes: [unreachable], message, suggestions }];
   }
   const message =
     second === undefined
       ? `${first.name} gets nothing from another follower. If the leader fails, there may be no new one.`
-      : `${formatNodeNames(disconnected)} get nothing from each other. If the leader fails, there may be no new one.`;
-  return [{ code: 'partition', nodes: disconnected, message, next: suggestTwoWayPeerTest(first, second) }];
+      : `${formatNodeNames(disconnectedFollowers)} get nothing from each other. If the leader fails, there may be no new one.`;
+  return [
+    {
+      code: 'partition',
+      nodes: disconnectedFollowers,
+      message,
+      suggestions: suggestTwoWayPeerTest(first, second),
+    },
+  ];
 };
 
 /**
- * Returns a member that two or more peers fail to connect to, and none succeeds. It can still take part over its
+ * Returns a member that two or more peers try to connect to, all without success. It can still take part over its
  * outgoing connections.
  */
 function findMemberClosedToPeers({ members }: EtcdObservation): EtcdMember | undefined {
   const running = members.filter(isMemberRunning);
   const links = running.flatMap(
-    ({ answer }) => answer.readings.at(-1)?.metrics.get('etcd_network_active_peers') ?? [],
+    ({ pollResult }) => pollResult.readings.at(-1)?.metrics.get('etcd_network_active_peers') ?? [],
   );
   return running.find(({ id, peerUrls }) => {
     const incoming = links.filter(({ labels }) => labels.Remote === id);
@@ -264,26 +290,26 @@ export const findMissingEtcdLeader: EtcdRule = (observation) => {
   const { members, leader, hasLeader } = observation;
   const running = members.filter(isMemberRunning).filter(({ isLearner }) => !isLearner);
   if (hasLeader || leader !== null || running.length < computeAvailability(observation).quorum) return [];
-  const peers = suggestTwoWayPeerTest(running[0], running[1]);
+  const peerTests = suggestTwoWayPeerTest(running[0], running[1]);
   // Also check the traffic: if packets are dropped, etcd still counts the connections as active.
   const areDisconnected = running.every(
-    ({ isConnected, answer }) => isConnected === false || hasNoPeerTraffic(answer.readings),
+    ({ isConnected, pollResult }) => isConnected === false || hasNoPeerTraffic(pollResult.readings),
   );
   if (running.length > 1 && areDisconnected) {
     const message = `Writes are not possible: ${formatNodeNames(running)} run, but get nothing from each other.`;
-    return [{ code: 'partition', nodes: running, message, next: peers }];
+    return [{ code: 'partition', nodes: running, message, suggestions: peerTests }];
   }
   // A member that is blocked on its disk does not notice that its leader has stepped down.
   const stuck = running.filter(({ facts }) => facts.hasLeader);
   const message = 'No leader, although enough members run. Their answers do not show why.';
-  const next = [
+  const suggestions = [
     { text: 'Look again in a few seconds: an election may be in progress. If there is still no leader:' },
     {
       text: `iostat -x 1   # on the machine of ${formatNodeNames(stuck.length > 0 ? stuck : running)}: does the disk hang?`,
     },
-    ...peers,
+    ...peerTests,
   ];
-  return [{ code: 'no-leader', nodes: [], message, next }];
+  return [{ code: 'no-leader', nodes: [], message, suggestions }];
 };
 
 /** Suggests testing the connection in both directions, because it may fail in only one. */
@@ -291,20 +317,22 @@ function suggestTwoWayPeerTest(
   one: EtcdMember | undefined,
   other: EtcdMember | undefined,
 ): readonly Suggestion[] {
-  const [forward, log] = suggestPeerTest(one, other);
-  return [forward, ...suggestPeerTest(other, one).slice(0, 1), log].filter((each) => each !== undefined);
+  const [forwardTest, logHint] = suggestPeerTest(one, other);
+  return [forwardTest, ...suggestPeerTest(other, one).slice(0, 1), logHint].filter(
+    (each) => each !== undefined,
+  );
 }
 
 function suggestPeerTest(from: EtcdMember | undefined, to: EtcdMember | undefined): readonly Suggestion[] {
   const [url] = to?.peerUrls ?? [];
   if (from === undefined || to === undefined || url === undefined) return [];
   // A healthy peer closes connections that lack a certificate or use HTTP/2, which would look like a network fault.
-  const [tls, files] = url.startsWith('https:')
+  const [tlsFlags, filesNote] = url.startsWith('https:')
     ? ['--http1.1 --cacert CA --cert CERT --key KEY ', ', with the files in its --peer-* flags']
     : ['', ''];
   return [
     {
-      text: `curl -m 2 ${tls}${url}/version   # on the machine of ${from.name}${files}: does ${to.name} answer?`,
+      text: `curl -m 2 ${tlsFlags}${url}/version   # on the machine of ${from.name}${filesNote}: does ${to.name} answer?`,
     },
     {
       text: `If it does, the log of ${from.name} says why they do not connect, such as a certificate that has expired.`,
@@ -318,7 +346,7 @@ export const findRemovedMembers: EtcdRule = ({ removed }) =>
     code: 'not-added',
     nodes: [],
     message: `The member at ${url} was removed from the cluster, but still runs.`,
-    next: [{ text: 'Stop it, and move its data directory away.' }],
+    suggestions: [{ text: 'Stop it, and move its data directory away.' }],
   }));
 
 /**
@@ -330,7 +358,7 @@ export const findUnlistedAddresses: EtcdRule = ({ unlisted, members }) =>
     code: 'out-of-reach',
     nodes: [],
     message: `${url} is not in the member list, and gives no response: ${failure?.reason}.`,
-    next: [{ text: 'If its member was removed, take it out of the endpoints of all clients.' }],
+    suggestions: [{ text: 'If its member was removed, take it out of the endpoints of all clients.' }],
   }));
 
 /** Reports members that were added but have never started. They count as voters that are down. */
@@ -341,7 +369,7 @@ export const findUnstartedMembers: EtcdRule = (observation, { etcdctl }) =>
       code: 'change-stuck',
       nodes: [member],
       message: `The member at ${member.peerUrls.join(', ')} was added, but has never started.`,
-      next: [
+      suggestions: [
         { text: 'Start it with --initial-cluster-state=existing, or remove it, which needs a majority:' },
         { text: etcdctl(pickCommandTarget(observation), `member remove ${member.id}`) },
       ],

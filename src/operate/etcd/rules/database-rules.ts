@@ -29,17 +29,22 @@ export const findFullDatabases: EtcdRule = (observation, context) => {
   const isSizeKnown = affected.filter(isMemberRunning).some((member) => getQuotaUsage(member) > 0);
   if (full.length === 0 && isSizeKnown) {
     const message = `Writes are still refused, although ${formatNodeNames(affected)} ${affected.length === 1 ? 'has' : 'have'} space again.`;
-    return [{ code: 'state-full', nodes: affected, message, next: [disarm] }];
+    return [{ code: 'state-full', nodes: affected, message, suggestions: [disarm] }];
   }
-  const quota = affected.find(isMemberRunning)?.facts.quotaBytes;
-  const limit = typeof quota === 'number' && quota > 0 ? ` of ${toMegabytes(quota)} MB` : '';
+  const quotaBytes = affected.find(isMemberRunning)?.facts.quotaBytes;
+  const quotaText =
+    typeof quotaBytes === 'number' && quotaBytes > 0 ? ` of ${toMegabytes(quotaBytes)} MB` : '';
   // An alarm can outlive the member that raised it.
-  const owners = affected.length === 0 ? 'a member' : formatNodeNames(affected);
+  const affectedNames = affected.length === 0 ? 'a member' : formatNodeNames(affected);
   const [database, reachedText] =
     affected.length > 1 ? ['databases', 'have reached their'] : ['database', 'has reached its'];
-  const message = `Writes are refused: the ${database} of ${owners} ${reachedText} quota${limit}.`;
-  const next = [...suggestCompactAndDefrag(observation, affected, context), disarm, LARGER_QUOTA_SUGGESTION];
-  return [{ code: 'state-full', nodes: affected, message, next }];
+  const message = `Writes are refused: the ${database} of ${affectedNames} ${reachedText} quota${quotaText}.`;
+  const suggestions = [
+    ...suggestCompactAndDefrag(observation, affected, context),
+    disarm,
+    LARGER_QUOTA_SUGGESTION,
+  ];
+  return [{ code: 'state-full', nodes: affected, message, suggestions }];
 };
 
 const LARGER_QUOTA_SUGGESTION = {
@@ -52,20 +57,21 @@ export const findNearlyFullDatabases: EtcdRule = (observation, context) => {
     .filter(isMemberRunning)
     .filter((member) => getQuotaUsage(member) >= QUOTA_WARNING_RATIO && !context.explained.has(member))
     .toSorted((a, b) => getQuotaUsage(b) - getQuotaUsage(a));
-  const [first] = nearlyFull;
-  if (first === undefined || observation.alarms.length > 0) return [];
-  const { dbBytes, quotaBytes } = first.facts;
-  const quota = toMegabytes(quotaBytes ?? 0);
-  // If it is full, the alarm was disarmed without freeing space. The next write raises it again.
-  const message = isAtQuota(first)
-    ? `Writes are refused: the database of ${first.name} has reached its quota of ${quota} MB.`
-    : `Writes will soon be refused: the database of ${first.name} has ${toMegabytes(dbBytes ?? 0)} of ${quota} MB.`;
+  const [fullest] = nearlyFull;
+  if (fullest === undefined || observation.alarms.length > 0) return [];
+  const { dbBytes, quotaBytes } = fullest.facts;
+  const quotaMegabytes = toMegabytes(quotaBytes ?? 0);
+  // A full database without an alarm means that the alarm was disarmed without freeing space. The next write raises
+  // it again.
+  const message = isAtQuota(fullest)
+    ? `Writes are refused: the database of ${fullest.name} has reached its quota of ${quotaMegabytes} MB.`
+    : `Writes will soon be refused: the database of ${fullest.name} has ${toMegabytes(dbBytes ?? 0)} of ${quotaMegabytes} MB.`;
   return [
     {
-      code: isAtQuota(first) ? 'state-full' : 'quota-near',
+      code: isAtQuota(fullest) ? 'state-full' : 'quota-near',
       nodes: nearlyFull,
       message,
-      next: [...suggestCompactAndDefrag(observation, nearlyFull, context), LARGER_QUOTA_SUGGESTION],
+      suggestions: [...suggestCompactAndDefrag(observation, nearlyFull, context), LARGER_QUOTA_SUGGESTION],
     },
   ];
 };
@@ -75,25 +81,26 @@ function suggestCompactAndDefrag(
   observation: EtcdObservation,
   full: readonly EtcdMember[],
   { etcdctl }: EtcdRuleContext,
-): Finding['next'] {
+): Finding['suggestions'] {
   const members = listRunningLeaderLast(observation);
   const running = members.filter(isMemberRunning);
   const revision = Math.max(0, ...running.map(({ facts }) => facts.revision ?? 0));
-  const compacted = Math.max(
+  const compactedRevision = Math.max(
     0,
     ...running.map(
-      ({ answer }) => getGauge(answer.readings.at(-1)?.metrics, 'etcd_debugging_mvcc_compact_revision') ?? 0,
+      ({ pollResult }) =>
+        getGauge(pollResult.readings.at(-1)?.metrics, 'etcd_debugging_mvcc_compact_revision') ?? 0,
     ),
   );
-  const isCompacted = revision <= compacted;
+  const isCompacted = revision <= compactedRevision;
   // Send the compaction to a full member: only the member that receives it waits for it to finish.
   const [first] = full.filter(isMemberRunning);
-  const compact = etcdctl(
+  const compactCommand = etcdctl(
     first === undefined ? pickCommandTarget(observation) : [first],
     `compact --physical ${revision}`,
   );
   return [
-    ...(isCompacted || revision === 0 ? [] : [{ text: compact }]),
+    ...(isCompacted || revision === 0 ? [] : [{ text: compactCommand }]),
     { text: etcdctl(members, 'defrag') },
   ];
 }
@@ -101,17 +108,21 @@ function suggestCompactAndDefrag(
 /** Reports databases that are mostly free space. Skips members that have another problem, because this one can wait. */
 export const findFragmentedDatabases: EtcdRule = (observation, { explained, etcdctl }) => {
   const members = listRunningLeaderLast(observation).filter(isMemberRunning);
-  const unused = members.filter((member) => {
+  const fragmented = members.filter((member) => {
     const { dbBytesInUse } = member.facts;
-    const free = getReclaimableBytes(member);
-    return free >= DEFRAG_BYTES_MIN && free >= (dbBytesInUse ?? free + 1) && !explained.has(member);
+    const reclaimableBytes = getReclaimableBytes(member);
+    return (
+      reclaimableBytes >= DEFRAG_BYTES_MIN &&
+      reclaimableBytes >= (dbBytesInUse ?? reclaimableBytes + 1) &&
+      !explained.has(member)
+    );
   });
-  const [first] = unused.toSorted((a, b) => getReclaimableBytes(b) - getReclaimableBytes(a));
-  if (first === undefined) return [];
-  const upTo = unused.length === 1 ? '' : 'up to ';
-  const message = `${formatNodeNames(observation.members.filter((member) => unused.some(({ id }) => id === member.id)))} could free ${upTo}${toMegabytes(getReclaimableBytes(first))} of ${toMegabytes(first.facts.dbBytes ?? 0)} MB.`;
-  const text = `${etcdctl(unused, 'defrag')}   # one after the other: each stops for a moment`;
-  return [{ code: 'unused-space', nodes: unused, message, next: [{ text }] }];
+  const [mostFragmented] = fragmented.toSorted((a, b) => getReclaimableBytes(b) - getReclaimableBytes(a));
+  if (mostFragmented === undefined) return [];
+  const upTo = fragmented.length === 1 ? '' : 'up to ';
+  const message = `${formatNodeNames(observation.members.filter((member) => fragmented.some(({ id }) => id === member.id)))} could free ${upTo}${toMegabytes(getReclaimableBytes(mostFragmented))} of ${toMegabytes(mostFragmented.facts.dbBytes ?? 0)} MB.`;
+  const text = `${etcdctl(fragmented, 'defrag')}   # one after the other: each stops for a moment`;
+  return [{ code: 'unused-space', nodes: fragmented, message, suggestions: [{ text }] }];
 };
 
 /** Reports a `CORRUPT` alarm: etcd has found that the members' data differs. */
@@ -123,42 +134,52 @@ export const findDivergedData: EtcdRule = (observation, { etcdctl }) => {
   const alarmed = observation.members.filter(({ id }) => alarms.some(({ memberId }) => memberId === id));
   const diverged = outliers.length > 0 ? outliers : alarmed;
   const compare = { text: `${etcdctl(members, 'endpoint hashkv')}   # compares them` };
-  const others = members.filter((each) => !diverged.includes(each));
+  const healthy = members.filter((each) => !diverged.includes(each));
   const disarm = {
-    text: `${etcdctl(others.slice(-1), 'alarm disarm')}   # at last: writes are accepted again`,
+    text: `${etcdctl(healthy.slice(-1), 'alarm disarm')}   # at last: writes are accepted again`,
   };
   if (diverged.length !== 1) {
     const message = 'Reads and writes are refused: the data of the members differs.';
     const text = 'Replace the member whose hash differs from that of the majority, then turn off the alarm:';
-    return [{ code: 'states-differ', nodes: diverged, message, next: [compare, { text }, disarm] }];
+    return [{ code: 'states-differ', nodes: diverged, message, suggestions: [compare, { text }, disarm] }];
   }
   const [member] = diverged;
   const message = `Reads and writes are refused: the data of ${member?.name} differs from that of the others.`;
-  const next = [
+  const suggestions = [
     compare,
-    { text: etcdctl(others.slice(-1), `member remove ${member?.id}`) },
+    { text: etcdctl(healthy.slice(-1), `member remove ${member?.id}`) },
     { text: `Stop etcd on the machine of ${member?.name}, and move its data directory away.` },
     {
-      text: etcdctl(others.slice(-1), `member add ${member?.name} --peer-urls=${member?.peerUrls.join(',')}`),
+      text: etcdctl(
+        healthy.slice(-1),
+        `member add ${member?.name} --peer-urls=${member?.peerUrls.join(',')}`,
+      ),
     },
     { text: 'Start it with the settings that this prints.' },
     disarm,
   ];
-  return [{ code: 'states-differ', nodes: diverged, message, next }];
+  return [{ code: 'states-differ', nodes: diverged, message, suggestions }];
 };
 
-/** Returns the members whose hash differs from the majority's in the same round and at the same revision. */
+/**
+ * Returns the members whose data hash differs from the majority's. Compares only hashes that were fetched for the
+ * same state of the data, that is, with the same generation and revision.
+ */
 function findHashOutliers(members: readonly RunningMember[]): readonly EtcdMember[] {
   const hashed = members.flatMap((member) => {
-    const { hash } = member.answer;
-    return hash?.value === undefined ? [] : [{ member, hash, at: `${hash.round} ${hash.revision}` }];
+    const { hash } = member.pollResult;
+    return hash?.value === undefined
+      ? []
+      : [{ member, hash, comparisonKey: `${hash.generation} ${hash.revision}` }];
   });
-  const agreeing = hashed.map(({ at, hash }) =>
-    hashed.filter((each) => each.at === at && each.hash.value === hash.value),
+  const agreeing = hashed.map(({ comparisonKey, hash }) =>
+    hashed.filter((each) => each.comparisonKey === comparisonKey && each.hash.value === hash.value),
   );
   const largestGroup = agreeing.toSorted((a, b) => b.length - a.length)[0] ?? [];
   if (2 * largestGroup.length <= members.length) return [];
-  const outliers = hashed.filter((each) => each.at === largestGroup[0]?.at && !largestGroup.includes(each));
+  const outliers = hashed.filter(
+    (each) => each.comparisonKey === largestGroup[0]?.comparisonKey && !largestGroup.includes(each),
+  );
   return outliers.map(({ member }) => member);
 }
 

@@ -1,5 +1,6 @@
 // Health rules for the performance of etcd: slow disks and links, lagging members and frequent elections. Also
-// reports learners that are ready for promotion, and mixed versions.
+// reports learners that are ready for promotion, and mixed versions. A reading is one scrape of a member's
+// `/metrics`.
 
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { type Finding, formatNodeNames } from '../../health/finding.ts';
@@ -19,17 +20,17 @@ import {
 import { type EtcdRule, pickCommandTarget } from '../rule.ts';
 
 /**
- * Median fsync duration at which elections and timeouts begin. Our own nodes use 40 ms, but etcd's histogram has no
- * bucket boundary there.
+ * Median fsync duration at which a disk starts to cause elections and timeouts. Our own nodes use 40 ms, but etcd's
+ * histogram has no bucket boundary there.
  */
 const SLOW_DISK_MS = 32;
 
 /** Fewest writes needed to judge a disk. With fewer, one slow write would decide. */
-const WRITES_MIN = 3;
+const FSYNC_SAMPLES_MIN = 3;
 
 /**
- * Round trip at which a link is slow. Far below half the default election timeout (500 ms), because every write waits
- * for one.
+ * Round trip at which a link is slow. It is far below 500 ms, half the default election timeout, because every write
+ * waits for a round trip.
  */
 const SLOW_LINK_MS = 50;
 
@@ -42,12 +43,12 @@ const BEHIND_ENTRIES = 1_000;
 const LEARNER_LAG_ENTRIES_MAX = 100;
 
 /** Returns the durations of a member's WAL fsyncs between its last two readings. */
-export function computeFsyncHistogram({ answer }: RunningMember): DurationHistogram {
-  const [before, now] = getLastTwoReadings(answer.readings);
-  const none = { count: 0, findQuantileBucket: () => undefined };
-  return before === undefined
-    ? none
-    : computeHistogram(before, now, { name: 'etcd_disk_wal_fsync_duration_seconds' });
+export function computeFsyncHistogram({ pollResult }: RunningMember): DurationHistogram {
+  const [previous, current] = getLastTwoReadings(pollResult.readings);
+  const emptyHistogram = { count: 0, findQuantileBucket: () => undefined };
+  return previous === undefined
+    ? emptyHistogram
+    : computeHistogram(previous, current, { name: 'etcd_disk_wal_fsync_duration_seconds' });
 }
 
 export function getLastTwoReadings(
@@ -60,8 +61,8 @@ export const findSlowEtcdDisks: EtcdRule = ({ members, leader }, { etcdctl }) =>
   const running = members.filter(isMemberRunning);
   const findSlowBucket = (member: RunningMember) => {
     const histogram = computeFsyncHistogram(member);
-    const between = histogram.count < WRITES_MIN ? undefined : histogram.findQuantileBucket(0.5);
-    return between !== undefined && between[0] >= SLOW_DISK_MS ? between : undefined;
+    const medianBucket = histogram.count < FSYNC_SAMPLES_MIN ? undefined : histogram.findQuantileBucket(0.5);
+    return medianBucket !== undefined && medianBucket[0] >= SLOW_DISK_MS ? medianBucket : undefined;
   };
   const transferTarget = running.find(
     (member) =>
@@ -74,14 +75,23 @@ export const findSlowEtcdDisks: EtcdRule = ({ members, leader }, { etcdctl }) =>
     const bucket = findSlowBucket(member);
     if (bucket === undefined) return [];
     const isLeader = member === leader;
-    const took = Number.isFinite(bucket[1]) ? `${bucket[0]} to ${bucket[1]} ms` : `more than ${bucket[0]} ms`;
-    const message = `The disk of ${member.name}${isLeader ? ', the leader,' : ''} is slow: a write takes ${took}.`;
-    const move =
+    const durationText = Number.isFinite(bucket[1])
+      ? `${bucket[0]} to ${bucket[1]} ms`
+      : `more than ${bucket[0]} ms`;
+    const message = `The disk of ${member.name}${isLeader ? ', the leader,' : ''} is slow: a write takes ${durationText}.`;
+    const moveLeaderSuggestions =
       isLeader && transferTarget !== undefined
         ? [{ text: `${etcdctl([member], `move-leader ${transferTarget.id}`)}   # to ${transferTarget.name}` }]
         : [];
-    const check = { text: `iostat -x 1   # on the machine of ${member.name}` };
-    return [{ code: 'slow-disk', nodes: [member], message, next: [...move, check] }];
+    const diskSuggestion = { text: `iostat -x 1   # on the machine of ${member.name}` };
+    return [
+      {
+        code: 'slow-disk',
+        nodes: [member],
+        message,
+        suggestions: [...moveLeaderSuggestions, diskSuggestion],
+      },
+    ];
   });
 };
 
@@ -93,14 +103,14 @@ export function findMedianRoundTrip(
   from: EtcdMember | null,
   to: EtcdMember,
 ): readonly [number, number] | undefined {
-  const readings = from?.answer?.readings ?? [];
+  const readings = from?.pollResult?.readings ?? [];
   if (to.id === null) return undefined;
-  const histogram = { name: 'etcd_network_peer_round_trip_time_seconds', to: to.id };
-  const recent = computeHistogram(readings[0], readings.at(-1), histogram);
+  const selector = { name: 'etcd_network_peer_round_trip_time_seconds', to: to.id };
+  const recent = computeHistogram(readings[0], readings.at(-1), selector);
   // A single sample may be from a partition that has just healed.
   const hasRecentSamples = readings.length > 1 && recent.count > 1;
   return (
-    hasRecentSamples ? recent : computeHistogram(undefined, readings.at(-1), histogram)
+    hasRecentSamples ? recent : computeHistogram(undefined, readings.at(-1), selector)
   ).findQuantileBucket(0.5);
 }
 
@@ -112,13 +122,13 @@ export const findSlowEtcdNetwork: EtcdRule = ({ members, leader }, { explained }
   if (leader === null) return [];
   return members.filter(isMemberRunning).flatMap((member): readonly Finding[] => {
     if (member === leader || explained.has(member) || explained.has(leader)) return [];
-    const both = [findMedianRoundTrip(leader, member), findMedianRoundTrip(member, leader)];
-    const fromMs = Math.min(...both.map((bucket) => bucket?.[0] ?? 0));
-    if (fromMs < SLOW_LINK_MS) return [];
-    const message = `The network between ${leader.name}, the leader, and ${member.name} is slow: a message and its answer take more than ${Math.round(fromMs)} ms.`;
+    const buckets = [findMedianRoundTrip(leader, member), findMedianRoundTrip(member, leader)];
+    const minRoundTripMs = Math.min(...buckets.map((bucket) => bucket?.[0] ?? 0));
+    if (minRoundTripMs < SLOW_LINK_MS) return [];
+    const message = `The network between ${leader.name}, the leader, and ${member.name} is slow: a message and its answer take more than ${Math.round(minRoundTripMs)} ms.`;
     const [url = member.url] = member.peerUrls;
-    const next = { text: `ping -c 5 ${new URL(url).hostname}   # on the machine of ${leader.name}` };
-    return [{ code: 'slow-network', nodes: [member], message, next: [next] }];
+    const suggestion = { text: `ping -c 5 ${new URL(url).hostname}   # on the machine of ${leader.name}` };
+    return [{ code: 'slow-network', nodes: [member], message, suggestions: [suggestion] }];
   });
 };
 
@@ -128,8 +138,10 @@ export const findLaggingMembers: EtcdRule = ({ members, leader }, { explained })
     const missingEntries = leaderCommitIndex - (member.facts.commitIndex ?? leaderCommitIndex);
     if (missingEntries < BEHIND_ENTRIES || explained.has(member)) return [];
     const message = `${member.name} lacks ${missingEntries} entries and is catching up.`;
-    const next = { text: 'Check again: if the gap has grown, its network or disk is too slow for the load.' };
-    return [{ code: 'node-behind', nodes: [member], message, next: [next] }];
+    const suggestion = {
+      text: 'Check again: if the gap has grown, its network or disk is too slow for the load.',
+    };
+    return [{ code: 'node-behind', nodes: [member], message, suggestions: [suggestion] }];
   });
 };
 
@@ -148,7 +160,7 @@ export const findPromotableLearners: EtcdRule = (observation, { explained, etcdc
       code: 'learner-ready',
       nodes: [member],
       message: `${member.name} has caught up, but does not vote yet.`,
-      next: [{ text: etcdctl(pickCommandTarget(observation), `member promote ${member.id}`) }],
+      suggestions: [{ text: etcdctl(pickCommandTarget(observation), `member promote ${member.id}`) }],
     }));
 };
 
@@ -170,28 +182,29 @@ export const findFrequentEtcdElections: EtcdRule = (observation, { explained }) 
     causes.length > 0
       ? `First solve the other problems: they may be the cause.`
       : 'Start all members with a longer --election-timeout and --heartbeat-interval if their network or machines are slow.';
-  return [{ code: 'frequent-elections', nodes: [], message, next: [{ text }] }];
+  return [{ code: 'frequent-elections', nodes: [], message, suggestions: [{ text }] }];
 };
 
 /**
- * Describes frequent elections from the counter since a member started, which is all there is until a minute has been
- * observed. Returns undefined below one change per minute. The lowest count decides, because a member also counts
- * finding the same leader again.
+ * Describes frequent elections from each member's counter of leader changes since its start, which is all there is
+ * until a minute has been observed. Returns undefined below one change per minute. Uses the lowest count, because a
+ * member also counts reconnecting to the same leader.
  */
 function describeElectionsSinceStart({ members, atMs }: EtcdObservation): string | undefined {
-  const counts = members.filter(isMemberRunning).map(({ name, facts, answer: { readings } }) => {
+  const counts = members.filter(isMemberRunning).map(({ name, facts, pollResult: { readings } }) => {
     const getValue = (metric: string) => getGauge(readings.at(-1)?.metrics, metric) ?? 0;
-    const leaders = getValue('etcd_server_leader_changes_seen_total');
+    const leaderChangesSeen = getValue('etcd_server_leader_changes_seen_total');
     return {
       name,
-      changes: Math.min(leaders, facts.term ?? leaders) - 1,
+      // There is at most one leader per term, and the first leader is not a change.
+      changes: Math.min(leaderChangesSeen, facts.term ?? leaderChangesSeen) - 1,
       minutes: Math.max(1, Math.ceil((atMs / 1000 - getValue('process_start_time_seconds')) / 60)),
-      isWatched: (readings.at(-1)?.atMs ?? 0) - (readings[0]?.atMs ?? 0) >= FULL_WINDOW_MS,
+      hasFullWindow: (readings.at(-1)?.atMs ?? 0) - (readings[0]?.atMs ?? 0) >= FULL_WINDOW_MS,
     };
   });
-  const [least] = counts.toSorted((a, b) => a.changes - b.changes);
-  if (least === undefined || counts.some(({ isWatched }) => isWatched)) return undefined;
-  const { name, changes, minutes } = least;
+  const [lowest] = counts.toSorted((a, b) => a.changes - b.changes);
+  if (lowest === undefined || counts.some(({ hasFullWindow }) => hasFullWindow)) return undefined;
+  const { name, changes, minutes } = lowest;
   if (changes < Math.max(FREQUENT_ELECTIONS_PER_MINUTE, minutes)) return undefined;
   return `The leader changed ${changes} times in the ${pluralize(minutes, 'minute')} since ${name} started.`;
 }
@@ -201,12 +214,13 @@ function describeElectionsSinceStart({ members, atMs }: EtcdObservation): string
  * the term, so the member must have seen a leader change too.
  */
 function countLeaderChanges({ members }: EtcdObservation): number {
-  const seen = members.filter(isMemberRunning).map(({ answer: { readings } }) => {
+  const changesPerMember = members.filter(isMemberRunning).map(({ pollResult: { readings } }) => {
     const [first, last] = [readings[0], readings.at(-1)];
-    const leaders = computeCounterIncrease(first, last, 'etcd_server_leader_changes_seen_total') ?? 0;
-    return Math.min(leaders, (last?.term ?? 0) - (first?.term ?? last?.term ?? 0));
+    const leaderChangesSeen =
+      computeCounterIncrease(first, last, 'etcd_server_leader_changes_seen_total') ?? 0;
+    return Math.min(leaderChangesSeen, (last?.term ?? 0) - (first?.term ?? last?.term ?? 0));
   });
-  return Math.max(0, ...seen);
+  return Math.max(0, ...changesPerMember);
 }
 
 /** Reports members that run different versions, such as during an upgrade. */
@@ -219,20 +233,20 @@ export const findMixedVersions: EtcdRule = ({ members }) => {
     const withVersion = running.filter(({ facts }) => facts.version === version);
     return `${formatNodeNames(withVersion)} ${version}`;
   });
-  const old = running.filter(({ facts }) => facts.version !== newest);
-  const isDangerous = oldest.startsWith('3.4.') && !newest.startsWith('3.4.');
-  const next = [
-    { text: `Upgrade ${formatNodeNames(old)} to ${newest}.` },
-    ...(isDangerous
+  const notUpgraded = running.filter(({ facts }) => facts.version !== newest);
+  const canCrashOldMembers = oldest.startsWith('3.4.') && !newest.startsWith('3.4.');
+  const suggestions = [
+    { text: `Upgrade ${formatNodeNames(notUpgraded)} to ${newest}.` },
+    ...(canCrashOldMembers
       ? [{ text: 'Until then, do not run etcdctl auth status: it can end the members of 3.4.' }]
       : []),
   ];
   return [
     {
       code: 'versions-differ',
-      nodes: old,
+      nodes: notUpgraded,
       message: `The members run different versions: ${versionTexts.join('; ')}.`,
-      next,
+      suggestions,
     },
   ];
 };

@@ -1,5 +1,7 @@
 // Health rules for addresses and certificates: another cluster or program at a node's address, nodes that moved or
-// were copied, rejected or expiring certificates, and nodes that only this host cannot reach.
+// were copied, rejected or expiring certificates, and nodes that only this host cannot reach. A probe (a request for
+// a node's report) fails as `foreign` if a node of another cluster responds, and as `stranger` if any other
+// unexpected node or program does.
 
 import type { NodeReport } from '../../../client/protocol/schema.ts';
 import type { DenialCause } from '../../../lib/denial.ts';
@@ -18,33 +20,44 @@ import { isCutOffFromLeader } from './availability-rules.ts';
 export function findOtherClusters({ nodes, leader }: Observation): readonly Finding[] {
   const [first, ...others] = nodes.filter(({ probeFailure }) => probeFailure?.type === 'foreign');
   if (first === undefined) return [];
-  const ownNodes = nodes.filter(({ report }) => report !== null);
-  if (ownNodes.length === 0) {
+  const respondingNodes = nodes.filter(({ report }) => report !== null);
+  if (respondingNodes.length === 0) {
     const message = `No node of this cluster answers, and another cluster uses its addresses: ${first.probeFailure?.reason}.`;
     return [
-      { code: 'other-cluster', nodes: [first, ...others], message, next: [{ raft: 'cluster status' }] },
+      {
+        code: 'other-cluster',
+        nodes: [first, ...others],
+        message,
+        suggestions: [{ raft: 'cluster status' }],
+      },
     ];
   }
-  const areNew = [first, ...others].every(({ probeFailure }) => probeFailure?.isNew === true);
-  if (leader === null && areNew && ownNodes.every(({ report }) => report?.status.commitIndex === 0)) {
-    const message = `${formatNodeNames([...ownNodes, first, ...others])} were started with different --peers, so they do not form a cluster.`;
-    const next = { text: 'Start all nodes with the same --peers, and with new data directories.' };
-    return [{ code: 'other-cluster', nodes, message, next: [next] }];
+  const haveNeverCommitted = [first, ...others].every(
+    ({ probeFailure }) => probeFailure?.isResponderNew === true,
+  );
+  if (
+    leader === null &&
+    haveNeverCommitted &&
+    respondingNodes.every(({ report }) => report?.status.commitIndex === 0)
+  ) {
+    const message = `${formatNodeNames([...respondingNodes, first, ...others])} were started with different --peers, so they do not form a cluster.`;
+    const advice = { text: 'Start all nodes with the same --peers, and with new data directories.' };
+    return [{ code: 'other-cluster', nodes, message, suggestions: [advice] }];
   }
   // Skip nodes whose address is merely used by a node with another id: `findOtherPrograms` reports those.
   const otherClusterNodes = [first, ...others].filter(
-    ({ id, probeFailure }) => probeFailure?.foreignId === id,
+    ({ id, probeFailure }) => probeFailure?.responderId === id,
   );
   if (otherClusterNodes.length === 0) return [];
-  const message = `${formatNodeNames(otherClusterNodes)} ${otherClusterNodes.length === 1 ? 'belongs' : 'belong'} to a different cluster than ${formatNodeNames(ownNodes)}, so they refuse each other.`;
-  const next: readonly Suggestion[] = [
+  const message = `${formatNodeNames(otherClusterNodes)} ${otherClusterNodes.length === 1 ? 'belongs' : 'belong'} to a different cluster than ${formatNodeNames(respondingNodes)}, so they refuse each other.`;
+  const advice: readonly Suggestion[] = [
     { text: `${formatPortCheckCommand(otherClusterNodes[0] ?? first)}. Does it use the right directory?` },
     // With a leader, suggest a rejoin: restoring all nodes would undo the writes since the backup.
     ...(leader === null
       ? RESTORE_ONCE_SUGGESTIONS
       : otherClusterNodes.map((node) => suggestRejoin(node, getLeaderUrl(nodes, leader)))),
   ];
-  return [{ code: 'other-cluster', nodes: otherClusterNodes, message, next }];
+  return [{ code: 'other-cluster', nodes: otherClusterNodes, message, suggestions: advice }];
 }
 
 const RESTORE_ONCE_SUGGESTIONS: readonly Suggestion[] = [
@@ -72,38 +85,40 @@ export function findMovedNodes({ leader, nodes, peerProbes }: Observation): read
   const getConfiguredUrl = ({ id, report }: ObservedNode) =>
     report?.status.members.find((member) => member.id === id)?.url;
   const moved = nodes.filter((node) => {
-    const known = getConfiguredUrl(node);
-    const hasFailedProbe = peerProbes.some(({ to, answer }) => to === node.id && answer.type !== 'report');
+    const configuredUrl = getConfiguredUrl(node);
+    const hasFailedProbe = peerProbes.some(
+      ({ to, response }) => to === node.id && response.type !== 'report',
+    );
     return (
-      known != null &&
-      isDifferentAddress(known, node.url) &&
+      configuredUrl != null &&
+      isDifferentAddress(configuredUrl, node.url) &&
       node.probeFailure === undefined &&
       hasFailedProbe
     );
   });
   // Each moved node needs the new addresses of all moved nodes.
-  const addresses = moved.map(({ id, url }) => `${id}=${url}`).join();
+  const movedFlagValue = moved.map(({ id, url }) => `${id}=${url}`).join();
   return moved.flatMap((node): readonly Finding[] => {
     const configuredUrl = getConfiguredUrl(node);
-    const where = `${node.name} runs at ${node.url}, but the others look for it at ${configuredUrl}`;
+    const addressText = `${node.name} runs at ${node.url}, but the others look for it at ${configuredUrl}`;
     if (leader !== null) {
       const correction = { raft: `config add ${node.id}=${node.url}` };
       if (!isCutOffFromLeader(node, leader)) return [];
-      return [{ code: 'node-moved', nodes: [node], message: `${where}.`, next: [correction] }];
+      return [{ code: 'node-moved', nodes: [node], message: `${addressText}.`, suggestions: [correction] }];
     }
-    const message = `${where}, and do not vote for it.`;
-    const next = {
-      text: `raft node run --data-dir DIR --moved ${addresses}   # on its machine, after you have stopped it`,
+    const message = `${addressText}, and do not vote for it.`;
+    const suggestion = {
+      text: `raft node run --data-dir DIR --moved ${movedFlagValue}   # on its machine, after you have stopped it`,
     };
-    return [{ code: 'node-moved', nodes: [node], message, next: [next] }];
+    return [{ code: 'node-moved', nodes: [node], message, suggestions: [suggestion] }];
   });
 }
 
 /** Whether two URLs certainly differ. A hostname and an IP address with the same port may be the same endpoint. */
 function isDifferentAddress(configuredUrl: string, url: string): boolean {
   const [a, b] = [new URL(configuredUrl), new URL(url)];
-  const isNumeric = ({ hostname }: URL) => /^[\d.]+$|^\[/.test(hostname);
-  return a.port !== b.port || (a.hostname !== b.hostname && isNumeric(a) === isNumeric(b));
+  const isIpAddress = ({ hostname }: URL) => /^[\d.]+$|^\[/.test(hostname);
+  return a.port !== b.port || (a.hostname !== b.hostname && isIpAddress(a) === isIpAddress(b));
 }
 
 /** Reports a second process that runs as a member, such as on an old host that came back after the node moved. */
@@ -112,7 +127,7 @@ export function findCopiedNodes({ copies }: Observation): readonly Finding[] {
     code: 'node-copied',
     nodes: [node],
     message: `Two processes run as ${node.name}: the members use the one at ${withoutScheme(node.url)}, but another one runs at ${withoutScheme(url)}.`,
-    next: [{ text: `Stop the one at ${withoutScheme(url)}, and do not start it again.` }],
+    suggestions: [{ text: `Stop the one at ${withoutScheme(url)}, and do not start it again.` }],
   }));
 }
 
@@ -133,13 +148,13 @@ export function findOtherPrograms(
       code: 'other-program',
       nodes: [node],
       message: `${node.name} is not at its address: ${node.probeFailure?.reason}.`,
-      next: [...suggestIfReplaced(node, nodes), { text: formatPortCheckCommand(node) }],
+      suggestions: [...suggestIfReplaced(node, nodes), { text: formatPortCheckCommand(node) }],
     }));
 }
 
 /** Suggests what to do if another known node answers at the address of `node`. It may have replaced `node` for good. */
 function suggestIfReplaced(node: ObservedNode, nodes: readonly ObservedNode[]): readonly Suggestion[] {
-  const other = nodes.find(({ id }) => id !== null && id === node.probeFailure?.foreignId);
+  const other = nodes.find(({ id }) => id !== null && id === node.probeFailure?.responderId);
   if (other === undefined || node.id === null) return [];
   // The other node also answers at its own address, so the hostname may resolve to the wrong host.
   if (other.url !== node.url)
@@ -158,17 +173,20 @@ export function findWrongLeaderAddresses({ leader, nodes }: Observation): readon
   if (leader === null) return [];
   const findLeaderAddress = ({ status }: NodeReport): string | null | undefined =>
     status.members.find(({ id }) => id === leader.status.id)?.url;
-  const [leaderUrl, name] = [findLeaderAddress(leader), nodes.find(({ report }) => report === leader)?.name];
+  const [leaderUrl, leaderName] = [
+    findLeaderAddress(leader),
+    nodes.find(({ report }) => report === leader)?.name,
+  ];
   return nodes.flatMap((node): readonly Finding[] => {
     const usedUrl = node.report === null ? leaderUrl : findLeaderAddress(node.report);
     if (usedUrl == null || leaderUrl == null || usedUrl === leaderUrl || !isCutOffFromLeader(node, leader))
       return [];
-    const message = `${node.name} does not follow ${name}, the leader: it uses the address ${usedUrl} for the leader, not ${leaderUrl}.`;
-    const next = {
+    const message = `${node.name} does not follow ${leaderName}, the leader: it uses the address ${usedUrl} for the leader, not ${leaderUrl}.`;
+    const suggestion = {
       local: `node rejoin ${node.name}`,
       else: `raft node rejoin --data-dir DIR --server ${leaderUrl}   # on the machine of ${node.name}, once it is stopped`,
     };
-    return [{ code: 'wrong-address', nodes: [node], message, next: [next] }];
+    return [{ code: 'wrong-address', nodes: [node], message, suggestions: [suggestion] }];
   });
 }
 
@@ -181,21 +199,21 @@ export function findRejectedCertificates(
     .filter(({ report, probeFailure }) => report === null && probeFailure?.type === 'forbidden')
     .filter((node) => !explained.has(node))
     .map((node) => {
-      const refusals = peerProbes.flatMap(({ from, to, answer }) =>
-        to === node.id && answer.type === 'forbidden' ? [{ from, answer }] : [],
+      const refusals = peerProbes.flatMap(({ from, to, response }) =>
+        to === node.id && response.type === 'forbidden' ? [{ from, answer }] : [],
       );
-      const refusing = nodes.filter(({ id }) => refusals.some(({ from }) => from === id));
+      const refusingNodes = nodes.filter(({ id }) => refusals.some(({ from }) => from === id));
       // Trust a rejection by the leader or by several nodes. Any other single node may itself be misconfigured.
       const isConfirmed =
-        refusing.length > 1 || refusing.some(({ report }) => report !== null && report === leader);
+        refusingNodes.length > 1 || refusingNodes.some(({ report }) => report !== null && report === leader);
       const others = nodes.filter((other) => other !== node && other.report !== null);
-      const isRejectedByAll = isConfirmed && refusing.length >= others.length;
+      const isRejectedByAll = isConfirmed && refusingNodes.length >= others.length;
       const rejectedBy =
-        refusing.length === 0
+        refusingNodes.length === 0
           ? 'this machine'
           : isRejectedByAll
             ? 'the other nodes'
-            : formatNodeNames(refusing);
+            : formatNodeNames(refusingNodes);
       const failure = refusals[0]?.answer ?? node.probeFailure;
       const reason = (failure?.reason ?? '').replace(/\.$/, '');
       const name = `${node.name}${node === silentLeader ? ', the leader,' : ''}`;
@@ -203,7 +221,9 @@ export function findRejectedCertificates(
         code: 'certificate-refused',
         nodes: [node],
         message: `${name} runs, but ${rejectedBy} cannot connect to it: ${reason}.`,
-        next: [suggestCertificateFix(node, findDenial(failure)?.cause, isConfirmed ? undefined : rejectedBy)],
+        suggestions: [
+          suggestCertificateFix(node, findDenial(failure)?.cause, isConfirmed ? undefined : rejectedBy),
+        ],
       };
     });
 }
@@ -239,17 +259,17 @@ export function findNodesOutOfReach(
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
   // Skip stopped and paused nodes: their relayed report may be from just before they stopped.
-  const hidden = nodes.filter(
+  const outOfReach = nodes.filter(
     (node) =>
       !explained.has(node) &&
       node.report !== null &&
       node.probeFailure !== undefined &&
       !['stopped', 'paused'].includes(node.probeFailure.type),
   );
-  if (hidden.length === 0) return [];
-  const reasons = hidden.map(({ name, probeFailure }) => `${name} (${probeFailure?.reason})`);
+  if (outOfReach.length === 0) return [];
+  const reasons = outOfReach.map(({ name, probeFailure }) => `${name} (${probeFailure?.reason})`);
   const message = `This machine gets no response from ${reasons.join(', ')}, but the other nodes do.`;
-  return [{ code: 'out-of-reach', nodes: hidden, message, next: [] }];
+  return [{ code: 'out-of-reach', nodes: outOfReach, message, suggestions: [] }];
 }
 
 /** Reports node certificates that expire soon, as one problem, because one command renews them all. */
@@ -263,7 +283,7 @@ export function findExpiringCertificates({ nodes }: Observation): readonly Findi
   if (expiring.length === 0) return [];
   const affected = expiring.map(({ node }) => node);
   const subject = `The ${affected.length === 1 ? 'certificate' : 'certificates'} of ${formatNodeNames(affected)}`;
-  const next = {
+  const suggestion = {
     authority: 'tls renew',
     else: 'raft tls renew   # then copy the new files over the old ones on each machine',
   };
@@ -272,13 +292,14 @@ export function findExpiringCertificates({ nodes }: Observation): readonly Findi
       code: 'certificate-expires',
       nodes: affected,
       message: `${subject} ${describeExpiry(expiring.map(({ leftMs }) => leftMs))}.`,
-      next: [next],
+      suggestions: [suggestion],
     },
   ];
 }
 
-function describeExpiry(leftMs: readonly number[]): string {
-  const days = Math.floor(Math.min(...leftMs) / DAY_MS);
-  const first = days < 0 ? 'has expired' : `expires ${days === 0 ? 'today' : `in ${pluralize(days, 'day')}`}`;
-  return leftMs.length === 1 ? first : `expire soon: the first ${first}`;
+function describeExpiry(remainingMs: readonly number[]): string {
+  const days = Math.floor(Math.min(...remainingMs) / DAY_MS);
+  const earliestText =
+    days < 0 ? 'has expired' : `expires ${days === 0 ? 'today' : `in ${pluralize(days, 'day')}`}`;
+  return remainingMs.length === 1 ? earliestText : `expire soon: the first ${earliestText}`;
 }

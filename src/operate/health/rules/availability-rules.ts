@@ -1,5 +1,6 @@
 // Health rules for availability: lost quorum, nodes that are down or cut off from the leader, a missing or
-// unresponsive leader, frequent elections, and unfinished membership changes.
+// unresponsive leader, frequent elections, and unfinished membership changes. `explained` holds the nodes that an
+// earlier rule has reported. `silentLeader` is a leader that a majority hears from but whose report is unavailable.
 
 import { getVoterSets } from '../../../client/protocol/leadership.ts';
 import type { MemberStatus, NodeReport } from '../../../client/protocol/schema.ts';
@@ -38,7 +39,7 @@ const LAST_RESORT_SUGGESTION: Suggestion = {
   else: 'raft recover plan DIR   # if their data is permanently lost',
 };
 
-/** The remaining logs may each have entries that the others lack. */
+/** For when nodes have lost data. It compares all logs, because each may have entries that the others lack. */
 const REPAIR_SUGGESTION: Suggestion = {
   local: 'recover plan   # compares the data of all nodes, and shows what brings back a majority',
   else: 'raft recover plan DIR DIR   # with copies of all data directories: shows what brings back a majority',
@@ -51,7 +52,7 @@ const OTHER_HOST_SUGGESTION: Suggestion = {
 
 export const HEAL_SUGGESTION: Suggestion = { local: 'cluster heal', else: 'raft cluster heal' };
 
-/** Probe failures despite which a node may be running and serving others. */
+/** Probe failures that do not prove that a node is down: it may be running and serving others. */
 const INCONCLUSIVE_FAILURES: readonly ProbeFailure['type'][] = ['unreachable', 'unresolved', 'forbidden'];
 
 /** A new node that asks to join becomes a member within this time after it starts. */
@@ -61,21 +62,21 @@ const JOIN_GRACE_MS = 10_000;
  * Reports nodes of the first release (data format 1). They work with each other, but this program cannot query them.
  */
 export function findIncompatibleNodes({ nodes }: Observation): readonly Finding[] {
-  const old = nodes.filter(({ state }) => state === 'incompatible');
-  if (old.length === 0) return [];
+  const incompatible = nodes.filter(({ state }) => state === 'incompatible');
+  if (incompatible.length === 0) return [];
   const message =
-    `${formatNodeNames(old)} ${describeProbeFailure(old)}, which cannot work with later ones. ` +
+    `${formatNodeNames(incompatible)} ${describeProbeFailure(incompatible)}, which cannot work with later ones. ` +
     'This program cannot see whether the cluster accepts writes there.';
-  const nodeArguments = old.map(({ name }) => name).join(' ');
-  const next: readonly Suggestion[] = [
-    { local: `cluster stop ${nodeArguments}`, else: `Stop ${formatNodeNames(old)}.` },
+  const nodeArguments = incompatible.map(({ name }) => name).join(' ');
+  const suggestions: readonly Suggestion[] = [
+    { local: `cluster stop ${nodeArguments}`, else: `Stop ${formatNodeNames(incompatible)}.` },
     { text: 'Copy their data directories: the first release cannot open them after the next step.' },
     {
       local: `cluster start ${nodeArguments}   # with this release`,
-      else: `Start ${formatNodeNames(old)} with this release.`,
+      else: `Start ${formatNodeNames(incompatible)} with this release.`,
     },
   ];
-  return [{ code: 'first-release', nodes: old, message, next }];
+  return [{ code: 'first-release', nodes: incompatible, message, suggestions }];
 }
 
 /** Reports that too few voters are running and connected to form a quorum. */
@@ -83,37 +84,41 @@ export function findLostQuorum(
   observation: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
-  const { leader, silentLeader, source, nodes, isCutByUser } = observation;
+  const { leader, silentLeader, membershipSource, nodes, isCutByUser } = observation;
   if (leader !== null || silentLeader !== null || nodes.some(({ state }) => state === 'incompatible'))
     return [];
   const missing = nodes.filter(({ report }) => report === null);
   // No member responded, so the set of voters is unknown.
-  if (source === null) {
+  if (membershipSource === null) {
     if (missing.every((node) => explained.has(node))) return [];
     // A node that has not been added yet responds, but does not know the members.
     const subject = missing.length === nodes.length ? 'No node' : 'No other node';
     const message = `${subject} answers: ${describeMissingNodes(missing)}.`;
-    const next = [
+    const suggestions = [
       ...(missing.every(mayBeOutOfReach) ? [OTHER_HOST_SUGGESTION] : []),
       ...suggestRestarts(missing),
     ];
-    return [{ code: 'no-quorum', nodes: missing, message, next }];
+    return [{ code: 'no-quorum', nodes: missing, message, suggestions }];
   }
-  const group = findLargestVoterGroup(observation);
-  if (isMajority(group, source.members) || listUnreachableMajority(observation).length > 0) return [];
+  const largestGroup = findLargestVoterGroup(observation);
+  if (isMajority(largestGroup, membershipSource.members) || listUnreachableMajority(observation).length > 0)
+    return [];
   if (findOutdatedMajority(observation).length > 0) return [];
-  const voters = findVoterSetWithoutQuorum(source.members, group);
-  const members = nodes.filter((node) => voters.some(({ id }) => id === node.id));
-  const absent = members.filter((node) => missing.includes(node));
-  const outdated = members.filter((node) => node.report !== null && !canVote(node));
-  const partitioned = members.filter((node) => canVote(node) && !group.includes(node));
-  // A firewall may block only one direction.
-  const isOneWay = partitioned.every((from) => group.every((to) => canReach(from, to) === true));
-  const [cutOff, others] = isOneWay ? [group, partitioned] : [partitioned, group];
+  const voters = findVoterSetWithoutQuorum(membershipSource.members, largestGroup);
+  const voterNodes = nodes.filter((node) => voters.some(({ id }) => id === node.id));
+  const absent = voterNodes.filter((node) => missing.includes(node));
+  const outdated = voterNodes.filter((node) => node.report !== null && !canVote(node));
+  const partitioned = voterNodes.filter((node) => canVote(node) && !largestGroup.includes(node));
+  // A firewall may block only one direction. If the partitioned nodes reach the largest group, then it is that group
+  // which cannot reach them.
+  const isOneWay = partitioned.every((from) => largestGroup.every((to) => canReach(from, to) === true));
+  const [cutOff, others] = isOneWay ? [largestGroup, partitioned] : [partitioned, largestGroup];
   // The partitioned nodes are enough for a quorum, so they must also be cut off from each other.
-  const areInGroups = partitioned.length >= getQuorumSize(voters.length);
+  const isSplitIntoManyGroups = partitioned.length >= getQuorumSize(voters.length);
   const partitionText =
-    group.length === 1 ? 'cannot reach each other' : `are cut into groups of at most ${group.length}`;
+    largestGroup.length === 1
+      ? 'cannot reach each other'
+      : `are cut into groups of at most ${largestGroup.length}`;
   // An earlier rule may explain them all, such as the one for nodes that have moved.
   const areAllExplained = [...absent, ...partitioned].every((node) => explained.has(node));
   if (areAllExplained && outdated.length === 0) return [];
@@ -123,8 +128,8 @@ export function findLostQuorum(
     ...(partitioned.length === 0
       ? []
       : [
-          areInGroups
-            ? `${formatNodeNames([...group, ...partitioned])} ${partitionText}`
+          isSplitIntoManyGroups
+            ? `${formatNodeNames([...largestGroup, ...partitioned])} ${partitionText}`
             : `${formatNodeNames(cutOff)} cannot reach ${formatNodeNames(others)}`,
         ]),
   ];
@@ -132,7 +137,7 @@ export function findLostQuorum(
   const isOnlyPartitioned = absent.length === 0 && outdated.length === 0;
   // Suggest a repair only if all absent nodes are damaged. Otherwise a restart may restore the quorum.
   const needsRepair = !isOnlyPartitioned && absent.every(hasDamagedData);
-  const next = [
+  const suggestions = [
     ...(isCutByUser && partitioned.length > 0 ? [HEAL_SUGGESTION] : []),
     ...(needsRepair ? [REPAIR_SUGGESTION] : suggestRestarts(absent.filter((node) => !explained.has(node)))),
     ...(isOnlyPartitioned && !isCutByUser ? [suggestConnectionTest(cutOff, others)] : []),
@@ -143,7 +148,7 @@ export function findLostQuorum(
       code: isOnlyPartitioned ? 'partition' : 'no-quorum',
       nodes: [...absent, ...outdated, ...partitioned],
       message,
-      next,
+      suggestions,
     },
   ];
 }
@@ -182,7 +187,7 @@ export function findStuckMembershipChange({ leader, nodes }: Observation): reado
   const missing = nodes.filter(({ id, report }) => id !== null && waitsFor.includes(id) && report === null);
   if (missing.length === 0) return [];
   const message = `The membership change cannot finish: it waits for ${formatNodeNames(missing)}, which ${describeProbeFailure(missing)}.`;
-  return [{ code: 'change-stuck', nodes: missing, message, next: suggestRestarts(missing) }];
+  return [{ code: 'change-stuck', nodes: missing, message, suggestions: suggestRestarts(missing) }];
 }
 
 /** Reports each unresponsive member that no earlier rule, such as the one for lost quorum, has explained. */
@@ -190,7 +195,7 @@ export function findMissingNodes(
   observation: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
-  const { leader, silentLeader, source, nodes } = observation;
+  const { leader, silentLeader, membershipSource, nodes } = observation;
   const formerLeaderId = findFormerLeaderId(observation);
   const mayHaveLeader =
     leader !== null || silentLeader !== null || listUnreachableMajority(observation).length > 0;
@@ -198,14 +203,14 @@ export function findMissingNodes(
     (node) =>
       node.report === null &&
       !explained.has(node) &&
-      isMember(node, source?.members ?? []) &&
+      isMember(node, membershipSource?.members ?? []) &&
       !isHeardByLeader(node, leader),
   );
   return missing.map((node): Finding => {
     if (node.state === 'starting') {
       const message = `${node.name} ${describeProbeFailure([node])}.`;
-      const next = { text: 'Wait until it follows the leader.' };
-      return { code: 'node-behind', nodes: [node], message, next: [next] };
+      const suggestion = { text: 'Wait until it follows the leader.' };
+      return { code: 'node-behind', nodes: [node], message, suggestions: [suggestion] };
     }
     const subject = node.id === formerLeaderId ? `${node.name}, the previous leader,` : node.name;
     const leaderNote = mayHaveLeader ? '' : ' There is no leader yet.';
@@ -213,7 +218,7 @@ export function findMissingNodes(
       code: node.state === 'paused' || node.state === 'silent' ? 'node-paused' : 'node-down',
       nodes: [node],
       message: `${subject} ${describeProbeFailure([node])}.${leaderNote}`,
-      next: suggestRestarts([node]),
+      suggestions: suggestRestarts([node]),
     };
   });
 }
@@ -228,29 +233,35 @@ export function findPartitionedFollowers(
   // The leader may have just been paused, in which case its report is stale.
   if (leaderNodes.some(({ isLate }) => isLate)) return [];
   // A node with a slow or hung disk does not respond to the leader either, but that is not a partition.
-  const isStuck = ({ report }: ObservedNode) => report !== null && detectSlowWrites(report) !== undefined;
+  const hasSlowDisk = ({ report }: ObservedNode) => report !== null && detectSlowWrites(report) !== undefined;
   const cutOff = nodes.filter(
-    (node) => !explained.has(node) && !node.isLate && !isStuck(node) && isCutOffFromLeader(node, leader),
+    (node) => !explained.has(node) && !node.isLate && !hasSlowDisk(node) && isCutOffFromLeader(node, leader),
   );
   if (cutOff.length === 0) return [];
   const leaderProbe = peerProbes.find(
     ({ from, to }) => from === leader.status.id && to === cutOff[0]?.id,
-  )?.answer;
+  )?.response;
   const why =
     leaderProbe === undefined || leaderProbe.type === 'report' || cutOff.length > 1
       ? ''
       : `: ${leaderProbe.reason}`;
   const message = `${formatNodeNames(cutOff)} ${cutOff.length === 1 ? 'runs' : 'run'}, but ${formatNodeNames(leaderNodes)}, the leader, does not hear from ${cutOff.length === 1 ? 'it' : 'them'}${why}.`;
   const host = cutOff.map(({ url }) => new URL(url).hostname)[0];
-  const lookUp = { text: `getent hosts ${host}   # on the machine of ${formatNodeNames(leaderNodes)}` };
+  const dnsSuggestion = {
+    text: `getent hosts ${host}   # on the machine of ${formatNodeNames(leaderNodes)}`,
+  };
   const isUnresolved = cutOff.length === 1 && leaderProbe?.type === 'unresolved';
   // If the nodes reach the leader, test the other direction: the leader may have a wrong address.
-  const isOutward = cutOff.every((node) =>
+  const isLeaderReachable = cutOff.every((node) =>
     leaderNodes.every((leaderNode) => canReach(node, leaderNode) === true),
   );
-  const [from, to] = isOutward ? [leaderNodes, cutOff] : [cutOff, leaderNodes];
-  const next = isCutByUser ? HEAL_SUGGESTION : isUnresolved ? lookUp : suggestConnectionTest(from, to);
-  return [{ code: 'partition', nodes: cutOff, message, next: [next] }];
+  const [from, to] = isLeaderReachable ? [leaderNodes, cutOff] : [cutOff, leaderNodes];
+  const suggestion = isCutByUser
+    ? HEAL_SUGGESTION
+    : isUnresolved
+      ? dnsSuggestion
+      : suggestConnectionTest(from, to);
+  return [{ code: 'partition', nodes: cutOff, message, suggestions: [suggestion] }];
 }
 
 /**
@@ -262,19 +273,20 @@ export function isCutOffFromLeader(node: ObservedNode, leader: NodeReport): bool
   const member = leader.status.members.find((each) => each.id === id);
   if (report === null || id === leader.status.id || member?.isHeard !== false || isNewlyElected(leader))
     return false;
-  const contact = leader.stats.peers.find((peer) => peer.id === id)?.lastContactMs;
-  const isLost = report.status.leaderId !== leader.status.id || (contact ?? 0) > CONTACT_TIMEOUT_MS;
-  return isLost && isWarmedUp(node);
+  const lastContactMs = leader.stats.peers.find((peer) => peer.id === id)?.lastContactMs;
+  const hasLostContact =
+    report.status.leaderId !== leader.status.id || (lastContactMs ?? 0) > CONTACT_TIMEOUT_MS;
+  return hasLostContact && isWarmedUp(node);
 }
 
 /** Reports an election in progress, if no earlier rule explains why there is no leader. */
 export function findMissingLeader(
-  { leader, silentLeader, source }: Observation,
+  { leader, silentLeader, membershipSource }: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
-  if (leader !== null || silentLeader !== null || source === null || explained.size > 0) return [];
+  if (leader !== null || silentLeader !== null || membershipSource === null || explained.size > 0) return [];
   const message = 'No leader: an election is in progress.';
-  return [{ code: 'no-leader', nodes: [], message, next: [{ raft: 'top' }] }];
+  return [{ code: 'no-leader', nodes: [], message, suggestions: [{ raft: 'top' }] }];
 }
 
 /** Returns the number of leaders elected in the last minute, or 0 if it is below `FREQUENT_ELECTIONS_PER_MINUTE`. */
@@ -290,13 +302,13 @@ export function countFrequentElections({ nodes }: Observation): number {
 }
 
 export function findFrequentElections(observation: Observation): readonly Finding[] {
-  const leaders = countFrequentElections(observation);
-  if (leaders === 0) return [];
-  const message = `The leader changed ${leaders} times in the last minute.`;
-  const next = {
+  const leaderChanges = countFrequentElections(observation);
+  if (leaderChanges === 0) return [];
+  const message = `The leader changed ${leaderChanges} times in the last minute.`;
+  const suggestion = {
     text: 'Start the nodes with a longer --election-timeout-ms if their network or machines are slow.',
   };
-  return [{ code: 'frequent-elections', nodes: [], message, next: [next] }];
+  return [{ code: 'frequent-elections', nodes: [], message, suggestions: [suggestion] }];
 }
 
 /**
@@ -306,14 +318,14 @@ export function findFrequentElections(observation: Observation): readonly Findin
 function findFormerLeaderId({ leader, nodes }: Observation): string | undefined {
   const leaderForMs = leader?.stats.leaderForMs ?? 0;
   if (leaderForMs > MINUTE_MS) return undefined;
-  const leaders = nodes
+  const leaderEvents = nodes
     .flatMap(({ report }) => report?.stats.events ?? [])
     .flatMap((event) => (event.type === 'leader' ? [event] : []))
     .filter(({ leaderId }) => leaderId !== leader?.status.id)
     .sort((a, b) => a.term - b.term);
-  const former = leaders.at(-1)?.leaderId;
-  const contact = leader?.stats.peers.find(({ id }) => id === former)?.lastContactMs;
-  return typeof contact === 'number' && contact < leaderForMs ? undefined : former;
+  const formerLeaderId = leaderEvents.at(-1)?.leaderId;
+  const lastContactMs = leader?.stats.peers.find(({ id }) => id === formerLeaderId)?.lastContactMs;
+  return typeof lastContactMs === 'number' && lastContactMs < leaderForMs ? undefined : formerLeaderId;
 }
 
 /**
@@ -334,14 +346,14 @@ function isMember({ id }: ObservedNode, members: readonly MemberStatus[]): boole
  * hear from it over existing connections.
  */
 export function findUnresponsiveLeader(
-  { silentLeader: node, nodes, source }: Observation,
+  { silentLeader: node, nodes, membershipSource }: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
   if (node === null || explained.has(node)) return [];
   const message =
     `${node.name}, the leader, ${describeProbeFailure([node])}. The others still follow it. ` +
     'It is unknown whether clients can write; those that are already connected to it may.';
-  const check: Suggestion =
+  const checkSuggestion: Suggestion =
     node.state === 'silent'
       ? {
           text: `Check the machine of ${node.name}: the node may have as many open files as its limit allows (ulimit -n), or be overloaded.`,
@@ -350,7 +362,7 @@ export function findUnresponsiveLeader(
           text: `curl -m 2 ${node.url.startsWith('https:') ? '-k ' : ''}${node.url}/raft/id   # from here: is there a firewall in between?`,
         };
   const others = nodes.filter((other) => other !== node && canVote(other));
-  const lastResort: readonly Suggestion[] = isMajority(others, source?.members ?? [])
+  const lastResort: readonly Suggestion[] = isMajority(others, membershipSource?.members ?? [])
     ? [{ text: `If neither helps, restart ${node.name}: the others then elect another leader.` }]
     : [];
   return [
@@ -358,7 +370,7 @@ export function findUnresponsiveLeader(
       code: 'leader-silent',
       nodes: [node],
       message,
-      next: [{ raft: 'leader transfer' }, check, ...lastResort],
+      suggestions: [{ raft: 'leader transfer' }, checkSuggestion, ...lastResort],
     },
   ];
 }
@@ -370,15 +382,15 @@ export function findUnresponsiveLeader(
 export function listUnreachableMajority({
   leader,
   silentLeader,
-  source,
+  membershipSource,
   nodes,
 }: Observation): readonly ObservedNode[] {
-  if (leader !== null || silentLeader !== null || source === null) return [];
+  if (leader !== null || silentLeader !== null || membershipSource === null) return [];
   const unreachable = nodes.filter(
     ({ report, probeFailure }) =>
       report === null && probeFailure !== undefined && INCONCLUSIVE_FAILURES.includes(probeFailure.type),
   );
-  return isMajority(unreachable, source.members) ? unreachable : [];
+  return isMajority(unreachable, membershipSource.members) ? unreachable : [];
 }
 
 /** Reports that this host may be on the minority side of a partition. */
@@ -391,16 +403,16 @@ export function findMajorityOutOfReach(
   const reachableNames = formatNodeNames(observation.nodes.filter(({ report }) => report !== null));
   const message = `${describeMissingNodes(unreachable)}. If they run and reach each other, they accept writes without ${reachableNames}.`;
   const [first] = unreachable;
-  const check: Suggestion = {
+  const checkSuggestion: Suggestion = {
     text: `raft status --server ${first?.url}${first?.url.startsWith('https:') === true ? ' --tls FILE' : ''}   # on the machine of ${first?.name}: does it run?`,
   };
-  return [{ code: 'no-quorum', nodes: unreachable, message, next: [check] }];
+  return [{ code: 'no-quorum', nodes: unreachable, message, suggestions: [checkSuggestion] }];
 }
 
 /** Reports nodes that are running but have never been part of a configuration. */
-export function findNodesNotAdded({ nodes, leader, source }: Observation): readonly Finding[] {
+export function findNodesNotAdded({ nodes, leader, membershipSource }: Observation): readonly Finding[] {
   const isBeingAdded = (id: string): boolean =>
-    source?.members.some((member) => member.id === id) === true ||
+    membershipSource?.members.some((member) => member.id === id) === true ||
     leader?.status.configuration.waitsFor.includes(id) === true;
   return nodes
     .filter(isRunning)
@@ -410,11 +422,13 @@ export function findNodesNotAdded({ nodes, leader, source }: Observation): reado
       code: 'not-added',
       nodes: [node],
       message: `${node.name} runs, but has not been added to the cluster.`,
-      next: [suggestAddingNode(node, source !== null)],
+      suggestions: [suggestAddingNode(node, membershipSource !== null)],
     }));
 }
 
-function suggestAddingNode({ url, report }: RunningNode, isMemberKnown: boolean): Suggestion {
-  const add = `config add ${report.status.id}=${url}`;
-  return isMemberKnown ? { raft: add } : { text: `raft ${add} --server URL   # the address of a member` };
+function suggestAddingNode({ url, report }: RunningNode, knowsMemberAddress: boolean): Suggestion {
+  const addCommand = `config add ${report.status.id}=${url}`;
+  return knowsMemberAddress
+    ? { raft: addCommand }
+    : { text: `raft ${addCommand} --server URL   # the address of a member` };
 }

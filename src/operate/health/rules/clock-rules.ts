@@ -24,22 +24,24 @@ export function findClockSkew({ nodes }: Pick<Observation, 'nodes'>): readonly F
   const hasMajority = 2 * largestGroup.length > measured.length;
   const affected = hasMajority ? outliers : measured;
   const message = `${hasMajority ? describeSkewFromMajority(outliers, largestGroup) : describeMutualSkew(measured)}. Certificates, tokens and the times in logs depend on it.`;
-  return [{ code: 'clock-differs', nodes: affected, message, next: [suggestClockCheck(affected)] }];
+  return [{ code: 'clock-differs', nodes: affected, message, suggestions: [suggestClockCheck(affected)] }];
 }
 
 /** Reports nodes that reject a certificate as expired or not yet valid, although it is valid by this host's clock. */
 export function findClocksRejectingCertificates({ atMs, nodes }: Observation): readonly Finding[] {
   return nodes.flatMap((node): readonly Finding[] => {
+    // `limitMs` is the end of the validity period if the certificate was rejected as expired, otherwise its start.
     const { cause, limitMs } = findDenial(node.probeFailure) ?? {};
-    const isAhead = cause === 'client-expired';
-    if (limitMs === undefined || (!isAhead && cause !== 'client-not-yet-valid')) return [];
-    // Older releases report only the day of an end and the minute of a start. All nodes are judged with that precision.
-    const roundedMs = limitMs - (limitMs % (isAhead ? DAY_MS : MINUTE_MS));
-    if (isAhead ? atMs > roundedMs - DAY_MS : atMs < roundedMs) return [];
+    const isClockAhead = cause === 'client-expired';
+    if (limitMs === undefined || (!isClockAhead && cause !== 'client-not-yet-valid')) return [];
+    // Older releases report an end only to the day and a start only to the minute, so round down for all nodes. Skip
+    // the node if this host's clock is also beyond the limit, or within a day of an end.
+    const roundedMs = limitMs - (limitMs % (isClockAhead ? DAY_MS : MINUTE_MS));
+    if (isClockAhead ? atMs > roundedMs - DAY_MS : atMs < roundedMs) return [];
     const day = new Date(limitMs).toISOString().slice(0, 10);
-    const [direction, preposition] = isAhead ? ['ahead', 'until'] : ['behind', 'since'];
+    const [direction, preposition] = isClockAhead ? ['ahead', 'until'] : ['behind', 'since'];
     const message = `The clock of ${node.name} is far ${direction}: it refuses a certificate that is valid ${preposition} ${day}.`;
-    return [{ code: 'clock-differs', nodes: [node], message, next: [suggestClockCheck([node])] }];
+    return [{ code: 'clock-differs', nodes: [node], message, suggestions: [suggestClockCheck([node])] }];
   });
 }
 
@@ -52,11 +54,11 @@ function describeSkewFromMajority(
   [reference]: readonly NodeWithClock[],
 ): string {
   const aheadMs = outliers.map(({ clock }) => clock.aheadMs - (reference?.clock.aheadMs ?? 0));
-  const [first = 0] = aheadMs;
+  const [firstAheadMs = 0] = aheadMs;
   if (aheadMs.length > 1)
     return `The clocks of ${formatNodeNames(outliers)} differ from those of the other nodes`;
-  const direction = first > 0 ? 'ahead of' : 'behind';
-  return `The clock of ${formatNodeNames(outliers)} is ${formatDuration(Math.abs(first))} ${direction} those of the other nodes`;
+  const direction = firstAheadMs > 0 ? 'ahead of' : 'behind';
+  return `The clock of ${formatNodeNames(outliers)} is ${formatDuration(Math.abs(firstAheadMs))} ${direction} those of the other nodes`;
 }
 
 function describeMutualSkew(measured: readonly NodeWithClock[]): string {

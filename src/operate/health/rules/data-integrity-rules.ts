@@ -21,12 +21,17 @@ const BACKUP_SUGGESTIONS: readonly Suggestion[] = [
 /**
  * Reports that so many voters are outdated that the rest can never elect a leader, as after a rollback of all nodes.
  */
-export function findOutdatedMajority({ leader, nodes, source }: Observation): readonly Finding[] {
+export function findOutdatedMajority({ leader, nodes, membershipSource }: Observation): readonly Finding[] {
   const outdated = nodes.filter(({ report }) => report?.status.isOutdated === true);
   const rest = nodes.filter((node) => !outdated.includes(node));
-  if (leader !== null || source === null || outdated.length === 0 || isMajority(rest, source.members))
+  if (
+    leader !== null ||
+    membershipSource === null ||
+    outdated.length === 0 ||
+    isMajority(rest, membershipSource.members)
+  )
     return [];
-  // Nodes of version 0.2.0 do not report which peer detected their data loss.
+  // A witness is the peer that detected the data loss. Nodes of release 0.2.0 do not report it.
   const witnesses = formatWitnessNames(outdated, nodes) || 'another node';
   const [have, them] = outdated.length === 1 ? ['has', 'it'] : ['have', 'them'];
   return [
@@ -34,7 +39,7 @@ export function findOutdatedMajority({ leader, nodes, source }: Observation): re
       code: 'no-quorum',
       nodes: outdated,
       message: `Writes are not possible: ${formatNodeNames(outdated)} ${have} lost data and cannot vote. The lost data was seen by ${witnesses}.`,
-      next: [
+      suggestions: [
         {
           text: `If the lost data still exists: stop ${formatNodeNames(outdated)}, put it back, and start ${them} again.`,
         },
@@ -55,10 +60,11 @@ export function findOutdatedMajority({ leader, nodes, source }: Observation): re
 
 /** Reports members that were started on an older copy of their data, or without any. */
 export function findOutdatedNodes(
-  { nodes, source }: Observation,
+  { nodes, membershipSource }: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
-  const isMember = (node: ObservedNode) => source?.members.some(({ id }) => id === node.id) === true;
+  const isMember = (node: ObservedNode) =>
+    membershipSource?.members.some(({ id }) => id === node.id) === true;
   return nodes
     .filter((node) => hasLostData(node) && isMember(node) && !explained.has(node))
     .map((node) => {
@@ -68,7 +74,7 @@ export function findOutdatedNodes(
         code: 'node-outdated',
         nodes: [node],
         message: `${node.name} does not vote: it has lost data, or was restored from an older copy.${evidence}`,
-        next: [
+        suggestions: [
           {
             local: `node rejoin ${node.name}`,
             else: `raft node rejoin --data-dir DIR   # on the machine of ${node.name}`,
@@ -79,8 +85,8 @@ export function findOutdatedNodes(
 }
 
 /**
- * Returns the names of the nodes that detected the data loss. A restored cluster does not know those that joined
- * after the copy was made.
+ * Returns the names of the peers that detected the data loss. A peer that joined after the restored copy was made is
+ * no longer a member, so it is shown by its id.
  */
 function formatWitnessNames(outdated: readonly ObservedNode[], nodes: readonly ObservedNode[]): string {
   const ids = new Set(outdated.flatMap(({ report }) => report?.status.outdatedBy ?? []));
@@ -105,21 +111,28 @@ export function markLostLogsAsDown(observation: Observation): Observation {
   return { ...observation, nodes };
 }
 
-export function findLostLogs({ nodes, source }: Observation): readonly Finding[] {
-  const lost = nodes.filter(hasLostLog);
-  if (lost.length === 0) return [];
+export function findLostLogs({ nodes, membershipSource }: Observation): readonly Finding[] {
+  const nodesWithoutLog = nodes.filter(hasLostLog);
+  if (nodesWithoutLog.length === 0) return [];
   const [log, was, its, stops] =
-    lost.length === 1 ? ['log', 'was', 'Its', 'it stops'] : ['logs', 'were', 'Their', 'they stop'];
-  const message = `The ${log} of ${formatNodeNames(lost)} ${was} deleted or replaced while ${lost.length === 1 ? 'it runs' : 'they run'}. ${its} data is lost when ${stops}.`;
+    nodesWithoutLog.length === 1 ? ['log', 'was', 'Its', 'it stops'] : ['logs', 'were', 'Their', 'they stop'];
+  const message = `The ${log} of ${formatNodeNames(nodesWithoutLog)} ${was} deleted or replaced while ${nodesWithoutLog.length === 1 ? 'it runs' : 'they run'}. ${its} data is lost when ${stops}.`;
   const intact = nodes.filter((node) => canVote(node) && !hasLostLog(node));
-  const members = source?.members ?? [];
+  const members = membershipSource?.members ?? [];
   if (isMajority(intact, members))
-    return [{ code: 'log-lost', nodes: lost, message, next: [suggestRestartToCopyLog(lost)] }];
+    return [
+      {
+        code: 'log-lost',
+        nodes: nodesWithoutLog,
+        message,
+        suggestions: [suggestRestartToCopyLog(nodesWithoutLog)],
+      },
+    ];
   const absent = nodes.filter((node) => node.report === null && !hasDamagedData(node));
-  const next = isMajority([...intact, ...absent], members)
-    ? [...suggestRestarts(absent), suggestRestartToCopyLog(lost, absent)]
+  const suggestions = isMajority([...intact, ...absent], members)
+    ? [...suggestRestarts(absent), suggestRestartToCopyLog(nodesWithoutLog, absent)]
     : BACKUP_SUGGESTIONS;
-  return [{ code: 'log-lost', nodes: lost, message, next }];
+  return [{ code: 'log-lost', nodes: nodesWithoutLog, message, suggestions }];
 }
 
 /**
@@ -127,20 +140,20 @@ export function findLostLogs({ nodes, source }: Observation): readonly Finding[]
  * nodes in `absent` must return first.
  */
 function suggestRestartToCopyLog(
-  lost: readonly ObservedNode[],
+  nodesWithoutLog: readonly ObservedNode[],
   absent: readonly ObservedNode[] = [],
 ): Suggestion {
-  const nodeArguments = lost.map(({ name }) => quoteShellArg(name)).join(' ');
-  const [first, once] =
+  const nodeArguments = nodesWithoutLog.map(({ name }) => quoteShellArg(name)).join(' ');
+  const [conditionPrefix, conditionSuffix] =
     absent.length === 0
       ? ['', '']
       : [`once ${formatNodeNames(absent)} can vote: `, ` once ${formatNodeNames(absent)} can vote`];
   return {
-    local: `cluster stop ${nodeArguments} && raft cluster start ${nodeArguments}   # ${first}copies the log from the others`,
+    local: `cluster stop ${nodeArguments} && raft cluster start ${nodeArguments}   # ${conditionPrefix}copies the log from the others`,
     else:
-      lost.length === 1
-        ? `Restart ${formatNodeNames(lost)}${once}: it copies the log from the others.`
-        : `Restart ${formatNodeNames(lost)}${once}, one after the other: each copies the log from the others.`,
+      nodesWithoutLog.length === 1
+        ? `Restart ${formatNodeNames(nodesWithoutLog)}${conditionSuffix}: it copies the log from the others.`
+        : `Restart ${formatNodeNames(nodesWithoutLog)}${conditionSuffix}, one after the other: each copies the log from the others.`,
   };
 }
 
@@ -155,25 +168,31 @@ export function findDivergedStates({ nodes }: Observation): readonly Finding[] {
   const countDisagreements = ({ id }: ObservedNode): number =>
     new Set(differences.filter(({ ids }) => ids.includes(id)).flatMap(({ ids }) => ids)).size;
   // An outlier differs from all other nodes, so it has the most disagreements.
-  const most = Math.max(...nodes.map(countDisagreements));
-  const outliers = nodes.filter((node) => countDisagreements(node) === most);
-  const first = Math.max(...differences.map(({ after }) => after)) + 1;
-  const last = Math.min(...differences.map(({ through }) => through));
+  const maxDisagreements = Math.max(...nodes.map(countDisagreements));
+  const outliers = nodes.filter((node) => countDisagreements(node) === maxDisagreements);
+  // Two states were equal at index `after` and differed at `through`. Intersect these ranges.
+  const firstIndex = Math.max(...differences.map(({ after }) => after)) + 1;
+  const lastIndex = Math.min(...differences.map(({ through }) => through));
   const [node] = outliers;
   const hasSingleOutlier = node !== undefined && outliers.length === 1;
   const subject = hasSingleOutlier
     ? `The state of ${formatNodeNames(outliers)} differs from that of the others`
     : `The states of ${formatNodeNames(outliers)} differ`;
-  const message = `${subject}: a command between entries ${first} and ${last} had a different effect.`;
+  const message = `${subject}: a command between entries ${firstIndex} and ${lastIndex} had a different effect.`;
   const dump = {
-    local: `log dump ${node?.name} --from ${first} --to ${last}   # shows these commands`,
-    else: `raft log dump DIR --from ${first} --to ${last}   # shows these commands`,
+    local: `log dump ${node?.name} --from ${firstIndex} --to ${lastIndex}   # shows these commands`,
+    else: `raft log dump DIR --from ${firstIndex} --to ${lastIndex}   # shows these commands`,
   };
   const rejoin = {
     local: `node rejoin ${node?.name}   # copies the log again`,
     else: `raft node rejoin --data-dir DIR   # on the machine of ${node?.name}; copies the log again`,
   };
   return [
-    { code: 'states-differ', nodes: outliers, message, next: hasSingleOutlier ? [dump, rejoin] : [dump] },
+    {
+      code: 'states-differ',
+      nodes: outliers,
+      message,
+      suggestions: hasSingleOutlier ? [dump, rejoin] : [dump],
+    },
   ];
 }

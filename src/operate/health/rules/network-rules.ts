@@ -28,11 +28,11 @@ const ROUND_TRIPS_RECOMMENDED = 10;
 const ROUND_TRIPS_MIN = 5;
 
 /** A link counts as blocked after this long without contact, plus three round trips. */
-const LINK_SILENCE_MS = 500;
+const BLOCKED_LINK_SILENCE_MS = 500;
 
 /**
- * The window that `RecentLatency` covers. A link needs one sample per election timeout in this window: fewer samples
- * are messages delayed by a partition, and do not measure the network.
+ * The time window over which nodes report recent latencies. A link is judged only if it has at least one sample per
+ * election timeout in this window: fewer samples are messages delayed by a partition, and do not measure the network.
  */
 const LATENCY_WINDOW_MS = 5_000;
 
@@ -40,24 +40,28 @@ const LATENCY_WINDOW_MS = 5_000;
 export function findBrokenLinks(observation: Observation): readonly Finding[] {
   const { leader, nodes, isCutByUser } = observation;
   if (leader === null) return [];
-  const ids = new Set(leader.status.members.map(({ id }) => id));
+  const memberIds = new Set(leader.status.members.map(({ id }) => id));
   const members = nodes.filter(
     (node) =>
-      ids.has(node.id ?? '') && canVote(node) && !isCutOffFromLeader(node, leader) && !isNodeStalling(node),
+      memberIds.has(node.id ?? '') &&
+      canVote(node) &&
+      !isCutOffFromLeader(node, leader) &&
+      !isNodeStalling(node),
   );
   const links = members.flatMap((from, i) =>
     members.flatMap((to, j): readonly BrokenLink[] => {
       if (canReach(from, to) !== false) return [];
-      const back = canReach(to, from);
-      return back === false && j < i ? [] : [{ from, to, worksInReverse: back }];
+      const worksInReverse = canReach(to, from);
+      // List a pair that is broken in both directions only once.
+      return worksInReverse === false && j < i ? [] : [{ from, to, worksInReverse: worksInReverse }];
     }),
   );
   const [first] = links;
   if (first === undefined) return [];
-  const more = links.length - LISTED_LINKS_MAX;
+  const unlistedCount = links.length - LISTED_LINKS_MAX;
   const clauses = [
     ...links.slice(0, LISTED_LINKS_MAX).map(describeBrokenLink),
-    ...(more > 0 ? [`and ${more} more`] : []),
+    ...(unlistedCount > 0 ? [`and ${unlistedCount} more`] : []),
   ];
   const leaderName = formatNodeNames(nodes.filter(({ report }) => report === leader));
   const risk = canReplaceLeader(observation)
@@ -68,7 +72,7 @@ export function findBrokenLinks(observation: Observation): readonly Finding[] {
       code: 'partition',
       nodes: members.filter((node) => links.some(({ from, to }) => from === node || to === node)),
       message: `${clauses.join(', ')}.${risk}`,
-      next: isCutByUser
+      suggestions: isCutByUser
         ? [HEAL_SUGGESTION]
         : [suggestConnectionTest([first.from], [first.to]), suggestFirewallCheck(first)],
     },
@@ -82,20 +86,21 @@ function isNodeStalling({ report }: ObservedNode): boolean {
 
 function describeBrokenLink({ from, to, worksInReverse }: BrokenLink): string {
   if (worksInReverse === false) return `${from.name} and ${to.name} do not reach each other within a second`;
-  const although = worksInReverse === true ? `, although ${to.name} reaches ${from.name}` : '';
-  return `${from.name} does not reach ${to.name} within a second${although}`;
+  const reverseNote = worksInReverse === true ? `, although ${to.name} reaches ${from.name}` : '';
+  return `${from.name} does not reach ${to.name} within a second${reverseNote}`;
 }
 
 function suggestFirewallCheck({ from, to, worksInReverse }: BrokenLink): Suggestion {
-  const also = worksInReverse === false ? `, and that of ${to.name} to ${withoutScheme(from.url)}` : '';
+  const reverseNote =
+    worksInReverse === false ? `, and that of ${to.name} to ${withoutScheme(from.url)}` : '';
   return {
-    text: `Let the machine of ${from.name} connect to ${withoutScheme(to.url)}${also}: check firewalls, routes and lost packets.`,
+    text: `Let the machine of ${from.name} connect to ${withoutScheme(to.url)}${reverseNote}: check firewalls, routes and lost packets.`,
   };
 }
 
 /**
- * Reports latency so high that a few late messages cause an election. Without a leader, all pairs of nodes are
- * checked and no node is marked as explained, so that the missing leader is still reported.
+ * Reports latency so high that a few late messages cause an election. Without a leader, it checks all pairs of nodes
+ * and names no node in the finding, because `findMissingLeader` reports nothing once an earlier rule has named one.
  */
 export function findSlowNetwork(
   { leader, nodes }: Observation,
@@ -105,17 +110,17 @@ export function findSlowNetwork(
   const slowest = findSlowLink({ leader, nodes }, explained);
   if (slowest === undefined) return [];
   const { from, to, roundTripMs, timeoutMs } = slowest;
-  const neededMs = 100 * Math.ceil((ROUND_TRIPS_RECOMMENDED * roundTripMs) / 100);
+  const recommendedTimeoutMs = 100 * Math.ceil((ROUND_TRIPS_RECOMMENDED * roundTripMs) / 100);
   const message = `A round trip between ${from.name} and ${to.name} takes ${Math.round(roundTripMs)} ms, which is long for an election timeout of ${timeoutMs} ms: they are far apart, or packets are lost.`;
-  const next = [
+  const suggestions = [
     {
       text: `ping -c 20 ${new URL(to.url).hostname}   # on the machine of ${from.name}: shows the time, and lost packets`,
     },
     {
-      text: `If they are that far apart, start all nodes with --election-timeout-ms ${neededMs}, one after the other.`,
+      text: `If they are that far apart, start all nodes with --election-timeout-ms ${recommendedTimeoutMs}, one after the other.`,
     },
   ];
-  return [{ code: 'slow-network', nodes: leader === null ? [] : [to], message, next }];
+  return [{ code: 'slow-network', nodes: leader === null ? [] : [to], message, suggestions }];
 }
 
 /** Returns the link with the longest round trip, if that is too long for the election timeout. */
@@ -142,7 +147,7 @@ function measureLink(from: RunningNode, to: RunningNode) {
   const { roundTrip, lastContactMs = 0 } = from.report.stats.peers.find(({ id }) => id === to.id) ?? {};
   const roundTripMs = roundTrip?.p50Ms ?? 0;
   // Skip a blocked link: its last responses arrived late.
-  if (lastContactMs > 3 * roundTripMs + LINK_SILENCE_MS) return [];
+  if (lastContactMs > 3 * roundTripMs + BLOCKED_LINK_SILENCE_MS) return [];
   const { disk, loopDelay } = to.report.stats.latencies;
   const processingMs = (disk.recent.p99Ms ?? 0) + (loopDelay.recent.p99Ms ?? 0);
   return roundTripMs > 3 * processingMs ? [{ from, to, roundTripMs, count: roundTrip?.count ?? 0 }] : [];

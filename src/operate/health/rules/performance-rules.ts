@@ -1,5 +1,6 @@
 // Health rules for performance and capacity: slow, full or failing disks, the state size limit, large writes, too
-// many watches, overload, CPU starvation, and lagging followers.
+// many watches, overload, CPU starvation, and lagging followers. `explained` holds the nodes that an earlier rule has
+// reported.
 
 import type { NodeReport } from '../../../client/protocol/schema.ts';
 import { suggestLargerHeap } from '../../../lib/state-limit.ts';
@@ -18,7 +19,7 @@ const BEHIND_MS = 2_000;
 const BEHIND_ENTRIES = 10_000;
 
 /** An event loop delay (p99) this high suggests that the process is waiting for the CPU. */
-const LOOP_DELAY_MS = 50;
+const CPU_WAIT_LOOP_DELAY_MS = 50;
 
 /** Number of watches that can slow a node down. With 200, a leader's write throughput drops to a fifth. */
 const MANY_WATCHES = 100;
@@ -30,12 +31,12 @@ export function findFullDisks({ nodes }: Observation): readonly Finding[] {
   const full = nodes.filter(({ report }) => report?.stats.disk.isAlmostFull === true);
   if (full.length === 0) return [];
   const message = `${formatNodeNames(full)} ${full.length === 1 ? 'is' : 'are'} low on disk space. If a majority are low on space or down, at most deletes are accepted.`;
-  const next = [
+  const suggestions = [
     {
       text: `Free disk space on ${full.length === 1 ? 'its machine' : 'their machines'}, or delete keys, while a disk is not completely full: raft kv delete KEY`,
     },
   ];
-  return [{ code: 'disk-full', nodes: full, message, next }];
+  return [{ code: 'disk-full', nodes: full, message, suggestions }];
 }
 
 /** Reports nodes whose disk rejects writes. Such a node still sends heartbeats, and exits at its next write. */
@@ -44,8 +45,10 @@ export function findFailingDisks({ nodes }: Observation): readonly Finding[] {
     const { failure } = node.report.stats.disk;
     if (failure === undefined) return [];
     const message = `The disk of ${node.name} refuses writes: ${failure}.`;
-    const next = { text: `dmesg | tail   # on the machine of ${node.name}: what happened to its disk?` };
-    return [{ code: 'disk-fails', nodes: [node], message, next: [next] }];
+    const suggestion = {
+      text: `dmesg | tail   # on the machine of ${node.name}: what happened to its disk?`,
+    };
+    return [{ code: 'disk-fails', nodes: [node], message, suggestions: [suggestion] }];
   });
 }
 
@@ -57,28 +60,28 @@ export function findSlowDisks(observation: Observation): readonly Finding[] {
     nodes.some((node) => isRunning(node) && detectSlowWrites(node.report) === undefined) &&
     canTransferLeadership(observation);
   return nodes.filter(isRunning).flatMap((node): readonly Finding[] => {
-    const slow = detectSlowWrites(node.report);
-    if (slow === undefined || slow.large !== undefined) return [];
+    const slowWrites = detectSlowWrites(node.report);
+    if (slowWrites === undefined || slowWrites.largeWriteSizes !== undefined) return [];
     const { status, stats } = node.report;
     const isLeader = status.role === 'leader';
     const subject = `${node.name}${isLeader ? ', the leader,' : ''}`;
     // With a delayed event loop, the write may only have been waiting for the CPU.
-    const mayLackCpu = (stats.latencies.loopDelay.recent.p99Ms ?? 0) >= LOOP_DELAY_MS;
+    const mayLackCpu = (stats.latencies.loopDelay.recent.p99Ms ?? 0) >= CPU_WAIT_LOOP_DELAY_MS;
     const isStuck = stats.writingForMs >= STUCK_WRITE_MS;
     const symptom = isStuck
       ? `has not finished a write for ${formatDuration(stats.writingForMs)}: it is very slow, or hangs`
-      : `is slow: a write takes ${slow.tookMs} ms`;
+      : `is slow: a write takes ${slowWrites.tookMs} ms`;
     const message = mayLackCpu
-      ? `A write of ${subject} takes ${slow.tookMs} ms: its disk is slow, or it gets too little processor time.`
+      ? `A write of ${subject} takes ${slowWrites.tookMs} ms: its disk is slow, or it gets too little processor time.`
       : `The disk of ${subject} ${symptom}.`;
-    const next = [
+    const suggestions = [
       ...(isLeader && wouldTransferHelp ? [{ raft: 'leader transfer' }] : []),
       { text: `iostat -x 1   # on the machine of ${node.name}` },
       ...(mayLackCpu
         ? [{ text: `ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the same machine` }]
         : []),
     ];
-    return [{ code: 'slow-disk', nodes: [node], message, next }];
+    return [{ code: 'slow-disk', nodes: [node], message, suggestions }];
   });
 }
 
@@ -90,11 +93,11 @@ export function findOverload(
   if (leader === null || node === undefined || explained.has(node)) return [];
   const { proposals, refused } = leader.stats.queues;
   if (proposals < OVERLOAD_PROPOSALS && refused === 0) return [];
-  const rate = leader.stats.history.commandsPerSecond.at(-1) ?? 0;
+  const commandsPerSecond = leader.stats.history.commandsPerSecond.at(-1) ?? 0;
   const refusedNote = refused === 0 ? '' : `, and ${refused} were refused in the last five seconds`;
-  const message = `Clients send more than the cluster can handle: ${proposals} commands wait on ${node.name}, which commits ${rate} per second${refusedNote}.`;
-  const next = { text: 'Send fewer commands at a time, or combine several changes in one.' };
-  return [{ code: 'overload', nodes: [node], message, next: [next] }];
+  const message = `Clients send more than the cluster can handle: ${proposals} commands wait on ${node.name}, which commits ${commandsPerSecond} per second${refusedNote}.`;
+  const suggestion = { text: 'Send fewer commands at a time, or combine several changes in one.' };
+  return [{ code: 'overload', nodes: [node], message, suggestions: [suggestion] }];
 }
 
 export function findCpuStarvation(
@@ -111,10 +114,12 @@ export function findCpuStarvation(
   return starved.map((node) => {
     const { stats, status } = node.report;
     const lateMs = Math.round(stats.latencies.loopDelay.recent.p99Ms ?? 0);
-    const cpu = Math.round(100 * (stats.process?.cpu ?? 0));
-    const message = `${node.name} is short of CPU: its timers fire up to ${lateMs} ms late, and it uses ${cpu}% of a core.`;
-    const next = { text: `ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the machine of ${node.name}` };
-    return { code: 'starved', nodes: [node], message, next: [next] };
+    const cpuPercent = Math.round(100 * (stats.process?.cpu ?? 0));
+    const message = `${node.name} is short of CPU: its timers fire up to ${lateMs} ms late, and it uses ${cpuPercent}% of a core.`;
+    const suggestion = {
+      text: `ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the machine of ${node.name}`,
+    };
+    return { code: 'starved', nodes: [node], message, suggestions: [suggestion] };
   });
 }
 
@@ -128,17 +133,22 @@ export function findLaggingNodes(
     const { status, stats } = node.report;
     const { lagMs = null, snapshotBytes = null } = leader?.stats.peers.find(({ id }) => id === node.id) ?? {};
     const missingEntries = (leader?.status.lastIndex ?? 0) - status.lastIndex;
-    const next = [{ text: 'Wait: it catches up by itself.' }];
+    const waitSuggestions = [{ text: 'Wait: it catches up by itself.' }];
     if (snapshotBytes !== null) {
       const message = `${node.name} is receiving a snapshot: ${Math.round(snapshotBytes / 1e6)} MB so far.`;
-      return [{ code: 'node-behind', nodes: [node], message, next }];
+      return [{ code: 'node-behind', nodes: [node], message, suggestions: waitSuggestions }];
     }
     const isPastStartup = stats.uptimeMs >= STARTUP_GRACE_MS;
     if (leader !== null && missingEntries > 0 && isPastStartup && isReplicationStuck(status.id, leader)) {
       const leaderNodes = nodes.filter(({ report }) => report === leader);
       const message = `${node.name} gets no entries from ${formatNodeNames(leaderNodes)}, although it hears from it: new connections between them may fail, or the entries are too large for the link.`;
       return [
-        { code: 'node-behind', nodes: [node], message, next: [suggestConnectionTest(leaderNodes, [node])] },
+        {
+          code: 'node-behind',
+          nodes: [node],
+          message,
+          suggestions: [suggestConnectionTest(leaderNodes, [node])],
+        },
       ];
     }
     if (lagMs !== null && lagMs >= BEHIND_MS && missingEntries > 0) {
@@ -147,11 +157,11 @@ export function findLaggingNodes(
       const recheck = {
         text: 'Check again: if the gap has grown, its network or disk is too slow for the load.',
       };
-      return [{ code: 'node-behind', nodes: [node], message, next: [recheck] }];
+      return [{ code: 'node-behind', nodes: [node], message, suggestions: [recheck] }];
     }
     if (stats.queues.applies < BEHIND_ENTRIES) return [];
     const message = `${node.name} is still applying its log: ${stats.queues.applies} entries are left.`;
-    return [{ code: 'node-behind', nodes: [node], message, next }];
+    return [{ code: 'node-behind', nodes: [node], message, suggestions: waitSuggestions }];
   });
 }
 
@@ -168,21 +178,21 @@ export function findFullState({ leader, nodes }: Observation): readonly Finding[
   const { bytesMax } = leader.stats.state;
   const message = `The state has reached its limit of ${Math.round(bytesMax / 2 ** 20)} MiB, so only deletes are accepted.`;
   const leaderNodes = nodes.filter(({ report }) => report === leader);
-  const next = [
+  const suggestions = [
     { text: 'Delete keys that are no longer needed: raft kv delete KEY' },
     ...suggestMoreMemory(bytesMax),
   ];
-  return [{ code: 'state-full', nodes: leaderNodes, message, next }];
+  return [{ code: 'state-full', nodes: leaderNodes, message, suggestions }];
 }
 
 /** Suggests a larger heap for all nodes: each has its own limit, and any of them may become leader. */
 function suggestMoreMemory(bytesMax: number): readonly Suggestion[] {
-  const heap = suggestLargerHeap(bytesMax);
-  if (heap === undefined) return [];
+  const heapOption = suggestLargerHeap(bytesMax);
+  if (heapOption === undefined) return [];
   return [
     {
-      local: `cluster down && NODE_OPTIONS=${heap} raft cluster start   # gives all nodes more memory`,
-      else: `Or start all nodes again with more memory: NODE_OPTIONS=${heap}`,
+      local: `cluster down && NODE_OPTIONS=${heapOption} raft cluster start   # gives all nodes more memory`,
+      else: `Or start all nodes again with more memory: NODE_OPTIONS=${heapOption}`,
     },
   ];
 }
@@ -193,20 +203,20 @@ function suggestMoreMemory(bytesMax: number): readonly Suggestion[] {
  */
 export function findLargeWrites({ nodes }: Observation): readonly Finding[] {
   const affected = nodes.filter(isRunning).flatMap((node) => {
-    const { tookMs = 0, large } = detectSlowWrites(node.report) ?? {};
-    return large === undefined ? [] : [{ node, tookMs, ...large }];
+    const { tookMs = 0, largeWriteSizes } = detectSlowWrites(node.report) ?? {};
+    return largeWriteSizes === undefined ? [] : [{ node, tookMs, ...largeWriteSizes }];
   });
-  const [first] = affected.toSorted((a, b) => b.tookMs - a.tookMs);
-  if (first === undefined) return [];
-  const all = affected.map(({ node }) => node);
+  const [slowest] = affected.toSorted((a, b) => b.tookMs - a.tookMs);
+  if (slowest === undefined) return [];
+  const affectedNodes = affected.map(({ node }) => node);
   const message =
-    `Large commands slow down writes: they average ${formatBytes(first.commandBytes)}, and ${formatNodeNames(all)} ` +
-    `${all.length === 1 ? 'writes' : 'write'} ${formatBytes(first.writeBytes)} at a time, which takes ${first.tookMs} ms.`;
-  const next: Suggestion = {
-    local: `log stats ${first.node.name}   # lists the largest commands`,
-    else: `raft log stats DIR   # on the machine of ${first.node.name}: lists the largest commands`,
+    `Large commands slow down writes: they average ${formatBytes(slowest.commandBytes)}, and ${formatNodeNames(affectedNodes)} ` +
+    `${affectedNodes.length === 1 ? 'writes' : 'write'} ${formatBytes(slowest.writeBytes)} at a time, which takes ${slowest.tookMs} ms.`;
+  const suggestion: Suggestion = {
+    local: `log stats ${slowest.node.name}   # lists the largest commands`,
+    else: `raft log stats DIR   # on the machine of ${slowest.node.name}: lists the largest commands`,
   };
-  return [{ code: 'large-writes', nodes: all, message, next: [next] }];
+  return [{ code: 'large-writes', nodes: affectedNodes, message, suggestions: [suggestion] }];
 }
 
 /** Reports nodes that are slow because they serve many watches. */
@@ -216,7 +226,7 @@ export function findWatchOverload(
 ): readonly Finding[] {
   return observation.nodes.filter(isRunning).flatMap((node): readonly Finding[] => {
     const { stats, status } = node.report;
-    // Release d840308 does not report `watches`.
+    // Nodes of release 0.1.0, which may run in a mixed cluster, do not report `watches`.
     const { watches = 0, latencies } = stats;
     const cpu = stats.process?.cpu ?? 0;
     const isSlowed = isCpuSaturated(node.report) || isEventLoopDelayed(node.report);
@@ -225,12 +235,12 @@ export function findWatchOverload(
     const message =
       `${node.name} serves ${watches} watches, and each of them slows down every write: ` +
       `it uses ${Math.round(100 * cpu)}% of a core, and its timers fire up to ${lateMs} ms late.`;
-    const next = [
+    const suggestions = [
       ...(status.role === 'leader' && canTransferLeadership(observation)
         ? [{ raft: 'leader transfer   # the watches stay here' }]
         : []),
       { text: 'Watch a prefix instead of many keys, or open watches on other nodes.' },
     ];
-    return [{ code: 'many-watches', nodes: [node], message, next }];
+    return [{ code: 'many-watches', nodes: [node], message, suggestions }];
   });
 }

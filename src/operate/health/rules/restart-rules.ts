@@ -14,6 +14,7 @@ const STABLE_AFTER_MS = 60_000;
 /** A restart loop is also over after this many average restart intervals: the restarts were probably manual. */
 const STABLE_AFTER_INTERVALS = 2;
 
+/** A node that has restarted `count` times in the last `withinMs`. */
 interface RestartingNode {
   readonly node: ObservedNode;
   readonly count: number;
@@ -25,7 +26,8 @@ interface RestartingNode {
  */
 export function listRestartingNodes({ nodes }: Observation): readonly RestartingNode[] {
   return nodes.filter(mayBeRestarting).flatMap((node) => {
-    // Take the highest count: each peer counts only the restarts since its own start.
+    // Take the highest count: each peer counts only the restarts since its own start. `lastMs` is the time since the
+    // last restart.
     const { count, withinMs, lastMs } =
       collectObservedRestarts(node, nodes).toSorted((a, b) => b.count - a.count)[0] ?? {};
     if (count === undefined || withinMs == null || lastMs == null) return [];
@@ -60,9 +62,9 @@ export function findRestartLoopsWhileUp(observation: Observation): readonly Find
 
 function findRestartLoops(
   observation: Observation,
-  isWanted: (node: ObservedNode) => boolean,
+  shouldInclude: (node: ObservedNode) => boolean,
 ): readonly Finding[] {
-  const restarting = listRestartingNodes(observation).filter(({ node }) => isWanted(node));
+  const restarting = listRestartingNodes(observation).filter(({ node }) => shouldInclude(node));
   return restarting.map(({ node, count, withinMs }) => {
     const error = observation.lastErrors.get(node.id ?? '');
     const restartsText = `has restarted ${count} times in the last ${formatDuration(withinMs)}`;
@@ -78,7 +80,7 @@ function findRestartLoops(
       code: 'node-restarts',
       nodes: [node],
       message,
-      next: [logs, ...(node.probeFailure?.type === 'stopped' ? suggestRestarts([node]) : [])],
+      suggestions: [logs, ...(node.probeFailure?.type === 'stopped' ? suggestRestarts([node]) : [])],
     };
   });
 }

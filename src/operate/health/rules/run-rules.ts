@@ -11,34 +11,42 @@ export interface SuggestionContext {
 }
 
 /**
- * Runs health rules in order, for this system or for etcd, and returns their findings as problems. `apply` calls one rule
- * with the nodes that earlier rules have named, so that the rule can skip the effects of a known cause.
+ * Runs health rules in order, for our own clusters or for etcd, and returns their findings as problems. `applyRule`
+ * calls one rule with the nodes that earlier rules have named (`explained`), so that the rule can skip the effects of
+ * a known cause.
  */
 export function runRules<Rule, Node extends ObservedNode>(
   rules: readonly Rule[],
   nodes: readonly Node[],
-  apply: (rule: Rule, explained: ReadonlySet<Node>) => readonly Finding[],
+  applyRule: (rule: Rule, explained: ReadonlySet<Node>) => readonly Finding[],
   context: SuggestionContext,
 ): readonly Problem[] {
   const explained = new Set<Node>();
   const findings: Finding[] = [];
   for (const rule of rules) {
-    const found = apply(rule, explained);
-    findings.push(...found);
-    for (const node of nodes) if (found.some((finding) => finding.nodes.includes(node))) explained.add(node);
+    const ruleFindings = applyRule(rule, explained);
+    findings.push(...ruleFindings);
+    for (const node of nodes)
+      if (ruleFindings.some((finding) => finding.nodes.includes(node))) explained.add(node);
   }
-  return findings.map(({ code, nodes: affected, message, next }) => ({
+  return findings.map(({ code, nodes: affected, message, suggestions }) => ({
     code,
     message,
     nodes: affected.map(({ name }) => name),
-    suggestions: next.map((each) => formatSuggestion(each, context)),
+    suggestions: suggestions.map((each) => formatSuggestion(each, context)),
   }));
 }
 
-function formatSuggestion(next: Suggestion, { isLocal, tlsDirectory }: SuggestionContext): string {
-  if ('text' in next) return next.text;
-  if ('raft' in next) return `raft ${next.raft}`;
-  if ('authority' in next)
-    return tlsDirectory === undefined ? next.else : `raft ${next.authority} ${quoteShellArg(tlsDirectory)}`;
-  return isLocal ? `raft ${next.local}` : next.else;
+/**
+ * Formats one of the four forms of `Suggestion`. `local` is a command for a local cluster, `authority` a command that
+ * needs the certificate directory, and `else` the text to show if that is not available.
+ */
+function formatSuggestion(suggestion: Suggestion, { isLocal, tlsDirectory }: SuggestionContext): string {
+  if ('text' in suggestion) return suggestion.text;
+  if ('raft' in suggestion) return `raft ${suggestion.raft}`;
+  if ('authority' in suggestion)
+    return tlsDirectory === undefined
+      ? suggestion.else
+      : `raft ${suggestion.authority} ${quoteShellArg(tlsDirectory)}`;
+  return isLocal ? `raft ${suggestion.local}` : suggestion.else;
 }

@@ -20,25 +20,25 @@ export function computeThroughputCells(
   steps: readonly ThroughputStep[],
   grid: TimeGrid,
 ): readonly ThroughputCell[] {
-  const writes = Array.from({ length: grid.count }, () => 0);
+  const weightedRateSums = Array.from({ length: grid.count }, () => 0);
   const knownMs = Array.from({ length: grid.count }, () => 0);
   const latencies = Array.from({ length: grid.count }, (): number | null => null);
   for (const step of dropBeforeGrid(steps, grid)) {
     const { writesPerSecond, commitP99Ms } = step;
-    for (const { cell, ms } of splitAcrossCells(step, grid)) {
+    for (const { cell, overlapMs } of splitAcrossCells(step, grid)) {
       if (commitP99Ms !== null) latencies[cell] = Math.max(commitP99Ms, latencies[cell] ?? 0);
       if (writesPerSecond === null) continue;
-      writes[cell] = (writes[cell] ?? 0) + writesPerSecond * ms;
-      knownMs[cell] = (knownMs[cell] ?? 0) + ms;
+      weightedRateSums[cell] = (weightedRateSums[cell] ?? 0) + writesPerSecond * overlapMs;
+      knownMs[cell] = (knownMs[cell] ?? 0) + overlapMs;
     }
   }
   return knownMs.map((ms, cell) => ({
-    writesPerSecond: ms === 0 ? null : (writes[cell] ?? 0) / ms,
+    writesPerSecond: ms === 0 ? null : (weightedRateSums[cell] ?? 0) / ms,
     commitP99Ms: latencies[cell] ?? null,
   }));
 }
 
-/** The phases, from most to least important to show. */
+/** The phases (a node's state as seen from outside), from most to least important to show. */
 const PHASES_BY_SEVERITY: readonly Phase[] = [
   'down',
   'paused',
@@ -64,10 +64,10 @@ export function computePhaseCells(
   const toCellPosition = (ms: number) => count - (toMs - ms) / cellMs;
   for (const { phase, ...period } of dropBeforeGrid(periods, grid)) {
     const [from, to] = [toCellPosition(period.fromMs), toCellPosition(period.toMs)];
-    const isShort = Math.round(from) === Math.round(to);
-    const first = isShort ? Math.floor((from + to) / 2) : Math.round(from);
-    const end = isShort ? first + 1 : Math.round(to);
-    for (let cell = Math.max(0, first); cell < Math.min(end, count); cell++)
+    const roundsToNoCell = Math.round(from) === Math.round(to);
+    const firstCell = roundsToNoCell ? Math.floor((from + to) / 2) : Math.round(from);
+    const endCell = roundsToNoCell ? firstCell + 1 : Math.round(to);
+    for (let cell = Math.max(0, firstCell); cell < Math.min(endCell, count); cell++)
       if (getRank(phase) < getRank(cells[cell])) cells[cell] = phase;
   }
   return cells;
@@ -99,19 +99,19 @@ function dropBeforeGrid<S extends Span>(
   spans: readonly S[],
   { toMs, cellMs, count }: TimeGrid,
 ): readonly S[] {
-  const beginMs = toMs - cellMs * count;
-  return spans.slice(spans.findLastIndex((span) => span.toMs <= beginMs) + 1);
+  const gridStartMs = toMs - cellMs * count;
+  return spans.slice(spans.findLastIndex((span) => span.toMs <= gridStartMs) + 1);
 }
 
 /** Yields each cell that a span overlaps, with the length of the overlap. */
 function* splitAcrossCells(
   { fromMs, toMs }: Span,
   { toMs: endMs, cellMs, count }: TimeGrid,
-): Generator<{ readonly cell: number; readonly ms: number }> {
-  const beginMs = endMs - cellMs * count;
-  const last = Math.min(count, Math.ceil((toMs - beginMs) / cellMs));
-  for (let cell = Math.max(0, Math.floor((fromMs - beginMs) / cellMs)); cell < last; cell++) {
-    const cellFromMs = beginMs + cell * cellMs;
-    yield { cell, ms: Math.min(toMs, cellFromMs + cellMs) - Math.max(fromMs, cellFromMs) };
+): Generator<{ readonly cell: number; readonly overlapMs: number }> {
+  const gridStartMs = endMs - cellMs * count;
+  const endCell = Math.min(count, Math.ceil((toMs - gridStartMs) / cellMs));
+  for (let cell = Math.max(0, Math.floor((fromMs - gridStartMs) / cellMs)); cell < endCell; cell++) {
+    const cellFromMs = gridStartMs + cell * cellMs;
+    yield { cell, overlapMs: Math.min(toMs, cellFromMs + cellMs) - Math.max(fromMs, cellFromMs) };
   }
 }

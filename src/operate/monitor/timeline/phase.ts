@@ -56,15 +56,18 @@ export function findPhaseStart(node: NodeOverview, overview: ClusterOverview): n
   if (!isResponsivePhase(phase)) return pickLatest(lastHeardMs, node.answeredAtMs);
   const ledSinceMs = leaderForMs === null ? null : atMs - leaderForMs;
   if (phase === 'leader') return ledSinceMs;
-  const last = overview.events.find((event) => event.node === getNodeLabel(node) && isPhaseChange(event));
-  const hasLostContact = last?.type === 'role' && last.term === undefined;
-  if (phase === 'no-contact') return hasLostContact ? last.atMs : lastHeardMs;
-  if (last === undefined) return ledSinceMs;
-  if (last.type !== 'role') return last.atMs;
-  // The node has been following since the next election. If the leader stayed the same, no event records that time.
+  const lastChange = overview.events.find(
+    (event) => event.node === getNodeLabel(node) && isPhaseChange(event),
+  );
+  const hasLostContact = lastChange?.type === 'role' && lastChange.term === undefined;
+  if (phase === 'no-contact') return hasLostContact ? lastChange.atMs : lastHeardMs;
+  if (lastChange === undefined) return ledSinceMs;
+  if (lastChange.type !== 'role') return lastChange.atMs;
+  // The node lost contact or stepped down, and has been following since the next election. If there was none, no
+  // event records when it resumed following.
   return (
-    overview.events.findLast(({ term, atMs: fromMs }) => term !== undefined && fromMs > last.atMs)?.atMs ??
-    null
+    overview.events.findLast(({ term, atMs: fromMs }) => term !== undefined && fromMs > lastChange.atMs)
+      ?.atMs ?? null
   );
 }
 

@@ -1,3 +1,6 @@
+// Builds a cluster's history from successive overviews, one per poll. A phase is a node's state as seen from outside,
+// such as leader, follower or down; a period is an interval that the node spent in one phase.
+
 import { SECOND_MS } from '../../../lib/time.ts';
 import { getNodeLabel } from '../../health/describe-overview.ts';
 import { listLeaderships } from '../../health/leaderships.ts';
@@ -24,6 +27,7 @@ const PERIODS_MAX = 5_000;
 /** If a node is found down after being unresponsive for less than this, it counts as down for that entire time. */
 export const SILENCE_BEFORE_DOWN_MS = 3_000;
 
+/** How long a commit index below the highest one seen is ignored. See `#recordCommit`. */
 const COMMIT_REGRESSION_MS_MAX = 10_000;
 
 /** A commit index, and the time at which a node reported it. */
@@ -64,9 +68,9 @@ export class Timeline {
   #lanes: readonly (Lane & { readonly periods: PhasePeriod[] })[] = [];
   #steps: ThroughputStep[] = [];
   #firstMs: number | undefined;
-  #lastMs = Number.NEGATIVE_INFINITY;
+  #lastOverviewMs = Number.NEGATIVE_INFINITY;
   /** The highest commit index that any node has reported, with the time of the latest report. */
-  #commit: CommitSample | undefined;
+  #highestCommit: CommitSample | undefined;
   #highestCommitSeenMs = 0;
 
   constructor({ intervalMs }: { readonly intervalMs: number }) {
@@ -89,22 +93,23 @@ export class Timeline {
 
   add(overview: ClusterOverview): void {
     const { atMs, nodes } = overview;
-    const lastMs = this.#lastMs;
-    // `atMs` can be earlier than `lastMs` if this host's clock was set back.
-    const isContinuous = atMs >= lastMs && atMs - lastMs <= MISSED_INTERVALS_MAX * this.#intervalMs;
+    const previousOverviewMs = this.#lastOverviewMs;
+    // `atMs` can be earlier than the previous overview if this host's clock was set back.
+    const isContinuous =
+      atMs >= previousOverviewMs && atMs - previousOverviewMs <= MISSED_INTERVALS_MAX * this.#intervalMs;
     for (const node of nodes) {
       const { periods } = this.#upsertLane(node);
-      if (isContinuous) extendPeriods(periods, node, overview, lastMs);
+      if (isContinuous) extendPeriods(periods, node, overview, previousOverviewMs);
       else periods.push(...reconstructPeriods(node, overview, periods.at(-1)?.toMs));
       if (periods.length > PERIODS_MAX) periods.splice(0, PERIODS_MAX / 10);
     }
     const commit = findHighestCommitSample(overview);
-    if (!isContinuous) this.#steps.push(...reconstructSteps(overview, lastMs));
-    else if (atMs > lastMs) this.#steps.push(this.#buildStep(overview, commit));
+    if (!isContinuous) this.#steps.push(...reconstructSteps(overview, previousOverviewMs));
+    else if (atMs > previousOverviewMs) this.#steps.push(this.#buildStep(overview, commit));
     if (this.#steps.length > STEPS_MAX) this.#steps = downsampleSteps(this.#steps);
     if (commit !== undefined) this.#recordCommit(commit);
     this.#firstMs ??= atMs;
-    this.#lastMs = atMs;
+    this.#lastOverviewMs = atMs;
   }
 
   /**
@@ -112,11 +117,11 @@ export class Timeline {
    * late. If it stays lower, a backup was restored.
    */
   #recordCommit(commit: CommitSample): void {
-    const highest = this.#commit?.index ?? 0;
-    const isHighest =
+    const highest = this.#highestCommit?.index ?? 0;
+    const isAccepted =
       commit.index >= highest || commit.atMs - this.#highestCommitSeenMs > COMMIT_REGRESSION_MS_MAX;
-    if (isHighest) this.#highestCommitSeenMs = commit.atMs;
-    this.#commit = isHighest ? commit : { ...commit, index: highest };
+    if (isAccepted) this.#highestCommitSeenMs = commit.atMs;
+    this.#highestCommit = isAccepted ? commit : { ...commit, index: highest };
   }
 
   /**
@@ -126,71 +131,72 @@ export class Timeline {
   #upsertLane(node: NodeOverview): { readonly periods: PhasePeriod[] } {
     const { url, id } = node;
     const isNodeLane = (lane: Lane) => (id === null || lane.id === null ? lane.url === url : lane.id === id);
-    const before = this.#lanes.find(isNodeLane);
-    const periods = before?.periods ?? [];
-    const lane = { url, id: id ?? before?.id ?? null, name: node.name ?? before?.name ?? url, periods };
+    const existing = this.#lanes.find(isNodeLane);
+    const periods = existing?.periods ?? [];
+    const lane = { url, id: id ?? existing?.id ?? null, name: node.name ?? existing?.name ?? url, periods };
     this.#lanes =
-      before === undefined
+      existing === undefined
         ? [...this.#lanes, lane]
-        : this.#lanes.map((each) => (each === before ? lane : each));
+        : this.#lanes.map((each) => (each === existing ? lane : each));
     return lane;
   }
 
   #buildStep({ atMs, history }: ClusterOverview, commit: CommitSample | undefined): ThroughputStep {
-    const fromMs = this.#lastMs;
-    const before = this.#commit;
+    const fromMs = this.#lastOverviewMs;
+    const previousCommit = this.#highestCommit;
     // Use the times of the responses, not of the overviews: the delay between them varies when a node is slow.
-    const seconds = ((commit?.atMs ?? 0) - (before?.atMs ?? 0)) / SECOND_MS;
-    const isKnown = commit !== undefined && before !== undefined && seconds > 0;
+    const seconds = ((commit?.atMs ?? 0) - (previousCommit?.atMs ?? 0)) / SECOND_MS;
+    const isKnown = commit !== undefined && previousCommit !== undefined && seconds > 0;
     const latencies = history.commitP99Ms
       .slice(-Math.max(1, Math.round((atMs - fromMs) / SECOND_MS)))
       .filter((value) => value !== null);
     return {
       fromMs,
       toMs: atMs,
-      writesPerSecond: isKnown ? Math.max(0, commit.index - before.index) / seconds : null,
+      writesPerSecond: isKnown ? Math.max(0, commit.index - previousCommit.index) / seconds : null,
       commitP99Ms: latencies.length === 0 ? null : Math.max(...latencies),
     };
   }
 }
 
-/**
- * Records a node's current phase, by extending its last period or starting a new one. `lastMs` is the time of the
- * previous overview.
- */
+/** Records a node's current phase, by extending its last period or starting a new one. */
 function extendPeriods(
   periods: PhasePeriod[],
   node: NodeOverview,
   overview: ClusterOverview,
-  lastMs: number,
+  previousOverviewMs: number,
 ): void {
   const { atMs } = overview;
   const { term } = node;
   const phase = classifyPhase(node, overview);
   const last = periods.at(-1);
-  if (last?.toMs === lastMs && last.phase === phase && (phase !== 'leader' || last.term === term)) {
+  if (
+    last?.toMs === previousOverviewMs &&
+    last.phase === phase &&
+    (phase !== 'leader' || last.term === term)
+  ) {
     periods[periods.length - 1] = { ...last, term: term ?? last.term, toMs: atMs };
     return;
   }
-  const sinceMs = Math.min(findPhaseStart(node, overview) ?? lastMs, atMs);
+  const sinceMs = Math.min(findPhaseStart(node, overview) ?? previousOverviewMs, atMs);
   // Unresponsiveness is detected late, so it may replace periods that were based on the node's last responses.
   const earliestMs = isResponsivePhase(phase)
-    ? lastMs
+    ? previousOverviewMs
     : (periods.findLast((period) => !isResponsivePhase(period.phase))?.toMs ?? 0);
   const fromMs = Math.max(sinceMs, earliestMs);
   while ((periods.at(-1)?.fromMs ?? Number.NEGATIVE_INFINITY) >= fromMs) periods.pop();
-  const before = periods.at(-1);
+  const preceding = periods.at(-1);
   // A process that exits first looks unresponsive, so count a brief silence as part of the downtime.
   if (
-    before?.phase === 'silent' &&
+    preceding?.phase === 'silent' &&
     phase === 'down' &&
-    before.toMs - before.fromMs < SILENCE_BEFORE_DOWN_MS
+    preceding.toMs - preceding.fromMs < SILENCE_BEFORE_DOWN_MS
   ) {
-    periods[periods.length - 1] = { ...before, phase, toMs: atMs };
+    periods[periods.length - 1] = { ...preceding, phase, toMs: atMs };
     return;
   }
-  if (before !== undefined && before.toMs >= Math.min(lastMs, fromMs))
-    periods[periods.length - 1] = { ...before, toMs: fromMs };
+  if (preceding !== undefined && preceding.toMs >= Math.min(previousOverviewMs, fromMs))
+    periods[periods.length - 1] = { ...preceding, toMs: fromMs };
   periods.push({ fromMs, toMs: atMs, phase, term });
 }
 
@@ -206,10 +212,10 @@ function reconstructSteps({ atMs, history }: ClusterOverview, afterMs: number): 
 }
 
 function findHighestCommitSample({ nodes, atMs }: ClusterOverview): CommitSample | undefined {
-  const known = nodes.flatMap(({ commitIndex, answeredAtMs }) =>
+  const samples = nodes.flatMap(({ commitIndex, answeredAtMs }) =>
     commitIndex === null ? [] : [{ index: commitIndex, atMs: answeredAtMs ?? atMs }],
   );
-  return known.toSorted((a, b) => b.index - a.index || b.atMs - a.atMs)[0];
+  return samples.toSorted((a, b) => b.index - a.index || b.atMs - a.atMs)[0];
 }
 
 /**
@@ -273,7 +279,10 @@ function* listCandidatePeriods(node: NodeOverview, overview: ClusterOverview): G
   }
 }
 
-/** Yields the periods in which a node was out of service, according to one of its events. */
+/**
+ * Yields the periods in which a node was out of service, according to one of its events: the downtime before a
+ * restart (`awayMs`), a pause, or the time until it found a leader.
+ */
 function* inferAbsences(event: ClusterEvent): Generator<PhasePeriod> {
   const { atMs, type, term, awayMs = 0, pausedMs = 0, leaderlessMs = 0 } = event;
   if (awayMs > 0) yield { fromMs: atMs - awayMs, toMs: atMs, phase: 'silent', term: null };

@@ -13,9 +13,11 @@ import { buildHeadline, buildNarrative, type NarrativeEvent } from '../narrative
 export interface PageData {
   /** Start of the recording, as a Unix time. */
   readonly fromMs: number;
+  /** The duration of the recording. */
   readonly spanMs: number;
   readonly header: RecordingHeader;
   readonly headline: string;
+  /** The events of the narrative, in chronological order. */
   readonly moments: readonly NarrativeEvent[];
   readonly lanes: readonly PageLane[];
   /** The intervals in which writes were refused. `unknown` holds those for which that is not known. */
@@ -32,6 +34,7 @@ export interface PageData {
 
 export type PageSpan = readonly [fromMs: number, toMs: number];
 
+/** One node's row in the timeline. */
 export interface PageLane {
   readonly name: string;
   readonly periods: readonly PagePeriod[];
@@ -43,8 +46,8 @@ export type PagePeriod = readonly [fromMs: number, toMs: number, phase: Phase, t
 export type PageCut = readonly [from: number, to: number];
 
 /**
- * The part of one overview that the page shows. `remark` and `cuts` are indexes into `PageData`. `nodes` is in lane
- * order, with null for a node that did not report.
+ * The part of one poll that the page shows. `remark` and `cuts` are indexes into `PageData.remarks` and
+ * `PageData.cuts`. `nodes` is in lane order, with null for a node that did not report.
  */
 export type PageFrame = readonly [
   atMs: number,
@@ -105,12 +108,12 @@ export function buildPageData(header: RecordingHeader, overviews: readonly Clust
   };
 }
 
-const PROBLEMS_MAX = 3;
+const PROBLEMS_SHOWN_MAX = 3;
 
 /** Joins the messages of the first few problems. */
 function summarizeProblems({ problems }: ClusterOverview): string {
-  const first = problems.slice(0, PROBLEMS_MAX).map(({ message }) => message);
-  return first.join(' ');
+  const messages = problems.slice(0, PROBLEMS_SHOWN_MAX).map(({ message }) => message);
+  return messages.join(' ');
 }
 
 /**
@@ -118,12 +121,12 @@ function summarizeProblems({ problems }: ClusterOverview): string {
  * the average over both.
  */
 function collectWriteRates(steps: readonly ThroughputStep[]): PageData['writes'] {
-  let next: number | null = null;
+  let rate: number | null = null;
   return steps
     .toReversed()
     .map(({ toMs, writesPerSecond }) => {
-      next = writesPerSecond === null ? next : Math.round(writesPerSecond);
-      return [toMs, next] as const;
+      rate = writesPerSecond === null ? rate : Math.round(writesPerSecond);
+      return [toMs, rate] as const;
     })
     .toReversed();
 }

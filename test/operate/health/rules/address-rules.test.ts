@@ -17,17 +17,17 @@ const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http:/
 
 /** The answers of three nodes, some of which this machine does not get. */
 function answersWith(silences: Readonly<Record<string, ProbeFailure>>): readonly ProbeResult[] {
-  return threeNodes().map((each, i) => ({ ...each, answer: silences[String(i + 1)] ?? each.answer }));
+  return threeNodes().map((each, i) => ({ ...each, answer: silences[String(i + 1)] ?? each.response }));
 }
 
 function problems(answers: readonly ProbeResult[], context: Partial<ObservationContext> = {}) {
-  const found = diagnose(buildObservation(answers, { known: KNOWN, ...context }, 0), { isLocal: false });
+  const found = diagnose(buildObservation(answers, { knownNodes: KNOWN, ...context }, 0), { isLocal: false });
   return found.map(({ code, message }) => [code, message]);
 }
 
 /** What node 1 gets from another node. */
-function seen(to: string, answer: PeerProbe['answer']): PeerProbe {
-  return { from: '1', to, answer };
+function seen(to: string, answer: PeerProbe['response']): PeerProbe {
+  return { from: '1', to, response: answer };
 }
 
 const NOTHING = { count: 0, p50Ms: null, p99Ms: null, maxMs: null };
@@ -36,10 +36,10 @@ const [, , third] = threeNodes();
 
 describe('a node that this machine does not reach', () => {
   it('is shown with the report that another node passes on', () => {
-    const report = third?.answer ?? UNRESOLVED;
+    const report = third?.response ?? UNRESOLVED;
     const observation = buildObservation(
       answersWith({ 3: UNRESOLVED }),
-      { known: KNOWN, peerProbes: [seen('3', report)] },
+      { knownNodes: KNOWN, peerProbes: [seen('3', report)] },
       0,
     );
     expect(observation.nodes[2]).toMatchObject({ state: 'running', probeFailure: UNRESOLVED });
@@ -53,7 +53,9 @@ describe('a node that this machine does not reach', () => {
 
   it('is asked for through the leader and one more node; without a leader, all are asked about all', () => {
     const asked = (answers: readonly ProbeResult[]) =>
-      planPeerProbes(buildObservation(answers, { known: KNOWN }, 0)).map(({ from, to }) => `${from} ${to}`);
+      planPeerProbes(buildObservation(answers, { knownNodes: KNOWN }, 0)).map(
+        ({ from, to }) => `${from} ${to}`,
+      );
     const alone = { status: { role: 'candidate', leaderId: null } } as const;
 
     expect(asked(threeNodes())).toEqual([]);
@@ -63,17 +65,21 @@ describe('a node that this machine does not reach', () => {
 
   it('can be any of the followers: a leader that answers knows whom it hears', () => {
     const silent: ProbeFailure = { type: 'silent', reason: 'it does not answer' };
-    const { leader } = buildObservation(answersWith({ 2: silent, 3: silent }), { known: KNOWN }, 0);
+    const { leader } = buildObservation(answersWith({ 2: silent, 3: silent }), { knownNodes: KNOWN }, 0);
     expect(leader?.status.id).toBe('1');
     // What the leader said before is outdated if it cannot ask them now, either.
     const peerProbes = [seen('2', silent), seen('3', silent)];
-    const gone = buildObservation(answersWith({ 2: silent, 3: silent }), { known: KNOWN, peerProbes }, 0);
+    const gone = buildObservation(
+      answersWith({ 2: silent, 3: silent }),
+      { knownNodes: KNOWN, peerProbes },
+      0,
+    );
     expect(gone.leader).toBeNull();
   });
 
   it('has a certificate that is not accepted, if another node says so', () => {
     const refusal: ProbeFailure = { type: 'forbidden', reason: 'its certificate has expired' };
-    const answers = threeNodes({ 3: null }).with(2, { url: 'http://node-3', answer: refusal });
+    const answers = threeNodes({ 3: null }).with(2, { url: 'http://node-3', response: refusal });
 
     expect(problems(answers, { peerProbes: [seen('3', refusal)] })).toEqual([
       ['certificate-refused', 'node3 runs, but node1 cannot connect to it: its certificate has expired.'],
@@ -94,10 +100,12 @@ describe('a node that this machine does not reach', () => {
     const alone = { status: { role: 'candidate', leaderId: null } } as const;
     const answers = threeNodes({ 1: alone, 2: null, 3: null }).with(2, {
       url: 'http://node-3',
-      answer: refusal,
+      response: refusal,
     });
     const peerProbes = [seen('3', refusal)];
-    const found = diagnose(buildObservation(answers, { known: KNOWN, peerProbes }, 0), { isLocal: false });
+    const found = diagnose(buildObservation(answers, { knownNodes: KNOWN, peerProbes }, 0), {
+      isLocal: false,
+    });
 
     expect(found.find(({ code }) => code === 'certificate-refused')).toMatchObject({
       message: expect.stringMatching(/^node3 runs, but node1 cannot connect to it: /),
@@ -110,8 +118,8 @@ it('two names that lead to the same node do not hide the other one', () => {
   // The name node-3 leads to node 1 here, while node 2 reaches the real one.
   const [first, second, third] = threeNodes();
   const answers = [first, second, first && { ...first, url: 'http://node-3' }].flatMap((each) => each ?? []);
-  const peerProbes = third === undefined ? [] : [{ ...seen('3', third.answer), from: '2' }];
-  const overview = buildOverview(buildObservation(answers, { known: KNOWN, peerProbes }, 0), {
+  const peerProbes = third === undefined ? [] : [{ ...seen('3', third.response), from: '2' }];
+  const overview = buildOverview(buildObservation(answers, { knownNodes: KNOWN, peerProbes }, 0), {
     isLocal: false,
   });
 
@@ -130,7 +138,7 @@ describe('a node of another cluster at its own address', () => {
   const other = { 3: { status: { clusterId: 'b' } } } as const;
 
   it('copies the data of the others, if they have a leader', () => {
-    const found = diagnose(buildObservation(threeNodes(other), { known: KNOWN }, 0), { isLocal: false });
+    const found = diagnose(buildObservation(threeNodes(other), { knownNodes: KNOWN }, 0), { isLocal: false });
     expect(found[0]).toMatchObject({
       code: 'other-cluster',
       nodes: ['node3'],
@@ -163,7 +171,7 @@ describe('an address at which somebody else answers', () => {
   it('is named with the other program', () => {
     const answers = threeNodes({ 3: null }).with(2, {
       url: 'http://node-3',
-      answer: { type: 'stranger', reason: 'etcd answers at node-3' },
+      response: { type: 'stranger', reason: 'etcd answers at node-3' },
     });
     expect(problems(answers)).toEqual([
       ['other-program', 'node3 is not at its address: etcd answers at node-3.'],
@@ -196,13 +204,13 @@ describe('an address at which somebody else answers', () => {
       3: { status: { id: nodeId('9'), name: 'new' } },
     });
     const overviewOf = (all: readonly ProbeResult[]) =>
-      buildOverview(buildObservation(all, { known: KNOWN }, 0), { isLocal: false });
+      buildOverview(buildObservation(all, { knownNodes: KNOWN }, 0), { isLocal: false });
     expect(overviewOf(answers).problems[0]).toMatchObject({
       code: 'other-program',
       suggestions: ['raft config remove 3   # if new has replaced it', expect.stringContaining('ss -ltnp')],
     });
     // If the new one stops, there still are four voters.
-    const stopped = answers.with(2, { url: 'http://node-3', answer: { type: 'refused', reason: '' } });
+    const stopped = answers.with(2, { url: 'http://node-3', response: { type: 'refused', reason: '' } });
     expect(overviewOf(stopped).nodes.filter(({ part }) => part === 'voter')).toHaveLength(4);
   });
 
@@ -212,7 +220,7 @@ describe('an address at which somebody else answers', () => {
       2: { status: { role: 'leader', leaderId: '2' } },
       3: { status: { leaderId: '2' } },
     });
-    const { writes, problems: found } = buildOverview(buildObservation(answers, { known: KNOWN }, 0), {
+    const { writes, problems: found } = buildOverview(buildObservation(answers, { knownNodes: KNOWN }, 0), {
       isLocal: false,
     });
     expect(writes).toBe('accepted');
@@ -223,7 +231,7 @@ describe('an address at which somebody else answers', () => {
     const [foreign, ...own] = threeNodes({ 1: { status: { id: nodeId('9'), clusterId: 'b', members: [] } } });
     const { nodes } = buildObservation(
       [foreign, ...own].flatMap((each) => each ?? []),
-      { known: [] },
+      { knownNodes: [] },
       0,
     );
     expect(nodes.filter(({ report }) => report !== null).map(({ id }) => id)).toEqual(['2', '3']);
@@ -261,7 +269,7 @@ it('a member that runs elsewhere and follows the leader, which does not hear it,
     each.url === 'http://node-2' ? { ...each, url: 'http://new-2' } : each,
   );
   const peerProbes = [seen('2', { type: 'refused', reason: 'nothing listens at node-2' })];
-  const observation = buildObservation(answers, { known: KNOWN, peerProbes }, 0);
+  const observation = buildObservation(answers, { knownNodes: KNOWN, peerProbes }, 0);
 
   expect(problems(answers, { peerProbes })).toEqual([
     ['node-moved', 'node2 runs at http://new-2, but the others look for it at http://node-2.'],
@@ -281,7 +289,7 @@ it('a member that runs elsewhere is named with the flag that makes the others be
     'node2 runs at http://new-2, but the others look for it at http://node-2, and do not vote for it.',
   ]);
   // Two nodes that were started with each other's address.
-  const swapped = [seen('2', third?.answer ?? UNRESOLVED)];
+  const swapped = [seen('2', third?.response ?? UNRESOLVED)];
   expect(problems(answers, { peerProbes: swapped })[0]?.[0]).toBe('node-moved');
   // Another address of the same node, such as a forwarded port.
   expect(problems(answers).map(([code]) => code)).not.toContain('node-moved');
@@ -303,15 +311,17 @@ it('whether writes are possible is not known if only a node that is down was ask
   const place = { isLocal: false };
   const writes = (probeFailure: ProbeFailure) => {
     const answers = [{ url: 'http://node-3', answer: probeFailure }];
-    return buildOverview(buildObservation(answers, { known: KNOWN }, 0), place).writes;
+    return buildOverview(buildObservation(answers, { knownNodes: KNOWN }, 0), place).writes;
   };
   expect(writes({ type: 'refused', reason: 'nothing listens at node-3' })).toBe('unknown');
   expect(writes({ type: 'stopped', reason: '' })).toBe('refused');
-  expect(buildOverview(buildObservation(threeNodes(), { known: KNOWN }, 0), place).writes).toBe('accepted');
+  expect(buildOverview(buildObservation(threeNodes(), { knownNodes: KNOWN }, 0), place).writes).toBe(
+    'accepted',
+  );
 });
 
 it('a member that was just paused is not called cut off', () => {
-  const members = threeNodes({ 3: null })[0]?.answer;
+  const members = threeNodes({ 3: null })[0]?.response;
   const heard = members?.type === 'report' ? members.report.status.members : [];
   const answers = threeNodes({
     1: { status: { members: heard } },
@@ -378,7 +388,7 @@ describe('two processes with one id', () => {
     const answers = [first, second, copy, third && { ...third, url: 'http://new-3' }].flatMap(
       (each) => each ?? [],
     );
-    const overview = buildOverview(buildObservation(answers, { known: KNOWN }, 0), { isLocal: false });
+    const overview = buildOverview(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: false });
     expect(overview).toMatchObject({
       writes: 'accepted',
       toleratedFailures: 1,
@@ -402,7 +412,7 @@ it.each([
   ],
 ])('a node that alone has or lacks TLS needs a flag, not a new certificate', (reason, suggestion) => {
   const answer: ProbeFailure = { type: 'forbidden', reason };
-  const [problem] = diagnose(buildObservation(answersWith({ 3: answer }), { known: KNOWN }, 0), {
+  const [problem] = diagnose(buildObservation(answersWith({ 3: answer }), { knownNodes: KNOWN }, 0), {
     isLocal: false,
   });
   expect(problem).toMatchObject({
@@ -414,7 +424,7 @@ it.each([
 it('the code of a rejection decides the suggestion, whatever the message says', () => {
   const denial = { cause: 'server-without-tls' } as const;
   const answer: ProbeFailure = { type: 'forbidden', reason: 'it requires TLS', denial };
-  const [problem] = diagnose(buildObservation(answersWith({ 3: answer }), { known: KNOWN }, 0), {
+  const [problem] = diagnose(buildObservation(answersWith({ 3: answer }), { knownNodes: KNOWN }, 0), {
     isLocal: false,
   });
   expect(problem?.suggestions).toEqual(['Restart it with --tls FILE, on the machine of node3.']);

@@ -9,14 +9,14 @@ const { atMs } = statsWith();
 
 /** The problems of three nodes whose certificates were issued for `days`, and have so many left; null without one. */
 function problems(days: number, left: readonly (number | null)[], place: Partial<SuggestionContext> = {}) {
-  const answers = threeNodes().map(({ url, answer }, at) => {
+  const answers = threeNodes().map(({ url, response }, at) => {
     const leftDays = left[at] ?? null;
-    if (answer.type !== 'report' || leftDays === null) return { url, answer };
+    if (response.type !== 'report' || leftDays === null) return { url, answer };
     const endsMs = atMs + leftDays * DAY_MS;
     const certificate = { startsMs: endsMs - days * DAY_MS, endsMs };
-    return { url, answer: { ...answer, report: { ...answer.report, certificate } } };
+    return { url, answer: { ...response, report: { ...response.report, certificate } } };
   });
-  return diagnose(buildObservation(answers, { known: [] }, 0), { isLocal: false, ...place });
+  return diagnose(buildObservation(answers, { knownNodes: [] }, 0), { isLocal: false, ...place });
 }
 
 describe('a certificate', () => {

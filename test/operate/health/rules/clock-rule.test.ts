@@ -11,14 +11,14 @@ interface Read {
 
 /** The problems of three nodes whose clocks are read like this. */
 function problems(...read: readonly Read[]) {
-  const answers = threeNodes().map(({ url, answer }, at) => {
+  const answers = threeNodes().map(({ url, response }, at) => {
     const { aheadMs = 0, roundTripMs = 10 } = read[at] ?? {};
     if (aheadMs === null) return { url, answer: { type: 'stopped', reason: '' } as const };
     // The node reads its clock when the request arrives, which is not always in the middle of the round trip.
     return { url, answer, clock: estimateClockOffset(5_000 + aheadMs, 5_000, 5_000 + roundTripMs) };
   });
   const known = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
-  return diagnose(buildObservation(answers, { known }, 0), { isLocal: false }).filter(
+  return diagnose(buildObservation(answers, { knownNodes: known }, 0), { isLocal: false }).filter(
     ({ code }) => code === 'clock-differs',
   );
 }
@@ -62,10 +62,10 @@ it('a clock that is years ahead is named, not the certificate that it takes for 
   const problemsAt = (atMs: number) => {
     const reason = 'The certificate of node1 expired on 2036-12-21, and GET /raft/stats needs the role read.';
     const answers = threeNodes().map((each, i) =>
-      i === 1 ? { url: each.url, answer: { type: 'forbidden', reason } as const } : each,
+      i === 1 ? { url: each.url, response: { type: 'forbidden', reason } as const } : each,
     );
     const known = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
-    return diagnose(buildObservation(answers, { known }, atMs), { isLocal: false });
+    return diagnose(buildObservation(answers, { knownNodes: known }, atMs), { isLocal: false });
   };
 
   expect(problemsAt(Date.UTC(2026, 11, 24))).toMatchObject([
@@ -83,8 +83,8 @@ it('a clock that is years behind is named, not the certificate that it takes for
   const problemsAt = (atMs: number) => {
     const reason =
       'The certificate of 3 is not valid before 2026-12-24 12:01 UTC, and GET /raft/stats needs the role read';
-    const answers = threeNodes().with(1, { url: 'http://node-2', answer: { type: 'forbidden', reason } });
-    return diagnose(buildObservation(answers, { known: [] }, atMs), { isLocal: false }).map(
+    const answers = threeNodes().with(1, { url: 'http://node-2', response: { type: 'forbidden', reason } });
+    return diagnose(buildObservation(answers, { knownNodes: [] }, atMs), { isLocal: false }).map(
       ({ message }) => message,
     );
   };
@@ -98,9 +98,9 @@ it('a clock that is years behind is named, not the certificate that it takes for
 it('a clock that is far off is found by the code of the rejection, without its message', () => {
   const denial = { cause: 'client-expired', limitMs: Date.UTC(2036, 11, 21, 15, 30) } as const;
   const answer = { type: 'forbidden', reason: 'it says no', denial } as const;
-  const answers = threeNodes().with(1, { url: 'http://node-2', answer });
+  const answers = threeNodes().with(1, { url: 'http://node-2', response: answer });
   const diagnoseAt = (atMs: number) =>
-    diagnose(buildObservation(answers, { known: [] }, atMs), { isLocal: false });
+    diagnose(buildObservation(answers, { knownNodes: [] }, atMs), { isLocal: false });
 
   expect(diagnoseAt(Date.UTC(2036, 11, 20))).toMatchObject([
     { message: 'The clock of node-2 is far ahead: it refuses a certificate that is valid until 2036-12-21.' },

@@ -10,7 +10,7 @@ const MIB = 2 ** 20;
 /** The problems if the leader has a state of this size. */
 function problems(state: StateSize, isLocal = true) {
   const answers = threeNodes({ 1: { stats: { state } } });
-  return diagnose(buildObservation(answers, { known: KNOWN }, 0), { isLocal });
+  return diagnose(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal });
 }
 
 describe('a state', () => {

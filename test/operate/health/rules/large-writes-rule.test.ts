@@ -12,7 +12,7 @@ function problems(tookMs: number, writes: RecentWrites | undefined) {
   const size = writes === undefined ? {} : { writes };
   const stats = { ...size, latencies: { ...latencies, disk: latency(tookMs) } };
   const answers = threeNodes({ 1: { stats }, 2: { stats } });
-  return diagnose(buildObservation(answers, { known: KNOWN }, 0), { isLocal: true });
+  return diagnose(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true });
 }
 
 describe('slow writes', () => {

@@ -42,7 +42,7 @@ function overviewOf(
     url: `${answer.url}:7600`,
     isLate: isLate(answer),
   }));
-  return buildOverview(buildObservation(answers, { known: KNOWN, ...context }, 0), { isLocal: true });
+  return buildOverview(buildObservation(answers, { knownNodes: KNOWN, ...context }, 0), { isLocal: true });
 }
 
 const CUT = { reachedMs: 60_000, acceptedMs: 60_000 };
@@ -107,9 +107,12 @@ describe('a link is not called broken', () => {
     const cut = { from: 'http://node-2', to: 'http://node-3' };
     const answers = threeNodes({ 1: { stats: linksOf('1') }, 2: { stats: linksOf('2', { 3: CUT }) } });
     const problems = (userCuts: readonly BlockedLink[], nowMs: number) =>
-      buildOverview(buildObservation(healing.dropStaleLinks(answers, userCuts, nowMs), { known: KNOWN }, 0), {
-        isLocal: true,
-      }).problems;
+      buildOverview(
+        buildObservation(healing.dropStaleLinks(answers, userCuts, nowMs), { knownNodes: KNOWN }, 0),
+        {
+          isLocal: true,
+        },
+      ).problems;
 
     expect(problems([cut], 0)).toMatchObject([{ code: 'partition' }]);
     expect(problems([], 1_000)).toEqual([]);
@@ -140,7 +143,7 @@ it('without a leader, voters that do not reach each other are too few', () => {
     2: { status: alone, stats: linksOf('2', { 3: CUT }) },
     3: { status: alone, stats: linksOf('3', { 2: CUT }) },
   });
-  const overview = buildOverview(buildObservation(answers, { known: KNOWN }, 0), { isLocal: true });
+  const overview = buildOverview(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true });
 
   expect(overview.canElect).toBe(false);
   expect(overview.problems[0]?.message).toBe(
@@ -159,7 +162,7 @@ it('without a leader, nodes that are all apart are not called cut off from one o
     2: cutFrom('2', '1', '3'),
     3: cutFrom('3', '1', '2'),
   });
-  const overview = buildOverview(buildObservation(answers, { known: KNOWN }, 0), { isLocal: true });
+  const overview = buildOverview(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true });
 
   expect(overview.problems[0]?.message).toBe(
     'Writes are not possible: node1, node2 and node3 cannot reach each other, and 2 of 3 voters are needed.',
@@ -171,7 +174,9 @@ it('a slow leader is to hand over only if another node would be heard', () => {
   const slow = { stats: { latencies: { ...latencies, disk: latency(100) }, ...linksOf('1') } };
   const suggestionsWith = (broken: Broken) => {
     const answers = threeNodes({ 1: slow, 2: { stats: linksOf('2', broken) }, 3: null });
-    const { problems } = buildOverview(buildObservation(answers, { known: KNOWN }, 0), { isLocal: true });
+    const { problems } = buildOverview(buildObservation(answers, { knownNodes: KNOWN }, 0), {
+      isLocal: true,
+    });
     return problems.find(({ code }) => code === 'slow-disk')?.suggestions;
   };
 

@@ -13,7 +13,7 @@ function overviewWithout(...ids: readonly string[]) {
 }
 
 function overviewWith(changes: Parameters<typeof threeNodes>[0]) {
-  return buildOverview(buildObservation(threeNodes(changes), { known: KNOWN }, 0), { isLocal: true });
+  return buildOverview(buildObservation(threeNodes(changes), { knownNodes: KNOWN }, 0), { isLocal: true });
 }
 
 describe('a node whose log was deleted', () => {

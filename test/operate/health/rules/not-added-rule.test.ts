@@ -18,7 +18,7 @@ function newNode(uptimeMs = 60_000) {
 /** The problems of three nodes and the new one; `leader` changes the status of the leader. */
 function problems(leader: Partial<NodeStatus> = {}, uptimeMs?: number) {
   const answers = [...threeNodes({ 1: { status: leader } }), newNode(uptimeMs)];
-  return diagnose(buildObservation(answers, { known: KNOWN }, 0), PLACE);
+  return diagnose(buildObservation(answers, { knownNodes: KNOWN }, 0), PLACE);
 }
 
 describe('a node that runs but was never added', () => {
@@ -41,7 +41,7 @@ describe('a node that runs but was never added', () => {
   it('is not called silent if it is the only one that answers', () => {
     const missing = { url: 'http://node-1', answer: { type: 'stopped', reason: '' } } as const;
     const alone = (...others: readonly (typeof missing)[]) =>
-      diagnose(buildObservation([newNode(), ...others], { known: KNOWN }, 0), PLACE);
+      diagnose(buildObservation([newNode(), ...others], { knownNodes: KNOWN }, 0), PLACE);
 
     expect(alone()).toMatchObject([
       {

@@ -23,7 +23,7 @@ function observed(restarts: Restarts, { isUp = true, lastError = '' } = {}) {
     3: isUp ? { stats: { uptimeMs: restarts.lastMs ?? 0 } } : null,
   });
   const lastErrors = new Map(lastError === '' ? [] : [['3', lastError]]);
-  return buildObservation(answers, { known: KNOWN, lastErrors }, 0);
+  return buildObservation(answers, { knownNodes: KNOWN, lastErrors }, 0);
 }
 
 function problems(...args: Parameters<typeof observed>) {

@@ -14,11 +14,11 @@ const SILENT: ProbeFailure = {
 
 /** Node 1 leads, and this machine gets this from it. */
 function answersWith(probeFailure: ProbeFailure, changes: Parameters<typeof threeNodes>[0] = {}) {
-  return threeNodes(changes).with(0, { url: 'http://node-1', answer: probeFailure });
+  return threeNodes(changes).with(0, { url: 'http://node-1', response: probeFailure });
 }
 
 function overviewOf(...args: Parameters<typeof answersWith>): ClusterOverview {
-  return buildOverview(buildObservation(answersWith(...args), { known: KNOWN }, 0), { isLocal: true });
+  return buildOverview(buildObservation(answersWith(...args), { knownNodes: KNOWN }, 0), { isLocal: true });
 }
 
 describe('a leader that does not answer', () => {
@@ -80,7 +80,7 @@ describe('a leader that does not answer', () => {
   });
 
   it('is the only node that the others are asked about', () => {
-    const asked = planPeerProbes(buildObservation(answersWith(SILENT), { known: KNOWN }, 0));
+    const asked = planPeerProbes(buildObservation(answersWith(SILENT), { knownNodes: KNOWN }, 0));
     expect(asked.map(({ from, to }) => `${from} ${to}`)).toEqual(['2 1', '3 1']);
   });
 });

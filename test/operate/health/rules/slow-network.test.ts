@@ -22,7 +22,7 @@ function problems(
   const timeout = electionTimeoutMs === undefined ? {} : { electionTimeoutMs };
   const other = { status, stats: timeout };
   const answers = threeNodes({ 1: { status, stats: { peers, ...timeout } }, 2: other, 3: other });
-  return diagnose(buildObservation(answers, { known: KNOWN }, 0), { isLocal: true });
+  return diagnose(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true });
 }
 
 it('a long way asks for a longer election timeout', () => {
@@ -53,7 +53,8 @@ it('no node can fail for certain while a long way may keep the others from elect
   const toleratedWith = (electionTimeoutMs: number) => {
     const stats = { electionTimeoutMs };
     const answers = threeNodes({ 1: { stats: { peers, ...stats } }, 2: { stats }, 3: { stats } });
-    return buildOverview(buildObservation(answers, { known: KNOWN }, 0), { isLocal: true }).toleratedFailures;
+    return buildOverview(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true })
+      .toleratedFailures;
   };
   expect([toleratedWith(250), toleratedWith(3_000)]).toEqual([0, 1]);
 });
@@ -67,7 +68,7 @@ it('a few late answers, which a cut has held back, are no long way', () => {
   const roundTrip = { ...latency(633).recent, count: 4 };
   const peers = [{ id: nodeId('2'), lastContactMs: 5, lagMs: 0, snapshotBytes: null, roundTrip }];
   const answers = threeNodes({ 1: { stats: { peers } } });
-  expect(diagnose(buildObservation(answers, { known: KNOWN }, 0), { isLocal: true })).toEqual([]);
+  expect(diagnose(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true })).toEqual([]);
 });
 
 it('without a leader, a long way is named as the cause', () => {
@@ -89,7 +90,7 @@ it('a slow disk explains a long way: a vote is answered when it is written', () 
     stats: { latencies: { disk: slow, ...others }, peers: peersOf(id) },
   });
   const answers = threeNodes({ 1: change('1'), 2: change('2'), 3: change('3') });
-  const codes = diagnose(buildObservation(answers, { known: KNOWN }, 0), { isLocal: true }).map(
+  const codes = diagnose(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true }).map(
     ({ code }) => code,
   );
   expect(codes).toEqual(['slow-disk', 'slow-disk', 'slow-disk']);
@@ -99,7 +100,7 @@ it('a write that takes long in a process that is often late may only have waited
   const { loopDelay, ...others } = statsWith().latencies;
   const late = { ...loopDelay, recent: { count: 100, p50Ms: 1, p99Ms: 95, maxMs: 390 } };
   const stats = { writingForMs: 2_500, latencies: { loopDelay: late, ...others } };
-  const [problem] = diagnose(buildObservation(threeNodes({ 2: { stats } }), { known: KNOWN }, 0), {
+  const [problem] = diagnose(buildObservation(threeNodes({ 2: { stats } }), { knownNodes: KNOWN }, 0), {
     isLocal: true,
   });
   expect(problem?.message).toBe(

@@ -14,7 +14,7 @@ function overviewOf(first: ProbeFailure['type'], second = first) {
     answer: { type, reason: `there is no connection to node-${id}` },
   });
   const answers = threeNodes({ 1: null, 2: null, 3: alone }).with(0, silent(1, first));
-  return buildOverview(buildObservation(answers.with(1, silent(2, second)), { known: KNOWN }, 0), {
+  return buildOverview(buildObservation(answers.with(1, silent(2, second)), { knownNodes: KNOWN }, 0), {
     isLocal: false,
   });
 }
@@ -45,7 +45,9 @@ describe('a majority that nobody who answers can see', () => {
       return { url: `http://node-${id}`, answer: { type, reason: type } };
     });
     const answers = [...away, ...(third === undefined ? [] : [third])];
-    const { problems } = buildOverview(buildObservation(answers, { known: KNOWN }, 0), { isLocal: false });
+    const { problems } = buildOverview(buildObservation(answers, { knownNodes: KNOWN }, 0), {
+      isLocal: false,
+    });
     const messages = problems.map(({ message }) => message).join(' ');
     expect(messages).toContain('they accept writes without');
     expect(messages).not.toContain('There is no leader yet');

@@ -12,7 +12,7 @@ const LATE = { latencies: { ...latencies, loopDelay: latency(30, 110) } };
 function problems(cpu: number, stats: Partial<ServiceStats>) {
   const process = { cpu, cpuMs: 1_000, memoryBytes: 80_000_000 };
   const answers = threeNodes({ 1: { stats: { process, ...stats } } });
-  return diagnose(buildObservation(answers, { known: KNOWN }, 0), { isLocal: true });
+  return diagnose(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true });
 }
 
 describe('hundreds of watches', () => {

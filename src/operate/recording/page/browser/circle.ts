@@ -1,3 +1,5 @@
+// The cluster diagram on the HTML page of a recording. Runs in the browser.
+
 import type { PageCut, PageData, PagePeriod } from '../page-data.ts';
 import { createSvg } from './elements.ts';
 import { PHASE_LABELS } from './labels.ts';
@@ -6,7 +8,11 @@ const WIDTH = 400;
 const HEIGHT = 300;
 const NAME_LENGTH_MAX = 12;
 
-/** Draws the nodes in a circle, with a line from the leader to each follower and a cross on each blocked link. */
+/**
+ * Draws the nodes in a circle, with a line from the leader to each follower and a cross on each blocked link.
+ * `periods` holds each node's current period, whose element 2 is its phase, such as leader or down. `cuts` holds the
+ * blocked links as pairs of node indexes.
+ */
 export function renderNodeCircle(
   { lanes }: PageData,
   periods: readonly (PagePeriod | undefined)[],
@@ -17,9 +23,9 @@ export function renderNodeCircle(
     const angle = (2 * Math.PI * i) / lanes.length - Math.PI / 2;
     return [WIDTH / 2 + 96 * Math.cos(angle), HEIGHT / 2 + 92 * Math.sin(angle)] as const;
   });
-  const leader = periods.findIndex((period) => period?.[2] === 'leader');
+  const leaderIndex = periods.findIndex((period) => period?.[2] === 'leader');
   const lines = periods.flatMap((period, i) =>
-    leader >= 0 && period?.[2] === 'follower' ? [renderLink(points, leader, i, 'follows')] : [],
+    leaderIndex >= 0 && period?.[2] === 'follower' ? [renderLink(points, leaderIndex, i, 'follows')] : [],
   );
   const nodes = lanes.map(({ name }, i) => {
     const [x, y] = points[i] ?? [0, 0];
@@ -31,7 +37,7 @@ export function renderNodeCircle(
       { class: `node ${phase}` },
       createSvg('title', {}, `${name}: ${state}`),
       createSvg('circle', { cx: x, cy: y, r: radius }),
-      createSvg('text', { x, y: y + 6, class: 'sign' }, PHASE_LABELS[phase].sign),
+      createSvg('text', { x, y: y + 6, class: 'sign' }, PHASE_LABELS[phase].symbol),
       ...renderLabel([x, y], radius, shortName, state),
     );
   });
@@ -48,16 +54,17 @@ type Point = readonly [x: number, y: number];
 
 /** Draws a node's name and state outside the circle, clear of the lines. */
 function renderLabel([x, y]: Point, radius: number, name: string, state: string): readonly SVGElement[] {
-  const side = Math.abs(x - WIDTH / 2) < 20 ? 0 : Math.sign(x - WIDTH / 2);
+  // -1 for a node left of the center, 1 for one to the right, 0 for one at the top or bottom.
+  const horizontalSide = Math.abs(x - WIDTH / 2) < 20 ? 0 : Math.sign(x - WIDTH / 2);
   const isAbove = y < HEIGHT / 2;
-  const top = side !== 0 ? y - 1 : isAbove ? y - radius - 19 : y + radius + 15;
+  const nameY = horizontalSide !== 0 ? y - 1 : isAbove ? y - radius - 19 : y + radius + 15;
   const attributes = {
-    x: x + side * (radius + 6),
-    'text-anchor': ['end', 'middle', 'start'][side + 1] ?? 'middle',
+    x: x + horizontalSide * (radius + 6),
+    'text-anchor': ['end', 'middle', 'start'][horizontalSide + 1] ?? 'middle',
   };
   return [
-    createSvg('text', { ...attributes, y: top, class: 'name' }, name),
-    createSvg('text', { ...attributes, y: top + 13, class: 'state' }, state),
+    createSvg('text', { ...attributes, y: nameY, class: 'name' }, name),
+    createSvg('text', { ...attributes, y: nameY + 13, class: 'state' }, state),
   ];
 }
 

@@ -1,9 +1,9 @@
 type Attributes = Readonly<Record<string, string | number>>;
 
 export function requireElement<E extends Element = HTMLElement>(selector: string): E {
-  const found = document.querySelector<E>(selector);
-  if (found === null) throw new Error(`The page has no ${selector}.`);
-  return found;
+  const element = document.querySelector<E>(selector);
+  if (element === null) throw new Error(`The page has no ${selector}.`);
+  return element;
 }
 
 export function createHtml(

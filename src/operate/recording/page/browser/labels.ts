@@ -1,30 +1,33 @@
+// Labels and time formats for the HTML page of a recording. A phase is a node's state as seen from outside;
+// `no-contact` means that it runs but does not follow a leader.
+
 import type { Phase } from '../../../monitor/timeline/phase.ts';
 import type { PageData } from '../page-data.ts';
 
 interface PhaseLabel {
   readonly name: string;
-  /** The symbol on a node in the circle, so that the picture does not rely on colour alone. */
-  readonly sign: string;
+  /** The symbol drawn on a node in the cluster diagram, so that the diagram does not rely on colour alone. */
+  readonly symbol: string;
 }
 
 export const PHASE_LABELS: Readonly<Record<Phase, PhaseLabel>> = {
-  leader: { name: 'leader', sign: '★' },
-  follower: { name: 'follower', sign: '•' },
-  'no-contact': { name: 'no contact', sign: '≠' },
-  down: { name: 'down', sign: '×' },
-  paused: { name: 'paused', sign: 'Ⅱ' },
-  silent: { name: 'no answer', sign: '?' },
-  starting: { name: 'starting', sign: '…' },
+  leader: { name: 'leader', symbol: '★' },
+  follower: { name: 'follower', symbol: '•' },
+  'no-contact': { name: 'no contact', symbol: '≠' },
+  down: { name: 'down', symbol: '×' },
+  paused: { name: 'paused', symbol: 'Ⅱ' },
+  silent: { name: 'no answer', symbol: '?' },
+  starting: { name: 'starting', symbol: '…' },
 };
 
 export const WRITES_REFUSED_LABEL = 'nobody could write';
 export const WRITES_UNKNOWN_LABEL = 'unknown whether anybody could write';
 
-/** Formats the time of day in the time zone of the recording. */
-export function formatPageTime({ fromMs, header }: PageData, atMs: number, digits = 0): string {
-  const roundingMs = digits === 0 ? 500 : 50;
-  const iso = toLocalIso(fromMs + atMs + roundingMs, header.utcOffsetMinutes);
-  return iso.slice(11, digits === 0 ? 19 : 20 + digits);
+/** Formats the time of day at `offsetMs` after the start of the recording, in the recording's time zone. */
+export function formatPageTime({ fromMs, header }: PageData, offsetMs: number, fractionDigits = 0): string {
+  const roundingMs = fractionDigits === 0 ? 500 : 50;
+  const iso = toLocalIso(fromMs + offsetMs + roundingMs, header.utcOffsetMinutes);
+  return iso.slice(11, fractionDigits === 0 ? 19 : 20 + fractionDigits);
 }
 
 /** Formats the date and time zone of the recording, such as `2026-12-24 (UTC+2)`. */

@@ -1,10 +1,13 @@
+// Draws the timeline on the HTML page of a recording: one lane (row) of periods for each node, and the write chart.
+// Times are milliseconds since the start of the recording.
+
 import type { PageData, PagePeriod } from '../page-data.ts';
 import { createHtml, createSvg } from './elements.ts';
 import { formatPageTime, PHASE_LABELS, WRITES_REFUSED_LABEL, WRITES_UNKNOWN_LABEL } from './labels.ts';
 
 /** Returns the position of a time on the timeline, as a CSS percentage. */
-export function toTimelinePercent({ spanMs }: PageData, atMs: number): string {
-  return `${(100 * atMs) / spanMs}%`;
+export function toTimelinePercent({ spanMs }: PageData, offsetMs: number): string {
+  return `${(100 * offsetMs) / spanMs}%`;
 }
 
 /** Renders one row for each node, with a box for each period. */
@@ -30,14 +33,14 @@ export function renderWriteChart({ writes, spanMs }: PageData): {
 } {
   const max = Math.max(1, ...writes.map(([, perSecond]) => perSecond ?? 0));
   let fromMs = 0;
-  const path = writes.map(([toMs, perSecond]) => {
+  const barPaths = writes.map(([toMs, perSecond]) => {
     const height = ((perSecond ?? 0) / max) * 100;
     const bar = `M${fromMs} 100V${(100 - height).toFixed(1)}H${toMs}V100`;
     fromMs = toMs;
     return height === 0 ? '' : bar;
   });
-  const size = { viewBox: `0 0 ${spanMs} 100`, preserveAspectRatio: 'none', 'aria-hidden': 'true' };
-  return { chart: createSvg('svg', size, createSvg('path', { d: path.join('') })), max };
+  const svgAttributes = { viewBox: `0 0 ${spanMs} 100`, preserveAspectRatio: 'none', 'aria-hidden': 'true' };
+  return { chart: createSvg('svg', svgAttributes, createSvg('path', { d: barPaths.join('') })), max };
 }
 
 /**
@@ -62,7 +65,7 @@ export function renderElectionMarks(data: PageData): readonly HTMLElement[] {
   const startTimes = data.lanes.flatMap(({ periods }) =>
     periods.flatMap(([fromMs, , phase]) => (phase === 'leader' && fromMs > 0 ? [fromMs] : [])),
   );
-  return startTimes.map((atMs) => positionBox(data, createHtml('div', 'election'), atMs, atMs));
+  return startTimes.map((offsetMs) => positionBox(data, createHtml('div', 'election'), offsetMs, offsetMs));
 }
 
 function positionBox({ spanMs }: PageData, box: HTMLElement, fromMs: number, toMs: number): HTMLElement {
@@ -79,16 +82,16 @@ const TICK_STEPS_MS = [
 export function renderTicks(data: PageData, countMax: number): readonly HTMLElement[] {
   const { fromMs, spanMs } = data;
   const stepMs = TICK_STEPS_MS.find((step) => spanMs / step <= countMax) ?? Math.ceil(spanMs / countMax);
-  const first = stepMs - (fromMs % stepMs);
+  const firstTickMs = stepMs - (fromMs % stepMs);
   const ticks = Array.from(
-    { length: Math.max(0, Math.ceil((spanMs - first) / stepMs)) },
-    (_, i) => first + i * stepMs,
+    { length: Math.max(0, Math.ceil((spanMs - firstTickMs) / stepMs)) },
+    (_, i) => firstTickMs + i * stepMs,
   );
-  return ticks.map((atMs) => {
+  return ticks.map((offsetMs) => {
     // The last tick may have no room for its label.
-    const hasRoom = (spanMs - atMs) * countMax > 0.75 * spanMs;
-    const tick = createHtml('span', '', hasRoom ? formatPageTime(data, atMs) : '');
-    tick.style.left = toTimelinePercent(data, atMs);
+    const hasRoom = (spanMs - offsetMs) * countMax > 0.75 * spanMs;
+    const tick = createHtml('span', '', hasRoom ? formatPageTime(data, offsetMs) : '');
+    tick.style.left = toTimelinePercent(data, offsetMs);
     return tick;
   });
 }

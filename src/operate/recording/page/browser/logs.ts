@@ -1,9 +1,12 @@
+// Draws each node's log as a bar on the HTML page of a recording. A frame is one poll of the cluster, and a log state
+// is `[term, lastIndex, commitIndex]`.
+
 import type { PageData, PageFrame, PagePeriod } from '../page-data.ts';
 import { createHtml } from './elements.ts';
 import { formatThousands } from './labels.ts';
 import { findLastLogStates } from './time-lookup.ts';
 
-/** The bars show the last this many entries, or more if a node is further behind. */
+/** The bars show this many of the latest entries, or more if a node is further behind. */
 const ENTRIES_SHOWN_MIN = 20;
 
 /**
@@ -12,25 +15,25 @@ const ENTRIES_SHOWN_MIN = 20;
  */
 export function renderLogBars(
   data: PageData,
-  frame: number,
+  frameIndex: number,
   periods: readonly (PagePeriod | undefined)[],
 ): readonly HTMLElement[] {
   const previousCommitIndex = Math.max(
     0,
-    ...findLastLogStates(data, frame - 1).map((node) => node?.[2] ?? 0),
+    ...findLastLogStates(data, frameIndex - 1).map((logState) => logState?.[2] ?? 0),
   );
-  const logStates = findLastLogStates(data, frame);
-  const begin = Math.min(
+  const logStates = findLastLogStates(data, frameIndex);
+  const startIndex = Math.min(
     previousCommitIndex - ENTRIES_SHOWN_MIN,
-    ...logStates.flatMap((node) => (node === null ? [] : node[2] - 1)),
+    ...logStates.flatMap((logState) => (logState === null ? [] : logState[2] - 1)),
   );
   return data.lanes.map(({ name }, i) => {
-    const [node, phase] = [logStates[i] ?? null, periods[i]?.[2]];
+    const [logState, phase] = [logStates[i] ?? null, periods[i]?.[2]];
     // For a node without a leader, count only committed entries: the others may be overwritten.
-    const last = node?.[phase === 'leader' || phase === 'follower' ? 1 : 2] ?? 0;
-    const missingCount = Math.max(0, previousCommitIndex - last);
+    const lastIndex = logState?.[phase === 'leader' || phase === 'follower' ? 1 : 2] ?? 0;
+    const missingCount = Math.max(0, previousCommitIndex - lastIndex);
     const label =
-      node === null
+      logState === null
         ? 'not known'
         : missingCount === 0
           ? 'up to date'
@@ -39,24 +42,24 @@ export function renderLogBars(
       'li',
       missingCount === 0 ? '' : 'behind',
       createHtml('b', '', name),
-      renderLogBar(node, begin, previousCommitIndex),
+      renderLogBar(logState, startIndex, previousCommitIndex),
       createHtml('span', '', label),
     );
   });
 }
 
 /** Renders the part of a log between two indexes, with the committed entries filled. */
-function renderLogBar(node: PageFrame[3][number], begin: number, end: number): HTMLElement {
-  const renderSegment = (name: string, from: number, to: number): HTMLElement => {
-    const element = createHtml('i', name);
-    element.style.width = `${(100 * Math.max(0, Math.min(to, end) - from)) / (end - begin)}%`;
+function renderLogBar(logState: PageFrame[3][number], startIndex: number, endIndex: number): HTMLElement {
+  const renderSegment = (className: string, from: number, to: number): HTMLElement => {
+    const element = createHtml('i', className);
+    element.style.width = `${(100 * Math.max(0, Math.min(to, endIndex) - from)) / (endIndex - startIndex)}%`;
     return element;
   };
-  const [last, committed] = [node?.[1] ?? begin, node?.[2] ?? begin];
+  const [lastIndex, commitIndex] = [logState?.[1] ?? startIndex, logState?.[2] ?? startIndex];
   return createHtml(
     'span',
     'log',
-    renderSegment('committed', begin, committed),
-    renderSegment('open', committed, last),
+    renderSegment('committed', startIndex, commitIndex),
+    renderSegment('open', commitIndex, lastIndex),
   );
 }

@@ -1,4 +1,5 @@
-// The browser script of the recording page: renders the timeline and controls playback.
+// The browser script of the recording page: renders the timeline and controls playback. Times are milliseconds since
+// the start of the recording. A frame is one poll of the cluster, and `moments` are the events of the narrative.
 
 import type { PageData } from '../page-data.ts';
 import { renderNodeCircle } from './circle.ts';
@@ -33,12 +34,12 @@ const cursor = requireElement('#cursor');
 const playButton = requireElement<HTMLButtonElement>('#play');
 const speedSelect = requireElement<HTMLSelectElement>('#speed');
 
-let nowMs = 0;
+let positionMs = 0;
 /** Identifies what is currently drawn, to skip redundant redraws. */
 let renderedKey = '';
 let animationId: number | undefined;
 
-const links = moments.map(({ atMs, text }) => {
+const eventLinks = moments.map(({ atMs, text }) => {
   const link = createHtml(
     'a',
     '',
@@ -58,11 +59,11 @@ function renderStaticContent(): void {
   document.title = data.headline;
   // A non-breaking space keeps each number with its unit.
   requireElement('h1').textContent = data.headline.replace(/(\d) s\b/g, '$1\u00a0s');
-  const nodes = lanes.length === 1 ? '1 node' : `${lanes.length} nodes`;
+  const nodeCountText = lanes.length === 1 ? '1 node' : `${lanes.length} nodes`;
   const times = `${formatPageTime(data, 0)} to ${formatPageTime(data, spanMs)}`;
   requireElement('#about').textContent =
-    `${formatPageDate(data)}, ${times}. ${nodes}. Recorded by raft ${header.version}.`;
-  requireElement('#story ol').append(...links.map((link) => createHtml('li', '', link)));
+    `${formatPageDate(data)}, ${times}. ${nodeCountText}. Recorded by raft ${header.version}.`;
+  requireElement('#story ol').append(...eventLinks.map((link) => createHtml('li', '', link)));
   const { chart, max } = renderWriteChart(data);
   requireElement('#names').append(...lanes.map(({ name }) => createHtml('span', '', name)));
   requireElement('#names').append(
@@ -79,40 +80,40 @@ function renderStaticContent(): void {
 
 /** Renders the legend, leaving out the phases that do not occur in this recording. */
 function renderLegend(): readonly HTMLElement[] {
-  const seen = new Set(lanes.flatMap(({ periods }) => periods.map(([, , phase]) => phase)));
-  const marks: readonly (readonly [className: string, text: string])[] = [
+  const occurringPhases = new Set(lanes.flatMap(({ periods }) => periods.map(([, , phase]) => phase)));
+  const legendItems: readonly (readonly [className: string, text: string])[] = [
     ...Object.entries(PHASE_LABELS).flatMap(([phase, { name }]) =>
-      [...seen].some((each) => each === phase) ? [[`period ${phase}`, name] as const] : [],
+      [...occurringPhases].some((each) => each === phase) ? [[`period ${phase}`, name] as const] : [],
     ),
     ['election', 'new leader'],
     ['period refused', WRITES_REFUSED_LABEL],
     ...(data.unknown.length > 0 ? [['period unknown', WRITES_UNKNOWN_LABEL] as const] : []),
     ['idle', 'nobody wrote'],
   ];
-  return marks.map(([className, text]) => createHtml('li', '', createHtml('i', className), text));
+  return legendItems.map(([className, text]) => createHtml('li', '', createHtml('i', className), text));
 }
 
 function showTime(atMs: number): void {
-  nowMs = Math.min(spanMs, Math.max(0, atMs));
-  cursor.style.left = toTimelinePercent(data, nowMs);
-  const clock = formatPageTime(data, nowMs, fractionDigits);
-  requireElement('#now').textContent = clock;
-  const frame = findFrameIndex(data, nowMs);
-  const periods = findPeriodsAt(data, nowMs);
-  const writes = describeWritesAt(data, nowMs);
-  const key = `${frame} ${writes} ${periods.map((period) => period?.[0]).join()}`;
+  positionMs = Math.min(spanMs, Math.max(0, atMs));
+  cursor.style.left = toTimelinePercent(data, positionMs);
+  const timeText = formatPageTime(data, positionMs, fractionDigits);
+  requireElement('#now').textContent = timeText;
+  const frameIndex = findFrameIndex(data, positionMs);
+  const periods = findPeriodsAt(data, positionMs);
+  const writesText = describeWritesAt(data, positionMs);
+  const key = `${frameIndex} ${writesText} ${periods.map((period) => period?.[0]).join()}`;
   if (key === renderedKey) return;
   renderedKey = key;
-  const [, remark = 0, cuts = 0] = data.frames[frame] ?? [];
-  const text = `${writes} ${data.remarks[remark] ?? ''}`.trim();
+  const [, remarkIndex = 0, cutsIndex = 0] = data.frames[frameIndex] ?? [];
+  const text = `${writesText} ${data.remarks[remarkIndex] ?? ''}`.trim();
   requireElement('#remark').textContent = text;
-  requireElement('#circle').replaceChildren(renderNodeCircle(data, periods, data.cuts[cuts] ?? []));
-  requireElement('#logs ul').replaceChildren(...renderLogBars(data, frame, periods));
+  requireElement('#circle').replaceChildren(renderNodeCircle(data, periods, data.cuts[cutsIndex] ?? []));
+  requireElement('#logs ul').replaceChildren(...renderLogBars(data, frameIndex, periods));
   const states = lanes.map(({ name }, i) => `${name}: ${PHASE_LABELS[periods[i]?.[2] ?? 'silent'].name}`);
-  track.setAttribute('aria-valuenow', String(Math.round(nowMs / 1_000)));
-  track.setAttribute('aria-valuetext', `${clock}. ${states.join(', ')}. ${text}`);
-  const current = moments.findLastIndex((moment) => moment.atMs <= nowMs);
-  for (const [i, link] of links.entries()) link.toggleAttribute('aria-current', i === current);
+  track.setAttribute('aria-valuenow', String(Math.round(positionMs / 1_000)));
+  track.setAttribute('aria-valuetext', `${timeText}. ${states.join(', ')}. ${text}`);
+  const currentEventIndex = moments.findLastIndex((moment) => moment.atMs <= positionMs);
+  for (const [i, link] of eventLinks.entries()) link.toggleAttribute('aria-current', i === currentEventIndex);
 }
 
 function stopPlayback(): void {
@@ -122,16 +123,16 @@ function stopPlayback(): void {
 }
 
 function startPlayback(): void {
-  if (nowMs >= spanMs) showTime(0);
+  if (positionMs >= spanMs) showTime(0);
   playButton.textContent = 'Stop';
   let previousMs = performance.now();
-  const step = (atMs: number) => {
-    showTime(nowMs + Math.max(0, atMs - previousMs) * Number(speedSelect.value));
+  const onAnimationFrame = (atMs: number) => {
+    showTime(positionMs + Math.max(0, atMs - previousMs) * Number(speedSelect.value));
     previousMs = atMs;
-    if (nowMs >= spanMs) stopPlayback();
-    else animationId = requestAnimationFrame(step);
+    if (positionMs >= spanMs) stopPlayback();
+    else animationId = requestAnimationFrame(onAnimationFrame);
   };
-  animationId = requestAnimationFrame(step);
+  animationId = requestAnimationFrame(onAnimationFrame);
 }
 
 function seek({ clientX }: PointerEvent): void {
@@ -145,18 +146,18 @@ function seek({ clientX }: PointerEvent): void {
  * ends. Undefined for other keys.
  */
 function getSeekTarget(key: string): number | undefined {
-  const frame = findFrameIndex(data, nowMs);
+  const frameIndex = findFrameIndex(data, positionMs);
   switch (key) {
     case 'ArrowLeft':
     case 'ArrowDown':
-      return data.frames[frame - 1]?.[0] ?? 0;
+      return data.frames[frameIndex - 1]?.[0] ?? 0;
     case 'ArrowRight':
     case 'ArrowUp':
-      return data.frames[frame + (data.frames[frame]?.[0] === nowMs ? 1 : 0)]?.[0] ?? spanMs;
+      return data.frames[frameIndex + (data.frames[frameIndex]?.[0] === positionMs ? 1 : 0)]?.[0] ?? spanMs;
     case 'PageDown':
-      return nowMs - spanMs / 10;
+      return positionMs - spanMs / 10;
     case 'PageUp':
-      return nowMs + spanMs / 10;
+      return positionMs + spanMs / 10;
     case 'Home':
       return 0;
     case 'End':

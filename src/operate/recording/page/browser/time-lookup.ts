@@ -1,33 +1,39 @@
+// Looks up what a recording shows at a time, given in milliseconds since its start. A frame is one poll of the
+// cluster, and a lane is one node's history.
+
 import type { PageData, PageFrame, PagePeriod } from '../page-data.ts';
 
-/** Returns each node's period at `atMs`, or undefined for a node without any. */
-export function findPeriodsAt({ lanes }: PageData, atMs: number): readonly (PagePeriod | undefined)[] {
+/** Returns each node's period at `offsetMs`, or undefined for a node without any. */
+export function findPeriodsAt({ lanes }: PageData, offsetMs: number): readonly (PagePeriod | undefined)[] {
   return lanes.map(
-    ({ periods }) => periods[findFirstIndex(periods, ([, toMs]) => toMs > atMs)] ?? periods.at(-1),
+    ({ periods }) => periods[findFirstIndex(periods, ([, toMs]) => toMs > offsetMs)] ?? periods.at(-1),
   );
 }
 
-/** Returns a sentence that states whether writes are accepted at `atMs`. */
-export function describeWritesAt({ refused, unknown, spanMs }: PageData, atMs: number): string {
+/** Returns a sentence that states whether writes are accepted at `offsetMs`. */
+export function describeWritesAt({ refused, unknown, spanMs }: PageData, offsetMs: number): string {
   const containsTime = ([fromMs, toMs]: PageData['refused'][number]) =>
-    fromMs <= atMs && (atMs < toMs || toMs === spanMs);
+    fromMs <= offsetMs && (offsetMs < toMs || toMs === spanMs);
   if (refused.some(containsTime)) return 'Nobody can write.';
   return unknown.some(containsTime) ? 'It is unknown whether anybody can write.' : 'Writes are accepted.';
 }
 
-/** Returns the index of the frame that covers `atMs`: the first one at or after it. */
-export function findFrameIndex({ frames }: PageData, atMs: number): number {
+/** Returns the index of the frame that covers `offsetMs`: the first one at or after it. */
+export function findFrameIndex({ frames }: PageData, offsetMs: number): number {
   return Math.min(
     frames.length - 1,
-    findFirstIndex(frames, ([frameMs]) => frameMs >= atMs),
+    findFirstIndex(frames, ([frameMs]) => frameMs >= offsetMs),
   );
 }
 
-/** Returns the last log state that each node reported up to `frame`. */
-export function findLastLogStates({ frames, lanes }: PageData, frame: number): PageFrame[3] {
-  return lanes.map((_, lane) => {
-    for (let at = frame; at >= 0; at--) {
-      const logState = frames[at]?.[3][lane];
+/**
+ * Returns the last `[term, lastIndex, commitIndex]` that each node reported up to `frameIndex`, or null if it
+ * reported none.
+ */
+export function findLastLogStates({ frames, lanes }: PageData, frameIndex: number): PageFrame[3] {
+  return lanes.map((_, laneIndex) => {
+    for (let i = frameIndex; i >= 0; i--) {
+      const logState = frames[i]?.[3][laneIndex];
       if (logState != null) return logState;
     }
     return null;
