@@ -71,8 +71,8 @@ Ctrl-C ends the faults early.`;
     const chaos = new ChaosRun({
       cluster,
       durationMs,
-      lockClients: flags['lock-clients'] ?? DEFAULT_LOCK_CLIENTS,
-      stop: stop.signal,
+      lockClientCount: flags['lock-clients'] ?? DEFAULT_LOCK_CLIENTS,
+      stopSignal: stop.signal,
       actions: await createChaosActions(cluster),
       log: (sentence) => {
         faults.push({ atMs: Date.now(), description: sentence });

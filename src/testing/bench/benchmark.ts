@@ -91,18 +91,18 @@ export async function runBenchmark(
   const sendRequests = async (connection: LoadConnection): Promise<void> => {
     for (;;) {
       const sequence = nextSequence++;
-      const dueMs =
+      const scheduledAtMs =
         ratePerSecond === undefined ? performance.now() : startMs + (sequence * 1000) / ratePerSecond;
-      if (dueMs >= endMs) return;
-      const earlyMs = dueMs - performance.now();
-      if (earlyMs > 0) await sleep(earlyMs);
+      if (scheduledAtMs >= endMs) return;
+      const waitMs = scheduledAtMs - performance.now();
+      if (waitMs > 0) await sleep(waitMs);
       if (performance.now() >= endMs) return;
       const isRead = isReadRequest(sequence, options.readShare);
       const path = isRead ? PATHS.query : PATHS.command;
       const status = await connection.request('POST', path, buildRequestBody(sequence, isRead, options));
-      const tookMs = performance.now() - dueMs;
-      const refusal = status === getHttpStatus('not-permitted') ? connection.error : undefined;
-      if (refusal !== undefined) throw refusal;
+      const tookMs = performance.now() - scheduledAtMs;
+      const permissionError = status === getHttpStatus('not-permitted') ? connection.error : undefined;
+      if (permissionError !== undefined) throw permissionError;
       if (status !== 200) errors[status] = (errors[status] ?? 0) + 1;
       if (status === 0) return;
       if (status !== 200) continue;
@@ -135,20 +135,20 @@ export async function measureSingleConnectionLimit(
   onSuccess?: () => void,
 ): Promise<SingleConnectionLimit | null> {
   const { url, credentials } = options;
-  const writes = { ...options, readShare: 0, ratePerSecond: undefined };
-  const single = { ...writes, connections: 1, durationMs: LIMIT_PROBE_MS };
-  const written = await runBenchmark(single, onSuccess).catch(ignoreUnavailable);
-  if (written === null) return null;
+  const writeOnlyOptions = { ...options, readShare: 0, ratePerSecond: undefined };
+  const singleConnectionOptions = { ...writeOnlyOptions, connections: 1, durationMs: LIMIT_PROBE_MS };
+  const probeResult = await runBenchmark(singleConnectionOptions, onSuccess).catch(ignoreUnavailable);
+  if (probeResult === null) return null;
   const roundTripMs = await measureRoundTripMs(url, credentials);
   const probe = new NodeProbe(credentials);
-  const answer = await probe.fetchReport(url, { timeoutMs: REPORT_TIMEOUT_MS });
+  const response = await probe.fetchReport(url, { timeoutMs: REPORT_TIMEOUT_MS });
   probe.close();
-  if (answer.type !== 'report') return null;
-  const { latencies, peers } = answer.report.stats;
-  const nodesMs = [latencies.disk.recent.p50Ms, ...peers.map(({ roundTrip }) => roundTrip.p50Ms)]
+  if (response.type !== 'report') return null;
+  const { latencies, peers } = response.report.stats;
+  const persistTimesMs = [latencies.disk.recent.p50Ms, ...peers.map(({ roundTrip }) => roundTrip.p50Ms)]
     .map((durationMs) => durationMs ?? Number.POSITIVE_INFINITY)
     .sort((a, b) => a - b);
-  const majorityMs = nodesMs[getQuorumSize(nodesMs.length) - 1] ?? Number.POSITIVE_INFINITY;
+  const majorityMs = persistTimesMs[getQuorumSize(persistTimesMs.length) - 1] ?? Number.POSITIVE_INFINITY;
   if (!Number.isFinite(majorityMs)) return null;
   return { writesPerSecond: 1000 / (roundTripMs + majorityMs), roundTripMs, majorityMs };
 }
@@ -156,14 +156,14 @@ export async function measureSingleConnectionLimit(
 /** Measures the median latency of a stale read, which involves no other node. */
 async function measureRoundTripMs(url: string, credentials: Credentials | undefined): Promise<number> {
   const connection = new LoadConnection(url, credentials);
-  const times: number[] = [];
+  const samplesMs: number[] = [];
   for (let i = 0; i < ROUND_TRIP_SAMPLES; i++) {
     const startMs = performance.now();
     await connection.request('POST', `${PATHS.query}?consistency=stale`, '{"op":"get","key":"bench/0"}');
-    times.push(performance.now() - startMs);
+    samplesMs.push(performance.now() - startMs);
   }
   connection.close();
-  return times.sort((a, b) => a - b)[ROUND_TRIP_SAMPLES / 2] ?? 0;
+  return samplesMs.sort((a, b) => a - b)[ROUND_TRIP_SAMPLES / 2] ?? 0;
 }
 
 function ignoreUnavailable(error: unknown): null {
@@ -223,7 +223,7 @@ function summarizeLatencies(latencies: RecordableHistogram): LatencySummary {
 class LoadConnection {
   readonly #socket: Socket;
   readonly #host: string;
-  #received = '';
+  #responseText = '';
   #resolvePending: ((status: number) => void) | undefined;
 
   constructor(url: string, credentials: Credentials | undefined) {
@@ -252,7 +252,7 @@ class LoadConnection {
         return;
       }
       this.#resolvePending = resolve;
-      this.#received = '';
+      this.#responseText = '';
       this.#socket.write(
         `${method} ${path} HTTP/1.1\r\nHost: ${this.#host}\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
         'latin1',
@@ -262,7 +262,7 @@ class LoadConnection {
 
   /** The error in the body of the last response, if any. */
   get error(): RaftError | undefined {
-    return parseErrorBody(Buffer.from(this.#received.replace(/^.*?\r\n\r\n/s, ''), 'latin1'));
+    return parseErrorBody(Buffer.from(this.#responseText.replace(/^.*?\r\n\r\n/s, ''), 'latin1'));
   }
 
   close(): void {
@@ -270,12 +270,12 @@ class LoadConnection {
   }
 
   #receive(text: string): void {
-    this.#received += text;
-    const headEnd = this.#received.indexOf('\r\n\r\n');
+    this.#responseText += text;
+    const headEnd = this.#responseText.indexOf('\r\n\r\n');
     if (headEnd === -1) return;
-    const length = /\r\ncontent-length: (\d+)\r\n/i.exec(this.#received)?.[1] ?? '0';
-    if (this.#received.length >= headEnd + 4 + Number(length))
-      this.#settlePending(Number(this.#received.slice('HTTP/1.1 '.length, 'HTTP/1.1 200'.length)));
+    const length = /\r\ncontent-length: (\d+)\r\n/i.exec(this.#responseText)?.[1] ?? '0';
+    if (this.#responseText.length >= headEnd + 4 + Number(length))
+      this.#settlePending(Number(this.#responseText.slice('HTTP/1.1 '.length, 'HTTP/1.1 200'.length)));
   }
 
   #settlePending(status: number): void {

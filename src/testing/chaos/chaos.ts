@@ -24,16 +24,17 @@ export interface ChaosOptions {
   readonly cluster: Cluster;
   readonly durationMs: number;
   /** The number of additional clients that compete for a lock. */
-  readonly lockClients: number;
+  readonly lockClientCount: number;
   readonly actions: ChaosActions;
   /** Stops fault injection early. The cluster is still repaired and checked. */
-  readonly stop: AbortSignal;
+  readonly stopSignal: AbortSignal;
   /** Called with a description of each fault. */
-  readonly log: (sentence: string) => void;
+  readonly log: (description: string) => void;
 }
 
 /** The final document that `raft chaos --json` prints. */
 export interface ChaosReport {
+  /** The number of faults injected. */
   readonly faults: number;
   /** The number of client requests that got a response. */
   readonly answered: number;
@@ -86,20 +87,20 @@ export class ChaosRun {
   readonly #prefix = `chaos/${randomUUID().slice(0, 8)}/`;
   readonly #prng = createPrng(randomUUID());
   readonly #startedMs = performance.now();
-  readonly #locks: LockWorkload;
+  readonly #lockWorkload: LockWorkload;
   #faultCount = 0;
   #lastFault = 'the start';
   #lastWriteAtMs = performance.now();
   #longestGap: ChaosReport['longestGap'] = { ms: 0, after: this.#lastFault };
-  /** The last fault before the current gap between acknowledged writes began. */
+  /** The last fault before the latest acknowledged write, which started the current gap. */
   #faultBeforeGap = this.#lastFault;
   #answeredCount = 0;
 
   constructor(options: ChaosOptions) {
     this.#options = options;
-    this.#locks = new LockWorkload({
-      clients: options.lockClients,
-      firstClient: FINAL_CHECK_CLIENT + 1,
+    this.#lockWorkload = new LockWorkload({
+      clientCount: options.lockClientCount,
+      firstClientNumber: FINAL_CHECK_CLIENT + 1,
       prefix: this.#prefix,
       ttlMs: LOCK_TTL_MS,
       clock: systemClock,
@@ -115,19 +116,19 @@ export class ChaosRun {
 
   /** Runs the test. Throws `no-leader` if the cluster has no leader before the first fault. */
   async run(): Promise<ChaosReport> {
-    const { cluster, stop, durationMs } = this.#options;
+    const { cluster, stopSignal, durationMs } = this.#options;
     const members = getStableMembership(
       requireLeader(await fetchClusterView(toTargetCluster(cluster), 5_000)),
     );
     const stopFaults = new AbortController();
-    stop.addEventListener('abort', () => stopFaults.abort());
+    stopSignal.addEventListener('abort', () => stopFaults.abort());
     const timer = setTimeout(() => stopFaults.abort(), durationMs);
     const stopClients = new AbortController();
-    const clients = Promise.all(
-      [...this.#createClients(), this.#locks].map((client) => client.run(stopClients.signal)),
+    const clientsDone = Promise.all(
+      [...this.#createClients(), this.#lockWorkload].map((client) => client.run(stopClients.signal)),
     );
     // If a client throws, stop the faults and repair the cluster before the error is rethrown below.
-    clients.catch(() => stopFaults.abort());
+    clientsDone.catch(() => stopFaults.abort());
     const faultError = await this.#injectFaults(stopFaults.signal).then(
       () => undefined,
       (error: unknown) => toRaftError(error),
@@ -135,7 +136,7 @@ export class ChaosRun {
     clearTimeout(timer);
     const recoveryError = await this.#recover(members);
     stopClients.abort();
-    await clients;
+    await clientsDone;
     this.#closeWriteGap();
     return this.#buildReport(faultError ?? recoveryError);
   }
@@ -143,16 +144,16 @@ export class ChaosRun {
   #createClients(): readonly ChaosClient[] {
     const { nodes, credentials } = this.#options.cluster;
     const urls = nodes.map(({ url }) => url);
-    return Array.from({ length: CLIENT_COUNT }, (_, number) => {
-      const first = number % urls.length;
+    return Array.from({ length: CLIENT_COUNT }, (_, clientNumber) => {
+      const rotation = clientNumber % urls.length;
       return new ChaosClient({
-        number,
+        clientNumber,
         credentials,
         prefix: this.#prefix,
         history: this.history,
         prng: createPrng(randomUUID()),
         // Rotate the list so that every node receives requests, as in production.
-        servers: [...urls.slice(first), ...urls.slice(0, first)],
+        servers: [...urls.slice(rotation), ...urls.slice(0, rotation)],
         onResponse: (action) => this.#recordResponse(action),
       });
     });
@@ -183,8 +184,8 @@ export class ChaosRun {
 
   #closeWriteGap(): void {
     const nowMs = performance.now();
-    const ms = Math.round(nowMs - this.#lastWriteAtMs);
-    if (ms > this.#longestGap.ms) this.#longestGap = { ms, after: this.#faultBeforeGap };
+    const gapMs = Math.round(nowMs - this.#lastWriteAtMs);
+    if (gapMs > this.#longestGap.ms) this.#longestGap = { ms: gapMs, after: this.#faultBeforeGap };
     this.#lastWriteAtMs = nowMs;
     this.#faultBeforeGap = this.#lastFault;
   }
@@ -195,6 +196,7 @@ export class ChaosRun {
     log('no more faults');
     const request = {
       found: toTargetCluster(cluster),
+      // Restore the original members: a fault may have left a voter demoted to a learner.
       plan: async () => members,
       dependsOnCurrentMembers: true,
       isForced: false,
@@ -226,14 +228,14 @@ export class ChaosRun {
 
   async #buildReport(earlierError: RaftError | undefined): Promise<ChaosReport> {
     const { operations } = this.history;
-    const changes = operations.filter(({ action }) => action.type !== 'get');
-    const acknowledged = changes.filter(({ outcome }) => outcome.type === 'done');
-    const lost = earlierError ?? (await this.#findLostWrites(acknowledged).catch(toRaftError));
-    const problem = lost instanceof RaftError ? lost : undefined;
-    const missing = lost instanceof RaftError ? null : lost;
+    const writes = operations.filter(({ action }) => action.type !== 'get');
+    const acknowledged = writes.filter(({ outcome }) => outcome.type === 'done');
+    const lostKeysOrError = earlierError ?? (await this.#findLostWrites(acknowledged).catch(toRaftError));
+    const livenessError = lostKeysOrError instanceof RaftError ? lostKeysOrError : undefined;
+    const lostKeys = lostKeysOrError instanceof RaftError ? null : lostKeysOrError;
     const verdict = checkLinearizability(operations);
-    const violation = findViolation(verdict, problem, missing ?? [], this.#locks.violation);
-    const isClean =
+    const violation = findViolation(verdict, livenessError, lostKeys ?? [], this.#lockWorkload.violation);
+    const areKeysDeleted =
       violation === null &&
       (await this.#deleteKeys().then(
         () => true,
@@ -244,39 +246,39 @@ export class ChaosRun {
       answered: this.#answeredCount,
       writes: {
         acknowledged: acknowledged.length,
-        unanswered: changes.filter(({ outcome }) => outcome.type === 'unknown').length,
-        lost: missing,
+        unanswered: writes.filter(({ outcome }) => outcome.type === 'unknown').length,
+        lost: lostKeys,
       },
       linearizable: verdict.type === 'undecided' ? null : verdict.type === 'linearizable',
       longestGap: this.#longestGap,
-      locks: this.#locks.report,
+      locks: this.#lockWorkload.report,
       violation,
-      keptKeys: isClean ? null : this.#prefix,
+      keptKeys: areKeysDeleted ? null : this.#prefix,
     };
   }
 
   /**
-   * Reads back all of the clients' keys and records the reads in the history. Returns the keys of `written` that are
-   * missing.
+   * Reads back all of the clients' keys and records the reads in the history. Returns the keys of
+   * `acknowledgedWrites` that are missing.
    */
-  async #findLostWrites(written: readonly Operation[]): Promise<readonly string[]> {
+  async #findLostWrites(acknowledgedWrites: readonly Operation[]): Promise<readonly string[]> {
     const keys = [...new Set(this.history.operations.map(({ key }) => key))];
-    const raft = this.#connect();
+    const client = this.#connect();
     const recordOutcomes = keys.map((key) =>
       this.history.recordCall(FINAL_CHECK_CLIENT, key, { type: 'get' }),
     );
-    const found = await readKeysWithPrefix(raft, this.#prefix);
-    raft.close();
+    const finalValues = await readKeysWithPrefix(client, this.#prefix);
+    client.close();
     for (const [i, key] of keys.entries())
-      recordOutcomes[i]?.({ type: 'read', value: found.get(key) ?? null });
-    return [...new Set(written.map(({ key }) => key))].filter((key) => !found.has(key));
+      recordOutcomes[i]?.({ type: 'read', value: finalValues.get(key) ?? null });
+    return [...new Set(acknowledgedWrites.map(({ key }) => key))].filter((key) => !finalValues.has(key));
   }
 
   async #deleteKeys(): Promise<void> {
-    const raft = this.#connect();
-    const keys = [...(await readKeysWithPrefix(raft, this.#prefix)).keys()];
-    for await (const _ of raft.commands(keys.map((key) => JSON.stringify({ op: 'delete', key }))));
-    raft.close();
+    const client = this.#connect();
+    const keys = [...(await readKeysWithPrefix(client, this.#prefix)).keys()];
+    for await (const _ of client.commands(keys.map((key) => JSON.stringify({ op: 'delete', key }))));
+    client.close();
   }
 
   #connect(timeoutMs = RECOVERY_MS_MAX) {
@@ -291,8 +293,8 @@ export class ChaosRun {
 
 function findViolation(
   verdict: LinearizabilityVerdict,
-  problem: RaftError | undefined,
-  lost: readonly string[],
+  livenessError: RaftError | undefined,
+  lostKeysOrError: readonly string[],
   lockViolation: string | undefined,
 ): ChaosViolation | null {
   if (verdict.type === 'violated') {
@@ -301,6 +303,9 @@ function findViolation(
     return { kind: 'safety', detail, operations };
   }
   if (lockViolation !== undefined) return { kind: 'safety', detail: lockViolation, operations: [] };
-  if (lost.length > 0) return { kind: 'safety', detail: 'Acknowledged writes are missing.', operations: [] };
-  return problem === undefined ? null : { kind: 'liveness', detail: problem.message, operations: [] };
+  if (lostKeysOrError.length > 0)
+    return { kind: 'safety', detail: 'Acknowledged writes are missing.', operations: [] };
+  return livenessError === undefined
+    ? null
+    : { kind: 'liveness', detail: livenessError.message, operations: [] };
 }

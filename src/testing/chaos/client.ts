@@ -21,8 +21,8 @@ const TIMEOUT_MS = 5_000;
 const NOT_APPLIED_CODES = new Set<RaftErrorCode>(['no-leader', 'unreachable', 'too-many', 'stopping']);
 
 export interface ChaosClientOptions {
-  readonly number: number;
-  /** The base URLs of the nodes. The client tries the first one first. */
+  readonly clientNumber: number;
+  /** The base URLs of the nodes, in the order in which the client tries them. */
   readonly servers: readonly string[];
   readonly credentials: Cluster['credentials'];
   /** The prefix of all keys. */
@@ -35,13 +35,13 @@ export interface ChaosClientOptions {
 /** Sends requests, one at a time, to the key-value store of a real cluster, and records them in the history. */
 export class ChaosClient {
   readonly #options: ChaosClientOptions;
-  readonly #raft: RaftClient;
+  readonly #client: RaftClient;
   readonly #lastReadValues = new Map<string, string | null>();
   #valueCount = 0;
 
   constructor(options: ChaosClientOptions) {
     this.#options = options;
-    this.#raft = createClient({
+    this.#client = createClient({
       servers: options.servers,
       credentials: options.credentials,
       timeoutMs: TIMEOUT_MS,
@@ -50,11 +50,12 @@ export class ChaosClient {
 
   /** Sends requests until `signal` is aborted. Resolves once the request in flight has finished. */
   async run(signal: AbortSignal): Promise<void> {
-    const { prng, number, prefix } = this.#options;
+    const { prng, clientNumber, prefix } = this.#options;
     while (!signal.aborted) {
       const period = Math.floor(performance.now() / KEY_ROTATION_MS);
       const sharedKey = `${prefix}shared/${period}-${nextInteger(prng, 1, SHARED_KEY_COUNT)}`;
-      const value = `${number}.${++this.#valueCount}`;
+      const value = `${clientNumber}.${++this.#valueCount}`;
+      // 40% reads, 20% puts and 10% compare-and-swaps on a shared key; 30% puts of a new key.
       const choice = nextInteger(prng, 0, 9);
       if (choice < 4) await this.#perform(sharedKey, { type: 'get' });
       else if (choice < 6) await this.#perform(sharedKey, { type: 'put', value });
@@ -68,11 +69,11 @@ export class ChaosClient {
       else await this.#perform(`${prefix}own/${value}`, { type: 'put', value });
       await sleep(nextInteger(prng, 1, 20), signal);
     }
-    this.#raft.close();
+    this.#client.close();
   }
 
   async #perform(key: string, action: Action): Promise<void> {
-    const recordOutcome = this.#options.history.recordCall(this.#options.number, key, action);
+    const recordOutcome = this.#options.history.recordCall(this.#options.clientNumber, key, action);
     const outcome = await this.#send(key, action);
     recordOutcome(outcome);
     if (outcome === undefined || outcome.type === 'unknown') return;
@@ -86,10 +87,10 @@ export class ChaosClient {
     const text = JSON.stringify({ op: type, key, ...fields });
     try {
       if (type === 'get') {
-        const { found, value } = parseStoreResponse(await this.#raft.query(text));
+        const { found, value } = parseStoreResponse(await this.#client.query(text));
         return { type: 'read', value: found ? value : null };
       }
-      const { swapped } = parseStoreResponse((await this.#raft.command(text)).response);
+      const { swapped } = parseStoreResponse((await this.#client.command(text)).response);
       return type === 'cas' && !swapped ? { type: 'refused' } : { type: 'done' };
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
@@ -109,10 +110,10 @@ function parseStoreResponse(bytes: Uint8Array): {
 
 /** Returns the values of all keys that start with `prefix`, by key. */
 export async function readKeysWithPrefix(
-  raft: RaftClient,
+  client: RaftClient,
   prefix: string,
 ): Promise<ReadonlyMap<string, string>> {
-  const found = new Map<string, string>();
-  for await (const { key, value } of listItems(raft, { prefix })) found.set(key, value);
-  return found;
+  const valuesByKey = new Map<string, string>();
+  for await (const { key, value } of listItems(client, { prefix })) valuesByKey.set(key, value);
+  return valuesByKey;
 }

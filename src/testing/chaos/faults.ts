@@ -34,7 +34,7 @@ export interface FaultContext {
   readonly faultCount: number;
 }
 
-const CHANGE_TIMEOUT_MS = 5_000;
+const MEMBERSHIP_CHANGE_TIMEOUT_MS = 5_000;
 const TRANSFER_TIMEOUT_MS = 2_000;
 
 /**
@@ -43,15 +43,15 @@ const TRANSFER_TIMEOUT_MS = 2_000;
  */
 export async function chooseFault(context: FaultContext): Promise<ChaosFault> {
   const { cluster, actions, prng } = context;
-  const group = await chooseNodes(context);
-  const [node] = group;
-  const names = group.map(({ name }) => name).join(', ');
-  const namesWithVerb = `${names} ${group.length === 1 ? 'is' : 'are'}`;
+  const targets = await chooseNodes(context);
+  const [node] = targets;
+  const names = targets.map(({ name }) => name).join(', ');
+  const namesWithVerb = `${names} ${targets.length === 1 ? 'is' : 'are'}`;
   const choice = nextInteger(prng, 0, 19);
   if (node === undefined) throw new RaftError('configuration', 'The cluster has no nodes.');
   if (choice === 0) {
     // Spare one node: a foreground `raft cluster up` exits once no node is running.
-    const others = cluster.nodes.filter((each) => each !== node);
+    const others = cluster.nodes.filter((candidate) => candidate !== node);
     return {
       description: `all nodes but ${node.name} are killed`,
       inject: () => actions.kill(others),
@@ -61,22 +61,22 @@ export async function chooseFault(context: FaultContext): Promise<ChaosFault> {
   if (choice < 5)
     return {
       description: `${namesWithVerb} killed`,
-      inject: () => actions.kill(group),
-      heal: () => actions.start(group),
+      inject: () => actions.kill(targets),
+      heal: () => actions.start(targets),
     };
   if (choice < 9)
     return {
       description: `${namesWithVerb} paused`,
-      inject: () => actions.pause(group),
-      heal: () => actions.resume(group),
+      inject: () => actions.pause(targets),
+      heal: () => actions.resume(targets),
     };
   if (choice < 11)
     return {
       description: `${node.name} loses its vote, and gets it back`,
-      inject: () => ignoreFailure(setVotingRole(cluster, node, 'learner')),
-      heal: () => ignoreFailure(setVotingRole(cluster, node, 'voter')),
+      inject: () => ignoreFailure(setSuffrage(cluster, node, 'learner')),
+      heal: () => ignoreFailure(setSuffrage(cluster, node, 'voter')),
     };
-  const [description, faults] = chooseNetworkFault(context, group, `${namesWithVerb} cut off`);
+  const [description, faults] = chooseNetworkFault(context, targets, `${namesWithVerb} cut off`);
   return {
     description,
     inject: () => actions.setNetwork(faults),
@@ -84,10 +84,12 @@ export async function chooseFault(context: FaultContext): Promise<ChaosFault> {
   };
 }
 
-/** Returns a random network fault and its description. */
+/**
+ * Returns a random network fault and its description. `cutOffText` describes a partition of `targets` from the rest.
+ */
 function chooseNetworkFault(
   { cluster: { nodes }, prng }: FaultContext,
-  group: readonly ClusterNode[],
+  targets: readonly ClusterNode[],
   cutOffText: string,
 ): readonly [string, LinkFaults] {
   const blockLinks = (isBlocked: (from: ClusterNode, to: ClusterNode) => boolean): LinkFaults => ({
@@ -95,8 +97,8 @@ function chooseNetworkFault(
     delayMs: 0,
   });
   const crossesPartition = (from: ClusterNode, to: ClusterNode): boolean =>
-    group.includes(from) !== group.includes(to);
-  const [node] = group;
+    targets.includes(from) !== targets.includes(to);
+  const [node] = targets;
   switch (nextInteger(prng, 0, 7)) {
     case 0: {
       const delayMs = nextInteger(prng, 10, 150);
@@ -107,7 +109,7 @@ function chooseNetworkFault(
     case 2:
       return [`${node?.name} can only send`, blockLinks((_, to) => to === node)];
     case 3: {
-      const bridge = nodes.find((each) => !group.includes(each));
+      const bridge = nodes.find((candidate) => !targets.includes(candidate));
       const isBlocked = (from: ClusterNode, to: ClusterNode) =>
         from !== bridge && to !== bridge && crossesPartition(from, to);
       return [`${cutOffText}, but ${bridge?.name} reaches all nodes`, blockLinks(isBlocked)];
@@ -123,21 +125,28 @@ function chooseNetworkFault(
  */
 async function chooseNodes({ cluster, prng, faultCount }: FaultContext): Promise<readonly ClusterNode[]> {
   const { nodes } = cluster;
-  const first = nodes[faultCount % nodes.length];
-  if (first === undefined) return [];
+  const firstTarget = nodes[faultCount % nodes.length];
+  if (firstTarget === undefined) return [];
   if (nextInteger(prng, 0, 3) > 0)
-    await ignoreFailure(transferLeadership(toTargetCluster(cluster), first.name, TRANSFER_TIMEOUT_MS));
-  const others = nodes.filter((node) => node !== first);
+    await ignoreFailure(transferLeadership(toTargetCluster(cluster), firstTarget.name, TRANSFER_TIMEOUT_MS));
+  const others = nodes.filter((node) => node !== firstTarget);
   const count = nextInteger(prng, 1, Math.max(1, Math.floor((nodes.length - 1) / 2)));
-  const start = nextInteger(prng, 0, others.length);
-  return [first, ...[...others.slice(start), ...others.slice(0, start)].slice(0, count - 1)];
+  const rotation = nextInteger(prng, 0, others.length);
+  return [firstTarget, ...[...others.slice(rotation), ...others.slice(0, rotation)].slice(0, count - 1)];
 }
 
-async function setVotingRole(cluster: Cluster, node: ClusterNode, role: 'voter' | 'learner'): Promise<void> {
+async function setSuffrage(
+  cluster: Cluster,
+  node: ClusterNode,
+  suffrage: 'voter' | 'learner',
+): Promise<void> {
   const member = { id: nodeId(node.id), url: node.url };
-  const plan: PlanMembers = async (_view, leader) => planSetMember(getStableMembership(leader), member, role);
+  const plan: PlanMembers = async (_view, leader) =>
+    planSetMember(getStableMembership(leader), member, suffrage);
   const request = { found: toTargetCluster(cluster), plan, dependsOnCurrentMembers: true, isForced: false };
-  await changeMembers({ ...request, timeoutMs: CHANGE_TIMEOUT_MS }, (_client, _view, change) => change());
+  await changeMembers({ ...request, timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS }, (_client, _view, change) =>
+    change(),
+  );
 }
 
 /** Awaits `work` and ignores its error: the cluster may reject the request, or may have no leader right now. */

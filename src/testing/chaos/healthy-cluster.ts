@@ -7,15 +7,15 @@ import { toTargetCluster } from '../../operate/found-cluster.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { pollUntil } from '../../operate/local/poll-until.ts';
 
-/** With two voters the quorum is two, so no node could fail. */
+/** With fewer voters, the quorum needs all of them, so no node could fail. */
 const VOTERS_MIN = 3;
 
 const TIMEOUT_MS = 5_000;
 
 /**
- * Checks that a cluster is fit for a chaos run, and returns it without the nodes that are not members. Throws
- * `no-leader` if it has no leader, and `configuration` if it has the wrong state machine, has too few voters or is
- * already unhealthy.
+ * Checks that a cluster is fit for `raft chaos`, and returns it without the nodes that are not members. Throws
+ * `no-leader` if it has no leader, and `configuration` if its state machine is not the key-value store, or if it has
+ * too few voters or is already unhealthy.
  */
 export async function requireHealthyCluster(cluster: Cluster): Promise<Cluster> {
   if (cluster.machine !== 'kv')

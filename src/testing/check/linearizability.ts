@@ -15,37 +15,37 @@ const STEPS_MAX = 500_000;
  * response (Herlihy and Wing, 1990). Keys are independent, so each is checked separately.
  */
 export function checkLinearizability(operations: readonly Operation[]): LinearizabilityVerdict {
-  let undecided: string | undefined;
+  let undecidedKey: string | undefined;
   for (const [key, keyOperations] of groupByKey(operations)) {
     const verdict = new OrderSearch(dropIrrelevant(keyOperations)).run();
     if (verdict === 'violated')
       return { type: 'violated', key, operations: findShortestViolation(keyOperations) };
-    if (verdict === 'undecided') undecided ??= key;
+    if (verdict === 'undecided') undecidedKey ??= key;
   }
-  return undecided === undefined ? { type: 'linearizable' } : { type: 'undecided', key: undecided };
+  return undecidedKey === undefined ? { type: 'linearizable' } : { type: 'undecided', key: undecidedKey };
 }
 
 function groupByKey(operations: readonly Operation[]): ReadonlyMap<string, readonly Operation[]> {
-  const keys = new Map<string, Operation[]>();
+  const operationsByKey = new Map<string, Operation[]>();
   for (const operation of operations) {
-    const group = keys.get(operation.key);
-    if (group === undefined) keys.set(operation.key, [operation]);
+    const group = operationsByKey.get(operation.key);
+    if (group === undefined) operationsByKey.set(operation.key, [operation]);
     else group.push(operation);
   }
-  return keys;
+  return operationsByKey;
 }
 
 /** Returns the shortest prefix of a history that is not linearizable, by binary search. */
 function findShortestViolation(operations: readonly Operation[]): readonly Operation[] {
-  const inOrder = [...operations].sort((a, b) => a.answeredAt - b.answeredAt);
+  const byResponseTime = [...operations].sort((a, b) => a.answeredAt - b.answeredAt);
   let low = 1;
-  let high = inOrder.length;
+  let high = byResponseTime.length;
   const buildPrefix = (count: number) => {
-    const endsAt = inOrder[count - 1]?.answeredAt ?? 0;
+    const prefixEndTime = byResponseTime[count - 1]?.answeredAt ?? 0;
     // Writes that were still in flight at the end of the prefix may already have taken effect.
-    return inOrder.flatMap((operation, i): readonly Operation[] => {
+    return byResponseTime.flatMap((operation, i): readonly Operation[] => {
       if (i < count) return [operation];
-      const isPendingWrite = operation.calledAt < endsAt && operation.action.type !== 'get';
+      const isPendingWrite = operation.calledAt < prefixEndTime && operation.action.type !== 'get';
       return isPendingWrite
         ? [{ ...operation, outcome: { type: 'unknown' }, answeredAt: Number.POSITIVE_INFINITY }]
         : [];
@@ -60,8 +60,8 @@ function findShortestViolation(operations: readonly Operation[]): readonly Opera
 }
 
 /**
- * Removes operations that the search can ignore: a refused `cas` reveals little, and a write without a response
- * matters only if a client saw its value.
+ * Removes operations that the search can ignore: a `cas` that found another value and wrote nothing reveals little,
+ * and a write without a response matters only if a client saw its value.
  */
 function dropIrrelevant(operations: readonly Operation[]): readonly Operation[] {
   const answered = operations.filter(({ outcome }) => outcome.type === 'read' || outcome.type === 'done');
@@ -71,7 +71,7 @@ function dropIrrelevant(operations: readonly Operation[]): readonly Operation[] 
 
 /** One step of the search, with the value needed to undo it on backtracking. */
 interface Choice {
-  readonly chosen: number;
+  readonly operationIndex: number;
   readonly previousValue: string | null;
 }
 
@@ -82,37 +82,38 @@ interface Choice {
 class OrderSearch {
   /** The operations, sorted by call time. */
   readonly #operations: readonly Operation[];
-  readonly #isDone: boolean[];
+  readonly #isPlaced: boolean[];
   readonly #visitedStates = new Set<string>();
   /** The index of the first operation that is not yet placed in the order. */
-  #firstPending = 0;
-  #answeredLeft: number;
-  #value: string | null = null;
+  #firstUnplacedIndex = 0;
+  /** How many operations with a response are not yet placed. Those without a response need not be placed. */
+  #unplacedAnsweredCount: number;
+  #currentValue: string | null = null;
 
   constructor(operations: readonly Operation[]) {
     this.#operations = [...operations].sort((a, b) => a.calledAt - b.calledAt);
-    this.#isDone = this.#operations.map(() => false);
-    this.#answeredLeft = operations.filter(({ outcome }) => outcome.type !== 'unknown').length;
+    this.#isPlaced = this.#operations.map(() => false);
+    this.#unplacedAnsweredCount = operations.filter(({ outcome }) => outcome.type !== 'unknown').length;
   }
 
   run(): 'linearizable' | 'violated' | 'undecided' {
     const choices: Choice[] = [];
     let candidates = this.#listCandidates();
-    const untried: (readonly number[])[] = [];
+    const untriedCandidates: (readonly number[])[] = [];
     for (let steps = 0; steps < STEPS_MAX; steps++) {
-      if (this.#answeredLeft === 0) return 'linearizable';
-      const [chosen, ...others] = candidates;
-      if (chosen !== undefined) {
-        choices.push({ chosen, previousValue: this.#value });
-        untried.push(others);
-        this.#apply(chosen);
+      if (this.#unplacedAnsweredCount === 0) return 'linearizable';
+      const [operationIndex, ...others] = candidates;
+      if (operationIndex !== undefined) {
+        choices.push({ operationIndex, previousValue: this.#currentValue });
+        untriedCandidates.push(others);
+        this.#apply(operationIndex);
         candidates = this.#visitState() ? this.#listCandidates() : [];
         continue;
       }
-      const last = choices.pop();
-      if (last === undefined) return 'violated';
-      this.#undo(last);
-      candidates = untried.pop() ?? [];
+      const lastChoice = choices.pop();
+      if (lastChoice === undefined) return 'violated';
+      this.#undo(lastChoice);
+      candidates = untriedCandidates.pop() ?? [];
     }
     return 'undecided';
   }
@@ -122,29 +123,30 @@ class OrderSearch {
    * remaining response.
    */
   #listCandidates(): readonly number[] {
-    let firstAnswer = Number.POSITIVE_INFINITY;
-    const called: number[] = [];
-    for (let i = this.#firstPending; i < this.#operations.length; i++) {
+    let firstResponseTime = Number.POSITIVE_INFINITY;
+    const calledIndexes: number[] = [];
+    for (let i = this.#firstUnplacedIndex; i < this.#operations.length; i++) {
       const operation = this.#operations[i];
-      if (operation === undefined || operation.calledAt > firstAnswer) break;
-      if (this.#isDone[i] === true) continue;
-      firstAnswer = Math.min(firstAnswer, operation.answeredAt);
-      called.push(i);
+      if (operation === undefined || operation.calledAt > firstResponseTime) break;
+      if (this.#isPlaced[i] === true) continue;
+      firstResponseTime = Math.min(firstResponseTime, operation.answeredAt);
+      calledIndexes.push(i);
     }
     const answered: number[] = [];
     const unanswered: number[] = [];
-    const wanted: (string | null | undefined)[] = [];
-    for (const i of called) {
+    const neededValues: (string | null | undefined)[] = [];
+    for (const i of calledIndexes) {
       const operation = this.#operations[i];
       if (operation === undefined) continue;
       if (operation.outcome.type === 'unknown') unanswered.push(i);
       else if (this.#canApply(operation)) answered.push(i);
-      else wanted.push(getRequiredValue(operation));
+      else neededValues.push(getRequiredValue(operation));
     }
-    if (wanted.length === 0 || unanswered.length === 0) return answered;
+    // Try a write without a response only if it can produce a value that a waiting operation needs.
+    if (neededValues.length === 0 || unanswered.length === 0) return answered;
     const useful = new Set(
       findUsefulWrites(
-        wanted,
+        neededValues,
         unanswered.flatMap((i) => this.#operations[i] ?? []),
       ),
     );
@@ -154,34 +156,34 @@ class OrderSearch {
   }
 
   #canApply(operation: Operation): boolean {
-    const needed = getRequiredValue(operation);
-    return needed === undefined || needed === this.#value;
+    const requiredValue = getRequiredValue(operation);
+    return requiredValue === undefined || requiredValue === this.#currentValue;
   }
 
   #apply(i: number): void {
     const operation = this.#operations[i];
     if (operation === undefined) return;
     const { action, outcome } = operation;
-    if (action.type !== 'get') this.#value = getWrittenValue(operation);
-    if (outcome.type !== 'unknown') this.#answeredLeft--;
-    this.#isDone[i] = true;
-    while (this.#isDone[this.#firstPending] === true) this.#firstPending++;
+    if (action.type !== 'get') this.#currentValue = getWrittenValue(operation);
+    if (outcome.type !== 'unknown') this.#unplacedAnsweredCount--;
+    this.#isPlaced[i] = true;
+    while (this.#isPlaced[this.#firstUnplacedIndex] === true) this.#firstUnplacedIndex++;
   }
 
-  #undo({ chosen, previousValue }: Choice): void {
-    this.#value = previousValue;
-    this.#isDone[chosen] = false;
-    this.#firstPending = Math.min(this.#firstPending, chosen);
-    if (this.#operations[chosen]?.outcome.type !== 'unknown') this.#answeredLeft++;
+  #undo({ operationIndex, previousValue }: Choice): void {
+    this.#currentValue = previousValue;
+    this.#isPlaced[operationIndex] = false;
+    this.#firstUnplacedIndex = Math.min(this.#firstUnplacedIndex, operationIndex);
+    if (this.#operations[operationIndex]?.outcome.type !== 'unknown') this.#unplacedAnsweredCount++;
   }
 
   /** Marks the current state as visited. Returns false if it was visited before. */
   #visitState(): boolean {
-    let doneOutOfOrder = '';
+    let placedOutOfOrder = '';
     // Few operations are placed out of call order, so this part of the state key stays short.
-    for (let i = this.#firstPending; i < this.#isDone.length; i++)
-      if (this.#isDone[i] === true) doneOutOfOrder += `,${i}`;
-    const state = `${this.#firstPending}${doneOutOfOrder}=${this.#value}`;
+    for (let i = this.#firstUnplacedIndex; i < this.#isPlaced.length; i++)
+      if (this.#isPlaced[i] === true) placedOutOfOrder += `,${i}`;
+    const state = `${this.#firstUnplacedIndex}${placedOutOfOrder}=${this.#currentValue}`;
     if (this.#visitedStates.has(state)) return false;
     this.#visitedStates.add(state);
     return true;
@@ -196,13 +198,13 @@ function findUsefulWrites(
   values: readonly (string | null | undefined)[],
   unanswered: readonly Operation[],
 ): readonly Operation[] {
-  const wanted = new Set(values);
-  for (let previousSize = -1; previousSize < wanted.size; ) {
-    previousSize = wanted.size;
+  const neededValues = new Set(values);
+  for (let previousSize = -1; previousSize < neededValues.size; ) {
+    previousSize = neededValues.size;
     for (const operation of unanswered)
-      if (wanted.has(getWrittenValue(operation))) wanted.add(getRequiredValue(operation));
+      if (neededValues.has(getWrittenValue(operation))) neededValues.add(getRequiredValue(operation));
   }
-  return unanswered.filter((operation) => wanted.has(getWrittenValue(operation)));
+  return unanswered.filter((operation) => neededValues.has(getWrittenValue(operation)));
 }
 
 /**

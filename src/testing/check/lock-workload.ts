@@ -14,9 +14,9 @@ export interface LockClient extends Pick<Coordination, 'lock' | 'transaction'> {
 
 export interface LockWorkloadOptions {
   /** The number of clients that compete for the lock. */
-  readonly clients: number;
+  readonly clientCount: number;
   /** The number under which the first client appears in the history. */
-  readonly firstClient: number;
+  readonly firstClientNumber: number;
   /** The prefix of all keys and of the lock's name. */
   readonly prefix: string;
   readonly ttlMs: number;
@@ -27,8 +27,9 @@ export interface LockWorkloadOptions {
 }
 
 export interface LockReport {
-  /** How often a client acquired the lock. `abandoned` counts how often it then crashed without releasing the lock. */
+  /** How often a client acquired the lock. */
   readonly taken: number;
+  /** How often a holder crashed without releasing the lock. */
   readonly abandoned: number;
   /** The number of transactions that were applied. */
   readonly transactions: number;
@@ -66,24 +67,27 @@ export class LockWorkload {
     return this.#counts;
   }
 
-  async run(stop: AbortSignal): Promise<void> {
-    const { clients, firstClient } = this.#options;
-    if (clients === 0) return;
+  async run(stopSignal: AbortSignal): Promise<void> {
+    const { clientCount, firstClientNumber } = this.#options;
+    if (clientCount === 0) return;
     await Promise.all([
-      ...Array.from({ length: clients }, (_, i) =>
-        this.#runClient(stop, (client) => this.#holdLock(client, firstClient + i, stop)),
+      ...Array.from({ length: clientCount }, (_, i) =>
+        this.#runClient(stopSignal, (client) => this.#holdLock(client, firstClientNumber + i, stopSignal)),
       ),
-      this.#runClient(stop, (client) => this.#updateKeyPair(client, firstClient + clients, [])),
+      this.#runClient(stopSignal, (client) =>
+        this.#updateKeyPair(client, firstClientNumber + clientCount, []),
+      ),
     ]);
   }
 
+  /** Repeats `step` until stopped. A step returns `'died'` to simulate a crash, after which the client reconnects. */
   async #runClient(
-    stop: AbortSignal,
+    stopSignal: AbortSignal,
     step: (client: LockClient) => Promise<'died' | undefined>,
   ): Promise<void> {
     let client = this.#options.connect();
-    while (!stop.aborted) {
-      const result = await step(client).catch(requireExpectedError);
+    while (!stopSignal.aborted) {
+      const result = await step(client).catch(rethrowIfUnexpected);
       if (result === 'died') {
         client.close();
         client = this.#options.connect();
@@ -100,12 +104,13 @@ export class LockWorkload {
   ): Promise<'died' | undefined> {
     const { prefix, ttlMs, prng } = this.#options;
     const lock = await client.lock(`${prefix}lock`, { ttlMs, signal, owner: `client ${clientNumber}` });
-    const former = this.#lastLock;
+    const previousLock = this.#lastLock;
     this.#lastLock = lock;
     this.#counts.taken++;
-    if (former !== undefined) await this.#checkFormerHolder(client, former, lock).catch(requireExpectedError);
+    if (previousLock !== undefined)
+      await this.#checkFormerHolder(client, previousLock, lock).catch(rethrowIfUnexpected);
     await this.#updateKeyPair(client, clientNumber, [{ lock: lock.name, token: lock.token }]).catch(
-      requireExpectedError,
+      rethrowIfUnexpected,
     );
     await this.#pause(nextChance(prng, LONG_HOLD_PROBABILITY) ? 2 * ttlMs : 50);
     if (nextChance(prng, ABANDON_PROBABILITY) && !signal.aborted) {
@@ -116,45 +121,51 @@ export class LockWorkload {
     return undefined;
   }
 
-  async #checkFormerHolder(client: LockClient, former: Lock, { name, token }: Lock): Promise<void> {
-    if (former.remainingMs() > 0)
-      this.violation ??= `The lock was held with the tokens ${former.token} and ${token} at once.`;
-    if (token <= former.token)
-      this.violation ??= `The token of the lock went from ${former.token} to ${token}.`;
+  async #checkFormerHolder(client: LockClient, previousLock: Lock, { name, token }: Lock): Promise<void> {
+    if (previousLock.remainingMs() > 0)
+      this.violation ??= `The lock was held with the tokens ${previousLock.token} and ${token} at once.`;
+    if (token <= previousLock.token)
+      this.violation ??= `The token of the lock went from ${previousLock.token} to ${token}.`;
     const { applied } = await client.transaction({
-      conditions: [{ lock: name, token: former.token }],
+      conditions: [{ lock: name, token: previousLock.token }],
       changes: [],
     });
-    if (applied) this.violation ??= `The token ${former.token} was accepted after ${token} was given out.`;
+    if (applied)
+      this.violation ??= `The token ${previousLock.token} was accepted after ${token} was given out.`;
     else this.#counts.fenced++;
   }
 
   async #updateKeyPair(
     client: LockClient,
     clientNumber: number,
-    fence: readonly Condition[],
+    fencingConditions: readonly Condition[],
   ): Promise<undefined> {
     const { prefix, clock, history } = this.#options;
-    const pair = `${prefix}pair/${Math.floor(clock.nowMs() / KEY_ROTATION_MS)}/`;
-    const keys = [`${pair}a`, `${pair}b`] as const;
+    const pairPrefix = `${prefix}pair/${Math.floor(clock.nowMs() / KEY_ROTATION_MS)}/`;
+    const keys = [`${pairPrefix}a`, `${pairPrefix}b`] as const;
     const recordRead = history.recordCall(clientNumber, keys[0], { type: 'get' });
     const { items } = JSON.parse(
-      decodeUtf8(await client.query(encodeUtf8(JSON.stringify({ op: 'list', prefix: pair })))),
+      decodeUtf8(await client.query(encodeUtf8(JSON.stringify({ op: 'list', prefix: pairPrefix })))),
     );
     const expect: string | null = items[0]?.value ?? null;
     recordRead({ type: 'read', value: expect });
     if (items[0]?.value !== items[1]?.value)
-      this.violation ??= `A client saw half of a transaction in ${pair}.`;
+      this.violation ??= `A client saw half of a transaction in ${pairPrefix}.`;
     const value = `${clientNumber}.${++this.#valueCount}`;
-    const unchanged = keys.map((key) => (expect === null ? { key, exists: false } : { key, value: expect }));
+    const unchangedConditions = keys.map((key) =>
+      expect === null ? { key, exists: false } : { key, value: expect },
+    );
     const changes = keys.map((key) => ({ op: 'put' as const, key, value }));
     const recordOutcome = history.recordCall(clientNumber, keys[0], { type: 'cas', expect, value });
     try {
-      const { applied } = await client.transaction({ conditions: [...fence, ...unchanged], changes });
+      const { applied } = await client.transaction({
+        conditions: [...fencingConditions, ...unchangedConditions],
+        changes,
+      });
       recordOutcome({ type: applied ? 'done' : 'refused' });
       if (applied) this.#counts.transactions++;
     } catch (error) {
-      if (['outcome-unknown', 'session-expired'].includes(requireExpectedError(error).code))
+      if (['outcome-unknown', 'session-expired'].includes(rethrowIfUnexpected(error).code))
         recordOutcome({ type: 'unknown' });
       throw error;
     }
@@ -167,7 +178,7 @@ export class LockWorkload {
 }
 
 /** Returns `error` if an injected fault can explain it, and rethrows it otherwise. */
-function requireExpectedError(error: unknown): RaftError {
+function rethrowIfUnexpected(error: unknown): RaftError {
   if (error instanceof RaftError && error.code !== 'unexpected') return error;
   throw error;
 }

@@ -25,7 +25,10 @@ import { SimClock } from './world/clock.ts';
 import { FakeDisk } from './world/disk.ts';
 import { SimStreams } from './world/streams.ts';
 
-/** The first `generation` of a copied node, high enough that its processes never share a number with the original's. */
+/**
+ * The first `generation` (process number) of a copied node, high enough that its processes never share a number with
+ * the original's.
+ */
 const COPY_FIRST_GENERATION = 1_000_000;
 
 export interface SimClusterOptions {
@@ -44,16 +47,16 @@ export interface SimClusterOptions {
   /** Receives the log lines of the nodes. */
   readonly log?: (node: SimNode, text: string) => void;
   readonly coreLimits?: Partial<CoreLimits>;
-  /** Returns the taps that observe a node's process. Called at each start. */
+  /** Returns the taps: hooks that observe a process's disk writes and messages. Called at each start. */
   createTaps?(node: SimNode): readonly Tap[];
   /** Receives each applied command. If given, `SimCluster.applied` stays empty. */
   onApplied?(applied: AppliedCommand): void;
-  /** Returns the bytes to store in `AppliedCommand.state`. */
+  /** Returns the state machine's content, to show in the report if two nodes diverge. */
   captureState?(machine: BuiltInMachine): Uint8Array | undefined;
   createMachine(release: number, node: SimNode): BuiltInMachine;
 }
 
-type Receive = (parcel: WireMessage, reply: (reply: WireReply) => void) => void;
+type MessageHandler = (wireMessage: WireMessage, reply: (reply: WireReply) => void) => void;
 
 /** The behaviour of the simulated network. Times are in milliseconds. */
 export interface SimNetworkOptions {
@@ -76,7 +79,7 @@ export class SimCluster {
   readonly nodes: readonly SimNode[];
   readonly initialMembers: readonly PeerAddress[];
   /** Nodes that clients send no requests to. */
-  avoided: readonly SimNode[] = [];
+  avoidedNodes: readonly SimNode[] = [];
   /** Every command that any node applied, in chronological order. */
   readonly applied: AppliedCommand[] = [];
   /** The current network conditions. They may be changed at any time. */
@@ -133,9 +136,10 @@ export class SimCluster {
   start(node: SimNode): void {
     node.generation++;
     node.failure = undefined;
+    // A release is identified by its highest feature level. `levelMax` is the newest release that the node has run.
     node.levelMax = Math.max(node.levelMax, node.release);
     const { generation } = node;
-    const files = node.release < node.levelMax ? node.disk.copyFiles() : undefined;
+    const filesBeforeDowngrade = node.release < node.levelMax ? node.disk.copyFiles() : undefined;
     const processTaps = this.#options.createTaps?.(node) ?? [];
     const getTaps = () => (node.generation === generation ? processTaps : []);
     const server = this.#createServer(node, node.disk.mount(), getTaps);
@@ -146,12 +150,14 @@ export class SimCluster {
       if (node.generation !== generation) return;
       const failure = toRaftError(error);
       // A release that rejects the data as unsupported must not modify it.
-      const changed =
-        failure.code === 'unsupported' ? findChangedFile(files, node.disk.copyFiles()) : undefined;
+      const changedPath =
+        failure.code === 'unsupported'
+          ? findChangedFile(filesBeforeDowngrade, node.disk.copyFiles())
+          : undefined;
       node.failure =
-        changed === undefined
+        changedPath === undefined
           ? failure
-          : new RaftError('unexpected', `A start that failed changed ${changed}.`);
+          : new RaftError('unexpected', `A start that failed changed ${changedPath}.`);
     });
     void server.stopped.then((reason) => {
       if (node.generation === generation && reason !== null) node.failure ??= reason;
@@ -210,8 +216,8 @@ export class SimCluster {
 
   /** Returns the node with the highest term among those that consider themselves leader. */
   findLeader(): SimNode | undefined {
-    const leading = this.nodes.filter((node) => getNodeStatus(node)?.role === 'leader');
-    return leading.sort((a, b) => (b.server?.currentTerm() ?? 0) - (a.server?.currentTerm() ?? 0))[0];
+    const leaders = this.nodes.filter((node) => getNodeStatus(node)?.role === 'leader');
+    return leaders.sort((a, b) => (b.server?.currentTerm() ?? 0) - (a.server?.currentTerm() ?? 0))[0];
   }
 
   #terminate(node: SimNode): void {
@@ -262,10 +268,10 @@ export class SimCluster {
     const runId = `${node.id}.${generation}`;
     const filter = new HelloFilter(runId, node.hasOldRules, getTaps);
     server.connect({
-      open: async (opened) => {
+      open: async (networkNode) => {
         const wire = filter.wrapWire(new StreamWire({ dial: this.#streams.dial(address), clock }));
         const transport = new PeerTransport({
-          ...opened,
+          ...networkNode,
           clock,
           wire,
           format: 1,
@@ -275,7 +281,7 @@ export class SimCluster {
           listensAt: () => undefined,
           ...(node.hasMoved ? { moved: new Map([[node.id, address]]) } : {}),
         });
-        const receive = filter.wrapReceive((parcel, reply) => transport.receive(parcel, reply));
+        const receive = filter.wrapReceive((wireMessage, reply) => transport.receive(wireMessage, reply));
         this.#streams.listen(address, (accept) => serveStream(accept, receive));
         return {
           transport: tapTransport(transport, getTaps),
@@ -289,12 +295,12 @@ export class SimCluster {
           }),
           setMembers: (members) => transport.setMembers(members),
           identify: async ({ url }) => {
-            const found = requirePresent(this.#findNode(url), `a node at ${url}`);
-            return { ...buildIdentity(found, this.id), levelMax: found.release };
+            const target = requirePresent(this.#findNode(url), `a node at ${url}`);
+            return { ...buildIdentity(target, this.id), levelMax: target.release };
           },
           askUptime: async (id) => {
-            const found = this.#findNode(transport.findMemberUrl(id) ?? undefined)?.server;
-            return found?.isRunning === true ? found.stats().uptimeMs : undefined;
+            const targetServer = this.#findNode(transport.findMemberUrl(id) ?? undefined)?.server;
+            return targetServer?.isRunning === true ? targetServer.stats().uptimeMs : undefined;
           },
         };
       },
@@ -308,7 +314,7 @@ export class SimCluster {
    */
   createNodeClock(node: SimNode): Clock {
     const { generation } = node;
-    const guard = (callback: () => void) => {
+    const wrapCallback = (callback: () => void) => {
       const run = () => {
         if (node.generation !== generation) return;
         if (node.pausedWork === undefined) callback();
@@ -319,8 +325,8 @@ export class SimCluster {
     return {
       nowMs: () => this.clock.nowMs(),
       wallMs: () => this.clock.wallMs() + node.wallOffsetMs,
-      after: (delayMs, callback) => this.clock.after(delayMs, guard(callback)),
-      soon: (callback) => this.clock.soon(guard(callback)),
+      after: (delayMs, callback) => this.clock.after(delayMs, wrapCallback(callback)),
+      soon: (callback) => this.clock.soon(wrapCallback(callback)),
     };
   }
 
@@ -334,7 +340,7 @@ export class SimCluster {
     if (sender !== undefined && receiver !== undefined && this.isCut(sender, receiver)) return;
     const [senderGeneration, receiverGeneration] = [sender?.generation, receiver?.generation];
     const delayMs = waitMs + nextInteger(this.#prng, delayMsMin, delayMsMax);
-    let isQueued = false;
+    let hasArrived = false;
     const deliver = () => {
       // A restart of either node breaks the connection.
       if (
@@ -343,8 +349,9 @@ export class SimCluster {
       )
         return;
       // A partition also drops packets that are already in flight.
-      if (sender !== undefined && receiver !== undefined && !isQueued && this.isCut(sender, receiver)) return;
-      isQueued = true;
+      if (sender !== undefined && receiver !== undefined && !hasArrived && this.isCut(sender, receiver))
+        return;
+      hasArrived = true;
       if (receiver?.pausedWork === undefined) onArrival();
       else receiver.pausedWork.push(deliver);
     };
@@ -375,7 +382,7 @@ export class SimCluster {
     const machine = this.#options.createMachine(node.release, node);
     const apply = machine.apply.bind(machine);
     const restore = machine.restore?.bind(machine);
-    const hashed = new SessionMachine(machine);
+    const sessionMachine = new SessionMachine(machine);
     const { onApplied = (applied) => this.applied.push(applied) } = this.#options;
     let restoredAt: number | undefined;
     let restoredHash: number | undefined;
@@ -383,11 +390,11 @@ export class SimCluster {
       machine.restore = (snapshot, index) => {
         restoredAt = index;
         restore(snapshot, index);
-        restoredHash = hashed.hash();
+        restoredHash = sessionMachine.hash();
       };
     machine.apply = (index, command, level = 0, timeMs = 0) => {
       const response = apply(index, command, level, timeMs);
-      // The server itself reports a response of any other type as an error.
+      // A faulty state machine may return something other than bytes. The server itself reports that as an error.
       if (response instanceof Uint8Array)
         onApplied({
           node: node.id,
@@ -395,7 +402,7 @@ export class SimCluster {
           command,
           level,
           response: new Uint8Array(response),
-          stateHash: hashed.hash(),
+          stateHash: sessionMachine.hash(),
           state: this.#options.captureState?.(machine),
           restoredAt,
           restoredHash,
@@ -412,9 +419,9 @@ function findChangedFile(
   after: ReadonlyMap<string, Uint8Array>,
 ): string | undefined {
   if (before === undefined) return undefined;
-  const none = new Uint8Array(0);
+  const emptyFile = new Uint8Array(0);
   return [...new Set([...before.keys(), ...after.keys()])].find(
-    (path) => Buffer.compare(before.get(path) ?? none, after.get(path) ?? none) !== 0,
+    (path) => Buffer.compare(before.get(path) ?? emptyFile, after.get(path) ?? emptyFile) !== 0,
   );
 }
 
@@ -423,9 +430,10 @@ function buildIdentity(node: SimNode, clusterId: string): LocalIdentity {
 }
 
 /**
- * Sits between a process's transport and the network, and reports to the taps whenever a peer says that this process
- * lost data. With `hasOldRules`, the process looks like release 0.2.0 to its peers: its hellos lack `atStart` and
- * `isOutdated`, and it ignores unsolicited reports of data loss.
+ * Sits between a process's transport and the network, and inspects the hellos (the handshake header of each message).
+ * It reports to the taps whenever a peer says that this process lost data. With `hasOldRules`, the process looks like
+ * release 0.2.0 to its peers: its hellos lack `atStart` and `isOutdated`, and it ignores unsolicited reports of data
+ * loss.
  */
 class HelloFilter {
   readonly #runId: string;
@@ -444,8 +452,8 @@ class HelloFilter {
     return {
       retain: (addresses) => wire.retain(addresses),
       stop: () => wire.stop(),
-      send: (to, parcel, onReply) =>
-        wire.send(to, this.#stripNewFields(parcel), (reply) => {
+      send: (to, wireMessage, onReply) =>
+        wire.send(to, this.#stripNewFields(wireMessage), (reply) => {
           if (reply.type === 'refused' && isDataLoss(reply.problem))
             for (const tap of this.#getTaps()) tap.onDataLossReported?.(reply.hello.id, reply.problem);
           onReply(this.#stripNewFields(reply));
@@ -453,21 +461,21 @@ class HelloFilter {
     };
   }
 
-  wrapReceive(receive: Receive): Receive {
-    return (parcel, reply) => {
-      const { comparison, ...hello } = parcel.hello;
+  wrapReceive(receive: MessageHandler): MessageHandler {
+    return (wireMessage, reply) => {
+      const { comparison, ...hello } = wireMessage.hello;
       const isLoss = comparison?.run === this.#runId && isDataLoss(comparison.finding);
       if (isLoss && !this.#hasOldRules)
         for (const tap of this.#getTaps()) tap.onDataLossReported?.(hello.id, comparison.finding);
-      const passed = isLoss && this.#hasOldRules ? { ...parcel, hello } : parcel;
-      receive(this.#stripNewFields(passed), (ownReply) => reply(this.#stripNewFields(ownReply)));
+      const filtered = isLoss && this.#hasOldRules ? { ...wireMessage, hello } : wireMessage;
+      receive(this.#stripNewFields(filtered), (localReply) => reply(this.#stripNewFields(localReply)));
     };
   }
 
   #stripNewFields<Message extends WireMessage | WireReply>(message: Message): Message {
     if (!this.#hasOldRules || message.hello === undefined) return message;
-    const { atStart: _atStart, isOutdated: _isOutdated, ...old } = message.hello;
-    const hello = this.#strippedHellos.get(message.hello) ?? old;
+    const { atStart: _atStart, isOutdated: _isOutdated, ...strippedHello } = message.hello;
+    const hello = this.#strippedHellos.get(message.hello) ?? strippedHello;
     this.#strippedHellos.set(message.hello, hello);
     return { ...message, hello };
   }

@@ -25,7 +25,10 @@ export interface AppliedCommand {
 /** One node of a simulated cluster: its disk, its current process, and the faults that affect it. */
 export interface SimNode {
   readonly id: NodeId;
-  /** The release that the node runs from its next start, identified by the highest feature level that it supports. */
+  /**
+   * The release that the node runs from its next start, identified by the highest feature level (version of the rules
+   * for applying entries) that it supports.
+   */
   release: number;
   /** The highest feature level supported by any release that has run on this node. */
   levelMax: number;
@@ -33,7 +36,7 @@ export interface SimNode {
   address: string;
   /** Whether the node is told that it has moved to `address`, overriding the cluster configuration. */
   hasMoved: boolean;
-  /** How often the node was given an empty disk. Each time, it gets a new data directory and incarnation. */
+  /** How often the node was given an empty disk. */
   diskWipes: number;
   /** How often the node's disk was replaced by an empty one or by an old copy. */
   dataLosses: number;
@@ -71,7 +74,7 @@ export function getNodeStatus(node: SimNode): ReturnType<Server['status']> | und
   return node.server?.isRunning === true ? node.server.status() : undefined;
 }
 
-/** Returns the incarnation id of the node's current data directory. */
+/** Returns the incarnation (the id of a data directory) for the node's current disk. It changes with each wipe. */
 export function formatIncarnation({ id, diskWipes }: SimNode): string {
   return `incarnation-${id}.${diskWipes}`;
 }

@@ -17,12 +17,13 @@ export interface SimulationReport {
   /** The number of client requests that got a response. */
   readonly answered: number;
   /**
-   * Whether the minimal majority, or the full cluster, had no node eligible to lead. See `needsRecovery` in
-   * liveness.ts.
+   * Whether the cluster got stuck because no node was eligible to lead, for a documented reason that requires `raft
+   * recover`. This is not a violation.
    */
   readonly needsRecovery: boolean;
   /** The outcome of the disaster recovery test on copies of some disks. Null if this run had no such test. */
   readonly disaster: DisasterOutcome | null;
+  /** The faults that the seed planned. */
   readonly plan: readonly PlannedFault[];
   /** The events of the run, one per line, with simulated timestamps. */
   readonly transcript: readonly string[];

@@ -6,10 +6,10 @@ import type { SimClusterOptions } from './cluster.ts';
 
 /** The workload of a run's clients. Times are in simulated milliseconds. */
 export interface ClientLoad {
-  readonly clients: number;
-  readonly lockClients: number;
+  readonly clientCount: number;
+  readonly lockClientCount: number;
   readonly lockTtlMs: number;
-  readonly keys: number;
+  readonly keyCount: number;
   readonly valueBytesMax: number;
   /** The maximum pause between two requests of a client. */
   readonly pauseMsMax: number;
@@ -22,8 +22,8 @@ export interface SimRunConfig {
   /** The heartbeat and election timing of each node. Nodes may differ. */
   readonly timings: readonly Timing[];
   readonly load: ClientLoad;
-  readonly history: Partial<HistoryLimits>;
-  /** Whether the run simulates an upgrade. If not, all nodes run the next release throughout. */
+  readonly watchHistoryLimits: Partial<HistoryLimits>;
+  /** Whether the run simulates an upgrade. If not, all nodes run the newest release throughout. */
   readonly hasUpgrades: boolean;
 }
 
@@ -33,18 +33,18 @@ export interface SimRunConfig {
  */
 export function generateRunConfig(seed: number, size: number): SimRunConfig {
   const prng = createPrng(`variety ${seed}`);
-  const electionMs = pickRandom(prng, [150, 250, 250, 400, 600]);
-  const heartbeatMs = electionMs / pickRandom(prng, electionMs < 250 ? [3] : [3, 3, 4, 5, 10]);
-  const spread = pickRandom(prng, [1, 1, 3]);
+  const electionTimeoutMs = pickRandom(prng, [150, 250, 250, 400, 600]);
+  const heartbeatMs = electionTimeoutMs / pickRandom(prng, electionTimeoutMs < 250 ? [3] : [3, 3, 4, 5, 10]);
+  const timeoutFactorMax = pickRandom(prng, [1, 1, 3]);
   const timings = Array.from({ length: size }, () => {
-    const min = electionMs * nextInteger(prng, 1, spread);
-    return { heartbeatMs, electionTimeoutMsMin: min, electionTimeoutMsMax: 2 * min };
+    const timeoutMsMin = electionTimeoutMs * nextInteger(prng, 1, timeoutFactorMax);
+    return { heartbeatMs, electionTimeoutMsMin: timeoutMsMin, electionTimeoutMsMax: 2 * timeoutMsMin };
   });
   const segmentBytesMax = pickRandom(prng, [2_048, 4_096, 16_384, 65_536]);
-  const clients = nextInteger(prng, 1, 6);
+  const clientCount = nextInteger(prng, 1, 6);
   return {
     timings,
-    history: nextChance(prng, 0.5)
+    watchHistoryLimits: nextChance(prng, 0.5)
       ? { changesMax: pickRandom(prng, [8, 50, 500]), pageChangesMax: pickRandom(prng, [1, 5, 50]) }
       : {},
     hasUpgrades: nextChance(prng, 0.25),
@@ -54,23 +54,23 @@ export function generateRunConfig(seed: number, size: number): SimRunConfig {
       initialSize: Math.min(size, pickRandom(prng, [1, 2, 3, 3, 3, 3, 3, 4, size, size])),
       network: {
         delayMsMin: 0,
-        delayMsMax: nextInteger(prng, 1, electionMs / pickRandom(prng, [10, 50])),
+        delayMsMax: nextInteger(prng, 1, electionTimeoutMs / pickRandom(prng, [10, 50])),
         lossProbability: 0,
       },
-      diskMsMax: nextInteger(prng, 0, electionMs / pickRandom(prng, [25, 50])),
+      diskMsMax: nextInteger(prng, 0, electionTimeoutMs / pickRandom(prng, [25, 50])),
       limits: { segmentBytesMax, segmentFillBytes: segmentBytesMax / pickRandom(prng, [2, 8]) },
       snapshotLogBytesMin: pickRandom(prng, [1_000, 3_000, 10_000, 50_000]),
       coreLimits: chooseSmallLimits(prng),
       ...(nextChance(prng, 0.05) ? { stateBytesMax: nextInteger(prng, 1_000, 10_000) } : {}),
     },
     load: {
-      clients,
-      lockClients: pickRandom(prng, [0, 0, 2, 3]),
+      clientCount,
+      lockClientCount: pickRandom(prng, [0, 0, 2, 3]),
       lockTtlMs: nextInteger(prng, 1_000, 3_000),
-      keys: pickRandom(prng, [1, 2, 4, 16]),
+      keyCount: pickRandom(prng, [1, 2, 4, 16]),
       valueBytesMax: pickRandom(prng, [0, 0, 100, 1_500]),
-      pauseMsMax: clients * pickRandom(prng, [15, 50, 100, 300]),
-      timeoutMs: electionMs * pickRandom(prng, [2, 4, 10]),
+      pauseMsMax: clientCount * pickRandom(prng, [15, 50, 100, 300]),
+      timeoutMs: electionTimeoutMs * pickRandom(prng, [2, 4, 10]),
     },
   };
 }

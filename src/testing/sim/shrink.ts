@@ -10,26 +10,29 @@ const RUNS_MAX = 60;
  */
 export async function shrinkFaults(
   options: SimulationOptions,
-  failed: SimulationReport,
+  failedReport: SimulationReport,
   onRun: (runs: number, faults: number) => void = () => {},
 ): Promise<SimulationReport> {
-  let shortest = failed;
-  let faults = options.faults ?? failed.plan.map(({ number }) => number);
+  let smallestReport = failedReport;
+  let faultNumbers = options.faults ?? failedReport.plan.map(({ number }) => number);
   let runs = 0;
-  for (let size = Math.ceil(faults.length / 2); size >= 1 && runs < RUNS_MAX; ) {
-    let isShorter = false;
-    for (let start = 0; start < faults.length && runs < RUNS_MAX; ) {
-      const fewer = faults.filter((_, i) => i < start || i >= start + size);
-      onRun(++runs, faults.length);
-      const report = await simulate({ ...options, faults: fewer });
-      if (report.violation?.property === failed.violation?.property) {
-        shortest = report;
-        faults = fewer;
-        isShorter = true;
-      } else start += size;
+  for (let chunkSize = Math.ceil(faultNumbers.length / 2); chunkSize >= 1 && runs < RUNS_MAX; ) {
+    let hasShrunk = false;
+    for (let start = 0; start < faultNumbers.length && runs < RUNS_MAX; ) {
+      const remainingFaults = faultNumbers.filter((_, i) => i < start || i >= start + chunkSize);
+      onRun(++runs, faultNumbers.length);
+      const report = await simulate({ ...options, faults: remainingFaults });
+      if (report.violation?.property === failedReport.violation?.property) {
+        smallestReport = report;
+        faultNumbers = remainingFaults;
+        hasShrunk = true;
+      } else start += chunkSize;
     }
-    if (size === 1 && !isShorter) break;
-    size = size === 1 ? 1 : Math.ceil(size / 2);
+    if (chunkSize === 1 && !hasShrunk) break;
+    chunkSize = chunkSize === 1 ? 1 : Math.ceil(chunkSize / 2);
   }
-  return { ...shortest, plan: shortest.plan.filter(({ number }) => faults.includes(number)) };
+  return {
+    ...smallestReport,
+    plan: smallestReport.plan.filter(({ number }) => faultNumbers.includes(number)),
+  };
 }

@@ -54,8 +54,8 @@ export interface SimulationOptions {
   /** The number of nodes. The seed decides how many of them are initial members. */
   readonly nodes: number;
   /**
-   * Loads a state machine to test instead of the key-value store. Called for each run, so that no run inherits
-   * another's variables.
+   * Loads a user's state machine to test instead of the key-value store. Called for each run, so that no run inherits
+   * another's module-level variables.
    */
   readonly loadMachine?: (() => Promise<UserMachineModule>) | undefined;
   /**
@@ -65,7 +65,7 @@ export interface SimulationOptions {
   readonly durationMs: number;
   /** The numbers of the planned faults to inject; all by default. */
   readonly faults?: readonly number[];
-  /** Forces a disaster recovery test, even if the seed would not have one. */
+  /** Forces a test of `raft recover` on a subset of the disks, even if the seed would not have one. */
   readonly hasDisaster?: true;
   /** Observes the cluster every `SIM_POLL_INTERVAL_MS`. It must not modify anything. */
   readonly watch?: (view: SimView) => void;
@@ -74,11 +74,11 @@ export interface SimulationOptions {
 /** A simulated cluster at one point in time. */
 export interface SimView {
   readonly cluster: SimCluster;
-  /** The members and joining nodes, without the spare nodes. */
+  /** The members and joining nodes. Excludes the nodes that are not part of the cluster at this time. */
   readonly nodes: readonly SimNode[];
   /** The simulated wall-clock time, in milliseconds since 1970. */
   readonly atMs: number;
-  /** The faults injected so far, each with its time and description. */
+  /** The faults injected so far, each with its time and its description (`words`). */
   readonly faults: readonly { readonly atMs: number; readonly description: string }[];
 }
 
@@ -92,7 +92,10 @@ const MINORITY_FAULT_KINDS: readonly FaultKind[] = [
   'hung-disk',
 ];
 
-/** The probabilities that a seed tests disaster recovery, and that a given node survives the disaster. */
+/**
+ * The probabilities that a seed tests a disaster (all nodes stop and only some disks are left), and that a given disk
+ * is left.
+ */
 const DISASTER_PROBABILITY = 0.25;
 const SURVIVOR_PROBABILITY = 0.6;
 
@@ -130,14 +133,15 @@ class Simulation implements LivenessContext {
   readonly #options: RunOptions;
   readonly #config: SimRunConfig;
   readonly #injector: FaultInjector;
-  readonly #moments = new MomentDetector();
+  readonly #momentDetector = new MomentDetector();
   readonly #checks: SafetyChecks;
   readonly #history = new History();
   readonly #clients: readonly SimClient[];
-  readonly #locks: LockWorkload;
+  readonly #lockWorkload: LockWorkload;
   readonly #transcript: string[] = [];
   readonly #injectedFaults: { readonly atMs: number; readonly description: string }[] = [];
   readonly #hash = createHash('sha256');
+  /** `majority` and `recovery` are the two healing phases. `stuck` means that the cluster needs `raft recover`. */
   #phase: 'faults' | 'majority' | 'recovery' | 'stuck' = 'faults';
   #violation: Violation | undefined;
   #needsRecovery = false;
@@ -156,7 +160,7 @@ class Simulation implements LivenessContext {
       ...(machine && { initialSize: Math.min(options.nodes, 3), snapshotLogBytesMin: 300, captureState }),
       createMachine: (release, node) =>
         machine === undefined
-          ? createReleaseMachine(release, config.history)
+          ? createReleaseMachine(release, config.watchHistoryLimits)
           : createUserMachine(
               machine,
               cluster.createNodeClock(node),
@@ -164,7 +168,7 @@ class Simulation implements LivenessContext {
             ),
       createTaps: (node) => [
         ...this.#checks.getTaps(node),
-        this.#moments.createTap(node),
+        this.#momentDetector.createTap(node),
         this.#injector.createDuplicatingTap(node),
       ],
       log: (node, text) => this.#log(`node${node.id}: ${text}`),
@@ -196,13 +200,13 @@ class Simulation implements LivenessContext {
       (node) => this.#checks.getLostDataCheck(node).knowsOfDataLoss,
     );
     this.#clients = Array.from(
-      { length: load.clients },
+      { length: load.clientCount },
       (_, i) => new SimClient(i, { ...clientOptions, prng: this.#derivePrng(`client ${i}`) }),
     );
     const prng = this.#derivePrng('locks');
-    this.#locks = new LockWorkload({
-      clients: machine === undefined ? load.lockClients : 0,
-      firstClient: load.clients,
+    this.#lockWorkload = new LockWorkload({
+      clientCount: machine === undefined ? load.lockClientCount : 0,
+      firstClientNumber: load.clientCount,
       prefix: '',
       ttlMs: load.lockTtlMs,
       clock: cluster.clock,
@@ -232,7 +236,9 @@ class Simulation implements LivenessContext {
             }),
           ];
     const haveClientsFinished = this.#trackCompletion(
-      Promise.all([...this.#clients, ...watchers, this.#locks].map((client) => client.run(stop.signal))),
+      Promise.all(
+        [...this.#clients, ...watchers, this.#lockWorkload].map((client) => client.run(stop.signal)),
+      ),
     );
     await this.#runUntil(durationMs, () => false);
     this.#maybeCaptureDisaster();
@@ -262,7 +268,7 @@ class Simulation implements LivenessContext {
       seed,
       violation: this.#violation,
       linearizable,
-      answered: sum(this.#clients.map(({ answered }) => answered)),
+      answered: sum(this.#clients.map(({ responseCount }) => responseCount)),
       needsRecovery: this.#needsRecovery,
       disaster,
       plan,
@@ -276,9 +282,9 @@ class Simulation implements LivenessContext {
     const { seed, durationMs, faults, machine } = this.#options;
     const hasUpgrades = this.#config.hasUpgrades && machine === undefined;
     const plan = planFaults(seed, durationMs, hasUpgrades);
-    const unknown = faults?.find((number) => number > plan.length);
-    if (unknown !== undefined)
-      throw new RaftError('usage', `Seed ${seed} has ${plan.length} faults, and no fault ${unknown}.`);
+    const unknownFault = faults?.find((number) => number > plan.length);
+    if (unknownFault !== undefined)
+      throw new RaftError('usage', `Seed ${seed} has ${plan.length} faults, and no fault ${unknownFault}.`);
     for (const fault of plan)
       if (faults?.includes(fault.number) !== false)
         this.cluster.clock.after(fault.atMs, () => this.#armFault(fault));
@@ -297,7 +303,7 @@ class Simulation implements LivenessContext {
   }
 
   #armFault(fault: PlannedFault): void {
-    const { number, kind, moment, node: choice } = fault;
+    const { number, kind, moment, nodeChoice: choice } = fault;
     const tryInject = (node: SimNode | undefined): void => {
       if (
         this.#phase !== 'faults' ||
@@ -316,16 +322,16 @@ class Simulation implements LivenessContext {
     if (moment === undefined) return tryInject(activeNodes[choice % activeNodes.length]);
     // A write consists of several disk operations, and the fault may fall between any two.
     const delayMs = choice % 2 === 0 ? 0 : (choice >>> 1) % (1 + 3 * this.#config.cluster.diskMsMax);
-    this.#moments.onNext(moment, (node) => this.cluster.clock.after(delayMs, () => tryInject(node)));
+    this.#momentDetector.onNext(moment, (node) => this.cluster.clock.after(delayMs, () => tryInject(node)));
   }
 
   #injectFault(
     label: string,
     node: SimNode,
     fault: Pick<PlannedFault, 'kind' | 'forMs' | 'random'>,
-    when = '',
+    momentSuffix = '',
   ): void {
-    const words = `node${node.id} ${ALL_FAULTS[fault.kind].description}${when}`;
+    const words = `node${node.id} ${ALL_FAULTS[fault.kind].description}${momentSuffix}`;
     this.#log(`${label}: ${words}`);
     this.#injectedFaults.push({ atMs: this.#getWallMs(), description: words });
     ALL_FAULTS[fault.kind].inject(this.#injector, node, fault);
@@ -374,13 +380,13 @@ class Simulation implements LivenessContext {
       if (fault.random % 3 === 0)
         this.#injectFault('outside the majority', node, { ...fault, kind: 'transfer' });
     }
-    const hasServed = () => this.#clients.some(({ lastWriteSentMs }) => lastWriteSentMs >= sinceMs);
-    await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX, hasServed);
-    if (!hasServed()) this.operator.upgradeTooOldNodes(majority);
-    // By bad luck, the clients may have spent all this time waiting for faulty nodes.
-    this.cluster.avoided = this.cluster.nodes.filter((node) => !majority.includes(node));
-    await this.#requireProgress('progress', 'a majority takes a write', hasServed, majority);
-    this.cluster.avoided = [];
+    const hasAcceptedWrite = () => this.#clients.some(({ lastWriteSentMs }) => lastWriteSentMs >= sinceMs);
+    await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX, hasAcceptedWrite);
+    if (!hasAcceptedWrite()) this.operator.upgradeTooOldNodes(majority);
+    // By bad luck, the clients may have spent all this time waiting for faulty nodes, so steer them to the majority.
+    this.cluster.avoidedNodes = this.cluster.nodes.filter((node) => !majority.includes(node));
+    await this.#requireProgress('progress', 'a majority takes a write', hasAcceptedWrite, majority);
+    this.cluster.avoidedNodes = [];
   }
 
   async #checkFullRecovery(): Promise<void> {
@@ -395,10 +401,10 @@ class Simulation implements LivenessContext {
     if (this.#config.cluster.coreLimits?.appendEntriesMax !== undefined) {
       await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX / 2, isDone);
       // With so few entries per request, clients can write faster than a follower catches up, so stop the writes.
-      if (this.#checks.lastApplied > lastApplied) this.cluster.avoided = this.cluster.nodes;
+      if (this.#checks.lastApplied > lastApplied) this.cluster.avoidedNodes = this.cluster.nodes;
     }
     await this.#requireProgress('recovery', 'the cluster is whole again', isDone);
-    this.cluster.avoided = [];
+    this.cluster.avoidedNodes = [];
     if (this.operator.activeNodes.some(({ release }) => release === NEXT_RELEASE))
       await this.#requireProgress('progress', 'the upgrade is finished', () => this.operator.finishUpgrade());
   }
@@ -435,7 +441,7 @@ class Simulation implements LivenessContext {
     while (cluster.clock.nowMs() < untilMs && this.#violation === undefined && !isDone()) {
       await cluster.clock.run(Math.min(untilMs, cluster.clock.nowMs() + SIM_POLL_INTERVAL_MS));
       this.#checks.checkNodes(cluster.nodes, operator.isIdle ? operator.activeNodes : []);
-      if (this.#locks.violation !== undefined) this.#failSafety('locks', this.#locks.violation);
+      if (this.#lockWorkload.violation !== undefined) this.#failSafety('locks', this.#lockWorkload.violation);
       operator.restartStopped();
       if (this.#phase !== 'majority') operator.changeMembers(this.#onUnexpectedError);
       this.#options.watch?.({
@@ -479,6 +485,7 @@ class Simulation implements LivenessContext {
    */
   #fail(kind: Violation['kind'], property: string, rawDetail: string): void {
     if (this.#violation !== undefined) return;
+    // Shorten the padding of the clients' values.
     const detail = rawDetail.replace(/_{9,}/g, '…');
     this.#log(`VIOLATION of ${property}: ${detail}`);
     this.#injectedFaults.push({
@@ -519,10 +526,10 @@ class SimWatcher {
     this.#prefix = pickRandom(options.prng, ['', '', 'key/', 'brief/']);
   }
 
-  async run(stop: AbortSignal): Promise<void> {
+  async run(stopSignal: AbortSignal): Promise<void> {
     const { cluster, prng } = this.#options;
-    while (!stop.aborted) {
-      await this.#watchRandomNode(stop).catch((error: unknown) => {
+    while (!stopSignal.aborted) {
+      await this.#watchRandomNode(stopSignal).catch((error: unknown) => {
         if (toRaftError(error).code === 'compacted') this.#seenThrough = undefined;
         else classifyFailure(error);
       });
@@ -530,7 +537,7 @@ class SimWatcher {
     }
   }
 
-  async #watchRandomNode(stop: AbortSignal): Promise<void> {
+  async #watchRandomNode(stopSignal: AbortSignal): Promise<void> {
     const { cluster, prng, model, fail } = this.#options;
     const node = pickRandom(prng, cluster.nodes);
     const lastIndexAtStart = model.changes.at(-1)?.index ?? 0;
@@ -540,7 +547,7 @@ class SimWatcher {
       server.watch(selector, { ...from, together: true }),
     );
     try {
-      for (let pages = nextInteger(prng, 1, 15); pages > 0 && !stop.aborted; pages--) {
+      for (let pages = nextInteger(prng, 1, 15); pages > 0 && !stopSignal.aborted; pages--) {
         const update = await sendToNode(cluster, node, WATCH_IDLE_TIMEOUT_MS, () => watch.next());
         if (update === undefined) return;
         const [first] = update.changes;
@@ -556,19 +563,19 @@ class SimWatcher {
   }
 
   #compareWithModel({ changes, index }: WatchNews): void {
-    const after = this.#seenThrough;
-    if (after === undefined) return;
-    const all = this.#options.model.changes;
-    const expected = all
-      .slice(all.findLastIndex((change) => change.index <= after) + 1)
+    const seenThrough = this.#seenThrough;
+    if (seenThrough === undefined) return;
+    const allChanges = this.#options.model.changes;
+    const expected = allChanges
+      .slice(allChanges.findLastIndex((change) => change.index <= seenThrough) + 1)
       .filter((change) => change.index <= index && change.key.startsWith(this.#prefix));
     const formatChanges = (list: readonly ModelChange[]) =>
       list.map((each) => `${each.index} ${each.key}=${each.value}`).join(', ');
     if (formatChanges(changes) !== formatChanges(expected))
       this.#options.fail(
         'watches',
-        `after index ${after}, a watch reports [${formatChanges(changes)}], not [${formatChanges(expected)}]`,
+        `after index ${seenThrough}, a watch reports [${formatChanges(changes)}], not [${formatChanges(expected)}]`,
       );
-    this.#seenThrough = Math.max(after, index);
+    this.#seenThrough = Math.max(seenThrough, index);
   }
 }

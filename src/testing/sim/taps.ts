@@ -17,7 +17,7 @@ export interface Tap {
    */
   onRequestReceived?(request: Request, redeliver: () => void): ((response: Response) => void) | undefined;
   /** Called when a peer reports that this process has lost data. */
-  onDataLossReported?(by: NodeId, finding: Finding): void;
+  onDataLossReported?(reporterId: NodeId, finding: Finding): void;
   onResponseReceived?(from: NodeId, requestId: number, response: Response): void;
 }
 
@@ -25,16 +25,16 @@ export interface Tap {
  * Patches a store so that it reports its writes to the taps. `getTaps` returns an empty list once the process is
  * dead.
  */
-export function tapStore(opened: OpenedStore, getTaps: () => readonly Tap[]): OpenedStore {
-  const { store } = opened;
+export function tapStore(openedStore: OpenedStore, getTaps: () => readonly Tap[]): OpenedStore {
+  const { store } = openedStore;
   const persist = store.persist.bind(store);
-  for (const tap of getTaps()) tap.onStoreOpened?.(opened);
+  for (const tap of getTaps()) tap.onStoreOpened?.(openedStore);
   store.persist = async (batch) => {
     for (const tap of getTaps()) tap.onWriteStarted?.(batch);
     await persist(batch);
     for (const tap of getTaps()) tap.onWriteDurable?.(batch);
   };
-  return opened;
+  return openedStore;
 }
 
 /** Wraps a transport so that it reports requests and responses to the taps. */

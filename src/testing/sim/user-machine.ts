@@ -17,24 +17,26 @@ export interface UserMachineModule {
   command(random: () => number): Uint8Array | string;
 }
 
-export function generateUserCommand(user: UserMachineModule, prng: Prng): Uint8Array {
-  return toBytes(user.command(createRandomFunction(prng)));
+export function generateUserCommand(userModule: UserMachineModule, prng: Prng): Uint8Array {
+  return toBytes(userModule.command(createRandomFunction(prng)));
 }
 
 /**
  * Creates the user's state machine for one process. In its code, `Date` reads the node's simulated clock and
  * `Math.random` is seeded. Both differ between nodes, as in production, yet a seed always fails in the same way.
  */
-export function createUserMachine(user: UserMachineModule, clock: Clock, seed: string): StateMachine {
+export function createUserMachine(userModule: UserMachineModule, clock: Clock, seed: string): StateMachine {
   const prng = createPrng(seed);
   const skewMs = nextInteger(prng, 0, SKEW_MS_MAX);
   const withSimulatedGlobals = createGlobalsOverride(
     () => clock.wallMs() + skewMs,
     createRandomFunction(prng),
   );
-  const created = withSimulatedGlobals(() => user.createMachine())();
+  const machineOrApply = withSimulatedGlobals(() => userModule.createMachine())();
   const machine: StateMachine =
-    typeof created === 'function' ? { apply: created, query: (query: Uint8Array) => query } : created;
+    typeof machineOrApply === 'function'
+      ? { apply: machineOrApply, query: (query: Uint8Array) => query }
+      : machineOrApply;
   machine.apply = withSimulatedGlobals(machine.apply.bind(machine));
   if (machine.snapshot !== undefined) machine.snapshot = withSimulatedGlobals(machine.snapshot.bind(machine));
   if (machine.restore !== undefined) machine.restore = withSimulatedGlobals(machine.restore.bind(machine));
@@ -54,18 +56,18 @@ export function captureState(machine: StateMachine): Uint8Array | undefined {
 
 /** Returns a wrapper that replaces `Date` and `Math.random` with the given sources while a wrapped function runs. */
 function createGlobalsOverride(nowMs: () => number, random: () => number) {
-  const date = new Proxy(Date, {
+  const simulatedDate = new Proxy(Date, {
     construct: (target, args) => Reflect.construct(target, args.length === 0 ? [nowMs()] : args),
     get: (target, name) => (name === 'now' ? nowMs : Reflect.get(target, name)),
   });
   return <Args extends unknown[], Result>(call: (...args: Args) => Result) =>
     (...args: Args): Result => {
-      const real = [Date, Math.random] as const;
-      [globalThis.Date, Math.random] = [date, random];
+      const realGlobals = [Date, Math.random] as const;
+      [globalThis.Date, Math.random] = [simulatedDate, random];
       try {
         return call(...args);
       } finally {
-        [globalThis.Date, Math.random] = real;
+        [globalThis.Date, Math.random] = realGlobals;
       }
     };
 }

@@ -12,9 +12,10 @@ export interface BrokenProperty {
 }
 
 /**
- * Checks the commands that nodes apply. State Machine Safety (figure 3): at each index, all nodes apply the same
- * command at the same feature level, and get the same response and state. Upgrades: the level never decreases along
- * the log, and a command has no effect below the level that it requires.
+ * Checks the commands that nodes apply.
+ * - State Machine Safety (figure 3): at each index, all nodes apply the same command at the same feature level (the
+ *   version of the rules for applying entries), and get the same response and state.
+ * - Upgrades: the level never decreases along the log, and a command has no effect below the level that it requires.
  */
 export class AppliedCheck {
   readonly #firstApplied = new Map<number, AppliedCommand>();
@@ -22,7 +23,7 @@ export class AppliedCheck {
   readonly #levelRanges = new Map<number, { readonly first: number; readonly last: number }>();
 
   /** For each index, the record of the first node that applied it. */
-  get all(): readonly AppliedCommand[] {
+  get firstApplications(): readonly AppliedCommand[] {
     return [...this.#firstApplied.values()];
   }
 
@@ -37,6 +38,7 @@ export class AppliedCheck {
     return detail === undefined ? undefined : { property: 'upgrades', detail };
   }
 
+  /** Returns a description of a violated upgrade rule, if any. `NEXT_RELEASE` is the highest feature level. */
   #checkLevel({ index, command, level, response }: AppliedCommand): string | undefined {
     if (
       level < NEXT_RELEASE &&
@@ -46,10 +48,10 @@ export class AppliedCheck {
       return `${escapeBytes(command)} has an effect at index ${index}, where the level is ${level}`;
     const { first = index, last = index } = this.#levelRanges.get(level) ?? {};
     this.#levelRanges.set(level, { first: Math.min(first, index), last: Math.max(last, index) });
-    for (const [other, range] of this.#levelRanges) {
-      const isInOrder = other < level ? range.last < index : other === level || range.first > index;
+    for (const [otherLevel, range] of this.#levelRanges) {
+      const isInOrder = otherLevel < level ? range.last < index : otherLevel === level || range.first > index;
       if (!isInOrder)
-        return `the level is ${level} at index ${index}, and ${other} from ${range.first} to ${range.last}`;
+        return `the level is ${level} at index ${index}, and ${otherLevel} from ${range.first} to ${range.last}`;
     }
     return undefined;
   }
@@ -77,14 +79,17 @@ function describeDifference(current: AppliedCommand, first: AppliedCommand): str
 }
 
 /** Returns excerpts of both states around their first difference, as a suffix for the violation message. */
-function describeStateDifference({ state: one }: AppliedCommand, { state: other }: AppliedCommand): string {
-  if (one === undefined || other === undefined) return '';
+function describeStateDifference(
+  { state: currentState }: AppliedCommand,
+  { state: firstState }: AppliedCommand,
+): string {
+  if (currentState === undefined || firstState === undefined) return '';
   let offset = 0;
-  while (offset < one.length && one[offset] === other[offset]) offset++;
+  while (offset < currentState.length && currentState[offset] === firstState[offset]) offset++;
   const [from, to] = [Math.max(0, offset - CONTEXT_BYTES), offset + CONTEXT_BYTES];
   const formatExcerpt = (state: Uint8Array) =>
     `${from > 0 ? '…' : ''}${escapeBytes(state.subarray(from, to))}${to < state.length ? '…' : ''}`;
-  return `: its snapshot is ${formatExcerpt(one)}, not ${formatExcerpt(other)}`;
+  return `: its snapshot is ${formatExcerpt(currentState)}, not ${formatExcerpt(firstState)}`;
 }
 
 function escapeBytes(bytes: Uint8Array): string {

@@ -24,6 +24,7 @@ export class DurableState {
   configurations: readonly LoggedConfiguration[];
   /** The batch that is being written and is not yet durable. */
   pendingWrite: PersistBatch | undefined;
+  /** The node's term when its process started. */
   readonly startTerm: number;
   #termRuns: TermRun[];
 
@@ -39,7 +40,7 @@ export class DurableState {
     this.#termRuns = [...recovered.termRuns];
   }
 
-  get last(): LogPosition {
+  get lastPosition(): LogPosition {
     return this.getPosition(this.lastIndex);
   }
 
@@ -51,7 +52,10 @@ export class DurableState {
     return { index, term: this.#termRuns.findLast(({ firstIndex }) => firstIndex <= index)?.term ?? 0 };
   }
 
-  /** Whether the log contains this entry. Entries that a snapshot has replaced count as present. */
+  /**
+   * Whether the log contains this entry. Entries that a snapshot has replaced, whose term reads as 0, count as
+   * present.
+   */
   has({ index, term }: LogPosition): boolean {
     return index <= this.lastIndex && [0, term].includes(this.getPosition(index).term);
   }
@@ -78,17 +82,17 @@ export class DurableState {
 }
 
 export function collectLoggedConfigurations(entries: readonly Entry[]): readonly LoggedConfiguration[] {
-  const found: LoggedConfiguration[] = [];
+  const configurations: LoggedConfiguration[] = [];
   for (const { index, command } of entries) {
     const configuration = decodeConfigurationEntry(command);
-    if (configuration !== undefined) found.push({ index, configuration });
+    if (configuration !== undefined) configurations.push({ index, configuration });
   }
-  return found;
+  return configurations;
 }
 
-/** Whether a log that ends at `one` is less up to date than a log that ends at `other` (§5.4.1). */
-export function isLogBehind(one: LogPosition, other: LogPosition): boolean {
-  return (one.term - other.term || one.index - other.index) < 0;
+/** Whether a log that ends at `position` is less up to date than a log that ends at `other` (§5.4.1). */
+export function isLogBehind(position: LogPosition, other: LogPosition): boolean {
+  return (position.term - other.term || position.index - other.index) < 0;
 }
 
 /**

@@ -23,9 +23,10 @@ export function chooseMinimalMajority(
   { operator, getDurableState }: LivenessContext,
   prng: Prng,
 ): readonly SimNode[] {
-  const { activeNodes, members, goals, damagedNode } = operator;
+  const { activeNodes, members, targetMemberships, damagedNode } = operator;
   const configurations = [
-    ...[members, ...goals.slice(0, 1)].map(({ voters }) =>
+    // The current members, and those of the operator's next membership change.
+    ...[members, ...targetMemberships.slice(0, 1)].map(({ voters }) =>
       createConfiguration({ voters: voters.map(({ id }) => ({ id, url: null, incarnation: null })) }),
     ),
     ...activeNodes.flatMap((node) => getDurableState(node)?.configuration.configuration ?? []),
@@ -34,56 +35,60 @@ export function chooseMinimalMajority(
     configurations.every((each) => hasJointMajority(each, (id) => nodes.some((node) => node.id === id)));
   let majority = activeNodes.filter((node) => node !== damagedNode);
   const shuffled = majority
-    .map((node) => ({ node, place: nextUint32(prng) }))
-    .sort((a, b) => a.place - b.place);
+    .map((node) => ({ node, sortKey: nextUint32(prng) }))
+    .sort((a, b) => a.sortKey - b.sortKey);
   for (const { node } of shuffled) {
-    const fewer = majority.filter((each) => each !== node);
-    if (isQuorum(fewer)) majority = fewer;
+    const withoutNode = majority.filter((each) => each !== node);
+    if (isQuorum(withoutNode)) majority = withoutNode;
   }
   return majority;
 }
 
 /**
  * Whether `nodes` are unable to elect a leader for a documented reason. Either a node has truncated a possibly
- * committed entry that no candidate provably has (docs/decisions/0004-torn-tail.md), or a node is indistinguishable
- * from one with a new disk (0017-lost-data.md).
+ * committed entry (`abstainThrough` is its index) that no candidate provably has (docs/decisions/0004-torn-tail.md),
+ * or a node is indistinguishable from one with a new disk (0017-lost-data.md).
  */
 export function needsRecovery(
   { operator, getDurableState }: LivenessContext,
   nodes: readonly SimNode[],
 ): boolean {
-  const states = new Map(
+  const statesById = new Map(
     nodes.filter((node) => node !== operator.damagedNode).map((node) => [node.id, getDurableState(node)]),
   );
   const hasTruncatedTail = (state: DurableState | undefined) => (state?.hardState.abstainThrough ?? 0) > 0;
-  // A node that has rejoined no longer counts as the initial member with the same id.
-  const isInitial = (id: NodeId) => states.has(id) && nodes.some((node) => node.id === id && node.isInitial);
+  // A node that has rejoined with a new disk no longer counts as the initial member with the same id.
+  const isInitialMember = (id: NodeId) =>
+    statesById.has(id) && nodes.some((node) => node.id === id && node.isInitial);
   const isSeeminglyWiped = (state: DurableState | undefined) =>
     state?.lastIndex === 0 &&
     state.configuration.configuration.voters.length > 0 &&
-    !hasJointMajority(state.configuration.configuration, isInitial);
-  const wouldVote = (id: NodeId, { last }: DurableState): boolean => {
-    const voter = states.get(id);
-    if (voter === undefined || isSeeminglyWiped(voter) || isLogBehind(last, voter.last)) return false;
+    !hasJointMajority(state.configuration.configuration, isInitialMember);
+  const wouldVote = (id: NodeId, { lastPosition }: DurableState): boolean => {
+    const voter = statesById.get(id);
+    if (voter === undefined || isSeeminglyWiped(voter) || isLogBehind(lastPosition, voter.lastPosition))
+      return false;
     if (!hasTruncatedTail(voter)) return true;
     const canStart = !isSoleVoter(getVoterGroups(voter.configuration.configuration), id);
-    return canStart && !isLogBehind(last, { index: voter.hardState.abstainThrough, term: voter.startTerm });
+    return (
+      canStart && !isLogBehind(lastPosition, { index: voter.hardState.abstainThrough, term: voter.startTerm })
+    );
   };
   const canWin = ([candidateId, state]: [NodeId, DurableState | undefined]): boolean => {
     if (state === undefined || hasTruncatedTail(state)) return false;
     const { configuration } = state.configuration;
-    // A learner campaigns if a node with an older log considers it a voter.
-    const mayCampaign = [...states.values()].some(
+    // A node campaigns if it is a voter in its own configuration, or in that of a node with an older log.
+    const mayCampaign = [...statesById.values()].some(
       (other) =>
         other !== undefined &&
-        (other === state || isLogBehind(other.last, state.last)) &&
+        (other === state || isLogBehind(other.lastPosition, state.lastPosition)) &&
         getVoterGroups(other.configuration.configuration).flat().includes(candidateId),
     );
     return mayCampaign && hasJointMajority(configuration, (id) => wouldVote(id, state));
   };
   return (
-    [...states.values()].some((state) => hasTruncatedTail(state) || isSeeminglyWiped(state)) &&
-    ![...states].some(canWin)
+    [...statesById.values()].some((state) => hasTruncatedTail(state) || isSeeminglyWiped(state)) &&
+    ![...statesById].some(canWin)
   );
 }
 

@@ -10,24 +10,25 @@ import type { ReportViolation } from './term-check.ts';
 
 /**
  * Checks the data-loss rule in both directions: a node never votes after a peer has reported its data loss, and it
- * counts as outdated only if its disk really was replaced. Reports are read from the wire, so a report that the node
- * ignores still counts.
+ * considers itself outdated (running on older data) only if its disk really was replaced. Reports are read from the
+ * wire, so a report that the node ignores still counts.
  */
 export class LostDataCheck implements Tap {
   readonly #node: SimNode;
   readonly #nodeCheck: Pick<NodeCheck, 'durable'>;
-  readonly #fail: (clause: string) => void;
+  readonly #fail: (detail: string) => void;
   /**
-   * The peer's report of this node's data loss. `state` becomes `promised` once the node has responded to a later
-   * request. Until then a crash may make the node forget the report, as with a vote.
+   * The report of peer `by` that this node lost data. `dataLosses` is the node's count of disk replacements at that
+   * time. `state` goes from `heard` to `promised` once the node has responded to a later request. Until then a crash
+   * may make the node forget the report, as with a vote.
    */
   #lossReport: { readonly by: NodeId; readonly dataLosses: number; state: 'heard' | 'promised' } | undefined;
-  #knewAtLastPoll = false;
+  #knewOfLossAtLastPoll = false;
 
   constructor(node: SimNode, nodeCheck: Pick<NodeCheck, 'durable'>, fail: ReportViolation) {
     this.#node = node;
     this.#nodeCheck = nodeCheck;
-    this.#fail = (clause) => fail('lost data', `node${node.id} ${clause}`);
+    this.#fail = (detail) => fail('lost data', `node${node.id} ${detail}`);
   }
 
   /** Whether a peer has told the node that its current disk lacks data. */
@@ -37,17 +38,18 @@ export class LostDataCheck implements Tap {
 
   onStoreOpened(): void {
     if (this.#lossReport?.state === 'heard') this.#lossReport = undefined;
-    this.#knewAtLastPoll = false;
+    this.#knewOfLossAtLastPoll = false;
   }
 
-  onDataLossReported(by: NodeId, finding: Finding): void {
+  onDataLossReported(reporterId: NodeId, finding: Finding): void {
     const { hasLostData, isInitial, dataLosses } = this.#node;
     if (this.knowsOfDataLoss || !hasLostData) return;
     // Ignore a non-member that has seen a different disk: it may be left over from a deleted cluster.
     const { configuration } = this.#nodeCheck.durable?.configuration ?? {};
-    const isMember = configuration !== undefined && listAllMembers(configuration).some(({ id }) => id === by);
+    const isMember =
+      configuration !== undefined && listAllMembers(configuration).some(({ id }) => id === reporterId);
     if (finding === 'outdated' || (finding === 'replaced' && isInitial && isMember))
-      this.#lossReport = { by, dataLosses, state: 'heard' };
+      this.#lossReport = { by: reporterId, dataLosses, state: 'heard' };
   }
 
   onRequestReceived(request: Request): ((response: Response) => void) | undefined {
@@ -63,8 +65,8 @@ export class LostDataCheck implements Tap {
   /** Checks the node's status. Called periodically while the node is running and not paused. */
   checkStatus({ role, isOutdated }: ServiceStatus): void {
     if (isOutdated && !this.#node.hasLostData) this.#fail('counts as outdated, but has lost no data');
-    if (this.#knewAtLastPoll && role !== 'follower')
+    if (this.#knewOfLossAtLastPoll && role !== 'follower')
       this.#fail(`is a ${role} after node${this.#lossReport?.by} has found that it lost data`);
-    this.#knewAtLastPoll = this.knowsOfDataLoss;
+    this.#knewOfLossAtLastPoll = this.knowsOfDataLoss;
   }
 }

@@ -21,24 +21,27 @@ import type { ReportViolation, TermCheck } from './term-check.ts';
  */
 export class NodeCheck implements Tap {
   readonly #node: SimNode;
-  readonly #terms: TermCheck;
+  readonly #termCheck: TermCheck;
   readonly #fail: ReportViolation;
   /** What the node has on disk. Undefined before its first start. */
   durable: DurableState | undefined;
   /** The number of requests that the node has received from leaders. */
   leaderRequestCount = 0;
-  #dataLosses = 0;
+  #dataLossCountAtStart = 0;
   /** Where the node's log ended before it truncated durable entries at startup. */
   #endBeforeTruncation: LogPosition | undefined;
   /** The last entry that the node acknowledged, and the term of the leader that received the acknowledgement. */
   #lastAcknowledged: { readonly toTerm: number; readonly entry: LogPosition } | undefined;
-  /** The highest term in any response that the node has received: up to now, and up to the previous `checkStatus`. */
-  #responseTerm = { now: 0, before: 0 };
+  /**
+   * The highest term in any response that the node has received: so far (`now`), and at the previous `checkStatus`
+   * (`before`).
+   */
+  #highestResponseTerm = { now: 0, before: 0 };
 
-  constructor(node: SimNode, terms: TermCheck, fail: ReportViolation) {
+  constructor(node: SimNode, termCheck: TermCheck, fail: ReportViolation) {
     this.#node = node;
-    this.#terms = terms;
-    this.#fail = (property, clause) => fail(property, `node${node.id} ${clause}`);
+    this.#termCheck = termCheck;
+    this.#fail = (property, detail) => fail(property, `node${node.id} ${detail}`);
   }
 
   get #durable(): DurableState {
@@ -46,32 +49,33 @@ export class NodeCheck implements Tap {
   }
 
   onStoreOpened(store: OpenedStore): void {
-    const before = this.#dataLosses === this.#node.dataLosses ? this.durable : undefined;
-    const now = new DurableState(store);
-    this.durable = now;
-    this.#dataLosses = this.#node.dataLosses;
+    const previous = this.#dataLossCountAtStart === this.#node.dataLosses ? this.durable : undefined;
+    const current = new DurableState(store);
+    this.durable = current;
+    this.#dataLossCountAtStart = this.#node.dataLosses;
     this.#lastAcknowledged = undefined;
-    this.#responseTerm = { now: 0, before: 0 };
-    if (before === undefined) {
+    this.#highestResponseTerm = { now: 0, before: 0 };
+    if (previous === undefined) {
       this.#endBeforeTruncation = undefined;
-      this.#terms.onDataLoss(this.#node.id);
+      this.#termCheck.onDataLoss(this.#node.id);
       return;
     }
-    const { currentTerm, votedFor, abstainThrough } = before.hardState;
-    if (!this.#hasVote(currentTerm, votedFor))
+    const { currentTerm, votedFor, abstainThrough } = previous.hardState;
+    if (!this.#isVoteDurable(currentTerm, votedFor))
       this.#fail('durability', `has forgotten term ${currentTerm} or its vote`);
-    const { snapshot, truncateFrom = Number.POSITIVE_INFINITY, hardState } = before.pendingWrite ?? {};
-    if (snapshot !== undefined && now.has(snapshot)) return;
-    const kept = before.getPosition(Math.min(before.lastIndex, truncateFrom - 1));
-    const abstainIndex = now.hardState.abstainThrough;
-    if (!now.has(kept)) this.#endBeforeTruncation = kept;
+    const { snapshot, truncateFrom = Number.POSITIVE_INFINITY, hardState } = previous.pendingWrite ?? {};
+    if (snapshot !== undefined && current.has(snapshot)) return;
+    const lastRequiredEntry = previous.getPosition(Math.min(previous.lastIndex, truncateFrom - 1));
+    // A node may truncate a durable entry at startup only if it records the entry's index in `abstainThrough`.
+    const abstainIndex = current.hardState.abstainThrough;
+    if (!current.has(lastRequiredEntry)) this.#endBeforeTruncation = lastRequiredEntry;
     if (
-      (!now.has(kept) && abstainIndex < kept.index) ||
+      (!current.has(lastRequiredEntry) && abstainIndex < lastRequiredEntry.index) ||
       abstainIndex < (hardState?.abstainThrough ?? abstainThrough)
     )
       this.#fail(
         'durability',
-        `has lost entry ${Math.max(kept.index, abstainThrough)}, and does not know it`,
+        `has lost entry ${Math.max(lastRequiredEntry.index, abstainThrough)}, and does not know it`,
       );
   }
 
@@ -82,7 +86,7 @@ export class NodeCheck implements Tap {
     if (batch.entries.length > 0 || batch.snapshot !== undefined) this.#endBeforeTruncation = undefined;
     if (batch.hardState?.abstainThrough === 0 && durable.lastIndex < abstainThrough)
       this.#fail('durability', `forgets that it has cut entry ${abstainThrough} before it has it again`);
-    this.#terms.onEntries(this.#node.id, durable, batch.entries);
+    this.#termCheck.onEntries(this.#node.id, durable, batch.entries);
   }
 
   onWriteDurable(batch: PersistBatch): void {
@@ -96,21 +100,21 @@ export class NodeCheck implements Tap {
 
   onRequestSent(_to: NodeId, { message }: Envelope<Request>): void {
     if (message.type === 'appendEntries')
-      this.#terms.onAppendEntriesSent(this.#node.id, this.#durable, message);
-    else if (message.type === 'requestVote') this.#checkVote(message, this.#durable.last);
+      this.#termCheck.onAppendEntriesSent(this.#node.id, this.#durable, message);
+    else if (message.type === 'requestVote') this.#checkVote(message, this.#durable.lastPosition);
   }
 
   onRequestReceived(request: Request): (response: Response) => void {
     if ('leaderId' in request) this.leaderRequestCount++;
-    const last = request.type === 'requestVote' ? this.#durable.last : undefined;
+    const lastPositionAtRequest = request.type === 'requestVote' ? this.#durable.lastPosition : undefined;
     return (response) => {
       if (
         request.type === 'requestVote' &&
-        last !== undefined &&
+        lastPositionAtRequest !== undefined &&
         'voteGranted' in response &&
         response.voteGranted
       )
-        this.#checkVote(request, last);
+        this.#checkVote(request, lastPositionAtRequest);
       if (
         (request.type === 'appendEntries' || request.type === 'installSnapshot') &&
         'success' in response &&
@@ -121,38 +125,50 @@ export class NodeCheck implements Tap {
   }
 
   onResponseReceived(_from: NodeId, _requestId: number, { term }: Response): void {
-    this.#responseTerm.now = Math.max(this.#responseTerm.now, term);
+    this.#highestResponseTerm.now = Math.max(this.#highestResponseTerm.now, term);
   }
 
   /** Checks the node's status. Called periodically while the node is running and not paused. */
   checkStatus({ term, role, isOutdated, configuration }: ServiceStatus): void {
-    const { now, before } = this.#responseTerm;
-    this.#responseTerm.before = now;
-    if (term < before) this.#fail('terms', `stays in term ${term} after a response of term ${before}`);
-    const { pendingWrite, configuration: logged, hardState } = this.#durable;
+    const { now: highestTerm, before: highestTermAtLastCheck } = this.#highestResponseTerm;
+    this.#highestResponseTerm.before = highestTerm;
+    if (term < highestTermAtLastCheck)
+      this.#fail('terms', `stays in term ${term} after a response of term ${highestTermAtLastCheck}`);
+    const { pendingWrite, configuration: loggedConfiguration, hardState } = this.#durable;
     if (pendingWrite !== undefined) return;
     if (role !== 'follower' && (isOutdated || hardState.abstainThrough > 0))
       this.#fail('Election Safety', `has lost data, and is a ${role}`);
-    if (configuration.index !== logged.index)
+    if (configuration.index !== loggedConfiguration.index)
       this.#fail(
         'membership',
-        `uses configuration ${configuration.index}, but the last one in its log is ${logged.index}`,
+        `uses configuration ${configuration.index}, but the last one in its log is ${loggedConfiguration.index}`,
       );
   }
 
-  #checkVote({ term, candidateId, lastLogIndex, lastLogTerm }: RequestVote, lastBefore: LogPosition): void {
+  #checkVote(
+    { term, candidateId, lastLogIndex, lastLogTerm }: RequestVote,
+    lastPositionAtRequest: LogPosition,
+  ): void {
     const voteText = `votes for node${candidateId} in term ${term}`;
-    if (!this.#hasVote(term, candidateId)) this.#fail('durability', `${voteText} before that is on its disk`);
-    const candidateLast = { index: lastLogIndex, term: lastLogTerm };
-    const isOther = candidateId !== this.#node.id;
-    if (isOther && isLogBehind(candidateLast, lastBefore) && isLogBehind(candidateLast, this.#durable.last))
+    if (!this.#isVoteDurable(term, candidateId))
+      this.#fail('durability', `${voteText} before that is on its disk`);
+    const candidateLastPosition = { index: lastLogIndex, term: lastLogTerm };
+    const isForOtherNode = candidateId !== this.#node.id;
+    if (
+      isForOtherNode &&
+      isLogBehind(candidateLastPosition, lastPositionAtRequest) &&
+      isLogBehind(candidateLastPosition, this.#durable.lastPosition)
+    )
       this.#fail('Leader Completeness', `${voteText}, whose log is behind its own`);
-    if (this.#endBeforeTruncation !== undefined && isLogBehind(candidateLast, this.#endBeforeTruncation))
+    if (
+      this.#endBeforeTruncation !== undefined &&
+      isLogBehind(candidateLastPosition, this.#endBeforeTruncation)
+    )
       this.#fail(
         'Leader Completeness',
         `${voteText}, which lacks entry ${this.#endBeforeTruncation.index} that it has cut`,
       );
-    this.#terms.onVote(this.#node.id, term, candidateId);
+    this.#termCheck.onVote(this.#node.id, term, candidateId);
   }
 
   #checkAcknowledgement(request: AppendEntries | InstallSnapshot): void {
@@ -168,7 +184,7 @@ export class NodeCheck implements Tap {
         'durability',
         `acknowledges entry ${entry.index} of term ${entry.term}, which is not on its disk`,
       );
-    this.#terms.onAcknowledged(this.#node.id, term, entry.index);
+    this.#termCheck.onAcknowledged(this.#node.id, term, entry.index);
   }
 
   /**
@@ -184,7 +200,8 @@ export class NodeCheck implements Tap {
     );
   }
 
-  #hasVote(term: number, candidate: NodeId | null): boolean {
+  /** Whether the disk has `term` with this vote (any vote if `candidate` is null), or a later term. */
+  #isVoteDurable(term: number, candidate: NodeId | null): boolean {
     const { currentTerm, votedFor } = this.#durable.hardState;
     return currentTerm > term || (currentTerm === term && (candidate === null || votedFor === candidate));
   }

@@ -9,8 +9,11 @@ import type { ReportViolation } from './term-check.ts';
  */
 export class RequestCheck {
   readonly #fail: ReportViolation;
-  readonly #applied = new Map<number, AppliedCommand>();
-  /** The state of each unique command, keyed by its text. A number is the index at which the command was applied. */
+  readonly #appliedByIndex = new Map<number, AppliedCommand>();
+  /**
+   * The status of each unique command, keyed by its text: `sent`, `not-done` if the client was told that it had no
+   * effect, or the index at which it was applied.
+   */
   readonly #uniqueCommands = new Map<string, number | 'sent' | 'not-done'>();
 
   constructor(fail: ReportViolation) {
@@ -26,25 +29,25 @@ export class RequestCheck {
   onApplied(applied: AppliedCommand): void {
     const { index, command } = applied;
     const text = decodeUtf8(command);
-    const known = this.#uniqueCommands.get(text);
-    this.#applied.set(index, applied);
-    if (known === undefined) return;
-    if (known === 'not-done') this.#failRejectedButApplied(text, index);
-    else if (known !== 'sent')
-      this.#fail('exactly once', `${text} is applied at index ${known} and at ${index}`);
+    const status = this.#uniqueCommands.get(text);
+    this.#appliedByIndex.set(index, applied);
+    if (status === undefined) return;
+    if (status === 'not-done') this.#failRejectedButApplied(text, index);
+    else if (status !== 'sent')
+      this.#fail('exactly once', `${text} is applied at index ${status} and at ${index}`);
     this.#uniqueCommands.set(text, index);
   }
 
   /** Records that a client was told that its command definitely had no effect. */
   onRejected(command: Uint8Array): void {
     const text = decodeUtf8(command);
-    const known = this.#uniqueCommands.get(text);
-    if (typeof known === 'number') this.#failRejectedButApplied(text, known);
-    else if (known !== undefined) this.#uniqueCommands.set(text, 'not-done');
+    const status = this.#uniqueCommands.get(text);
+    if (typeof status === 'number') this.#failRejectedButApplied(text, status);
+    else if (status !== undefined) this.#uniqueCommands.set(text, 'not-done');
   }
 
   onResponse(command: Uint8Array, { index, response }: CommandResult): void {
-    const applied = this.#applied.get(index);
+    const applied = this.#appliedByIndex.get(index);
     const describeResponse = () => `${decodeUtf8(command)} gets ${decodeUtf8(response)} with index ${index}`;
     if (applied === undefined || !areBytesEqual(applied.command, command))
       this.#fail('responses', `${describeResponse()}, where it was not applied`);

@@ -15,8 +15,8 @@ export class SafetyChecks {
   /** The reference model of the key-value store. Undefined if the run uses another state machine. */
   readonly model: StoreModel | undefined;
   readonly #fail: ReportViolation;
-  readonly #applied = new AppliedCheck();
-  readonly #terms: TermCheck;
+  readonly #appliedCheck = new AppliedCheck();
+  readonly #termCheck: TermCheck;
   readonly #nodeChecks = new Map<SimNode, NodeCheck>();
   readonly #lostDataChecks = new Map<SimNode, LostDataCheck>();
   /** The highest index at which any node has applied a command. */
@@ -25,21 +25,22 @@ export class SafetyChecks {
 
   constructor(fail: ReportViolation, isKvStore: boolean) {
     this.#fail = fail;
-    this.#terms = new TermCheck(fail);
+    this.#termCheck = new TermCheck(fail);
     this.requests = new RequestCheck(fail);
     this.model = isKvStore ? new StoreModel(fail) : undefined;
   }
 
   get allApplied(): readonly AppliedCommand[] {
-    return this.#applied.all;
+    return this.#appliedCheck.firstApplications;
   }
 
   getNodeCheck(node: SimNode): NodeCheck {
-    const check = this.#nodeChecks.get(node) ?? new NodeCheck(node, this.#terms, this.#fail);
+    const check = this.#nodeChecks.get(node) ?? new NodeCheck(node, this.#termCheck, this.#fail);
     this.#nodeChecks.set(node, check);
     return check;
   }
 
+  /** Returns the checks that observe a node's disk writes and messages. */
   getTaps(node: SimNode): readonly Tap[] {
     return [this.getNodeCheck(node), this.getLostDataCheck(node)];
   }
@@ -52,7 +53,7 @@ export class SafetyChecks {
   }
 
   onApplied(applied: AppliedCommand, clock: Clock): void {
-    const broken = this.#applied.add(applied);
+    const broken = this.#appliedCheck.add(applied);
     if (broken !== undefined) this.#fail(broken.property, broken.detail);
     if (applied.index <= this.lastApplied) return;
     this.lastApplied = applied.index;
@@ -66,27 +67,31 @@ export class SafetyChecks {
    * the relevant configuration is then unknown.
    */
   beginRead(): () => void {
-    const before = [...this.#nodeChecks].map(([{ id }, check]) => ({
+    const nodesAtStart = [...this.#nodeChecks].map(([{ id }, check]) => ({
       id,
       check,
-      heard: check.leaderRequestCount,
-      index: check.durable?.configuration.index,
+      requestCountAtStart: check.leaderRequestCount,
+      configurationIndexAtStart: check.durable?.configuration.index,
     }));
     return () => {
       const wasReached = (id: string) =>
-        before.some((node) => node.id === id && node.check.leaderRequestCount > node.heard);
-      const hasConfirmedLeader = before.some(({ id: leader, check: { durable }, index }) => {
-        if (durable === undefined) return false;
-        const { configuration } = durable.configuration;
-        const isChanging =
-          durable.configuration.index !== index ||
-          collectLoggedConfigurations(durable.pendingWrite?.entries ?? []).length > 0;
-        // Ignore the old voters: a leader leaves a joint configuration before it writes the next one.
-        return (
-          isChanging ||
-          hasJointMajority({ ...configuration, oldVoters: null }, (id) => id === leader || wasReached(id))
+        nodesAtStart.some(
+          (node) => node.id === id && node.check.leaderRequestCount > node.requestCountAtStart,
         );
-      });
+      const hasConfirmedLeader = nodesAtStart.some(
+        ({ id: leaderId, check: { durable }, configurationIndexAtStart }) => {
+          if (durable === undefined) return false;
+          const { configuration } = durable.configuration;
+          const isChanging =
+            durable.configuration.index !== configurationIndexAtStart ||
+            collectLoggedConfigurations(durable.pendingWrite?.entries ?? []).length > 0;
+          // Ignore the old voters: a leader leaves a joint configuration before it writes the next one.
+          return (
+            isChanging ||
+            hasJointMajority({ ...configuration, oldVoters: null }, (id) => id === leaderId || wasReached(id))
+          );
+        },
+      );
       if (!hasConfirmedLeader)
         this.#fail('reads', 'a read is answered although no leader has reached a majority since it began');
     };
@@ -105,12 +110,13 @@ export class SafetyChecks {
       if (status === undefined) continue;
       this.getNodeCheck(node).checkStatus(status);
       this.getLostDataCheck(node).checkStatus(status);
+      // The cluster's feature level may rise only when every stable member's release supports the new level.
       const { level = 0 } = status;
-      const tooOld =
+      const tooOldNode =
         level > this.#highestLevel ? stableMembers.find(({ levelMax }) => levelMax < level) : undefined;
       this.#highestLevel = Math.max(this.#highestLevel, level);
-      if (tooOld !== undefined)
-        this.#fail('upgrades', `level ${level} was reached before node${tooOld.id} was upgraded`);
+      if (tooOldNode !== undefined)
+        this.#fail('upgrades', `level ${level} was reached before node${tooOldNode.id} was upgraded`);
     }
   }
 }

@@ -35,12 +35,14 @@ export class StoreModel {
   /** Applies a command to the model and checks the node's response. Call it once for each index, in order. */
   apply({ index, command: bytes, response, level }: AppliedCommand, nowMs: number): void {
     const result = JSON.parse(decodeUtf8(response));
+    // A command has no effect until the cluster's feature level supports it.
     if (level < getSimCommandLevel(bytes)) return;
     if (result.error?.code === 'bad-command')
       return this.#fail('store', `at index ${index}, ${decodeUtf8(bytes)} is refused`);
-    const expected = this.#execute(index, parseCommand(decodeUtf8(bytes)), nowMs);
-    const actual = result.swapped ?? result.applied ?? result.found ?? result.taken === undefined;
-    if (expected !== actual)
+    const shouldTakeEffect = this.#execute(index, parseCommand(decodeUtf8(bytes)), nowMs);
+    // Each type of command reports its effect in another field. `taken` means that another client holds the lock.
+    const tookEffect = result.swapped ?? result.applied ?? result.found ?? result.taken === undefined;
+    if (shouldTakeEffect !== tookEffect)
       this.#fail(
         'store',
         `at index ${index}, ${decodeUtf8(bytes)} gets the wrong response ${decodeUtf8(response)}`,
@@ -63,6 +65,7 @@ export class StoreModel {
 
   /** Executes a command on the model, and returns whether it took effect. */
   #execute(index: number, command: KvCommand, nowMs: number): boolean {
+    // A command with a TTL creates a lease, whose id is the command's log index.
     if ('ttlMs' in command && command.ttlMs !== undefined)
       this.#leaseValidUntilMs.set(index, nowMs + command.ttlMs);
     switch (command.op) {
@@ -101,11 +104,11 @@ export class StoreModel {
     return this.#items.get(condition.key)?.value === ('value' in condition ? condition.value : undefined);
   }
 
-  #removeLease(index: number, id: number): boolean {
-    const keys = [...this.#items].filter(([, { lease }]) => lease === id).map(([key]) => key);
+  #removeLease(index: number, leaseId: number): boolean {
+    const keys = [...this.#items].filter(([, { lease }]) => lease === leaseId).map(([key]) => key);
     for (const key of keys.sort()) this.#set(index, key, null);
-    const position = this.#lockQueue.indexOf(id);
-    this.#lockQueue = this.#lockQueue.filter((each) => each !== id);
+    const position = this.#lockQueue.indexOf(leaseId);
+    this.#lockQueue = this.#lockQueue.filter((each) => each !== leaseId);
     if (position === 0) this.#fencingToken = index;
     return keys.length > 0 || position !== -1;
   }

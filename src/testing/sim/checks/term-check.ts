@@ -14,6 +14,7 @@ interface TermRecord {
   readonly acknowledged: Map<NodeId, number>;
   /** The configuration that the leader started with and those that it appended, by log index. */
   readonly configurations: Map<number, LoggedConfiguration>;
+  /** The leader of the term, and the index of its first entry in that term. */
   leader?: { readonly id: NodeId; readonly firstIndex: number };
   /** The highest commit index in any message from the leader. */
   commitIndex?: number;
@@ -33,18 +34,18 @@ export class TermCheck {
 
   onVote(voter: NodeId, term: number, candidate: NodeId): void {
     const { votes } = this.#getTermRecord(term);
-    const before = votes.get(voter) ?? candidate;
-    if (before !== candidate)
+    const earlierVote = votes.get(voter) ?? candidate;
+    if (earlierVote !== candidate)
       this.#fail(
         'Election Safety',
-        `node${voter} votes for node${before} and node${candidate} in term ${term}`,
+        `node${voter} votes for node${earlierVote} and node${candidate} in term ${term}`,
       );
     votes.set(voter, candidate);
   }
 
   /**
    * Forgets the votes that a node cast for itself, because its candidacy is lost with its data. No other node counts
-   * those votes, so its replacement may vote again in the same term.
+   * those votes, so the node may vote again in the same term when it returns with a new disk.
    */
   onDataLoss(id: NodeId): void {
     for (const { votes } of this.#terms.values()) if (votes.get(id) === id) votes.delete(id);
@@ -68,8 +69,8 @@ export class TermCheck {
       this.#checkElection(id, durable, term);
     }
     if (record.leader.id === id)
-      for (const logged of collectLoggedConfigurations(entries))
-        record.configurations.set(logged.index, logged);
+      for (const loggedConfiguration of collectLoggedConfigurations(entries))
+        record.configurations.set(loggedConfiguration.index, loggedConfiguration);
   }
 
   onAppendEntriesSent(
@@ -113,12 +114,12 @@ export class TermCheck {
         'Election Safety',
         `node${id} leads term ${term} without a majority of configuration ${configuration.index}`,
       );
-    for (const [earlier, { leader, commitIndex: index = 0 }] of this.#terms)
+    for (const [earlierTerm, { leader, commitIndex: index = 0 }] of this.#terms)
       if (
-        earlier < term &&
+        earlierTerm < term &&
         leader !== undefined &&
         index >= leader.firstIndex &&
-        !durable.has({ index, term: earlier })
+        !durable.has({ index, term: earlierTerm })
       )
         this.#fail(
           'Leader Completeness',
@@ -131,9 +132,11 @@ export class TermCheck {
    * `index`, or any later one.
    */
   #isQuorum({ configurations }: TermRecord, index: number, includes: (id: NodeId) => boolean): boolean {
-    const oldest = Math.max(...[...configurations.keys()].filter((at) => at <= index));
+    const oldestConfigurationIndex = Math.max(
+      ...[...configurations.keys()].filter((configurationIndex) => configurationIndex <= index),
+    );
     return [...configurations.values()].some(
-      (each) => each.index >= oldest && hasJointMajority(each.configuration, includes),
+      (each) => each.index >= oldestConfigurationIndex && hasJointMajority(each.configuration, includes),
     );
   }
 

@@ -29,7 +29,7 @@ export class EdgeCaseClient {
     this.#options = options;
   }
 
-  get hasStore(): boolean {
+  get usesKvStore(): boolean {
     return this.#options.model !== undefined;
   }
 
@@ -44,8 +44,8 @@ export class EdgeCaseClient {
   }
 
   /**
-   * Sends a command with a run of zeros that resembles a torn write, sometimes with a single set bit. It uses the
-   * text syntax, because JSON cannot contain raw zeros.
+   * Sends a command with a run of zeros that resembles a torn write in the log file, sometimes with a single set bit.
+   * It uses the text syntax `put KEY VALUE`, because JSON cannot contain raw zeros.
    */
   sendZeros(node: SimNode): void {
     const { prng, checks } = this.#options;
@@ -60,11 +60,11 @@ export class EdgeCaseClient {
   /**
    * Creates a lease and renews it just as it expires. The renewal may fail, but if it succeeds, the lease must last.
    */
-  renewLate(node: SimNode): void {
-    this.#renewLate(node).catch(classifyFailure).catch(this.#options.onUnexpectedError);
+  renewLeaseLate(node: SimNode): void {
+    this.#renewLeaseLate(node).catch(classifyFailure).catch(this.#options.onUnexpectedError);
   }
 
-  async #renewLate(node: SimNode): Promise<void> {
+  async #renewLeaseLate(node: SimNode): Promise<void> {
     const { cluster, prng, model } = this.#options;
     const ttlMs = LEASE_TTL_MS_MIN;
     const command = this.#buildUniqueCommand((value) => ({
@@ -76,10 +76,10 @@ export class EdgeCaseClient {
     await cluster.clock.sleep(ttlMs + nextInteger(prng, -EXPIRY_DELAY_MS / 2, EXPIRY_DELAY_MS));
     const sentMs = cluster.clock.nowMs();
     const query = encodeUtf8(JSON.stringify({ op: 'renew', leases: [lease] }));
-    const { ended } = JSON.parse(
+    const { ended: expiredLeases } = JSON.parse(
       decodeUtf8(await this.#request(node, (server) => server.query(query, 'linearizable'))),
     );
-    if (ended?.length === 0) model?.recordRenewal(lease, sentMs + ttlMs);
+    if (expiredLeases?.length === 0) model?.recordRenewal(lease, sentMs + ttlMs);
   }
 
   #send(node: SimNode, command: Uint8Array): void {

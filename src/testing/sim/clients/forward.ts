@@ -17,8 +17,9 @@ import type { SendPacket } from '../world/streams.ts';
 
 export interface SimForwardOptions {
   readonly clusterId: string;
-  /** The address of the forwarding node. `clock` is that node's clock. */
+  /** The address of the forwarding node. */
   readonly from: string;
+  /** The clock of the forwarding node. */
   readonly clock: Clock;
   readonly sendPacket: SendPacket;
   findMemberUrl(id: NodeId): string | undefined;
@@ -60,14 +61,15 @@ function simulateExchange(
       const result: ExchangeResult = server?.isRunning
         ? await serve(server, clusterId, request)
         : { type: 'failed', sent: false, cause: 'connection', reason: 'connection refused' };
+      // A node that has stopped or restarted in the meantime sends no response.
       if (findServer(to) === server) sendPacket(to, from, 0, () => settle(result));
     });
   });
 }
 
 async function serve(service: Server, clusterId: string, request: ExchangeRequest): Promise<ExchangeResult> {
-  const node = { clusterId, incarnation: '', version: '', pid: 0, machine: 'simulated' };
-  const routes = routesByServer.get(service) ?? createClientRoutes({ service, node });
+  const nodeInfo = { clusterId, incarnation: '', version: '', pid: 0, machine: 'simulated' };
+  const routes = routesByServer.get(service) ?? createClientRoutes({ service, node: nodeInfo });
   routesByServer.set(service, routes);
   const route = requirePresent(
     routes.find(({ path }) => path === request.path),

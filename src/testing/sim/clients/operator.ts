@@ -21,8 +21,8 @@ export interface SimMembers {
 }
 
 /**
- * Returns the commit index of `node` that `observer` has saved on disk. The observer rejects a copy of the node's
- * data that ends before this index.
+ * Returns the commit index of `node` that `observer` has saved on disk; 0 if that record is about another data
+ * directory (incarnation). The observer rejects a copy of the node's data that ends before this index.
  */
 export function readRememberedCommitIndex(observer: SimNode, node: SimNode): number {
   const decoded = decodePeers(observer.disk.copyFiles().get(PEERS_FILE) ?? EMPTY_BYTES);
@@ -40,16 +40,16 @@ export class SimOperator {
   /** The last membership that is known to be committed. */
   members: SimMembers;
   /** The memberships to reach next, in order. */
-  readonly goals: SimMembers[] = [];
+  readonly targetMemberships: SimMembers[] = [];
   /** The node that has lost data, until it is removed. There is at most one, because a majority must keep all data. */
   damagedNode: SimNode | undefined;
-  /** Nodes that were started in order to join with the next goal. */
-  #joining: SimNode[] = [];
+  /** Nodes that were started in order to join with the next membership change. */
+  #joiningNodes: SimNode[] = [];
   readonly #stoppedSinceMs = new Map<SimNode, number>();
   #nextRequestAtMs = 0;
   /**
    * The log index of `members`. It is needed because a deposed leader may still have an earlier configuration that
-   * looks like the goal.
+   * looks like the target.
    */
   #configurationIndex = 0;
 
@@ -64,11 +64,11 @@ export class SimOperator {
    * their removal.
    */
   get activeNodes(): readonly SimNode[] {
-    return [...listSimMembers(this.members), ...this.#joining];
+    return [...listSimMembers(this.members), ...this.#joiningNodes];
   }
 
   get isIdle(): boolean {
-    return this.goals.length === 0;
+    return this.targetMemberships.length === 0;
   }
 
   /** Schedules the removal of `node` from the cluster, and its return with an empty disk. */
@@ -76,7 +76,10 @@ export class SimOperator {
     const { voters, learners } = this.members;
     const excludeNode = (nodes: readonly SimNode[]) => nodes.filter((each) => each !== node);
     this.damagedNode = node;
-    this.goals.push({ voters: excludeNode(voters), learners: excludeNode(learners) }, this.members);
+    this.targetMemberships.push(
+      { voters: excludeNode(voters), learners: excludeNode(learners) },
+      this.members,
+    );
     this.#nextRequestAtMs = this.#cluster.clock.nowMs() + REPLACE_DELAY_MS;
   }
 
@@ -98,21 +101,21 @@ export class SimOperator {
     }
   }
 
-  /** Takes the next step towards the first membership in `goals`. Call it periodically. */
+  /** Takes the next step towards the first of `targetMemberships`. Call it periodically. */
   changeMembers(onUnexpectedError: (error: unknown) => void): void {
-    const [goal] = this.goals;
+    const [target] = this.targetMemberships;
     const nowMs = this.#cluster.clock.nowMs();
     const leader =
-      goal === undefined || nowMs < this.#nextRequestAtMs ? undefined : this.#cluster.findLeader();
+      target === undefined || nowMs < this.#nextRequestAtMs ? undefined : this.#cluster.findLeader();
     const status = leader && getNodeStatus(leader);
-    if (goal === undefined || leader === undefined || status === undefined) return;
-    if (hasMembers(status, goal) && status.configuration.index > this.#configurationIndex)
-      return this.#completeGoal(goal, status);
-    for (const node of listSimMembers(goal)) this.#prepareMember(node, status);
+    if (target === undefined || leader === undefined || status === undefined) return;
+    if (hasMembers(status, target) && status.configuration.index > this.#configurationIndex)
+      return this.#completeTarget(target, status);
+    for (const node of listSimMembers(target)) this.#prepareMember(node, status);
     const toAddresses = (nodes: readonly SimNode[]) => nodes.map(({ id, address }) => ({ id, url: address }));
     const request = {
-      voters: toAddresses(goal.voters),
-      learners: toAddresses(goal.learners),
+      voters: toAddresses(target.voters),
+      learners: toAddresses(target.learners),
       expectIndex: status.configuration.index,
       isForced: false,
     };
@@ -121,16 +124,19 @@ export class SimOperator {
       ?.changeConfiguration(request)
       .catch((error: unknown) => toRaftError(error).code === 'unexpected' && onUnexpectedError(error))
       .finally(() => {
-        if (this.goals[0] === goal) this.#nextRequestAtMs = 0;
+        if (this.targetMemberships[0] === target) this.#nextRequestAtMs = 0;
       });
   }
 
-  /** Upgrades one node per call, then raises the feature level. Call it periodically until it returns true. */
+  /**
+   * Upgrades one node per call, then raises the cluster's feature level. A release is identified by the highest level
+   * that it supports. Call it periodically until it returns true.
+   */
   finishUpgrade(): boolean {
     const leader = this.#cluster.findLeader();
-    const old = this.activeNodes.find(({ release }) => release !== NEXT_RELEASE);
+    const oldReleaseNode = this.activeNodes.find(({ release }) => release !== NEXT_RELEASE);
     if (leader === undefined) return false;
-    if (old !== undefined) this.#upgrade(old);
+    if (oldReleaseNode !== undefined) this.#upgrade(oldReleaseNode);
     // Ignore a rejection: a node may still be starting.
     else leader.server?.finishUpgrade().catch(() => {});
     return getNodeStatus(leader)?.level === NEXT_RELEASE;
@@ -147,7 +153,7 @@ export class SimOperator {
 
   #prepareMember(node: SimNode, { level = 0 }: ServiceStatus): void {
     if (!this.activeNodes.includes(node)) {
-      this.#joining.push(node);
+      this.#joiningNodes.push(node);
       node.isInitial = false;
       this.#cluster.replaceDisk(node);
       this.#cluster.start(node);
@@ -160,12 +166,12 @@ export class SimOperator {
     this.#cluster.start(node);
   }
 
-  #completeGoal(goal: SimMembers, { configuration }: ServiceStatus): void {
-    this.#log(`the voters are ${goal.voters.map(({ id }) => `node${id}`).join(', ')}`);
-    this.goals.shift();
-    this.members = goal;
+  #completeTarget(target: SimMembers, { configuration }: ServiceStatus): void {
+    this.#log(`the voters are ${target.voters.map(({ id }) => `node${id}`).join(', ')}`);
+    this.targetMemberships.shift();
+    this.members = target;
     this.#configurationIndex = configuration.index;
-    this.#joining = [];
+    this.#joiningNodes = [];
     this.damagedNode = undefined;
   }
 }
@@ -174,12 +180,12 @@ function listSimMembers({ voters, learners }: SimMembers): readonly SimNode[] {
   return [...voters, ...learners];
 }
 
-function hasMembers({ members, configuration }: ServiceStatus, goal: SimMembers): boolean {
-  const hasGoalRole = ({ id, part }: (typeof members)[number]) =>
-    (part === 'learner' ? goal.learners : goal.voters).some((node) => node.id === id);
+function hasMembers({ members, configuration }: ServiceStatus, target: SimMembers): boolean {
+  const hasTargetSuffrage = ({ id, part }: (typeof members)[number]) =>
+    (part === 'learner' ? target.learners : target.voters).some((node) => node.id === id);
   return (
     configuration.phase === 'stable' &&
-    members.length === listSimMembers(goal).length &&
-    members.every(hasGoalRole)
+    members.length === listSimMembers(target).length &&
+    members.every(hasTargetSuffrage)
   );
 }

@@ -27,9 +27,11 @@ export interface SimClientOptions {
 
 interface SentCommand {
   readonly command: Uint8Array;
+  /** The command's position in the client's session; undefined without a session. */
   readonly place: SessionPlace | undefined;
 }
 
+/** `not-done` if the command definitely had no effect; `unknown` if it may have been applied. */
 type SendResult = CommandResult | 'not-done' | 'unknown';
 
 /** A simulated client that sends requests, one at a time, to arbitrary nodes, and records them in the history. */
@@ -42,7 +44,7 @@ export class SimClient {
   readonly #earlierCommands: SentCommand[] = [];
   #sequence = 0;
   #valueCount = 0;
-  answered = 0;
+  responseCount = 0;
   /** The time when the client sent its last acknowledged command; -1 if there is none. */
   lastWriteSentMs = -1;
 
@@ -52,9 +54,9 @@ export class SimClient {
     this.#chooseNode = createNodeChooser(options.cluster, options.prng);
   }
 
-  async run(stop: AbortSignal): Promise<void> {
+  async run(stopSignal: AbortSignal): Promise<void> {
     const { command, prng, load } = this.#options;
-    while (!stop.aborted) {
+    while (!stopSignal.aborted) {
       await (command === undefined ? this.#sendRandomRequest() : this.#send(command(prng)));
       await this.#pause(load.pauseMsMax);
     }
@@ -62,13 +64,13 @@ export class SimClient {
 
   /** Reads every key, retrying each read until it succeeds. */
   async readAllKeys(): Promise<void> {
-    for (let key = 0; key < this.#options.load.keys; key++)
+    for (let key = 0; key < this.#options.load.keyCount; key++)
       while (!(await this.#read(`key/${key}`))) await this.#pause(100);
   }
 
   async #sendRandomRequest(): Promise<unknown> {
     const { prng, load } = this.#options;
-    const key = `key/${nextInteger(prng, 0, load.keys - 1)}`;
+    const key = `key/${nextInteger(prng, 0, load.keyCount - 1)}`;
     const choice = nextInteger(prng, 0, 19);
     if (choice < 7) return await this.#read(key);
     if (choice < 12) return await this.#write(key, { type: 'put', value: this.#generateValue() });
@@ -101,7 +103,7 @@ export class SimClient {
     const { value = null } = JSON.parse(decodeUtf8(response));
     recordOutcome({ type: 'read', value });
     this.#lastReadValues.set(key, value);
-    this.answered++;
+    this.responseCount++;
     return true;
   }
 
@@ -109,12 +111,14 @@ export class SimClient {
     const { cluster, history } = this.#options;
     const { type, ...fields } = action;
     // `set` is the next release's synonym for `put`. Clients try it as soon as any node runs that release.
-    const triesSet =
+    const usesSetOp =
       type === 'put' &&
       this.#valueCount % 2 === 0 &&
       cluster.nodes.some(({ release }) => release === NEXT_RELEASE);
     const recordOutcome = history.recordCall(this.#clientNumber, key, action);
-    recordOutcome(toOutcome(await this.#send(this.#encode({ op: triesSet ? 'set' : type, key, ...fields }))));
+    recordOutcome(
+      toOutcome(await this.#send(this.#encode({ op: usesSetOp ? 'set' : type, key, ...fields }))),
+    );
   }
 
   /** Sends a command. Half of the clients have a session, which lets them retry safely. */
@@ -124,18 +128,18 @@ export class SimClient {
     const sentMs = cluster.clock.nowMs();
     let sendResult = await this.#sendOnce(sent);
     for (
-      let tries = 1;
-      typeof sendResult === 'string' && sent.place !== undefined && tries < ATTEMPTS_MAX;
-      tries++
+      let attempts = 1;
+      typeof sendResult === 'string' && sent.place !== undefined && attempts < ATTEMPTS_MAX;
+      attempts++
     ) {
       await this.#pause(200);
-      const next = await this.#sendOnce(sent);
-      if (next !== 'not-done') sendResult = next;
+      const retryResult = await this.#sendOnce(sent);
+      if (retryResult !== 'not-done') sendResult = retryResult;
     }
     if (sendResult === 'not-done') checks.requests.onRejected(command);
     if (typeof sendResult === 'string') return sendResult;
     if (sent.place !== undefined) this.#earlierCommands.push(sent);
-    this.answered++;
+    this.responseCount++;
     this.lastWriteSentMs = sentMs;
     return sendResult;
   }
@@ -144,7 +148,8 @@ export class SimClient {
     return this.#request(async (server) => {
       const result = await server.command(command, { place });
       this.#options.checks.requests.onResponse(command, result);
-      // In a session, this may be the cached response to an earlier attempt that the old release accepted.
+      // The next release must reject `set` before it reaches the log, until the upgrade is finished. Sessions are
+      // exempt: the response may be the cached one of an earlier attempt, which the old release accepted.
       const isRefused =
         this.#options.command === undefined &&
         place === undefined &&
@@ -173,18 +178,19 @@ export class SimClient {
     }));
     const pending = series.map(({ command }) => command);
     const sendResult = await this.#request(async (server) => {
-      let last = 0;
+      let lastIndex = 0;
       for await (const result of server.commands(series)) {
-        assert(result.index > last, 'The commands of a series were applied in another order');
-        last = result.index;
+        assert(result.index > lastIndex, 'The commands of a series were applied in another order');
+        lastIndex = result.index;
         checks.requests.onResponse(requirePresent(pending.shift(), 'a command for each result'), result);
-        this.answered++;
+        this.responseCount++;
       }
       assert(pending.length === 0, 'A series ended early without an error');
     }).catch(classifyFailure);
     if (sendResult === 'not-done') for (const command of pending) checks.requests.onRejected(command);
   }
 
+  /** Returns the next position in the session. Odd-numbered clients have no session. */
   #takeSessionPlace(acknowledgedBelow = this.#sequence + 1): SessionPlace | undefined {
     if (this.#clientNumber % 2 === 1) return undefined;
     return {

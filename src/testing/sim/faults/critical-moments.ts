@@ -27,17 +27,18 @@ export type CriticalMoment = keyof typeof CRITICAL_MOMENTS;
 
 /** Detects when any node reaches a critical moment, and runs the action that is waiting for that moment. */
 export class MomentDetector {
-  readonly #waiting = new Map<CriticalMoment, ((node: SimNode) => void)[]>();
+  readonly #waitingActions = new Map<CriticalMoment, ((node: SimNode) => void)[]>();
 
   /**
    * Calls `action` once, with the next node that reaches `moment`. The call interrupts the node's work synchronously.
    */
   onNext(moment: CriticalMoment, action: (node: SimNode) => void): void {
-    this.#waiting.set(moment, [...(this.#waiting.get(moment) ?? []), action]);
+    this.#waitingActions.set(moment, [...(this.#waitingActions.get(moment) ?? []), action]);
   }
 
+  /** Creates the hooks that observe `node`'s disk writes and messages. */
   createTap(node: SimNode): Tap {
-    const trigger = (moment: CriticalMoment) => this.#waiting.get(moment)?.shift()?.(node);
+    const trigger = (moment: CriticalMoment) => this.#waitingActions.get(moment)?.shift()?.(node);
     let lastLeaderTerm = 0;
     return {
       onStoreOpened: () => trigger('start'),

@@ -1,5 +1,5 @@
 // Faults that destroy or roll back a node's data. A witness is a peer that remembers a later commit index of the
-// node, and so can detect the rollback.
+// node, and so can detect the rollback. Each fault derives its choices from one `random` integer.
 
 import { LOG_DIRECTORY } from '../../../raft/storage/layout.ts';
 import { readRememberedCommitIndex } from '../clients/operator.ts';
@@ -38,8 +38,9 @@ export const DATA_FAULTS = {
     description: 'comes back with an empty disk',
     isPossible: (injector, node) =>
       mayLoseData(injector, node) &&
-      // Nothing can stop the sole initial member from bootstrapping again (docs/GUARANTEES.md).
+      // Skip a sole initial member: with an empty disk, it would bootstrap a new cluster (docs/GUARANTEES.md).
       !(node.isInitial && injector.cluster.initialMembers.length === 1) &&
+      // Every peer must remember the node's data, so that it can detect the loss.
       injector.operator.activeNodes.every(
         (each) => each === node || readRememberedCommitIndex(each, node) > 0,
       ),
@@ -70,14 +71,18 @@ export const DATA_SEQUENCE_FAULTS = {
       const { cluster, operator } = injector;
       const { voters, learners } = operator.members;
       const others = voters.filter((each) => each !== node);
-      const unaware = others.splice(random % others.length, Math.floor(others.length / 2));
-      injector.blockLinksFor(COPY_AGE_MS, (from, to) => unaware.includes(from) !== unaware.includes(to));
+      // Partition some voters away, so that they do not become witnesses.
+      const unawareVoters = others.splice(random % others.length, Math.floor(others.length / 2));
+      injector.blockLinksFor(
+        COPY_AGE_MS,
+        (from, to) => unawareVoters.includes(from) !== unawareVoters.includes(to),
+      );
       if (random & 0x100) {
         // Replace the other voters. The restored copy then knows neither that they were removed, nor the new members
         // that saw its later data.
-        const spare = cluster.nodes.filter((each) => !operator.activeNodes.includes(each));
-        const next = cluster.nodes.filter((each) => each === node || spare.includes(each));
-        if (spare.length > 1) operator.goals.push({ voters: next, learners });
+        const spareNodes = cluster.nodes.filter((each) => !operator.activeNodes.includes(each));
+        const newVoters = cluster.nodes.filter((each) => each === node || spareNodes.includes(each));
+        if (spareNodes.length > 1) operator.targetMemberships.push({ voters: newVoters, learners });
       }
       restoreOldCopyAfter(injector, node, COPY_AGE_MS, (witnesses) => {
         const isWitness = (each: SimNode) => witnesses.includes(each);
@@ -91,7 +96,7 @@ export const DATA_SEQUENCE_FAULTS = {
   },
   zeros: {
     description: 'writes a command with sectors of zeros, and comes back after a crash',
-    isPossible: (injector, node) => injector.client.hasStore && mayLoseData(injector, node),
+    isPossible: (injector, node) => injector.client.usesKvStore && mayLoseData(injector, node),
     inject: (injector, node, { forMs, random }) => {
       injector.client.sendZeros(node);
       injector.after(forMs % 60, () => {
@@ -116,25 +121,26 @@ function restoreOldCopyAfter(
   delayMs: number,
   onRestored?: (witnesses: readonly SimNode[]) => void,
 ): void {
-  const copy = node.disk.copyFiles();
+  const oldFiles = node.disk.copyFiles();
   const { lastIndex = 0 } = getNodeStatus(node) ?? {};
   const { diskWipes } = node;
   injector.after(delayMs, () => {
     const others = injector.operator.activeNodes.filter((each) => each !== node);
     const witnesses = others.filter((each) => readRememberedCommitIndex(each, node) > lastIndex);
-    // Under the 0.2.0 rules, a node that was told of its rollback can still vote with peers that are unaware, so all
-    // peers must be witnesses.
-    const needed = node.hasOldRules ? others.length : 1;
-    if (witnesses.length < needed || !mayLoseData(injector, node) || node.diskWipes !== diskWipes) return;
+    // A node that acts as release 0.2.0 (`hasOldRules`) can still vote with unaware peers after it was told of its
+    // rollback, so all peers must be witnesses.
+    const witnessesNeeded = node.hasOldRules ? others.length : 1;
+    if (witnesses.length < witnessesNeeded || !mayLoseData(injector, node) || node.diskWipes !== diskWipes)
+      return;
     injector.damageAndRestart(node, () => {
-      injector.cluster.replaceDisk(node, copy);
+      injector.cluster.replaceDisk(node, oldFiles);
       node.witnesses = witnesses;
     });
     onRestored?.(witnesses);
   });
 }
 
-/** Flips one bit, `before` bytes ahead of the last non-zero byte of the log. */
+/** Restarts a node with one bit flipped, `before` bytes before the last non-zero byte of its log. */
 function corruptLogTail(
   injector: FaultInjector,
   node: SimNode,
@@ -146,8 +152,9 @@ function corruptLogTail(
       (name) => name.startsWith(LOG_DIRECTORY) && name.endsWith('.log'),
     );
     const path = segments.sort().at(-1) ?? '';
-    const last = files.get(path)?.findLastIndex((byte) => byte !== 0) ?? -1;
-    if (last >= 0) injector.cluster.damageDisk(node, flipBit(files, path, Math.max(0, last - before), bit));
+    const lastDataOffset = files.get(path)?.findLastIndex((byte) => byte !== 0) ?? -1;
+    if (lastDataOffset >= 0)
+      injector.cluster.damageDisk(node, flipBit(files, path, Math.max(0, lastDataOffset - before), bit));
   });
 }
 

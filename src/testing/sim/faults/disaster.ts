@@ -1,5 +1,5 @@
-// Tests `raft recover` in the simulator. In a disaster, all nodes stop at once and only some disks survive. The
-// recovery plan for those disks is compared with what the survivors really can do.
+// Tests `raft recover` in the simulator. In a disaster, all nodes stop at once and only some disks (the "survivors")
+// are left. The recovery plan for those disks is compared with what they really can do.
 
 import { requirePresent } from '../../../lib/assert.ts';
 import { areBytesEqual, EMPTY_BYTES, encodeUtf8 } from '../../../lib/bytes.ts';
@@ -27,7 +27,8 @@ const POLL_INTERVAL_MS = 250;
 
 const PROBE_COMMAND = encodeUtf8('put disaster over');
 const NEW_CLUSTER_ID = 'recovered';
-const PROPERTY = 'recover';
+/** The name under which this file reports violations. */
+const CHECKED_PROPERTY = 'recover';
 
 interface CapturedDisk extends Pick<SimNode, 'isInitial' | 'diskWipes'> {
   readonly files: DiskFiles;
@@ -68,7 +69,8 @@ export function captureDisaster(
   const disks = nodes.map((node) => {
     const files = node.disk.copyFiles();
     const hasIdentity = decodeIdentity(files.get(NODE_FILE) ?? EMPTY_BYTES).type === 'value';
-    // No tool can detect a rolled-back disk if none of the peers that saw its later data survive.
+    // Treat a rolled-back disk as lost if none of its `witnesses` (the peers that saw its later data) survive,
+    // because no tool could detect the rollback.
     const isUndetectableRollback = node.witnesses?.some((each) => survivors.includes(each)) === false;
     return {
       files,
@@ -101,7 +103,7 @@ export async function checkDisasterRecovery(
   } catch (error) {
     // The temporary files are on a real disk. If it is full, that is not a failure of the recovery.
     if (isDiskFull(error)) return 'skipped';
-    context.fail(PROPERTY, directories.stripRootPath(toRaftError(error).message));
+    context.fail(CHECKED_PROPERTY, directories.stripRootPath(toRaftError(error).message));
     return 'refused';
   }
 }
@@ -125,7 +127,7 @@ class RecoveryTrial {
       ...config.cluster,
       coreLimits: {},
       stateBytesMax: MACHINE_STATE_BYTES_MAX,
-      createMachine: (release) => createReleaseMachine(release, config.history),
+      createMachine: (release) => createReleaseMachine(release, config.watchHistoryLimits),
       log: (node, text) => log(`node${node.id}: ${text}`),
     });
     for (const [i, node] of this.#cluster.nodes.entries()) {
@@ -142,55 +144,58 @@ class RecoveryTrial {
   }
 
   /**
-   * Restarts the survivors, and checks that they accept a write exactly if the plan calls them a majority. Otherwise
-   * the plan could send an operator into a needless recovery.
+   * Restarts the survivors, and checks that they accept a write if and only if the plan calls them a majority.
+   * Otherwise the plan could send an operator into a needless recovery.
    */
   async checkRestart({ isMajority, survivors }: RecoveryPlan): Promise<void> {
     for (const node of this.#survivors) this.#cluster.start(node);
-    const hasServed = await this.#acceptsWrite();
+    const hasAcceptedWrite = await this.#acceptsWrite();
     const isRunning = (id: string) =>
       this.#survivors.some((node) => node.id === id && node.failure === undefined);
     const misjudged = survivors.find(
       ({ identity, damage }) => damage !== undefined && isRunning(identity.id),
     );
     if (misjudged !== undefined)
-      this.#context.fail(PROPERTY, `the plan calls ${misjudged.name} damaged, but it starts`);
-    else if (hasServed !== isMajority)
+      this.#context.fail(CHECKED_PROPERTY, `the plan calls ${misjudged.name} damaged, but it starts`);
+    else if (hasAcceptedWrite !== isMajority)
       this.#context.fail(
-        PROPERTY,
+        CHECKED_PROPERTY,
         `the plan calls the survivors ${isMajority ? 'a majority, but they take no' : 'no majority, but they take a'} write. ${describeNodes(this.#survivors)}`,
       );
-    else if (hasServed) this.#checkEntriesKept(Number.POSITIVE_INFINITY);
+    else if (hasAcceptedWrite) this.#checkEntriesKept(Number.POSITIVE_INFINITY);
   }
 
-  /** Runs the equivalent of `raft recover apply --force`, adds a second node, and checks the new cluster. */
+  /**
+   * Runs the equivalent of `raft recover apply --force`, adds a second node, and checks the new cluster.
+   * `safeThrough` is the index up to which the plan promises that no entry is lost.
+   */
   async checkForcedRecovery(
-    { survivors: [best], safeThrough }: RecoveryPlan,
+    { survivors: [bestSurvivor], safeThrough }: RecoveryPlan,
     directories: DataDirectories,
   ): Promise<void> {
     const { log, fail } = this.#context;
     const cluster = this.#cluster;
-    const first = requirePresent(
-      cluster.nodes.find(({ id }) => id === best.identity.id),
+    const seedNode = requirePresent(
+      cluster.nodes.find(({ id }) => id === bestSurvivor.identity.id),
       'the best survivor',
     );
-    log(`${best.name} begins a new cluster, which keeps all up to entry ${safeThrough}`);
-    if (safeThrough < best.committedThrough)
-      fail(PROPERTY, `the plan gives up committed entries of ${best.name}`);
-    await recoverNode(best, first.address, NEW_CLUSTER_ID);
+    log(`${bestSurvivor.name} begins a new cluster, which keeps all up to entry ${safeThrough}`);
+    if (safeThrough < bestSurvivor.committedThrough)
+      fail(CHECKED_PROPERTY, `the plan gives up committed entries of ${bestSurvivor.name}`);
+    await recoverNode(bestSurvivor, seedNode.address, NEW_CLUSTER_ID);
     cluster.id = NEW_CLUSTER_ID;
-    cluster.damageDisk(first, directories.read(best.name));
-    cluster.start(first);
-    const voters = [first, ...cluster.nodes.filter((node) => node !== first).slice(0, 1)];
+    cluster.damageDisk(seedNode, directories.read(bestSurvivor.name));
+    cluster.start(seedNode);
+    const voters = [seedNode, ...cluster.nodes.filter((node) => node !== seedNode).slice(0, 1)];
     const operator = new SimOperator(cluster, log);
-    operator.members = { voters: [first], learners: [] };
-    operator.goals.push({ voters, learners: [] });
+    operator.members = { voters: [seedNode], learners: [] };
+    operator.targetMemberships.push({ voters, learners: [] });
     const hasJoined = await this.#runUntil(() => {
       operator.changeMembers((error) => fail('assertions', toRaftError(error).message));
       return operator.isIdle;
     });
     if (hasJoined && (await this.#acceptsWrite())) this.#checkEntriesKept(Number(safeThrough));
-    else fail(PROPERTY, `the new cluster takes no write. ${describeNodes(voters)}`);
+    else fail(CHECKED_PROPERTY, `the new cluster takes no write. ${describeNodes(voters)}`);
   }
 
   #acceptsWrite(): Promise<boolean> {
@@ -207,33 +212,37 @@ class RecoveryTrial {
   }
 
   /**
-   * Checks that the nodes have every command that the old cluster applied up to index `through`, from the log or from
+   * Checks that the nodes have every command that the old cluster applied up to `throughIndex`, from the log or from
    * a snapshot.
    */
-  #checkEntriesKept(through: number): void {
+  #checkEntriesKept(throughIndex: number): void {
     const { fail } = this.#context;
     const { applied } = this.#cluster;
-    const promised = this.#disaster.applied.filter(({ index }) => index <= through);
+    const promisedCommands = this.#disaster.applied.filter(({ index }) => index <= throughIndex);
     const check = new AppliedCheck();
-    for (const each of [...promised, ...applied]) {
+    for (const each of [...promisedCommands, ...applied]) {
       const broken = check.add(each);
-      if (broken !== undefined) return fail(PROPERTY, broken.detail);
+      if (broken !== undefined) return fail(CHECKED_PROPERTY, broken.detail);
     }
     const { restoredAt = 0, restoredHash } = requirePresent(
       applied.find(({ command }) => areBytesEqual(command, PROBE_COMMAND)),
       'the write',
     );
-    const last = this.#disaster.applied.findLast(({ index }) => index <= restoredAt);
-    if (last !== undefined && last.stateHash !== restoredHash)
-      fail(PROPERTY, `the snapshot after entry ${restoredAt} has another state than the cluster had there`);
+    const lastInSnapshot = this.#disaster.applied.findLast(({ index }) => index <= restoredAt);
+    if (lastInSnapshot !== undefined && lastInSnapshot.stateHash !== restoredHash)
+      fail(
+        CHECKED_PROPERTY,
+        `the snapshot after entry ${restoredAt} has another state than the cluster had there`,
+      );
     const indexes = new Set(applied.map(({ index }) => index));
-    const lost = promised.find(({ index }) => index > restoredAt && !indexes.has(index));
-    if (lost !== undefined) fail(PROPERTY, `entry ${lost.index} is lost, although the plan keeps it`);
+    const lostCommand = promisedCommands.find(({ index }) => index > restoredAt && !indexes.has(index));
+    if (lostCommand !== undefined)
+      fail(CHECKED_PROPERTY, `entry ${lostCommand.index} is lost, although the plan keeps it`);
   }
 
   async #runUntil(isDone: () => boolean): Promise<boolean> {
     const { clock } = this.#cluster;
-    for (let ms = 0; ms < RECOVERY_TIMEOUT_MS; ms += POLL_INTERVAL_MS) {
+    for (let elapsedMs = 0; elapsedMs < RECOVERY_TIMEOUT_MS; elapsedMs += POLL_INTERVAL_MS) {
       if (isDone()) return true;
       await clock.run(clock.nowMs() + POLL_INTERVAL_MS);
     }

@@ -10,6 +10,7 @@ import type { CriticalMoment } from './critical-moments.ts';
 type LinkFilter = (from: SimNode, to: SimNode) => boolean;
 
 interface FaultParameters {
+  /** How long the fault lasts. */
   readonly forMs: number;
   /** A random 32-bit integer from which the fault derives its remaining choices. */
   readonly random: number;
@@ -18,7 +19,7 @@ interface FaultParameters {
 export interface FaultDefinition {
   /** The text that follows the node's name in the transcript, such as "loses power". */
   readonly description: string;
-  /** If set, the fault always waits for this moment. */
+  /** If set, the fault always waits until a node reaches this point in its work, such as just after a vote. */
   readonly moment?: CriticalMoment;
   /** Whether the fault can hit this node now. By default it always can. */
   readonly isPossible?: (injector: FaultInjector, node: SimNode) => boolean;
@@ -32,11 +33,11 @@ export class FaultInjector {
   readonly client: EdgeCaseClient;
   readonly healthyNetwork: SimCluster['network'];
   /** For each node that receives duplicate requests, the delay of the duplicate. */
-  readonly repeatMs = new Map<SimNode, number>();
+  readonly duplicateDelaysMs = new Map<SimNode, number>();
   /** Nodes with a pending disk error, crash or shutdown. `heal` restarts them. */
-  readonly awaitingCrash = new Set<SimNode>();
+  readonly nodesAwaitingCrash = new Set<SimNode>();
   readonly #linkFilters = new Set<LinkFilter>();
-  readonly #repeated = new WeakSet<Request>();
+  readonly #duplicatedRequests = new WeakSet<Request>();
   #healCount = 0;
 
   constructor(
@@ -49,10 +50,13 @@ export class FaultInjector {
     this.operator = operator;
     this.client = client;
     this.healthyNetwork = cluster.network;
-    // No rule can stop a rolled-back node that reaches only peers unaware of the rollback (docs/GUARANTEES.md). So
-    // block its links to those peers until it has been told of its loss.
-    const isHiddenFromPeer: LinkFilter = (copy, from) =>
-      copy.witnesses?.includes(from) === false && copy !== from && !knowsOfDataLoss(copy);
+    // No rule can stop a node that runs on an old copy of its disk and reaches only peers that cannot detect this
+    // (docs/GUARANTEES.md). So block its links to all but the `witnesses`, which can, until it has been told of its
+    // loss.
+    const isHiddenFromPeer: LinkFilter = (rolledBackNode, peer) =>
+      rolledBackNode.witnesses?.includes(peer) === false &&
+      rolledBackNode !== peer &&
+      !knowsOfDataLoss(rolledBackNode);
     cluster.isCut = (from, to) =>
       isHiddenFromPeer(from, to) ||
       isHiddenFromPeer(to, from) ||
@@ -64,7 +68,7 @@ export class FaultInjector {
     const { cluster, operator } = this;
     this.#healCount++;
     this.#linkFilters.clear();
-    this.repeatMs.clear();
+    this.duplicateDelaysMs.clear();
     cluster.network = this.healthyNetwork;
     for (const node of cluster.nodes) {
       node.diskMsMax = undefined;
@@ -72,7 +76,7 @@ export class FaultInjector {
       node.disk.limitSpace(Number.POSITIVE_INFINITY);
       cluster.resume(node);
       const isDown = node.server === undefined && operator.activeNodes.includes(node);
-      if (this.awaitingCrash.delete(node) || node.isDiskHung || isDown) this.restart(node);
+      if (this.nodesAwaitingCrash.delete(node) || node.isDiskHung || isDown) this.restart(node);
     }
   }
 
@@ -84,9 +88,9 @@ export class FaultInjector {
     });
   };
 
-  restart(node: SimNode, by: 'powerLoss' | 'kill' = 'powerLoss'): void {
-    this.awaitingCrash.delete(node);
-    this.cluster[by](node);
+  restart(node: SimNode, stopMethod: 'powerLoss' | 'kill' = 'powerLoss'): void {
+    this.nodesAwaitingCrash.delete(node);
+    this.cluster[stopMethod](node);
     this.cluster.start(node);
   }
 
@@ -126,24 +130,26 @@ export class FaultInjector {
    * Cuts a node's power, calls `change` to damage its data, and restarts it. The operator replaces the node shortly
    * afterwards.
    */
-  damageAndRestart(node: SimNode, change: () => void): void {
+  damageAndRestart(node: SimNode, damage: () => void): void {
     this.operator.replace(node);
     this.cluster.powerLoss(node);
-    change();
+    damage();
     this.cluster.start(node);
   }
 
   /**
-   * Creates a tap that delivers a node's requests again after its delay in `repeatMs`. A connection preserves order,
-   * but a message on an old connection can arrive after those on a newer one.
+   * Creates a hook that delivers the requests to a node a second time, after its delay in `duplicateDelaysMs`. A
+   * connection preserves order, but a message on an old connection can arrive after those on a newer one.
    */
   createDuplicatingTap(node: SimNode): Tap {
     return {
-      onRequestReceived: (request, repeat) => {
-        const delayMs = this.repeatMs.get(node);
-        if (delayMs === undefined || this.#repeated.has(request)) return undefined;
-        this.#repeated.add(request);
-        this.cluster.createNodeClock(node).after(delayMs, () => node.server?.isRunning === true && repeat());
+      onRequestReceived: (request, redeliver) => {
+        const delayMs = this.duplicateDelaysMs.get(node);
+        if (delayMs === undefined || this.#duplicatedRequests.has(request)) return undefined;
+        this.#duplicatedRequests.add(request);
+        this.cluster
+          .createNodeClock(node)
+          .after(delayMs, () => node.server?.isRunning === true && redeliver());
         return undefined;
       },
     };

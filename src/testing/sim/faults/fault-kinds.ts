@@ -1,5 +1,5 @@
 // The catalogue of faults that the simulator can inject. Each description is printed after the name of the affected
-// node.
+// node. `forMs` is a fault's duration, and `random` is an integer from which it derives its other choices.
 
 import type { SimMembers } from '../clients/operator.ts';
 import { getNodeStatus, type SimNode } from '../node.ts';
@@ -37,22 +37,22 @@ export const BASIC_FAULTS = {
     isPossible: (_, node) => isRunning(node),
     inject: (injector, node, { forMs }) => {
       void node.server?.stop();
-      injector.awaitingCrash.add(node);
+      injector.nodesAwaitingCrash.add(node);
       injector.after(forMs, () => injector.restart(node, 'kill'));
     },
   },
   repeat: {
     description: 'gets its messages a second time, later',
-    inject: ({ repeatMs, after }, node, { forMs, random }) => {
-      repeatMs.set(node, 1 + ((random >>> 1) % (random % 2 === 0 ? 100 : 2_000)));
-      after(forMs, () => repeatMs.delete(node));
+    inject: ({ duplicateDelaysMs, after }, node, { forMs, random }) => {
+      duplicateDelaysMs.set(node, 1 + ((random >>> 1) % (random % 2 === 0 ? 100 : 2_000)));
+      after(forMs, () => duplicateDelaysMs.delete(node));
     },
   },
   'other-members': {
     description: 'and others shall be the members',
     isPossible: ({ operator }) => operator.isIdle,
     inject: (injector, node, { random }) => {
-      const { members, goals } = injector.operator;
+      const { members, targetMemberships } = injector.operator;
       const voters = injector.cluster.nodes.filter(
         (each) => each === node || injector.isInGroup(each, random),
       );
@@ -60,7 +60,7 @@ export const BASIC_FAULTS = {
         (each) => !voters.includes(each) && injector.isInGroup(each, (random >> 8) & (random >> 16)),
       );
       if (formatMemberIds({ voters, learners }) !== formatMemberIds(members))
-        goals.push({ voters, learners });
+        targetMemberships.push({ voters, learners });
     },
   },
   'crash-in-write': {
@@ -71,7 +71,7 @@ export const BASIC_FAULTS = {
         nth: 1 + ((random >>> 1) % 12),
         by: random % 2 === 0 ? 'powerLoss' : 'processDeath',
       });
-      injector.awaitingCrash.add(node);
+      injector.nodesAwaitingCrash.add(node);
       injector.after(forMs, () => injector.restart(node, 'kill'));
     },
   },
@@ -149,7 +149,7 @@ export const BASIC_FAULTS = {
         nth: 1 + (random % 5),
         error: 'EIO',
       });
-      injector.awaitingCrash.add(node);
+      injector.nodesAwaitingCrash.add(node);
       injector.after(forMs, () => injector.restart(node));
     },
   },
@@ -193,8 +193,8 @@ export const UPGRADE_FAULTS = {
     description: 'is the first to be upgraded; the others follow, and shall finish the upgrade',
     inject: (injector, node, { forMs, random }) => {
       const nodes = injector.operator.activeNodes;
-      const first = nodes.indexOf(node);
-      for (const [i, each] of [...nodes.slice(first), ...nodes.slice(0, first)].entries())
+      const firstPosition = nodes.indexOf(node);
+      for (const [i, each] of [...nodes.slice(firstPosition), ...nodes.slice(0, firstPosition)].entries())
         injector.after(i * forMs, () => {
           if (each.release !== NEXT_RELEASE) injector.restartWithRelease(each, NEXT_RELEASE, random % 500);
         });
@@ -216,8 +216,8 @@ export const UPGRADE_FAULTS = {
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
 /**
- * Rare faults, and sequences that single faults almost never produce by chance. A run that has one of them has it
- * many times. They are drawn last, so adding a kind here leaves most seeds unchanged.
+ * Rare faults, and sequences that single faults almost never produce by chance. If a run includes one of these kinds,
+ * it injects that kind repeatedly. They are drawn last, so adding a kind here leaves most seeds unchanged.
  */
 export const SEQUENCE_FAULTS = {
   flood: {
@@ -241,16 +241,16 @@ export const SEQUENCE_FAULTS = {
     inject: (injector, node, { random }) => {
       const nodes = injector.operator.activeNodes;
       const stepMs = 100 + (random % 500);
-      const turns = [...nodes, ...nodes];
-      injector.blockLinksFor(turns.length * stepMs, (from, to) => from === node || to === node);
-      for (const [i, each] of turns.entries())
+      const transferTargets = [...nodes, ...nodes];
+      injector.blockLinksFor(transferTargets.length * stepMs, (from, to) => from === node || to === node);
+      for (const [i, each] of transferTargets.entries())
         injector.after(i * stepMs, () => tryTransferLeadership(injector, each));
     },
   },
   'late-renewal': {
     description: 'has a client that renews a lease just as it runs out',
-    isPossible: ({ client }) => client.hasStore,
-    inject: ({ client }, node) => client.renewLate(node),
+    isPossible: ({ client }) => client.usesKvStore,
+    inject: ({ client }, node) => client.renewLeaseLate(node),
   },
   ...DATA_SEQUENCE_FAULTS,
   firewall: {
@@ -259,7 +259,8 @@ export const SEQUENCE_FAULTS = {
   },
   'other-rules': {
     description: 'restarts with the other rules for lost data',
-    // Only the current rules stop a node from voting once it knows that it lost data.
+    // Switches `hasOldRules`: whether the node handles data loss as release 0.2.0 does. Not for a node that has lost
+    // data, because only the current rules stop it from voting.
     isPossible: (_, node) => !node.hasLostData,
     inject: (injector, node, { forMs }) => {
       node.hasOldRules = !node.hasOldRules;

@@ -4,14 +4,19 @@ import { ALL_FAULTS, BASIC_FAULTS, type FaultKind, SEQUENCE_FAULTS, UPGRADE_FAUL
 
 /** One fault in a run's plan. The same plan always has the same effect. */
 export interface PlannedFault {
+  /** The position in the plan, starting at 1. */
   readonly number: number;
   readonly kind: FaultKind;
+  /** The simulated time since the start of the run. The fault then lasts for `forMs`. */
   readonly atMs: number;
   readonly forMs: number;
-  /** If set, the fault waits from `atMs` on, and hits the first node that reaches this moment. */
+  /**
+   * If set, the fault waits from `atMs` on, and hits the first node that reaches this point in its work, such as just
+   * after a vote.
+   */
   readonly moment: CriticalMoment | undefined;
-  /** A random number that selects the target member if there is no `moment`. */
-  readonly node: number;
+  /** A random number that selects the target member or, with a `moment`, a short delay after that moment. */
+  readonly nodeChoice: number;
   /** A random 32-bit integer from which the fault derives its remaining choices. */
   readonly random: number;
 }
@@ -27,8 +32,8 @@ const COMMON_FAULT_KINDS: readonly FaultKind[] = ['power-loss', 'isolate'];
  */
 export function planFaults(seed: number, durationMs: number, hasUpgrades: boolean): readonly PlannedFault[] {
   const prng = createPrng(`faults ${seed}`);
-  const sample = <T>(all: readonly T[], probability: number) =>
-    all.filter(() => nextChance(prng, probability));
+  const sample = <T>(items: readonly T[], probability: number) =>
+    items.filter(() => nextChance(prng, probability));
   const kinds = [
     ...sample(COMMON_FAULT_KINDS, 0.8),
     ...sample(Object.keys(BASIC_FAULTS) as FaultKind[], pickRandom(prng, [0.1, 0.2, 0.5])),
@@ -39,7 +44,8 @@ export function planFaults(seed: number, durationMs: number, hasUpgrades: boolea
     ...sample(Object.keys(CRITICAL_MOMENTS) as CriticalMoment[], 0.25),
     ...(hasMembershipChanges ? (['change'] as const) : []),
   ];
-  const draw = (from: readonly FaultKind[], gapMsMax: number) => drawFaults(prng, from, gapMsMax, durationMs);
+  const draw = (candidateKinds: readonly FaultKind[], gapMsMax: number) =>
+    drawFaults(prng, candidateKinds, gapMsMax, durationMs);
   const maybeAddMoment = (fault: UnnumberedFault) =>
     nextChance(prng, 0.7) ? { ...fault, moment: pickRandom(prng, moments) } : fault;
   return [
@@ -56,6 +62,7 @@ export function planFaults(seed: number, durationMs: number, hasUpgrades: boolea
     .map((fault, i) => ({ ...fault, number: i + 1 }));
 }
 
+/** Draws random faults for a run of `durationMs`, at most `gapMsMax` apart. */
 function drawFaults(
   prng: Prng,
   kinds: readonly FaultKind[],
@@ -75,7 +82,7 @@ function drawFaults(
       atMs,
       forMs,
       moment: ALL_FAULTS[kind].moment,
-      node: nextUint32(prng),
+      nodeChoice: nextUint32(prng),
       random: nextUint32(prng),
     });
   }

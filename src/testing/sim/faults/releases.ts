@@ -7,14 +7,20 @@ import { KvMachine } from '../../../raft/kv/kv-machine.ts';
 import type { LogIndex } from '../../../raft/model/brands.ts';
 import { LEVEL_MAX } from '../../../raft/model/level.ts';
 
-/** The two releases of a simulated upgrade, each identified by the highest feature level that it supports. */
+/**
+ * The two releases of a simulated upgrade. Each is identified by the highest feature level (version of the rules for
+ * applying entries) that it supports.
+ */
 export const OLD_RELEASE = 0;
 export const NEXT_RELEASE = LEVEL_MAX;
 
 const SET_PREFIX = encodeUtf8('{"op":"set",');
 const PUT_PREFIX = encodeUtf8('{"op":"put",');
 
-/** Returns the feature level that a command requires, including the simulator's own "set" command. */
+/**
+ * Returns the feature level that a command requires. Also knows the "set" command, which exists only in the
+ * simulator.
+ */
 export function getSimCommandLevel(command: Uint8Array): number {
   return startsWith(command, SET_PREFIX) ? NEXT_RELEASE : getRequiredLevel(command);
 }
@@ -49,10 +55,13 @@ function translateSetToPut(command: Uint8Array): Uint8Array {
   return put;
 }
 
-export function createReleaseMachine(release: number, history?: Partial<HistoryLimits>): BuiltInMachine {
+export function createReleaseMachine(
+  release: number,
+  historyLimits?: Partial<HistoryLimits>,
+): BuiltInMachine {
   return release < NEXT_RELEASE
-    ? new KvMachine(new KvHistory(history))
-    : new NextKvMachine(new KvHistory(history));
+    ? new KvMachine(new KvHistory(historyLimits))
+    : new NextKvMachine(new KvHistory(historyLimits));
 }
 
 /**

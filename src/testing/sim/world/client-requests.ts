@@ -41,8 +41,10 @@ export function sendToNode<T>(
   const server = node?.server;
   if (node === undefined || server?.isRunning !== true) return Promise.reject(NODE_DOWN_ERROR);
   return new Promise((resolve, reject) => {
-    const cancel = cluster.clock.after(timeoutMs, () => reject(NO_RESPONSE_ERROR));
-    cluster.createNodeClock(node).soon(() => void request(server).then(resolve, reject).finally(cancel));
+    const cancelTimeout = cluster.clock.after(timeoutMs, () => reject(NO_RESPONSE_ERROR));
+    cluster
+      .createNodeClock(node)
+      .soon(() => void request(server).then(resolve, reject).finally(cancelTimeout));
   });
 }
 
@@ -54,14 +56,14 @@ export function createNodeChooser(cluster: SimCluster, prng: Prng): () => SimNod
   const leaderProbability = pickRandom(prng, [0.3, 0.9, 1]);
   const switchProbability = pickRandom(prng, [0.1, 0.3, 0.6]);
   let node: SimNode | undefined;
-  const isUsable = (each: SimNode) => each.server?.isRunning === true && !cluster.avoided.includes(each);
+  const isUsable = (each: SimNode) => each.server?.isRunning === true && !cluster.avoidedNodes.includes(each);
   return () => {
     if (node !== undefined && isUsable(node) && !nextChance(prng, switchProbability)) return node;
-    const running = cluster.nodes.filter(isUsable);
-    const leading = nextChance(prng, leaderProbability)
-      ? running.filter(({ server }) => server?.status().role === 'leader')
+    const usableNodes = cluster.nodes.filter(isUsable);
+    const leaders = nextChance(prng, leaderProbability)
+      ? usableNodes.filter(({ server }) => server?.status().role === 'leader')
       : [];
-    const candidates = leading.length > 0 ? leading : running;
+    const candidates = leaders.length > 0 ? leaders : usableNodes;
     node = candidates.length === 0 ? undefined : pickRandom(prng, candidates);
     return node;
   };

@@ -15,7 +15,7 @@ export class SimClock implements Clock {
   /** A binary min-heap: the next event is at index 0. */
   readonly #events: ScheduledEvent[] = [];
   #nowMs = 0;
-  #sequence = 0;
+  #nextSequence = 0;
 
   nowMs(): number {
     return this.#nowMs;
@@ -28,7 +28,7 @@ export class SimClock implements Clock {
   after(delayMs: number, callback: () => void): () => void {
     const event: ScheduledEvent = {
       atMs: this.#nowMs + delayMs,
-      sequence: this.#sequence++,
+      sequence: this.#nextSequence++,
       callback,
       isCancelled: false,
     };
@@ -71,9 +71,9 @@ export class SimClock implements Clock {
     heap.push(event);
     while (position > 0) {
       const parent = (position - 1) >> 1;
-      const above = requirePresent(heap[parent], 'event');
-      if (!isBefore(event, above)) break;
-      heap[position] = above;
+      const parentEvent = requirePresent(heap[parent], 'event');
+      if (!isBefore(event, parentEvent)) break;
+      heap[position] = parentEvent;
       position = parent;
     }
     heap[position] = event;
@@ -90,9 +90,9 @@ export class SimClock implements Clock {
       if (left === undefined) break;
       const right = heap[child + 1];
       if (right !== undefined && isBefore(right, left)) child++;
-      const below = requirePresent(heap[child], 'event');
-      if (!isBefore(below, last)) break;
-      heap[position] = below;
+      const childEvent = requirePresent(heap[child], 'event');
+      if (!isBefore(childEvent, last)) break;
+      heap[position] = childEvent;
       position = child;
     }
     heap[position] = last;

@@ -15,7 +15,7 @@ export class DataDirectories implements Disposable {
     this.#root = root;
   }
 
-  /** Returns undefined if no temporary directory can be created. */
+  /** Creates the temporary directory. Returns undefined if that fails. */
   static create(): DataDirectories | undefined {
     try {
       return new DataDirectories(mkdtempSync(join(tmpdir(), 'raft-simulate-')));

@@ -13,22 +13,22 @@ type FileChange =
  * and the file has one of the sizes that it had since that sync.
  */
 export class FakeFileContent {
-  #cached = new GrowableBytes();
+  #pageCache = new GrowableBytes();
   #durable = new GrowableBytes();
-  #changes: FileChange[] = [];
+  #unsyncedChanges: FileChange[] = [];
   #syncedCount = 0;
 
   get size(): number {
-    return this.#cached.size;
+    return this.#pageCache.size;
   }
 
   /** The total number of changes so far. A sync that starts now makes exactly these durable. */
   get changeCount(): number {
-    return this.#syncedCount + this.#changes.length;
+    return this.#syncedCount + this.#unsyncedChanges.length;
   }
 
   read(position: number, length: number): Uint8Array {
-    return this.#cached.read(position, length);
+    return this.#pageCache.read(position, length);
   }
 
   write(position: number, bytes: Uint8Array): void {
@@ -41,7 +41,7 @@ export class FakeFileContent {
 
   /** Makes the first `changeCount` changes durable, which are the ones made before the sync started. */
   syncThrough(changeCount: number): void {
-    const synced = this.#changes.splice(0, Math.max(0, changeCount - this.#syncedCount));
+    const synced = this.#unsyncedChanges.splice(0, Math.max(0, changeCount - this.#syncedCount));
     for (const change of synced) applyFileChange(change, this.#durable);
     this.#syncedCount += synced.length;
   }
@@ -52,50 +52,53 @@ export class FakeFileContent {
    */
   failSync(prng: Prng): void {
     const surviving = this.#buildSurvivingContent(prng);
-    surviving.truncate(this.#cached.size);
+    surviving.truncate(this.#pageCache.size);
     this.#durable = surviving;
-    this.#forgetChanges();
+    this.#clearUnsyncedChanges();
   }
 
   /** Drops, keeps or tears each unsynced change. Afterwards, readers see only the durable content. */
   losePower(prng: Prng): void {
     this.#durable = this.#buildSurvivingContent(prng);
-    this.#cached = this.#durable.copy();
-    this.#forgetChanges();
+    this.#pageCache = this.#durable.copy();
+    this.#clearUnsyncedChanges();
   }
 
-  #forgetChanges(): void {
-    this.#syncedCount += this.#changes.length;
-    this.#changes = [];
+  #clearUnsyncedChanges(): void {
+    this.#syncedCount += this.#unsyncedChanges.length;
+    this.#unsyncedChanges = [];
   }
 
   #recordChange(change: FileChange): void {
-    this.#changes.push(change);
-    applyFileChange(change, this.#cached);
+    this.#unsyncedChanges.push(change);
+    applyFileChange(change, this.#pageCache);
   }
 
   #buildSurvivingContent(prng: Prng): GrowableBytes {
-    const changeCount = this.#changes.length;
-    const chooseKeptCount = createSurvivalRule(prng, changeCount);
+    const changeCount = this.#unsyncedChanges.length;
+    const chooseSurvivingCount = createSurvivalRule(prng, changeCount);
     const sizes = this.#listSizes();
     const surviving = this.#durable.copy();
     for (const sector of this.#findChangedSectors(Math.max(...sizes))) {
       const start = sector * SECTOR_BYTES;
       const content = this.#durable.copySector(start);
-      for (const change of this.#changes.slice(0, chooseKeptCount())) applyToSector(change, content, start);
+      for (const change of this.#unsyncedChanges.slice(0, chooseSurvivingCount()))
+        applyToSector(change, content, start);
       surviving.write(start, content);
     }
-    surviving.truncate(sizes[chooseKeptCount()] ?? 0);
+    surviving.truncate(sizes[chooseSurvivingCount()] ?? 0);
     return surviving;
   }
 
   /** Returns the durable size, followed by the size after each unsynced change. */
   #listSizes(): number[] {
     const sizes = [this.#durable.size];
-    for (const change of this.#changes) {
-      const before = sizes.at(-1) ?? 0;
+    for (const change of this.#unsyncedChanges) {
+      const previousSize = sizes.at(-1) ?? 0;
       sizes.push(
-        change.type === 'truncate' ? change.size : Math.max(before, change.position + change.bytes.length),
+        change.type === 'truncate'
+          ? change.size
+          : Math.max(previousSize, change.position + change.bytes.length),
       );
     }
     return sizes;
@@ -103,7 +106,7 @@ export class FakeFileContent {
 
   #findChangedSectors(sizeMax: number): ReadonlySet<number> {
     const sectors = new Set<number>();
-    for (const change of this.#changes) {
+    for (const change of this.#unsyncedChanges) {
       const from = change.type === 'truncate' ? change.size : change.position;
       const to = change.type === 'truncate' ? sizeMax : from + change.bytes.length;
       for (let sector = Math.floor(from / SECTOR_BYTES); sector * SECTOR_BYTES < to; sector++)
@@ -118,9 +121,9 @@ export class FakeFileContent {
  * and for the file size. Some power losses lose everything, some lose nothing, and most tear the writes.
  */
 function createSurvivalRule(prng: Prng, changeCount: number): () => number {
-  const kind = nextInteger(prng, 0, 5);
-  if (kind === 0) return () => 0;
-  if (kind === 1) return () => changeCount;
+  const scenario = nextInteger(prng, 0, 5);
+  if (scenario === 0) return () => 0;
+  if (scenario === 1) return () => changeCount;
   const keepAllProbability = nextInteger(prng, 1, 9) / 10;
   return () => (nextChance(prng, keepAllProbability) ? changeCount : nextInteger(prng, 0, changeCount));
 }

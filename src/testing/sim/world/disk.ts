@@ -54,17 +54,21 @@ const MUTATING_OPERATIONS: ReadonlySet<DiskOperationKind> = new Set([
  */
 export class FakeDisk implements DiskDevice {
   readonly #prng: Prng;
-  readonly #complete: ((operation: DiskOperation) => Promise<void> | undefined) | undefined;
+  readonly #waitForCompletion: ((operation: DiskOperation) => Promise<void> | undefined) | undefined;
   readonly #root = new FakeDirectory();
   #spaceBytesMax: number;
-  #mountCount = 0;
+  #currentMountId = 0;
   #mutationCount = 0;
-  #faults: { readonly kind: DiskOperationKind; readonly error: DiskFault['error']; left: number }[] = [];
-  #interruption: { readonly by: DiskInterruption['by']; readonly at: number } | undefined;
+  #faults: {
+    readonly kind: DiskOperationKind;
+    readonly error: DiskFault['error'];
+    operationsLeft: number;
+  }[] = [];
+  #interruption: { readonly by: DiskInterruption['by']; readonly atMutationCount: number } | undefined;
 
   constructor(options: FakeDiskOptions) {
     this.#prng = createPrng(options.seed);
-    this.#complete = options.complete;
+    this.#waitForCompletion = options.complete;
     this.#spaceBytesMax = options.spaceBytesMax ?? Number.POSITIVE_INFINITY;
     for (const [path, bytes] of options.files ?? []) this.#addDurableFile(path, bytes);
   }
@@ -81,7 +85,7 @@ export class FakeDisk implements DiskDevice {
 
   /** Creates a `Disk` for one process. After the next power loss or process death, every call on it fails. */
   mount(): Disk {
-    return new MountedDisk(this, this.#mountCount);
+    return new MountedDisk(this, this.#currentMountId);
   }
 
   /** Drops, tears or reorders everything that was not synced. Existing mounts and open files fail from now on. */
@@ -101,13 +105,13 @@ export class FakeDisk implements DiskDevice {
   /** Makes a single future operation fail. */
   scheduleFault(fault: DiskFault): void {
     assert(fault.nth >= 1, 'The first operation is number 1');
-    this.#faults.push({ kind: fault.kind, error: fault.error, left: fault.nth });
+    this.#faults.push({ kind: fault.kind, error: fault.error, operationsLeft: fault.nth });
   }
 
   /** Schedules a power loss or process death in the middle of a future operation. */
   scheduleInterruption(interruption: DiskInterruption): void {
     assert(interruption.nth >= 1, 'The first operation is number 1');
-    this.#interruption = { by: interruption.by, at: this.#mutationCount + interruption.nth };
+    this.#interruption = { by: interruption.by, atMutationCount: this.#mutationCount + interruption.nth };
   }
 
   /** Sets the maximum total size of all files. */
@@ -126,16 +130,17 @@ export class FakeDisk implements DiskDevice {
       throw createFaultError(operation, fault);
     }
     const result = steps.effect();
-    await this.#complete?.(operation);
+    await this.#waitForCompletion?.(operation);
     this.#assertMounted(mountId, operation);
     steps.finish?.();
     return result;
   }
 
   find(path: string): FakeInode | undefined {
-    let node: FakeInode | undefined = this.#root;
-    for (const name of splitDiskPath(path)) node = node instanceof FakeDirectory ? node.get(name) : undefined;
-    return node;
+    let inode: FakeInode | undefined = this.#root;
+    for (const name of splitDiskPath(path))
+      inode = inode instanceof FakeDirectory ? inode.get(name) : undefined;
+    return inode;
   }
 
   /** Returns the total size of all files. */
@@ -150,43 +155,43 @@ export class FakeDisk implements DiskDevice {
   #addDurableFile(path: string, bytes: Uint8Array): void {
     let directory = this.#root;
     const names = [...splitDiskPath(path)];
-    const last = requirePresent(names.pop(), 'a name');
+    const fileName = requirePresent(names.pop(), 'a name');
     for (const name of names) {
-      const known = directory.get(name);
-      const next = known instanceof FakeDirectory ? known : new FakeDirectory();
-      if (next !== known) directory.set(name, next);
+      const existing = directory.get(name);
+      const subdirectory = existing instanceof FakeDirectory ? existing : new FakeDirectory();
+      if (subdirectory !== existing) directory.set(name, subdirectory);
       directory.syncThrough(directory.changeCount);
-      directory = next;
+      directory = subdirectory;
     }
     const content = new FakeFileContent();
     content.write(0, bytes);
     content.syncThrough(content.changeCount);
-    directory.set(last, content);
+    directory.set(fileName, content);
     directory.syncThrough(directory.changeCount);
   }
 
   #countMutation(kind: DiskOperationKind): DiskInterruption['by'] | undefined {
     if (!MUTATING_OPERATIONS.has(kind)) return undefined;
     this.#mutationCount++;
-    return this.#interruption?.at === this.#mutationCount ? this.#interruption.by : undefined;
+    return this.#interruption?.atMutationCount === this.#mutationCount ? this.#interruption.by : undefined;
   }
 
   /** Crashes during an operation. The operation may or may not have reached the page cache, and from there the disk. */
-  #crashDuringOperation(by: DiskInterruption['by'], steps: OperationSteps<unknown>): void {
+  #crashDuringOperation(cause: DiskInterruption['by'], steps: OperationSteps<unknown>): void {
     this.#interruption = undefined;
     if (nextChance(this.#prng, 0.8)) steps.effect();
-    if (by === 'powerLoss') this.powerLoss();
+    if (cause === 'powerLoss') this.powerLoss();
     else this.processDeath();
   }
 
   #invalidateMounts(): void {
-    this.#mountCount++;
+    this.#currentMountId++;
     this.#faults = [];
     this.#interruption = undefined;
   }
 
   #assertMounted(mountId: number, operation: DiskOperation): void {
-    if (mountId === this.#mountCount) return;
+    if (mountId === this.#currentMountId) return;
     throw new RaftError(
       'disk-failed',
       `Cannot ${operation.kind} ${operation.path}: the process that mounted this disk has ended.`,
@@ -195,10 +200,10 @@ export class FakeDisk implements DiskDevice {
 
   #takeFault(kind: DiskOperationKind): DiskFault['error'] | undefined {
     const matching = this.#faults.filter((fault) => fault.kind === kind);
-    for (const fault of matching) fault.left--;
-    const hit = matching.find((fault) => fault.left === 0);
-    this.#faults = this.#faults.filter((fault) => fault.left > 0);
-    return hit?.error;
+    for (const fault of matching) fault.operationsLeft--;
+    const dueFault = matching.find((fault) => fault.operationsLeft === 0);
+    this.#faults = this.#faults.filter((fault) => fault.operationsLeft > 0);
+    return dueFault?.error;
   }
 
   #checkSpace(growthBytes: number): DiskFault['error'] | undefined {
@@ -209,15 +214,15 @@ export class FakeDisk implements DiskDevice {
 
 function* walkFiles(directory: FakeDirectory, prefix = ''): Generator<[string, Uint8Array]> {
   for (const name of directory.names) {
-    const node = directory.get(name);
-    if (node instanceof FakeDirectory) yield* walkFiles(node, `${prefix}${name}/`);
-    else if (node !== undefined) yield [`${prefix}${name}`, node.read(0, node.size).slice()];
+    const inode = directory.get(name);
+    if (inode instanceof FakeDirectory) yield* walkFiles(inode, `${prefix}${name}/`);
+    else if (inode !== undefined) yield [`${prefix}${name}`, inode.read(0, inode.size).slice()];
   }
 }
 
-function computeTotalSize(node: FakeInode): number {
-  if (node instanceof FakeFileContent) return node.size;
-  return node.nodes.reduce((sum, child) => sum + computeTotalSize(child), 0);
+function computeTotalSize(inode: FakeInode): number {
+  if (inode instanceof FakeFileContent) return inode.size;
+  return inode.inodes.reduce((sum, child) => sum + computeTotalSize(child), 0);
 }
 
 function createFaultError(operation: DiskOperation, fault: DiskFault['error']): RaftError {

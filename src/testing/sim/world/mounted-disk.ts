@@ -7,7 +7,11 @@ import { FakeDirectory, type FakeInode } from './disk-directory.ts';
 import { FakeFileContent, SECTOR_BYTES } from './disk-file.ts';
 import type { DiskDevice, DiskOperationKind, OperationSteps } from './disk-operation.ts';
 
-/** One process's view of a simulated disk. All its operations fail after a power loss or the death of that process. */
+/**
+ * One process's view of a simulated disk. All its operations fail after a power loss or the death of that process.
+ * Each operation has an `effect` on the page cache when it starts, and may have a `finish` step that makes changes
+ * durable when it completes.
+ */
 export class MountedDisk implements Disk {
   readonly #device: DiskDevice;
   readonly #mountId: number;
@@ -18,21 +22,21 @@ export class MountedDisk implements Disk {
   }
 
   async open(path: string, options: { readonly create: boolean }): Promise<DiskFile | undefined> {
-    const creates = options.create && this.#device.find(path) === undefined;
+    const shouldCreate = options.create && this.#device.find(path) === undefined;
     const effect = (): DiskFile | undefined => {
-      const content = creates ? this.#create(path) : this.#device.find(path);
+      const content = shouldCreate ? this.#create(path) : this.#device.find(path);
       return content instanceof FakeFileContent
         ? new MountedFile(this.#device, this.#mountId, path, content)
         : undefined;
     };
-    return await this.#runOperation(creates ? 'create' : 'open', path, { effect });
+    return await this.#runOperation(shouldCreate ? 'create' : 'open', path, { effect });
   }
 
   async rename(from: string, to: string): Promise<void> {
     assertSameDirectory(from, to);
     const effect = (): void => {
-      const { directory, name, node } = this.#resolveExisting('rename', from);
-      directory.rename(name, splitDiskPath(to).at(-1) ?? '', node);
+      const { directory, name, inode } = this.#resolveExisting('rename', from);
+      directory.rename(name, splitDiskPath(to).at(-1) ?? '', inode);
     };
     await this.#runOperation('rename', from, { effect });
   }
@@ -47,8 +51,8 @@ export class MountedDisk implements Disk {
 
   async list(directory: string): Promise<readonly string[]> {
     const effect = (): readonly string[] => {
-      const node = this.#device.find(directory);
-      return node instanceof FakeDirectory ? node.names : [];
+      const inode = this.#device.find(directory);
+      return inode instanceof FakeDirectory ? inode.names : [];
     };
     return await this.#runOperation('list', directory, { effect });
   }
@@ -63,15 +67,18 @@ export class MountedDisk implements Disk {
   }
 
   async fsyncDir(directory: string): Promise<void> {
-    let node: FakeDirectory | undefined;
+    let syncedDirectory: FakeDirectory | undefined;
     let changeCount = 0;
     const effect = (): void => {
-      const found = this.#device.find(directory);
-      if (!(found instanceof FakeDirectory)) throw createNotFoundError('fsyncDir', directory);
-      node = found;
-      changeCount = found.changeCount;
+      const inode = this.#device.find(directory);
+      if (!(inode instanceof FakeDirectory)) throw createNotFoundError('fsyncDir', directory);
+      syncedDirectory = inode;
+      changeCount = inode.changeCount;
     };
-    await this.#runOperation('fsyncDir', directory, { effect, finish: () => node?.syncThrough(changeCount) });
+    await this.#runOperation('fsyncDir', directory, {
+      effect,
+      finish: () => syncedDirectory?.syncThrough(changeCount),
+    });
   }
 
   async freeBytes(): Promise<number> {
@@ -98,11 +105,11 @@ export class MountedDisk implements Disk {
   #resolveExisting(
     kind: DiskOperationKind,
     path: string,
-  ): { readonly directory: FakeDirectory; readonly name: string; readonly node: FakeInode } {
+  ): { readonly directory: FakeDirectory; readonly name: string; readonly inode: FakeInode } {
     const { parent, name } = this.#resolveParent(kind, path);
-    const node = parent.get(name);
-    if (node === undefined) throw createNotFoundError(kind, path);
-    return { directory: parent, name, node };
+    const inode = parent.get(name);
+    if (inode === undefined) throw createNotFoundError(kind, path);
+    return { directory: parent, name, inode };
   }
 
   #runOperation<T>(kind: DiskOperationKind, path: string, steps: OperationSteps<T>): Promise<T> {

@@ -7,11 +7,11 @@ export type SendPacket = (from: string, to: string, bytes: number, onArrival: ()
 /** One direction of a connection. */
 interface Direction {
   readonly to: string;
-  readonly waiting: Uint8Array[];
+  readonly undeliveredPackets: Uint8Array[];
   /** The number of packets delivered to the receiver. */
-  arrived: number;
+  deliveredCount: number;
   /** The highest sequence number that has crossed the network. All packets up to it can be delivered, in order. */
-  deliverable: number;
+  deliverableThrough: number;
   /** The receiver's event handlers; undefined until it has accepted the connection. */
   events: StreamEvents | undefined;
 }
@@ -44,7 +44,7 @@ export class SimStreams {
     this.#sendPacket = sendPacket;
   }
 
-  /** Calls `accept` for each connection to `address`, until `disconnect` is called. */
+  /** Calls the callback for each connection to `address`, until `disconnect` is called. */
   listen(address: string, accept: (accept: Accept) => void): void {
     this.#listeners.set(address, accept);
   }
@@ -61,8 +61,20 @@ export class SimStreams {
   /** Returns a function that opens connections from the address `from`. */
   dial(from: string): Dial {
     return (to, events) => {
-      const outbound: Direction = { to, waiting: [], arrived: 0, deliverable: 0, events: undefined };
-      const inbound: Direction = { to: from, waiting: [], arrived: 0, deliverable: 0, events };
+      const outbound: Direction = {
+        to,
+        undeliveredPackets: [],
+        deliveredCount: 0,
+        deliverableThrough: 0,
+        events: undefined,
+      };
+      const inbound: Direction = {
+        to: from,
+        undeliveredPackets: [],
+        deliveredCount: 0,
+        deliverableThrough: 0,
+        events,
+      };
       const connection: Connection = { outbound, inbound, state: 'open' };
       this.#connections.add(connection);
       this.#sendPacket(from, to, 0, () => this.#accept(connection));
@@ -80,19 +92,19 @@ export class SimStreams {
       connection.outbound.events = events;
       return this.#createStream(connection, connection.inbound);
     });
-    this.#deliver(connection, connection.outbound, connection.outbound.deliverable);
+    this.#deliver(connection, connection.outbound, connection.outbound.deliverableThrough);
   }
 
   #createStream(connection: Connection, direction: Direction): Stream {
     const from = direction === connection.outbound ? connection.inbound.to : connection.outbound.to;
-    let sent = 0;
+    let sentCount = 0;
     return {
       waitingBytes: 0,
       certifiedId: undefined,
       write: (bytes) => {
         if (connection.state === 'closed') return;
-        direction.waiting.push(bytes);
-        const sequence = ++sent;
+        direction.undeliveredPackets.push(bytes);
+        const sequence = ++sentCount;
         this.#sendPacket(from, direction.to, bytes.length, () =>
           this.#deliver(connection, direction, sequence),
         );
@@ -104,13 +116,14 @@ export class SimStreams {
   /** Delivers all packets up to `sequence`, in order. */
   #deliver(connection: Connection, direction: Direction, sequence: number): void {
     if (connection.state === 'broken') this.#close(connection);
-    const { events, waiting } = direction;
-    direction.deliverable = Math.max(direction.deliverable, sequence);
+    const { events, undeliveredPackets } = direction;
+    direction.deliverableThrough = Math.max(direction.deliverableThrough, sequence);
     // Keep the packets buffered until the listener has accepted the connection.
     if (events === undefined) return;
-    while (direction.arrived < direction.deliverable && connection.state === 'open') {
-      direction.arrived++;
-      const bytes = waiting.shift() ?? new Uint8Array(0);
+    while (direction.deliveredCount < direction.deliverableThrough && connection.state === 'open') {
+      direction.deliveredCount++;
+      const bytes = undeliveredPackets.shift() ?? new Uint8Array(0);
+      // Deliver each packet in two pieces, as TCP may split a write.
       const middle = bytes.length >> 1;
       events.onData(bytes.subarray(0, middle));
       events.onData(bytes.subarray(middle));
