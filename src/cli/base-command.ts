@@ -20,7 +20,7 @@ import { getSignalExitCode, onTerminationSignal, type TerminationSignal } from '
 import { withUsage } from './unknown-command.ts';
 
 /** Flags or arguments by name, as oclif parses them. */
-type Parsed = Readonly<Record<string, unknown>>;
+type ParsedValues = Readonly<Record<string, unknown>>;
 
 const INTERRUPTED_MESSAGE =
   'Interrupted before the response. The command may have been applied: check before you repeat it.';
@@ -46,10 +46,10 @@ export abstract class BaseCommand extends Command {
   /** The flags that select the cluster, as the user gave them. */
   #clusterFlags: ServerFlags = {};
   /**
-   * Whether the cluster was selected by node addresses. Most `raft cluster` commands need a directory, so they are
-   * not suggested.
+   * Whether the cluster was selected by node addresses instead of a directory. If so, the `raft cluster` commands
+   * that need a directory are dropped from suggestions.
    */
-  #hasNoDirectory = false;
+  #isSelectedByAddress = false;
   #runsWithoutOutput = false;
   /** Whether standard output is closed or full. Further output is dropped. */
   #isOutputClosed = false;
@@ -67,7 +67,7 @@ export abstract class BaseCommand extends Command {
     process.stderr.on('error', () => {});
   }
 
-  protected override async parse<F extends Parsed, B extends Parsed, A extends Parsed>(
+  protected override async parse<F extends ParsedValues, B extends ParsedValues, A extends ParsedValues>(
     options?: Input<F, B, A>,
     argv?: string[],
   ): Promise<ParserOutput<F, B, A>> {
@@ -81,11 +81,12 @@ export abstract class BaseCommand extends Command {
 
   #setClusterFlags(clusterFlags: ServerFlags): void {
     const { flags } = this.ctor;
-    const hasVariable = getServerVariable(clusterFlags) !== undefined;
-    // A command without `--server` ignores `RAFT_SERVER`, so the commands that it suggests must ignore it too.
-    const isLocal = 'dir' in flags && !('server' in flags);
-    this.#clusterFlags = isLocal && hasVariable ? { dir: DEFAULT_CLUSTER_DIR } : clusterFlags;
-    this.#hasNoDirectory = clusterFlags.server !== undefined || ('server' in flags && hasVariable);
+    const hasServerVariable = getServerVariable(clusterFlags) !== undefined;
+    // A command without a `--server` flag ignores `RAFT_SERVER`. An explicit `--dir` makes the commands that it
+    // suggests ignore the variable too.
+    const acceptsOnlyDir = 'dir' in flags && !('server' in flags);
+    this.#clusterFlags = acceptsOnlyDir && hasServerVariable ? { dir: DEFAULT_CLUSTER_DIR } : clusterFlags;
+    this.#isSelectedByAddress = clusterFlags.server !== undefined || ('server' in flags && hasServerVariable);
   }
 
   protected override async finally(error: Error | undefined): Promise<void> {
@@ -111,8 +112,9 @@ export abstract class BaseCommand extends Command {
     if (this.#isOutputClosed) return;
     this.#isOutputClosed = true;
     const code = 'code' in error ? String(error.code) : '';
-    const isClosed = code === 'EPIPE' || code === 'ECONNRESET' || (code === 'EIO' && process.stdout.isTTY);
-    if (!isClosed) {
+    const isReaderGone =
+      code === 'EPIPE' || code === 'ECONNRESET' || (code === 'EIO' && process.stdout.isTTY);
+    if (!isReaderGone) {
       this.#failureExitCode = getExitCode(classifyDiskError(error));
       this.note(`Error: Could not write the output: ${error.message}.`);
     }
@@ -173,6 +175,7 @@ export abstract class BaseCommand extends Command {
     if (!this.jsonEnabled()) this.#writeStdout(`${text}\n`);
   }
 
+  /** Prints `document` with `--json`, and otherwise the result of `renderText`. */
   protected printResult(document: unknown, renderText: () => string): void {
     if (this.jsonEnabled()) this.printJson(document);
     else this.print(renderText());
@@ -212,14 +215,14 @@ export abstract class BaseCommand extends Command {
   }
 
   async #explainOtherCluster(error: unknown): Promise<unknown> {
-    if (!(error instanceof OtherClusterError) || this.#hasNoDirectory) return error;
+    if (!(error instanceof OtherClusterError) || this.#isSelectedByAddress) return error;
     const { explainOtherClusterError } = await import('./cluster/other-cluster.ts');
     return explainOtherClusterError(error, this.#clusterFlags.dir);
   }
 
   #withClusterFlags(failure: Failure): Failure {
     const suggestions = failure.suggestions
-      .filter((line) => !this.#hasNoDirectory || !/\braft cluster (?!up\b)/.test(line))
+      .filter((line) => !this.#isSelectedByAddress || !/\braft cluster (?!up\b)/.test(line))
       .map((line) => repeatClusterFlags(line, this.#clusterFlags));
     return { ...failure, suggestions };
   }

@@ -18,7 +18,7 @@ interface OclifError extends Error {
   readonly oclif: { readonly exit?: number };
 }
 
-/** A generic suggestion that `withUsage` replaces with the usage of the command. */
+/** A generic suggestion, which `withUsage` later replaces with the usage line of the failed command. */
 export const SEE_HELP = 'Add --help for usage.';
 
 export function toFailure(error: unknown): Failure {
@@ -80,7 +80,7 @@ function rewordOclifMessage(message: string): string {
       .replace(/^Parsing (--\S+) \n\t/, '$1: ')
       .replace(/\nSee more help with --help$/, '')
       .replace(/^The following errors? occurred:\s*/, '')
-      // `withUsage` adds the names of the arguments.
+      // Drop oclif's list of arguments: the usage line in the suggestions names them.
       .replace(/^Missing 1 required arg:.*$/s, 'An argument is missing')
       .replace(/^Missing (\d+) required args:.*$/s, '$1 arguments are missing')
       .replace(/^Nonexistent flags?: /, 'Unknown flag: ')

@@ -18,7 +18,7 @@ export interface Program {
   readonly root: URL;
   /** The process environment, before the program changed any variable. */
   readonly environment?: NodeJS.ProcessEnv;
-  /** Replaces package.json and the manifest, to run from the sources. */
+  /** Preloaded oclif plugins. They replace package.json and oclif's manifest when the program runs from the sources. */
   readonly plugins?: Map<string, Interfaces.Plugin>;
 }
 
@@ -31,7 +31,7 @@ export async function main(args: readonly string[], program: Program): Promise<v
   applyNoColor();
   try {
     await run(expandHelpAndVersion(args), toLoadOptions(program));
-    // If the reader has closed standard output, it is never flushed.
+    // Skip the flush if the reader has closed standard output, because it would never complete.
     if (process.stdout.writable) await flush();
   } catch (error) {
     const exitCode =

@@ -1,4 +1,4 @@
-// Builds "Did you mean" suggestions for unknown commands and flags.
+// Builds "Did you mean" suggestions for unknown commands and flags. A topic is a group of commands, such as `kv`.
 
 import { readFile } from 'node:fs/promises';
 import type { Command } from '@oclif/core/command';
@@ -43,27 +43,27 @@ interface CommandGuess {
   /** The name of a command or of a topic. */
   readonly name: string;
   /** How many of the typed words `name` replaces. */
-  readonly replaces: number;
+  readonly replacedWordCount: number;
 }
 
 /** Creates the error for a command that oclif cannot find. `commands` lists all command names, such as `kv put`. */
 export function createUnknownCommandError(args: readonly string[], commands: readonly string[]): RaftError {
   const firstFlagIndex = args.findIndex((arg) => arg.startsWith('-'));
   const words = args.slice(0, firstFlagIndex === -1 ? args.length : Math.max(firstFlagIndex, 1));
-  const known = commands.find((name) => `${words.join(' ')} `.startsWith(`${name} `));
-  if (known !== undefined) {
-    const rest = words.slice(known.split(' ').length).join(' ');
+  const knownCommand = commands.find((name) => `${words.join(' ')} `.startsWith(`${name} `));
+  if (knownCommand !== undefined) {
+    const rest = words.slice(knownCommand.split(' ').length).join(' ');
     return new RaftError('usage', `Unexpected argument: ${truncateName(rest)}.`, {
-      suggestions: [`raft ${known} --help   # explains its arguments and flags`],
+      suggestions: [`raft ${knownCommand} --help   # explains its arguments and flags`],
     });
   }
   const [first = ''] = words;
   const topicCommands = commands.filter((name) => name.startsWith(`${first} `));
-  const typed = words.slice(0, topicCommands.length > 0 ? 2 : 1).join(' ');
+  const typedName = words.slice(0, topicCommands.length > 0 ? 2 : 1).join(' ');
   const guess =
     guessBySynonym(words, commands) ??
     guessBySpelling(words, topicCommands.length > 0 ? topicCommands : commands);
-  return new RaftError('usage', `Unknown command: ${JSON.stringify(truncateName(typed))}.`, {
+  return new RaftError('usage', `Unknown command: ${JSON.stringify(truncateName(typedName))}.`, {
     suggestions: [
       ...(guess === undefined ? [] : [`Did you mean: ${formatCorrectedCommand(args, guess)}`]),
       `raft ${topicCommands.length > 0 ? `${first} ` : ''}--help   # lists the commands`,
@@ -80,8 +80,8 @@ export async function readCommandNames(root: URL): Promise<readonly string[]> {
 }
 
 /** Returns the command line with the guessed name substituted. Very long arguments are omitted. */
-function formatCorrectedCommand(args: readonly string[], { name, replaces }: CommandGuess): string {
-  const rest = args.slice(replaces).map((arg) => ` ${quoteShellArg(arg)}`);
+function formatCorrectedCommand(args: readonly string[], { name, replacedWordCount }: CommandGuess): string {
+  const rest = args.slice(replacedWordCount).map((arg) => ` ${quoteShellArg(arg)}`);
   return `raft ${name}${rest.join('').length > ARGUMENTS_LENGTH_MAX ? '' : rest.join('')}`;
 }
 
@@ -90,13 +90,13 @@ function guessBySynonym(
   [first = '', second]: readonly string[],
   commands: readonly string[],
 ): CommandGuess | undefined {
-  if (SYNONYMS.status?.includes(first) === true) return { name: 'status', replaces: 1 };
+  if (SYNONYMS.status?.includes(first) === true) return { name: 'status', replacedWordCount: 1 };
   const topicCommands = commands.filter((name) => name.startsWith(`${first} `));
   const word = topicCommands.length > 0 ? second : first;
   if (word === undefined) return undefined;
-  // `demote` would be taken for a misspelled `remove`. Suggest only the help, because its arguments would mean
-  // something else to `config set`.
-  if (word === 'demote') return { name: 'config set --help', replaces: Number.POSITIVE_INFINITY };
+  // Without this, `demote` would be corrected to `remove`. The right command is `config set`, but it takes other
+  // arguments, so suggest only its help.
+  if (word === 'demote') return { name: 'config set --help', replacedWordCount: Number.POSITIVE_INFINITY };
   const matching = (topicCommands.length > 0 ? topicCommands : commands).filter(
     (name) => name.split(' ')[1] === word || SYNONYMS[name]?.includes(word) === true,
   );
@@ -104,17 +104,17 @@ function guessBySynonym(
   const name = ['kv ', 'log ', '']
     .map((topic) => matching.find((each) => each.startsWith(topic)))
     .find((each) => each !== undefined);
-  return name === undefined ? undefined : { name, replaces: topicCommands.length > 0 ? 2 : 1 };
+  return name === undefined ? undefined : { name, replacedWordCount: topicCommands.length > 0 ? 2 : 1 };
 }
 
 function guessBySpelling(words: readonly string[], commands: readonly string[]): CommandGuess | undefined {
   const topics = commands.map((name) => name.split(' ')[0] ?? '');
   const twoWordMatch = findSimilarName(words.slice(0, 2).join(' '), commands);
-  if (twoWordMatch !== undefined) return { name: twoWordMatch, replaces: 2 };
+  if (twoWordMatch !== undefined) return { name: twoWordMatch, replacedWordCount: 2 };
   const name = findSimilarName(words[0] ?? '', [...commands, ...topics]);
   if (name === undefined) return undefined;
   // For a topic, drop the remaining words: a topic alone lists its commands.
-  return { name, replaces: commands.includes(name) ? 1 : Number.POSITIVE_INFINITY };
+  return { name, replacedWordCount: commands.includes(name) ? 1 : Number.POSITIVE_INFINITY };
 }
 
 /** Returns the flag that the user probably meant by `typed`. Both are without leading dashes. */
@@ -126,10 +126,10 @@ function findSimilarFlag(typed: string, flags: readonly string[]): string | unde
 /** Returns the name that is spelled most like `typed`, if one is close enough. */
 function findSimilarName(typed: string, names: readonly string[]): string | undefined {
   if (typed.length <= EDIT_DISTANCE_MAX || typed.length > NAME_LENGTH_MAX) return undefined;
-  const near = names
+  const candidates = names
     .map((name) => ({ name, distance: editDistance(typed, name) }))
     .filter(({ distance }) => distance > 0 && distance <= EDIT_DISTANCE_MAX);
-  return near.toSorted((a, b) => a.distance - b.distance)[0]?.name;
+  return candidates.toSorted((a, b) => a.distance - b.distance)[0]?.name;
 }
 
 function truncateName(text: string): string {
@@ -145,8 +145,8 @@ type CommandClass = Pick<typeof Command, 'id' | 'args' | 'flags'>;
 export function withUsage(failure: Failure, error: unknown, command: CommandClass): Failure {
   if (!failure.suggestions.includes(SEE_HELP)) return failure;
   const flags = Object.keys(command.flags).filter((name) => command.flags[name]?.hidden !== true);
-  const unknown = findUnknownFlag(error);
-  const suggestedFlag = unknown === undefined ? undefined : findSimilarFlag(unknown, flags);
+  const unknownFlag = findUnknownFlag(error);
+  const suggestedFlag = unknownFlag === undefined ? undefined : findSimilarFlag(unknownFlag, flags);
   const name = `raft ${command.id.replaceAll(':', ' ')}`;
   const suggestions = [
     suggestedFlag === undefined

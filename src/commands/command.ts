@@ -94,7 +94,7 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
         throw lines.explainFailure(toRaftError(error));
       });
     });
-    const refusal = lines.getRefusalError();
+    const refusal = lines.getRejectionError();
     if (refusal !== undefined) throw refusal;
   }
 

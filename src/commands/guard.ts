@@ -1,5 +1,5 @@
 import { BaseCommand } from '../cli/base-command.ts';
-import { runGuard } from '../cli/lock/guard.ts';
+import { runWatchdog } from '../cli/lock/guard.ts';
 
 export class GuardCommand extends BaseCommand {
   static override hidden = true;
@@ -14,6 +14,6 @@ export class GuardCommand extends BaseCommand {
     await this.parse(GuardCommand);
     // Ignore signals: a service manager signals all processes at once, and the guard must be the last to exit.
     this.setSignalHandler(() => {});
-    if (!process.stdin.isTTY) await runGuard(process.stdin);
+    if (!process.stdin.isTTY) await runWatchdog(process.stdin);
   }
 }

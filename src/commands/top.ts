@@ -82,7 +82,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
           const { cluster } = found;
           const actions = cluster === undefined || flags['read-only'] ? undefined : createTopActions(cluster);
           const tools = cluster && createNodeLookup(cluster);
-          exitReason = await runTop({ samples, intervalMs, actions, tools });
+          exitReason = await runTop({ samples, intervalMs, actions, nodeFiles: nodeLookup });
         } else if (isRecorded && !this.jsonEnabled()) {
           this.note('Recording until Ctrl-C.');
           for await (const _ of samples);

@@ -1,3 +1,5 @@
+// Arguments and flag parsers of the `raft backup` commands.
+
 import { existsSync } from 'node:fs';
 import * as Args from '@oclif/core/args';
 import { getDefaultScheme } from '../../lib/node-url.ts';

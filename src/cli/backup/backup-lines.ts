@@ -51,6 +51,7 @@ export function describeBackupEvent(event: BackupEvent): string {
   }
 }
 
+/** Renders a table of the index ranges that can be restored and the gaps between them, then a summary line. */
 export function renderBackupContents({
   clusterId,
   ranges,
@@ -61,11 +62,20 @@ export function renderBackupContents({
 }: BackupContents): string {
   if (clusterId === null) return 'No snapshot is intact, so nothing can be restored.';
   const formatTime = ({ time }: RestorePoint) => (time === null ? '?' : formatZonedTime(Date.parse(time)));
-  const rows = ranges.flatMap(({ from, to }, at) => {
-    const next = ranges[at + 1]?.from ?? { index: lastIndex + 1, time: null };
+  const rows = ranges.flatMap(({ from, to }, rangeIndex) => {
+    const nextRangeStart = ranges[rangeIndex + 1]?.from ?? { index: lastIndex + 1, time: null };
     const row = ['restorable', formatTime(from), formatTime(to), String(from.index), String(to.index)];
-    return next.index > to.index + 1
-      ? [row, ['MISSING', formatTime(to), formatTime(next), String(to.index + 1), String(next.index - 1)]]
+    return nextRangeStart.index > to.index + 1
+      ? [
+          row,
+          [
+            'MISSING',
+            formatTime(to),
+            formatTime(nextRangeStart),
+            String(to.index + 1),
+            String(nextRangeStart.index - 1),
+          ],
+        ]
       : [row];
   });
   const summary = `Cluster ${escapeControlCharacters(clusterId)}: ${pluralize(files, 'file')} with ${pluralize(snapshots.length, 'snapshot')}, ${formatBytes(bytes, 'binary')}.`;
@@ -73,7 +83,7 @@ export function renderBackupContents({
 }
 
 export function renderBackupVerdict(verdict: BackupVerifyResult): string {
-  const { ok, problems, hashes } = verdict;
+  const { ok, problems, hashes: matchedHashCount } = verdict;
   if (!ok)
     return [
       ...problems.map(escapeControlCharacters),
@@ -81,18 +91,19 @@ export function renderBackupVerdict(verdict: BackupVerifyResult): string {
       'This is left:',
       renderBackupContents(verdict),
     ].join('\n');
-  const state =
-    hashes === 0
+  const hashSummary =
+    matchedHashCount === 0
       ? 'No state was compared with that of a node.'
-      : `The replayed state equals that of the nodes at ${pluralize(hashes, 'index', 'indexes')}.`;
-  return `${renderBackupContents(verdict)}\nAll files are intact. ${state}`;
+      : `The replayed state equals that of the nodes at ${pluralize(matchedHashCount, 'index', 'indexes')}.`;
+  return `${renderBackupContents(verdict)}\nAll files are intact. ${hashSummary}`;
 }
 
-export function formatKeyDifference({ key, now, restored }: KeyDifference): string {
-  const [before, after] = [now, restored].map((value) =>
+/** Formats how a restore would change a key: `+` adds it, `-` deletes it, and `~` changes its value. */
+export function formatKeyDifference({ key, now: liveValue, restored: restoredValue }: KeyDifference): string {
+  const [before, after] = [liveValue, restoredValue].map((value) =>
     formatTextPreview(formatKvValue(value), VALUE_CHARACTERS_MAX),
   );
   return escapeControlCharacters(
-    `${now === null ? '+' : restored === null ? '-' : '~'} ${key}: ${before} -> ${after}`,
+    `${liveValue === null ? '+' : restoredValue === null ? '-' : '~'} ${key}: ${before} -> ${after}`,
   );
 }

@@ -1,4 +1,6 @@
-// Plans the recovery from a loss of quorum for the `raft recover` commands, and renders the plan.
+// Plans the recovery from a loss of quorum for the `raft recover` commands, and renders the plan. A survivor is a
+// node's data directory that is left; `plan.survivors` lists the best one first. A survivor has `strayed` if it has
+// lost data and its log may have diverged since.
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -33,7 +35,7 @@ export async function loadRecoveryPlan(
       'Name the data directories of the surviving nodes, or a local cluster with --dir DIR.',
       ['raft recover plan /var/lib/raft'],
     );
-  const chosen =
+  const directories =
     names.length > 0
       ? names.map(parseDirectory).map((name) => ({
           name,
@@ -42,7 +44,7 @@ export async function loadRecoveryPlan(
       : (cluster?.nodes ?? [])
           .filter(({ dataDir }) => existsSync(join(dataDir, 'node.json')))
           .map(({ name, dataDir }) => ({ name, directory: dataDir }));
-  const plan = await planRecovery(chosen);
+  const plan = await planRecovery(directories);
   const isLocalCluster = names.length === 0 || cluster?.clusterId === plan.survivors[0].identity.clusterId;
   return { plan, cluster: isLocalCluster ? cluster : undefined };
 }
@@ -69,7 +71,7 @@ export function toRecoveryPlanJson(plan: RecoveryPlan): object {
 }
 
 export function renderRecoveryPlan(plan: RecoveryPlan): string {
-  const { survivors, voting, isMajority, repairable, differences } = plan;
+  const { survivors, voting, isMajority: canElectLeader, repairable, differences } = plan;
   const table = renderTable(
     [
       { title: 'node' },
@@ -87,15 +89,15 @@ export function renderRecoveryPlan(plan: RecoveryPlan): string {
         (voting.includes(survivor) ? 'ok' : 'ok, but the node has lost data and cannot vote'),
     ]),
   );
-  const advice = isMajority
+  const advice = canElectLeader
     ? ['These nodes are a majority of the voters, so no recovery is needed. Start them, and nothing is lost.']
     : repairable.length > 0
       ? [
           `${formatSurvivorNames(repairable)} can be repaired with the log of ${survivors[0].name}. Then a majority can vote again, and nothing is lost.`,
         ]
       : [...explainBestSurvivor(plan), ...describePreservedWrites(plan)];
-  const isCompared = differences.logs.length > 1;
-  return [table, '', ...advice, ...(isCompared ? ['', renderDiffSummary(differences)] : [])].join('\n');
+  const hasComparedLogs = differences.logs.length > 1;
+  return [table, '', ...advice, ...(hasComparedLogs ? ['', renderDiffSummary(differences)] : [])].join('\n');
 }
 
 /**
@@ -106,23 +108,23 @@ export function suggestRecoveryCommands(
   { plan, cluster }: LoadedRecoveryPlan,
   names: readonly string[],
 ): readonly string[] {
-  const { survivors, voting, isMajority, repairable } = plan;
+  const { survivors, voting, isMajority: canElectLeader, repairable } = plan;
   const [best] = survivors;
-  if (isMajority || best.damage !== undefined) return [];
-  const down = cluster === undefined ? [] : ['raft cluster down'];
+  if (canElectLeader || best.damage !== undefined) return [];
+  const stopCommands = cluster === undefined ? [] : ['raft cluster down'];
   if (repairable.length === 0)
-    return [...down, `raft recover apply${names.map((name) => ` ${quoteShellArg(name)}`).join('')}`];
+    return [...stopCommands, `raft recover apply${names.map((name) => ` ${quoteShellArg(name)}`).join('')}`];
   const repairs = repairable.map(
     ({ directory }) =>
       `raft log repair ${quoteShellArg(directory)} --from ${quoteShellArg(best.directory)} --apply`,
   );
   if (cluster === undefined) return repairs;
-  const lost = survivors.filter((each) => !voting.includes(each) && !repairable.includes(each));
+  const mustRejoin = survivors.filter((each) => !voting.includes(each) && !repairable.includes(each));
   const getNodeName = ({ identity, name }: Survivor) => findNode(cluster.nodes, identity.id)?.name ?? name;
-  const rejoins = lost.map(
+  const rejoins = mustRejoin.map(
     (each) => `raft node rejoin ${quoteShellArg(getNodeName(each))}${formatDirFlagIfNeeded(cluster.dir)}`,
   );
-  return [...down, ...repairs, 'raft cluster start', ...rejoins];
+  return [...stopCommands, ...repairs, 'raft cluster start', ...rejoins];
 }
 
 /** Returns the commands that extract the data that is still readable in a damaged directory. */
@@ -146,20 +148,23 @@ function formatSurvivorNames(survivors: readonly Survivor[]): string {
 
 function explainBestSurvivor({ survivors: [best, ...others], strayed }: RecoveryPlan): readonly string[] {
   if (best.damage !== undefined) return [];
-  const longer = others.filter(({ damage, lastIndex }) => damage !== undefined && lastIndex > best.lastIndex);
+  const longerDamagedLogs = others.filter(
+    ({ damage, lastIndex }) => damage !== undefined && lastIndex > best.lastIndex,
+  );
   return [
     ...strayed.map(
       ({ name }) =>
         `${name} does not count: it has lost the cluster's data, and may have taken other writes since.`,
     ),
     `Start from ${best.name}: no other intact log has newer entries.`,
-    ...longer.map(
+    ...longerDamagedLogs.map(
       ({ name, lastIndex, directory }) =>
         `The log of ${name} has entries up to ${lastIndex}, but is damaged. First try to repair it: raft log repair ${quoteShellArg(directory)} --from ${quoteShellArg(best.directory)} --apply`,
     ),
   ];
 }
 
+/** Describes which writes a recovery keeps and loses. No acknowledged entry is missing up to index `safeThrough`. */
 function describePreservedWrites(plan: RecoveryPlan): readonly string[] {
   const { survivors, safeThrough, committedThrough, strayed } = plan;
   const [best] = survivors;

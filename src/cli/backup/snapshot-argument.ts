@@ -40,15 +40,18 @@ export interface PointInTimeFlags {
   readonly index: number | undefined;
 }
 
-/** Loads a snapshot file, or the state of a backup directory at the given index or time (by default the latest). */
+/**
+ * Loads a snapshot file, or the state of a backup directory at the given index or time (by default the latest).
+ * `note` prints a message for the user.
+ */
 export async function loadSnapshotArgument(
   path: string,
   { index, at }: PointInTimeFlags,
   note: (text: string) => void,
 ): Promise<Snapshot> {
   const pointInTime = index ?? at;
-  const found = path === STDIO_PATH ? undefined : await stat(path).catch(() => undefined);
-  if (found?.isDirectory() !== true) {
+  const stats = path === STDIO_PATH ? undefined : await stat(path).catch(() => undefined);
+  if (stats?.isDirectory() !== true) {
     const snapshot = await requireSnapshot(path);
     if (pointInTime === undefined) return snapshot;
     throw createUsageError(`${path} has one state only. --at and --index need a directory from raft backup.`);
@@ -60,11 +63,11 @@ export async function loadSnapshotArgument(
   const { findBackupIndexAt, restoreStateAt } = await import('../../operate/backup/state-at.ts');
   const { snapshot, last } = await withBackup(path, async (backup) => {
     const last = getLastBackupIndex(backup);
-    const wanted =
+    const targetIndex =
       pointInTime instanceof Date
         ? await findBackupIndexAt(backup, pointInTime.getTime())
         : Number(pointInTime ?? last);
-    return { snapshot: await restoreStateAt(backup, wanted), last };
+    return { snapshot: await restoreStateAt(backup, targetIndex), last };
   });
   if (pointInTime instanceof Date && snapshot.info.index === last)
     note(
@@ -74,7 +77,7 @@ export async function loadSnapshotArgument(
 }
 
 function rejectFutureTime(timeMs: number): void {
-  // Allow one second, because a time with seconds stands for the end of that second.
+  // Allow one extra second: `--at 14:05:07` is parsed as 14:05:07.999, so the current second may end in the future.
   if (timeMs < Date.now() + 1_000) return;
   throw createUsageError(`${formatZonedTime(timeMs)} is in the future.`, [
     'Name the day, as in --at "yesterday 23:59", or leave out --at for the last state.',

@@ -28,21 +28,22 @@ export function getTlsVariable(): readonly string[] | undefined {
 }
 
 /**
- * Commands that ask the nodes. They take every flag that finds a cluster. This list and `DIRECTORY_COMMANDS` are written out so that
- * start-up need not read the manifest; test/cli/cluster/cluster-flags.test.ts checks both against the flags of every command.
+ * Regex alternatives for the commands that contact running nodes, and so accept `--dir`, `--server` and `--tls`. This
+ * list and `DIRECTORY_COMMANDS` are hard-coded so that startup need not read oclif's manifest.
+ * test/cli/cluster/cluster-flags.test.ts checks both against the flags of every command.
  */
 const ONLINE_COMMANDS =
   'backup(?! list| verify)|node may-stop|bench|command|config|kv|leader|lock(?!.* -- )|snapshot save|status(?! DIR)|top|upgrade';
 
 /**
- * Commands that work on a cluster directory and accept only `--dir`. Excludes those given a path or a placeholder,
- * which need no flag.
+ * Regex alternatives for the commands that work on a cluster directory and accept only `--dir`. The lookahead skips
+ * `log` and `node rejoin` commands whose argument is a path or a placeholder such as `FILE`, which need no flag.
  */
 const DIRECTORY_COMMANDS = "chaos|cluster|recover|(?:log \\w+|node rejoin) (?!-|[A-Z]{2,}\\b|'?[^' ]*/)";
 
 /**
- * Matches a `raft` command in a text. It starts a line or follows a colon, a pipe or `&&`, and extends to a comment
- * or the next `&&`.
+ * Matches a `raft` command in a text. The command starts a line or follows a colon, a pipe or `&&`, and extends to a
+ * `#` comment or the next `&&`. Group 1 is set for one of the `ONLINE_COMMANDS`.
  */
 const COMMAND_PATTERN = new RegExp(
   `${COMMAND_START_PATTERN}raft (?:(${ONLINE_COMMANDS})|${DIRECTORY_COMMANDS})\\b.*?(?=$| {3}#| && )`,
@@ -63,21 +64,22 @@ export function pickClusterFlags({ dir, server, join, tls }: Readonly<Record<str
 
 /** Extracts the flags that select the cluster from a raw command line, which may be invalid. */
 export function parseClusterFlags(argv: readonly string[]): ServerFlags {
-  const type = { type: 'string', multiple: true } as const;
+  const stringList = { type: 'string', multiple: true } as const;
   const { values } = parseArgs({
     args: [...argv],
-    options: { dir: { type: 'string' }, server: type, join: type, tls: type },
+    options: { dir: { type: 'string' }, server: stringList, join: stringList, tls: stringList },
     strict: false,
   });
   return pickClusterFlags(values);
 }
 
+/** Adds the certificate authority's directory to the `raft tls` commands in `text`, if `--dir` was given. */
 function addCaDirectory(text: string, { dir }: ServerFlags): string {
   if (dir === undefined) return text;
-  const authority = quoteShellArg(resolve(dir, TLS_DIR));
+  const caDirectory = quoteShellArg(resolve(dir, TLS_DIR));
   return text.replace(TLS_COMMAND_PATTERN, (command: string, subcommand: string) => {
     if (command.includes(' --ca ')) return command;
-    return subcommand === 'renew' ? `${command} ${authority}` : `${command} --ca ${authority}`;
+    return subcommand === 'renew' ? `${command} ${caDirectory}` : `${command} --ca ${caDirectory}`;
   });
 }
 

@@ -7,16 +7,16 @@ import { type Column, renderTable } from '../io/table.ts';
 
 /**
  * Renders the nodes as a table. If `roles` (by node id) is given, it replaces the state column, under the heading
- * `title`.
+ * `rolesTitle`.
  */
 export function renderClusterTable(
   document: ClusterDocument,
   roles?: ReadonlyMap<string, string>,
-  title = 'role',
+  rolesTitle = 'role',
 ): string {
   const columns: readonly Column[] = [
     { title: 'node' },
-    { title: roles === undefined ? 'state' : title },
+    { title: roles === undefined ? 'state' : rolesTitle },
     { title: 'pid', align: 'right' },
     { title: 'address' },
   ];
@@ -33,10 +33,17 @@ export function renderClusterTable(
 /**
  * Lists the network faults injected into a local cluster, and the command that removes them. Empty if there are none.
  */
-export function renderNetworkFaults({ nodes }: Cluster, { cuts, delayMs }: LinkFaults): readonly string[] {
+export function renderNetworkFaults(
+  { nodes }: Cluster,
+  { cuts: blockedLinks, delayMs }: LinkFaults,
+): readonly string[] {
   const lines = nodes.flatMap(({ name, url }) => {
-    const lost = nodes.filter((to) => cuts.some((cut) => cut.from === url && cut.to === to.url));
-    return lost.length === 0 ? [] : [`${name} does not reach ${lost.map((to) => to.name).join(', ')}.`];
+    const unreachable = nodes.filter((to) =>
+      blockedLinks.some((link) => link.from === url && link.to === to.url),
+    );
+    return unreachable.length === 0
+      ? []
+      : [`${name} does not reach ${unreachable.map((to) => to.name).join(', ')}.`];
   });
   if (delayMs > 0) lines.push(`The network between the nodes takes ${delayMs} ms longer.`);
   return lines.length === 0 ? [] : [...lines, 'To repair the network: raft cluster heal'];

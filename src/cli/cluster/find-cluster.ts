@@ -15,18 +15,20 @@ import { getServerVariable, getTlsVariable, type ServerFlags } from './cluster-f
  * if there is none.
  */
 export async function findCluster(flags: ServerFlags): Promise<TargetCluster> {
-  const variable = getServerVariable(flags);
+  const serverVariable = getServerVariable(flags);
   const tls = flags.tls ?? getTlsVariable();
   const servers =
     flags.server ??
-    (variable === undefined ? undefined : parseServerVariable(variable, getDefaultScheme(tls)));
+    (serverVariable === undefined ? undefined : parseServerVariable(serverVariable, getDefaultScheme(tls)));
   if (servers !== undefined) return { servers, cluster: undefined, credentials: await loadCredentials(tls) };
   const cluster = await requireCluster(
     flags.dir,
     'Or choose another one: --dir DIR, or --server URL if it has no cluster directory.',
   );
-  const found = toTargetCluster(cluster);
-  return flags.tls === undefined ? found : { ...found, credentials: await loadCredentials(flags.tls) };
+  const targetCluster = toTargetCluster(cluster);
+  return flags.tls === undefined
+    ? targetCluster
+    : { ...targetCluster, credentials: await loadCredentials(flags.tls) };
 }
 
 /** Loads a client certificate from PEM files. Errors: `no-such-file`, `not-permitted`, `configuration`. */

@@ -40,20 +40,20 @@ interface EtcdFlags extends ServerFlags {
   readonly user?: string | undefined;
 }
 
-/** Finds a cluster of any system that `raft status` and `raft top` can show. */
+/** Finds the cluster for `raft status` and `raft top`: an etcd cluster, or a native one (run by this program). */
 export async function findAnyCluster(flags: EtcdFlags): Promise<TargetCluster> {
   const { endpoints, isEtcd } = await resolveEndpoints(flags);
   if (endpoints === undefined) {
     rejectEtcdFlags(flags);
     return findCluster(flags);
   }
-  const files = { cacert: flags.cacert, cert: flags.cert, key: flags.key };
-  const tlsOrError = await loadEtcdTls(flags, files).catch(toRaftError);
-  // Invalid etcd TLS settings must not block access to native nodes, so defer the error.
+  const pemFiles = { cacert: flags.cacert, cert: flags.cert, key: flags.key };
+  const tlsOrError = await loadEtcdTls(flags, pemFiles).catch(toRaftError);
+  // Invalid etcd TLS settings must not block access to native nodes, so throw the error only once etcd is detected.
   const tls = tlsOrError instanceof RaftError ? await loadNativeTls(flags) : tlsOrError;
   const { detectEtcd } = await import('../../operate/etcd/detect-etcd.ts');
-  // Users of Consul and Vault also pass `--cacert`, so reject unsupported systems here. The watcher explains all
-  // other failures better.
+  // `--cacert` implies etcd, but users of Consul and Vault pass it too, so probe the endpoints and reject such a
+  // system. Other probe errors are ignored, because `EtcdWatcher` explains them better.
   if (flags.cacert !== undefined && !(tlsOrError instanceof RaftError)) {
     const probeResult = await detectEtcd(endpoints, tls).catch(toRaftError);
     if (probeResult instanceof RaftError && probeResult.code === 'unsupported') throw probeResult;
@@ -63,16 +63,17 @@ export async function findAnyCluster(flags: EtcdFlags): Promise<TargetCluster> {
   if (tlsOrError instanceof RaftError) throw tlsOrError;
   const { EtcdWatcher } = await import('../../operate/etcd/etcd-watcher.ts');
   const login = flags.user === undefined ? undefined : parseLogin(flags.user);
-  const given = { ...files, user: login?.name };
+  const etcdctlFlags = { ...pemFiles, user: login?.name };
   const watcher = new EtcdWatcher({
     urls,
     tls,
     credentials: login,
+    // The user's settings, which suggested `etcdctl` commands repeat.
     etcdctl: {
       flags: Object.fromEntries(
-        Object.entries(given).flatMap(([name, value]) => (value ? [[name, value]] : [])),
+        Object.entries(etcdctlFlags).flatMap(([name, value]) => (value ? [[name, value]] : [])),
       ),
-      flagsFromEnvironment: ['endpoints', ...Object.keys(given)].filter(
+      flagsFromEnvironment: ['endpoints', ...Object.keys(etcdctlFlags)].filter(
         (name) => getEtcdVariable(name) !== undefined,
       ),
     },
@@ -99,12 +100,12 @@ async function resolveEndpoints(
   flags: EtcdFlags,
 ): Promise<{ readonly endpoints: readonly string[] | undefined; readonly isEtcd: boolean }> {
   const isEtcd = ETCD_FLAGS.some((name) => flags[name] !== undefined);
-  const variable = getServerVariable(flags);
+  const serverVariable = getServerVariable(flags);
   if (flags.server !== undefined) return { endpoints: flags.server, isEtcd };
   const hasTls = (flags.cacert ?? getEtcdVariable('cacert')) !== undefined;
-  if (variable !== undefined) {
+  if (serverVariable !== undefined) {
     const scheme = isEtcd && hasTls ? 'https' : getDefaultScheme(flags.tls ?? getTlsVariable());
-    return { endpoints: parseServerVariable(variable, scheme), isEtcd };
+    return { endpoints: parseServerVariable(serverVariable, scheme), isEtcd };
   }
   const endpoints = getEtcdVariable('endpoints');
   if (flags.dir !== undefined || endpoints === undefined) return { endpoints: undefined, isEtcd };
@@ -117,13 +118,13 @@ async function resolveEndpoints(
 /** Loads the certificates from the etcd flags, `--tls` or the `ETCDCTL_*` variables, in this order. */
 async function loadEtcdTls(
   flags: EtcdFlags,
-  files: Readonly<Record<'cacert' | 'cert' | 'key', string | undefined>>,
+  pemFiles: Readonly<Record<'cacert' | 'cert' | 'key', string | undefined>>,
 ): Promise<MemberTls> {
-  if (flags.tls !== undefined && Object.values(files).every((file) => file === undefined))
+  if (flags.tls !== undefined && Object.values(pemFiles).every((file) => file === undefined))
     return loadNativeTls(flags);
-  const cacert = files.cacert ?? getEtcdVariable('cacert');
-  const cert = files.cert ?? getEtcdVariable('cert');
-  const key = files.key ?? getEtcdVariable('key');
+  const cacert = pemFiles.cacert ?? getEtcdVariable('cacert');
+  const cert = pemFiles.cert ?? getEtcdVariable('cert');
+  const key = pemFiles.key ?? getEtcdVariable('key');
   if ((cert === undefined) !== (key === undefined))
     throw createUsageError('A client certificate for etcd needs both --cert and --key.');
   if (cacert === undefined && cert === undefined) return loadNativeTls(flags);
@@ -142,8 +143,8 @@ async function loadNativeTls(flags: EtcdFlags): Promise<MemberTls> {
 /** Parses `NAME[:PASSWORD]` as `etcdctl` does. The password defaults to `ETCDCTL_PASSWORD`. */
 function parseLogin(text: string): { readonly name: string; readonly password: string } {
   const [, name = text, password] = /^([^:]*):(.*)$/s.exec(text) ?? [];
-  const found = password ?? getEtcdVariable('password');
-  if (found !== undefined) return { name, password: found };
+  const resolvedPassword = password ?? getEtcdVariable('password');
+  if (resolvedPassword !== undefined) return { name, password: resolvedPassword };
   throw new RaftError('usage', `The password of ${name} is missing.`, {
     suggestions: [`Set ETCDCTL_PASSWORD, or give it here: --user ${name}:PASSWORD`],
   });

@@ -18,17 +18,19 @@ export async function explainOtherClusterError(
   if (cluster === undefined) return error;
   const processes = await Promise.all(cluster.nodes.map((node) => findNodeProcess(node)));
   if (processes.some(({ state }) => state !== 'stopped')) return error;
-  const [other] = await fetchNodeStatuses([error.server], { credentials: cluster.credentials });
+  const [responderStatus] = await fetchNodeStatuses([error.server], { credentials: cluster.credentials });
   const responder =
-    other === undefined ? 'a node' : `${other.name || `node ${other.id}`}, process ${other.pid},`;
+    responderStatus === undefined
+      ? 'a node'
+      : `${responderStatus.name || `node ${responderStatus.id}`}, process ${responderStatus.pid},`;
   return new RaftError(
     'configuration',
     `The cluster in ${resolve(dir)} is stopped, and another one uses its addresses: ${responder} answers at ${error.server}. Nothing was changed.`,
     {
       suggestions: [
-        ...(other === undefined
+        ...(responderStatus === undefined
           ? []
-          : [`ps -o args= -p ${other.pid}   # shows the directory of the other cluster`]),
+          : [`ps -o args= -p ${responderStatus.pid}   # shows the directory of the other cluster`]),
         'raft cluster up   # starts this cluster, once the other one is stopped',
       ],
       cause: error,

@@ -1,4 +1,5 @@
-// Implements `--record` and `--html`, which save the cluster overviews that a command observes.
+// Implements `--record` and `--html`, which save the overviews that a command observes. An overview is the status of
+// all nodes of a cluster at one point in time.
 
 import * as Flags from '@oclif/core/flags';
 import { RaftError } from '../../lib/errors.ts';
@@ -32,6 +33,7 @@ export function createRecordingHeader(intervalMs: number): RecordingHeader {
   return { version: VERSION, intervalMs, utcOffsetMinutes: getLocalZone().offsetAt(Date.now()) / 60_000 };
 }
 
+/** The output paths from `--record` and `--html`. */
 export interface RecordingFiles {
   readonly record?: string | undefined;
   readonly html?: string | undefined;
@@ -53,10 +55,10 @@ export class Recorder {
   #writer: RecordingWriter | undefined;
   /** Overviews for the HTML page are buffered as encoded lines, which take less memory than the objects. */
   readonly #encoder = new OverviewEncoder();
-  readonly #lines: Buffer[] = [];
-  #firstMs: number | undefined;
-  #lastMs = 0;
-  #count = 0;
+  readonly #encodedOverviews: Buffer[] = [];
+  #firstOverviewMs: number | undefined;
+  #lastOverviewMs = 0;
+  #overviewCount = 0;
   #isClosed = false;
 
   constructor(files: RecordingFiles, header: RecordingHeader) {
@@ -65,8 +67,8 @@ export class Recorder {
   }
 
   /**
-   * Records while `run` runs. The HTML page is completed afterwards, but an invalid path for it fails before anything
-   * is created. Errors: `cannot-create`.
+   * Records while `run` runs. The HTML page is rendered afterwards, but its file is opened first, so that an invalid
+   * path fails before recording starts. Errors: `cannot-create`.
    */
   async recordWhile(run: () => Promise<void>): Promise<void> {
     const { html, record } = this.#files;
@@ -90,25 +92,28 @@ export class Recorder {
   add(overview: ClusterOverview): void {
     if (this.#isClosed) return;
     this.#writer?.add(overview);
-    if (this.#files.html !== undefined) this.#lines.push(Buffer.from(this.#encoder.encode(overview)));
-    this.#firstMs ??= overview.atMs;
-    this.#lastMs = overview.atMs;
-    this.#count++;
+    if (this.#files.html !== undefined)
+      this.#encodedOverviews.push(Buffer.from(this.#encoder.encode(overview)));
+    this.#firstOverviewMs ??= overview.atMs;
+    this.#lastOverviewMs = overview.atMs;
+    this.#overviewCount++;
   }
 
   /** Tells the user which files were written and how to view them. */
   renderSummary(): string {
     const { record, html } = this.#files;
-    const seen = `${pluralize(this.#count, 'overview')} in ${formatDuration(this.#lastMs - (this.#firstMs ?? 0))}`;
+    const countAndDuration = `${pluralize(this.#overviewCount, 'overview')} in ${formatDuration(this.#lastOverviewMs - (this.#firstOverviewMs ?? 0))}`;
     return [
-      ...(record === undefined ? [] : [`Recorded ${seen}: raft top --replay ${quoteShellArg(record)}`]),
+      ...(record === undefined
+        ? []
+        : [`Recorded ${countAndDuration}: raft top --replay ${quoteShellArg(record)}`]),
       ...(html === undefined ? [] : [`Wrote ${html}. Open it in a browser.`]),
     ].join('\n');
   }
 
   #renderPage(): string {
     const decoder = new OverviewDecoder();
-    const overviews = this.#lines.flatMap((line) => decoder.decode(tryParseJsonBytes(line)) ?? []);
+    const overviews = this.#encodedOverviews.flatMap((line) => decoder.decode(tryParseJsonBytes(line)) ?? []);
     if (overviews.length === 0)
       throw new RaftError('unreachable', 'There is no page: no node has answered yet.');
     return renderRecordingPage(buildPageData(this.#header, overviews));

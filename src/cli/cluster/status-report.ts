@@ -1,3 +1,6 @@
+// Text output of `raft status`. It renders an overview: the status of all nodes of a cluster at one point in time. A
+// node's `part` is its membership status, such as voter or learner.
+
 import type { MemberStatus } from '../../client/protocol/schema.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import {
@@ -36,9 +39,9 @@ export function renderClusterStatus(overview: ClusterOverview): string {
     ...(overview.canWrite ? [describeFaultTolerance(overview)] : []),
   ].join(' ');
   const problems = overview.problems.flatMap(renderProblem);
-  const more = [...renderConfiguration(overview), ...describeUpgrade(overview), ...problems];
+  const details = [...renderConfiguration(overview), ...describeUpgrade(overview), ...problems];
   const title = overview.system === undefined ? [] : [overview.system.title];
-  return [...title, renderTable(COLUMNS, rows), health, ...more].join('\n');
+  return [...title, renderTable(COLUMNS, rows), health, ...details].join('\n');
 }
 
 /** Returns the overview with `rewrite` applied to each suggested command. */
@@ -60,9 +63,9 @@ function renderProblem({ message, suggestions }: Problem): readonly string[] {
 function renderConfiguration({ configuration, nodes }: ClusterOverview): readonly string[] {
   if (configuration === null) return [];
   const { index, phase, waitsFor } = configuration;
-  const counts = MEMBER_LABELS.map(([part, word]) => ({
+  const counts = MEMBER_LABELS.map(([membership, word]) => ({
     word,
-    count: nodes.filter((node) => node.part === part).length,
+    count: nodes.filter((node) => node.part === membership).length,
   }))
     .filter(({ count }) => count > 0)
     .map(({ word, count }) => pluralize(count, word));

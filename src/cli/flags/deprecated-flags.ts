@@ -2,7 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { integerFlag } from './flags.ts';
 
-// Flags of the first release (f11d6a8) that no longer have an effect. Scripts may still use them.
+// Hidden flags that have no effect. They are accepted because scripts written for the first release may pass them.
 
 /** Ignored by `raft command` and `raft kv`: every write is applied at most once. */
 export const onceFlag = { once: Flags.boolean({ hidden: true }) };

@@ -4,7 +4,7 @@ import { createUsageError } from './parse-values.ts';
 
 /** Each unit as it can be written, and its length in milliseconds. */
 const UNITS: readonly (readonly [pattern: string, milliseconds: number])[] = [
-  // The longest month, so that `--keep 6mo` never keeps less than six calendar months.
+  // A month counts as 31 days, so that `--keep 6mo` never keeps less than six calendar months.
   ['(?:mo|months?)', 31 * DAY_MS],
   ['(?:w|weeks?)', 7 * DAY_MS],
   ['(?:d|days?)', DAY_MS],
@@ -15,7 +15,7 @@ const UNITS: readonly (readonly [pattern: string, milliseconds: number])[] = [
 ];
 
 /** Matches a duration such as `1h30m`: each unit at most once, the largest first. */
-const DURATION = new RegExp(
+const DURATION_PATTERN = new RegExp(
   `^${UNITS.map(([unit]) => String.raw`(?:(\d+(?:\.\d+)?) ?${unit} ?)?`).join('')}$`,
 );
 
@@ -23,7 +23,7 @@ const DURATION = new RegExp(
  * Matches an ISO 8601 duration such as `PT1H30M`. Months (an M before the T) are excluded, because they have no fixed
  * length.
  */
-const ISO_DURATION = /^P(?=[\dT])(?:\d+D)?(?:T(?=\d)(?:\d+H)?(?:\d+M)?(?:[\d.]+S)?)?$/;
+const ISO_DURATION_PATTERN = /^P(?=[\dT])(?:\d+D)?(?:T(?=\d)(?:\d+H)?(?:\d+M)?(?:[\d.]+S)?)?$/;
 
 const SECONDS_MAX = 3600;
 
@@ -32,10 +32,12 @@ const SECONDS_MAX = 3600;
  * duration.
  */
 export function parseDurationMs(text: string): number | undefined {
-  const given = ISO_DURATION.test(text) ? text.replace(/[PT]/g, '').toLowerCase() : text;
-  const [, ...counts] = given === '' ? [] : (DURATION.exec(given) ?? []);
+  const normalized = ISO_DURATION_PATTERN.test(text) ? text.replace(/[PT]/g, '').toLowerCase() : text;
+  const [, ...counts] = normalized === '' ? [] : (DURATION_PATTERN.exec(normalized) ?? []);
   if (counts.length === 0) return undefined;
-  return Math.round(counts.reduce((sum, count = '0', at) => sum + Number(count) * (UNITS[at]?.[1] ?? 0), 0));
+  return Math.round(
+    counts.reduce((sum, count = '0', unitIndex) => sum + Number(count) * (UNITS[unitIndex]?.[1] ?? 0), 0),
+  );
 }
 
 /** Parses a positive duration of up to an hour to milliseconds. A number without a unit is in seconds. */
@@ -57,6 +59,6 @@ export function parseLongDuration(text: string, minMs = 0): number {
 }
 
 function parseSecondsOrDuration(text: string): number | undefined {
-  const given = text.trim();
-  return parseDurationMs(/^\d+(\.\d{1,3})?$/.test(given) ? `${given}s` : given);
+  const trimmed = text.trim();
+  return parseDurationMs(/^\d+(\.\d{1,3})?$/.test(trimmed) ? `${trimmed}s` : trimmed);
 }

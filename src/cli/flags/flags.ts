@@ -19,7 +19,7 @@ export const integerFlag = Flags.custom<number, { readonly min: number; readonly
   parse: async (text, _context, { min, max }) => parseWholeNumber(text, { min, max }),
 });
 
-/** Unit prefixes. Without a following `B` they are powers of 1024, as in `head`, `dd` and `docker`. */
+/** Size prefixes in ascending order. `k` and `KiB` mean 1024, as in `head` and `dd`, and `KB` means 1000. */
 const SIZE_PREFIXES = ['k', 'm', 'g'];
 
 /** Matches a number, with optional thousands separators, and an optional unit. */
@@ -102,15 +102,15 @@ export function parseSize(
   text: string,
   { min, max }: { readonly min: number; readonly max: number },
 ): number {
-  const given = text.trim();
-  rejectAmbiguousSize(given);
-  const [, integerPart, fraction = '', letter, suffix = ''] = SIZE_PATTERN.exec(given) ?? [];
-  const power = letter === undefined ? 0 : SIZE_PREFIXES.indexOf(letter.toLowerCase()) + 1;
-  const unit = (suffix.toLowerCase() === 'b' ? 1_000 : 1_024) ** power;
+  const trimmed = text.trim();
+  rejectAmbiguousSize(trimmed);
+  const [, integerPart, fraction = '', prefix, suffix = ''] = SIZE_PATTERN.exec(trimmed) ?? [];
+  const power = prefix === undefined ? 0 : SIZE_PREFIXES.indexOf(prefix.toLowerCase()) + 1;
+  const unitBytes = (suffix.toLowerCase() === 'b' ? 1_000 : 1_024) ** power;
   // Multiply the digits as an integer and divide last, so that 1.1MB is exact.
   const digits =
     integerPart === undefined ? Number.NaN : Number(integerPart.replaceAll(/[,_]/g, '') + fraction);
-  const bytes = (digits * unit) / 10 ** fraction.length;
+  const bytes = (digits * unitBytes) / 10 ** fraction.length;
   if (Number.isSafeInteger(bytes) && bytes >= min && bytes <= max) return bytes;
   throw createUsageError(
     `Expected a size from ${min} to ${max} bytes, such as 16384 or 16KiB, not "${text}".`,
@@ -122,12 +122,12 @@ export function parseSize(
  * fifteen.
  */
 function rejectAmbiguousSize(text: string): void {
-  const [, integerPart = '', rest = '', unit = ''] =
+  const [, integerPart = '', trailingDigits = '', unit = ''] =
     /^(\d+)(?:\.(?=\d{3}\D*$)|,(?!\d{3}))(\d+)(.*)$/.exec(text) ?? [];
   if (integerPart === '') return;
   throw createUsageError(`"${text}" is ambiguous: a point or a comma can separate thousands or decimals.`, [
-    rest.length === 3
-      ? `Write ${integerPart}${rest}${unit} or ${integerPart}.${rest}0${unit}`
-      : `Write ${integerPart}.${rest}${unit}`,
+    trailingDigits.length === 3
+      ? `Write ${integerPart}${trailingDigits}${unit} or ${integerPart}.${trailingDigits}0${unit}`
+      : `Write ${integerPart}.${trailingDigits}${unit}`,
   ]);
 }

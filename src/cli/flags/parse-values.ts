@@ -1,3 +1,5 @@
+// Parsers for the values of flags and arguments. They throw `usage` (exit code 2) for an invalid value.
+
 import { isIP } from 'node:net';
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
@@ -21,8 +23,6 @@ export interface HostPort {
 
 /** The file name that stands for standard input when reading, and for standard output when writing. */
 export const STDIO_PATH = '-';
-
-// The parsers in this file throw `usage` (exit code 2) for an invalid value.
 
 export function parseWholeNumber(
   text: string,
@@ -61,13 +61,13 @@ export function requireNodeId(text: string): NodeId {
 
 /** Parses `HOST:PORT`. An IPv6 address must be in brackets. */
 export function parseHostPort(text: string): HostPort {
-  const given = cleanAddress(text);
-  throwIfAmbiguousIp(given);
-  const match = /^(?:\[([0-9a-fA-F:]+)\]|([\w.-]+)):(\d{1,5})$/.exec(given);
+  const address = cleanAddress(text);
+  throwIfAmbiguousIp(address);
+  const match = /^(?:\[([0-9a-fA-F:]+)\]|([\w.-]+)):(\d{1,5})$/.exec(address);
   const host = match?.[1] ?? match?.[2];
   const port = Number(match?.[3]);
   if (host === undefined || port > 65_535)
-    throw createExpectedError(`HOST:PORT, such as ${suggestAddress(given)}`, text);
+    throw createExpectedError(`HOST:PORT, such as ${suggestAddress(address)}`, text);
   return { host, port };
 }
 
@@ -79,14 +79,14 @@ export function toHostPort(url: string): HostPort {
 }
 
 /**
- * Parses the address of a node to a base URL. `scheme` applies if the address has none, and `what` describes the
- * expected value in the error.
+ * Parses the address of a node to a base URL. `scheme` applies if the address has none, and `expectation` describes
+ * the expected value in the error.
  */
-export function parseNodeUrl(text: string, scheme: Scheme = 'http', what?: string): string {
-  const full = tryParseBaseUrl(text, scheme);
-  const url = full === undefined ? undefined : new URL(full);
+export function parseNodeUrl(text: string, scheme: Scheme = 'http', expectation?: string): string {
+  const baseUrl = tryParseBaseUrl(text, scheme);
+  const url = baseUrl === undefined ? undefined : new URL(baseUrl);
   if (url?.pathname === '/') return url.origin;
-  throw createExpectedError(what ?? `the address of a node, such as ${suggestAddress(text)}`, text);
+  throw createExpectedError(expectation ?? `the address of a node, such as ${suggestAddress(text)}`, text);
 }
 
 /**
@@ -113,8 +113,8 @@ export function parseMemberUrl(text: string, scheme?: Scheme): string {
 
 /** Parses `URL[,URL…]`, dropping duplicates. Extra commas are ignored. */
 export function parseNodeUrls(text: string, scheme?: Scheme, parseUrl = parseNodeUrl): readonly string[] {
-  const given = splitAddresses(text).filter((each) => each !== '');
-  return [...new Set((given.length === 0 ? [text] : given).map((each) => parseUrl(each, scheme)))];
+  const addresses = splitAddresses(text).filter((each) => each !== '');
+  return [...new Set((addresses.length === 0 ? [text] : addresses).map((each) => parseUrl(each, scheme)))];
 }
 
 /** Parses `ID=URL[,ID=URL…]` to the members of a cluster, sorted by id. */
@@ -132,10 +132,10 @@ export function parsePeers(text: string, scheme?: Scheme): readonly PeerAddress[
 
 /** Throws `usage` for an `http:` URL. Call it if `--tls` is given. */
 export function rejectPlaintextUrls(urls: readonly string[]): void {
-  const plain = urls.find((url) => url.startsWith('http:'));
-  if (plain === undefined) return;
-  throw createUsageError(`${plain} does not use TLS, but --tls is given.`, [
-    `Use ${plain.replace('http:', 'https:')}, or omit --tls.`,
+  const plaintextUrl = urls.find((url) => url.startsWith('http:'));
+  if (plaintextUrl === undefined) return;
+  throw createUsageError(`${plaintextUrl} does not use TLS, but --tls is given.`, [
+    `Use ${plaintextUrl.replace('http:', 'https:')}, or omit --tls.`,
   ]);
 }
 
@@ -144,9 +144,9 @@ export function rejectPlaintextUrls(urls: readonly string[]): void {
  * would be stored.
  */
 export function rejectInvalidUtf8(argv: readonly string[]): void {
-  const broken = argv.find((word) => word.includes('\uFFFD'));
-  if (broken === undefined) return;
-  throw createUsageError(`"${broken}" is not UTF-8.`, [
+  const invalidArg = argv.find((word) => word.includes('\uFFFD'));
+  if (invalidArg === undefined) return;
+  throw createUsageError(`"${invalidArg}" is not UTF-8.`, [
     'Convert it, or pass it on standard input (-) or with --file if the command takes one.',
   ]);
 }
@@ -166,8 +166,8 @@ function parsePeer(text: string, scheme: Scheme | undefined): PeerAddress {
   };
 }
 
-function createExpectedError(what: string, text: string): RaftError {
-  return createUsageError(`Expected ${what}, not "${text}".`);
+function createExpectedError(expectation: string, text: string): RaftError {
+  return createUsageError(`Expected ${expectation}, not "${text}".`);
 }
 
 /** Parses `N` or `FIRST..LAST` to an inclusive range. */
@@ -175,8 +175,8 @@ export function parseRange(
   text: string,
   limits: { readonly min: number; readonly max: number },
 ): readonly [number, number] {
-  const [first = '', last = first, ...more] = text.split('..');
+  const [first = '', last = first, ...extraParts] = text.split('..');
   const range = [parseWholeNumber(first, limits), parseWholeNumber(last, limits)] as const;
-  if (more.length === 0 && range[0] <= range[1]) return range;
+  if (extraParts.length === 0 && range[0] <= range[1]) return range;
   throw createExpectedError('a range such as 1..20', text);
 }

@@ -19,6 +19,7 @@ const ZONE_NAME = /:\d\d(?:[.,]\d+)? (?!UTC|GMT|AM|PM)([A-Z]{2,5})(?: \d{4})?$/;
 
 const OFFSET_SUGGESTION = 'Use an offset, such as +01:00, or UTC.';
 
+/** Creates a flag that takes a time. Set `isEnd` if the time is the inclusive end of a range (see `parseTime`). */
 export const createTimeFlag = (description: string, { isEnd = false } = {}) =>
   Flags.custom<Date>({
     description,
@@ -40,20 +41,20 @@ const AMBIGUOUS_DATE = /^(\d{1,2})([./-])(\d{1,2})\2(\d{4})\b/;
 
 /**
  * Parses a date with an optional time, a time of today, or an age such as `15m`. The time is local unless the text
- * names a zone. With `isEnd`, a time with seconds includes that entire second, because times are displayed in whole
- * seconds. Throws `usage`, with `what` as the expected value.
+ * names a zone. `isEnd` marks the inclusive end of a range: `14:05:07` then means 14:05:07.999, because times are
+ * displayed in whole seconds. Throws `usage`, with the message "Expected <what>".
  */
 export function parseTime(text: string, { nowMs = Date.now(), what = 'a time', isEnd = false } = {}): Date {
   // Accept 8:00 for 08:00.
-  const given = text.trim().replace(/(?<=^|[ T])\d:(?=\d\d)/, '0$&');
-  const ageMs = parseAge(given);
+  const normalized = text.trim().replace(/(?<=^|[ T])\d:(?=\d\d)/, '0$&');
+  const ageMs = parseAge(normalized);
   const timeMs =
     ageMs === undefined
-      ? parseTimestampMs(toIsoOrder(expandRelativeDate(given, nowMs), nowMs), isEnd)
+      ? parseTimestampMs(toIsoOrder(expandRelativeDate(normalized, nowMs), nowMs), isEnd)
       : nowMs - ageMs;
   const time = new Date(timeMs);
   if (!Number.isNaN(time.getTime())) return time;
-  const [, zone] = ZONE_NAME.exec(given) ?? [];
+  const [, zone] = ZONE_NAME.exec(normalized) ?? [];
   if (zone !== undefined)
     throw createUsageError(`The time zone ${zone} in "${text}" is ambiguous.`, [OFFSET_SUGGESTION]);
   throw createUsageError(
@@ -99,24 +100,33 @@ function expandRelativeDate(text: string, nowMs: number): string {
 
 /** Parses a Unix time, or a date in ISO order, to Unix milliseconds. Returns NaN if the text is neither. */
 function parseTimestampMs(text: string, isEnd: boolean): number {
-  const wholeSecond = isEnd ? '999' : '0';
-  const [, unixSeconds, unixFraction, unixDigits = wholeSecond] = UNIX_TIME.exec(text) ?? [];
+  const defaultFraction = isEnd ? '999' : '0';
+  const [, unixSeconds, unixFraction, subsecondDigits = defaultFraction] = UNIX_TIME.exec(text) ?? [];
   if (unixSeconds !== undefined)
-    return Number(unixSeconds) * 1000 + parseFractionMs(unixFraction ?? unixDigits);
+    return Number(unixSeconds) * 1000 + parseFractionMs(unixFraction ?? subsecondDigits);
   const match = DATE_AND_TIME.exec(text);
   if (match === null) return Number.NaN;
-  const [, year, , month, day, clock, second, fraction = second === undefined ? '0' : wholeSecond, zone] =
-    match;
+  const [
+    ,
+    year,
+    ,
+    month,
+    day,
+    hourAndMinute,
+    second,
+    fraction = second === undefined ? '0' : defaultFraction,
+    zone,
+  ] = match;
   const date = `${year}-${month}-${day}`;
   // Reject dates that do not exist: JavaScript reads 30 February as 2 March.
   const midnight = new Date(`${date}T00:00Z`);
   if (Number.isNaN(midnight.getTime()) || !formatUtcTime(midnight.getTime()).startsWith(date))
     return Number.NaN;
   const timeMs =
-    Date.parse(`${date}T${clock ?? '00:00'}:${second ?? '00'}${toIsoOffset(zone)}`) +
+    Date.parse(`${date}T${hourAndMinute ?? '00:00'}:${second ?? '00'}${toIsoOffset(zone)}`) +
     parseFractionMs(fraction);
   if (zone !== undefined || Number.isNaN(timeMs)) return timeMs;
-  return resolveLocalTime(text, timeMs, { isStartOfDay: clock === undefined });
+  return resolveLocalTime(text, timeMs, { isStartOfDay: hourAndMinute === undefined });
 }
 
 /** Converts the digits after a decimal point to milliseconds. */
@@ -140,29 +150,34 @@ function resolveLocalTime(text: string, wallMs: number, { isStartOfDay }: { isSt
     throw createUsageError(`"${text}" is a local time, but the time zone TZ=${process.env.TZ} is unknown.`, [
       OFFSET_SUGGESTION,
     ]);
-  // The two candidates differ only near a daylight saving change.
-  const [oldMs, newMs] = [wallMs - offsetAt(wallMs - DAY_MS), wallMs - offsetAt(wallMs + DAY_MS)];
-  const [firstMs, secondMs] = [...new Set([oldMs, newMs])].filter((ms) => ms + offsetAt(ms) === wallMs);
+  // Try the UTC offsets of the day before and the day after. They differ only near a daylight saving change.
+  const [withOldOffsetMs, withNewOffsetMs] = [
+    wallMs - offsetAt(wallMs - DAY_MS),
+    wallMs - offsetAt(wallMs + DAY_MS),
+  ];
+  const [firstMs, secondMs] = [...new Set([withOldOffsetMs, withNewOffsetMs])].filter(
+    (ms) => ms + offsetAt(ms) === wallMs,
+  );
   // A day has a start even if its midnight is skipped or repeated.
-  if (isStartOfDay) return firstMs ?? oldMs;
+  if (isStartOfDay) return firstMs ?? withOldOffsetMs;
   if (firstMs !== undefined && secondMs === undefined) return firstMs;
   const problem =
     firstMs === undefined
       ? 'does not exist, because the clocks were set forward'
       : 'is ambiguous, because the clocks were set back';
   throw createUsageError(`"${text}" ${problem} during this hour.`, [
-    `Use ${formatUtcTime(oldMs)} or ${formatUtcTime(newMs)}.`,
+    `Use ${formatUtcTime(withOldOffsetMs)} or ${formatUtcTime(withNewOffsetMs)}.`,
   ]);
 }
 
 /** Rewrites a date with a month name to the form `2026-12-21 08:00:12 +0000`. Returns other text unchanged. */
 function toIsoOrder(text: string, nowMs: number): string {
   rejectAmbiguousDate(text);
-  const [, day = '', , month = '', year = '', rest = ''] = DAY_FIRST.exec(text) ?? [];
-  if (year !== '') return `${formatIsoDate(year, month, day)} ${rest}`.trim();
-  const [, name, date = '', time = '', zone = '', explicitYear] = MONTH_FIRST.exec(text) ?? [];
-  if (name === undefined) return text;
-  return `${formatIsoDate(explicitYear ?? inferYear(name, date, nowMs), name, date)} ${time} ${zone}`.trim();
+  const [, day = '', , month = '', year = '', timeAndZone = ''] = DAY_FIRST.exec(text) ?? [];
+  if (year !== '') return `${formatIsoDate(year, month, day)} ${timeAndZone}`.trim();
+  const [, monthName, dayOfMonth = '', time = '', zone = '', explicitYear] = MONTH_FIRST.exec(text) ?? [];
+  if (monthName === undefined) return text;
+  return `${formatIsoDate(explicitYear ?? inferYear(monthName, dayOfMonth, nowMs), monthName, dayOfMonth)} ${time} ${zone}`.trim();
 }
 
 /** Formats a date as `YYYY-MM-DD`. An unknown month name becomes 00, which makes the date invalid. */
@@ -174,8 +189,8 @@ function formatIsoDate(year: string, month: string, day: string): string {
 function inferYear(month: string, day: string, nowMs: number): string {
   const today = formatLocalTime(nowMs).replace(/ .*/, '');
   const year = today.slice(0, 4);
-  const isAhead = Date.parse(formatIsoDate(year, month, day)) > Date.parse(today) + DAY_MS;
-  return String(Number(year) - Number(isAhead));
+  const isAfterTomorrow = Date.parse(formatIsoDate(year, month, day)) > Date.parse(today) + DAY_MS;
+  return String(Number(year) - Number(isAfterTomorrow));
 }
 
 function rejectAmbiguousDate(text: string): void {

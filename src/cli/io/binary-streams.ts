@@ -10,15 +10,15 @@ import { createUsageError } from '../flags/parse-values.ts';
 /**
  * Throws `usage` if binary data would be written to a terminal. `command` is the suggested way to write it to a file.
  */
-export function requireRedirectedOutput(what: string, command: string): void {
+export function requireRedirectedOutput(dataLabel: string, command: string): void {
   if (process.stdout.isTTY)
-    throw createUsageError(`${what} is binary and cannot be written to a terminal.`, [command]);
+    throw createUsageError(`${dataLabel} is binary and cannot be written to a terminal.`, [command]);
 }
 
 /** Throws `usage` if binary data would be read from a terminal. */
-export function requireRedirectedInput(what: string): void {
+export function requireRedirectedInput(dataLabel: string): void {
   if (!process.stdin.isTTY) return;
-  throw createUsageError(`${what} cannot be read from a terminal.`, [
+  throw createUsageError(`${dataLabel} cannot be read from a terminal.`, [
     'Add < FILE, or give the path of the file instead of -',
   ]);
 }

@@ -9,7 +9,7 @@ import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
 export async function writeNewFile(
   path: string,
   chunks: AsyncIterable<string | Uint8Array> | Iterable<string>,
-  check?: (temporary: string) => Promise<void>,
+  check?: (temporaryPath: string) => Promise<void>,
 ): Promise<void> {
   try {
     await writeFileAtomic(path, chunks, check === undefined ? {} : { beforeRename: check });

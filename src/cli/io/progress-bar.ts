@@ -8,11 +8,12 @@ const BAR_CHARACTERS = 24;
 const CLEAR_LINE = '\r\u001b[K';
 
 export interface BarProgress {
+  /** The amount of finished work, in the caller's unit, such as bytes or lines. */
   readonly done: number;
   /** Undefined if the total is unknown. */
   readonly total: number | undefined;
-  /** When the work started, by `performance.now()`, if that was after the bar was created. */
-  readonly sinceMs?: number | undefined;
+  /** When the work started, by `performance.now()`. Defaults to the time at which the bar was created. */
+  readonly workStartedMs?: number | undefined;
 }
 
 /** Describes the speed of the work, such as `500 MiB/s`. */
@@ -43,7 +44,7 @@ export class ProgressBar {
     if (!process.stderr.isTTY || nowMs - this.#startedMs < APPEAR_DELAY_MS) return;
     this.#lastDrawnMs = nowMs;
     this.#isDrawn = true;
-    const elapsedMs = nowMs - (progress.sinceMs ?? this.#startedMs);
+    const elapsedMs = nowMs - (progress.workStartedMs ?? this.#startedMs);
     const line = formatProgressLine(this.#label, { ...progress, elapsedMs }, this.#describeRate);
     process.stderr.write(`${CLEAR_LINE}${line.slice(0, (process.stderr.columns || 80) - 1)}`);
   }
@@ -76,8 +77,8 @@ export async function withLiveBar<T>(
 ): Promise<T> {
   const bar = new ProgressBar(label, describeRate);
   const draw = (): void => {
-    const now = getProgress();
-    if (now !== undefined) bar.draw(now);
+    const progress = getProgress();
+    if (progress !== undefined) bar.draw(progress);
   };
   const timer = setInterval(draw, REDRAW_INTERVAL_MS);
   let pendingRedraw: NodeJS.Immediate | undefined;
@@ -107,10 +108,10 @@ export function formatProgressLine(
   const rate = describeRate(perSecond, { done, total });
   const elapsed = `${Math.floor(elapsedMs / 1000)} s`;
   if (total === undefined) return `${label}  ${rate}, ${elapsed}`;
-  const share = total === 0 ? 1 : Math.min(1, done / total);
-  const filled = Math.round(share * BAR_CHARACTERS);
+  const fractionDone = total === 0 ? 1 : Math.min(1, done / total);
+  const filled = Math.round(fractionDone * BAR_CHARACTERS);
   const bar = `${'█'.repeat(filled)}${'░'.repeat(BAR_CHARACTERS - filled)}`;
-  const line = `${label} ${bar} ${Math.floor(share * 100)}%  ${rate}`;
+  const line = `${label} ${bar} ${Math.floor(fractionDone * 100)}%  ${rate}`;
   if (done >= total) return line;
   return `${line}, ${done === 0 ? elapsed : `${Math.ceil((total - done) / perSecond)} s left`}`;
 }

@@ -1,4 +1,5 @@
-// Reads commands and values from standard input: all at once, or line by line.
+// Reads commands and values from standard input: all at once, or line by line. A command here is the payload of one
+// log entry, which is limited to `COMMAND_BYTES_MAX`.
 
 import {
   closeSync,
@@ -48,12 +49,12 @@ export async function readFileOrStdin(path: string): Promise<Uint8Array> {
   }
 }
 
-async function readAll(stream: AsyncIterable<unknown>, what: string): Promise<Uint8Array> {
+async function readAll(stream: AsyncIterable<unknown>, sourceName: string): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let length = 0;
   for await (const chunk of readChunks(stream)) {
     length += chunk.length;
-    if (length > COMMAND_BYTES_MAX) throw createTooLargeError(what);
+    if (length > COMMAND_BYTES_MAX) throw createTooLargeError(sourceName);
     chunks.push(chunk);
   }
   return Buffer.concat(chunks);
@@ -82,8 +83,8 @@ export function peekAtInput(): string {
 
 /** Whether the file on standard input has been read from. Only Linux exposes the position; elsewhere this is false. */
 function isInputPartlyRead(): boolean {
-  const info = '/proc/self/fdinfo/0';
-  return existsSync(info) && !/^pos:\s*0$/m.test(readFileSync(info, 'latin1'));
+  const fdInfoPath = '/proc/self/fdinfo/0';
+  return existsSync(fdInfoPath) && !/^pos:\s*0$/m.test(readFileSync(fdInfoPath, 'latin1'));
 }
 
 /** How much of a file is buffered before its first line is yielded. */
@@ -92,7 +93,7 @@ const READ_AHEAD_BYTES = 64 * 1024 * 1024;
 export interface InputLines {
   readonly lines: readonly Uint8Array[];
   /** Whether these lines are known to be the last of the input. */
-  readonly isEnd: boolean;
+  readonly isLastGroup: boolean;
 }
 
 /**
@@ -105,18 +106,18 @@ export async function* readStandardInputLines(): AsyncGenerator<InputLines> {
     bytesMax: COMMAND_BYTES_MAX,
     createTooLongError: (line: number) => createTooLargeError(`Line ${line} of standard input`),
   };
-  let aheadBytes = isFile(process.stdin) ? READ_AHEAD_BYTES : 0;
+  let readAheadBytesLeft = isFile(process.stdin) ? READ_AHEAD_BYTES : 0;
   let buffered: Uint8Array[] = [];
   for await (const lines of readLineBatches(convertToUtf8(streamStandardInput()), limit)) {
     for (const line of lines) {
       buffered.push(stripCarriageReturn(line));
-      aheadBytes -= line.length;
+      readAheadBytesLeft -= line.length;
     }
-    if (aheadBytes > 0) continue;
-    yield { lines: buffered, isEnd: false };
+    if (readAheadBytesLeft > 0) continue;
+    yield { lines: buffered, isLastGroup: false };
     buffered = [];
   }
-  if (buffered.length > 0) yield { lines: buffered, isEnd: true };
+  if (buffered.length > 0) yield { lines: buffered, isLastGroup: true };
 }
 
 /**
@@ -137,17 +138,17 @@ export function suggestTailCommand(line: number): string {
 }
 
 function readFileHead(path: string): Uint8Array {
-  const file = openSync(path, 'r');
+  const fd = openSync(path, 'r');
   try {
     const head = new Uint8Array(HEAD_BYTES);
-    return head.subarray(0, readSync(file, head));
+    return head.subarray(0, readSync(fd, head));
   } finally {
-    closeSync(file);
+    closeSync(fd);
   }
 }
 
 function isFile(stream: object): boolean {
-  // Node reads a pipe or a terminal as a socket.
+  // Node uses an `fs.ReadStream` for a file, and a socket for a pipe or a terminal.
   return stream instanceof ReadStream;
 }
 
@@ -191,9 +192,9 @@ async function* readChunks(input: AsyncIterable<unknown>): AsyncGenerator<Uint8A
   }
 }
 
-function createTooLargeError(what: string): RaftError {
+function createTooLargeError(sourceName: string): RaftError {
   return new RaftError(
     'too-large',
-    `${what} is longer than ${COMMAND_BYTES_MAX} bytes, the limit for a command.`,
+    `${sourceName} is longer than ${COMMAND_BYTES_MAX} bytes, the limit for a command.`,
   );
 }

@@ -1,6 +1,6 @@
 import { escapeControlCharacters, escapeMultilineText } from '../../lib/text/terminal-escape.ts';
 
-/** Whether a command can show a full-screen UI. False under CI, where Ink draws nothing. */
+/** Whether a command can show a full-screen UI. False under CI, where Ink (the terminal UI library) draws nothing. */
 export function canUseFullScreen(): boolean {
   const { CI, CONTINUOUS_INTEGRATION, TERM } = process.env;
   const isInteractive = CI === undefined && CONTINUOUS_INTEGRATION === undefined && TERM !== 'dumb';

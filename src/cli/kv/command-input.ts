@@ -11,18 +11,18 @@ const POLL_MS = 100;
 export class CommandValidator {
   readonly #client: Pick<RaftClient, 'statusAll'>;
   readonly #timeoutMs: number;
-  readonly #note: (text: string) => void;
+  readonly #printNote: (text: string) => void;
   #machineName: Promise<string> | undefined;
-  #hasNoted = false;
+  #hasPrintedNote = false;
 
-  /** `note` is called at most once, with the first note about a corrected command. */
+  /** `printNote` tells the user about a corrected command. It is called only for the first one. */
   constructor(
     client: Pick<RaftClient, 'statusAll'>,
-    note: (text: string) => void,
+    printNote: (text: string) => void,
     timeoutMs = CLIENT_TIMEOUT_MS,
   ) {
     this.#client = client;
-    this.#note = note;
+    this.#printNote = printNote;
     this.#timeoutMs = timeoutMs;
   }
 
@@ -31,24 +31,25 @@ export class CommandValidator {
    * Errors: `machine-error`, `unreachable`.
    */
   async validate(bytes: Uint8Array, messagePrefix = ''): Promise<Uint8Array | undefined> {
-    const typed = parseCommandInput(bytes);
-    const isClean = typed.type === 'command' && typed.bytes === bytes && typed.warning === undefined;
-    // Most commands need no correction, which saves the request for the name of the state machine.
-    if (isClean) return bytes;
+    const parsed = parseCommandInput(bytes);
+    const needsNoCorrection =
+      parsed.type === 'command' && parsed.bytes === bytes && parsed.warning === undefined;
+    // Most commands return here, without the request that finds out which state machine the cluster runs.
+    if (needsNoCorrection) return bytes;
     this.#machineName ??= this.#fetchMachineName();
     if ((await this.#machineName) !== 'kv') return bytes;
-    if (typed.type === 'blank') return undefined;
-    if (typed.type === 'problem') {
-      const { message, suggestions } = typed;
+    if (parsed.type === 'blank') return undefined;
+    if (parsed.type === 'problem') {
+      const { message, suggestions } = parsed;
       throw new RaftError('machine-error', `${messagePrefix}The command was not applied: ${message}.`, {
         suggestions,
       });
     }
-    if (typed.warning !== undefined && !this.#hasNoted) {
-      this.#hasNoted = true;
-      this.#note(`${messagePrefix}${typed.warning}`);
+    if (parsed.warning !== undefined && !this.#hasPrintedNote) {
+      this.#hasPrintedNote = true;
+      this.#printNote(`${messagePrefix}${parsed.warning}`);
     }
-    return typed.bytes;
+    return parsed.bytes;
   }
 
   async #fetchMachineName(): Promise<string> {
@@ -56,8 +57,8 @@ export class CommandValidator {
     for (;;) {
       const reports = await this.#client.statusAll();
       for (const report of reports) if (report.type === 'status') return report.status.machine;
-      const refusal = findClientRejection(reports);
-      if (refusal?.isFinal === true) throw refusal.error;
+      const rejection = findClientRejection(reports);
+      if (rejection?.isFinal === true) throw rejection.error;
       const [first] = reports;
       if (first !== undefined && first.type !== 'status' && performance.now() > deadlineMs) throw first.error;
       await delay(POLL_MS);

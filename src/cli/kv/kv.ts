@@ -21,12 +21,12 @@ export const keyArgument = Args.string({ description: 'The key.', required: true
 export async function sendKv<Command extends KvRequest>(
   client: RaftClient,
   command: Command,
-): Promise<{ readonly answer: KvResponse<Command['op']>; readonly index: number }> {
-  const { index, response } = await client.command(encodeKvRequest(command));
-  return { answer: parseKvResponse(response) as KvResponse<Command['op']>, index };
+): Promise<{ readonly response: KvResponse<Command['op']>; readonly index: number }> {
+  const { index, response: responseBytes } = await client.command(encodeKvRequest(command));
+  return { response: parseKvResponse(responseBytes) as KvResponse<Command['op']>, index };
 }
 
-/** Applies a transaction. Throws `answered-no` if a condition does not hold. */
+/** Applies a transaction. Throws a `RaftError` with the code `answered-no` if a condition does not hold. */
 export async function applyTransaction(
   client: RaftClient,
   transaction: Transaction,
@@ -40,7 +40,7 @@ export async function applyTransaction(
   );
 }
 
-/** Queries the key-value store without a log entry. */
+/** Runs a read-only query on the key-value store. Unlike `sendKv`, it appends no log entry. */
 export async function queryKv<Query extends KvRequest>(
   client: RaftClient,
   query: Query,
@@ -63,14 +63,14 @@ export async function readValueArgument(argument: string): Promise<string> {
   ]);
 }
 
-export function requireStringField(answer: unknown, name: string): string {
-  const value = getField(answer, name);
+export function requireStringField(response: unknown, name: string): string {
+  const value = getField(response, name);
   if (typeof value !== 'string') throw createNotKvStoreError();
   return value;
 }
 
-export function requireNumberField(answer: unknown, name: string): number {
-  const value = getField(answer, name);
+export function requireNumberField(response: unknown, name: string): number {
+  const value = getField(response, name);
   if (typeof value !== 'number') throw createNotKvStoreError();
   return value;
 }

@@ -13,32 +13,36 @@ export class LineTracker {
   #firstSentMs: number | undefined;
   /** Undefined until the end of the input is known. */
   #totalLines: number | undefined;
-  readonly #refusals: string[] = [];
+  /** One message for each command that the state machine rejected, as in `line 3: REASON`. */
+  readonly #rejections: string[] = [];
 
-  constructor(input: CommandValidator) {
-    this.#validator = input;
+  constructor(validator: CommandValidator) {
+    this.#validator = validator;
   }
 
   /** Returns undefined while the user types commands, because a progress bar would get in the way. */
   readonly getProgress = (): BarProgress | undefined =>
     process.stdin.isTTY
       ? undefined
-      : { done: this.#lastAppliedLine, total: this.#totalLines, sinceMs: this.#firstSentMs };
+      : { done: this.#lastAppliedLine, total: this.#totalLines, workStartedMs: this.#firstSentMs };
 
   readonly describeRate: DescribeRate = (perSecond, { done, total }) =>
     `${total === undefined ? pluralize(done, 'line') : `${done} of ${pluralize(total, 'line')}`}, ${Math.round(perSecond)}/s`;
 
-  /** Yields the command on each line. All lines of a group are validated before the first of them is sent. */
+  /**
+   * Yields the command on each line. A group is a batch of lines that were read together; all of them are validated
+   * before the first is sent.
+   */
   async *readCommands(groups: AsyncIterable<InputLines>): AsyncGenerator<Uint8Array> {
     let linesBefore = 0;
-    for await (const { lines, isEnd } of groups) {
+    for await (const { lines, isLastGroup } of groups) {
       const commands: { readonly line: number; readonly command: Uint8Array }[] = [];
-      for (const [at, bytes] of lines.entries()) {
-        const line = linesBefore + at + 1;
+      for (const [offset, bytes] of lines.entries()) {
+        const line = linesBefore + offset + 1;
         const command = bytes.length === 0 ? undefined : await this.#validateLine(bytes, line, linesBefore);
         if (command !== undefined) commands.push({ line, command });
       }
-      if (isEnd) this.#totalLines = linesBefore + lines.length;
+      if (isLastGroup) this.#totalLines = linesBefore + lines.length;
       for (const { line, command } of commands) {
         this.#firstSentMs ??= performance.now();
         this.#pendingLines.push(line);
@@ -49,21 +53,21 @@ export class LineTracker {
   }
 
   /**
-   * Records the response to the oldest pending line. `refusal` is the state machine's reason, if it rejected the
+   * Records the response to the oldest pending line. `rejection` is the state machine's reason, if it rejected the
    * command.
    */
-  recordResponse(refusal: string | undefined): void {
+  recordResponse(rejection: string | undefined): void {
     this.#lastAppliedLine = this.#pendingLines.shift() ?? 0;
-    if (refusal !== undefined) this.#refusals.push(`line ${this.#lastAppliedLine}: ${refusal}`);
+    if (rejection !== undefined) this.#rejections.push(`line ${this.#lastAppliedLine}: ${rejection}`);
   }
 
   /** Returns an error if the state machine rejected any command. Call it after all lines were sent. */
-  getRefusalError(): RaftError | undefined {
-    const { length } = this.#refusals;
+  getRejectionError(): RaftError | undefined {
+    const { length } = this.#rejections;
     if (length === 0) return undefined;
     return new RaftError(
       'machine-error',
-      `The state machine refused ${pluralize(length, 'command')}, the first in ${this.#refusals[0]}. All others were applied.`,
+      `The state machine refused ${pluralize(length, 'command')}, the first in ${this.#rejections[0]}. All others were applied.`,
     );
   }
 
@@ -91,11 +95,11 @@ export class LineTracker {
       const suggestions = [...error.suggestions, ...this.#suggestResume('To send the rest')];
       return new RaftError(error.code, error.message, { suggestions, cause: error });
     }
-    const isUnknown = error.code === 'outcome-unknown' || error.code === 'session-expired';
-    const where = isUnknown ? formatLineRange(this.#pendingLines) : `Line ${line}`;
-    const again = isUnknown ? `, and ${where.toLowerCase()} again` : '';
-    return new RaftError(error.code, `${where}: ${error.message}`, {
-      suggestions: [...error.suggestions, ...this.#suggestResume(`To send the rest${again}`)],
+    const isOutcomeUnknown = error.code === 'outcome-unknown' || error.code === 'session-expired';
+    const linesLabel = isOutcomeUnknown ? formatLineRange(this.#pendingLines) : `Line ${line}`;
+    const resendClause = isOutcomeUnknown ? `, and ${linesLabel.toLowerCase()} again` : '';
+    return new RaftError(error.code, `${linesLabel}: ${error.message}`, {
+      suggestions: [...error.suggestions, ...this.#suggestResume(`To send the rest${resendClause}`)],
       cause: error,
     });
   }
@@ -118,11 +122,13 @@ export class LineTracker {
    */
   #suggestResume(intro: string): readonly string[] {
     if (this.#lastAppliedLine === 0) return [];
-    const refused = this.#refusals.length;
+    const rejectedCount = this.#rejections.length;
     const lines =
       this.#lastAppliedLine === 1 ? 'Line 1 was applied' : `Lines 1 to ${this.#lastAppliedLine} were applied`;
     const exceptions =
-      refused === 0 ? '' : `, except ${refused} that the state machine refused (${this.#refusals[0]})`;
+      rejectedCount === 0
+        ? ''
+        : `, except ${rejectedCount} that the state machine refused (${this.#rejections[0]})`;
     return [
       `${lines}${exceptions}. ${intro}: ${suggestTailCommand(this.#lastAppliedLine + 1)} | raft command -`,
     ];

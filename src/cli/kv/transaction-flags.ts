@@ -10,18 +10,22 @@ import type { Condition, Transaction, Write } from '../../raft/model/transaction
 import { createUsageError, parseWholeNumber } from '../flags/parse-values.ts';
 import { peekAtInput } from '../io/standard-input.ts';
 
-const REPEATED = { multiple: true, multipleNonGreedy: true } as const;
+const REPEATABLE_FLAG_OPTIONS = { multiple: true, multipleNonGreedy: true } as const;
 
 function createConditionFlag(helpValue: string, description: string, parse: (text: string) => Condition) {
   return Flags.custom<Condition>({ parse: async (text) => parse(text) })({
     helpValue,
     description,
-    ...REPEATED,
+    ...REPEATABLE_FLAG_OPTIONS,
   });
 }
 
 function createWriteFlag(helpValue: string, description: string, parse: (text: string) => Write) {
-  return Flags.custom<Write>({ parse: async (text) => parse(text) })({ helpValue, description, ...REPEATED });
+  return Flags.custom<Write>({ parse: async (text) => parse(text) })({
+    helpValue,
+    description,
+    ...REPEATABLE_FLAG_OPTIONS,
+  });
 }
 
 export const transactionFlags = {

@@ -1,16 +1,16 @@
-// The guard is a watchdog process for `raft lock`. It kills the job before the lock expires if `raft lock` is itself
-// killed or suspended.
+// The watchdog process of `raft lock`, started as `raft guard`. If `raft lock` is itself killed or suspended, the
+// watchdog kills the job (the user's command and its descendants) before the lock expires.
 
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { requirePresent } from '../../lib/assert.ts';
 import { Job } from './job.ts';
 
-/** A message from `raft lock` to its guard, sent as one line of JSON. */
-interface GuardHeartbeat {
-  /** The unique string in the environment of the job's processes. */
+/** A message from `raft lock` to its watchdog, sent as one line of JSON. */
+interface WatchdogHeartbeat {
+  /** The job's id. Its processes inherit the id in their environment, by which they can be found. */
   readonly mark: string;
-  /** The known processes of the job, some of which may lack the mark. */
+  /** The known processes of the job, including any whose environment lacks the id. */
   readonly pids: readonly number[];
   /** The time, by `readMonotonicMs`, by which the job must be dead unless another heartbeat arrives. */
   readonly killAtMs: number;
@@ -21,33 +21,33 @@ interface GuardHeartbeat {
 const POLL_MS = 50;
 
 /** The interval between heartbeats. While they arrive, `raft lock` is responsible for stopping the job. */
-export const GUARD_HEARTBEAT_MS = 100;
-const HEARTBEAT_TIMEOUT_MS = 3 * GUARD_HEARTBEAT_MS;
+export const WATCHDOG_HEARTBEAT_MS = 100;
+const HEARTBEAT_TIMEOUT_MS = 3 * WATCHDOG_HEARTBEAT_MS;
 
 /** Reads a monotonic clock that all processes on this host share. */
 function readMonotonicMs(): number {
   return Number(process.hrtime.bigint() / 1_000_000n);
 }
 
-/** Spawns the guard process and sends it heartbeats. */
-export class Guard {
+/** Spawns the watchdog process and sends it heartbeats. */
+export class WatchdogProcess {
   readonly #process = spawn(
     process.execPath,
     [...process.execArgv, requirePresent(process.argv[1], 'the file that Node was started with'), 'guard'],
-    // Run in a separate session, so that signals to the job's process group do not reach the guard.
+    // Run in a separate session, so that signals to the job's process group do not reach the watchdog.
     { detached: true, stdio: ['pipe', 'ignore', 'ignore'] },
   );
 
-  /** Calls `onGone` if the guard fails to start, or exits before `stop` is called. */
-  constructor(onGone: () => void) {
-    this.#process.on('error', onGone).on('exit', onGone);
+  /** Calls `onUnexpectedExit` if the watchdog fails to start, or exits before `stop` is called. */
+  constructor(onUnexpectedExit: () => void) {
+    this.#process.on('error', onUnexpectedExit).on('exit', onUnexpectedExit);
     this.#process.stdin.on('error', () => {});
   }
 
   sendHeartbeat({
     killInMs,
     ...heartbeat
-  }: Omit<GuardHeartbeat, 'killAtMs'> & { readonly killInMs: number }): void {
+  }: Omit<WatchdogHeartbeat, 'killAtMs'> & { readonly killInMs: number }): void {
     this.#process.stdin.write(
       `${JSON.stringify({ ...heartbeat, killAtMs: readMonotonicMs() + killInMs })}\n`,
     );
@@ -59,25 +59,26 @@ export class Guard {
 }
 
 /**
- * The main loop of the guard process. Kills the job when the deadline of the last heartbeat is reached, or `input`
+ * The main loop of the watchdog process. Kills the job when the deadline of the last heartbeat is reached, or `input`
  * closes.
  */
-export async function runGuard(input: NodeJS.ReadableStream): Promise<void> {
-  let last: GuardHeartbeat | undefined;
+export async function runWatchdog(input: NodeJS.ReadableStream): Promise<void> {
+  let lastHeartbeat: WatchdogHeartbeat | undefined;
   let lastHeartbeatMs = 0;
   const lines = createInterface({ input });
   const checkDeadline = (): void => {
-    if (last === undefined) return;
-    const leadTimeMs = readMonotonicMs() - lastHeartbeatMs < HEARTBEAT_TIMEOUT_MS ? 0 : last.graceMs;
-    if (readMonotonicMs() >= last.killAtMs - leadTimeMs) lines.close();
+    if (lastHeartbeat === undefined) return;
+    // If heartbeats have stopped, act `graceMs` early, so that the job gets SIGTERM and time to exit.
+    const leadTimeMs = readMonotonicMs() - lastHeartbeatMs < HEARTBEAT_TIMEOUT_MS ? 0 : lastHeartbeat.graceMs;
+    if (readMonotonicMs() >= lastHeartbeat.killAtMs - leadTimeMs) lines.close();
   };
-  // If this process was delayed, newer heartbeats are pending. Node reads them between timers and immediates, so
-  // check in an immediate.
+  // If this process was stalled, unread heartbeats may have extended the deadline. Node reads input after timers and
+  // before immediates, so check in an immediate.
   const timer = setInterval(() => setImmediate(checkDeadline), POLL_MS);
-  for await (const line of lines) [last, lastHeartbeatMs] = [JSON.parse(line), readMonotonicMs()];
+  for await (const line of lines) [lastHeartbeat, lastHeartbeatMs] = [JSON.parse(line), readMonotonicMs()];
   clearInterval(timer);
-  if (last === undefined) return;
-  const job = new Job(last.mark);
-  for (const pid of last.pids) job.add(pid);
-  await job.terminate(Math.min(last.graceMs, last.killAtMs - readMonotonicMs()));
+  if (lastHeartbeat === undefined) return;
+  const job = new Job(lastHeartbeat.mark);
+  for (const pid of lastHeartbeat.pids) job.add(pid);
+  await job.terminate(Math.min(lastHeartbeat.graceMs, lastHeartbeat.killAtMs - readMonotonicMs()));
 }

@@ -8,17 +8,18 @@ const POLL_MS = 20;
 const STAT_FIELD = { state: 0, parent: 1, group: 2, foregroundGroup: 5 } as const;
 
 /**
- * A command and all its descendant processes, except detached nodes of a local cluster. Descendants are found by
- * parent pid and by a unique mark in their environment. A process group is not an option: Node creates one only
- * together with a new session, in which `sudo` and `ssh` could not prompt for a password.
+ * The command that `raft lock` runs and all its descendant processes, except detached nodes of a local cluster.
+ * Descendants are found by parent pid and by the job id, which they inherit in their environment. A process group is
+ * not an option: Node creates one only together with a new session, in which `sudo` and `ssh` could not prompt for a
+ * password.
  */
 export class Job {
-  readonly #mark: string;
-  /** The processes found so far. One without the mark cannot be found again after its parent has exited. */
+  readonly #jobId: string;
+  /** The processes found so far. One without the job id cannot be found again after its parent has exited. */
   readonly #pids = new Set<number>();
 
-  constructor(mark: string) {
-    this.#mark = mark;
+  constructor(jobId: string) {
+    this.#jobId = jobId;
   }
 
   add(pid: number): void {
@@ -32,9 +33,9 @@ export class Job {
     while (performance.now() < killAtMs && this.findPids().length > 0) await sleep(POLL_MS);
     // Repeat, because the processes may spawn others in the meantime.
     for (const killed = new Set<number>(); ; ) {
-      const left = this.findPids().filter((pid) => !killed.has(pid));
-      if (left.length === 0) return;
-      for (const pid of left) {
+      const remaining = this.findPids().filter((pid) => !killed.has(pid));
+      if (remaining.length === 0) return;
+      for (const pid of remaining) {
         sendSignal(pid, 'SIGKILL');
         killed.add(pid);
       }
@@ -44,21 +45,21 @@ export class Job {
   /** Scans for the job's running processes. Without `/proc`, only the command itself is found. */
   findPids(): readonly number[] {
     const pids = this.#pids;
-    this.listKnownPids();
+    this.refreshKnownPids();
     const running = listProcesses();
-    for (const { pid } of running) if (readProc(pid, 'environ').includes(this.#mark)) pids.add(pid);
+    for (const { pid } of running) if (readProc(pid, 'environ').includes(this.#jobId)) pids.add(pid);
     for (const knownPid of pids)
       for (const { pid, parent } of running) if (parent === knownPid) pids.add(pid);
     // Between fork and exec, a detached node still has the environment of its parent, so it may have been added before.
     for (const pid of pids) if (isDetached(pid)) pids.delete(pid);
-    return this.listKnownPids();
+    return this.refreshKnownPids();
   }
 
   /**
-   * Returns the processes found so far that still run. Forgets those that have exited, because their pids may be
-   * reused.
+   * Drops the processes that have exited or are zombies, because their pids may be reused, and returns the rest. Does
+   * not scan for new ones.
    */
-  listKnownPids(): readonly number[] {
+  refreshKnownPids(): readonly number[] {
     const pids = this.#pids;
     for (const pid of pids)
       if (!sendSignal(pid, 0) || readProcStat(pid)[STAT_FIELD.state] === 'Z') pids.delete(pid);
@@ -78,6 +79,7 @@ function listProcesses(): readonly { readonly pid: number; readonly parent: numb
   return pids.map((pid) => ({ pid, parent: Number(readProcStat(pid)[STAT_FIELD.parent]) }));
 }
 
+/** Whether a process has opted out of the job through its environment, as the nodes of a local cluster do. */
 function isDetached(pid: number): boolean {
   return readProc(pid, 'environ').split('\0').includes(`${JOB_VARIABLE}=${NO_JOB}`);
 }

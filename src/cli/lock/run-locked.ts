@@ -1,3 +1,6 @@
+// Runs the user's command for `raft lock`. The job is that command and its descendants. A watchdog process kills the
+// job if `raft lock` cannot, because it is itself killed or suspended.
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
@@ -6,14 +9,14 @@ import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { describeSystemError, isNotFoundError, isPermissionError } from '../../lib/fs-errors.ts';
 import { JOB_VARIABLE } from '../../operate/local/names.ts';
 import { getUserEnvironment } from '../environment.ts';
-import { GUARD_HEARTBEAT_MS, Guard } from './guard.ts';
+import { WATCHDOG_HEARTBEAT_MS, WatchdogProcess } from './guard.ts';
 import { isInForeground, Job } from './job.ts';
 
 const FORWARDED_SIGNALS = ['SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const;
 
 /**
- * The job's grace period as a fraction of the lock's TTL. A lock counts as lost with a third of its TTL left: the job
- * gets half of that to exit, and the rest is a margin for delays.
+ * The time between SIGTERM and SIGKILL, as a fraction of the lock's TTL. A lock counts as lost when TTL/3 remains:
+ * the job gets TTL/6 to exit, and the other TTL/6 is a margin for delays.
  */
 const GRACE_FRACTION = 1 / 6;
 
@@ -27,6 +30,7 @@ export interface LockedCommand {
   readonly argv: readonly string[];
   /** Additional environment variables for the command. */
   readonly variables: NodeJS.ProcessEnv;
+  /** Prints a message for the user. */
   note(text: string): void;
 }
 
@@ -38,25 +42,30 @@ export async function runLocked(
   lock: Lock,
   { argv: [file = '', ...args], variables, note }: LockedCommand,
 ): Promise<ExitStatus> {
-  const mark = randomUUID();
-  const job = new Job(mark);
+  const jobId = randomUUID();
+  const job = new Job(jobId);
   const graceMs = GRACE_FRACTION * lock.ttlMs;
-  const computeKillInMs = () => lock.remainingMs() - graceMs;
+  const computeMsUntilKill = () => lock.remainingMs() - graceMs;
   const isLost = () => lock.remainingMs() === 0 || lock.signal.aborted;
-  const guard = new Guard(() => {
+  const watchdog = new WatchdogProcess(() => {
     if (!isLost()) note('The guard process has ended. If raft lock is killed now, the command goes on.');
   });
   const sendHeartbeat = () =>
-    guard.sendHeartbeat({ mark, pids: job.listKnownPids(), graceMs, killInMs: computeKillInMs() });
-  const lost = once(lock.signal, 'abort').then(() => undefined);
-  const timer = setInterval(sendHeartbeat, GUARD_HEARTBEAT_MS);
+    watchdog.sendHeartbeat({
+      mark: jobId,
+      pids: job.refreshKnownPids(),
+      graceMs,
+      killInMs: computeMsUntilKill(),
+    });
+  const lockLost = once(lock.signal, 'abort').then(() => undefined);
+  const heartbeatTimer = setInterval(sendHeartbeat, WATCHDOG_HEARTBEAT_MS);
   let child: ChildProcess | undefined;
-  const signals = forwardSignals(job, (signal) => child?.kill(signal));
+  const signalForwarder = forwardSignals(job, (signal) => child?.kill(signal));
   const run = async (): Promise<ExitStatus> => {
     sendHeartbeat();
     child = spawn(file, args, {
       stdio: 'inherit',
-      env: { ...buildJobEnvironment(lock, mark), ...variables },
+      env: { ...buildJobEnvironment(lock, jobId), ...variables },
     });
     if (child.pid !== undefined) job.add(child.pid);
     sendHeartbeat();
@@ -66,38 +75,39 @@ export async function runLocked(
   try {
     const exitStatus = await Promise.race([
       run().catch((error: unknown) => reportSpawnFailure(file, error, note)),
-      lost,
+      lockLost,
     ]);
-    // The guard may have killed the command before this process noticed the loss.
+    // Check the lock even if the command exited first: the watchdog may have killed it before this process noticed
+    // the loss.
     const wasLost = exitStatus === undefined || isLost();
-    // A shell that is killed by a signal leaves its children behind. One that exits normally may have started a
-    // service on purpose.
-    if (wasLost || typeof exitStatus === 'string' || signals.wasAskedToEnd())
-      await job.terminate(Math.min(graceMs, computeKillInMs()));
+    // Also kill the descendants after a signal, because a killed shell leaves its children behind. After a normal
+    // exit they stay: the command may have started a service on purpose.
+    if (wasLost || typeof exitStatus === 'string' || signalForwarder.wasTerminationRequested())
+      await job.terminate(Math.min(graceMs, computeMsUntilKill()));
     if (!wasLost) return exitStatus;
     const { message, suggestions } = toRaftError(lock.signal.reason);
     throw new RaftError('lease-lost', `${message} The command may not have finished.`, { suggestions });
   } finally {
-    clearInterval(timer);
-    signals.stop();
-    guard.stop();
+    clearInterval(heartbeatTimer);
+    signalForwarder.stop();
+    watchdog.stop();
   }
 }
 
-function buildJobEnvironment({ name, token, slot }: Lock, mark: string): NodeJS.ProcessEnv {
+function buildJobEnvironment({ name, token, slot }: Lock, jobId: string): NodeJS.ProcessEnv {
   return {
     ...getUserEnvironment(),
     RAFT_LOCK_NAME: name,
     RAFT_LOCK_TOKEN: String(token),
     RAFT_LOCK_SLOT: String(slot),
-    [JOB_VARIABLE]: `${process.env[JOB_VARIABLE] ?? ''} ${mark}`.trim(),
+    [JOB_VARIABLE]: `${process.env[JOB_VARIABLE] ?? ''} ${jobId}`.trim(),
   };
 }
 
 function reportSpawnFailure(file: string, error: unknown, note: LockedCommand['note']): number {
-  const other = isPermissionError(error) ? 'it is not executable' : describeSystemError(error);
+  const reason = isPermissionError(error) ? 'it is not executable' : describeSystemError(error);
   note(
-    `Error: Could not run ${JSON.stringify(file)}: ${isNotFoundError(error) ? 'there is no such program' : other}.`,
+    `Error: Could not run ${JSON.stringify(file)}: ${isNotFoundError(error) ? 'there is no such program' : reason}.`,
   );
   return isNotFoundError(error) ? EXIT_CODES.notFound : EXIT_CODES.notExecutable;
 }
@@ -105,19 +115,19 @@ function reportSpawnFailure(file: string, error: unknown, note: LockedCommand['n
 function forwardSignals(
   job: Job,
   send: (signal: NodeJS.Signals) => void,
-): { wasAskedToEnd(): boolean; stop(): void } {
-  let wasAskedToEnd = false;
+): { wasTerminationRequested(): boolean; stop(): void } {
+  let wasTerminationRequested = false;
   const forward = (signal: NodeJS.Signals): void => {
     const isKeyboardSignal = signal === 'SIGINT' || signal === 'SIGQUIT';
-    wasAskedToEnd ||= !signal.startsWith('SIGUSR');
-    // Record the descendants now, while their parents still run.
+    wasTerminationRequested ||= !signal.startsWith('SIGUSR');
+    // Scan for descendants before the signal kills their parents, after which some could not be found.
     job.findPids();
     // The terminal has already sent Ctrl-C to the child, and many programs skip their cleanup on a second signal.
     if (!isKeyboardSignal || !isInForeground()) send(signal);
   };
   for (const signal of FORWARDED_SIGNALS) process.on(signal, forward);
   return {
-    wasAskedToEnd: () => wasAskedToEnd,
+    wasTerminationRequested: () => wasTerminationRequested,
     stop() {
       for (const signal of FORWARDED_SIGNALS) process.off(signal, forward);
     },

@@ -1,3 +1,6 @@
+// Text output for the history of a key. A native change comes from this program's log, and a foreign one from a log
+// of etcd, Consul, Nomad or Vault.
+
 import { formatTextPreview, PREVIEW_CHARACTERS_MAX } from '../../inspect/entry/preview.ts';
 import type { KeyChange } from '../../inspect/replay/log-replay.ts';
 import type { ForeignKeyChange } from '../../inspect/source/foreign/key-history.ts';
@@ -38,11 +41,19 @@ function formatNativeChange(
   { index, term, time, op, caller, before, after, lock }: KeyChange,
   width?: number,
 ): string {
-  const start = formatNativeColumns(index, term, time === null ? '' : formatLocalTime(Date.parse(time)), op);
-  const by = `${lock === undefined ? '' : describeLockChange(lock)}${caller === null ? '' : ` by ${escapeControlCharacters(caller)}`}`;
-  const room = width === undefined ? DEFAULT_VALUES_WIDTH : width - start.length - by.length;
-  const old = formatTextPreview(formatKvValue(before), Math.max(1, Math.floor((room - ARROW.length) / 2)));
-  return `${start}${old}${ARROW}${formatTextPreview(formatKvValue(after), Math.max(1, room - ARROW.length - old.length))}${by}`;
+  const columns = formatNativeColumns(
+    index,
+    term,
+    time === null ? '' : formatLocalTime(Date.parse(time)),
+    op,
+  );
+  const suffix = `${lock === undefined ? '' : describeLockChange(lock)}${caller === null ? '' : ` by ${escapeControlCharacters(caller)}`}`;
+  const valuesWidth = width === undefined ? DEFAULT_VALUES_WIDTH : width - columns.length - suffix.length;
+  const oldValue = formatTextPreview(
+    formatKvValue(before),
+    Math.max(1, Math.floor((valuesWidth - ARROW.length) / 2)),
+  );
+  return `${columns}${oldValue}${ARROW}${formatTextPreview(formatKvValue(after), Math.max(1, valuesWidth - ARROW.length - oldValue.length))}${suffix}`;
 }
 
 function describeLockChange({ slot, token }: NonNullable<KeyChange['lock']>): string {
@@ -51,17 +62,17 @@ function describeLockChange({ slot, token }: NonNullable<KeyChange['lock']>): st
 
 /** Formats a change in the log of etcd, Consul, Nomad or Vault, in that system's own terms. */
 function formatForeignChange(change: ForeignKeyChange, width?: number): string {
-  const { index, revision, time, timeIs, program, caller, member } = change;
-  const when = time === null ? '' : formatEntryTime(time, timeIs ?? undefined);
+  const { index, revision, time, timeIs: timeAccuracy, program, caller, member } = change;
+  const when = time === null ? '' : formatEntryTime(time, timeAccuracy ?? undefined);
   const via = member === null ? '' : `via ${member}`;
-  const by = [program ?? caller ?? '', via].filter((part) => part !== '').join(', ');
-  const start = formatForeignColumns(index, revision ?? '', when, escapeControlCharacters(by));
+  const author = [program ?? caller ?? '', via].filter((part) => part !== '').join(', ');
+  const columns = formatForeignColumns(index, revision ?? '', when, escapeControlCharacters(author));
   const description = escapeControlCharacters(change.change);
-  return `${start}${width === undefined ? description : formatTextPreview(description, Math.max(1, width - start.length))}`;
+  return `${columns}${width === undefined ? description : formatTextPreview(description, Math.max(1, width - columns.length))}`;
 }
 
-function formatForeignColumns(index: string, revision: string, time: string, by: string): string {
-  return `${index.padStart(8)}  ${revision.padStart(8)}  ${time.padEnd(20)}  ${by.padEnd(22)}  `;
+function formatForeignColumns(index: string, revision: string, time: string, author: string): string {
+  return `${index.padStart(8)}  ${revision.padStart(8)}  ${time.padEnd(20)}  ${author.padEnd(22)}  `;
 }
 
 export function formatKvValue(value: string | null): string {

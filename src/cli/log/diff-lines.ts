@@ -1,4 +1,5 @@
-// Output of `raft log diff`.
+// Text output of `raft log diff`. Indexes are decimal strings, as in the JSON output. A log's `standing` is how it
+// compares with the newest log.
 
 import type { DiffEntry, DiffLogSummary, DiffRange, DiffSummary } from '../../inspect/report/diff.ts';
 import type { DeposedEntries } from '../../inspect/report/log-standing.ts';
@@ -8,27 +9,35 @@ import { maxBigInt } from '../../lib/math.ts';
 import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
 
 /** Renders one line for the index, and one for each version of the entry. */
-export function renderDiffEntry({ index, versions, ended, unreadable, isConflict }: DiffEntry): string {
+export function renderDiffEntry({
+  index,
+  versions,
+  ended: endedLogs,
+  unreadable: unreadableLogs,
+  isConflict,
+}: DiffEntry): string {
   return [
     `index ${index}${isConflict ? '  !! the logs conflict' : ''}`,
     ...versions.map(
       ({ term, kind, preview, logs }) =>
         `  term ${term}  ${logs.join(', ')}: ${`${kind} ${preview}`.trimEnd()}`,
     ),
-    ...(ended.length === 0 ? [] : [`  not in  ${ended.join(', ')}`]),
-    ...(unreadable.length === 0 ? [] : [`  not readable in  ${unreadable.join(', ')}`]),
+    ...(endedLogs.length === 0 ? [] : [`  not in  ${endedLogs.join(', ')}`]),
+    ...(unreadableLogs.length === 0 ? [] : [`  not readable in  ${unreadableLogs.join(', ')}`]),
   ].join('\n');
 }
 
 export function renderDiffSummary(summary: DiffSummary): string {
   const { logs, ranges, rangesLeftOut, conflicts } = summary;
-  const indexes = ranges.map(formatIndexRange);
-  const width = Math.max(...indexes.map(({ length }) => length));
+  const rangeLabels = ranges.map(formatIndexRange);
+  const width = Math.max(...rangeLabels.map(({ length }) => length));
   return [
     ...logs.map(describeLog),
     '',
     describeAgreement(summary),
-    ...ranges.map((range, at) => `  ${(indexes[at] ?? '').padEnd(width)}  ${describeDiffRange(range)}`),
+    ...ranges.map(
+      (range, position) => `  ${(rangeLabels[position] ?? '').padEnd(width)}  ${describeDiffRange(range)}`,
+    ),
     ...(rangesLeftOut === 0 ? [] : [`  and ${rangesLeftOut} more`]),
     '',
     describeCommitted(logs),
@@ -53,22 +62,27 @@ function describeAgreement(summary: DiffSummary): string {
   const { logs, divergeAt, agreeThrough, notCompared } = summary;
   if (logs.every(({ first }) => first === null)) return 'No log has any entries.';
   const isPartial = notCompared > 0 || logs.some(({ problems }) => problems > 0);
-  const agree = isPartial ? 'The readable parts of the logs agree' : 'The logs agree';
+  const agreement = isPartial ? 'The readable parts of the logs agree' : 'The logs agree';
   if (divergeAt === null)
     return agreeThrough === null
       ? 'No entry is readable in every log, so nothing was compared.'
-      : `${agree}.`;
+      : `${agreement}.`;
   if (agreeThrough === null)
-    return hasTwoVersions(summary)
+    return mayHaveDifferingEntries(summary)
       ? `The logs diverge at index ${divergeAt}:`
       : `Nothing contradicts, but no entry is in all logs.${describeGap(logs)}`;
-  const isOneHistory = logs.every(({ standing }) => standing === 'newest' || standing === 'behind');
-  const rest = isOneHistory ? 'Not all of them have the next entries:' : `They diverge at ${divergeAt}:`;
-  return `${agree} up to index ${agreeThrough}. ${rest}`;
+  const areAllPrefixesOfNewest = logs.every(({ standing }) => standing === 'newest' || standing === 'behind');
+  const rest = areAllPrefixesOfNewest
+    ? 'Not all of them have the next entries:'
+    : `They diverge at ${divergeAt}:`;
+  return `${agreement} up to index ${agreeThrough}. ${rest}`;
 }
 
-/** Whether two logs have, or may have, different entries at one index. */
-function hasTwoVersions({ ranges, rangesLeftOut }: DiffSummary): boolean {
+/**
+ * Whether two logs have different entries at one index, which shows as overlapping ranges. Also true if ranges were
+ * omitted from the summary, because those may overlap.
+ */
+function mayHaveDifferingEntries({ ranges, rangesLeftOut }: DiffSummary): boolean {
   return rangesLeftOut > 0 || ranges.some(({ from }, at) => BigInt(ranges[at - 1]?.to ?? 0) >= BigInt(from));
 }
 
@@ -79,11 +93,11 @@ function hasTwoVersions({ ranges, rangesLeftOut }: DiffSummary): boolean {
 function describeGap(logs: readonly DiffLogSummary[]): string {
   const firstIndexes = logs.map(({ first }) => BigInt(first ?? 0)).toSorted((a, b) => Number(a - b));
   for (const first of firstIndexes) {
-    const before = findHighestIndex(
+    const previousLastIndex = findHighestIndex(
       logs.filter((log) => BigInt(log.first ?? 0) < first).map(({ last }) => last),
     );
-    if (before > 0n && first > before + 1n)
-      return ` None has ${formatIndexRange({ from: String(before + 1n), to: String(first - 1n) })}:`;
+    if (previousLastIndex > 0n && first > previousLastIndex + 1n)
+      return ` None has ${formatIndexRange({ from: String(previousLastIndex + 1n), to: String(first - 1n) })}:`;
   }
   return '';
 }
@@ -97,8 +111,8 @@ function describeDiffRange({ to, term, logs, unreadable, committedThrough }: Dif
     committedThrough === null
       ? ''
       : `  committed${committedThrough === to ? '' : ` up to ${committedThrough}`}`;
-  const hidden = unreadable.length === 0 ? '' : `  (not readable in ${unreadable.join(', ')})`;
-  return `term ${term}  ${logs.join(', ')}${committed}${hidden}`;
+  const unreadableNote = unreadable.length === 0 ? '' : `  (not readable in ${unreadable.join(', ')})`;
+  return `term ${term}  ${logs.join(', ')}${committed}${unreadableNote}`;
 }
 
 function describeCommitted(logs: readonly DiffLogSummary[]): string {
@@ -112,16 +126,20 @@ function findHighestIndex(indexes: readonly (string | null)[]): bigint {
   return indexes.map((index) => BigInt(index ?? 0)).reduce(maxBigInt, 0n);
 }
 
-/** Adds the JSON keys of the first release (f11d6a8) that can be computed without knowing the voters. */
+/**
+ * Adds the JSON keys that the first release printed, because scripts may read them. Omits those that depend on
+ * knowing the voters.
+ */
 export async function addLegacyDiffKeys(summary: DiffSummary, logs: readonly NamedLog[]): Promise<object> {
-  const owners = await Promise.all(logs.map(({ location }) => readLogIdentity(location)));
+  const identities = await Promise.all(logs.map(({ location }) => readLogIdentity(location)));
   const lastIndex = summary.logs.map(({ last }) => BigInt(last ?? 0)).reduce(maxBigInt);
   return {
     ...summary,
     logs: summary.logs.map((log, at) => {
-      const { id = null, clusterId = null } = owners[at] ?? {};
+      const { id = null, clusterId = null } = identities[at] ?? {};
       return { ...log, id, clusterId };
     }),
+    // `areStrangers` is always false, and `partAt` is the old name of `divergeAt`.
     areStrangers: false,
     partAt: summary.divergeAt,
     // An upper bound for any set of voters: these logs contain no later entry.
@@ -146,20 +164,22 @@ function renderStandings({ logs, newest }: DiffSummary): readonly string[] {
 
 function describeStanding(
   { standing, agreesThrough, deposed, last, endsInDamage }: DiffLogSummary,
-  newestLast: string,
+  newestLastIndex: string,
 ): string | undefined {
   if (standing === 'newest' || last === null) return undefined;
   if (standing === 'unknown') return 'ends before the newest log begins, so they cannot be compared';
-  const same = agreesThrough === null ? 'not the same at any index' : `the same up to ${agreesThrough}`;
-  if (deposed !== null) return `${same}; ${describeDeposedEntries(deposed)}`;
-  const missing = pluralize(BigInt(newestLast) - BigInt(last), 'entry', 'entries');
-  return `${same}, ${missing} behind${endsInDamage ? ', if its damaged end had no more' : ''}`;
+  const agreement = agreesThrough === null ? 'not the same at any index' : `the same up to ${agreesThrough}`;
+  if (deposed !== null) return `${agreement}; ${describeDeposedEntries(deposed)}`;
+  const missing = pluralize(BigInt(newestLastIndex) - BigInt(last), 'entry', 'entries');
+  return `${agreement}, ${missing} behind${endsInDamage ? ', if its damaged end had no more' : ''}`;
 }
 
 function describeDeposedEntries({ from, to, terms, isReplaced }: DeposedEntries): string {
-  const isOne = from === to;
-  const entries = isOne ? `entry ${from} is` : `entries ${from} to ${to} are`;
+  const isSingleEntry = from === to;
+  const entries = isSingleEntry ? `entry ${from} is` : `entries ${from} to ${to} are`;
   const leaders = terms.length === 1 ? 'a deposed leader' : 'deposed leaders';
-  const fate = isReplaced ? `, and ${isOne ? 'another was' : 'others were'} committed instead` : '';
-  return `${entries} from ${leaders} (${pluralizeNoun(terms.length, 'term')} ${terms.join(', ')})${fate}`;
+  const replacedNote = isReplaced
+    ? `, and ${isSingleEntry ? 'another was' : 'others were'} committed instead`
+    : '';
+  return `${entries} from ${leaders} (${pluralizeNoun(terms.length, 'term')} ${terms.join(', ')})${replacedNote}`;
 }

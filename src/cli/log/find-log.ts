@@ -35,8 +35,9 @@ export const optionalLogArgument = {
   }),
 };
 
-export interface FoundLog {
+export interface ResolvedLog {
   readonly location: LogLocation;
+  /** Whether a running node is writing to the log. */
   readonly writer: WriterStatus;
 }
 
@@ -49,9 +50,9 @@ export async function findLog(
   name: string,
   dir: string | undefined,
   note: (text: string) => void,
-): Promise<FoundLog> {
+): Promise<ResolvedLog> {
   if (name === STDIO_PATH) return { location: await locateStdinLog(), writer: 'none' };
-  const location = await locate(await resolveLogPath(name, dir), dir);
+  const location = await locateLogOrExplain(await resolveLogPath(name, dir), dir);
   return { location, writer: await detectWriter(location, note) };
 }
 
@@ -67,10 +68,10 @@ export async function findNativeLog(
   name: string,
   dir: string | undefined,
   note: (text: string) => void,
-): Promise<FoundLog> {
-  const found = await findLog(name, dir, note);
-  const { system } = createLogSource(found.location);
-  if (system === 'raft') return found;
+): Promise<ResolvedLog> {
+  const log = await findLog(name, dir, note);
+  const { system } = createLogSource(log.location);
+  if (system === 'raft') return log;
   throw new RaftError('unsupported', `${name} is a log of ${system}. This command cannot use it.`, {
     suggestions: [
       `raft log verify ${quoteShellArg(name)}   # says what to do about damage`,
@@ -80,7 +81,8 @@ export async function findNativeLog(
   });
 }
 
-async function locate(path: string, dir: string | undefined): Promise<LogLocation> {
+/** Locates the log at `path`. If there is none, the error suggests nodes of the local cluster. */
+async function locateLogOrExplain(path: string, dir: string | undefined): Promise<LogLocation> {
   try {
     return await locateAnyLog(path);
   } catch (error) {
@@ -88,13 +90,13 @@ async function locate(path: string, dir: string | undefined): Promise<LogLocatio
     if (code !== 'no-such-file') throw error;
     await throwIfLogLost(path);
     const isCluster = isClusterDirectory(path);
-    const names = (await findNearbyCluster(isCluster ? path : dir))?.nodes.map((node) => node.name) ?? [];
-    const [first] = names;
-    if (first === undefined) throw error;
-    const example = `Use one of its nodes, for example: raft log inspect ${first}${formatDirFlagIfNeeded(resolve(path))}`;
+    const nodeNames = (await findNearbyCluster(isCluster ? path : dir))?.nodes.map((node) => node.name) ?? [];
+    const [firstNodeName] = nodeNames;
+    if (firstNodeName === undefined) throw error;
+    const example = `Use one of its nodes, for example: raft log inspect ${firstNodeName}${formatDirFlagIfNeeded(resolve(path))}`;
     throw new RaftError(code, isCluster ? `${path} is the directory of a cluster, not a log.` : message, {
       suggestions: [
-        isCluster ? example : `Use a log file, a data directory, or a node: ${names.join(', ')}.`,
+        isCluster ? example : `Use a log file, a data directory, or a node: ${nodeNames.join(', ')}.`,
       ],
       cause: error,
     });
@@ -103,7 +105,8 @@ async function locate(path: string, dir: string | undefined): Promise<LogLocatio
 
 async function detectWriter(location: LogLocation, note: (text: string) => void): Promise<WriterStatus> {
   const dataDir = getDataDirectory(location) ?? dirname(resolve(location.segments[0].path));
-  // Most logs have no lock file, so the code that reads one is loaded only if it is needed.
+  // A running node holds a lock file in its data directory. Most logs have none, so import the code that reads it
+  // lazily.
   if (isAbsent(join(dataDir, LOCK_FILE))) return 'none';
   const [{ createSystemProcessTable }, { readLiveLock }] = await Promise.all([
     import('../../raft/processes.ts'),

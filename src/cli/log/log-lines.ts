@@ -1,4 +1,4 @@
-// Output of `raft log inspect` and `raft log verify`.
+// Output of `raft log inspect` and `raft log verify`. A fact is a named piece of metadata about a log or a database.
 
 import type { InspectRow } from '../../inspect/entry/output-rows.ts';
 import { PREVIEW_CHARACTERS_MAX } from '../../inspect/entry/preview.ts';
@@ -12,9 +12,9 @@ import { pluralize } from '../../lib/text/pluralize.ts';
 import { isPreallocated } from '../../logfmt/damage.ts';
 
 /** The fixed widths of all columns but the last. Rows are streamed, so a longer value shifts the rest of its line. */
-const WIDTHS = { offset: 10, index: 8, term: 6, time: 19, size: 8, kind: 8 } as const;
+const COLUMN_WIDTHS = { offset: 10, index: 8, term: 6, time: 19, size: 8, kind: 8 } as const;
 
-type Cells = Readonly<Record<keyof typeof WIDTHS | 'command', string>>;
+type Cells = Readonly<Record<keyof typeof COLUMN_WIDTHS | 'command', string>>;
 
 export function formatInspectHeading(): string {
   return formatCells({
@@ -33,8 +33,8 @@ export function formatInspectHeading(): string {
  * report 0.
  */
 export function computeCommandWidth(width: number): number {
-  const before = sum(Object.values(WIDTHS).map((each) => each + 2));
-  return Math.max(PREVIEW_CHARACTERS_MAX, width - before);
+  const fixedColumnsWidth = sum(Object.values(COLUMN_WIDTHS).map((each) => each + 2));
+  return Math.max(PREVIEW_CHARACTERS_MAX, width - fixedColumnsWidth);
 }
 
 export function formatInspectRow(row: InspectRow): string {
@@ -54,9 +54,9 @@ export function formatInspectRow(row: InspectRow): string {
   }
   const severity = row.fatal ? 'a node refuses to start with it' : 'a node can start with it';
   const description = `${row.problem}: ${row.detail} (${pluralize(row.length, 'byte')}; ${severity})`;
-  // Preallocated zeros are not a warning.
-  const mark = isPreallocated({ kind: row.problem, fatal: row.fatal }) ? '' : '!! ';
-  return `${String(row.offset).padStart(WIDTHS.offset)}  ${mark}${description}`;
+  // Zeros that a server preallocated are not damage, so they get no `!!`.
+  const warningPrefix = isPreallocated({ kind: row.problem, fatal: row.fatal }) ? '' : '!! ';
+  return `${String(row.offset).padStart(COLUMN_WIDTHS.offset)}  ${warningPrefix}${description}`;
 }
 
 /** Renders one line for the file, and one for each problem. */
@@ -66,7 +66,7 @@ export function renderVerifyReport(report: VerifyReport): string {
     first === null || last === null
       ? ''
       : `, index ${first.index} to ${last.index}, term ${first.term} to ${last.term}`;
-  // An empty log is valid, but it may have been truncated by mistake.
+  // Spell out "no entries": an empty log is valid, but it may have been truncated by mistake.
   const entryCount = entries === 0 ? 'no entries' : pluralize(entries, 'entry', 'entries');
   const lines = [
     `${file}: ${ok ? 'ok' : 'DAMAGED'}, ${entryCount} in ${pluralize(bytes, 'byte')}${range}`,
@@ -81,6 +81,7 @@ export function formatLogSummary({ system, facts }: LogSummary): string {
   return `${system}: ${facts.map(({ name, value }) => `${formatFactName(name)} ${value}`).join(', ')}`;
 }
 
+/** Converts a camelCase name to lowercase words. */
 export function formatFactName(name: string): string {
   return name.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
 }
@@ -130,16 +131,16 @@ function formatVerifyProblem({ problem: kind, offset, length, detail, fatal }: V
 /** Aligns the cells of one row. The time column stays blank for an entry without a time. */
 function formatCells({ offset, index, term, time, size, kind, command }: Cells): string {
   // The `~` or `>` of an estimated time goes in the margin, so that the digits stay aligned.
-  const when = time.length > WIDTHS.time ? time : ` ${time}`;
+  const timeCell = time.length > COLUMN_WIDTHS.time ? time : ` ${time}`;
   const position = [
-    offset.padStart(WIDTHS.offset),
-    index.padStart(WIDTHS.index),
-    term.padStart(WIDTHS.term),
+    offset.padStart(COLUMN_WIDTHS.offset),
+    index.padStart(COLUMN_WIDTHS.index),
+    term.padStart(COLUMN_WIDTHS.term),
   ].join('  ');
   return [
-    `${position} ${when.padEnd(WIDTHS.time + 1)}`,
-    size.padStart(WIDTHS.size),
-    kind.padEnd(WIDTHS.kind),
+    `${position} ${timeCell.padEnd(COLUMN_WIDTHS.time + 1)}`,
+    size.padStart(COLUMN_WIDTHS.size),
+    kind.padEnd(COLUMN_WIDTHS.kind),
     command,
   ]
     .join('  ')
@@ -149,9 +150,10 @@ function formatCells({ offset, index, term, time, size, kind, command }: Cells):
 /** Formats the time of an entry in the local zone. The prefix `~` marks an estimate, and `>` a lower bound. */
 export function formatEntryTime(
   time: string,
-  timeIs: NonNullable<ForeignKeyChange['timeIs']> = 'exact',
+  accuracy: NonNullable<ForeignKeyChange['timeIs']> = 'exact',
 ): string {
-  const sign = { exact: '', about: '~', after: '>' }[timeIs];
-  // Round an estimate to the nearest second: it comes from a nearby entry, and is no more precise than that.
-  return `${sign}${formatLocalTime(Date.parse(time) + (timeIs === 'about' ? 500 : 0))}`;
+  const prefix = { exact: '', about: '~', after: '>' }[accuracy];
+  // Adding 500 ms rounds an estimate to the nearest second. It comes from a nearby entry, and is no more precise than
+  // that.
+  return `${prefix}${formatLocalTime(Date.parse(time) + (accuracy === 'about' ? 500 : 0))}`;
 }

@@ -13,25 +13,25 @@ export async function findMostCommittedNode(dir: string | undefined): Promise<Cl
 }
 
 /**
- * Returns the most committed peer of the node in `dataDir`. Returns undefined if that node is not in a local cluster
- * or has no peers.
+ * Returns the other node of the cluster whose log contains the most committed entries. Returns undefined if the node
+ * in `dataDir` is not in a local cluster or has no peers.
  */
 export async function findMostCommittedPeer(dataDir: string): Promise<ClusterNode | undefined> {
-  const own = resolve(dataDir);
-  const cluster = await readCluster(dirname(own)).catch(() => undefined);
-  if (cluster?.nodes.some((node) => node.dataDir === own) !== true) return undefined;
-  return await pickMostCommitted(cluster.nodes.filter((node) => node.dataDir !== own));
+  const selfDataDir = resolve(dataDir);
+  const cluster = await readCluster(dirname(selfDataDir)).catch(() => undefined);
+  if (cluster?.nodes.some((node) => node.dataDir === selfDataDir) !== true) return undefined;
+  return await pickMostCommitted(cluster.nodes.filter((node) => node.dataDir !== selfDataDir));
 }
 
 async function pickMostCommitted(nodes: readonly ClusterNode[]): Promise<ClusterNode | undefined> {
-  const hints = await Promise.all(
-    // The log of one node can be missing or unreadable while another one is good.
+  const commitIndexes = await Promise.all(
+    // The commit hint is the highest index that a log records as committed. A missing or unreadable log counts as 0.
     nodes.map(({ dataDir }) =>
       locateLog(dataDir)
         .then(readCommitHint)
         .catch(() => 0n),
     ),
   );
-  const most = hints.reduce(maxBigInt, 0n);
-  return nodes[hints.indexOf(most)];
+  const highestCommitIndex = commitIndexes.reduce(maxBigInt, 0n);
+  return nodes[commitIndexes.indexOf(highestCommitIndex)];
 }

@@ -17,13 +17,14 @@ export function renderRepairPlan(report: PlanReport, isInDataDirectory: boolean)
 }
 
 /**
- * Explains how the node abstains from elections after the repair. Abstention is recorded in the data directory, so a
- * standalone log file gets a warning instead.
+ * Explains that the repaired node will not campaign until it again has all entries up to `throughIndex`, since it may
+ * have acknowledged them. That index is stored in the data directory, so a standalone log file gets a warning
+ * instead.
  */
-function renderAbstention(through: string, isInDataDirectory: boolean): readonly string[] {
+function renderAbstention(throughIndex: string, isInDataDirectory: boolean): readonly string[] {
   if (isInDataDirectory)
     return [
-      `  then the node starts no elections, and votes as if nothing was cut, until a leader has sent it all entries up to ${through}`,
+      `  then the node starts no elections, and votes as if nothing was cut, until a leader has sent it all entries up to ${throughIndex}`,
     ];
   return [
     '  do not copy the repaired file into a data directory: its node could vote without the lost entries.',
@@ -31,23 +32,29 @@ function renderAbstention(through: string, isInDataDirectory: boolean): readonly
   ];
 }
 
-export function formatRepairLoss({ entries, from, to, damages }: RepairLoss): string {
-  const range = from === undefined || to === undefined ? '' : `, index ${from} to ${to}`;
-  const damaged = damages === 0 ? '' : `; ${pluralize(damages, 'damaged range')}`;
-  return `total: ${pluralize(entries, 'entry', 'entries')}${range}${damaged}`;
+export function formatRepairLoss({
+  entryCount,
+  firstIndex,
+  lastIndex,
+  damagedRangeCount,
+}: RepairLoss): string {
+  const range =
+    firstIndex === undefined || lastIndex === undefined ? '' : `, index ${firstIndex} to ${lastIndex}`;
+  const damaged = damagedRangeCount === 0 ? '' : `; ${pluralize(damagedRangeCount, 'damaged range')}`;
+  return `total: ${pluralize(entryCount, 'entry', 'entries')}${range}${damaged}`;
 }
 
 /** The entries and damaged ranges that a repair discards. */
 export interface RepairLoss {
-  entries: number;
-  damages: number;
-  /** `from` and `to` are the first and last index of the discarded entries. */
-  from: string | undefined;
-  to: string | undefined;
+  entryCount: number;
+  damagedRangeCount: number;
+  /** The index of the first discarded entry; undefined if there is none. */
+  firstIndex: string | undefined;
+  lastIndex: string | undefined;
 }
 
-export function formatRepairedFile({ file, kept, isRemoved }: RepairedFile): string {
-  return `${isRemoved ? 'removed' : 'repaired'} ${file}; the original is kept as ${kept}`;
+export function formatRepairedFile({ file, kept: backupPath, isRemoved }: RepairedFile): string {
+  return `${isRemoved ? 'removed' : 'repaired'} ${file}; the original is kept as ${backupPath}`;
 }
 
 function describeVerdict({ verdict }: PlanReport): string {
@@ -64,14 +71,14 @@ function describeVerdict({ verdict }: PlanReport): string {
 }
 
 function formatAction({ type, segment, offset, from, to, why }: ActionReport): string {
-  const where = `${segment} offset ${offset}`;
+  const position = `${segment} offset ${offset}`;
   switch (type) {
     case 'fill':
-      return `  fill  ${where}: take ${from === to ? `index ${from}` : `index ${from} to ${to}`} from the other log (${why})`;
+      return `  fill  ${position}: take ${from === to ? `index ${from}` : `index ${from} to ${to}`} from the other log (${why})`;
     case 'drop':
-      return `  drop  ${where}: ${why}`;
+      return `  drop  ${position}: ${why}`;
     case 'cut':
-      return `  cut   ${where}: everything from ${from === null ? 'here' : `index ${from}`} on (${why})`;
+      return `  cut   ${position}: everything from ${from === null ? 'here' : `index ${from}`} on (${why})`;
     default:
       return assertNever(type, 'action');
   }

@@ -9,8 +9,8 @@ import { describeTimeFlags } from '../flags/time-flag.ts';
 import { withProgressBar } from '../io/progress-bar.ts';
 
 /**
- * Builds the selection of log entries that `flags` ask for. Reports through `note` how time flags were interpreted,
- * and how entries without timestamps were dated. Errors: `usage`.
+ * Builds the selection of log entries that `flags` ask for. If the log's entries have no timestamps, a time range is
+ * mapped to indexes by estimated times. `note` tells the user how the range was interpreted. Errors: `usage`.
  */
 export async function resolveSelection(
   location: LogLocation,
@@ -22,27 +22,28 @@ export async function resolveSelection(
   if (!selection.hasTimeRange) return selection;
   const timeNote = describeTimeFlags({ since: flags.since, until: flags.until });
   if (timeNote !== undefined) note(timeNote);
-  const times = await withProgressBar('Reading times', async ({ update }) =>
+  const estimatedTimes = await withProgressBar('Reading times', async ({ update }) =>
     createLogSource(location).estimateTimes(await createLogProgress(location, update)),
   );
-  if (times === undefined) return selection;
-  if (!times.hasHints)
+  if (estimatedTimes === undefined) return selection;
+  if (!estimatedTimes.hasHints)
     throw createUsageError('Nothing in this log says when its entries were written.', [
       'Select them by index: --from, --to',
     ]);
-  const dated = await Selection.create(flags, times);
-  if (dated.indexesInTimeRange !== undefined) note(describeDatedRange(dated.indexesInTimeRange));
-  return dated;
+  const estimatedSelection = await Selection.create(flags, estimatedTimes);
+  if (estimatedSelection.indexesInTimeRange !== undefined)
+    note(describeDatedRange(estimatedSelection.indexesInTimeRange));
+  return estimatedSelection;
 }
 
 /** Describes the time bounds that the log gives for a range of entries without timestamps. */
 function describeDatedRange({ from, to, earlierHintMs, laterHintMs }: TimedIndexRange): string {
-  // Round the bounds outward to whole seconds.
-  const known = [
+  // Times are displayed truncated to seconds, so add 999 ms to round the upper bound up.
+  const bounds = [
     ...(earlierHintMs === undefined ? [] : [`after ${formatZonedTime(earlierHintMs)}`]),
     ...(laterHintMs === undefined ? [] : [`before ${formatZonedTime(laterHintMs + 999)}`]),
   ];
   const range = to === undefined ? `those from index ${from} on` : `index ${from} to ${to}`;
-  const when = known.length === 0 ? 'may all be from that time' : `were written ${known.join(' and ')}`;
+  const when = bounds.length === 0 ? 'may all be from that time' : `were written ${bounds.join(' and ')}`;
   return `Entries of this log have no times. By what some of them say, ${range} ${when}.`;
 }

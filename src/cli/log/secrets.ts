@@ -1,3 +1,5 @@
+// Flags that control the masking of passwords, tokens and keys in the logs of etcd, Consul, Nomad and Vault.
+
 import * as Flags from '@oclif/core/flags';
 import { SecretMasker } from '../../inspect/entry/secrets.ts';
 
@@ -20,7 +22,11 @@ interface SecretsFlags {
   readonly mask: boolean;
 }
 
-export function createSecretsFromFlags(
+/**
+ * Creates the masker for an output. `people` is human-readable text, which is masked unless `--secrets` is given.
+ * `exact` is JSON or raw bytes, which are masked only with `--mask`.
+ */
+export function createMaskerFromFlags(
   { secrets = false, mask }: SecretsFlags,
   output: 'exact' | 'people',
 ): SecretMasker {

@@ -10,8 +10,13 @@ import { createTimeFlag, parseTime } from '../flags/time-flag.ts';
 
 const UINT64_MAX = 2n ** 64n - 1n;
 
-const KINDS = ['command', 'noop', 'session', 'configuration', 'level', 'unknown'] as const;
+/**
+ * A `session` entry is a command with a client session, for deduplication. A `level` entry raises the cluster's
+ * feature level.
+ */
+const ENTRY_KINDS = ['command', 'noop', 'session', 'configuration', 'level', 'unknown'] as const;
 
+/** A flag for a uint64. `what` names the value in the error message, as in "an index". */
 const uint64Flag = Flags.custom<bigint, { readonly what: string }>({
   parse: async (text, _context, { what }) => parseUint64(text, what),
 });
@@ -37,7 +42,7 @@ export const selectionFlags = {
   term: uint64Flag({ description: 'Only entries of this term.', helpValue: 'TERM', what: 'a term' }),
   kind: Flags.string({
     description: 'Only entries of this kind; several may be given.',
-    options: KINDS,
+    options: ENTRY_KINDS,
     multiple: true,
     // Otherwise the name of the log would be read as a kind.
     multipleNonGreedy: true,
@@ -56,7 +61,7 @@ export const selectionFlags = {
 /** Formats the selection as command-line flags. Returns undefined if no selection flag was given. */
 export function describeSelection(flags: SelectionRequest): SelectionLabel | undefined {
   const { from, to, since, until, term, kind = [], grep, where } = flags;
-  const given: readonly (readonly [string, unknown])[] = [
+  const flagValues: readonly (readonly [string, unknown])[] = [
     ['from', from],
     ['to', to],
     ['since', since?.toISOString()],
@@ -66,19 +71,19 @@ export function describeSelection(flags: SelectionRequest): SelectionLabel | und
     ['grep', grep],
     ['where', where],
   ];
-  const words = given
+  const formattedFlags = flagValues
     .filter(([, value]) => value !== undefined)
     // Escape control characters, which could corrupt the terminal.
     .map(([name, value]) => `--${name} ${quoteShellArg(escapeControlCharacters(String(value)))}`);
-  if (words.length === 0) return undefined;
-  return { flagsText: words.join(' '), hasIndexRange: from !== undefined || to !== undefined };
+  if (formattedFlags.length === 0) return undefined;
+  return { flagsText: formattedFlags.join(' '), hasIndexRange: from !== undefined || to !== undefined };
 }
 
 /** Returns a note if the selection matched nothing, so that the log does not look empty. */
 export function describeNoMatch(flags: SelectionRequest, { read, shown }: MatchCount): string | undefined {
-  const selected = describeSelection(flags);
-  if (shown > 0 || selected === undefined) return undefined;
-  return `0 of ${pluralize(read, 'entry', 'entries')}${selected.hasIndexRange ? ' that were read' : ''} match.`;
+  const label = describeSelection(flags);
+  if (shown > 0 || label === undefined) return undefined;
+  return `0 of ${pluralize(read, 'entry', 'entries')}${label.hasIndexRange ? ' that were read' : ''} match.`;
 }
 
 function parseUint64(text: string, what: string): bigint {

@@ -13,14 +13,16 @@ import { withProgramName } from '../../operate/local/names.ts';
 import { formatFactName } from './log-lines.ts';
 
 const BAR_CHARACTERS = 30;
-const EIGHTHS = ['', '▏', '▎', '▍', '▌', '▋', '▊', '▉'];
+/** Characters that fill 0/8 to 7/8 of a cell. */
+const PARTIAL_BLOCKS = ['', '▏', '▎', '▍', '▌', '▋', '▊', '▉'];
 
 /** Longer lists are truncated. `--json` prints them in full. */
-const SHOWN_MAX = 20;
+const SHOWN_BARS_MAX = 20;
 
 const SHOWN_KEYS_MAX = 10;
 const SHOWN_CLIENTS_MAX = 3;
 
+/** One line of a bar chart: a group of entries with their count and size. */
 interface Bar extends Tally {
   readonly label: string;
   readonly note?: string;
@@ -71,6 +73,7 @@ export function renderLogStats(stats: LogStats, columns?: number): string {
     .join('\n\n');
 }
 
+/** Returns the bar of a group. A null `name` stands for all groups that are not listed separately. */
 function toGroupBar({ name, ...tally }: GroupStats): Bar {
   return {
     label: name === null ? '(others)' : name === '' ? '(none)' : escapeControlCharacters(name),
@@ -94,13 +97,14 @@ function toPrefixBar({ clients, ...prefix }: PrefixStats): Bar {
   };
 }
 
+/** Renders a table of keys. Each key's byte count may be up to `keyBytesMissedMax` too low. */
 function renderKeyStats(
   title: string,
   keys: readonly KeyStats[],
   { keyBytesMissedMax }: Pick<LogStats, 'keyBytesMissedMax'>,
 ): string {
   if (keys.length === 0) return '';
-  const limit =
+  const undercountNote =
     keyBytesMissedMax === 0
       ? ''
       : ` (at least: up to ${formatBytes(keyBytesMissedMax, 'binary')} of each are not counted)`;
@@ -115,7 +119,7 @@ function renderKeyStats(
     const value = firstValueBytes === null ? '' : `  value ${first === last ? first : `${first} -> ${last}`}`;
     return `  ${label.padEnd(width)}  ${writes}  ${formatBytes(bytes, 'binary').padStart(9)}${value}`;
   });
-  return [`${title}${limit}`, ...lines].join('\n');
+  return [`${title}${undercountNote}`, ...lines].join('\n');
 }
 
 /** Renders what takes up the space in a file, and how to free each part. */
@@ -133,10 +137,10 @@ export function renderSpaceReport({ file, isExact, parts }: SpaceReport): string
 /** Renders a bar chart with one line for each group. Bar lengths are proportional to bytes. */
 function renderChart(title: string, bars: readonly Bar[]): string {
   if (bars.length === 0) return '';
-  const shown = bars.slice(0, SHOWN_MAX);
+  const shown = bars.slice(0, SHOWN_BARS_MAX);
   const width = Math.max(...shown.map(({ label }) => label.length));
   const total = sum(bars.map(({ bytes }) => bytes));
-  const largest = Math.max(...bars.map(({ bytes }) => bytes));
+  const largestBytes = Math.max(...bars.map(({ bytes }) => bytes));
   const countWidth = Math.max(...shown.map(({ entries }) => String(entries).length));
   const nounWidth = Math.max(
     ...shown.map(({ entries }) => pluralizeNoun(entries, 'entry', 'entries').length),
@@ -145,26 +149,30 @@ function renderChart(title: string, bars: readonly Bar[]): string {
     const share = `${Math.round((100 * bytes) / total)}%`.padStart(4);
     const noun = pluralizeNoun(entries, 'entry', 'entries').padEnd(nounWidth);
     const numbers = `${String(entries).padStart(countWidth)} ${noun}  ${formatBytes(bytes, 'binary').padStart(9)} ${share}`;
-    return `  ${label.padEnd(width)}  ${numbers}  ${formatBar(bytes / largest)}${note === undefined ? '' : `  ${note}`}`.trimEnd();
+    return `  ${label.padEnd(width)}  ${numbers}  ${formatBar(bytes / largestBytes)}${note === undefined ? '' : `  ${note}`}`.trimEnd();
   });
-  const left = bars.length - shown.length;
-  return [title, ...lines, ...(left > 0 ? [`  and ${left} more: add --json to see all`] : [])].join('\n');
+  const omittedCount = bars.length - shown.length;
+  return [
+    title,
+    ...lines,
+    ...(omittedCount > 0 ? [`  and ${omittedCount} more: add --json to see all`] : []),
+  ].join('\n');
 }
 
 function renderLargestCommands({ largest }: LogStats, columns: number | undefined): string {
   if (largest.length === 0) return '';
   const lines = largest.map(({ index, term, kind, size, preview }) => {
     const bytes = `${String(size).padStart(8)} ${pluralizeNoun(size, 'byte').padEnd('bytes'.length)}`;
-    const what = `  ${bytes}  index ${index}, term ${term}, ${kind}  `;
+    const prefix = `  ${bytes}  index ${index}, term ${term}, ${kind}  `;
     // Some terminals report a width of 0.
     const hasWidth = columns !== undefined && columns > 0;
-    const room = hasWidth ? Math.max(1, columns - what.length) : PREVIEW_CHARACTERS_MAX;
-    return `${what}${formatTextPreview(preview, room)}`.trimEnd();
+    const previewWidth = hasWidth ? Math.max(1, columns - prefix.length) : PREVIEW_CHARACTERS_MAX;
+    return `${prefix}${formatTextPreview(preview, previewWidth)}`.trimEnd();
   });
   return ['largest commands', ...lines].join('\n');
 }
 
-function formatBar(share: number): string {
-  const eighths = Math.max(1, Math.round(share * BAR_CHARACTERS * 8));
-  return ('█'.repeat(Math.floor(eighths / 8)) + (EIGHTHS[eighths % 8] ?? '')).padEnd(BAR_CHARACTERS);
+function formatBar(fraction: number): string {
+  const eighths = Math.max(1, Math.round(fraction * BAR_CHARACTERS * 8));
+  return ('█'.repeat(Math.floor(eighths / 8)) + (PARTIAL_BLOCKS[eighths % 8] ?? '')).padEnd(BAR_CHARACTERS);
 }

@@ -1,4 +1,5 @@
-// Resolves the node names, ids and addresses that users pass to membership commands.
+// Resolves the node names, ids and addresses that users pass to membership commands. A `ClusterView` combines the
+// status responses of all nodes.
 
 import { type ClusterView, getNodeNameOrId, requireKnownNode } from '../../client/admin/cluster-view.ts';
 import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
@@ -30,7 +31,7 @@ export function splitMemberArguments(view: ClusterView, argv: readonly unknown[]
  */
 export function rejectDuplicateMembers(view: ClusterView, { voters, learners }: Membership): void {
   const ids = [...voters, ...learners].map(({ id }) => id);
-  const repeated = ids.find((id, at) => ids.indexOf(id) !== at);
+  const repeated = ids.find((id, position) => ids.indexOf(id) !== position);
   if (repeated === undefined) return;
   throw createUsageError(`${getNodeNameOrId(view, repeated)} is listed twice. Nothing was changed.`, [
     'List each member once. To see the current members: raft config get',
@@ -50,21 +51,22 @@ export async function resolveMemberAddress(view: ClusterView, text: string): Pro
     const url = parseMemberUrl(text, scheme);
     return { id: await fetchNodeId(view, url), url };
   }
-  const separator = text.indexOf('=');
-  const node = separator === -1 ? text : text.slice(0, separator);
-  const known = findNode(view.known, node);
-  if (separator === -1) {
-    if (known !== undefined && known.url !== '') return { id: nodeId(known.id), url: known.url };
-    throw createUsageError(`The address of "${node}" is not known.`, [
-      `Add it: ${node}=${scheme}://HOST:PORT`,
+  const separatorIndex = text.indexOf('=');
+  const nameOrId = separatorIndex === -1 ? text : text.slice(0, separatorIndex);
+  const knownNode = findNode(view.known, nameOrId);
+  if (separatorIndex === -1) {
+    if (knownNode !== undefined && knownNode.url !== '')
+      return { id: nodeId(knownNode.id), url: knownNode.url };
+    throw createUsageError(`The address of "${nameOrId}" is not known.`, [
+      `Add it: ${nameOrId}=${scheme}://HOST:PORT`,
     ]);
   }
-  const url = parseMemberUrl(text.slice(separator + 1), scheme);
-  const id = known?.id ?? parseNodeId(node);
+  const url = parseMemberUrl(text.slice(separatorIndex + 1), scheme);
+  const id = knownNode?.id ?? parseNodeId(nameOrId);
   if (id !== undefined) return { id: nodeId(id), url };
   const [status] = await fetchNodeStatuses([url], { credentials: view.credentials });
-  if (status?.name === node) return { id: nodeId(status.id), url };
-  throw createUsageError(`No node is named "${node}".`, [`Give only its address: ${url}`]);
+  if (status?.name === nameOrId) return { id: nodeId(status.id), url };
+  throw createUsageError(`No node is named "${nameOrId}".`, [`Give only its address: ${url}`]);
 }
 
 /**

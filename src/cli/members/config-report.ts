@@ -8,6 +8,7 @@ interface MemberRow {
   readonly id: string;
   readonly name: string | null;
   readonly url: string | null;
+  /** The member's status, such as voter or learner. */
   readonly part: MemberStatus['part'];
   /** Whether the leader heard from the member within the last election timeout. */
   readonly heard: boolean | null;
@@ -18,8 +19,10 @@ interface MemberRow {
 
 /** The output of `raft config get --json`. */
 export interface ConfigReport {
+  /** The log index of the configuration entry. */
   readonly index: number;
   readonly phase: ConfigurationStatus['phase'];
+  /** The ids of the members that a membership change is waiting for. */
   readonly waitsFor: readonly string[];
   readonly members: readonly MemberRow[];
   /** The id of the leader. If there is none (null), a newer configuration may exist. */
@@ -28,12 +31,13 @@ export interface ConfigReport {
   readonly saidBy: string;
 }
 
-export function buildConfigReport(view: ClusterView, source: NodeStatus): ConfigReport {
-  const { index, phase, waitsFor } = source.configuration;
-  const members = source.members.map(({ id, url, part, isHeard, matchIndex }): MemberRow => {
+/** Builds the report from the status of one node, which is the leader if there is one. */
+export function buildConfigReport(view: ClusterView, reporterStatus: NodeStatus): ConfigReport {
+  const { index, phase, waitsFor } = reporterStatus.configuration;
+  const members = reporterStatus.members.map(({ id, url, part, isHeard, matchIndex }): MemberRow => {
     const name = view.known.find((node) => node.id === id)?.name ?? null;
     if (view.leader === undefined) return { id, name, url, part, heard: null, matchIndex: null, lag: null };
-    const lag = matchIndex === null ? null : Math.max(0, source.lastIndex - matchIndex);
+    const lag = matchIndex === null ? null : Math.max(0, reporterStatus.lastIndex - matchIndex);
     return { id, name, url, part, heard: isHeard, matchIndex, lag };
   });
   return {
@@ -42,7 +46,7 @@ export function buildConfigReport(view: ClusterView, source: NodeStatus): Config
     waitsFor,
     members: members.toSorted(compareNodes),
     leader: view.leader?.id ?? null,
-    saidBy: source.id,
+    saidBy: reporterStatus.id,
   };
 }
 

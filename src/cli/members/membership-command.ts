@@ -51,52 +51,59 @@ export abstract class MembershipCommand extends BaseCommand {
    * Shows the progress of a membership change on a terminal. On a signal, tells the user that the change continues,
    * and exits.
    */
-  protected readonly withProgress: WithProgress = async (client, view, change) => {
-    const area = new LiveArea(process.stderr);
+  protected readonly withProgress: WithProgress = async (client, view, runChange) => {
+    const liveArea = new LiveArea(process.stderr);
     const progressController = new AbortController();
     this.setSignalHandler((signal) => {
-      area.clear();
+      liveArea.clear();
       this.note('If the change has begun, it continues. To see its progress: raft config get');
       process.exit(getSignalExitCode(signal));
     });
-    const isShown = process.stderr.isTTY && !this.jsonEnabled();
-    const following = isShown ? showChangeProgress(client, view, area, progressController.signal) : undefined;
+    const showsProgress = process.stderr.isTTY && !this.jsonEnabled();
+    const progressTask = showsProgress
+      ? showChangeProgress(client, view, liveArea, progressController.signal)
+      : undefined;
     try {
-      return await change();
+      return await runChange();
     } finally {
       progressController.abort();
-      await following;
-      area.clear();
+      await progressTask;
+      liveArea.clear();
       this.setSignalHandler((signal) => process.exit(getSignalExitCode(signal)));
     }
   };
 
   /**
-   * With `--dry-run`, adds the key `refusal` of the first release (f11d6a8): the reason why the leader would reject
-   * the change.
+   * With `--dry-run`, adds the key `refusal`: the reason why the leader would reject the change, or null. The first
+   * release printed this key, so scripts may read it.
    */
   protected override printJson(value: unknown): void {
     const refusal = getField(value, 'error') ?? null;
     super.printJson(this.#isDryRun ? { ...Object(value), refusal } : value);
   }
 
-  /** Changes the members, or with --dry-run checks whether they could be changed, and prints the result. */
+  /**
+   * Changes the members, or with `--dry-run` checks whether they could be changed, and prints the result. `plan`
+   * computes the new members. With `dependsOnCurrentMembers`, it runs again after a concurrent change.
+   */
   protected async changeMembers(
     flags: InferredFlags<typeof membershipChangeFlags>,
     plan: PlanMembers,
-    isRelative = true,
+    dependsOnCurrentMembers = true,
   ): Promise<void> {
     this.#isDryRun = flags['dry-run'];
     const request = {
-      found: await findCluster(flags),
+      targetCluster: await findCluster(flags),
       plan,
-      isRelative,
+      dependsOnCurrentMembers,
       isDryRun: flags['dry-run'],
       expect: flags.expect,
       isForced: flags.force,
       timeoutMs: flags.timeout ?? MEMBERSHIP_CHANGE_TIMEOUT_MS,
     };
-    const withProgress: WithProgress = flags['dry-run'] ? (_client, _view, ask) => ask() : this.withProgress;
+    const withProgress: WithProgress = flags['dry-run']
+      ? (_client, _view, runChange) => runChange()
+      : this.withProgress;
     const change = await changeMembers(request, withProgress);
     const { index, isChanged, members, view } = change;
     if (flags['dry-run']) {
@@ -112,13 +119,15 @@ export abstract class MembershipCommand extends BaseCommand {
   }
 }
 
-function renderDryRun({ members, view }: MembershipChange, needed: number, alive: number): string {
-  const spare =
-    alive < needed ? 'That is not a majority.' : `${pluralize(alive - needed, 'more node')} can fail.`;
+function renderDryRun({ members, view }: MembershipChange, quorumSize: number, aliveCount: number): string {
+  const faultTolerance =
+    aliveCount < quorumSize
+      ? 'That is not a majority.'
+      : `${pluralize(aliveCount - quorumSize, 'more node')} can fail.`;
   return [
     'The leader would accept the change. Nothing was changed.',
     `New configuration: ${formatMembers(members, view)}.`,
-    `A majority is ${needed} of ${pluralize(members.voters.length, 'voter')}. Alive now: ${alive}. ${spare}`,
+    `A majority is ${quorumSize} of ${pluralize(members.voters.length, 'voter')}. Alive now: ${aliveCount}. ${faultTolerance}`,
   ].join('\n');
 }
 
@@ -151,9 +160,9 @@ export function renderChangeProgress(status: NodeStatus, view: ClusterView): rea
   const { phase, waitsFor } = status.configuration;
   if (phase === 'stable') return ['Waiting for the change to begin.'];
   const waiting = waitsFor.map((id) => {
-    const copied = status.members.find((member) => member.id === id)?.matchIndex ?? 0;
-    const isCopying = phase === 'catching-up';
-    return `  waiting for ${getNodeNameOrId(view, id)}${isCopying ? `: ${copied} of ${status.lastIndex} entries` : ''}`;
+    const matchIndex = status.members.find((member) => member.id === id)?.matchIndex ?? 0;
+    const isCatchingUp = phase === 'catching-up';
+    return `  waiting for ${getNodeNameOrId(view, id)}${isCatchingUp ? `: ${matchIndex} of ${status.lastIndex} entries` : ''}`;
   });
   return [`${phase}: ${PHASE_DESCRIPTIONS[phase]}`, ...waiting];
 }
@@ -162,7 +171,7 @@ export function renderChangeProgress(status: NodeStatus, view: ClusterView): rea
 async function showChangeProgress(
   client: RaftClient,
   view: ClusterView,
-  area: LiveArea,
+  liveArea: LiveArea,
   signal: AbortSignal,
 ): Promise<void> {
   for (await sleep(POLL_MS, signal); !signal.aborted; await sleep(POLL_MS, signal)) {
@@ -172,37 +181,41 @@ async function showChangeProgress(
       .then(({ url }) => client.status(url, options))
       .then((status) => renderChangeProgress(status, view))
       .catch(() => ['No leader. The next leader will finish or undo the change.']);
-    if (!signal.aborted) area.show(lines);
+    if (!signal.aborted) liveArea.show(lines);
   }
 }
 
 /**
- * Computes the majorities that each phase of a membership change needs (§6), in the `--dry-run` format of the first
- * release (f11d6a8).
+ * Computes the majorities that each phase of a membership change needs (§6), and how many more failures it tolerates.
+ * `--dry-run --json` keeps this output of the first release, because scripts may read it.
  */
 function computeChangePhases({ voters }: Membership, { leader, known }: ClusterView): readonly object[] {
   const members = leader?.members ?? [];
-  const buildMajority = (of: string, nodes: readonly { id: string; url?: string | null | undefined }[]) => {
-    const shown = nodes.map(({ id, url = null }) => ({
+  const buildMajority = (
+    configurationName: string,
+    nodes: readonly { id: string; url?: string | null | undefined }[],
+  ) => {
+    const voterRows = nodes.map(({ id, url = null }) => ({
       id,
       name: known.find((node) => node.id === id)?.name ?? null,
       // New members count as alive, because the leader accepts them only if they respond.
       alive: !members.some((member) => member.id === id && member.url === url && member.isHeard === false),
     }));
-    const alive = shown.filter((voter) => voter.alive).length;
-    return { of, voters: shown, needed: getQuorumSize(shown.length), alive };
+    const alive = voterRows.filter((voter) => voter.alive).length;
+    return { of: configurationName, voters: voterRows, needed: getQuorumSize(voterRows.length), alive };
   };
   const buildPhase = (name: string, ...majorities: readonly ReturnType<typeof buildMajority>[]) => {
-    const spare = Math.min(...majorities.map(({ alive, needed }) => alive - needed));
-    return { phase: name, majorities, tolerates: spare < 0 ? null : spare };
+    const toleratedFailures = Math.min(...majorities.map(({ alive, needed }) => alive - needed));
+    return { phase: name, majorities, tolerates: toleratedFailures < 0 ? null : toleratedFailures };
   };
-  const before = members.filter(({ part }) => part === 'voter');
-  const [old, next] = [buildMajority('C_old', before), buildMajority('C_new', voters)];
-  const isSame =
-    before.length === voters.length && before.every(({ id }) => voters.some((each) => each.id === id));
+  const currentVoters = members.filter(({ part }) => part === 'voter');
+  const [oldMajority, newMajority] = [buildMajority('C_old', currentVoters), buildMajority('C_new', voters)];
+  const hasSameVoters =
+    currentVoters.length === voters.length &&
+    currentVoters.every(({ id }) => voters.some((each) => each.id === id));
   return [
-    buildPhase('C_old', old),
-    ...(isSame ? [] : [buildPhase('C_old,new', old, next)]),
-    buildPhase('C_new', next),
+    buildPhase('C_old', oldMajority),
+    ...(hasSameVoters ? [] : [buildPhase('C_old,new', oldMajority, newMajority)]),
+    buildPhase('C_new', newMajority),
   ];
 }

@@ -29,8 +29,9 @@ export function splitNodeNames(
     .filter((each) => typeof each === 'string')
     .flatMap((text) => {
       const names = isKnown(text) ? [] : text.split(',').map((name) => name.trim());
-      const given = names.filter((name) => name !== '');
-      // Keep an empty argument, because some commands treat an empty list as all nodes.
-      return given.length === 0 ? [text] : given;
+      const nonEmptyNames = names.filter((name) => name !== '');
+      // Keep an empty argument as a name. Dropping it could leave an empty list, which some commands treat as all
+      // nodes.
+      return nonEmptyNames.length === 0 ? [text] : nonEmptyNames;
     });
 }

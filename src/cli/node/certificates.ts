@@ -27,11 +27,12 @@ export const VALIDITY_DAYS_LIMITS = { min: 1, max: VALIDITY_DAYS_MAX } as const;
  * Returns the directory that the user gave, or else the first default directory that contains a certificate
  * authority.
  */
-export function resolveCaDirectory(given: string | undefined): string {
+export function resolveCaDirectory(explicitDir: string | undefined): string {
   const clusterTlsDir = join(DEFAULT_CLUSTER_DIR, TLS_DIR);
   const hasAuthority = (directory: string) => existsSync(join(directory, 'ca.key'));
   return (
-    given ?? (!hasAuthority(DEFAULT_TLS_DIR) && hasAuthority(clusterTlsDir) ? clusterTlsDir : DEFAULT_TLS_DIR)
+    explicitDir ??
+    (!hasAuthority(DEFAULT_TLS_DIR) && hasAuthority(clusterTlsDir) ? clusterTlsDir : DEFAULT_TLS_DIR)
   );
 }
 
@@ -62,8 +63,8 @@ export function listCertificateRows(pem: PemFile): readonly CertificateRow[] {
 
 function requireCertificates(pem: PemFile): readonly X509Certificate[] {
   const { file, text } = pem;
-  const createInvalidFileError = (what: string, cause?: unknown) =>
-    new RaftError('configuration', `${file} has ${what}.`, { cause });
+  const createInvalidFileError = (problem: string, cause?: unknown) =>
+    new RaftError('configuration', `${file} has ${problem}.`, { cause });
   let certificates: readonly X509Certificate[];
   try {
     certificates = parsePemCertificates(text);

@@ -17,31 +17,32 @@ export function describeIgnoredFlags(
   // removed.
   const hasOtherSize = count !== undefined && ![nodes.length, initialPeers.length].includes(count);
   const firstPort = getNodePort(initialPeers[0] ?? { url: '' });
+  // `--base-port 0` asks for any free ports, so it matches every cluster.
   const hasOtherPorts = basePort !== undefined && basePort !== 0 && basePort !== firstPort;
   const ignored = [
     ...(hasOtherSize ? [`-n ${count}`] : []),
     ...(hasOtherPorts ? [`--base-port ${basePort}`] : []),
   ];
   if (ignored.length === 0) return undefined;
-  const port = hasOtherPorts ? basePort : 0;
+  const suggestedPort = hasOtherPorts ? basePort : 0;
   const sharedFlags = `${nodes.some(isTlsNode) ? ' --tls' : ''}${machine === CLUSTER_DEFAULTS.machine ? '' : ` --machine ${machine}`}`;
-  const existing = `${pluralize(nodes.length, 'node')}${hasOtherPorts ? `, from port ${firstPort}` : ''}`;
+  const existingSummary = `${pluralize(nodes.length, 'node')}${hasOtherPorts ? `, from port ${firstPort}` : ''}`;
   return [
-    `${ignored.join(' and ')} ${ignored.length === 1 ? 'was' : 'were'} ignored: ${dir} already has a cluster with ${existing}.`,
+    `${ignored.join(' and ')} ${ignored.length === 1 ? 'was' : 'were'} ignored: ${dir} already has a cluster with ${existingSummary}.`,
     ...(hasOtherSize ? [`  ${suggestResize(count, { dir, nodes })}`] : []),
-    `  raft cluster up -n ${count ?? nodes.length} --base-port ${port}${sharedFlags}${formatDirFlag(findUnusedDirectory(dir))}   # starts another cluster`,
+    `  raft cluster up -n ${count ?? nodes.length} --base-port ${suggestedPort}${sharedFlags}${formatDirFlag(findUnusedDirectory(dir))}   # starts another cluster`,
   ].join('\n');
 }
 
 function suggestResize(count: number, { dir, nodes }: Pick<Cluster, 'dir' | 'nodes'>): string {
-  const more = count - nodes.length;
-  if (more > 0)
-    return `raft cluster add -n ${more}${formatDirFlagIfNeeded(dir)}   # adds ${pluralize(more, 'node')} once it runs`;
+  const nodesToAdd = count - nodes.length;
+  if (nodesToAdd > 0)
+    return `raft cluster add -n ${nodesToAdd}${formatDirFlagIfNeeded(dir)}   # adds ${pluralize(nodesToAdd, 'node')} once it runs`;
   const names = nodes.slice(count).map(({ name }) => name);
   return `raft cluster remove ${names.join(' ')}${formatDirFlagIfNeeded(dir)}   # removes ${pluralize(names.length, 'node')} once it runs`;
 }
 
 /** Returns the first of `DIR-2`, `DIR-3`, … that does not exist. */
 function findUnusedDirectory(dir: string): string {
-  for (let number = 2; ; number++) if (!existsSync(`${dir}-${number}`)) return `${dir}-${number}`;
+  for (let suffix = 2; ; suffix++) if (!existsSync(`${dir}-${suffix}`)) return `${dir}-${suffix}`;
 }

@@ -3,23 +3,25 @@ import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { NodeNames } from '../../operate/local/node-names.ts';
 import { readRecentLines } from '../../operate/local/output.ts';
 import { parseTimeNear } from '../flags/time-flag.ts';
-import { type FoundLog, findLog } from '../log/find-log.ts';
+import { findLog, type ResolvedLog } from '../log/find-log.ts';
 import { withLocalTime } from './output-line.ts';
 
 /** Gives `raft top` access to the process output and the Raft log of each node of a local cluster. */
 export function createNodeLookup({ dir }: Cluster) {
-  const names = new NodeNames(dir);
-  // Read the directory on every call, because nodes may have been added.
-  const find = async (name: string) => selectNodes(await requireCluster(dir), [name]);
+  const nodeNames = new NodeNames(dir);
+  // Read the cluster directory on every call, because nodes may have been added.
+  const selectByName = async (name: string) => selectNodes(await requireCluster(dir), [name]);
   return {
-    async output(name: string): Promise<readonly string[]> {
-      const nodes = await find(name);
+    // Returns the node's latest output lines, with node ids replaced by names and times in the local zone.
+    async readOutput(name: string): Promise<readonly string[]> {
+      const nodes = await selectByName(name);
       const lines = await Promise.all(nodes.map(({ outputPath }) => readRecentLines(outputPath)));
-      return Promise.all(lines.flat().map(async (line) => withLocalTime(await names.replaceIds(line))));
+      return Promise.all(lines.flat().map(async (line) => withLocalTime(await nodeNames.replaceIds(line))));
     },
-    async log(name: string): Promise<FoundLog & { readonly timeNear: typeof parseTimeNear }> {
-      const [node] = await find(name);
-      return { ...(await findLog(node?.dataDir ?? name, dir, () => {})), timeNear: parseTimeNear };
+    // Returns the node's Raft log, and the parser for times that the user types while browsing it.
+    async locateLog(name: string): Promise<ResolvedLog & { readonly parseTimeNear: typeof parseTimeNear }> {
+      const [node] = await selectByName(name);
+      return { ...(await findLog(node?.dataDir ?? name, dir, () => {})), parseTimeNear: parseTimeNear };
     },
   };
 }

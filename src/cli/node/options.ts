@@ -14,7 +14,10 @@ import { NODE_FILE } from '../../raft/storage/layout.ts';
 import { DEFAULT_TIMING } from '../../raft/timing.ts';
 import { createUsageError, type HostPort, rejectPlaintextUrls, toHostPort } from '../flags/parse-values.ts';
 
-/** The resolved settings of a node. `advertise` may be undefined if the user did not give it. */
+/**
+ * The resolved settings of a node. `advertise`, the URL at which other nodes reach it, may be undefined if the user
+ * did not give it.
+ */
 type Settings = StartupSettings & Pick<NodeOptions, 'peers'>;
 
 /** The flags of `raft node run`. Each has been validated on its own, but not against the others. */
@@ -25,56 +28,56 @@ export type NodeFlags = { readonly [Key in keyof Settings]?: Settings[Key] | und
  */
 export function resolveNodeSettings(
   flags: NodeFlags,
-  last: StartupSettings | undefined,
+  saved: StartupSettings | undefined,
   dataDir: string,
 ): Settings {
-  const id = flags.id ?? last?.id;
+  const id = flags.id ?? saved?.id;
   if (id === undefined) throw createUsageError('A new node needs an id.', ['Add --id 1, or another number.']);
-  const machine = flags.machine ?? last?.machine ?? MACHINE_NAMES[0];
-  if (last !== undefined && machine !== last.machine) {
+  const machine = flags.machine ?? saved?.machine ?? MACHINE_NAMES[0];
+  if (saved !== undefined && machine !== saved.machine) {
     throw new RaftError(
       'configuration',
-      `The log of this node was written for --machine ${last.machine}, not ${machine}.`,
+      `The log of this node was written for --machine ${saved.machine}, not ${machine}.`,
       { suggestions: ['Omit --machine, or start a new node with another --data-dir.'] },
     );
   }
   if (flags.join !== undefined && flags.peers !== undefined)
     throw createUsageError('Give --peers to start a new cluster, or --join to join a running one, not both.');
   // The saved advertise address is no longer valid if the listen address has changed.
-  const isMoved = flags.listen !== undefined && !isDeepStrictEqual(flags.listen, last?.listen);
-  const advertise = flags.advertise ?? (isMoved ? undefined : last?.advertise);
-  const ownUrl = findOwnPeerUrl(flags.peers, id, flags.advertise) ?? advertise;
-  const listen = flags.listen ?? last?.listen ?? deriveListenAddress(ownUrl);
-  const insecure = flags.insecure === true || (flags.tls === undefined && last?.insecure === true);
-  const tls = flags.tls ?? (insecure ? undefined : last?.tls);
+  const hasListenChanged = flags.listen !== undefined && !isDeepStrictEqual(flags.listen, saved?.listen);
+  const advertise = flags.advertise ?? (hasListenChanged ? undefined : saved?.advertise);
+  const selfUrl = findSelfUrlInPeers(flags.peers, id, flags.advertise) ?? advertise;
+  const listen = flags.listen ?? saved?.listen ?? deriveListenAddress(selfUrl);
+  const insecure = flags.insecure === true || (flags.tls === undefined && saved?.insecure === true);
+  const tls = flags.tls ?? (insecure ? undefined : saved?.tls);
   if (tls === undefined && !insecure) requireLoopback(listen);
-  // Check the URLs only on the first start. Later the members come from the data directory, and the cluster may have
-  // moved to TLS while a service definition keeps the old flags.
-  const isNew = !existsSync(joinPath(dataDir, NODE_FILE));
-  if (isNew && flags.tls?.acceptsPlain === false) rejectPlaintextUrls(listFlagUrls(flags));
+  // Reject `http:` URLs only on the first start. Later the members come from the data directory, and the cluster may
+  // have migrated to TLS while a service definition still passes the old URLs.
+  const isFirstStart = !existsSync(joinPath(dataDir, NODE_FILE));
+  if (isFirstStart && flags.tls?.acceptsPlain === false) rejectPlaintextUrls(listFlagUrls(flags));
   const settings = {
     id,
-    name: flags.name ?? last?.name ?? `node-${id}`,
+    name: flags.name ?? saved?.name ?? `node-${id}`,
     machine,
     listen,
     tls,
     insecure,
-    ...resolveTiming(flags, last),
+    ...resolveTiming(flags, saved),
   };
   // A node that has not finished joining keeps trying, even if it was once started with `--peers`.
-  const join = flags.join ?? last?.join;
+  const join = flags.join ?? saved?.join;
   if (join !== undefined)
     return {
       ...settings,
       join,
       peers: undefined,
-      advertise: ownUrl ?? deriveAdvertiseUrl(listen, tls !== undefined),
+      advertise: selfUrl ?? deriveAdvertiseUrl(listen, tls !== undefined),
     };
-  const isSingleNode = isNew && flags.peers === undefined;
+  const isSingleNode = isFirstStart && flags.peers === undefined;
   const peers = isSingleNode
-    ? [{ id, url: ownUrl ?? deriveAdvertiseUrl(listen, tls !== undefined) }]
+    ? [{ id, url: selfUrl ?? deriveAdvertiseUrl(listen, tls !== undefined) }]
     : flags.peers;
-  return { ...settings, join, peers, advertise: ownUrl };
+  return { ...settings, join, peers, advertise: selfUrl };
 }
 
 function listFlagUrls({ advertise, peers = [], join }: NodeFlags): readonly string[] {
@@ -85,12 +88,13 @@ function listFlagUrls({ advertise, peers = [], join }: NodeFlags): readonly stri
 
 function resolveTiming(
   flags: NodeFlags,
-  last: StartupSettings | undefined,
+  saved: StartupSettings | undefined,
 ): Pick<Settings, 'electionTimeoutMs' | 'heartbeatMs'> {
   const electionTimeoutMs =
-    flags.electionTimeoutMs ?? last?.electionTimeoutMs ?? DEFAULT_TIMING.electionTimeoutMsMin;
-  const lastHeartbeatMs = flags.electionTimeoutMs === undefined ? last?.heartbeatMs : undefined;
-  const heartbeatMs = flags.heartbeatMs ?? lastHeartbeatMs ?? Math.max(1, Math.floor(electionTimeoutMs / 10));
+    flags.electionTimeoutMs ?? saved?.electionTimeoutMs ?? DEFAULT_TIMING.electionTimeoutMsMin;
+  const savedHeartbeatMs = flags.electionTimeoutMs === undefined ? saved?.heartbeatMs : undefined;
+  const heartbeatMs =
+    flags.heartbeatMs ?? savedHeartbeatMs ?? Math.max(1, Math.floor(electionTimeoutMs / 10));
   if (heartbeatMs < electionTimeoutMs) return { electionTimeoutMs, heartbeatMs };
   throw createUsageError(
     `The heartbeat interval (${heartbeatMs} ms) must be shorter than the election timeout (${electionTimeoutMs} ms).`,
@@ -99,18 +103,18 @@ function resolveTiming(
 }
 
 /** Returns this node's address in `--peers`. Throws `usage` if the node is not listed, or `--advertise` differs. */
-function findOwnPeerUrl(
+function findSelfUrlInPeers(
   peers: readonly PeerAddress[] | undefined,
   id: NodeId,
   advertise: string | undefined,
 ): string | undefined {
   if (peers === undefined) return undefined;
-  const own = peers.find((peer) => peer.id === id);
-  if (own === undefined)
+  const self = peers.find((peer) => peer.id === id);
+  if (self === undefined)
     throw createUsageError(`--peers does not include this node (${id}).`, [`Add it: ${id}=http://HOST:PORT`]);
-  if (advertise !== undefined && advertise !== own.url)
-    throw createUsageError(`--advertise is ${advertise}, but --peers has this node at ${own.url}.`);
-  return own.url;
+  if (advertise !== undefined && advertise !== self.url)
+    throw createUsageError(`--advertise is ${advertise}, but --peers has this node at ${self.url}.`);
+  return self.url;
 }
 
 /**
@@ -137,10 +141,10 @@ export function isLoopback(host: string): boolean {
 function deriveListenAddress(url: string | undefined): HostPort {
   if (url === undefined)
     throw createUsageError('A new node needs an address.', ['Add --listen 127.0.0.1:7600']);
-  const own = toHostPort(url);
-  if (isLoopback(own.host)) return own;
+  const address = toHostPort(url);
+  if (isLoopback(address.host)) return address;
   throw createUsageError(`To accept connections at ${url}, the node needs --listen.`, [
-    `Add --listen 0.0.0.0:${own.port}`,
+    `Add --listen 0.0.0.0:${address.port}`,
   ]);
 }
 

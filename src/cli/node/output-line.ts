@@ -5,14 +5,16 @@ import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 const COLOURS = ['cyan', 'yellow', 'green', 'magenta', 'blue'] as const;
 
 /** Prefixes a line of a node's output with the node's name. On a terminal, names are coloured and times are local. */
-export function formatOutputLine(node: string, text: string, nameWidth = node.length): string {
+export function formatOutputLine(nodeName: string, text: string, nameWidth = nodeName.length): string {
   const { stdout } = process;
-  const name = node.padEnd(nameWidth);
-  if (!stdout.isTTY) return `${name} | ${text}`;
-  const number = Number(/\d+$/.exec(node)?.[0] ?? 0);
-  const colour = COLOURS[number % COLOURS.length] ?? 'cyan';
-  const shown = stdout.hasColors() ? styleText(colour, name, { validateStream: false }) : name;
-  return `${shown} | ${escapeControlCharacters(withLocalTime(text))}`;
+  const paddedName = nodeName.padEnd(nameWidth);
+  if (!stdout.isTTY) return `${paddedName} | ${text}`;
+  const nodeNumber = Number(/\d+$/.exec(nodeName)?.[0] ?? 0);
+  const colour = COLOURS[nodeNumber % COLOURS.length] ?? 'cyan';
+  const styledName = stdout.hasColors()
+    ? styleText(colour, paddedName, { validateStream: false })
+    : paddedName;
+  return `${styledName} | ${escapeControlCharacters(withLocalTime(text))}`;
 }
 
 /** Converts the UTC timestamp at the start of a node's output line to local time. */

@@ -17,8 +17,8 @@ export function isHttpsUrl(url: string): boolean {
 }
 
 /**
- * Returns the command that starts a node for the first time. The certificate path is absolute, like the data
- * directory.
+ * Returns the command that starts a node for the first time. It uses an absolute certificate path, so that the path
+ * does not depend on the working directory.
  */
 export function suggestStartCommand({
   id,
@@ -27,10 +27,10 @@ export function suggestStartCommand({
 }: UnstartedNode & { readonly dataDir: string }): string {
   const { host, port } = toHostPort(url);
   const listen = `${host.includes(':') ? `[${host}]` : host}:${port}`;
-  const start = `raft node run --id ${id} --data-dir ${quoteShellArg(dataDir)} --listen ${quoteShellArg(listen)}`;
-  if (isHttpsUrl(url)) return `${start} --tls ${quoteShellArg(resolve(getNodeCertificatePath(id)))}`;
+  const command = `raft node run --id ${id} --data-dir ${quoteShellArg(dataDir)} --listen ${quoteShellArg(listen)}`;
+  if (isHttpsUrl(url)) return `${command} --tls ${quoteShellArg(resolve(getNodeCertificatePath(id)))}`;
   // The user deliberately chose a non-loopback address without TLS, which requires `--insecure`.
-  return isLoopback(host) ? start : `${start} --insecure`;
+  return isLoopback(host) ? command : `${command} --insecure`;
 }
 
 /** Returns the command with which a node without data joins a cluster. The user fills in the placeholders. */

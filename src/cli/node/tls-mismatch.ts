@@ -6,24 +6,29 @@ interface NodeStartInfo {
   readonly settings: Pick<NodeOptions, 'id' | 'tls' | 'insecure'>;
   /** The address that the node advertises, or undefined if it is unknown. */
   readonly url: string | undefined;
-  /** Whether the node has run with the same settings before. */
-  readonly hasRun: boolean;
+  /** Whether the data directory contains settings from an earlier start. */
+  readonly hasStartedBefore: boolean;
   /** The command that starts the node. */
   readonly command: string;
 }
 
 /**
  * Throws `usage` if a node without TLS advertises an https address: it would serve plaintext, which is right only
- * behind a proxy that terminates TLS. If the node has run like this before, returns a warning instead, because such a
- * proxy may exist.
+ * behind a proxy that terminates TLS. If the node has started before, returns a warning instead, because such a proxy
+ * may exist.
  */
-export function checkTlsMismatch({ settings, url, hasRun, command }: NodeStartInfo): string | undefined {
+export function checkTlsMismatch({
+  settings,
+  url,
+  hasStartedBefore,
+  command,
+}: NodeStartInfo): string | undefined {
   const { id, tls, insecure } = settings;
   if (tls !== undefined || insecure === true || url === undefined || !isHttpsUrl(url)) return undefined;
-  const sentence = `The address of this node is ${url}, but it has no certificate`;
-  if (hasRun)
-    return `${sentence}, and serves without TLS. Restart it with --tls FILE, or with --insecure if a proxy in front of it terminates TLS.`;
-  throw createUsageError(`${sentence}.`, [
+  const problem = `The address of this node is ${url}, but it has no certificate`;
+  if (hasStartedBefore)
+    return `${problem}, and serves without TLS. Restart it with --tls FILE, or with --insecure if a proxy in front of it terminates TLS.`;
+  throw createUsageError(`${problem}.`, [
     ...suggestCertificateCommands([{ id, url }]),
     `${command} --tls ${getNodeCertificatePath(id)}`,
     'Or add --insecure, if a proxy in front of the node terminates TLS.',

@@ -14,21 +14,21 @@ const BAR_CHARACTERS = 40;
 export function renderBenchmarkResult(
   { connections, valueBytes }: BenchmarkOptions,
   result: BenchmarkResult,
-  optimum: SingleConnectionLimit | null,
+  singleConnectionLimit: SingleConnectionLimit | null,
 ): string {
   const { writes, reads, errors, seconds, latency } = result;
-  const formatRate = (count: number, what: string): string => `${Math.round(count / seconds)} ${what}/s`;
+  const formatRate = (count: number, unit: string): string => `${Math.round(count / seconds)} ${unit}/s`;
   const rates = [writes > 0 ? formatRate(writes, 'writes') : '', reads > 0 ? formatRate(reads, 'reads') : ''];
-  const failed = Object.entries(errors).map(
+  const errorLines = Object.entries(errors).map(
     ([status, count]) => `not counted: ${count} with ${formatHttpStatus(status)}`,
   );
   return [
     `${rates.filter(Boolean).join(' and ') || 'No responses'}, ${pluralize(connections, 'connection')}, values of ${pluralize(valueBytes, 'byte')}`,
-    ...failed,
+    ...errorLines,
     `latency: p50 ${formatMs(latency.p50Ms)}, p90 ${formatMs(latency.p90Ms)}, p99 ${formatMs(latency.p99Ms)}, slowest ${formatMs(latency.maxMs)}`,
     '',
     ...renderHistogram(result),
-    ...(optimum === null ? [] : ['', describeOptimum(optimum)]),
+    ...(singleConnectionLimit === null ? [] : ['', describeSingleConnectionLimit(singleConnectionLimit)]),
   ].join('\n');
 }
 
@@ -37,23 +37,28 @@ export function describeLeaderLoss(
   { connections, durationMs }: BenchmarkOptions,
   { errors, seconds }: BenchmarkResult,
 ): string | undefined {
+  // `errors` counts by HTTP status, where status 0 means that a connection closed.
   if (errors[0] !== connections) return undefined;
   const after = `after ${seconds.toFixed(1)} of ${durationMs / 1000} s`;
-  const what = seconds * 1000 < durationMs ? `closed all connections ${after}` : 'stopped answering';
-  return `The leader ${what}. To see why: raft status`;
+  const symptom = seconds * 1000 < durationMs ? `closed all connections ${after}` : 'stopped answering';
+  return `The leader ${symptom}. To see why: raft status`;
 }
 
 function renderHistogram({ histogram }: BenchmarkResult): readonly string[] {
-  const most = Math.max(...histogram.map(({ count }) => count));
+  const maxCount = Math.max(...histogram.map(({ count }) => count));
   return histogram.map(({ upToMs, count }) => {
-    const bar = '█'.repeat(Math.ceil((BAR_CHARACTERS * count) / most));
+    const bar = '█'.repeat(Math.ceil((BAR_CHARACTERS * count) / maxCount));
     return `${`<= ${upToMs}`.padStart(9)} ms ${String(count).padStart(9)}  ${bar}`;
   });
 }
 
-function describeOptimum({ writesPerSecond, roundTripMs, majorityMs }: SingleConnectionLimit): string {
-  const parts = `${formatMs(roundTripMs)} for the round trip to the leader, and ${formatMs(majorityMs)} until a majority has the write on disk`;
-  return `Limit of one connection: ${Math.round(writesPerSecond)} writes/s (${parts}).`;
+function describeSingleConnectionLimit({
+  writesPerSecond,
+  roundTripMs,
+  majorityMs,
+}: SingleConnectionLimit): string {
+  const breakdown = `${formatMs(roundTripMs)} for the round trip to the leader, and ${formatMs(majorityMs)} until a majority has the write on disk`;
+  return `Limit of one connection: ${Math.round(writesPerSecond)} writes/s (${breakdown}).`;
 }
 
 function formatMs(value: number): string {
@@ -77,11 +82,11 @@ export class BenchmarkProgress {
   readonly getProgress = (): BarProgress => ({ done: this.#elapsedMs, total: this.#durationMs });
 
   readonly describeRate: DescribeRate = (_perSecond, { done, total }) =>
-    done === total ? 'waiting for the last responses' : `${this.#rate} requests/s`;
+    done === total ? 'waiting for the last responses' : `${this.#requestsPerSecond} requests/s`;
 
   describeInterruption(): string {
     const after = `${(this.#elapsedMs / 1000).toFixed(1)} of ${this.#durationMs / 1000} s`;
-    return `Interrupted after ${after}: ${this.#responseCount} requests were answered, ${this.#rate} per second.`;
+    return `Interrupted after ${after}: ${this.#responseCount} requests were answered, ${this.#requestsPerSecond} per second.`;
   }
 
   /** Capped at the benchmark's duration, because the last responses may arrive after the time is up. */
@@ -89,7 +94,7 @@ export class BenchmarkProgress {
     return Math.min(performance.now() - this.#startedMs, this.#durationMs);
   }
 
-  get #rate(): number {
+  get #requestsPerSecond(): number {
     return Math.round((1000 * this.#responseCount) / this.#elapsedMs);
   }
 }

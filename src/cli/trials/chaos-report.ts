@@ -31,7 +31,7 @@ export function renderChaosSummary({
   longestGap,
   locks,
   violation,
-  keptKeys,
+  keptKeys: retainedKeyPrefix,
 }: ChaosReport): string {
   const { acknowledged, unanswered, lost } = writes;
   return [
@@ -47,7 +47,9 @@ export function renderChaosSummary({
       ? 'Locks: not tested.'
       : `A lock was taken ${pluralize(locks.taken, 'time')}, and ${locks.abandoned} of its holders died. Transactions: ${locks.transactions} applied, ${locks.fenced} refused for an old token.`,
     `Longest time without an acknowledged write: ${(longestGap.ms / 1_000).toFixed(1)} s, after this: ${longestGap.after}.`,
-    ...(keptKeys === null ? [] : [`The keys of the clients were kept: raft kv list ${keptKeys}`]),
+    ...(retainedKeyPrefix === null
+      ? []
+      : [`The keys of the clients were kept: raft kv list ${retainedKeyPrefix}`]),
   ].join('\n');
 }
 
@@ -58,16 +60,20 @@ function describeLostWrites(lost: readonly string[] | null): string {
 }
 
 function renderOperations(operations: readonly Operation[]): readonly string[] {
-  const last = operations.slice(-SHOWN_OPERATIONS_MAX);
-  const left = operations.length - last.length;
+  const shown = operations.slice(-SHOWN_OPERATIONS_MAX);
+  const omittedCount = operations.length - shown.length;
   return [
-    ...(left === 0 ? [] : [`  … ${pluralize(left, 'request')} before these`]),
-    ...last.map((operation) => `  ${formatOperation(operation)}`),
+    ...(omittedCount === 0 ? [] : [`  … ${pluralize(omittedCount, 'request')} before these`]),
+    ...shown.map((operation) => `  ${formatOperation(operation)}`),
   ];
 }
 
+/**
+ * Formats a client request. Its start and end are logical times: positions in the sequence of all calls and
+ * responses.
+ */
 function formatOperation({ client, action, outcome, calledAt, answeredAt }: Operation): string {
-  const what =
+  const request =
     action.type === 'cas'
       ? `cas ${action.expect} to ${action.value}`
       : action.type === 'put'
@@ -75,8 +81,8 @@ function formatOperation({ client, action, outcome, calledAt, answeredAt }: Oper
         : action.type;
   const result = outcome.type === 'read' ? `read ${outcome.value}` : outcome.type;
   const until = answeredAt === Number.POSITIVE_INFINITY ? 'never' : answeredAt;
-  const who = client === FINAL_CHECK_CLIENT ? 'final check' : `client ${client}`;
-  return `${who}, from event ${calledAt} to ${until}: ${what}: ${result}`;
+  const clientLabel = client === FINAL_CHECK_CLIENT ? 'final check' : `client ${client}`;
+  return `${clientLabel}, from event ${calledAt} to ${until}: ${request}: ${result}`;
 }
 
 /** How long to wait for a signal to take effect. */
@@ -87,21 +93,21 @@ const STATE_WAIT_MS = 5_000;
  * currently runs.
  */
 export async function createChaosActions(cluster: Cluster): Promise<ChaosActions> {
-  const programs = new Map<string, readonly string[]>();
+  const programArgsById = new Map<string, readonly string[]>();
   for (const node of cluster.nodes)
-    programs.set(node.id, (await readProgramArgs(node)) ?? getCurrentProgramArgs(cluster));
+    programArgsById.set(node.id, (await readProgramArgs(node)) ?? getCurrentProgramArgs(cluster));
   const filterByState = async (nodes: readonly ClusterNode[], state: NodeState) => {
     const processes = await Promise.all(nodes.map((node) => findNodeProcess(node)));
     return nodes.filter((_, i) => processes[i]?.state === state);
   };
   const signalAndWait = async (
     nodes: readonly ClusterNode[],
-    name: keyof typeof STATE_AFTER_SIGNAL,
+    signal: keyof typeof STATE_AFTER_SIGNAL,
   ): Promise<void> => {
-    await Promise.all(nodes.map((node) => signalNode(node, name)));
+    await Promise.all(nodes.map((node) => signalNode(node, signal)));
     for (const node of nodes) {
-      if (await waitForState(node, STATE_AFTER_SIGNAL[name], STATE_WAIT_MS)) continue;
-      throw new RaftError('unexpected', `${node.name} is not ${STATE_AFTER_SIGNAL[name]} after ${name}.`);
+      if (await waitForState(node, STATE_AFTER_SIGNAL[signal], STATE_WAIT_MS)) continue;
+      throw new RaftError('unexpected', `${node.name} is not ${STATE_AFTER_SIGNAL[signal]} after ${signal}.`);
     }
   };
   return {
@@ -110,10 +116,11 @@ export async function createChaosActions(cluster: Cluster): Promise<ChaosActions
     resume: async (nodes) => signalAndWait(await filterByState(nodes, 'paused'), 'SIGCONT'),
     async start(nodes) {
       const stopped = await filterByState(nodes, 'stopped');
-      const established = await markEstablished(cluster);
-      const toStart = established.nodes.filter(({ id }) => stopped.some((node) => node.id === id));
-      const getProgram = ({ id }: ClusterNode) => programs.get(id) ?? getCurrentProgramArgs(cluster);
-      const children = await launchNodes(established, toStart, 'detached', getProgram);
+      // Record which nodes have data, so that an empty data directory later counts as data loss.
+      const updatedCluster = await markEstablished(cluster);
+      const toStart = updatedCluster.nodes.filter(({ id }) => stopped.some((node) => node.id === id));
+      const getProgram = ({ id }: ClusterNode) => programArgsById.get(id) ?? getCurrentProgramArgs(cluster);
+      const children = await launchNodes(updatedCluster, toStart, 'detached', getProgram);
       if (children.length > 0) await waitForResponses(children);
     },
     setNetwork: (faults) => setLinkFaults(cluster, faults),

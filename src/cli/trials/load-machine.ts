@@ -18,16 +18,19 @@ export interface MachineModule {
   /** Imports a fresh instance of the module, bypassing the module cache. */
   readonly load: () => Promise<UserMachineModule>;
   /** Whether the machine has `hash()` or `snapshot()`, so that states can be compared as well as responses. */
-  readonly hasState: boolean;
+  readonly canCompareState: boolean;
 }
 
-/** Imports the module and exercises its exports, so that a mistake in them is not reported as a violation. */
+/**
+ * Imports the module and tries out its exports, so that a mistake in them is a usage error and not a failed
+ * simulation. The module's state machine is either an object or just an `apply` function.
+ */
 export async function loadMachineModule(file: string): Promise<MachineModule> {
   if (!existsSync(file)) throw createUsageError(`${file} does not exist.`);
   // Redirect the module's `console` output, because standard output is reserved for the reports.
   globalThis.console = new Console(process.stderr);
-  let loads = 0;
-  const load = (): Promise<UserMachineModule> => import(`${pathToFileURL(file).href}?${++loads}`);
+  let loadCount = 0;
+  const load = (): Promise<UserMachineModule> => import(`${pathToFileURL(file).href}?${++loadCount}`);
   try {
     const module = await load();
     validateExports(module);
@@ -35,7 +38,7 @@ export async function loadMachineModule(file: string): Promise<MachineModule> {
     return {
       file,
       load,
-      hasState: typeof machine !== 'function' && (machine.hash ?? machine.snapshot) !== undefined,
+      canCompareState: typeof machine !== 'function' && (machine.hash ?? machine.snapshot) !== undefined,
     };
   } catch (error) {
     const { message } = error instanceof Error ? error : toRaftError(error);

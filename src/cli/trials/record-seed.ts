@@ -27,6 +27,7 @@ export async function recordSeed(file: string, options: SimulationOptions): Prom
   }
 }
 
+/** Converts the simulator's state to an overview: the status of all nodes at one instant, as `raft top` shows it. */
 function toClusterOverview({ cluster: { isCut }, nodes, atMs, faults }: SimView): ClusterOverview {
   const userCuts = nodes.flatMap((from) =>
     nodes
@@ -34,13 +35,14 @@ function toClusterOverview({ cluster: { isCut }, nodes, atMs, faults }: SimView)
       .map((to) => ({ from: from.address, to: to.address })),
   );
   const known = nodes.map(({ id, address }) => ({ id, name: `node${id}`, url: address }));
-  const answers = nodes.map((node) => simulateProbe(node, atMs));
+  const probeResults = nodes.map((node) => simulateProbe(node, atMs));
   return withFaultEvents(
-    buildOverview(buildObservation(answers, { knownNodes: known, userCuts }, atMs), { isLocal: false }),
+    buildOverview(buildObservation(probeResults, { knownNodes: known, userCuts }, atMs), { isLocal: false }),
     faults,
   );
 }
 
+/** Returns what a status request to a simulated node would yield at the simulated time `atMs`. */
 function simulateProbe(node: SimNode, atMs: number): ProbeResult {
   const { address: url, server, pausedWork, failure } = node;
   if (pausedWork !== undefined) return { url, response: { type: 'paused', reason: 'its process is paused' } };
@@ -54,6 +56,7 @@ function simulateProbe(node: SimNode, atMs: number): ProbeResult {
   // Simulated node clocks jump, so convert event times to the simulator's clock.
   const clockSkewMs = stats.atMs - atMs;
   const events = stats.events.map((event) => ({ ...event, atMs: event.atMs - clockSkewMs }));
+  // Placeholders for the status fields that only a real node has.
   const identity: Omit<NodeStatus, keyof typeof status> = {
     clusterId: 'simulated',
     incarnation: '',

@@ -8,10 +8,11 @@ import type { SimulationOptions } from '../../testing/sim/simulation.ts';
 
 /** The simulation options that all seeds share. */
 export interface Scenario extends Omit<SimulationOptions, 'seed'> {
-  /** The path of the module that `loadMachine` imports. */
+  /** The path of the user's state machine module, from `--machine`. */
   readonly machineFile?: string | undefined;
 }
 
+/** A scenario to run for the seeds `from` to `to` (inclusive), in `jobs` parallel processes. */
 export interface SeedsRequest extends Scenario {
   readonly from: number;
   readonly to: number;
@@ -24,14 +25,20 @@ export interface SeedsRequest extends Scenario {
  */
 export interface SeedReport extends Omit<SimulationReport, 'plan' | 'violation'> {
   readonly violation: Violation | null;
-  /** The numbers of all injected faults. After a violation, only those needed to reproduce it. */
+  /**
+   * The injected faults, by their number in the seed's fault plan. After a violation, only those needed to reproduce
+   * it.
+   */
   readonly faults: readonly number[];
 }
 
 /** How many of the last transcript lines a report keeps. */
 const TRANSCRIPT_LINES_MAX = 60;
 
-/** How many seeds a child process gets at a time. It needs several until the JIT has optimized its code. */
+/**
+ * The most seeds that one child process runs. Batches are large, because each process needs several seeds to warm up
+ * the JIT.
+ */
 const SEEDS_PER_BATCH = 100;
 
 /** Runs the seeds, in parallel child processes if `jobs` is above 1, and yields each report as soon as it is ready. */
@@ -40,38 +47,38 @@ export async function* runSeeds(request: SeedsRequest): AsyncGenerator<SeedRepor
     for (let seed = request.from; seed <= request.to; seed++) yield await runSeed(seed, request);
     return;
   }
-  const reports: SeedReport[] = [];
-  let wake = (): void => {};
-  let next = request.from;
+  const pendingReports: SeedReport[] = [];
+  let wakeConsumer = (): void => {};
+  let nextSeed = request.from;
   const runWorker = async (): Promise<void> => {
-    while (next <= request.to) {
-      const from = next;
-      next += Math.min(SEEDS_PER_BATCH, Math.ceil((request.to - request.from + 1) / request.jobs));
+    while (nextSeed <= request.to) {
+      const from = nextSeed;
+      nextSeed += Math.min(SEEDS_PER_BATCH, Math.ceil((request.to - request.from + 1) / request.jobs));
       for await (const report of runInChildProcess({
         ...request,
         from,
-        to: Math.min(next - 1, request.to),
+        to: Math.min(nextSeed - 1, request.to),
       })) {
-        reports.push(report);
-        wake();
+        pendingReports.push(report);
+        wakeConsumer();
       }
     }
   };
   let isDone = false;
-  const all = Promise.all(Array.from({ length: request.jobs }, runWorker)).finally(() => {
+  const allWorkers = Promise.all(Array.from({ length: request.jobs }, runWorker)).finally(() => {
     isDone = true;
-    wake();
+    wakeConsumer();
   });
-  while (!isDone || reports.length > 0) {
-    const report = reports.shift();
+  while (!isDone || pendingReports.length > 0) {
+    const report = pendingReports.shift();
     if (report !== undefined) yield report;
     else
       await new Promise<void>((resolve) => {
-        wake = resolve;
+        wakeConsumer = resolve;
         if (isDone) resolve();
       });
   }
-  await all;
+  await allWorkers;
 }
 
 /** Returns the `raft` arguments that simulate `seeds`. */
@@ -119,13 +126,13 @@ function toSeedReport(report: SimulationReport): SeedReport {
 async function* runInChildProcess(request: SeedsRequest): AsyncGenerator<SeedReport, void> {
   const { from, to } = request;
   const { execa } = await import('execa');
-  const program = [
+  const programArgs = [
     ...process.execArgv,
     requirePresent(process.argv[1], 'the file that Node was started with'),
   ];
   const child = execa(
     process.execPath,
-    [...program, ...buildSimulateArguments(`${from}..${to}`, request), '--jobs', '1', '--json'],
+    [...programArgs, ...buildSimulateArguments(`${from}..${to}`, request), '--jobs', '1', '--json'],
     {
       stdin: 'ignore',
       stderr: 'inherit',
@@ -133,18 +140,18 @@ async function* runInChildProcess(request: SeedsRequest): AsyncGenerator<SeedRep
       reject: false,
     },
   );
-  let next = from;
+  let nextSeed = from;
   for await (const line of child) {
     const report: SeedReport | { readonly error: Pick<RaftError, 'code' | 'message'> } = JSON.parse(
       String(line),
     );
     if ('error' in report) throw new RaftError(report.error.code, report.error.message);
     yield report;
-    next++;
+    nextSeed++;
   }
-  if (next > to) return;
+  if (nextSeed > to) return;
   const { exitCode, signal } = await child;
-  throw new RaftError('unexpected', `The process for seed ${next} ended early (${signal ?? exitCode}).`, {
-    suggestions: [formatSimulateCommand(next, request)],
+  throw new RaftError('unexpected', `The process for seed ${nextSeed} ended early (${signal ?? exitCode}).`, {
+    suggestions: [formatSimulateCommand(nextSeed, request)],
   });
 }

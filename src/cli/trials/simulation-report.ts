@@ -35,6 +35,11 @@ export function renderSeedFailure(
   ].join('\n');
 }
 
+/**
+ * Formats the totals of a run. `answered` counts requests, and the other totals count seeds: `undecided` had an
+ * inconclusive linearizability check, `stuck` had no node eligible to lead, and `skipped` could not test `raft
+ * recover`.
+ */
 export function formatSimulationSummary({
   seeds,
   failed,
@@ -64,8 +69,8 @@ export function formatSimulationSummary({
 }
 
 /** Describes what a run without violations has verified about a user's state machine. */
-export function formatMachineSummary({ file, hasState }: MachineModule): string {
-  return hasState
+export function formatMachineSummary({ file, canCompareState }: MachineModule): string {
+  return canCompareState
     ? `The nodes that ran ${file} agreed on all responses and states, by hash() or by snapshots of up to 1 MiB.`
     : `The nodes that ran ${file} agreed on all responses. States were not compared: it has no snapshot() or hash().`;
 }
@@ -73,28 +78,28 @@ export function formatMachineSummary({ file, hasState }: MachineModule): string 
 /** Tracks which seeds of a simulation are done. */
 export class SeedProgress {
   readonly #request: SeedsRequest;
-  readonly #done = new Set<number>();
-  #failed = 0;
+  readonly #completedSeeds = new Set<number>();
+  #failedCount = 0;
 
   constructor(request: SeedsRequest) {
     this.#request = request;
   }
 
   add({ seed, violation }: SeedReport): void {
-    this.#done.add(seed);
-    if (violation !== null) this.#failed++;
+    this.#completedSeeds.add(seed);
+    if (violation !== null) this.#failedCount++;
   }
 
-  readonly getProgress = (): BarProgress => ({ done: this.#done.size, total: this.#total });
+  readonly getProgress = (): BarProgress => ({ done: this.#completedSeeds.size, total: this.#total });
 
   readonly describeRate: DescribeRate = () => this.#countText;
 
   /** Returns how many seeds an interrupted run completed, and the command that runs the rest. */
   suggestResume(): string {
     const { from, to } = this.#request;
-    let next = from;
-    while (this.#done.has(next)) next++;
-    return `${this.#countText} done. To go on: ${formatSimulateCommand(`${next}..${to}`, this.#request)}`;
+    let nextSeed = from;
+    while (this.#completedSeeds.has(nextSeed)) nextSeed++;
+    return `${this.#countText} done. To go on: ${formatSimulateCommand(`${nextSeed}..${to}`, this.#request)}`;
   }
 
   get #total(): number {
@@ -102,7 +107,7 @@ export class SeedProgress {
   }
 
   get #countText(): string {
-    const failed = this.#failed === 0 ? '' : `, ${this.#failed} failed`;
-    return `${this.#done.size} of ${pluralize(this.#total, 'seed')}${failed}`;
+    const failed = this.#failedCount === 0 ? '' : `, ${this.#failedCount} failed`;
+    return `${this.#completedSeeds.size} of ${pluralize(this.#total, 'seed')}${failed}`;
   }
 }

@@ -51,7 +51,7 @@ and the key must not exist.`;
       throw createUsageError('Give KEY EXPECTED VALUE, or --absent KEY VALUE.', [SEE_HELP]);
     const expect = isAbsent ? null : args.expected;
     const value = await readValueArgument(args.value ?? args.expected);
-    const { answer, index } = await this.sendWithInterruptNotice(() =>
+    const { response, index } = await this.sendWithInterruptNotice(() =>
       withClient(flags, (client) => sendKv(client, { op: 'cas', key, expect, value })),
     );
     if (getField(answer, 'swapped') !== true) {

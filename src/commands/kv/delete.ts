@@ -16,7 +16,7 @@ export class KvDelete extends BaseCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(KvDelete);
     const { key } = args;
-    const { answer, index } = await this.sendWithInterruptNotice(() =>
+    const { response, index } = await this.sendWithInterruptNotice(() =>
       withClient(flags, (client) => sendKv(client, { op: 'delete', key })),
     );
     const found = getField(answer, 'found') === true;

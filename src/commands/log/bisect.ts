@@ -6,7 +6,7 @@ import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { formatKvValue } from '../../cli/log/change-lines.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
-import { createSecretsFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
+import { createMaskerFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import {
   type BisectChange,
   type BisectResult,
@@ -49,7 +49,7 @@ The exit code is 3 if no entry makes it true. The command is read-only and works
     const when = await compileBisectCondition(flags.when);
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     await requireLog(location);
-    const secrets = createSecretsFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
+    const secrets = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     const result = await withProgressBar('Replaying', async ({ update }) =>
       bisectLog(createLogSource(location), when, {
         writer,

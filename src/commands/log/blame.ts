@@ -6,7 +6,7 @@ import { keyArgument } from '../../cli/kv/kv.ts';
 import { formatKvValue, KeyChangeRenderer } from '../../cli/log/change-lines.ts';
 import { findLog, optionalLogArgument } from '../../cli/log/find-log.ts';
 import { findMostCommittedNode } from '../../cli/log/most-committed-node.ts';
-import { createSecretsFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
+import { createMaskerFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import { readKeyHistory } from '../../inspect/replay/blame.ts';
 import { toText } from '../../inspect/replay/key-state.ts';
 import { formatLockChange } from '../../inspect/replay/lock-changes.ts';
@@ -41,7 +41,7 @@ writing.`;
     const log = args.log ?? (await this.#chooseLog(flags.dir));
     const { location, writer } = await findLog(log, flags.dir, (text) => this.note(text));
     await requireLog(location);
-    const secrets = createSecretsFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
+    const secrets = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     const history = await withProgressBar('Replaying', async (bar) => {
       const progress = await createLogProgress(location, bar.update);
       const found = await readKeyHistory(createLogSource(location), key, { writer, progress, secrets });

@@ -8,7 +8,7 @@ import { createUsageError } from '../../cli/flags/parse-values.ts';
 import { withProgressBar } from '../../cli/io/progress-bar.ts';
 import { addLegacyDiffKeys, renderDiffEntry, renderDiffSummary } from '../../cli/log/diff-lines.ts';
 import { findLog, findNearbyCluster } from '../../cli/log/find-log.ts';
-import { createSecretsFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
+import { createMaskerFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import { type DiffEntry, type DiffSummary, diffLogs, isNothingCompared } from '../../inspect/report/diff.ts';
 import {
@@ -71,7 +71,7 @@ common. The command is read-only and works while nodes are writing.`;
     const locations = logs.map(({ location }) => location);
     await throwIfDifferentPrograms(locations);
     await throwIfDifferentClusters(locations);
-    const secrets = createSecretsFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
+    const secrets = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     const summary = await this.#compare(logs, flags.entries ? secrets : undefined);
     this.noteIfDefined(getSecretsWarning(flags, secrets));
     if (!this.jsonEnabled() && flags.entries && summary.divergeAt !== null) await this.write('\n');

@@ -2,7 +2,7 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { resolveSelection } from '../../cli/log/resolve-selection.ts';
-import { createSecretsFromFlags, getSecretsWarning, maskFlag } from '../../cli/log/secrets.ts';
+import { createMaskerFromFlags, getSecretsWarning, maskFlag } from '../../cli/log/secrets.ts';
 import { describeNoMatch, selectionFlags } from '../../cli/log/selection-flags.ts';
 import { dumpLog } from '../../inspect/entry/output-rows.ts';
 import { MatchCount } from '../../inspect/entry/selection.ts';
@@ -32,7 +32,7 @@ Index and term are strings, so that no reader rounds them. The command is read-o
     await requireLog(location);
     const selection = await resolveSelection(location, flags, (text) => this.note(text));
     const matches = new MatchCount();
-    const secrets = createSecretsFromFlags(flags, 'exact');
+    const secrets = createMaskerFromFlags(flags, 'exact');
     for await (const row of dumpLog(location, { writer, selection, matches, secrets }))
       await this.writeJson(row);
     this.noteIfDefined(getSecretsWarning(flags, secrets));

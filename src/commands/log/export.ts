@@ -8,7 +8,7 @@ import { withProgressBar } from '../../cli/io/progress-bar.ts';
 import { escapeLinesIfTty } from '../../cli/io/terminal.ts';
 import { findLog, findNativeLog, logArgument } from '../../cli/log/find-log.ts';
 import { resolveSelection } from '../../cli/log/resolve-selection.ts';
-import { createSecretsFromFlags, getSecretsWarning, maskFlag } from '../../cli/log/secrets.ts';
+import { createMaskerFromFlags, getSecretsWarning, maskFlag } from '../../cli/log/secrets.ts';
 import { createIndexFlag, describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
 import type { RowOptions } from '../../inspect/entry/output-rows.ts';
 import { type ExportCounters, exportPeterbourgonLog, exportTable } from '../../inspect/report/export.ts';
@@ -82,7 +82,7 @@ directory that records it. The command is read-only and works while a node is wr
     );
     await requireLog(location);
     const selection = await resolveSelection(location, flags, (text) => this.note(text));
-    const secrets = createSecretsFromFlags(flags, 'exact');
+    const secrets = createMaskerFromFlags(flags, 'exact');
     const count: ExportCounters = { entries: 0, problems: 0, nonCommands: 0 };
     await withProgressBar('Exporting', async ({ update }) => {
       // Hide the progress bar if the rows go to the terminal too: they would overwrite each other.

@@ -8,7 +8,7 @@ import { canUseFullScreen } from '../../cli/io/terminal.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { computeCommandWidth, formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
 import { resolveSelection } from '../../cli/log/resolve-selection.ts';
-import { createSecretsFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
+import { createMaskerFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import { describeNoMatch, describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
 import type { InspectRequest } from '../../cli/tui/inspector/run-inspector.ts';
 import {
@@ -66,11 +66,11 @@ and works while a node is writing: an unfinished write does not count as damage.
       const areSecretsMasked = !flags.secrets;
       const isFollowing = flags.follow;
       const request = { location, writer, ...filterOptions, name: args.log };
-      await this.#runFullScreen({ ...request, isFollowing, areSecretsMasked, timeNear: parseTimeNear });
+      await this.#runFullScreen({ ...request, isFollowing, areSecretsMasked, parseTimeNear: parseTimeNear });
       return;
     }
     this.print(formatInspectHeading());
-    const secrets = createSecretsFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
+    const secrets = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     const noteSecrets = () => this.noteIfDefined(getSecretsWarning(flags, secrets));
     if (flags.follow) {
       const selector = new Selector(selection, location, { isFollowing: true });

@@ -7,7 +7,7 @@ import { planFlag } from '../../cli/flags/deprecated-flags.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { createUsageError, STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { withProgressBar } from '../../cli/io/progress-bar.ts';
-import { type FoundLog, findNativeLog } from '../../cli/log/find-log.ts';
+import { findNativeLog, type ResolvedLog } from '../../cli/log/find-log.ts';
 import { formatInspectRow } from '../../cli/log/log-lines.ts';
 import { findMostCommittedPeer } from '../../cli/log/most-committed-node.ts';
 import {
@@ -88,7 +88,7 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
     else await this.#printPlan(await buildRepairPlan(found.location, donorLog));
   }
 
-  async #apply(location: LogLocation, donorLog: FoundLog | undefined): Promise<void> {
+  async #apply(location: LogLocation, donorLog: ResolvedLog | undefined): Promise<void> {
     this.continueWithoutOutput();
     const directory = getDataDirectory(location);
     const lock =
@@ -120,18 +120,23 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
     const directory = getDataDirectory(plan.survey.location);
     const report = await withSuggestedDonor(toPlanReport(plan), directory);
     this.printResult(report, () => this.makePasteable(renderRepairPlan(report, directory !== undefined)));
-    const loss: RepairLoss = { entries: 0, damages: 0, from: undefined, to: undefined };
+    const loss: RepairLoss = {
+      entryCount: 0,
+      damagedRangeCount: 0,
+      firstIndex: undefined,
+      lastIndex: undefined,
+    };
     for await (const row of readLostRows(plan)) {
-      if (loss.entries + loss.damages === 0) this.print('this would be lost:');
+      if (loss.entryCount + loss.damagedRangeCount === 0) this.print('this would be lost:');
       if (row.type === 'entry') {
-        loss.entries++;
-        loss.from ??= row.index;
-        loss.to = row.index;
-      } else loss.damages++;
+        loss.entryCount++;
+        loss.firstIndex ??= row.index;
+        loss.lastIndex = row.index;
+      } else loss.damagedRangeCount++;
       if (this.jsonEnabled()) await this.writeJson({ ...row, type: 'lost' });
       else await this.write(`${formatInspectRow(row)}\n`);
     }
-    if (loss.entries + loss.damages > 0) this.print(formatRepairLoss(loss));
+    if (loss.entryCount + loss.damagedRangeCount > 0) this.print(formatRepairLoss(loss));
     if (plan.verdict === 'refused') this.exit(getExitCode('damaged'));
   }
 
@@ -164,7 +169,10 @@ async function withSuggestedDonor(report: PlanReport, directory: string | undefi
   return { ...report, suggestions };
 }
 
-async function buildRepairPlan(location: LogLocation, donorLog: FoundLog | undefined): Promise<RepairPlan> {
+async function buildRepairPlan(
+  location: LogLocation,
+  donorLog: ResolvedLog | undefined,
+): Promise<RepairPlan> {
   const survey = await withProgressBar('Reading', async ({ update }) =>
     surveyLog(location, await createLogProgress(location, update)),
   );
@@ -175,7 +183,7 @@ async function buildRepairPlan(location: LogLocation, donorLog: FoundLog | undef
   });
 }
 
-async function openDonor({ location, writer }: FoundLog, onProgress: OnProgress): Promise<Donor> {
+async function openDonor({ location, writer }: ResolvedLog, onProgress: OnProgress): Promise<Donor> {
   const progress = await createLogProgress(location, onProgress);
   return await Donor.open({ name: location.path, location, writer, progress });
 }
@@ -195,7 +203,7 @@ function throwIfSingleSegment(location: LogLocation): void {
   });
 }
 
-async function throwIfSameLog({ location }: FoundLog, donorLog: FoundLog): Promise<void> {
+async function throwIfSameLog({ location }: ResolvedLog, donorLog: ResolvedLog): Promise<void> {
   const [path, donorPath] = await Promise.all(
     [location, donorLog.location].map(({ segments }) => realpath(segments[0].path)),
   );
@@ -203,7 +211,7 @@ async function throwIfSameLog({ location }: FoundLog, donorLog: FoundLog): Promi
   throw createUsageError('--from must be the log of another node.');
 }
 
-function throwIfInUse({ location, writer }: FoundLog): void {
+function throwIfInUse({ location, writer }: ResolvedLog): void {
   if (writer === 'none') return;
   const node = basename(getDataDirectory(location) ?? 'NODE');
   const why = writer === 'running' ? 'A node is using' : 'A node may be using';

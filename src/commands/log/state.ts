@@ -6,7 +6,7 @@ import { createUsageError } from '../../cli/flags/parse-values.ts';
 import { describeTimeFlags } from '../../cli/flags/time-flag.ts';
 import { withProgressBar } from '../../cli/io/progress-bar.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
-import { createSecretsFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
+import { createMaskerFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import { createIndexOrTimeFlag } from '../../cli/log/selection-flags.ts';
 import { formatCommandPreview } from '../../inspect/entry/preview.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
@@ -66,7 +66,7 @@ command is read-only and works while a node is writing.`;
         : { ...found, committed: found.index };
     const all = [...items];
     const shown = all.filter(({ key }) => isWanted(key));
-    const secrets = createSecretsFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
+    const secrets = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     if (wanted !== undefined) return await this.#writeValue(wanted, shown[0], secrets);
     const document = { type: 'state', index, term, keys: all.length, committedThrough: committed };
     this.printResult(document, () =>

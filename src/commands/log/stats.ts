@@ -6,7 +6,7 @@ import { getSeekableInputPath, requireRedirectedInput } from '../../cli/io/binar
 import { withProgressBar } from '../../cli/io/progress-bar.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { resolveSelection } from '../../cli/log/resolve-selection.ts';
-import { createSecretsFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
+import { createMaskerFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import { describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
 import { renderLogStats, renderSpaceReport } from '../../cli/log/stats-lines.ts';
 import { computeLogStats } from '../../inspect/report/stats.ts';
@@ -66,7 +66,7 @@ writing.`;
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     await requireLog(location);
     const selection = await resolveSelection(location, flags, (text) => this.note(text));
-    const secrets = createSecretsFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
+    const secrets = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     const stats = await withProgressBar('Counting', async ({ update }) =>
       computeLogStats(location, {
         ...prefix,

@@ -199,7 +199,7 @@ if the configuration is inconsistent.`;
       settings,
       // A data directory that was restored from a snapshot records the address, so it needs no flag.
       url: settings.advertise ?? (await readInitialPeers(dataDir)).find(({ id }) => id === settings.id)?.url,
-      hasRun: savedStartup !== undefined,
+      hasStartedBefore: savedStartup !== undefined,
       command: ['raft node run', ...this.argv.map(quoteShellArg)].join(' '),
     });
     const logger = createSafeLogger(this.#createLogger(flags['output-file']));

@@ -142,11 +142,11 @@ export function buildObservation(
   const peerProbes = (context.peerProbes ?? []).map(({ from, to, response }) => ({
     from,
     to,
-    answer: checkNodeId(checkClusterId(response, clusterId), to),
+    response: checkNodeId(checkClusterId(response, clusterId), to),
   }));
   const directResults = results.map((each) => ({
     ...each,
-    answer: checkClusterId(each.response, clusterId),
+    response: checkClusterId(each.response, clusterId),
   }));
   const relayedReports = new Map(
     peerProbes.flatMap(({ to, response }) =>

@@ -195,7 +195,7 @@ export class ChaosRun {
     const { cluster, actions, log } = this.#options;
     log('no more faults');
     const request = {
-      found: toTargetCluster(cluster),
+      targetCluster: toTargetCluster(cluster),
       // Restore the original members: a fault may have left a voter demoted to a learner.
       plan: async () => members,
       dependsOnCurrentMembers: true,

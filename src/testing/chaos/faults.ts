@@ -143,7 +143,12 @@ async function setSuffrage(
   const member = { id: nodeId(node.id), url: node.url };
   const plan: PlanMembers = async (_view, leader) =>
     planSetMember(getStableMembership(leader), member, suffrage);
-  const request = { found: toTargetCluster(cluster), plan, dependsOnCurrentMembers: true, isForced: false };
+  const request = {
+    targetCluster: toTargetCluster(cluster),
+    plan,
+    dependsOnCurrentMembers: true,
+    isForced: false,
+  };
   await changeMembers({ ...request, timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS }, (_client, _view, change) =>
     change(),
   );

@@ -20,9 +20,9 @@ it('a node behind a proxy that has run without a certificate still starts, with 
   const settings = { id: nodeId('1'), tls: undefined, insecure: false };
   const start = { settings, url: 'https://kv.example.com', command: 'raft node run' };
 
-  expect(checkTlsMismatch({ ...start, hasRun: true })).toContain('serves without TLS');
-  expect(() => checkTlsMismatch({ ...start, hasRun: false })).toThrow(
+  expect(checkTlsMismatch({ ...start, hasStartedBefore: true })).toContain('serves without TLS');
+  expect(() => checkTlsMismatch({ ...start, hasStartedBefore: false })).toThrow(
     expect.objectContaining({ code: 'usage' }),
   );
-  expect(checkTlsMismatch({ ...start, url: 'http://127.0.0.1:1', hasRun: false })).toBeUndefined();
+  expect(checkTlsMismatch({ ...start, url: 'http://127.0.0.1:1', hasStartedBefore: false })).toBeUndefined();
 });

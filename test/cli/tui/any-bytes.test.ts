@@ -80,7 +80,7 @@ const cases: fc.Arbitrary<Case> = fc.record({
 });
 
 function expectWhole(screen: Inspected): void {
-  const { size: now, cursor, top } = screen.state;
+  const { size: now, cursor, listTop } = screen.state;
   expect(screen.lines).toHaveLength(Math.max(1, now.rows - 1));
   for (const line of screen.lines) {
     const text = line.map((part) => part.text).join('');
@@ -89,7 +89,7 @@ function expectWhole(screen: Inspected): void {
     expect(text).not.toMatch(/\p{Cc}/u);
   }
   expect(cursor).toBeLessThan(Math.max(1, screen.rowCount));
-  expect(top).toBeLessThanOrEqual(cursor);
+  expect(listTop).toBeLessThanOrEqual(cursor);
 }
 
 async function press(screen: Inspected, keys: readonly string[]): Promise<void> {

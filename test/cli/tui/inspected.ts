@@ -40,7 +40,7 @@ export class Inspected {
   readonly #location: LogLocation;
   readonly #name: string;
   readonly #filter: SelectionLabel | undefined;
-  #content: ScreenContent = { contents: [], bytes: undefined };
+  #content: ScreenContent = { rowContents: [], bytes: undefined };
   #hasNews: () => void = () => {};
   state: InspectorState;
 
@@ -61,7 +61,7 @@ export class Inspected {
         this.#hasNews();
       },
       isPaused: () => false,
-      fail: (error) => {
+      onError: (error) => {
         throw error;
       },
     });
@@ -95,9 +95,9 @@ export class Inspected {
     while (this.#isFiltering()) await this.#news();
     this.#content = await readScreenContent(this.state, this.#rows.rows);
     while (this.#isReading()) await this.#news();
-    const place = findChangeJumpTarget(this.state, this.#shown().story);
-    if (place !== undefined) return await this.tell({ type: 'change-known', place });
-    this.#reduce({ type: 'drawn', drawn: measureFrame(this.state, this.#shown()) });
+    const place = findChangeJumpTarget(this.state, this.#shown().entryEffect);
+    if (place !== undefined) return await this.tell({ type: 'change-known', indexOrMessage: place });
+    this.#reduce({ type: 'drawn', frameMetrics: measureFrame(this.state, this.#shown()) });
   }
 
   #reduce(event: InspectorEvent): void {
@@ -116,10 +116,10 @@ export class Inspected {
   }
 
   #isReading(): boolean {
-    const { state, story } = this.#shown();
-    const answer = story?.answer;
+    const { kvState, entryEffect } = this.#shown();
+    const answer = entryEffect?.history;
     return (
-      state?.type === 'replaying' ||
+      kvState?.type === 'replaying' ||
       answer?.type === 'reading' ||
       (answer?.type === 'story' && answer.isReading)
     );
@@ -134,7 +134,7 @@ export class Inspected {
   async search(): Promise<void> {
     const { search } = this.state;
     if (search === undefined) return;
-    const { number } = search;
+    const { id } = search;
     try {
       const { signal } = new AbortController();
       const found =
@@ -150,10 +150,10 @@ export class Inspected {
             );
       const outcome =
         found === undefined ? ({ type: 'nothing' } as const) : ({ type: 'found', ...found } as const);
-      await this.tell({ type: 'search-ended', number, outcome });
+      await this.tell({ type: 'search-ended', id, outcome });
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
-      await this.tell({ type: 'search-ended', number, outcome: { type: 'refused', reason: error.message } });
+      await this.tell({ type: 'search-ended', id, outcome: { type: 'refused', reason: error.message } });
     }
   }
 
@@ -171,10 +171,10 @@ export class Inspected {
     return {
       log,
       name: this.#name,
-      filter: this.#filter,
+      selectionLabel: this.#filter,
       ...this.#content,
-      state: this.#states.getState(inWhole),
-      story: this.#stories.getEffect(inWhole, this.#content.bytes),
+      kvState: this.#states.getState(inWhole),
+      entryEffect: this.#stories.getEffect(inWhole, this.#content.bytes),
     };
   }
 

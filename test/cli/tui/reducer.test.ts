@@ -45,9 +45,9 @@ describe('the keys of the inspector', () => {
     await using dir = await TempDir.make();
     const screen = await inspected(dir);
     await screen.press('G');
-    expect(screen.state.top).toBe(90);
+    expect(screen.state.listTop).toBe(90);
     await screen.press(':50<enter>');
-    expect(screen.state.top).toBe(44);
+    expect(screen.state.listTop).toBe(44);
     expect(screen.state.cursor).toBe(49);
   });
 
@@ -68,7 +68,7 @@ describe('the keys of the inspector', () => {
       await screen.press(keys);
       if (later !== undefined) await screen.tell({ type: 'resized', size: later });
       const { listRows } = computeInspectorLayout(screen.state);
-      expect(screen.state.top).toBe(Math.max(0, count - listRows));
+      expect(screen.state.listTop).toBe(Math.max(0, count - listRows));
       expect(screen.at).toBe(String(count));
       screen.close();
     },
@@ -78,9 +78,9 @@ describe('the keys of the inspector', () => {
     await using dir = await TempDir.make();
     const screen = await inspected(dir);
     await screen.press(':50<enter>');
-    const { top } = screen.state;
+    const { listTop } = screen.state;
     await screen.press('<enter>j<enter>');
-    expect(screen.state).toMatchObject({ top, cursor: 50 });
+    expect(screen.state).toMatchObject({ top: listTop, cursor: 50 });
   });
 
   it('go back to where the last jump began, and to a mark before that', async () => {
@@ -249,9 +249,9 @@ describe('the keys of the inspector', () => {
     expect(screen.state.prompt).toMatchObject({ type: 'search', text: 'qgG' });
     await screen.press('<backspace><backspace><backspace><backspace>');
     expect(screen.state.prompt).toBeUndefined();
-    expect(screen.state.end).toBeUndefined();
+    expect(screen.state.exitReason).toBeUndefined();
     await screen.press('q');
-    expect(screen.state.end).toBe('quit');
+    expect(screen.state.exitReason).toBe('quit');
   });
 
   it.each([
@@ -302,10 +302,10 @@ describe('the keys of the inspector', () => {
     const screen = await inspected(dir);
     await screen.press('jj/abc<enter>');
     expect(screen.state.search).toMatchObject({ pattern: 'abc', direction: 'forward', fromRow: 2 });
-    const former = screen.state.search?.number ?? 0;
+    const former = screen.state.search?.id ?? 0;
     await screen.press('N');
     expect(screen.state.search).toMatchObject({ pattern: 'abc', direction: 'backward' });
-    await screen.tell({ type: 'search-ended', number: former, outcome: { type: 'found', row: 50 } });
+    await screen.tell({ type: 'search-ended', id: former, outcome: { type: 'found', row: 50 } });
     expect(screen.at).toBe('3');
     await screen.press('<esc>');
     expect(screen.state.search).toBeUndefined();

@@ -56,7 +56,11 @@ async function dumped(location: LogLocation, areMasked: boolean): Promise<string
 }
 
 /** All that the inspector shows: the list, and the detail of each row. */
-async function onScreen(location: LogLocation, form: InspectorState['form'], areSecretsMasked: boolean) {
+async function onScreen(
+  location: LogLocation,
+  form: InspectorState['chosenFormat'],
+  areSecretsMasked: boolean,
+) {
   const indexer = new ForeignIndexer(location);
   await indexer.update();
   const log = indexer.index;
@@ -65,21 +69,21 @@ async function onScreen(location: LogLocation, form: InspectorState['form'], are
   let hasNews = () => {};
   const stories = new EntryEffectLoader(location, log, { areSecretsMasked, onUpdate: () => hasNews() });
   for (let cursor = 0; cursor < log.rowCount; cursor++) {
-    const { contents, bytes } = await readScreenContent({ ...state, cursor }, log);
+    const { rowContents, bytes } = await readScreenContent({ ...state, cursor }, log);
     const storyNow = () => stories.getEffect({ ...state, cursor }, bytes);
-    while (storyNow()?.answer.type === 'reading') {
+    while (storyNow()?.history.type === 'reading') {
       await new Promise<void>((resolve) => {
         hasNews = resolve;
       });
     }
     const size = { rows: 500, columns: 140 };
-    const { lines } = renderDetailPane({ ...state, cursor }, log, { bytes, story: storyNow() }, size);
+    const { lines } = renderDetailPane({ ...state, cursor }, log, { bytes, entryEffect: storyNow() }, size);
     const text = lines.map(toPlainText);
     // In a hex dump, the text is in the last 32 columns, cut into pieces.
     const dump = text.filter((line) => /^[0-9a-f]{8} /.test(line));
     const textAt = Math.max(...dump.map(({ length }) => length)) - 32;
     const hex = dump.map((line) => line.slice(textAt));
-    shown.push(JSON.stringify(contents, ['preview']), text.join('\n'), hex.join(''));
+    shown.push(JSON.stringify(rowContents, ['preview']), text.join('\n'), hex.join(''));
   }
   return shown.join('\n');
 }

@@ -75,7 +75,7 @@ describe('a node that does not answer', () => {
   it('is started with this release, if it still runs the first one', () => {
     const alone = { 1: { status: { role: 'follower', leaderId: null } }, 2: null, 3: null } as const;
     const [up, ...old] = threeNodes(alone);
-    const answers = old.map(({ url }) => ({ url, answer: { type: 'incompatible', reason: '' } as const }));
+    const answers = old.map(({ url }) => ({ url, response: { type: 'incompatible', reason: '' } as const }));
 
     expect(problems(up === undefined ? [] : [up, ...answers])).toMatchObject([
       {
@@ -100,8 +100,8 @@ describe('a node that does not answer', () => {
     });
     const answers = [
       ...(up === undefined ? [] : [up]),
-      { url: two?.url ?? '', answer: stopped('a.log is damaged') },
-      { url: three?.url ?? '', answer: stopped('b.log is damaged') },
+      { url: two?.url ?? '', response: stopped('a.log is damaged') },
+      { url: three?.url ?? '', response: stopped('b.log is damaged') },
     ];
 
     expect(problems(answers)).toMatchObject([

@@ -11,9 +11,9 @@ import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { listKeyOperations } from './history-loader.ts';
 import type { InspectorState } from './inspector-state.ts';
 
-/** Text to copy to the clipboard. `what` names it in the status line, such as "the command". */
+/** Text to copy to the clipboard. `label` names it in the status line, such as "the command". */
 export interface ClipboardText {
-  readonly what: string;
+  readonly label: string;
   readonly text: string;
 }
 
@@ -26,32 +26,36 @@ export async function readClipboardText(
   { areSecretsMasked, keyNumber }: Pick<InspectorState, 'areSecretsMasked' | 'keyNumber'>,
 ): Promise<ClipboardText | undefined> {
   if (row.type === 'damage') return undefined;
-  const found = decodeRowEntry({ ...(await readRowBytes(row)), row });
-  if (found === undefined) return undefined;
-  const payload = decodeEntryPayload(new SecretMasker(areSecretsMasked).maskEntry(found, row.segment));
+  const entry = decodeRowEntry({ ...(await readRowBytes(row)), row });
+  if (entry === undefined) return undefined;
+  const payload = decodeEntryPayload(new SecretMasker(areSecretsMasked).maskEntry(entry, row.segment));
+  // An entry of etcd, Consul, Nomad or Vault can write several keys. Copy the value of the selected one.
   if (payload.kind === 'foreign') {
-    const steps = listKeyOperations(payload);
-    const key = steps[keyNumber % steps.length]?.key;
+    const operations = listKeyOperations(payload);
+    const key = operations[keyNumber % operations.length]?.key;
     const { value = '', text = value } = payload.changes.find((each) => each.key === key) ?? {};
-    return text === '' ? { what: 'the entry', text: payload.words } : { what: `the value of ${key}`, text };
+    return text === '' ? { label: 'the entry', text: payload.words } : { label: `the value of ${key}`, text };
   }
   if (payload.kind === 'configuration')
-    return { what: 'the configuration', text: renderIndentedJson(payload.configuration).join('\n') };
+    return { label: 'the configuration', text: renderIndentedJson(payload.configuration).join('\n') };
   if (!('command' in payload)) return undefined;
   const command = parseKvPayload(payload);
   if (command !== null && 'value' in command && command.value !== null)
-    return { what: `the value of ${command.key}`, text: command.value };
+    return { label: `the value of ${command.key}`, text: command.value };
   const isText = tryDecodeUtf8(payload.command) !== undefined;
   return isText
-    ? { what: 'the command', text: getLossyPayloadText(payload) }
-    : { what: 'the command in hexadecimal', text: Buffer.from(payload.command).toString('hex') };
+    ? { label: 'the command', text: getLossyPayloadText(payload) }
+    : { label: 'the command in hexadecimal', text: Buffer.from(payload.command).toString('hex') };
 }
 
-/** Describes what was copied, and the terminal setting that copying requires. */
+/**
+ * Describes what was copied, and the setting that copying requires. OSC 52 is the escape sequence that sets the
+ * clipboard.
+ */
 export function describeCopyResult(copied: ClipboardText | undefined): string {
   if (copied === undefined) return 'Nothing to copy here.';
   const length = `${copied.text.length.toLocaleString('en')} ${pluralizeNoun(copied.text.length, 'character')}`;
   const requirement =
     process.env.TMUX === undefined ? 'the terminal must allow OSC 52' : 'tmux needs set -g set-clipboard on';
-  return `Copied ${length}: ${escapeControlCharacters(copied.what)} (${requirement})`;
+  return `Copied ${length}: ${escapeControlCharacters(copied.label)} (${requirement})`;
 }

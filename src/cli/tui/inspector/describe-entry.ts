@@ -1,4 +1,5 @@
-// Renders the payload of a log entry for the inspector's detail pane.
+// Renders the payload of a log entry for the inspector's detail pane. A `foreign` entry comes from a log of etcd,
+// Consul, Nomad or Vault. A `level` entry raises the cluster's feature level.
 
 import { formatKvCommand } from '../../../inspect/entry/entry-summary.ts';
 import { parseKvPayload } from '../../../inspect/entry/expression/entry-values.ts';
@@ -29,6 +30,7 @@ function renderPayload(payload: AnyPayload): readonly Line[] {
     case 'configuration':
       return renderConfiguration(payload.configuration);
     case 'session': {
+      // `place` is the command's position in its client session, by which retries are deduplicated.
       const { place } = payload;
       const { session, sequence, acknowledgedBelow } = place;
       const opened = 'openedAt' in place ? `index ${place.openedAt}` : `log time ${place.openedAtMs} ms`;
@@ -63,14 +65,14 @@ export function renderEntryText(payload: AnyPayload): readonly string[] {
   if (payload.kind === 'configuration') return renderIndentedJson(payload.configuration);
   if (payload.kind === 'foreign') return renderForeignValues(payload.changes);
   if (!('command' in payload)) return [];
-  const written = findJsonWrite(payload);
-  if (written !== undefined)
-    return [escapeControlCharacters(`${written.key}:`), ...renderValueLines(written.value)];
+  const jsonWrite = findJsonWrite(payload);
+  if (jsonWrite !== undefined)
+    return [escapeControlCharacters(`${jsonWrite.key}:`), ...renderValueLines(jsonWrite.value)];
   return renderValueLines(decodeUtf8(payload.command));
 }
 
 /** Whether an entry reads better as text than as hex: it is JSON, or it writes a JSON or decoded value. */
-export function hasJson(payload: AnyPayload): boolean {
+export function shouldShowAsText(payload: AnyPayload): boolean {
   if (payload.kind === 'foreign')
     return payload.changes.some(
       ({ value, text }) => text !== undefined || parseJsonContainer(value) !== undefined,
@@ -128,6 +130,7 @@ function renderTime(payload: AnyPayload): readonly Line[] {
     : [renderField('time', `${formatLocalTime(timeMs)} (${formatUtcTime(timeMs)})`)];
 }
 
+/** Formats a member. Its incarnation is the random id of its data directory. */
 function formatMember({ id, url, incarnation }: Member): string {
   return [
     id,

@@ -1,4 +1,5 @@
-// Renders the inspector's detail pane: the fields of the selected row, and its content as text or as a hex dump.
+// Renders the inspector's detail pane: the fields of the selected row, and its content as text or as a hex dump. A
+// frame is one checksummed record of this program's native log. A foreign log is one of etcd, Consul, Nomad or Vault.
 
 import {
   decodeRowEntry,
@@ -19,7 +20,7 @@ import { isPreallocated } from '../../../logfmt/damage.ts';
 import { FRAME_FIELDS } from '../../../logfmt/frame.ts';
 import { EMPTY_LINE, type Line, line, type Span, type Style, span, wrapSpans } from '../screen/line.ts';
 import { wrapParagraph, wrapText } from '../screen/text-width.ts';
-import { hasJson, renderEntrySummary, renderEntryText } from './describe-entry.ts';
+import { renderEntrySummary, renderEntryText, shouldShowAsText } from './describe-entry.ts';
 import { highlightMatches } from './highlight.ts';
 import { renderEntryEffect } from './history-view.ts';
 import type { DetailFormat, InspectorState } from './inspector-state.ts';
@@ -33,7 +34,7 @@ export interface DetailPane {
   readonly lines: readonly Line[];
   /** The total number of lines, including those that are scrolled out of view. */
   readonly lineCount: number;
-  readonly form: DetailFormat;
+  readonly format: DetailFormat;
 }
 
 export interface PaneSize {
@@ -41,11 +42,14 @@ export interface PaneSize {
   readonly columns: number;
 }
 
-/** Renders the detail pane for the selected row. `bytes` and `story` are undefined until the row has been read. */
+/**
+ * Renders the detail pane for the selected row. The row's bytes, and the effect of its entry on a key, are undefined
+ * until the row has been read.
+ */
 export function renderDetailPane(
   state: InspectorState,
   log: RowLookup,
-  { bytes, story }: Pick<InspectorData, 'bytes' | 'story'>,
+  { bytes, entryEffect }: Pick<InspectorData, 'bytes' | 'entryEffect'>,
   { rows, columns }: PaneSize,
 ): DetailPane {
   if (log.rowCount === 0) return { title: 'nothing here', ...EMPTY_DETAIL, lines: createBlankLines(rows) };
@@ -54,28 +58,28 @@ export function renderDetailPane(
   if (bytes === undefined || !isSameRow(bytes.row, row))
     return { title, ...EMPTY_DETAIL, lines: createBlankLines(rows) };
   const {
-    head,
+    headerLines,
     body,
-    form = 'hex',
+    format = 'hex',
   } = row.type === 'damage'
     ? buildDamageDetail(row, bytes, { cursor: state.cursor, log, columns })
-    : buildEntryDetail(row, bytes, { ...state, story, columns });
-  const lineCount = head.length + body.lineCount;
-  const from = Math.min(state.detailTop, Math.max(0, lineCount - rows));
-  const shownHead = head.slice(from, from + rows);
-  const bodyFrom = Math.max(0, from - head.length);
-  const shownBody = body.renderRange(bodyFrom, bodyFrom + rows - shownHead.length);
-  const lines = [...shownHead, ...shownBody];
-  return { title, lines: [...lines, ...createBlankLines(rows - lines.length)], lineCount, form };
+    : buildEntryDetail(row, bytes, { ...state, entryEffect, columns });
+  const lineCount = headerLines.length + body.lineCount;
+  const firstLine = Math.min(state.detailTop, Math.max(0, lineCount - rows));
+  const shownHeader = headerLines.slice(firstLine, firstLine + rows);
+  const firstBodyLine = Math.max(0, firstLine - headerLines.length);
+  const shownBody = body.renderRange(firstBodyLine, firstBodyLine + rows - shownHeader.length);
+  const lines = [...shownHeader, ...shownBody];
+  return { title, lines: [...lines, ...createBlankLines(rows - lines.length)], lineCount, format };
 }
 
-const EMPTY_DETAIL = { lineCount: 0, form: 'hex' } as const;
+const EMPTY_DETAIL = { lineCount: 0, format: 'hex' } as const;
 
 /** The content of the pane: header lines, then a hex dump or text. Only the visible lines of the body are rendered. */
 interface DetailContent {
-  readonly head: readonly Line[];
+  readonly headerLines: readonly Line[];
   readonly body: LazyLines;
-  readonly form?: DetailFormat;
+  readonly format?: DetailFormat;
 }
 
 interface LazyLines {
@@ -90,42 +94,46 @@ function buildEntryDetail(
   row: IndexedEntry,
   { bytes, earlierRecords = [] }: RowBytes,
   {
-    form: chosenForm,
+    chosenFormat: chosenFormat,
     areSecretsMasked,
     pattern,
-    story,
+    entryEffect,
     columns,
-  }: Pick<InspectorState, 'form' | 'areSecretsMasked' | 'pattern'> &
-    Pick<InspectorData, 'story'> &
+  }: Pick<InspectorState, 'chosenFormat' | 'areSecretsMasked' | 'pattern'> &
+    Pick<InspectorData, 'entryEffect'> &
     Pick<PaneSize, 'columns'>,
 ): DetailContent {
-  const found = decodeRowEntry({ row, bytes, earlierRecords });
-  if (found === undefined) {
-    const head = [line('This entry was replaced: a new leader has overwritten the end of the log.', 'note')];
-    return { head, body: createHexBody(bytes, row.offset, columns, 'bytes') };
+  const unmaskedEntry = decodeRowEntry({ row, bytes, earlierRecords });
+  if (unmaskedEntry === undefined) {
+    const headerLines = [
+      line('This entry was replaced: a new leader has overwritten the end of the log.', 'note'),
+    ];
+    return { headerLines, body: createHexBody(bytes, row.offset, columns, 'bytes') };
   }
-  const entry = new SecretMasker(areSecretsMasked).maskEntry(found, row.segment);
+  const entry = new SecretMasker(areSecretsMasked).maskEntry(unmaskedEntry, row.segment);
   const payload = decodeEntryPayload(entry);
   const isNative = entry.foreign === undefined;
   const fields = isNative ? renderFrameFields(row, entry, columns) : renderForeignFields(row, entry, columns);
-  const masked =
-    entry === found ? [] : wrapParagraph(SECRETS_MASKED_NOTE, columns).map((text) => line(text, 'note'));
-  const history = renderEntryEffect(story, columns);
+  const maskedNote =
+    entry === unmaskedEntry
+      ? []
+      : wrapParagraph(SECRETS_MASKED_NOTE, columns).map((text) => line(text, 'note'));
+  const effectLines = renderEntryEffect(entryEffect, columns);
   const summary = highlightMatches(renderEntrySummary(payload, findEntryCaller(entry)), pattern);
-  const effect = highlightMatches(history.head, pattern);
-  const difference = highlightMatches(history.difference, pattern);
-  const form = chosenForm ?? (hasJson(payload) ? 'text' : 'hex');
-  if (form === 'text') {
+  const effect = highlightMatches(effectLines.summaryLines, pattern);
+  const difference = highlightMatches(effectLines.diffLines, pattern);
+  const format = chosenFormat ?? (shouldShowAsText(payload) ? 'text' : 'hex');
+  if (format === 'text') {
     // The text is what the user came to read, so the metadata goes below it.
     const text = renderEntryText(payload).flatMap((each) => wrapText(each, columns));
-    const footer = [...masked, ...summary, ...fields];
-    return { head: [...effect, ...difference], body: createTextBody(text, footer, pattern), form };
+    const footer = [...maskedNote, ...summary, ...fields];
+    return { headerLines: [...effect, ...difference], body: createTextBody(text, footer, pattern), format };
   }
-  const shown = replaceCommand(bytes, found, entry);
+  const maskedBytes = replaceCommand(bytes, unmaskedEntry, entry);
   return {
-    head: [...effect, ...fields, ...masked, ...summary, ...difference],
-    body: createHexBody(shown, row.offset, columns, isNative ? 'frame' : 'bytes'),
-    form,
+    headerLines: [...effect, ...fields, ...maskedNote, ...summary, ...difference],
+    body: createHexBody(maskedBytes, row.offset, columns, isNative ? 'frame' : 'bytes'),
+    format,
   };
 }
 
@@ -144,10 +152,10 @@ function buildDamageDetail(
   ];
   const { text: description, style } = renderDamage(row);
   const descriptionLines = wrapParagraph(description, columns).map((text) => line(text, style));
-  const shown = bytes.length < row.length ? `, of which the first ${bytes.length} are shown` : '';
-  const range = `bytes ${row.offset}..${row.offset + row.length}${shown}`;
+  const truncationNote = bytes.length < row.length ? `, of which the first ${bytes.length} are shown` : '';
+  const range = `bytes ${row.offset}..${row.offset + row.length}${truncationNote}`;
   return {
-    head: [
+    headerLines: [
       ...descriptionLines,
       ...wrapSpans([span(range), ...neighbours.map((text) => span(text))], columns),
     ],
@@ -155,8 +163,8 @@ function buildDamageDetail(
   };
 }
 
-function describeNeighbour(where: 'before' | 'after', log: RowLookup, number: number): string {
-  const row = number >= 0 && number < log.rowCount ? log.getRow(number) : undefined;
+function describeNeighbour(where: 'before' | 'after', log: RowLookup, rowNumber: number): string {
+  const row = rowNumber >= 0 && rowNumber < log.rowCount ? log.getRow(rowNumber) : undefined;
   if (row === undefined) return `${where} it: nothing`;
   return row.type === 'entry'
     ? `${where} it: index ${row.index}, term ${row.term}`
@@ -193,13 +201,14 @@ function renderForeignFields(
   return [...wrapSpans(pieces, columns), ...(row.isOverwritten === true ? [overwritten] : [])];
 }
 
+/** Creates a hex dump. With the layout `frame`, the header fields are coloured; with `bytes`, nothing is. */
 function createHexBody(
   bytes: Uint8Array,
   offset: number,
   columns: number,
-  what: 'frame' | 'bytes',
+  layout: 'frame' | 'bytes',
 ): LazyLines {
-  const options = { offset, columns, isFrame: what === 'frame' };
+  const options = { offset, columns, isFrame: layout === 'frame' };
   return {
     lineCount: countHexLines(bytes, options),
     renderRange: (from, to) => renderHexLines(bytes, options, { from, to }),
@@ -262,11 +271,17 @@ function renderHexLines(
   options: HexDumpOptions,
   { from, to }: { readonly from: number; readonly to: number },
 ): readonly Line[] {
-  const perLine = chooseBytesPerLine(options);
+  const bytesPerLine = chooseBytesPerLine(options);
   const lines: Line[] = [];
-  for (let number = from; number < to && number * perLine < bytes.length; number++) {
-    const at = number * perLine;
-    lines.push(renderHexLine(bytes.subarray(at, at + perLine), { at, perLine, options }));
+  for (let lineNumber = from; lineNumber < to && lineNumber * bytesPerLine < bytes.length; lineNumber++) {
+    const lineOffset = lineNumber * bytesPerLine;
+    lines.push(
+      renderHexLine(bytes.subarray(lineOffset, lineOffset + bytesPerLine), {
+        lineOffset,
+        bytesPerLine,
+        options,
+      }),
+    );
   }
   return lines;
 }
@@ -274,22 +289,27 @@ function renderHexLines(
 function renderHexLine(
   bytes: Uint8Array,
   {
-    at,
-    perLine,
+    lineOffset,
+    bytesPerLine,
     options,
-  }: { readonly at: number; readonly perLine: number; readonly options: HexDumpOptions },
+  }: { readonly lineOffset: number; readonly bytesPerLine: number; readonly options: HexDumpOptions },
 ): Line {
-  const digits: Span[] = [];
-  const texts: Span[] = [];
+  const hexSpans: Span[] = [];
+  const asciiSpans: Span[] = [];
   bytes.forEach((byte, i) => {
-    const style = options.isFrame ? getFieldStyle(at + i) : 'plain';
-    const gap = i === perLine / 2 - 1 ? '  ' : ' ';
-    appendSpan(digits, formatPaddedHex(byte, 2) + gap, style);
-    appendSpan(texts, byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : '.', style);
+    const style = options.isFrame ? getFieldStyle(lineOffset + i) : 'plain';
+    const gap = i === bytesPerLine / 2 - 1 ? '  ' : ' ';
+    appendSpan(hexSpans, formatPaddedHex(byte, 2) + gap, style);
+    appendSpan(asciiSpans, byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : '.', style);
   });
-  const missing = perLine - bytes.length;
-  const filler = ' '.repeat(3 * missing + (bytes.length < perLine / 2 ? 1 : 0));
-  return [span(`${formatPaddedHex(options.offset + at)}  `, 'dim'), ...digits, span(`${filler} `), ...texts];
+  const missing = bytesPerLine - bytes.length;
+  const filler = ' '.repeat(3 * missing + (bytes.length < bytesPerLine / 2 ? 1 : 0));
+  return [
+    span(`${formatPaddedHex(options.offset + lineOffset)}  `, 'dim'),
+    ...hexSpans,
+    span(`${filler} `),
+    ...asciiSpans,
+  ];
 }
 
 /** Appends text, merging it into the last span if the style is the same: fewer spans draw faster. */
@@ -299,11 +319,14 @@ function appendSpan(spans: Span[], text: string, style: Style): void {
   else spans.push(span(text, style));
 }
 
-function getFieldStyle(at: number): Style {
-  return FIELD_STYLES.find(([from]) => at >= from)?.[1] ?? 'plain';
+function getFieldStyle(frameOffset: number): Style {
+  return FIELD_STYLES.find(([from]) => frameOffset >= from)?.[1] ?? 'plain';
 }
 
-/** Chooses the widest dump that fits. The offset and its gap take 10 columns, each byte 4, and the other gaps 2. */
+/**
+ * Chooses the widest dump that fits. A line takes 10 columns for the offset, 4 for each byte (two hex digits, a space
+ * and an ASCII character), and 2 for gaps.
+ */
 function chooseBytesPerLine({ columns }: HexDumpOptions): number {
   return BYTES_PER_LINE.find((count) => 10 + 4 * count + 2 <= columns) ?? 4;
 }

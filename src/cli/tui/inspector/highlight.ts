@@ -2,17 +2,17 @@ import { type MatchRange, TimeLimitedPattern } from '../../../inspect/browse/pat
 import { RaftError } from '../../../lib/errors.ts';
 import { type Line, type Span, span } from '../screen/line.ts';
 
-/** Time limit for finding the matches in one frame. A slow pattern is reported by the search, not here. */
+/** Time limit for finding the matches in one redraw. The search itself reports a pattern that is too slow. */
 const HIGHLIGHT_MS_MAX = 100;
 
-/** The most recent pattern, cached because compiling one takes as long as drawing a frame. */
+/** The most recent pattern, cached because compiling one takes as long as redrawing the screen. */
 let cachedPattern: { readonly source: string; readonly pattern: TimeLimitedPattern } | undefined;
 
-/** Highlights the matches of the regular expression `source`. An invalid or slow pattern highlights nothing. */
-export function highlightMatches(lines: readonly Line[], source: string | undefined): readonly Line[] {
-  if (source === undefined || lines.length === 0) return lines;
+/** Highlights the matches of a regular expression. An invalid or slow pattern highlights nothing. */
+export function highlightMatches(lines: readonly Line[], regexSource: string | undefined): readonly Line[] {
+  if (regexSource === undefined || lines.length === 0) return lines;
   const texts = lines.map((spans) => spans.map(({ text }) => text).join(''));
-  const ranges = findMatchRanges(texts, source);
+  const ranges = findMatchRanges(texts, regexSource);
   return lines.map((spans, i) => applyMatchStyle(spans, ranges[i] ?? []));
 }
 
@@ -26,14 +26,15 @@ function findMatchRanges(texts: readonly string[], source: string): readonly (re
   }
 }
 
+/** Splits the spans of a line so that the characters in `ranges` (offsets in the line) get the style `match`. */
 function applyMatchStyle(spans: Line, ranges: readonly MatchRange[]): Line {
   if (ranges.length === 0) return spans;
-  let start = 0;
+  let spanStart = 0;
   return spans.flatMap(({ text, style }) => {
     const pieces: Span[] = [];
     let consumed = 0;
     const toSpanOffset = (lineOffset: number) =>
-      Math.min(Math.max(lineOffset - start, consumed), text.length);
+      Math.min(Math.max(lineOffset - spanStart, consumed), text.length);
     for (const [from, to] of ranges) {
       pieces.push(
         span(text.slice(consumed, toSpanOffset(from)), style),
@@ -41,7 +42,7 @@ function applyMatchStyle(spans: Line, ranges: readonly MatchRange[]): Line {
       );
       consumed = toSpanOffset(to);
     }
-    start += text.length;
+    spanStart += text.length;
     return [...pieces, span(text.slice(consumed), style)].filter((piece) => piece.text !== '');
   });
 }

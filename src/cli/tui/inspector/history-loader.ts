@@ -1,3 +1,6 @@
+// Finds out for the log inspector how the selected entry changed its key, and which entries changed that key before
+// and after it.
+
 import { decodeRowEntry, type RowBytes } from '../../../inspect/browse/row-content.ts';
 import type { RowIndex, RowLookup } from '../../../inspect/browse/row-index.ts';
 import { parseKvPayload } from '../../../inspect/entry/expression/entry-values.ts';
@@ -25,59 +28,63 @@ export interface KeyOperation {
 /** The effect of the selected entry on one of its keys, with the previous and next change of that key. */
 export interface EntryEffect {
   /** The key and the operation; undefined if the entry changes no key. */
-  readonly step: KeyOperation | undefined;
+  readonly operation: KeyOperation | undefined;
   /** The position of this key among the keys of the entry, counted from 1. */
-  readonly number: number;
+  readonly keyPosition: number;
   readonly keyCount: number;
   /** Whether the entry belongs to a client session, and so may be a retry of an earlier command. */
-  readonly isRepeatable: boolean;
-  readonly answer: KeyHistoryResult;
+  readonly mayBeRetry: boolean;
+  /**
+   * The key's changes around this entry. Its type is `reading` while they load, and `refused` if they are not
+   * available.
+   */
+  readonly history: KeyHistoryResult;
 }
 
-const NO_KEY: EntryEffect = {
-  step: undefined,
-  number: 0,
+const NO_KEY_EFFECT: EntryEffect = {
+  operation: undefined,
+  keyPosition: 0,
   keyCount: 0,
-  isRepeatable: false,
-  answer: { type: 'refused', reason: 'This row changes no key.' },
+  mayBeRetry: false,
+  history: { type: 'refused', reason: 'This row changes no key.' },
 };
 
 /**
- * Returns the index of the key's next or previous change, or a message if there is none. Returns undefined if no such
- * jump is pending, or while the history is still loading.
+ * Resolves the user's pending jump to the key's next or previous change. Returns the log index of that change, or a
+ * message if there is none. Returns undefined if no such jump is pending, or while the history is still loading.
  */
 export function findChangeJumpTarget(
-  { awaited }: InspectorState,
+  { pendingJump }: InspectorState,
   effect: EntryEffect | undefined,
 ): bigint | string | undefined {
-  if (effect === undefined || effect.answer.type === 'reading') return undefined;
-  if (awaited !== 'next change' && awaited !== 'previous change') return undefined;
-  const { answer } = effect;
-  if (answer.type === 'refused') return answer.reason;
-  const isNext = awaited === 'next change';
-  const change = isNext ? answer.next : answer.previous;
+  if (effect === undefined || effect.history.type === 'reading') return undefined;
+  if (pendingJump !== 'next change' && pendingJump !== 'previous change') return undefined;
+  const { history } = effect;
+  if (history.type === 'refused') return history.reason;
+  const isNext = pendingJump === 'next change';
+  const change = isNext ? history.next : history.previous;
   if (change !== undefined) return BigInt(change.index);
-  return answer.isReading ? undefined : `No ${isNext ? 'later' : 'earlier'} change of this key in the log.`;
+  return history.isReading ? undefined : `No ${isNext ? 'later' : 'earlier'} change of this key in the log.`;
 }
 
-type GrowingLog = RowLookup & Pick<RowIndex, 'truncateListeners'>;
+type TruncatableLog = RowLookup & Pick<RowIndex, 'truncateListeners'>;
 
 /** Provides the effect of the selected entry on its key, from the key's history in the log. */
 export class EntryEffectLoader {
-  readonly #log: GrowingLog;
-  readonly #histories: KeyHistoryLoader;
+  readonly #log: TruncatableLog;
+  readonly #historyLoader: KeyHistoryLoader;
   /** The cached payload of the selected row. */
   #decoded: { readonly bytes: RowBytes; readonly payload: AnyPayload | undefined } | undefined;
 
   /** Drops the cached history from row `rowCount` on, when a node is about to overwrite those rows. */
   readonly #onTruncate = (rowCount: number) => {
     const row = rowCount < this.#log.rowCount ? this.#log.getRow(rowCount) : undefined;
-    if (row?.type === 'entry') this.#histories.invalidateFrom(row.index);
+    if (row?.type === 'entry') this.#historyLoader.invalidateFrom(row.index);
   };
 
-  constructor(location: LogLocation, log: GrowingLog, options: KeyHistoryLoaderOptions) {
+  constructor(location: LogLocation, log: TruncatableLog, options: KeyHistoryLoaderOptions) {
     this.#log = log;
-    this.#histories = new KeyHistoryLoader(createLogSource(location), options);
+    this.#historyLoader = new KeyHistoryLoader(createLogSource(location), options);
     log.truncateListeners.add(this.#onTruncate);
   }
 
@@ -89,41 +96,41 @@ export class EntryEffectLoader {
     const row = state.cursor < this.#log.rowCount ? this.#log.getRow(state.cursor) : undefined;
     if (row === undefined || bytes === undefined || !isSameRow(row, bytes.row)) return undefined;
     const payload = this.#decodePayload(bytes);
-    const steps = payload === undefined ? [] : listKeyOperations(payload);
-    const step = steps[state.keyNumber % steps.length];
-    if (row.type === 'damage' || step === undefined) return this.#stopLoading() ?? NO_KEY;
+    const operations = payload === undefined ? [] : listKeyOperations(payload);
+    const operation = operations[state.keyNumber % operations.length];
+    if (row.type === 'damage' || operation === undefined) return this.#stopLoading() ?? NO_KEY_EFFECT;
     return {
-      step,
-      number: steps.indexOf(step) + 1,
-      keyCount: steps.length,
-      isRepeatable: payload?.kind === 'session',
-      answer: this.#histories.query({ key: step.key, index: row.index }, this.#findLastIndex()),
+      operation,
+      keyPosition: operations.indexOf(operation) + 1,
+      keyCount: operations.length,
+      mayBeRetry: payload?.kind === 'session',
+      history: this.#historyLoader.query({ key: operation.key, index: row.index }, this.#findLastIndex()),
     };
   }
 
   close(): void {
     this.#log.truncateListeners.delete(this.#onTruncate);
-    this.#histories.close();
+    this.#historyLoader.close();
   }
 
   #findLastIndex(): bigint | undefined {
-    for (let number = this.#log.rowCount - 1; number >= 0; number--) {
-      const row = this.#log.getRow(number);
+    for (let rowNumber = this.#log.rowCount - 1; rowNumber >= 0; rowNumber--) {
+      const row = this.#log.getRow(rowNumber);
       if (row.type === 'entry') return row.index;
     }
     return undefined;
   }
 
   #stopLoading(): undefined {
-    this.#histories.cancelQuery();
+    this.#historyLoader.cancelQuery();
   }
 
   #decodePayload(bytes: RowBytes): AnyPayload | undefined {
     const { row } = bytes;
     if (this.#decoded?.bytes !== bytes) {
       // An overwritten entry was never applied.
-      const isLive = row.type === 'entry' && row.isOverwritten !== true;
-      const entry = isLive ? decodeRowEntry({ ...bytes, row }) : undefined;
+      const isCurrentEntry = row.type === 'entry' && row.isOverwritten !== true;
+      const entry = isCurrentEntry ? decodeRowEntry({ ...bytes, row }) : undefined;
       this.#decoded = { bytes, payload: entry && decodeEntryPayload(entry) };
     }
     return this.#decoded.payload;
@@ -135,8 +142,8 @@ export class EntryEffectLoader {
  */
 export function listKeyOperations(payload: AnyPayload): readonly KeyOperation[] {
   if (payload.kind === 'foreign') {
-    const steps = payload.changes.filter(({ covers, isRead }) => covers === undefined && isRead !== true);
-    return [...new Map(steps.map((step) => [step.key, step])).values()];
+    const writes = payload.changes.filter(({ covers, isRead }) => covers === undefined && isRead !== true);
+    return [...new Map(writes.map((write) => [write.key, write])).values()];
   }
   const command = parseKvPayload(payload);
   return command !== null && 'key' in command && command.op !== 'get'

@@ -1,4 +1,5 @@
 // Renders the effect of an entry on its key for the detail pane: a summary, the neighbouring changes and a diff.
+// Letters in parentheses, such as `(o)`, show the user which key to press.
 
 import { renderValueLines } from '../../../inspect/entry/preview.ts';
 import type { KeyChangeContext } from '../../../inspect/replay/key-history-loader.ts';
@@ -23,36 +24,37 @@ const CONTEXT_LINES = 2;
 /** The rendered effect of an entry on its key. */
 export interface EffectLines {
   /** The summary of the effect, followed by the key's previous and next change. */
-  readonly head: readonly Line[];
-  readonly difference: readonly Line[];
+  readonly summaryLines: readonly Line[];
+  readonly diffLines: readonly Line[];
 }
 
 export function renderEntryEffect(entryEffect: EntryEffect | undefined, columns: number): EffectLines {
-  if (entryEffect?.step === undefined) return { head: [], difference: [] };
-  const { step, answer, number, keyCount } = entryEffect;
-  const name = `key ${number} of ${keyCount} (o): ${escapeControlCharacters(step.key)}`;
-  const names = keyCount === 1 ? [] : [line(name, 'kind')];
-  switch (answer.type) {
+  if (entryEffect?.operation === undefined) return { summaryLines: [], diffLines: [] };
+  const { operation, history, keyPosition, keyCount } = entryEffect;
+  const keyLabel = `key ${keyPosition} of ${keyCount} (o): ${escapeControlCharacters(operation.key)}`;
+  const keyLabelLines = keyCount === 1 ? [] : [line(keyLabel, 'kind')];
+  switch (history.type) {
     case 'reading':
       // Reserve the usual number of lines, so that the content below does not jump when loading finishes.
-      return { head: [...names, line(LOADING_TEXT, 'dim'), EMPTY_LINE], difference: [] };
+      return { summaryLines: [...keyLabelLines, line(LOADING_TEXT, 'dim'), EMPTY_LINE], diffLines: [] };
     case 'refused': {
-      const reason = wrapParagraph(answer.reason, columns).map((text) => line(text, 'note'));
-      return { head: [...names, ...reason], difference: [] };
+      const reason = wrapParagraph(history.reason, columns).map((text) => line(text, 'note'));
+      return { summaryLines: [...keyLabelLines, ...reason], diffLines: [] };
     }
+    // The key's history has been loaded.
     case 'story': {
-      const { change } = answer;
-      const effect = change === undefined ? describeNoChange(entryEffect) : describeEffect(change);
+      const { change } = history;
+      const summary = change === undefined ? describeNoChange(entryEffect) : describeEffect(change);
       const isChanged = change !== undefined && change.refusal == null;
-      const summaryLines = wrapAndTruncate(escapeControlCharacters(effect), columns);
-      const effects = summaryLines.map((text) => line(text, isChanged ? 'bold' : 'note'));
+      const wrappedSummary = wrapAndTruncate(escapeControlCharacters(summary), columns);
+      const styledSummary = wrappedSummary.map((text) => line(text, isChanged ? 'bold' : 'note'));
       return {
-        head: [...names, ...effects, ...renderNeighbourChanges(answer, columns)],
-        difference: change === undefined ? [] : renderValueDiff(change, measureText(effect) <= columns),
+        summaryLines: [...keyLabelLines, ...styledSummary, ...renderNeighbourChanges(history, columns)],
+        diffLines: change === undefined ? [] : renderValueDiff(change, measureText(summary) <= columns),
       };
     }
     default:
-      return assertNever(answer, 'answer');
+      return assertNever(history, 'answer');
   }
 }
 
@@ -65,6 +67,7 @@ function wrapAndTruncate(text: string, columns: number): readonly string[] {
 }
 
 function describeEffect(change: KeyChange): string {
+  // Prefer the ready-made description, if the change has one.
   if (change.change !== undefined) return change.change;
   const { before, after } = change;
   if (after === null) return 'DELETED';
@@ -77,10 +80,10 @@ const NO_CHANGE_REASONS = new Map([
 ]);
 
 /** Describes why an entry did not change its key, as far as that is clear without the state. */
-function describeNoChange({ step, isRepeatable }: EntryEffect): string {
-  const { op = '' } = step ?? {};
+function describeNoChange({ operation, mayBeRetry }: EntryEffect): string {
+  const { op = '' } = operation ?? {};
   const reason = op.endsWith('cas') ? 'its condition was false' : (NO_CHANGE_REASONS.get(op) ?? '');
-  const reasons = [reason, isRepeatable ? 'it repeats an earlier command' : ''].filter((each) => each !== '');
+  const reasons = [reason, mayBeRetry ? 'it repeats an earlier command' : ''].filter((each) => each !== '');
   return ['not changed', ...(reasons.length === 0 ? [] : [reasons.join(', or ')])].join(': ');
 }
 
@@ -88,21 +91,21 @@ function renderNeighbourChanges(
   { change, previous, next, resumedAt, isReading }: KeyChangeContext,
   columns: number,
 ): readonly Line[] {
-  const none =
+  const noEarlierText =
     resumedAt === undefined
       ? 'no earlier change in the log'
       : `unknown before index ${resumedAt}: entries are missing`;
   const describeNeighbour = (
     name: string,
     other: KeyChange | undefined,
-    [none, side]: readonly [string, string],
+    [textIfNone, direction]: readonly [string, string],
   ) => {
-    if (other === undefined) return isReading ? `${name}: ${LOADING_TEXT}` : none;
-    const apart = change === undefined ? undefined : formatTimeBetween(change, other);
-    return `${name}: index ${other.index}${apart === undefined ? '' : `, ${apart} ${side}`}`;
+    if (other === undefined) return isReading ? `${name}: ${LOADING_TEXT}` : textIfNone;
+    const interval = change === undefined ? undefined : formatTimeBetween(change, other);
+    return `${name}: index ${other.index}${interval === undefined ? '' : `, ${interval} ${direction}`}`;
   };
   const pieces = [
-    describeNeighbour('previous change (C)', previous, [none, 'before']),
+    describeNeighbour('previous change (C)', previous, [noEarlierText, 'before']),
     describeNeighbour('next (c)', next, ['no later change', 'after']),
   ];
   return wrapSpans(
@@ -111,12 +114,15 @@ function renderNeighbourChanges(
   );
 }
 
-/** Formats the time between two changes, with `~` if it is approximate. Returns undefined if either time is unknown. */
+/**
+ * Formats the time between two changes, with `~` if either time is an estimate (`about`). Returns undefined if either
+ * is unknown or only a lower bound (`after`).
+ */
 function formatTimeBetween(one: KeyChange, other: KeyChange): string | undefined {
-  const hints = [one, other].map(({ timeIs }) => timeIs);
-  if (one.time === null || other.time === null || hints.includes('after')) return undefined;
+  const accuracies = [one, other].map(({ timeIs }) => timeIs);
+  if (one.time === null || other.time === null || accuracies.includes('after')) return undefined;
   const apartMs = Math.abs(Date.parse(one.time) - Date.parse(other.time));
-  if (!hints.includes('about')) return formatDuration(apartMs, 'compact');
+  if (!accuracies.includes('about')) return formatDuration(apartMs, 'compact');
   return apartMs < 1_000 ? '<1 s' : `~${formatDuration(apartMs, 'compact')}`;
 }
 
@@ -150,11 +156,11 @@ function renderDiffHunks(lines: readonly ComparedLine[]): readonly Line[] {
   let isSkipping = false;
   lines.forEach(({ kind, text }, i) => {
     const around = lines.slice(Math.max(0, i - CONTEXT_LINES), i + CONTEXT_LINES + 1);
-    const isNear = around.some((each) => each.kind !== 'same');
+    const isNearChange = around.some((each) => each.kind !== 'same');
     const [sign, style] = DIFF_APPEARANCE[kind];
-    if (isNear) shown.push(line(`${sign} ${text}`, style));
+    if (isNearChange) shown.push(line(`${sign} ${text}`, style));
     else if (!isSkipping) shown.push(line('  …', 'dim'));
-    isSkipping = !isNear;
+    isSkipping = !isNearChange;
   });
   return shown;
 }

@@ -1,4 +1,5 @@
-// The inspector's pure reducer: computes the next state from a key press or from the result of background work.
+// The inspector's pure reducer: computes the next state from a key press or from the result of background work. A row
+// is one line of the list: an entry or a damaged region. `cursor` is the number of the selected row.
 
 import type { RowLookup } from '../../../inspect/browse/row-index.ts';
 import type { SearchRequest } from '../../../inspect/browse/search.ts';
@@ -55,27 +56,26 @@ export function reduceInspector(
       return handleResize(state, event.size, log);
     case 'indexed':
       return handleRowsAdded({ ...state, progress: event.progress, failure: undefined }, log);
+    // A filter was set or removed. The cursor -1 makes `setCursor` treat any row as a new selection.
     case 'listed':
-      return setCursor({ ...state, search: undefined, top: 0, cursor: -1 }, event.row, log);
+      return setCursor({ ...state, search: undefined, listTop: 0, cursor: -1 }, event.row, log);
     case 'filtered':
-      return state.filter?.number === event.number
-        ? handleFilterProgress(state, state.filter, event, log)
-        : state;
+      return state.filter?.id === event.id ? handleFilterProgress(state, state.filter, event, log) : state;
     case 'filter-refused':
-      return state.filter?.number === event.number
-        ? { ...state, filter: undefined, message: event.reason }
-        : state;
+      return state.filter?.id === event.id ? { ...state, filter: undefined, message: event.reason } : state;
+    // Background work has a message for the status line.
     case 'told':
       return { ...state, message: event.message };
     case 'failed':
       return { ...state, failure: event.reason };
     case 'drawn':
-      return scrollDetail({ ...state, drawn: event.drawn }, 0);
+      // Scrolling by 0 clamps the position to the new length of the detail pane.
+      return scrollDetail({ ...state, frameMetrics: event.frameMetrics }, 0);
     case 'change-known':
-      return handleChangeFound(state, event.place, log);
+      return handleChangeFound(state, event.indexOrMessage, log);
     case 'search-at':
-      return state.search?.number === event.number
-        ? { ...state, search: { ...state.search, atRow: event.row } }
+      return state.search?.id === event.id
+        ? { ...state, search: { ...state.search, reachedRow: event.row } }
         : state;
     case 'search-ended':
       return handleSearchEnded(state, event, log);
@@ -95,22 +95,28 @@ function handleResize(state: InspectorState, size: TerminalSize, log: RowLookup)
 function handleFilterProgress(
   state: InspectorState,
   filter: ListFilter,
-  { above, done }: Pick<Extract<InspectorEvent, { readonly type: 'filtered' }>, 'above' | 'done'>,
+  {
+    insertedAboveCount,
+    scannedFraction,
+  }: Pick<Extract<InspectorEvent, { readonly type: 'filtered' }>, 'insertedAboveCount' | 'scannedFraction'>,
   log: RowLookup,
 ): InspectorState {
   // Rows were inserted above: shift the list so that the selected row stays in place on the screen.
-  const [cursor, top] = [state.cursor + above, state.top + above];
-  return handleRowsAdded({ ...state, cursor, top, filter: { ...filter, done } }, log);
+  const [cursor, top] = [state.cursor + insertedAboveCount, state.listTop + insertedAboveCount];
+  return handleRowsAdded({ ...state, cursor, listTop: top, filter: { ...filter, scannedFraction } }, log);
 }
 
-/** Completes a deferred jump if its target has been loaded. When following, moves to the last row. */
+/**
+ * Completes a pending jump if its target has been loaded. When following the log, as `tail -f` does, moves to the
+ * last row.
+ */
 function handleRowsAdded(state: InspectorState, log: RowLookup): InspectorState {
-  const { awaited } = state;
-  const arrived = { ...state, awaited: undefined, message: undefined };
-  if (awaited === 'end' && areRowsLoaded(state)) return setCursor(arrived, log.rowCount - 1, log);
-  if (typeof awaited === 'bigint') {
-    const found = log.findRowByIndex(awaited);
-    if (found?.isExact === true || areRowsLoaded(state)) return jumpToIndex(arrived, awaited, log);
+  const { pendingJump } = state;
+  const afterJump = { ...state, pendingJump: undefined, message: undefined };
+  if (pendingJump === 'end' && areRowsLoaded(state)) return setCursor(afterJump, log.rowCount - 1, log);
+  if (typeof pendingJump === 'bigint') {
+    const match = log.findRowByIndex(pendingJump);
+    if (match?.isExact === true || areRowsLoaded(state)) return jumpToIndex(afterJump, pendingJump, log);
   }
   return setCursor(state, state.isFollowing ? log.rowCount - 1 : state.cursor, log);
 }
@@ -121,29 +127,29 @@ function handleChangeFound(
   log: RowLookup,
 ): InspectorState {
   if (!hasPendingChangeJump(state)) return state;
-  const arrived = { ...state, awaited: undefined };
+  const afterJump = { ...state, pendingJump: undefined };
   return typeof indexOrMessage === 'string'
-    ? { ...arrived, message: indexOrMessage }
-    : jumpToIndex(arrived, indexOrMessage, log);
+    ? { ...afterJump, message: indexOrMessage }
+    : jumpToIndex(afterJump, indexOrMessage, log);
 }
 
 function handleSearchEnded(
   state: InspectorState,
-  { number, outcome }: { readonly number: number; readonly outcome: SearchOutcome },
+  { id, outcome }: { readonly id: number; readonly outcome: SearchOutcome },
   log: RowLookup,
 ): InspectorState {
   const { search } = state;
-  if (search?.number !== number) return state;
-  const ended = { ...state, search: undefined };
+  if (search?.id !== id) return state;
+  const withoutSearch = { ...state, search: undefined };
   switch (outcome.type) {
     case 'found':
-      return { ...jumpAndMark(ended, outcome.row, log), message: outcome.note };
+      return { ...jumpAndMark(withoutSearch, outcome.row, log), message: outcome.note };
     case 'nothing':
-      return { ...ended, message: describeNoMatch(search) };
+      return { ...withoutSearch, message: describeNoMatch(search) };
     case 'refused':
       return 'time' in search
-        ? { ...ended, message: outcome.reason }
-        : { ...ended, pattern: undefined, message: outcome.reason };
+        ? { ...withoutSearch, message: outcome.reason }
+        : { ...withoutSearch, pattern: undefined, message: outcome.reason };
     default:
       return assertNever(outcome, 'outcome');
   }
@@ -168,7 +174,7 @@ const PAGES_BY_KEY: ReadonlyMap<string, number> = new Map([
 ]);
 
 function handleKey(state: InspectorState, key: Key, log: RowLookup): InspectorState {
-  if (key.type === 'interrupt') return { ...state, end: 'interrupted' };
+  if (key.type === 'interrupt') return { ...state, exitReason: 'interrupted' };
   if (state.prompt !== undefined) return handlePromptKey(state, state.prompt, key, log);
   if (state.helpTop !== undefined) {
     // A key that does not scroll the help closes it.
@@ -176,15 +182,15 @@ function handleKey(state: InspectorState, key: Key, log: RowLookup): InspectorSt
     return { ...state, helpTop: scrollPage(buildInspectorHelp(size), size, state.helpTop, key) };
   }
   const afterSequence = handleKeySequence(state, key, log);
-  return afterSequence ?? handleSingleKey({ ...state, prefix: '' }, key, log);
+  return afterSequence ?? handleSingleKey({ ...state, pendingKeys: '' }, key, log);
 }
 
 function handleSingleKey(state: InspectorState, key: Key, log: RowLookup): InspectorState {
   const { pane, listRows, detailRows } = computeInspectorLayout(state);
   const scrollPages = (pages: number) => {
     const rows = Math.max(1, Math.floor(((pane === 'detail' ? detailRows : listRows) - 1) * Math.abs(pages)));
-    const by = Math.sign(pages) * rows;
-    return pane === 'detail' ? scrollDetail(state, by) : jumpTo(state, state.cursor + by, log);
+    const rowDelta = Math.sign(pages) * rows;
+    return pane === 'detail' ? scrollDetail(state, rowDelta) : jumpTo(state, state.cursor + rowDelta, log);
   };
   switch (key.type) {
     case 'text': {
@@ -209,8 +215,8 @@ function handleSingleKey(state: InspectorState, key: Key, log: RowLookup): Inspe
       return {
         ...state,
         search: undefined,
-        awaited: undefined,
-        filter: state.filter && { ...state.filter, isStopped: state.filter.done !== undefined },
+        pendingJump: undefined,
+        filter: state.filter && { ...state.filter, isStopped: state.filter.scannedFraction !== undefined },
       };
     case 'left':
       return scrollHorizontally(state, -1);
@@ -231,7 +237,7 @@ function handleSingleKey(state: InspectorState, key: Key, log: RowLookup): Inspe
 function handleCharacterKey(state: InspectorState, character: string, log: RowLookup): InspectorState {
   switch (character) {
     case 'q':
-      return { ...state, end: 'quit' };
+      return { ...state, exitReason: 'quit' };
     case 'j':
       return jumpTo(state, state.cursor + 1, log);
     case 'k':
@@ -260,14 +266,15 @@ function handleCharacterKey(state: InspectorState, character: string, log: RowLo
       return searchForPattern(state, 'backward');
     case ']':
     case 'c':
-      return { ...state, awaited: 'next change' };
+      return { ...state, pendingJump: 'next change' };
     case '[':
     case 'C':
-      return { ...state, awaited: 'previous change' };
+      return { ...state, pendingJump: 'previous change' };
+    // Selects the next key-value key of an entry that writes several.
     case 'o':
       return { ...state, keyNumber: state.keyNumber + 1 };
     case 'x':
-      return { ...state, form: state.drawn.form === 'hex' ? 'text' : 'hex', detailTop: 0 };
+      return { ...state, chosenFormat: state.frameMetrics.format === 'hex' ? 'text' : 'hex', detailTop: 0 };
     case 'y':
       return { ...state, copyCount: state.copyCount + 1 };
     case 's':
@@ -307,10 +314,13 @@ function getNextPane(state: InspectorState): Pane {
 
 /** Scrolls the command column by half a screen, as `less` does, but not past the end of the longest command. */
 function scrollHorizontally(state: InspectorState, direction: 1 | -1): InspectorState {
-  const left = Math.max(0, state.listLeft + direction * Math.floor(state.size.columns / 2));
-  return left > 0 && left >= state.drawn.commandColumns && direction > 0
+  const scrollColumns = Math.max(
+    0,
+    state.commandScrollColumns + direction * Math.floor(state.size.columns / 2),
+  );
+  return scrollColumns > 0 && scrollColumns >= state.frameMetrics.commandWidthMax && direction > 0
     ? state
-    : { ...state, listLeft: left };
+    : { ...state, commandScrollColumns: scrollColumns };
 }
 
 /**
@@ -321,27 +331,32 @@ function handleKeySequence(state: InspectorState, key: Key, log: RowLookup): Ins
   if (key.type !== 'text') return undefined;
   const { character } = key;
   // After `m`, only a letter names a mark. Any other key keeps its usual meaning.
-  const prefix = state.prefix === 'm' && !LETTER.test(character) ? '' : state.prefix;
-  const withoutPrefix = { ...state, prefix: '' };
-  if (prefix === 'm') return setMark(withoutPrefix, character, log);
-  if (prefix === "'") return jumpToMark(withoutPrefix, character === "'" ? '' : character, log);
+  const pendingKeys = state.pendingKeys === 'm' && !LETTER.test(character) ? '' : state.pendingKeys;
+  const withoutPendingKeys = { ...state, pendingKeys: '' };
+  if (pendingKeys === 'm') return setMark(withoutPendingKeys, character, log);
+  if (pendingKeys === "'") return jumpToMark(withoutPendingKeys, character === "'" ? '' : character, log);
   if (DIGIT.test(character)) {
-    const digits = `${prefix}${character}`.slice(0, INDEX_DIGITS_MAX);
+    const digits = `${pendingKeys}${character}`.slice(0, INDEX_DIGITS_MAX);
     return {
       ...state,
-      prefix: digits,
+      pendingKeys: digits,
       message: `${digits}: G goes to this index, % to this part of the log`,
     };
   }
-  if (prefix === '') {
-    if (character === 'm') return { ...setMark(withoutPrefix, '', log), prefix: 'm' };
+  if (pendingKeys === '') {
+    if (character === 'm') return { ...setMark(withoutPendingKeys, '', log), pendingKeys: 'm' };
     return character === "'"
-      ? { ...withoutPrefix, prefix: "'", message: "Go back to which mark? ' or a letter" }
+      ? { ...withoutPendingKeys, pendingKeys: "'", message: "Go back to which mark? ' or a letter" }
       : undefined;
   }
-  if (character === 'G' || character === 'g') return jumpToIndex(withoutPrefix, BigInt(prefix), log);
+  if (character === 'G' || character === 'g')
+    return jumpToIndex(withoutPendingKeys, BigInt(pendingKeys), log);
   if (character !== '%') return undefined;
-  return jumpAndMark(withoutPrefix, Math.floor((log.rowCount * Math.min(100, Number(prefix))) / 100), log);
+  return jumpAndMark(
+    withoutPendingKeys,
+    Math.floor((log.rowCount * Math.min(100, Number(pendingKeys))) / 100),
+    log,
+  );
 }
 
 /** Marks the selected row. An empty `name` sets the unnamed mark, to which `''` returns. */
@@ -354,19 +369,23 @@ function setMark(state: InspectorState, name: string, log: RowLookup): Inspector
 }
 
 function jumpToMark(state: InspectorState, name: string, log: RowLookup): InspectorState {
-  const unfilteredRow = state.marks.get(name) ?? (name === '' ? state.before : undefined);
+  const unfilteredRow = state.marks.get(name) ?? (name === '' ? state.rowBeforeJump : undefined);
   const row = unfilteredRow === undefined ? undefined : log.fromUnfilteredRow(unfilteredRow);
   return jumpIfFound(state, row, `No row is marked. Press m${name} to mark one.`, log);
 }
 
 /** Handles a key while the prompt is open. */
 function handlePromptKey(state: InspectorState, prompt: Prompt, key: Key, log: RowLookup): InspectorState {
-  const closed = { ...state, prompt: undefined };
-  if (key.type === 'escape' || (key.type === 'backspace' && prompt.text === '')) return closed;
-  if (key.type !== 'enter') return { ...state, prompt: editPrompt(prompt, key, state.typed) };
+  const withoutPrompt = { ...state, prompt: undefined };
+  if (key.type === 'escape' || (key.type === 'backspace' && prompt.text === '')) return withoutPrompt;
+  if (key.type !== 'enter') return { ...state, prompt: editPrompt(prompt, key, state.promptHistory) };
   const isJump = prompt.type === 'index' || prompt.type === 'offset';
-  if (prompt.text === '' && isJump) return closed;
-  return submitPrompt({ ...closed, typed: addToPromptHistory(state.typed, prompt) }, prompt, log);
+  if (prompt.text === '' && isJump) return withoutPrompt;
+  return submitPrompt(
+    { ...withoutPrompt, promptHistory: addToPromptHistory(state.promptHistory, prompt) },
+    prompt,
+    log,
+  );
 }
 
 function submitPrompt(state: InspectorState, { type, text }: Prompt, log: RowLookup): InspectorState {
@@ -388,15 +407,15 @@ function searchForPattern(state: InspectorState, direction: 'forward' | 'backwar
 }
 
 function startSearch(state: InspectorState, request: SearchRequest | TimeSearch): InspectorState {
-  const number = state.searchCount + 1;
-  return { ...state, search: { ...request, number, atRow: request.fromRow }, searchCount: number };
+  const id = state.searchCount + 1;
+  return { ...state, search: { ...request, id, reachedRow: request.fromRow }, searchCount: id };
 }
 
 /** Restricts the list to the rows that match `pattern`. An empty pattern removes the filter. */
 function setFilter(state: InspectorState, pattern: string): InspectorState {
-  const number = state.searchCount + 1;
-  const filter = pattern === '' ? undefined : { pattern, number, done: 0, isStopped: false };
-  return { ...state, filter, searchCount: number };
+  const id = state.searchCount + 1;
+  const filter = pattern === '' ? undefined : { pattern, id, scannedFraction: 0, isStopped: false };
+  return { ...state, filter, searchCount: id };
 }
 
 /** Returns undefined if the text is not a number from 0 to 2^64-1. */

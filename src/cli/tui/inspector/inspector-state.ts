@@ -15,16 +15,15 @@ export interface Prompt {
   readonly type: 'index' | 'offset' | 'search' | 'filter';
   readonly text: string;
   /** The cursor position in `text`; undefined means the end. */
-  readonly at?: number | undefined;
+  readonly cursorOffset?: number | undefined;
   /** Set while browsing the input history: how many steps back, and the text that was typed before browsing. */
-  readonly back?: { readonly steps: number; readonly text: string } | undefined;
+  readonly historyPosition?: { readonly steps: number; readonly text: string } | undefined;
 }
 
-/** A search in progress. `number` identifies it, so that results of an earlier search are ignored. */
+/** A search in progress. Results with another `id` belong to an earlier search and are ignored. */
 export type RunningSearch = (SearchRequest | TimeSearch) & {
-  readonly number: number;
-  /** The row that the search has reached. */
-  readonly atRow: number;
+  readonly id: number;
+  readonly reachedRow: number;
 };
 
 /** A search for the first entry at or after `time`, which is the unparsed text that the user typed. */
@@ -33,23 +32,23 @@ export interface TimeSearch {
   readonly fromRow: number;
 }
 
-/** A filter that restricts the list to matching rows. `number` identifies it, so that stale results are ignored. */
+/** A filter that restricts the list to matching rows. Results with another `id` are stale and are ignored. */
 export interface ListFilter {
   readonly pattern: string;
-  readonly number: number;
+  readonly id: number;
   /** The fraction of the log scanned so far, from 0 to 1; undefined once the scan is complete. */
-  readonly done: number | undefined;
+  readonly scannedFraction: number | undefined;
   /** Whether the user has cancelled the scan with Esc. */
   readonly isStopped: boolean;
 }
 
-/** Measurements of a rendered frame, which the reducer needs to handle keys. */
+/** Measurements of a rendered screen, which the reducer needs to handle keys. */
 export interface FrameMetrics {
   /** The total number of lines in the detail pane, or in the key-value state if that is longer. */
-  readonly detailLines: number;
-  readonly form: DetailFormat;
+  readonly detailLineCount: number;
+  readonly format: DetailFormat;
   /** The width of the longest command preview in the visible rows. */
-  readonly commandColumns: number;
+  readonly commandWidthMax: number;
   /** Whether any entry listed so far had a timestamp. If so, the list has a time column. */
   readonly hasTimes: boolean;
 }
@@ -61,85 +60,87 @@ export type PendingChangeJump = 'next change' | 'previous change';
 /** Everything that the screen depends on, except the log. */
 export interface InspectorState {
   readonly size: TerminalSize;
-  /** The number of the selected row. `top` is the number of the first visible row. */
+  /** The number of the selected row. */
   readonly cursor: number;
-  readonly top: number;
+  /** The number of the first visible row. */
+  readonly listTop: number;
   readonly pane: Pane;
   /**
    * The format that the user chose for the detail pane. If undefined, JSON is shown as text and anything else as hex.
    */
-  readonly form: DetailFormat | undefined;
+  readonly chosenFormat: DetailFormat | undefined;
   /** The first visible line of the detail pane. */
   readonly detailTop: number;
-  /** Measurements of the last frame. */
-  readonly drawn: FrameMetrics;
+  /** Measurements of the screen as it was last drawn. */
+  readonly frameMetrics: FrameMetrics;
   /** The horizontal scroll offset of the command column. */
-  readonly listLeft: number;
+  readonly commandScrollColumns: number;
   /**
    * Set while the key-value state is shown. `paneBefore` is the pane to restore, if showing the state switched panes.
    */
   readonly stateView: { readonly paneBefore: Pane | undefined } | undefined;
+  /** Whether the cursor stays on the last row as the log grows. */
   readonly isFollowing: boolean;
   readonly areSecretsMasked: boolean;
   /** The first visible line of the help; undefined if the help is closed. */
   readonly helpTop: number | undefined;
   readonly prompt: Prompt | undefined;
   /** The input history of the prompt, newest first. */
-  readonly typed: readonly Pick<Prompt, 'type' | 'text'>[];
+  readonly promptHistory: readonly Pick<Prompt, 'type' | 'text'>[];
   /** The last search pattern. */
   readonly pattern: string | undefined;
   readonly search: RunningSearch | undefined;
   readonly filter: ListFilter | undefined;
-  /** The number of searches and filters started so far. Each takes the next value as its `number`. */
+  /** The number of searches and filters started so far. Each takes the next value as its `id`. */
   readonly searchCount: number;
   /** The marked rows by mark name, as row numbers of the unfiltered log. */
   readonly marks: ReadonlyMap<string, number>;
   /** The pending part of a multi-key sequence, such as `10` of `10G`. */
-  readonly prefix: string;
+  readonly pendingKeys: string;
   /** The row that was selected before the last jump, as a row number of the unfiltered log. */
-  readonly before: number | undefined;
+  readonly rowBeforeJump: number | undefined;
   /** Which key of the selected entry the detail pane explains, counted from 0, modulo the number of its keys. */
   readonly keyNumber: number;
   /**
    * A deferred jump: to a log index or the end, once that is indexed; or to the key's next or previous change, once
    * its history is loaded.
    */
-  readonly awaited: bigint | 'end' | PendingChangeJump | undefined;
+  readonly pendingJump: bigint | 'end' | PendingChangeJump | undefined;
   /** How many times the user has pressed `y`. An increase triggers a copy to the clipboard. */
   readonly copyCount: number;
   /** A message that the status line shows until the next key press. */
   readonly message: string | undefined;
+  /** The last error from reading the log. It is shown until indexing succeeds again. */
   readonly failure: string | undefined;
   /** The progress of indexing; undefined once the whole log is indexed. */
   readonly progress: IndexProgress | undefined;
   /** Set when the user quits, with q or Ctrl-C. */
-  readonly end: 'quit' | 'interrupted' | undefined;
+  readonly exitReason: 'quit' | 'interrupted' | undefined;
 }
 
 export type InspectorEvent =
   | { readonly type: 'key'; readonly key: Key }
   | { readonly type: 'resized'; readonly size: TerminalSize }
   | { readonly type: 'indexed'; readonly progress: IndexProgress | undefined }
+  // Background work has a message for the status line.
   | { readonly type: 'told'; readonly message: string }
   | { readonly type: 'failed'; readonly reason: string }
-  | { readonly type: 'drawn'; readonly drawn: FrameMetrics }
-  /**
-   * The target of a deferred jump to a key's change is known: `place` is its log index, or a message if there is
-   * none.
-   */
-  | { readonly type: 'change-known'; readonly place: bigint | string }
+  | { readonly type: 'drawn'; readonly frameMetrics: FrameMetrics }
+  /** The target of a pending jump to a key's change is known: its log index, or a message if there is none. */
+  | { readonly type: 'change-known'; readonly indexOrMessage: bigint | string }
   /** A filter was set or removed, so the list has different rows. `row` is the one to select. */
   | { readonly type: 'listed'; readonly row: number }
-  /** The filter has made progress. `above` is the number of new matches inserted before the rows already listed. */
+  /** The filter's scan has made progress. `insertedAboveCount` new matches precede the rows already listed. */
   | {
       readonly type: 'filtered';
-      readonly number: number;
-      readonly above: number;
-      readonly done: number | undefined;
+      readonly id: number;
+      readonly insertedAboveCount: number;
+      readonly scannedFraction: number | undefined;
     }
-  | { readonly type: 'filter-refused'; readonly number: number; readonly reason: string }
-  | { readonly type: 'search-at'; readonly number: number; readonly row: number }
-  | { readonly type: 'search-ended'; readonly number: number; readonly outcome: SearchOutcome };
+  | { readonly type: 'filter-refused'; readonly id: number; readonly reason: string }
+  // A search has progressed to `row`.
+  | { readonly type: 'search-at'; readonly id: number; readonly row: number }
+  | { readonly type: 'search-ended'; readonly id: number; readonly outcome: SearchOutcome };
 
 export type SearchOutcome =
   | { readonly type: 'found'; readonly row: number; readonly note?: string | undefined }
@@ -150,42 +151,42 @@ export function createInspectorState(size: TerminalSize): InspectorState {
   return {
     size,
     cursor: 0,
-    top: 0,
+    listTop: 0,
     pane: 'split',
-    form: undefined,
+    chosenFormat: undefined,
     detailTop: 0,
-    drawn: { detailLines: 0, form: 'hex', commandColumns: 0, hasTimes: false },
-    listLeft: 0,
+    frameMetrics: { detailLineCount: 0, format: 'hex', commandWidthMax: 0, hasTimes: false },
+    commandScrollColumns: 0,
     stateView: undefined,
     isFollowing: false,
     areSecretsMasked: true,
     helpTop: undefined,
     prompt: undefined,
-    typed: [],
+    promptHistory: [],
     pattern: undefined,
     search: undefined,
     filter: undefined,
     searchCount: 0,
     marks: new Map(),
-    prefix: '',
-    before: undefined,
+    pendingKeys: '',
+    rowBeforeJump: undefined,
     keyNumber: 0,
-    awaited: undefined,
+    pendingJump: undefined,
     copyCount: 0,
     message: undefined,
     failure: undefined,
-    end: undefined,
+    exitReason: undefined,
     progress: { doneBytes: 0, totalBytes: 0 },
   };
 }
 
-export function hasPendingChangeJump({ awaited }: Pick<InspectorState, 'awaited'>): boolean {
-  return awaited === 'next change' || awaited === 'previous change';
+export function hasPendingChangeJump({ pendingJump }: Pick<InspectorState, 'pendingJump'>): boolean {
+  return pendingJump === 'next change' || pendingJump === 'previous change';
 }
 
 /** Whether the list is complete: indexing has finished, and any filter has finished or was cancelled. */
 export function areRowsLoaded({ progress, filter }: Pick<InspectorState, 'progress' | 'filter'>): boolean {
-  return progress === undefined && (filter?.done === undefined || filter.isStopped);
+  return progress === undefined && (filter?.scannedFraction === undefined || filter.isStopped);
 }
 
 type LayoutState = Pick<InspectorState, 'size' | 'pane' | 'stateView'>;
@@ -193,7 +194,7 @@ type LayoutState = Pick<InspectorState, 'size' | 'pane' | 'stateView'>;
 /** The sizes of the parts of the screen. */
 export interface InspectorLayout {
   /** Whether the terminal is smaller than `TERMINAL_SIZE_MIN`. */
-  readonly isTiny: boolean;
+  readonly isTooSmall: boolean;
   readonly listRows: number;
   readonly detailRows: number;
   readonly detailColumns: number;
@@ -219,19 +220,19 @@ const SIDE_BY_SIDE_COLUMNS_MIN = 80;
 const STATE_WIDTH_FRACTION = 0.42;
 
 export function computeInspectorLayout({ size, pane, stateView }: LayoutState): InspectorLayout {
-  const isTiny = size.columns < TERMINAL_SIZE_MIN.columns || size.rows < TERMINAL_SIZE_MIN.rows;
+  const isTooSmall = size.columns < TERMINAL_SIZE_MIN.columns || size.rows < TERMINAL_SIZE_MIN.rows;
   const bodyRows = Math.max(1, size.rows - FIXED_ROWS);
   const visiblePane = pane === 'split' && bodyRows < SPLIT_ROWS_MIN ? 'list' : pane;
   const columns = splitColumns(size.columns, stateView !== undefined);
   switch (visiblePane) {
     case 'list':
-      return { isTiny, pane: visiblePane, listRows: bodyRows, detailRows: 0, ...columns };
+      return { isTooSmall, pane: visiblePane, listRows: bodyRows, detailRows: 0, ...columns };
     case 'detail':
-      return { isTiny, pane: visiblePane, listRows: 0, detailRows: bodyRows - 1, ...columns };
+      return { isTooSmall, pane: visiblePane, listRows: 0, detailRows: bodyRows - 1, ...columns };
     case 'split': {
       // One row between the panes holds the heading of the detail pane.
       const detailRows = Math.floor((bodyRows - 1) / 2);
-      return { isTiny, pane: visiblePane, listRows: bodyRows - 1 - detailRows, detailRows, ...columns };
+      return { isTooSmall, pane: visiblePane, listRows: bodyRows - 1 - detailRows, detailRows, ...columns };
     }
     default:
       return assertNever(visiblePane, 'pane');
@@ -240,9 +241,9 @@ export function computeInspectorLayout({ size, pane, stateView }: LayoutState): 
 
 function splitColumns(
   columns: number,
-  hasState: boolean,
+  isStateShown: boolean,
 ): Pick<InspectorLayout, 'detailColumns' | 'stateColumns'> {
-  if (!hasState) return { detailColumns: columns, stateColumns: 0 };
+  if (!isStateShown) return { detailColumns: columns, stateColumns: 0 };
   if (columns < SIDE_BY_SIDE_COLUMNS_MIN) return { detailColumns: 0, stateColumns: columns };
   const stateColumns = Math.floor(columns * STATE_WIDTH_FRACTION);
   // One column holds the divider.

@@ -39,7 +39,7 @@ export function renderInspectorFrame(state: InspectorState, data: InspectorData)
   const { size } = state;
   const lineCount = Math.max(1, size.rows - 1);
   const layout = computeInspectorLayout(state);
-  if (layout.isTiny)
+  if (layout.isTooSmall)
     return fitLines(
       [line(`${TERMINAL_SIZE_MIN.columns}x${TERMINAL_SIZE_MIN.rows} at least; q quits`)],
       lineCount,
@@ -51,16 +51,21 @@ export function renderInspectorFrame(state: InspectorState, data: InspectorData)
   const { log } = data;
   if (layout.pane !== 'detail') {
     const minimap = renderMinimap(state, log, layout.listRows);
-    const [heading = EMPTY_LINE, ...listed] = renderEntryList(state, log, data.contents, layout.listRows);
-    const rows = addNoMatchNote(listed, state, data);
+    const [heading = EMPTY_LINE, ...listLines] = renderEntryList(
+      state,
+      log,
+      data.rowContents,
+      layout.listRows,
+    );
+    const rows = addNoMatchNote(listLines, state, data);
     lines.push(
       [BLANK_MINIMAP, ...heading],
       ...rows.map((row, i) => [...(minimap[i] ?? [BLANK_MINIMAP]), ...row]),
     );
   }
   if (layout.pane !== 'list') {
-    const { heading, lines: lower } = renderLowerPane(state, data);
-    lines.push(heading, ...lower);
+    const { heading, lines: lowerLines } = renderLowerPane(state, data);
+    lines.push(heading, ...lowerLines);
     if (layout.pane === 'detail') lines.push(EMPTY_LINE);
   }
   lines.push(renderStatusLine(state, data));
@@ -69,13 +74,13 @@ export function renderInspectorFrame(state: InspectorState, data: InspectorData)
 
 /** Measures the frame, so that the reducer knows the scroll limits and the current detail format. */
 export function measureFrame(state: InspectorState, data: InspectorData): FrameMetrics {
-  const { lineCount: detailLines, form } = renderLowerPane(state, data);
-  const entries = data.contents.filter((content) => content.type === 'entry');
+  const { lineCount: detailLineCount, format } = renderLowerPane(state, data);
+  const entries = data.rowContents.filter((content) => content.type === 'entry');
   return {
-    detailLines,
-    form,
-    commandColumns: Math.max(0, ...entries.map(({ preview }) => measureText(preview))),
-    hasTimes: state.drawn.hasTimes || entries.some(({ timeMs }) => timeMs !== undefined),
+    detailLineCount,
+    format,
+    commandWidthMax: Math.max(0, ...entries.map(({ preview }) => measureText(preview))),
+    hasTimes: state.frameMetrics.hasTimes || entries.some(({ timeMs }) => timeMs !== undefined),
   };
 }
 
@@ -87,29 +92,29 @@ export function buildInspectorHelp(size: TerminalSize): Page {
 function addNoMatchNote(rows: readonly Line[], state: InspectorState, data: InspectorData): readonly Line[] {
   const columns = state.size.columns - NOTE_INDENT.length - MINIMAP_COLUMNS;
   const notes = renderNoMatchNote(state, data, columns);
-  const first = data.log.rowCount - state.top;
+  const firstNoteLine = data.log.rowCount - state.listTop;
   return rows.map((row, i) => {
-    const note = notes[i - first];
+    const note = notes[i - firstNoteLine];
     return note === undefined ? row : [span(NOTE_INDENT), ...note];
   });
 }
 
-function renderTitle(state: InspectorState, { log, name, filter }: InspectorData): Line {
+function renderTitle(state: InspectorState, { log, name, selectionLabel }: InspectorData): Line {
   const damages =
     log.damageCount === 0 ? 'no damage' : formatCountWithNoun(log.damageCount, 'damage', 'damages');
-  const soFar = areRowsLoaded(state) && state.filter?.isStopped !== true ? '' : ' so far';
-  const filterLabels = listFilterLabels(state, filter).map((words) => span(`  ${words}`, 'note'));
-  const counts = `${formatEntryCount(state, log, filter)}, ${damages}${soFar}`;
+  const soFarSuffix = areRowsLoaded(state) && state.filter?.isStopped !== true ? '' : ' so far';
+  const filterLabels = listFilterLabels(state, selectionLabel).map((label) => span(`  ${label}`, 'note'));
+  const counts = `${formatEntryCount(state, log, selectionLabel)}, ${damages}${soFarSuffix}`;
   return justifyLine([span(name, 'bold'), ...filterLabels], counts, state.size.columns);
 }
 
 /** Lists the active filters: those from command-line flags, and the one typed after `&`. */
 function listFilterLabels(
   { filter }: InspectorState,
-  selection: SelectionLabel | undefined,
+  selectionLabel: SelectionLabel | undefined,
 ): readonly string[] {
-  return [selection?.flagsText, filter && `&${escapeControlCharacters(filter.pattern)}`].filter(
-    (words) => words !== undefined,
+  return [selectionLabel?.flagsText, filter && `&${escapeControlCharacters(filter.pattern)}`].filter(
+    (label) => label !== undefined,
   );
 }
 
@@ -124,8 +129,8 @@ function renderStatusLine(state: InspectorState, { log }: InspectorData): Line {
   }
   if (failure !== undefined) return justifyLine(line(failure, 'fatal'), activity, size.columns);
   const row = log.rowCount === 0 ? 0 : state.cursor + 1;
-  const where = `row ${row.toLocaleString('en')} of ${log.rowCount.toLocaleString('en')}`;
-  return justifyLine([span(where), span('   ? help   q quit', 'dim')], activity, size.columns);
+  const position = `row ${row.toLocaleString('en')} of ${log.rowCount.toLocaleString('en')}`;
+  return justifyLine([span(position), span('   ? help   q quit', 'dim')], activity, size.columns);
 }
 
 function listActivities({
@@ -133,15 +138,15 @@ function listActivities({
   search,
   filter,
   isFollowing,
-  awaited,
+  pendingJump,
 }: InspectorState): readonly string[] {
-  const target = typeof awaited === 'bigint' ? `index ${awaited}` : `the ${awaited}`;
+  const target = typeof pendingJump === 'bigint' ? `index ${pendingJump}` : `the ${pendingJump}`;
   return [
     search === undefined ? '' : describeSearch(search),
-    awaited === undefined ? '' : `going to ${target} (Esc stops)`,
-    filter?.done === undefined
+    pendingJump === undefined ? '' : `going to ${target} (Esc stops)`,
+    filter?.scannedFraction === undefined
       ? ''
-      : `${filter.isStopped ? 'filter stopped at' : 'filtering'} ${formatProgress(filter.done, 1)}`,
+      : `${filter.isStopped ? 'filter stopped at' : 'filtering'} ${formatProgress(filter.scannedFraction, 1)}`,
     progress === undefined ? '' : `indexing ${formatProgress(progress.doneBytes, progress.totalBytes)}`,
     isFollowing ? 'following' : '',
   ].filter((text) => text !== '');
@@ -149,7 +154,7 @@ function listActivities({
 
 function describeSearch(search: RunningSearch): string {
   if ('time' in search) return `going to ${search.time} (Esc stops)`;
-  return `searching /${search.pattern}/ at row ${search.atRow.toLocaleString('en')}`;
+  return `searching /${search.pattern}/ at row ${search.reachedRow.toLocaleString('en')}`;
 }
 
 function formatProgress(done: number, total: number): string {
@@ -160,31 +165,31 @@ function formatProgress(done: number, total: number): string {
 function formatEntryCount(
   { filter }: InspectorState,
   { entryCount, readCount }: RowLookup,
-  selection: SelectionLabel | undefined,
+  selectionLabel: SelectionLabel | undefined,
 ): string {
-  if (filter === undefined && selection === undefined)
+  if (filter === undefined && selectionLabel === undefined)
     return formatCountWithNoun(entryCount, 'entry', 'entries');
-  const read = filter === undefined && selection?.hasIndexRange === true ? ' read' : '';
-  return `${entryCount.toLocaleString('en')} of ${formatCountWithNoun(readCount, 'entry', 'entries')}${read}`;
+  const suffix = filter === undefined && selectionLabel?.hasIndexRange === true ? ' read' : '';
+  return `${entryCount.toLocaleString('en')} of ${formatCountWithNoun(readCount, 'entry', 'entries')}${suffix}`;
 }
 
 /** Formats a count with thousands separators, followed by the singular or plural noun. */
-function formatCountWithNoun(count: number, one: string, many: string): string {
-  return `${count.toLocaleString('en')} ${pluralizeNoun(count, one, many)}`;
+function formatCountWithNoun(count: number, singular: string, plural: string): string {
+  return `${count.toLocaleString('en')} ${pluralizeNoun(count, singular, plural)}`;
 }
 
 /** Renders a note that no entry matches. Returns no lines if there is a match or no filter. */
 function renderNoMatchNote(
   state: InspectorState,
-  { log, filter: selection }: InspectorData,
+  { log, selectionLabel: selectionLabel }: InspectorData,
   columns: number,
 ): readonly Line[] {
-  const filterLabels = listFilterLabels(state, selection);
+  const filterLabels = listFilterLabels(state, selectionLabel);
   if (filterLabels.length === 0 || log.entryCount > 0 || !areRowsLoaded(state)) return [];
-  const isTyped = state.filter !== undefined;
-  const read = !isTyped && selection?.hasIndexRange === true ? ' that were read' : '';
-  const summary = `0 of ${formatCountWithNoun(log.readCount, 'entry', 'entries')}${read} match: ${filterLabels.join(' ')}`;
-  const advice = isTyped ? 'press & and Enter.' : 'quit (q) and start again without these flags.';
+  const hasTypedFilter = state.filter !== undefined;
+  const rangeSuffix = !hasTypedFilter && selectionLabel?.hasIndexRange === true ? ' that were read' : '';
+  const summary = `0 of ${formatCountWithNoun(log.readCount, 'entry', 'entries')}${rangeSuffix} match: ${filterLabels.join(' ')}`;
+  const advice = hasTypedFilter ? 'press & and Enter.' : 'quit (q) and start again without these flags.';
   return [summary, `To see all entries, ${advice}`].flatMap((text) =>
     wrapParagraph(text, columns).map((piece) => line(piece, 'note')),
   );
@@ -197,24 +202,24 @@ const SHADES = ['░', '▒'] as const;
  * Renders the minimap: a vertical bar for the whole log that marks the selected row, the visible range, damage and
  * term changes. If the whole log is visible, each line stands for the row beside it.
  */
-function renderMinimap(state: InspectorState, log: RowLookup, lines: number): readonly Line[] {
+function renderMinimap(state: InspectorState, log: RowLookup, height: number): readonly Line[] {
   const { rowCount } = log;
-  const isBesideRows = state.top === 0 && rowCount <= lines;
-  const scale = isBesideRows ? lines : rowCount;
-  const visible = { from: state.top, to: Math.min(rowCount, state.top + lines) };
+  const fitsOnScreen = state.listTop === 0 && rowCount <= height;
+  const coveredRowCount = fitsOnScreen ? height : rowCount;
+  const visible = { from: state.listTop, to: Math.min(rowCount, state.listTop + height) };
   let shade = 0;
   let previousTerm: bigint | undefined;
-  return Array.from({ length: lines }, (_, i) => {
-    const from = Math.floor((i * scale) / lines);
-    const to = Math.max(from + 1, Math.floor(((i + 1) * scale) / lines));
+  return Array.from({ length: height }, (_, i) => {
+    const from = Math.floor((i * coveredRowCount) / height);
+    const to = Math.max(from + 1, Math.floor(((i + 1) * coveredRowCount) / height));
     if (from >= rowCount) return [BLANK_MINIMAP];
     const term = log.getTerm(to - 1);
     if (term !== previousTerm && previousTerm !== undefined) shade = 1 - shade;
     previousTerm = term;
     const isVisible = from < visible.to && to > visible.from;
-    const thumb =
+    const scrollbarCell =
       state.cursor >= from && state.cursor < to ? span('█', 'bold') : span(isVisible ? '│' : ' ', 'dim');
-    const mark = log.hasDamage(from, to) ? span('!', 'fatal') : span(SHADES[shade] ?? ' ', 'term');
-    return [thumb, mark, span(' ')];
+    const contentCell = log.hasDamage(from, to) ? span('!', 'fatal') : span(SHADES[shade] ?? ' ', 'term');
+    return [scrollbarCell, contentCell, span(' ')];
   });
 }

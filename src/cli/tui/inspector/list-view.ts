@@ -30,7 +30,10 @@ interface Column {
   readonly align: 'left' | 'right';
   readonly style: Style;
   readonly format: (row: IndexedRow, content: RowContent | undefined) => string;
-  /** Returns the widest text that the column can have in this log, so that the columns do not shift while scrolling. */
+  /**
+   * Returns the column's widest text in this log, so that columns do not shift while scrolling. `extent` holds the
+   * largest offset, and the index and term of the last entry.
+   */
   readonly formatWidest?: (extent: RowExtent) => string;
 }
 
@@ -83,9 +86,12 @@ const SIZE: Column = {
   formatWidest: ({ offset }) => String(Math.min(offset, FRAME_COMMAND_BYTES_MAX)),
 };
 /** Chooses the columns that fit. The command takes the remaining width, which is more than half from 120 columns on. */
-function chooseColumns({ size, drawn }: Pick<InspectorState, 'size' | 'drawn'>): readonly Column[] {
-  // The detail pane shows the offset and the checksum. A checksum column is pointless: a bad frame is listed as damage.
-  const time = drawn.hasTimes ? [TIME] : [];
+function chooseColumns({
+  size,
+  frameMetrics,
+}: Pick<InspectorState, 'size' | 'frameMetrics'>): readonly Column[] {
+  // There is no checksum column: an entry with a bad checksum is listed as damage, and the detail pane shows the value.
+  const time = frameMetrics.hasTimes ? [TIME] : [];
   if (size.columns >= 120) return [OFFSET, INDEX, TERM, ...time, KIND, SIZE];
   if (size.columns >= 100) return [INDEX, TERM, ...time, KIND, SIZE];
   if (size.columns >= 60) return [INDEX, TERM, ...time, KIND];
@@ -101,12 +107,16 @@ export function renderEntryList(
   state: InspectorState,
   log: RowLookup,
   contents: readonly RowContent[],
-  rows: number,
+  height: number,
 ): readonly Line[] {
-  const count = Math.max(0, Math.min(rows, log.rowCount - state.top));
+  const count = Math.max(0, Math.min(height, log.rowCount - state.listTop));
   const visibleRows = Array.from({ length: count }, (_, i) => {
-    const row = log.getRow(state.top + i);
-    return { number: state.top + i, row, content: contents.find((read) => isSameRow(read.row, row)) };
+    const row = log.getRow(state.listTop + i);
+    return {
+      number: state.listTop + i,
+      row,
+      content: contents.find((candidate) => isSameRow(candidate.row, row)),
+    };
   });
   const columns = chooseColumns(state);
   const { extent } = log;
@@ -123,17 +133,17 @@ export function renderEntryList(
   const previews = highlightMatches(
     visibleRows.map(({ number, row, content }) => {
       const preview = row.type === 'entry' ? renderPreview(row, content) : [];
-      const shifted = dropLeadingColumns(preview, state.listLeft);
+      const shifted = dropLeadingColumns(preview, state.commandScrollColumns);
       return number === state.cursor ? shifted.map(highlightSelected) : shifted;
     }),
     state.pattern,
   );
-  const marks = new Set(state.marks.values());
-  const lines = visibleRows.map(({ number, row, content }, at): Line => {
-    const isCursor = number === state.cursor;
+  const markedRows = new Set(state.marks.values());
+  const lines = visibleRows.map(({ number, row, content }, position): Line => {
+    const isSelected = number === state.cursor;
     const marker = span(
-      isCursor ? '>' : marks.has(log.toUnfilteredRow(number)) ? "'" : ' ',
-      isCursor ? 'bold' : 'plain',
+      isSelected ? '>' : markedRows.has(log.toUnfilteredRow(number)) ? "'" : ' ',
+      isSelected ? 'bold' : 'plain',
     );
     const cells =
       row.type === 'damage'
@@ -141,9 +151,9 @@ export function renderEntryList(
         : columns.map((column, i) =>
             span(padCell(column.format(row, content), column, widths[i] ?? 0) + GAP, column.style),
           );
-    return [marker, ...(isCursor ? cells.map(highlightSelected) : cells), ...(previews[at] ?? [])];
+    return [marker, ...(isSelected ? cells.map(highlightSelected) : cells), ...(previews[position] ?? [])];
   });
-  const blank = Array.from({ length: rows - count }, () => EMPTY_LINE);
+  const blank = Array.from({ length: height - count }, () => EMPTY_LINE);
   return [
     [span(' '.repeat(MARKER_COLUMNS)), ...heading, span(formatCommandTitle(state), 'heading')],
     ...lines,
@@ -151,8 +161,8 @@ export function renderEntryList(
   ];
 }
 
-function formatCommandTitle({ listLeft }: InspectorState): string {
-  return listLeft === 0 ? 'command' : `command from column ${listLeft + 1} (←)`;
+function formatCommandTitle({ commandScrollColumns }: InspectorState): string {
+  return commandScrollColumns === 0 ? 'command' : `command from column ${commandScrollColumns + 1} (←)`;
 }
 
 /** Renders a one-line description of damage. Preallocated zeros are not shown as a warning. */

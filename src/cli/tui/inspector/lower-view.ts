@@ -17,29 +17,29 @@ export interface LowerPane {
   /** The total number of lines, including those scrolled out of view. With two parts, that of the longer one. */
   readonly lineCount: number;
   /** The format in which the detail is shown. */
-  readonly form: DetailFormat;
+  readonly format: DetailFormat;
 }
 
 export function renderLowerPane(
   state: InspectorState,
-  { log, bytes, story, state: answer }: InspectorData,
+  { log, bytes, entryEffect, kvState: kvState }: InspectorData,
 ): LowerPane {
   const { detailRows: rows, detailColumns, stateColumns } = computeInspectorLayout(state);
   const statePane =
-    answer === undefined
+    kvState === undefined
       ? undefined
-      : renderStatePane(answer, { rows, columns: stateColumns, top: state.detailTop });
+      : renderStatePane(kvState, { rows, columns: stateColumns, top: state.detailTop });
   if (statePane !== undefined && detailColumns === 0) {
     // Fill all rows, so that the status line stays at the bottom.
     const lines = Array.from({ length: rows }, (_, i) => statePane.lines[i] ?? EMPTY_LINE);
     return {
       ...statePane,
       lines,
-      form: state.drawn.form,
+      format: state.frameMetrics.format,
       heading: line(formatHeading(statePane.title, stateColumns), 'dim'),
     };
   }
-  const detail = renderDetailPane(state, log, { bytes, story }, { rows, columns: detailColumns });
+  const detail = renderDetailPane(state, log, { bytes, entryEffect }, { rows, columns: detailColumns });
   const detailHeading = formatHeading(detail.title, detailColumns);
   if (statePane === undefined) return { ...detail, heading: line(detailHeading, 'dim') };
   return {
@@ -50,7 +50,7 @@ export function renderLowerPane(
       ...truncateLine(statePane.lines[i] ?? EMPTY_LINE, stateColumns),
     ]),
     lineCount: Math.max(detail.lineCount, statePane.lineCount),
-    form: detail.form,
+    format: detail.format,
   };
 }
 
@@ -61,7 +61,7 @@ function formatHeading(title: string, columns: number): string {
 }
 
 /** The rendered key-value state. */
-type StatePane = Omit<DetailPane, 'form'>;
+type StatePane = Omit<DetailPane, 'format'>;
 
 /** If not all keys fit, the number of keys shown above the changed one. */
 const KEYS_BEFORE_CHANGE = 2;
@@ -71,23 +71,27 @@ const CHANGE_LINES_MAX = 3;
 
 /** Renders the key-value state after an entry, scrolled down by `top` lines. */
 function renderStatePane(
-  answer: StateLookupResult,
+  kvState: StateLookupResult,
   { rows, columns, top }: PaneSize & { readonly top: number },
 ): StatePane {
-  switch (answer.type) {
+  switch (kvState.type) {
     case 'state':
-      return renderKeys(answer, { rows, columns, top });
+      return renderKeys(kvState, { rows, columns, top });
     case 'replaying': {
-      const text = `Replaying the log: ${answer.reached} of ${answer.index} entries.`;
+      const text = `Replaying the log: ${kvState.reached} of ${kvState.index} entries.`;
       return renderMessagePane('state', text, columns);
     }
     case 'refused':
-      return renderMessagePane('no state', answer.reason, columns);
+      return renderMessagePane('no state', kvState.reason, columns);
     default:
-      return assertNever(answer, 'answer');
+      return assertNever(kvState, 'answer');
   }
 }
 
+/**
+ * Renders what the entry changed, followed by the locks and keys. Before the user scrolls, the changed key is in
+ * view.
+ */
 function renderKeys(
   { index, keyCount, changes, items, locks }: Extract<StateLookupResult, { readonly type: 'state' }>,
   { rows, columns, top }: PaneSize & { readonly top: number },
@@ -97,31 +101,34 @@ function renderKeys(
     ...locks.changes.map(describeLockChange),
     ...changes.slice(0, CHANGE_LINES_MAX).map(describeKeyChange),
   ];
-  const count = changes.length > 1 ? `${changes.length} keys: ` : '';
+  const countPrefix = changes.length > 1 ? `${changes.length} keys: ` : '';
   const noChangeText =
     locks.keyCount === 0 ? 'This entry changes nothing.' : 'This entry changes no key and no holder.';
-  const head = wrapParagraph(effects.length === 0 ? noChangeText : `${count}${effects.join('; ')}`, columns)
+  const summaryLines = wrapParagraph(
+    effects.length === 0 ? noChangeText : `${countPrefix}${effects.join('; ')}`,
+    columns,
+  )
     .slice(0, CHANGE_LINES_MAX)
     .map((text) => line(text, effects.length === 0 ? 'dim' : 'note'));
   const lines = [...renderItems(locks, ': '), ...renderItems({ items, changes }, ' = ')];
-  const more = keyCount - items.length;
-  if (more > 0)
+  const omittedKeyCount = keyCount - items.length;
+  if (omittedKeyCount > 0)
     lines.push(
       line(
-        `${more.toLocaleString('en')} more ${pluralizeNoun(more, 'key')}: raft log state prints all`,
+        `${omittedKeyCount.toLocaleString('en')} more ${pluralizeNoun(omittedKeyCount, 'key')}: raft log state prints all`,
         'dim',
       ),
     );
-  const bodyRows = Math.max(1, rows - head.length);
+  const bodyRows = Math.max(1, rows - summaryLines.length);
   const changedLine =
     change === undefined ? -1 : locks.items.length + items.findIndex(({ key }) => key >= change.key);
-  const lastTop = Math.max(0, lines.length - bodyRows);
-  const initialTop = Math.min(Math.max(0, changedLine - KEYS_BEFORE_CHANGE), lastTop);
-  const from = Math.min(initialTop + top, lastTop);
+  const topMax = Math.max(0, lines.length - bodyRows);
+  const initialTop = Math.min(Math.max(0, changedLine - KEYS_BEFORE_CHANGE), topMax);
+  const firstLine = Math.min(initialTop + top, topMax);
   return {
     title: `after index ${index}: ${keyCount.toLocaleString('en')} ${pluralizeNoun(keyCount, 'key')}`,
-    lines: [...head, ...lines.slice(from, from + bodyRows)],
-    lineCount: head.length + lines.length - initialTop,
+    lines: [...summaryLines, ...lines.slice(firstLine, firstLine + bodyRows)],
+    lineCount: summaryLines.length + lines.length - initialTop,
   };
 }
 

@@ -1,23 +1,31 @@
-// Pure state transitions that move the inspector's cursor and scroll its panes.
+// Pure state transitions that move the inspector's cursor and scroll its panes. A row is one line of the list: an
+// entry or a damaged region.
 
 import type { RowLookup } from '../../../inspect/browse/row-index.ts';
 import { areRowsLoaded, computeInspectorLayout, type InspectorState } from './inspector-state.ts';
 
-/** Handles the keys that jump to damage or to a new term, and the key that toggles following. */
+/**
+ * Handles the keys that jump to damage or to a new term, and the key that toggles following the end of a growing log.
+ */
 export function handleNavigationKey(
   state: InspectorState,
   character: string,
   log: RowLookup,
 ): InspectorState {
   const { cursor } = state;
-  const soFar = areRowsLoaded(state) ? '' : ' yet';
+  const yetSuffix = areRowsLoaded(state) ? '' : ' yet';
   switch (character) {
     case 'e':
-      return jumpIfFound(state, log.findNextDamage(cursor), `No damage after this row${soFar}.`, log);
+      return jumpIfFound(state, log.findNextDamage(cursor), `No damage after this row${yetSuffix}.`, log);
     case 'E':
       return jumpIfFound(state, log.findPreviousDamage(cursor), 'No damage before this row.', log);
     case 't':
-      return jumpIfFound(state, log.findNextTermChange(cursor), `No new term after this row${soFar}.`, log);
+      return jumpIfFound(
+        state,
+        log.findNextTermChange(cursor),
+        `No new term after this row${yetSuffix}.`,
+        log,
+      );
     case 'T':
       return jumpIfFound(state, log.findPreviousTermChange(cursor), 'No new term before this row.', log);
     case 'F':
@@ -32,29 +40,29 @@ export function handleNavigationKey(
 
 /** Jumps to the entry with a log index. If that part of the log is not loaded yet, the jump is deferred. */
 export function jumpToIndex(state: InspectorState, index: bigint, log: RowLookup): InspectorState {
-  const found = log.findRowByIndex(index);
-  if (found?.isExact === true) return jumpAndMark(state, found.row, log);
-  if (!areRowsLoaded(state)) return { ...state, awaited: index };
+  const nearest = log.findRowByIndex(index);
+  if (nearest?.isExact === true) return jumpAndMark(state, nearest.row, log);
+  if (!areRowsLoaded(state)) return { ...state, pendingJump: index };
   if (state.filter !== undefined)
     return { ...state, message: `Index ${index} does not match. & and Enter list all rows.` };
-  if (found === undefined) return { ...state, message: 'The log is empty.' };
-  const last = findLastIndex(log);
+  if (nearest === undefined) return { ...state, message: 'The log is empty.' };
+  const lastIndex = findLastIndex(log);
   const hint =
-    last !== undefined && index > last
-      ? ` The last one is ${last}.`
+    lastIndex !== undefined && index > lastIndex
+      ? ` The last one is ${lastIndex}.`
       : index === 0n
         ? ' The first one is 1.'
         : ' It would be here.';
-  return { ...jumpAndMark(state, found.row, log), message: `There is no index ${index}.${hint}` };
+  return { ...jumpAndMark(state, nearest.row, log), message: `There is no index ${index}.${hint}` };
 }
 
 /** Returns the last log index, or undefined if the log ends in damage, which may hide more entries. */
 function findLastIndex(log: RowLookup): bigint | undefined {
-  let number = log.rowCount - 1;
-  while (number >= 0 && !log.hasDamage(number, number + 1)) {
-    const row = log.getRow(number);
+  let rowNumber = log.rowCount - 1;
+  while (rowNumber >= 0 && !log.hasDamage(rowNumber, rowNumber + 1)) {
+    const row = log.getRow(rowNumber);
     if (row.type === 'entry') return row.index;
-    number--;
+    rowNumber--;
   }
   return undefined;
 }
@@ -63,12 +71,12 @@ function findLastIndex(log: RowLookup): bigint | undefined {
 export function jumpToEnd(state: InspectorState, log: RowLookup): InspectorState {
   const atLast = jumpAndMark(state, log.rowCount - 1, log);
   if (areRowsLoaded(state)) return atLast;
-  return { ...atLast, awaited: 'end' };
+  return { ...atLast, pendingJump: 'end' };
 }
 
 /** Jumps to a row, and remembers the current one so that `''` can return to it. */
 export function jumpAndMark(state: InspectorState, row: number, log: RowLookup): InspectorState {
-  return jumpTo({ ...state, before: log.toUnfilteredRow(state.cursor) }, row, log);
+  return jumpTo({ ...state, rowBeforeJump: log.toUnfilteredRow(state.cursor) }, row, log);
 }
 
 export function jumpIfFound(
@@ -82,35 +90,35 @@ export function jumpIfFound(
 
 /** Moves the cursor at the user's request, which stops following and cancels a deferred jump. */
 export function jumpTo(state: InspectorState, row: number, log: RowLookup): InspectorState {
-  return setCursor({ ...state, isFollowing: false, awaited: undefined }, row, log);
+  return setCursor({ ...state, isFollowing: false, pendingJump: undefined }, row, log);
 }
 
 export function setCursor(state: InspectorState, row: number, log: RowLookup): InspectorState {
   const cursor = Math.max(0, Math.min(row, log.rowCount - 1));
-  const isSame = cursor === state.cursor;
-  const { detailTop, keyNumber } = isSame ? state : { detailTop: 0, keyNumber: 0 };
+  const isSameRow = cursor === state.cursor;
+  const { detailTop, keyNumber } = isSameRow ? state : { detailTop: 0, keyNumber: 0 };
   return scrollToCursor({ ...state, cursor, detailTop, keyNumber }, log);
 }
 
 /** Scrolls the list so that the selected row is visible and no blank space is left below the last row. */
 export function scrollToCursor(state: InspectorState, log: RowLookup): InspectorState {
   const { listRows } = computeInspectorLayout(state);
-  const lastTop = Math.max(0, log.rowCount - listRows);
-  return { ...state, top: Math.min(computeListTop(state, listRows), lastTop) };
+  const topMax = Math.max(0, log.rowCount - listRows);
+  return { ...state, listTop: Math.min(computeListTop(state, listRows), topMax) };
 }
 
 /** Computes the first visible row of the list. After a far jump, the selected row is centred. */
-function computeListTop({ cursor, top }: InspectorState, listRows: number): number {
+function computeListTop({ cursor, listTop }: InspectorState, listRows: number): number {
   // A hidden list keeps its position, so that it reappears unchanged.
-  if (listRows === 0) return Math.min(top, cursor);
-  if (cursor >= top && cursor < top + listRows) return top;
-  const isFar = cursor < top - listRows || cursor >= top + 2 * listRows;
+  if (listRows === 0) return Math.min(listTop, cursor);
+  if (cursor >= listTop && cursor < listTop + listRows) return listTop;
+  const isFar = cursor < listTop - listRows || cursor >= listTop + 2 * listRows;
   if (isFar) return Math.max(0, cursor - Math.floor(listRows / 2));
-  return cursor < top ? cursor : cursor - listRows + 1;
+  return cursor < listTop ? cursor : cursor - listRows + 1;
 }
 
 /** Scrolls the detail pane by `lines`, but not past its last line. */
 export function scrollDetail(state: InspectorState, lines: number): InspectorState {
-  const last = Math.max(0, state.drawn.detailLines - computeInspectorLayout(state).detailRows);
-  return { ...state, detailTop: Math.max(0, Math.min(state.detailTop + lines, last)) };
+  const topMax = Math.max(0, state.frameMetrics.detailLineCount - computeInspectorLayout(state).detailRows);
+  return { ...state, detailTop: Math.max(0, Math.min(state.detailTop + lines, topMax)) };
 }

@@ -15,37 +15,41 @@ const PROMPT_SYMBOLS: Readonly<Record<Prompt['type'], string>> = {
 const HISTORY_LINES_MAX = 100;
 
 /** Renders the prompt. If it is too long, its start is truncated so that the cursor stays visible. */
-export function renderPrompt({ type, text, at = text.length }: Prompt, columns: number): Line {
-  const before = Array.from(`${PROMPT_SYMBOLS[type]}${text.slice(0, at)}`);
+export function renderPrompt({ type, text, cursorOffset = text.length }: Prompt, columns: number): Line {
+  const before = Array.from(`${PROMPT_SYMBOLS[type]}${text.slice(0, cursorOffset)}`);
   let isTruncated = false;
   while (measureText(before.join('')) > columns - 2) isTruncated = before.shift() !== undefined;
   return [
     ...(isTruncated ? line('…', 'dim') : []),
     span(before.join(''), 'bold'),
     span('▏'),
-    span(text.slice(at), 'bold'),
+    span(text.slice(cursorOffset), 'bold'),
   ];
 }
 
 /** Applies an editing key to the prompt, with the key bindings of a shell. */
-export function editPrompt(prompt: Prompt, key: Key, history: InspectorState['typed']): Prompt {
-  const { text, at = text.length } = prompt;
-  const [before, after] = [text.slice(0, at), text.slice(at)];
-  const [left, right] = [(Array.from(before).at(-1) ?? '').length, (Array.from(after)[0] ?? '').length];
+export function editPrompt(prompt: Prompt, key: Key, history: InspectorState['promptHistory']): Prompt {
+  const { text, cursorOffset = text.length } = prompt;
+  const [before, after] = [text.slice(0, cursorOffset), text.slice(cursorOffset)];
+  const [previousCharLength, nextCharLength] = [
+    (Array.from(before).at(-1) ?? '').length,
+    (Array.from(after)[0] ?? '').length,
+  ];
   const withText = (start: string, end: string): Prompt => ({
     type: prompt.type,
     text: start + end,
-    at: start.length,
+    cursorOffset: start.length,
   });
+  // A capital letter stands for that letter with Ctrl.
   switch (key.type === 'text' ? 'text' : (key.control ?? key.type)) {
     case 'text':
       return key.type === 'text' ? withText(before + key.character, after) : prompt;
     case 'backspace':
     case 'H':
-      return withText(before.slice(0, at - left), after);
+      return withText(before.slice(0, cursorOffset - previousCharLength), after);
     case 'delete':
     case 'D':
-      return withText(before, after.slice(right));
+      return withText(before, after.slice(nextCharLength));
     case 'U':
       return withText('', after);
     case 'K':
@@ -54,16 +58,16 @@ export function editPrompt(prompt: Prompt, key: Key, history: InspectorState['ty
       return withText(before.replace(/\S+\s*$/, ''), after);
     case 'left':
     case 'B':
-      return { ...prompt, at: at - left };
+      return { ...prompt, cursorOffset: cursorOffset - previousCharLength };
     case 'right':
     case 'F':
-      return { ...prompt, at: at + right };
+      return { ...prompt, cursorOffset: cursorOffset + nextCharLength };
     case 'home':
     case 'A':
-      return { ...prompt, at: 0 };
+      return { ...prompt, cursorOffset: 0 };
     case 'end':
     case 'E':
-      return { ...prompt, at: text.length };
+      return { ...prompt, cursorOffset: text.length };
     case 'up':
     case 'P':
       return browseHistory(prompt, 1, history);
@@ -76,19 +80,25 @@ export function editPrompt(prompt: Prompt, key: Key, history: InspectorState['ty
 }
 
 /** Moves one step back or forward in the input history. Searches and filters share their history. */
-function browseHistory(prompt: Prompt, steps: 1 | -1, history: InspectorState['typed']): Prompt {
-  const { type, back = { steps: 0, text: prompt.text } } = prompt;
+function browseHistory(prompt: Prompt, steps: 1 | -1, history: InspectorState['promptHistory']): Prompt {
+  const { type, historyPosition = { steps: 0, text: prompt.text } } = prompt;
   const isPattern = (each: Prompt['type']) => each === 'search' || each === 'filter';
-  const past = history.filter((each) => each.type === type || (isPattern(type) && isPattern(each.type)));
-  const to = Math.max(0, Math.min(back.steps + steps, past.length));
-  return { type, text: past[to - 1]?.text ?? back.text, back: { steps: to, text: back.text } };
+  const relevantHistory = history.filter(
+    (each) => each.type === type || (isPattern(type) && isPattern(each.type)),
+  );
+  const stepsBack = Math.max(0, Math.min(historyPosition.steps + steps, relevantHistory.length));
+  return {
+    type,
+    text: relevantHistory[stepsBack - 1]?.text ?? historyPosition.text,
+    historyPosition: { steps: stepsBack, text: historyPosition.text },
+  };
 }
 
 /** Returns the history with the prompt's text in front, without duplicates. */
 export function addToPromptHistory(
-  history: InspectorState['typed'],
+  history: InspectorState['promptHistory'],
   { type, text }: Prompt,
-): InspectorState['typed'] {
+): InspectorState['promptHistory'] {
   if (text === '') return history;
   const others = history.filter((each) => each.text !== text || each.type !== type);
   return [{ type, text }, ...others].slice(0, HISTORY_LINES_MAX);

@@ -5,27 +5,27 @@ import { sleep } from '../../../lib/sys/sleep.ts';
 import type { InspectorEvent, InspectorState } from './inspector-state.ts';
 
 /** Interval between progress events while the log is scanned for matches. */
-const REPORT_MS = 50;
+const PROGRESS_INTERVAL_MS = 50;
 
 export interface RowFilterOptions {
   readonly dispatch: (event: InspectorEvent) => void;
-  /** Whether new matches must be held back, because row numbers must not change at the moment. */
+  /** Whether new matches must be held back. Adding them shifts row numbers, which a running search relies on. */
   readonly isPaused: () => boolean;
-  readonly fail: (error: unknown) => void;
+  readonly onError: (error: unknown) => void;
 }
 
 interface ActiveFilter {
-  readonly number: number;
+  readonly id: number;
   readonly log: FilteredLog;
-  readonly ending: AbortController;
-  isFinding: boolean;
+  readonly abortController: AbortController;
+  isScanning: boolean;
 }
 
 /** Provides the rows that the inspector lists: all of them, or those that match the active filter. */
 export class RowFilter {
   readonly #log: RowIndex;
   readonly #options: RowFilterOptions;
-  #current: ActiveFilter | undefined;
+  #activeFilter: ActiveFilter | undefined;
 
   constructor(log: RowIndex, options: RowFilterOptions) {
     this.#log = log;
@@ -33,7 +33,7 @@ export class RowFilter {
   }
 
   get rows(): RowLookup {
-    return this.#current?.log ?? this.#log;
+    return this.#activeFilter?.log ?? this.#log;
   }
 
   /**
@@ -41,66 +41,67 @@ export class RowFilter {
    * was set, removed or rejected; the caller must apply it and call this method again.
    */
   sync({ filter, cursor }: InspectorState): InspectorEvent | undefined {
-    if (filter?.number === this.#current?.number) {
-      if (filter?.isStopped === true) this.#current?.ending.abort();
-      else if (this.#current?.log.isFullyScanned === false) this.#startScan(this.#current);
+    if (filter?.id === this.#activeFilter?.id) {
+      if (filter?.isStopped === true) this.#activeFilter?.abortController.abort();
+      else if (this.#activeFilter?.log.isFullyScanned === false) this.#startScan(this.#activeFilter);
       return undefined;
     }
     const { rows } = this;
+    // The filter has changed. Keep the selected position, as a row number of the unfiltered log.
     const unfilteredRow =
-      rows.rowCount === 0 ? (this.#current?.log.start ?? 0) : rows.toUnfilteredRow(cursor);
+      rows.rowCount === 0 ? (this.#activeFilter?.log.start ?? 0) : rows.toUnfilteredRow(cursor);
     if (filter === undefined) {
       this.close();
       return { type: 'listed', row: unfilteredRow };
     }
-    const { pattern, number } = filter;
+    const { pattern, id } = filter;
     try {
       const log = new FilteredLog(this.#log, pattern, unfilteredRow);
       this.close();
-      this.#current = { number, log, ending: new AbortController(), isFinding: false };
+      this.#activeFilter = { id, log, abortController: new AbortController(), isScanning: false };
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
-      return { type: 'filter-refused', number, reason: error.message };
+      return { type: 'filter-refused', id, reason: error.message };
     }
-    this.#startScan(this.#current);
+    this.#startScan(this.#activeFilter);
     return { type: 'listed', row: 0 };
   }
 
   /** Removes the filter and stops its scan. */
   close(): void {
-    this.#current?.ending.abort();
-    this.#current?.log.close();
-    this.#current = undefined;
+    this.#activeFilter?.abortController.abort();
+    this.#activeFilter?.log.close();
+    this.#activeFilter = undefined;
   }
 
   #startScan(active: ActiveFilter): void {
-    if (active.isFinding) return;
-    active.isFinding = true;
+    if (active.isScanning) return;
+    active.isScanning = true;
     this.#scan(active)
-      .catch(this.#options.fail)
+      .catch(this.#options.onError)
       .finally(() => {
-        active.isFinding = false;
+        active.isScanning = false;
       });
   }
 
-  async #scan({ number, log, ending: { signal } }: ActiveFilter): Promise<void> {
+  async #scan({ id, log, abortController: { signal } }: ActiveFilter): Promise<void> {
     const { dispatch, isPaused } = this.#options;
     try {
       do {
-        const found = await log.scan(REPORT_MS);
-        while (isPaused() && !signal.aborted) await sleep(REPORT_MS, signal);
+        const matches = await log.scan(PROGRESS_INTERVAL_MS);
+        while (isPaused() && !signal.aborted) await sleep(PROGRESS_INTERVAL_MS, signal);
         if (signal.aborted) return;
-        const above = log.add(found);
+        const insertedAboveCount = log.add(matches);
         dispatch({
           type: 'filtered',
-          number,
-          above,
-          done: log.isFullyScanned ? undefined : log.scannedFraction,
+          id,
+          insertedAboveCount,
+          scannedFraction: log.isFullyScanned ? undefined : log.scannedFraction,
         });
       } while (!log.isFullyScanned);
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
-      dispatch({ type: 'filter-refused', number, reason: error.message });
+      dispatch({ type: 'filter-refused', id, reason: error.message });
     }
   }
 }

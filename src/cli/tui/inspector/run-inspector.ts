@@ -40,13 +40,13 @@ export interface InspectRequest extends IndexOptions {
    * Parses a time that the user typed into milliseconds since 1970. A partial time such as `14:05` is resolved
    * relative to `nearMs`. Errors: `usage`.
    */
-  readonly timeNear: (text: string, nearMs?: number) => number;
-  /** A description of `selection`, shown in the title. */
-  readonly filter?: SelectionLabel;
+  readonly parseTimeNear: (text: string, nearMs?: number) => number;
+  /** A description of the command-line flags that select entries, shown in the title. */
+  readonly selectionLabel?: SelectionLabel;
 }
 
 /** How the user left the inspector. */
-export type InspectorExit = NonNullable<InspectorState['end']>;
+export type InspectorExit = NonNullable<InspectorState['exitReason']>;
 
 /** If reading the visible rows takes longer than this, they are first drawn without their commands. */
 const DRAW_WITHOUT_CONTENT_MS = 15;
@@ -74,9 +74,9 @@ class Inspector {
   readonly #abortController = new AbortController();
   readonly #session = new ScreenSession<InspectorExit>();
   #state: InspectorState;
-  #content: ScreenContent = { contents: [], bytes: undefined };
+  #content: ScreenContent = { rowContents: [], bytes: undefined };
   #isReading = false;
-  #activeSearch: { readonly search: RunningSearch; readonly ending: AbortController } | undefined;
+  #activeSearch: { readonly search: RunningSearch; readonly abortController: AbortController } | undefined;
 
   constructor(request: InspectRequest) {
     this.#request = request;
@@ -94,7 +94,7 @@ class Inspector {
     this.#filter = new RowFilter(this.#indexer.index, {
       dispatch: (event) => this.#dispatch(event),
       isPaused: () => this.#activeSearch !== undefined,
-      fail: this.#session.fail,
+      onError: this.#session.fail,
     });
     this.#state = { ...createInspectorState(getTerminalSize()), isFollowing, areSecretsMasked };
   }
@@ -108,7 +108,7 @@ class Inspector {
       });
     } finally {
       this.#abortController.abort();
-      this.#activeSearch?.ending.abort();
+      this.#activeSearch?.abortController.abort();
       this.#filter.close();
       this.#stateLoader.close();
       this.#historyLoader.close();
@@ -116,12 +116,12 @@ class Inspector {
   }
 
   async #open(): Promise<void> {
-    let ink: Promise<void> | undefined;
+    let inkLoading: Promise<void> | undefined;
     const onEvent = async (event: InspectorEvent) => {
       await this.#handleEvent(event);
-      // Ink is slow to load, so the first rows are drawn without it.
-      ink ??= this.#session.canvas.loadInk();
-      await ink;
+      // Ink, the terminal UI library, is slow to load, so the first rows are drawn without it.
+      inkLoading ??= this.#session.canvas.loadInk();
+      await inkLoading;
     };
     await keepIndexed(this.#indexer, onEvent, { signal: this.#abortController.signal });
   }
@@ -132,7 +132,7 @@ class Inspector {
   }
 
   #collectData(): InspectorData {
-    const { name, filter } = this.#request;
+    const { name, selectionLabel } = this.#request;
     const log = this.#filter.rows;
     // The loaders use row numbers of the unfiltered log.
     const unfilteredState = { ...this.#state, cursor: log.toUnfilteredRow(this.#state.cursor) };
@@ -140,9 +140,9 @@ class Inspector {
       ...this.#content,
       log,
       name,
-      filter,
-      state: this.#stateLoader.getState(unfilteredState),
-      story: this.#historyLoader.getEffect(unfilteredState, this.#content.bytes),
+      selectionLabel,
+      kvState: this.#stateLoader.getState(unfilteredState),
+      entryEffect: this.#historyLoader.getEffect(unfilteredState, this.#content.bytes),
     };
   }
 
@@ -157,7 +157,7 @@ class Inspector {
     if (this.#state.copyCount > copyCount) this.#copySelectedRow();
     for (let next = this.#filter.sync(this.#state); next !== undefined; next = this.#filter.sync(this.#state))
       this.#reduce(next);
-    if (this.#state.end !== undefined) this.#session.finish(this.#state.end);
+    if (this.#state.exitReason !== undefined) this.#session.finish(this.#state.exitReason);
     this.#syncSearch();
     await this.#readAndDraw();
   }
@@ -185,11 +185,11 @@ class Inspector {
     const drawTimer = setTimeout(() => this.#redraw(), DRAW_WITHOUT_CONTENT_MS);
     try {
       for (
-        let read: InspectorState | undefined;
-        read !== this.#state && !this.#abortController.signal.aborted;
+        let lastReadState: InspectorState | undefined;
+        lastReadState !== this.#state && !this.#abortController.signal.aborted;
       ) {
-        read = this.#state;
-        this.#content = await readScreenContent(read, this.#filter.rows);
+        lastReadState = this.#state;
+        this.#content = await readScreenContent(lastReadState, this.#filter.rows);
       }
     } catch (error) {
       this.#reduce({ type: 'failed', reason: toRaftError(error).message });
@@ -204,35 +204,36 @@ class Inspector {
     // Drawing after exit would start background reads that nobody sees, and they would keep the process alive.
     if (this.#abortController.signal.aborted) return;
     const data = this.#collectData();
-    const place = findChangeJumpTarget(this.#state, data.story);
-    if (place !== undefined) return this.#dispatch({ type: 'change-known', place });
-    const drawn = measureFrame(this.#state, data);
-    if (!isDeepStrictEqual(drawn, this.#state.drawn)) this.#reduce({ type: 'drawn', drawn });
+    const indexOrMessage = findChangeJumpTarget(this.#state, data.entryEffect);
+    if (indexOrMessage !== undefined) return this.#dispatch({ type: 'change-known', indexOrMessage });
+    const frameMetrics = measureFrame(this.#state, data);
+    if (!isDeepStrictEqual(frameMetrics, this.#state.frameMetrics))
+      this.#reduce({ type: 'drawn', frameMetrics });
     this.#session.canvas.draw(renderInspectorFrame(this.#state, data));
   }
 
   /** Starts the search that the state requests, and cancels the previous one. */
   #syncSearch(): void {
     const { search } = this.#state;
-    if (search?.number === this.#activeSearch?.search.number) return;
-    this.#activeSearch?.ending.abort();
+    if (search?.id === this.#activeSearch?.search.id) return;
+    this.#activeSearch?.abortController.abort();
     this.#activeSearch = undefined;
     if (search === undefined) return;
-    const ending = new AbortController();
-    this.#activeSearch = { search, ending };
-    this.#runSearch(search, ending.signal).catch(this.#session.fail);
+    const abortController = new AbortController();
+    this.#activeSearch = { search, abortController };
+    this.#runSearch(search, abortController.signal).catch(this.#session.fail);
   }
 
   async #runSearch(search: RunningSearch, signal: AbortSignal): Promise<void> {
-    const { number } = search;
-    let reportedMs = performance.now();
+    const { id } = search;
+    let lastReportMs = performance.now();
     const onProgress = (row: number) => {
-      if (signal.aborted || performance.now() - reportedMs < SEARCH_PROGRESS_MS) return;
-      reportedMs = performance.now();
-      this.#dispatch({ type: 'search-at', number, row });
+      if (signal.aborted || performance.now() - lastReportMs < SEARCH_PROGRESS_MS) return;
+      lastReportMs = performance.now();
+      this.#dispatch({ type: 'search-at', id, row });
     };
     try {
-      const found =
+      const match =
         'time' in search
           ? await this.#findTime(search, signal)
           : await findNearestMatch(this.#filter.rows, search, { signal, onProgress }).then((row) =>
@@ -240,26 +241,27 @@ class Inspector {
             );
       if (signal.aborted) return;
       const outcome =
-        found === undefined ? ({ type: 'nothing' } as const) : ({ type: 'found', ...found } as const);
-      this.#dispatch({ type: 'search-ended', number, outcome });
+        match === undefined ? ({ type: 'nothing' } as const) : ({ type: 'found', ...match } as const);
+      this.#dispatch({ type: 'search-ended', id, outcome });
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
-      this.#dispatch({ type: 'search-ended', number, outcome: { type: 'refused', reason: error.message } });
+      this.#dispatch({ type: 'search-ended', id, outcome: { type: 'refused', reason: error.message } });
     }
   }
 
+  /** Finds the first row at or after a time. Retries while rows are still loading. */
   async #findTime({ time, fromRow }: TimeSearch, signal: AbortSignal): Promise<TimeMatch | undefined> {
-    const { location, timeNear } = this.#request;
-    const resolveTimeMs = (nearMs: number | undefined) => timeNear(time, nearMs);
+    const { location, parseTimeNear } = this.#request;
+    const resolveTimeMs = (nearMs: number | undefined) => parseTimeNear(time, nearMs);
     for (;;) {
       const wereRowsLoaded = areRowsLoaded(this.#state);
-      const found = await findRowByTime(
+      const match = await findRowByTime(
         location,
         this.#filter.rows,
         { resolveTimeMs: resolveTimeMs, fromRow },
         signal,
       );
-      if (found !== undefined || wereRowsLoaded || signal.aborted) return found;
+      if (match !== undefined || wereRowsLoaded || signal.aborted) return match;
       await sleep(SEARCH_PROGRESS_MS, signal);
     }
   }
@@ -271,11 +273,11 @@ export async function keepIndexed(
   onEvent: (event: InspectorEvent) => Promise<void>,
   { signal, pollMs = FOLLOW_POLL_MS }: { readonly signal: AbortSignal; readonly pollMs?: number },
 ): Promise<void> {
-  let nextMs = performance.now() + FIRST_PROGRESS_MS;
+  let nextReportMs = performance.now() + FIRST_PROGRESS_MS;
   const onProgress = async (progress: IndexProgress) => {
-    if (performance.now() < nextMs) return;
+    if (performance.now() < nextReportMs) return;
     await onEvent({ type: 'indexed', progress });
-    nextMs = performance.now() + pollMs;
+    nextReportMs = performance.now() + pollMs;
   };
   let hasFailed = false;
   while (!signal.aborted) {

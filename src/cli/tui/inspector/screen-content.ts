@@ -15,7 +15,7 @@ import { computeInspectorLayout, hasPendingChangeJump, type InspectorState } fro
 /** The data read from the log for one inspector screen. */
 export interface ScreenContent {
   /** The contents of the visible rows. */
-  readonly contents: readonly RowContent[];
+  readonly rowContents: readonly RowContent[];
   /** The raw bytes of the selected row; undefined if they were not read. */
   readonly bytes: RowBytes | undefined;
 }
@@ -23,15 +23,15 @@ export interface ScreenContent {
 /** Reads the parts of the log that the screen shows. Errors: `not-permitted`, `disk-failed`. */
 export async function readScreenContent(state: InspectorState, log: RowLookup): Promise<ScreenContent> {
   const { listRows, detailRows } = computeInspectorLayout(state);
-  const visibleCount = Math.max(0, Math.min(listRows, log.rowCount - state.top));
-  const rows = Array.from({ length: visibleCount }, (_, i) => log.getRow(state.top + i));
+  const visibleCount = Math.max(0, Math.min(listRows, log.rowCount - state.listTop));
+  const rows = Array.from({ length: visibleCount }, (_, i) => log.getRow(state.listTop + i));
   const needsBytes = detailRows > 0 || hasPendingChangeJump(state);
   const selected = needsBytes && state.cursor < log.rowCount ? log.getRow(state.cursor) : undefined;
   return {
-    contents: await readRowContents(
+    rowContents: await readRowContents(
       rows,
       new SecretMasker(state.areSecretsMasked),
-      ROW_PREVIEW_CHARACTERS_MAX + state.listLeft,
+      ROW_PREVIEW_CHARACTERS_MAX + state.commandScrollColumns,
     ),
     bytes: selected === undefined ? undefined : await readRowBytes(selected),
   };
@@ -41,11 +41,11 @@ export async function readScreenContent(state: InspectorState, log: RowLookup): 
 export interface InspectorData extends ScreenContent {
   readonly log: RowLookup;
   /** The key-value state after the selected row; undefined if it is not shown. */
-  readonly state: StateLookupResult | undefined;
+  readonly kvState: StateLookupResult | undefined;
   /** The effect of the selected entry on its key; undefined if it is not shown or not loaded yet. */
-  readonly story: EntryEffect | undefined;
+  readonly entryEffect: EntryEffect | undefined;
   /** The name of the log, for the title. */
   readonly name: string;
   /** A description of the command-line flags that select entries; undefined if there are none. */
-  readonly filter: SelectionLabel | undefined;
+  readonly selectionLabel: SelectionLabel | undefined;
 }

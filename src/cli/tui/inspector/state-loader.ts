@@ -15,6 +15,7 @@ export class StateLoader {
   readonly #location: LogLocation;
   readonly #log: RowLookup;
   readonly #options: TimelineOptions;
+  /** Replays the log to compute the state after any entry. */
   #timeline: StateTimeline | undefined;
 
   constructor(location: LogLocation, log: RowLookup, options: TimelineOptions) {
@@ -27,26 +28,27 @@ export class StateLoader {
    * Returns the state after the selected row, the progress of the replay, or the reason why there is no state.
    * Returns undefined if the state view is hidden.
    */
-  getState(state: InspectorState): StateLookupResult | undefined {
-    const { stateColumns, detailRows } = computeInspectorLayout(state);
+  getState(inspectorState: InspectorState): StateLookupResult | undefined {
+    const { stateColumns, detailRows } = computeInspectorLayout(inspectorState);
     if (stateColumns === 0 || detailRows === 0) return undefined;
-    const row = state.cursor < this.#log.rowCount ? this.#log.getRow(state.cursor) : undefined;
+    const row =
+      inspectorState.cursor < this.#log.rowCount ? this.#log.getRow(inspectorState.cursor) : undefined;
     if (row === undefined) return { type: 'refused', reason: 'There is no entry.' };
     if (row.type === 'damage') {
       return { type: 'refused', reason: 'Select an entry to see the state after it.' };
     }
     if (createLogSource(this.#location).system !== 'raft')
       return { type: 'refused', reason: 'The state is available only for logs of this program.' };
-    const damage = this.#describeEarlierDamage(state.cursor);
-    if (damage !== undefined) return { type: 'refused', reason: damage };
+    const damageMessage = this.#describeEarlierDamage(inspectorState.cursor);
+    if (damageMessage !== undefined) return { type: 'refused', reason: damageMessage };
     this.#timeline ??= new StateTimeline(this.#location, this.#options);
     return this.#timeline.requestState(row);
   }
 
   /** Returns a message if damage precedes `row`: entries may be missing, so the state is unknown. */
   #describeEarlierDamage(row: number): string | undefined {
-    const number = this.#log.findPreviousDamage(row);
-    const damage = number === undefined ? undefined : this.#log.getRow(number);
+    const damageRow = this.#log.findPreviousDamage(row);
+    const damage = damageRow === undefined ? undefined : this.#log.getRow(damageRow);
     // Zeros at the end of a segment do not hide any entry.
     if (damage?.type !== 'damage' || damage.kind === 'zero-tail') return undefined;
     const where = `offset ${damage.offset} of ${damage.segment.name}`;

@@ -1,6 +1,6 @@
 import type { Line, Style } from './line.ts';
 
-/** The parameters of the SGR escape sequence that turn a text attribute on and off. */
+/** The parameters of the ANSI escape sequence (SGR, Select Graphic Rendition) that turn a text attribute on and off. */
 type SgrCode = readonly [on: string, off: string];
 
 const BOLD: SgrCode = ['1', '22'];

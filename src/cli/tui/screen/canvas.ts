@@ -3,15 +3,18 @@ import { FullScreen } from './full-screen.ts';
 import type { InkRenderer } from './ink-renderer.tsx';
 import { type Line, toPlainText } from './line.ts';
 
-/** Draws frames on the full screen with Ink. Ink is slow to load, so frames are written directly until it is ready. */
+/**
+ * Draws frames on the full screen with Ink, a terminal UI library. Ink is slow to load, so frames are written
+ * directly until it is ready.
+ */
 export class Canvas {
-  readonly #screen = new FullScreen(() => this.#drawing?.stop());
+  readonly #screen = new FullScreen(() => this.#renderer?.stop());
   readonly #hasColor = process.stdout.hasColors();
   readonly #onError: (error: unknown) => void;
-  #drawLines: typeof import('./ink-renderer.tsx').startInkRenderer | undefined;
-  #drawing: InkRenderer | undefined;
+  #startRenderer: typeof import('./ink-renderer.tsx').startInkRenderer | undefined;
+  #renderer: InkRenderer | undefined;
   #isClosed = false;
-  #texts: readonly string[] = [];
+  #frameLines: readonly string[] = [];
   #notifyInk: () => void = () => {};
 
   /** `onError` receives errors from Ink. */
@@ -26,7 +29,7 @@ export class Canvas {
   /** Restores the terminal and suspends the process, as Ctrl-Z does. Returns when the process is resumed. */
   suspend(): void {
     this.#screen.leave();
-    this.#drawing = undefined;
+    this.#renderer = undefined;
     // Signal the whole process group, as the terminal would: a parent that keeps running would block the shell.
     process.kill(0, 'SIGTSTP');
     // The process was resumed, or was never stopped because there is no shell with job control.
@@ -46,8 +49,8 @@ export class Canvas {
 
   draw(lines: readonly Line[]): void {
     if (this.#isClosed) return;
-    this.#texts = lines.map(this.#hasColor ? toAnsiText : toPlainText);
-    if (this.#drawing === undefined) this.#screen.paint(this.#texts);
+    this.#frameLines = lines.map(this.#hasColor ? toAnsiText : toPlainText);
+    if (this.#renderer === undefined) this.#screen.paint(this.#frameLines);
     else this.#notifyInk();
   }
 
@@ -57,14 +60,14 @@ export class Canvas {
    */
   async loadInk(): Promise<void> {
     const ink = await import('./ink-renderer.tsx').catch(() => undefined);
-    this.#drawLines = ink?.startInkRenderer;
+    this.#startRenderer = ink?.startInkRenderer;
     this.#startInk();
   }
 
   /** Clears the screen and draws `lines`. Needed after a resize, because terminals reflow text in different ways. */
   clearAndRedraw(lines: readonly Line[]): void {
-    this.#drawing?.stop();
-    this.#drawing = undefined;
+    this.#renderer?.stop();
+    this.#renderer = undefined;
     this.#screen.clear();
     this.draw(lines);
     this.#startInk();
@@ -72,16 +75,16 @@ export class Canvas {
 
   /** Hands drawing over to Ink. Its first frame repeats what is on the screen, so nothing flickers. */
   #startInk(): void {
-    if (this.#isClosed || this.#drawLines === undefined) return;
+    if (this.#isClosed || this.#startRenderer === undefined) return;
     this.#screen.moveCursorHome();
     const source = {
       subscribe: (listener: () => void) => {
         this.#notifyInk = listener;
         return () => {};
       },
-      getLines: () => this.#texts,
+      getLines: () => this.#frameLines,
     };
-    this.#drawing = this.#drawLines(source, this.#screen.output);
-    this.#drawing.failed.catch(this.#onError);
+    this.#renderer = this.#startRenderer(source, this.#screen.output);
+    this.#renderer.failed.catch(this.#onError);
   }
 }

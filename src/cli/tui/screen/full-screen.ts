@@ -13,8 +13,8 @@ const END_FRAME = `${ESCAPE}[?2026l`;
 const LEAVE_ALTERNATE_SCREEN = `${END_FRAME}${ESCAPE}[0m${ESCAPE}[?7h${ESCAPE}[?25h${ESCAPE}[?1049l`;
 
 /**
- * Makes the mouse wheel send arrow keys. Real mouse reporting would stop users from selecting text. The previous mode
- * is saved, because some terminals enable this one by default.
+ * Makes the mouse wheel send arrow keys; real mouse reporting would stop users from selecting text. Saves the
+ * previous setting first, because some terminals have it on by default.
  */
 const ENABLE_WHEEL_KEYS = `${ESCAPE}[?1007s${ESCAPE}[?1007h`;
 const RESTORE_WHEEL_MODE = `${ESCAPE}[?1007r`;
@@ -34,8 +34,8 @@ const TO_LINE_START = `${ESCAPE}[1G`;
 const ERASE_TO_LINE_END = `${ESCAPE}[K`;
 
 /**
- * Takes over the terminal, and restores it when the view closes or the process exits (except on SIGKILL). Ink does
- * not switch to the alternate screen itself.
+ * Takes over the terminal, and restores it when the view closes or the process exits (except on SIGKILL). Ink, the
+ * terminal UI library, does not switch to the alternate screen itself.
  */
 export class FullScreen {
   readonly #onBeforeLeave: () => void;
@@ -50,17 +50,18 @@ export class FullScreen {
   enter(): void {
     this.#isOpen = true;
     process.on('exit', this.#onExit);
-    // An earlier `FullScreen` may have paused and unreferenced stdin.
+    // An earlier `FullScreen` may have called `pause` and `unref` on stdin.
     process.stdin.setRawMode(true).ref().resume();
     process.stdout.write(ENTER_ALTERNATE_SCREEN + ENABLE_WHEEL_KEYS);
   }
 
   /**
    * The stream for Ink to write to. It works around three problems of Ink 6.8:
-   * - Incremental rendering moves up one line too few, so the cursor goes to the upper left corner instead.
-   * - Ink erases after each line, which would remove the last character of a full line, so the erase is moved before
+   * - Ink moves the cursor up one line too few before a frame, so this stream moves it to the upper left corner
+   *   instead.
+   * - Ink erases after each line, which would remove the last character of a full line, so this stream erases before
    *   it.
-   * - Ink would draw the old frame on a resized screen, so resize events are hidden from it.
+   * - Ink would draw the old frame on a resized screen, so this stream hides resize events.
    */
   readonly output: NodeJS.WriteStream = Object.create(process.stdout, {
     write: {

@@ -1,9 +1,10 @@
 /** A key that the user pressed. */
 export type Key = { readonly type: 'text'; readonly character: string } | NamedKey;
 
-export type NamedKey = { readonly [Name in KeyName]: ControlKey & { readonly type: Name } }[KeyName];
+/** A key that is not a printable character. It is a union with one member per name, so that `type` narrows it. */
+export type NamedKey = { readonly [Name in KeyName]: CtrlModifier & { readonly type: Name } }[KeyName];
 
-interface ControlKey {
+interface CtrlModifier {
   /** The letter pressed with Ctrl, if any. The prompt uses it for shell-style line editing. */
   readonly control?: string;
 }
@@ -28,6 +29,7 @@ type KeyName =
   | 'suspend'
   | 'interrupt';
 
+/** One line of a help page: the keys, and what they do. */
 export type KeyHelp = readonly [keys: string, what: string];
 
 export const INSPECTOR_KEY_HELP: readonly KeyHelp[] = [

@@ -2,7 +2,10 @@
 
 import { measureText, truncateToWidth } from './text-width.ts';
 
-/** A named text style. Colour never carries information that the text itself lacks. */
+/**
+ * A named text style. `crc`, `term`, `index`, `size` and `kind` colour the fields of a log entry. Colour never
+ * carries information that the text itself lacks.
+ */
 export type Style =
   | 'plain'
   | 'dim'
@@ -49,8 +52,10 @@ export function line(text: string, style: Style = 'plain'): Line {
 export const EMPTY_LINE: Line = line('');
 
 /** Highlights a span of the selected row. Warnings keep their colour. */
-export function highlightSelected(part: Span): Span {
-  return part.style === 'fatal' || part.style === 'note' ? part : { ...part, style: 'selected' };
+export function highlightSelected(original: Span): Span {
+  return original.style === 'fatal' || original.style === 'note'
+    ? original
+    : { ...original, style: 'selected' };
 }
 
 export function toPlainText(spans: Line): string {
@@ -62,33 +67,33 @@ export function toPlainText(spans: Line): string {
 
 /** Builds a line with `right` aligned to the right edge. `left` is truncated if both do not fit. */
 export function justifyLine(left: Line, right: string, columns: number): Line {
-  const room = Math.max(0, columns - right.length - (right === '' ? 0 : 1));
-  const cut = truncateLine(left, room);
-  const gap = ' '.repeat(Math.max(0, columns - right.length - measureLine(cut)));
-  return right === '' ? cut : [...cut, span(gap + right, 'dim')];
+  const leftColumns = Math.max(0, columns - right.length - (right === '' ? 0 : 1));
+  const truncated = truncateLine(left, leftColumns);
+  const gap = ' '.repeat(Math.max(0, columns - right.length - measureLine(truncated)));
+  return right === '' ? truncated : [...truncated, span(gap + right, 'dim')];
 }
 
 /** Truncates a line to `columns`, ending it with an ellipsis. */
 export function truncateLine(spans: Line, columns: number): Line {
   if (measureLine(spans) <= columns) return spans;
-  const cut: Span[] = [];
-  let room = columns - 1;
+  const fitting: Span[] = [];
+  let columnsLeft = columns - 1;
   for (const { text, style } of spans) {
-    const piece = truncateToWidth(text, room);
-    if (piece !== '') cut.push(span(piece, style));
+    const piece = truncateToWidth(text, columnsLeft);
+    if (piece !== '') fitting.push(span(piece, style));
     if (piece !== text) break;
-    room -= measureText(piece);
+    columnsLeft -= measureText(piece);
   }
-  return columns <= 0 ? [] : [...cut, span('…', 'dim')];
+  return columns <= 0 ? [] : [...fitting, span('…', 'dim')];
 }
 
 /** Removes the first `columns` columns of a line, for horizontal scrolling. */
 export function dropLeadingColumns(spans: Line, columns: number): Line {
   let remaining = columns;
   return spans.flatMap(({ text, style }) => {
-    const cut = truncateToWidth(text, remaining);
-    remaining -= measureText(cut);
-    return cut === text ? [] : [span(text.slice(cut.length), style)];
+    const dropped = truncateToWidth(text, remaining);
+    remaining -= measureText(dropped);
+    return dropped === text ? [] : [span(text.slice(dropped.length), style)];
   });
 }
 
@@ -111,8 +116,8 @@ export function wrapSpans(pieces: readonly Span[], columns: number, gap = '   ')
 
 /** Truncates or pads a line to exactly `columns`. */
 export function fitLine(spans: Line, columns: number): Line {
-  const cut = truncateLine(spans, columns);
-  return [...cut, span(' '.repeat(Math.max(0, columns - measureLine(cut))))];
+  const truncated = truncateLine(spans, columns);
+  return [...truncated, span(' '.repeat(Math.max(0, columns - measureLine(truncated))))];
 }
 
 /** Truncates or pads to exactly `count` lines, and truncates each line to `columns`. */

@@ -9,7 +9,7 @@ export interface Page {
   /** Lines that are always visible below the text. */
   readonly legend: readonly Line[];
   /** Hints for the status line: which keys scroll, and which close the page. */
-  readonly keys: { readonly scroll: string; readonly back: string };
+  readonly keyHints: { readonly scroll: string; readonly back: string };
 }
 
 /** Returns the largest scroll position that leaves no blank space below the text. */
@@ -19,19 +19,19 @@ export function getPageTopMax(page: Page, size: TerminalSize): number {
 
 /** Renders the page from line `top` on. The last line is `status`, or else the key hints. */
 export function renderPage(page: Page, size: TerminalSize, top: number, status?: Line): readonly Line[] {
-  const { lines, legend, keys } = page;
+  const { lines, legend, keyHints } = page;
   const shown = lines.slice(top, top + countPageRows(page, size));
   const fitsOnScreen = shown.length === lines.length;
   const position = fitsOnScreen ? '' : `${top + 1}-${top + shown.length} of ${lines.length}`;
-  const keyHint = fitsOnScreen ? keys.back : `${keys.scroll}, ${keys.back}`;
+  const keyHint = fitsOnScreen ? keyHints.back : `${keyHints.scroll}, ${keyHints.back}`;
   return [...shown, ...legend, status ?? justifyLine(line(keyHint, 'dim'), position, size.columns)];
 }
 
 /** Returns the first visible line after a key press, or undefined if the key does not scroll. */
 export function scrollPage(page: Page, size: TerminalSize, top: number, key: Key): number | undefined {
-  const last = getPageTopMax(page, size);
+  const topMax = getPageTopMax(page, size);
   const screenful = Math.max(1, countPageRows(page, size) - 1);
-  const clamp = (line: number) => Math.max(0, Math.min(line, last));
+  const clamp = (line: number) => Math.max(0, Math.min(line, topMax));
   switch (key.type === 'text' ? key.character : key.type) {
     case 'j':
     case 'down':
@@ -50,7 +50,7 @@ export function scrollPage(page: Page, size: TerminalSize, top: number, key: Key
       return clamp(0);
     case 'G':
     case 'end':
-      return clamp(last);
+      return clamp(topMax);
     default:
       return undefined;
   }
@@ -73,5 +73,5 @@ export function buildHelpPage(
       (piece, i): Line => [span((i === 0 ? names : '').padEnd(keysWidth), 'bold'), span(piece)],
     ),
   );
-  return { lines, legend, keys: { scroll: 'j k move', back: 'other keys go back' } };
+  return { lines, legend, keyHints: { scroll: 'j k move', back: 'other keys go back' } };
 }

@@ -37,7 +37,10 @@ const CHARACTER_NAMES: ReadonlyMap<string, KeyName> = new Map([
   ['\u007f', 'backspace'],
 ]);
 
-/** Key names by the letter pressed with Ctrl, with the same bindings as `less`. */
+/**
+ * Key names by the letter pressed with Ctrl, with the same bindings as `less`. An `edit` key has a meaning only in a
+ * prompt.
+ */
 const CONTROL_NAMES: ReadonlyMap<string, KeyName> = new Map([
   ['A', 'edit'],
   ['B', 'page-up'],
@@ -66,8 +69,9 @@ export function parseKeys(text: string): readonly Key[] {
 }
 
 function parseKey(input: string): Key | undefined {
-  const [, number = '', last = ''] = SEQUENCE_PATTERN.exec(input.slice(ESCAPE.length)) ?? [];
-  const type = CHARACTER_NAMES.get(input) ?? SEQUENCE_NAMES.get(last === '~' ? number : last);
+  const [, number = '', finalCharacter = ''] = SEQUENCE_PATTERN.exec(input.slice(ESCAPE.length)) ?? [];
+  const type =
+    CHARACTER_NAMES.get(input) ?? SEQUENCE_NAMES.get(finalCharacter === '~' ? number : finalCharacter);
   if (type !== undefined) return { type };
   const control = toControlLetter(input);
   const controlKeyName = CONTROL_NAMES.get(control);

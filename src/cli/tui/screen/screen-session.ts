@@ -17,7 +17,7 @@ export interface ScreenHandlers {
 export class ScreenSession<Result> {
   readonly canvas = new Canvas((error) => this.fail(error));
   readonly #result: Promise<Result>;
-  #resolve: (end: Result) => void = () => {};
+  #resolve: (result: Result) => void = () => {};
   #reject: (error: unknown) => void = () => {};
 
   constructor() {
@@ -38,6 +38,7 @@ export class ScreenSession<Result> {
     const onInput = (bytes: Buffer) => {
       for (const key of parseKeys(decoder.write(bytes))) {
         if (key.type === 'suspend') this.canvas.suspend();
+        // `onResize` also serves to redraw the entire screen.
         if (key.type === 'suspend' || key.type === 'redraw') onResize();
         else onKey(key);
       }
@@ -46,8 +47,8 @@ export class ScreenSession<Result> {
       this.canvas.resume();
       onResize();
     };
-    // Treat a closed terminal as Ctrl-C: nobody could quit the view any more, and a parent may have set SIGHUP to be
-    // ignored.
+    // Treat a closed terminal as Ctrl-C. The user can no longer quit, and SIGHUP may not stop the process, because a
+    // parent can set it to be ignored.
     const onClosed = () => onKey({ type: 'interrupt' });
     // Catch errors so that they are reported after the terminal is restored. The full screen would hide them.
     process.on('uncaughtException', this.fail).on('unhandledRejection', this.fail);

@@ -48,8 +48,8 @@ export function wrapParagraph(text: string, columns: number): readonly string[] 
   const lines: string[] = [];
   for (const word of text.split(' ')) {
     const line = lines.at(-1);
-    const longer = `${line} ${word}`;
-    if (line !== undefined && measureText(longer) <= columns) lines[lines.length - 1] = longer;
+    const extendedLine = `${line} ${word}`;
+    if (line !== undefined && measureText(extendedLine) <= columns) lines[lines.length - 1] = extendedLine;
     else lines.push(...wrapText(word, columns));
   }
   return lines;
@@ -64,8 +64,8 @@ export function wrapCommand(text: string, columns: number): readonly string[] {
   if (measureText(command) <= columns) return [text];
   const lines: string[] = [];
   for (const word of command.match(/ *(?:\\.|'[^']*'|[^ ])+/g) ?? []) {
-    const longer = `${lines.at(-1) ?? ''}${word}`;
-    if (lines.length > 0 && measureText(longer) <= columns - 2) lines[lines.length - 1] = longer;
+    const extendedLine = `${lines.at(-1) ?? ''}${word}`;
+    if (lines.length > 0 && measureText(extendedLine) <= columns - 2) lines[lines.length - 1] = extendedLine;
     else lines.push(word);
   }
   return `${lines.join(' \\\n')}${comment.join('')}`.split('\n');

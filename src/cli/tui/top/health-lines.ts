@@ -1,4 +1,5 @@
-// Renders the text sections of `raft top`: write availability, problems, membership changes, upgrades and events.
+// Renders the text sections of `raft top`: write availability, problems, membership changes, upgrades and events. The
+// input is an overview: the status of all nodes at one point in time.
 
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
@@ -23,18 +24,21 @@ export interface HeaderLayout {
   /** The height of the whole screen. */
   readonly rows: number;
   /** Whether the screen is so short that each line above the table pushes a node out of view. */
-  readonly isLow: boolean;
+  readonly isShortScreen: boolean;
 }
 
-/** Renders the name of the monitored system if it is a foreign one, such as etcd. */
-export function renderSystemTitle({ system }: ClusterOverview, { isLow }: HeaderLayout): readonly Line[] {
-  return system === undefined || isLow ? [] : [line(system.title, 'bold')];
+/** Renders the name of the monitored system if it is not this program, such as etcd. */
+export function renderSystemTitle(
+  { system }: ClusterOverview,
+  { isShortScreen }: HeaderLayout,
+): readonly Line[] {
+  return system === undefined || isShortScreen ? [] : [line(system.title, 'bold')];
 }
 
 /** Renders whether the cluster accepts writes, how many nodes can fail, and which node has been leader since when. */
 export function renderHealthSummary(
   overview: ClusterOverview,
-  { columns, isLow }: HeaderLayout,
+  { columns, isShortScreen }: HeaderLayout,
 ): readonly Line[] {
   const { canWrite, leader, toleratedFailures } = overview;
   if (canWrite) {
@@ -42,15 +46,15 @@ export function renderHealthSummary(
       span('Writes are accepted.', 'healthy'),
       span(describeFaultTolerance(overview), toleratedFailures === 0 ? 'note' : 'plain'),
     ];
-    if (isLow) return wrapSpans([...health, span(describeLeader(overview, 'short'))], columns, ' ');
+    if (isShortScreen) return wrapSpans([...health, span(describeLeader(overview, 'short'))], columns, ' ');
     return [...wrapSpans(health, columns, ' '), line(describeLeader(overview))];
   }
-  const isUnknown = overview.writes === 'unknown';
+  const isAvailabilityUnknown = overview.writes === 'unknown';
   const reason = leader === null ? 'no leader' : `${getNodeLabelById(overview, leader)} refuses them`;
-  const sentence = isUnknown
+  const sentence = isAvailabilityUnknown
     ? line(describeWriteAvailability(overview), 'note')
     : line(`Writes are not possible: ${reason}.`, 'fatal');
-  if (isLow) return [sentence];
+  if (isShortScreen) return [sentence];
   return [sentence, line(leader === null ? describeQuorum(overview) : describeLeader(overview))];
 }
 
@@ -70,9 +74,9 @@ function describeQuorum({ nodes, configuration, canElect }: ClusterOverview): st
   // A joint configuration needs a majority of both the old and the new voters, so no single number applies.
   if (configuration?.phase === 'joint') return `${summary}.`;
   if (canElect) return `${summary}: enough to elect a leader.`;
-  const needed = Math.floor(voters.length / 2) + 1;
-  if (respondingCount >= needed) return `${summary}, but they do not reach each other.`;
-  return `${summary}, ${needed} are needed to elect a leader.`;
+  const quorumSize = Math.floor(voters.length / 2) + 1;
+  if (respondingCount >= quorumSize) return `${summary}, but they do not reach each other.`;
+  return `${summary}, ${quorumSize} are needed to elect a leader.`;
 }
 
 /**
@@ -81,16 +85,16 @@ function describeQuorum({ nodes, configuration, canElect }: ClusterOverview): st
  */
 export function renderProblemSummary(
   { problems }: ClusterOverview,
-  { columns, rows, isLow }: HeaderLayout,
+  { columns, rows, isShortScreen }: HeaderLayout,
 ): readonly Line[] {
   const [first] = problems;
-  const hidden = countHiddenProblems({ problems }, { columns, rows });
-  if (first === undefined || hidden === undefined) return renderAllProblems(problems, columns);
+  const hiddenCount = countHiddenProblems({ problems }, { columns, rows });
+  if (first === undefined || hiddenCount === undefined) return renderAllProblems(problems, columns);
   const brief = { ...first, suggestions: first.suggestions.slice(0, 1) };
   // On a short screen, truncate the message instead of wrapping it.
-  if (isLow) return renderProblem(brief, Number.POSITIVE_INFINITY);
-  const more = `${INDENT}${pluralize(hidden, 'more problem')}: press !`;
-  return [...renderProblem(brief, columns), ...(hidden === 0 ? [] : [line(more, 'dim')])];
+  if (isShortScreen) return renderProblem(brief, Number.POSITIVE_INFINITY);
+  const moreHint = `${INDENT}${pluralize(hiddenCount, 'more problem')}: press !`;
+  return [...renderProblem(brief, columns), ...(hiddenCount === 0 ? [] : [line(moreHint, 'dim')])];
 }
 
 /** Counts the problems that are left out if only the first one fits. Returns undefined if all fit. */
@@ -112,6 +116,7 @@ function renderProblem({ message, suggestions }: Problem, columns: number): read
   return [
     ...sentence.map((text, i) => [span(i === 0 ? '! ' : INDENT, 'fatal'), span(text, 'note')]),
     ...suggestions
+      // A suggestion that starts in lowercase is a shell command. Others are sentences.
       .flatMap((text) => (/^[a-z]/.test(text) ? wrapCommand(text, columns - 2 * INDENT.length) : text))
       .map((text) => line(`${INDENT}${INDENT}${text}`, 'bold')),
   ];
@@ -120,11 +125,11 @@ function renderProblem({ message, suggestions }: Problem, columns: number): read
 /** Renders a membership change in progress. The table shows it too, so a short screen shows problems instead. */
 export function renderMembershipChange(
   overview: ClusterOverview,
-  { columns, isLow }: Pick<HeaderLayout, 'columns' | 'isLow'>,
+  { columns, isShortScreen }: Pick<HeaderLayout, 'columns' | 'isShortScreen'>,
 ): readonly Line[] {
   const { configuration, nodes, problems } = overview;
   if (configuration === null || configuration.phase === 'stable') return [];
-  if (isLow && problems.length > 0) return [];
+  if (isShortScreen && problems.length > 0) return [];
   const memberChanges = nodes.flatMap((node) => {
     if (node.part === 'joining') return [`${getNodeLabel(node)} joins`];
     return node.part === 'leaving' ? [`${getNodeLabel(node)} leaves`] : [];
@@ -133,15 +138,17 @@ export function renderMembershipChange(
   const waiting = names.length === 0 ? '' : ` Waiting for ${names.join(', ')}.`;
   const details = memberChanges.length === 0 ? '' : `: ${memberChanges.join(', ')}`;
   const text = `Changing members (${configuration.phase})${details}.${waiting}`;
-  return wrapParagraph(text, isLow ? Number.POSITIVE_INFINITY : columns).map((piece) => line(piece, 'note'));
+  return wrapParagraph(text, isShortScreen ? Number.POSITIVE_INFINITY : columns).map((piece) =>
+    line(piece, 'note'),
+  );
 }
 
 /** Renders the node versions during an upgrade. Omitted on a short screen, to leave room for the nodes. */
 export function renderUpgradeStatus(
   overview: ClusterOverview,
-  { columns, isLow }: Pick<HeaderLayout, 'columns' | 'isLow'>,
+  { columns, isShortScreen }: Pick<HeaderLayout, 'columns' | 'isShortScreen'>,
 ): readonly Line[] {
-  if (isLow || !isUpgrading(overview)) return [];
+  if (isShortScreen || !isUpgrading(overview)) return [];
   return describeUpgrade(overview).flatMap((text) =>
     wrapParagraph(text, columns).map((piece) => line(piece, 'note')),
   );

@@ -1,4 +1,5 @@
-// Renders the page of `raft top` that shows one node in detail.
+// Renders the page of `raft top` that shows one node in detail. The input is an overview: the status of all nodes at
+// the time `atMs`.
 
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import {
@@ -24,7 +25,7 @@ const LABEL_COLUMNS = 20;
 const METRIC_COLUMNS = LABEL_COLUMNS + 14;
 
 /** The minimum width for two columns of fields. */
-const TWO_COLUMNS_MIN = 76;
+const SIDE_BY_SIDE_WIDTH_MIN = 76;
 
 interface NodeDetailOptions {
   readonly columns: number;
@@ -64,19 +65,20 @@ function renderOutage(
 ): readonly Line[] {
   if (node.state === 'running') return [];
   const { atMs } = overview;
-  const sinceMs = findPhaseStart(node, overview);
-  const time =
-    sinceMs === null
+  const downSinceMs = findPhaseStart(node, overview);
+  const lastSeenText =
+    downSinceMs === null
       ? 'It has not answered since this command began.'
-      : `Last sign of life at ${formatRecentTime(sinceMs, atMs)}, ${formatDuration(atMs - sinceMs, 'compact')} ago.`;
-  const why = node.reason || (node.state === 'stopped' ? inferExitReason(output) : '');
-  const sentence = why === '' ? [] : wrapParagraph(`${why[0]?.toUpperCase()}${why.slice(1)}.`, columns);
-  const last = output.slice(-OUTPUT_LINES).flatMap((text) => wrapParagraph(text, columns - 2));
+      : `Last sign of life at ${formatRecentTime(downSinceMs, atMs)}, ${formatDuration(atMs - downSinceMs, 'compact')} ago.`;
+  const reason = node.reason || (node.state === 'stopped' ? inferExitReason(output) : '');
+  const reasonLines =
+    reason === '' ? [] : wrapParagraph(`${reason[0]?.toUpperCase()}${reason.slice(1)}.`, columns);
+  const outputLines = output.slice(-OUTPUT_LINES).flatMap((text) => wrapParagraph(text, columns - 2));
   return [
-    line(time),
-    ...sentence.map((text) => line(text, 'note')),
-    ...(last.length === 0 ? [] : [EMPTY_LINE, line('Its last output (l shows more):', 'dim')]),
-    ...last.map((text) => line(`  ${text}`)),
+    line(lastSeenText),
+    ...reasonLines.map((text) => line(text, 'note')),
+    ...(outputLines.length === 0 ? [] : [EMPTY_LINE, line('Its last output (l shows more):', 'dim')]),
+    ...outputLines.map((text) => line(`  ${text}`)),
   ];
 }
 
@@ -92,11 +94,11 @@ function renderFields(node: NodeOverview, columns: number): readonly Line[] {
   // Most values of a stopped node are unknown, so leave those out.
   const isShown = ([, value]: Field) => node.state === 'running' || value !== UNKNOWN_VALUE;
   const metrics = listMetrics(node).filter(isShown).map(renderField);
-  const facts = listStatusFields(node).filter(isShown).map(renderField);
-  if (columns < TWO_COLUMNS_MIN) return [...metrics, ...facts];
-  return Array.from({ length: Math.max(metrics.length, facts.length) }, (_, i) => [
+  const statusFields = listStatusFields(node).filter(isShown).map(renderField);
+  if (columns < SIDE_BY_SIDE_WIDTH_MIN) return [...metrics, ...statusFields];
+  return Array.from({ length: Math.max(metrics.length, statusFields.length) }, (_, i) => [
     ...fitLine(metrics[i] ?? EMPTY_LINE, METRIC_COLUMNS),
-    ...(facts[i] ?? EMPTY_LINE),
+    ...(statusFields[i] ?? EMPTY_LINE),
   ]);
 }
 

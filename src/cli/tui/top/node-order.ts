@@ -7,7 +7,7 @@ import type { ClusterOverview, NodeOverview } from '../../../operate/health/over
 export type SortKey = 'name' | 'lag' | 'disk' | 'rtt' | 'event loop' | 'cpu' | 'memory';
 
 const SORT_VALUES: Readonly<Record<SortKey, ((node: NodeOverview) => number | null) | undefined>> = {
-  // The overview already lists the nodes by name.
+  // Sorting by name needs no value, because the nodes arrive in that order.
   name: undefined,
   lag: ({ lagMs }) => lagMs,
   disk: ({ diskP99Ms }) => diskP99Ms,
@@ -26,6 +26,7 @@ export function getNextSortKey(key: SortKey): SortKey {
 interface NodeListOptions {
   readonly sort: SortKey;
   readonly filter: string;
+  /** The page that is open instead of the main screen, if any. `output` shows a node's process output. */
   readonly page: { readonly type: string } | undefined;
 }
 
@@ -34,15 +35,15 @@ interface NodeListOptions {
  * node (it is then meant for the events), or if the output page is open (it then applies to the output).
  */
 export function filterAndSortNodes(
-  { nodes: all, leader }: ClusterOverview,
+  { nodes: allNodes, leader }: ClusterOverview,
   { sort, filter, page }: NodeListOptions,
 ): readonly NodeOverview[] {
   const shouldFilter = page?.type !== 'output';
-  const matching = all.filter(
+  const matching = allNodes.filter(
     (node) =>
       !shouldFilter || includesIgnoreCase(`${getNodeLabel(node)} ${formatNodeRole(node, leader)}`, filter),
   );
-  const nodes = matching.length === 0 ? all : matching;
+  const nodes = matching.length === 0 ? allNodes : matching;
   const getValue = SORT_VALUES[sort];
   if (getValue === undefined) return nodes;
   return nodes.toSorted((a, b) => (getValue(b) ?? -1) - (getValue(a) ?? -1));

@@ -1,3 +1,5 @@
+// Renders the node table of `raft top` from an overview: the status of all nodes at one point in time.
+
 import {
   formatBytes,
   formatCount,
@@ -18,7 +20,7 @@ interface Column {
   readonly widthMin: number;
   readonly format: (node: NodeOverview) => string;
   /** The problems for which this column shows the evidence. */
-  readonly shows?: readonly ProblemCode[];
+  readonly problemCodes?: readonly ProblemCode[];
 }
 
 /** The columns after name and role, in their order on the screen. */
@@ -28,7 +30,7 @@ const COLUMNS: readonly Column[] = [
     title: 'lag',
     widthMin: 6,
     format: ({ lagMs }) => formatDuration(lagMs, 'compact'),
-    shows: ['node-behind'],
+    problemCodes: ['node-behind'],
   },
   { rank: 5, title: 'entries', widthMin: 7, format: ({ lagEntries }) => formatCount(lagEntries) },
   {
@@ -36,23 +38,23 @@ const COLUMNS: readonly Column[] = [
     title: 'disk p99',
     widthMin: 6,
     format: ({ diskP99Ms }) => formatDuration(diskP99Ms, 'compact'),
-    shows: ['slow-disk'],
+    problemCodes: ['slow-disk'],
   },
   {
     rank: 3,
     title: 'rtt',
     widthMin: 6,
     format: ({ roundTripMs }) => formatDuration(roundTripMs, 'compact'),
-    shows: ['slow-network'],
+    problemCodes: ['slow-network'],
   },
   {
     rank: 4,
     title: 'event loop',
     widthMin: 6,
     format: ({ loopDelayMs }) => formatDuration(loopDelayMs, 'compact'),
-    shows: ['starved'],
+    problemCodes: ['starved'],
   },
-  { rank: 6, title: 'cpu', widthMin: 4, format: ({ cpu }) => formatPercent(cpu), shows: ['overload'] },
+  { rank: 6, title: 'cpu', widthMin: 4, format: ({ cpu }) => formatPercent(cpu), problemCodes: ['overload'] },
   { rank: 7, title: 'memory', widthMin: 6, format: ({ memoryBytes }) => formatBytes(memoryBytes, 'compact') },
   {
     rank: 8,
@@ -69,25 +71,30 @@ const COLUMNS: readonly Column[] = [
 ];
 
 const GAP = '  ';
+/** The width reserved for the `>` that marks the selected node. */
 const MARKER_COLUMNS = 2;
 const ROLE_WIDTH = 'candidate'.length;
 
 export interface NodeTableOptions {
   readonly columns: number;
   readonly overview: ClusterOverview;
-  /** The address of the selected node. */
-  readonly selected?: string | undefined;
+  readonly selectedUrl?: string | undefined;
 }
 
 /** Renders the heading and one line per node. */
 export function renderNodeTable(
   nodes: readonly NodeOverview[],
-  { columns, overview, selected: selectedUrl }: NodeTableOptions,
+  { columns, overview, selectedUrl: selectedUrl }: NodeTableOptions,
 ): readonly Line[] {
   // Measure all nodes, not only the visible ones, so that the layout does not shift while scrolling.
   const nameWidth = Math.max('node'.length, ...overview.nodes.map((node) => measureText(getNodeLabel(node))));
-  const shown = chooseColumns(columns - MARKER_COLUMNS - nameWidth - GAP.length - ROLE_WIDTH);
-  const titles = ['node'.padEnd(nameWidth), GAP, 'role'.padEnd(ROLE_WIDTH), ...shown.map(formatTitle)];
+  const visibleColumns = chooseColumns(columns - MARKER_COLUMNS - nameWidth - GAP.length - ROLE_WIDTH);
+  const titles = [
+    'node'.padEnd(nameWidth),
+    GAP,
+    'role'.padEnd(ROLE_WIDTH),
+    ...visibleColumns.map(formatTitle),
+  ];
   const heading = [span(' '.repeat(MARKER_COLUMNS)), span(titles.join(''), 'heading')];
   const rows = nodes.map((node): Line => {
     const role = formatNodeRole(node, overview.leader);
@@ -95,7 +102,7 @@ export function renderNodeTable(
       ...fitLine([span(getNodeLabel(node), 'bold')], nameWidth),
       span(GAP),
       span(role.padEnd(ROLE_WIDTH), getRoleStyle(node, role)),
-      ...shown.map((column) => renderCell(column, node, overview)),
+      ...visibleColumns.map((column) => renderCell(column, node, overview)),
     ];
     const isSelected = node.url === selectedUrl;
     return [
@@ -110,11 +117,11 @@ export function renderNodeTable(
 function chooseColumns(availableWidth: number): readonly Column[] {
   const byRank = COLUMNS.toSorted((a, b) => a.rank - b.rank);
   let width = 0;
-  const tooWide = byRank.find((column) => {
+  const firstDropped = byRank.find((column) => {
     width += getColumnWidth(column);
     return width > availableWidth;
   });
-  return COLUMNS.filter(({ rank }) => tooWide === undefined || rank < tooWide.rank);
+  return COLUMNS.filter(({ rank }) => firstDropped === undefined || rank < firstDropped.rank);
 }
 
 function formatTitle(column: Column): string {
@@ -124,7 +131,7 @@ function formatTitle(column: Column): string {
 /** Renders one value. If it is the evidence for a problem, it gets a `!`, which takes one column of the gap. */
 function renderCell(column: Column, node: NodeOverview, { problems }: ClusterOverview): Span {
   const isProblem = problems.some(
-    ({ code, nodes }) => column.shows?.includes(code) === true && nodes.includes(getNodeLabel(node)),
+    ({ code, nodes }) => column.problemCodes?.includes(code) === true && nodes.includes(getNodeLabel(node)),
   );
   const text = column.format(node);
   return span(

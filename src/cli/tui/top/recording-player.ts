@@ -1,3 +1,6 @@
+// Implements `raft top --replay`. A recording is a sequence of overviews, each the status of all nodes at one point
+// in time.
+
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
@@ -14,7 +17,7 @@ import { reduceTop } from './top-reducer.ts';
 import { createTopState, type TopState } from './top-state.ts';
 import { renderTopFrame } from './top-view.ts';
 
-const SPEEDS = [1, 2, 5, 10, 30, 60, 300] as const;
+const SPEED_FACTORS = [1, 2, 5, 10, 30, 60, 300] as const;
 
 /** The minimum interval between frames. At high speeds, overviews are skipped to keep to it. */
 const FRAME_MS = 50;
@@ -33,7 +36,7 @@ class RecordingPlayer {
   /** The times of the recorded events, in milliseconds since 1970. */
   readonly #eventTimesMs: readonly number[];
   readonly #session = new ScreenSession<TopExit>();
-  #state: TopState = createTopState(getTerminalSize(), { mayAct: false });
+  #state: TopState = createTopState(getTerminalSize(), { canChangeCluster: false });
   #position = 0;
   #speedIndex = 0;
   #isPlaying = true;
@@ -73,17 +76,17 @@ class RecordingPlayer {
    */
   #show(position: number): void {
     clearTimeout(this.#nextFrameTimer);
-    const last = this.#overviews.length - 1;
-    this.#position = Math.min(last, Math.max(0, position));
-    if (this.#position === last) this.#isPlaying = false;
+    const lastPosition = this.#overviews.length - 1;
+    this.#position = Math.min(lastPosition, Math.max(0, position));
+    if (this.#position === lastPosition) this.#isPlaying = false;
     this.#session.canvas.draw(this.#renderFrame());
     if (!this.#isPlaying) return;
-    const untilMs = this.#atMs + FRAME_MS * this.#speedFactor;
+    const nextFrameTimeMs = this.#currentTimeMs + FRAME_MS * this.#speedFactor;
     const next = Math.max(
       this.#position + 1,
-      this.#overviews.findLastIndex(({ atMs }) => atMs <= untilMs),
+      this.#overviews.findLastIndex(({ atMs }) => atMs <= nextFrameTimeMs),
     );
-    const waitMs = ((this.#overviews[next]?.atMs ?? 0) - this.#atMs) / this.#speedFactor;
+    const waitMs = ((this.#overviews[next]?.atMs ?? 0) - this.#currentTimeMs) / this.#speedFactor;
     this.#nextFrameTimer = setTimeout(
       () => this.#show(next),
       Math.min(Math.max(FRAME_MS, waitMs), GAP_MS_MAX),
@@ -92,16 +95,17 @@ class RecordingPlayer {
 
   #handleKey(key: Key): void {
     const name = key.type === 'text' ? key.character : key.type;
-    if (this.#state.isTyping || !this.#handlePlaybackKey(name)) this.#reduce({ type: 'key', key });
-    const { end } = this.#state;
-    if (end !== undefined) return this.#session.finish(end === 'interrupted' ? end : 'quit');
+    if (this.#state.isTypingFilter || !this.#handlePlaybackKey(name)) this.#reduce({ type: 'key', key });
+    const { exitReason } = this.#state;
+    if (exitReason !== undefined)
+      return this.#session.finish(exitReason === 'interrupted' ? exitReason : 'quit');
     this.#show(this.#position);
   }
 
   /** Handles a playback key. Returns false if `key` is not one. */
   #handlePlaybackKey(key: string): boolean {
-    const later = this.#eventTimesMs.find((atMs) => this.#findPosition(atMs) > this.#position);
-    const earlier = this.#eventTimesMs.findLast((atMs) => this.#findPosition(atMs) < this.#position);
+    const nextEventMs = this.#eventTimesMs.find((atMs) => this.#findPosition(atMs) > this.#position);
+    const previousEventMs = this.#eventTimesMs.findLast((atMs) => this.#findPosition(atMs) < this.#position);
     switch (key) {
       case ' ':
         if (this.#position === this.#overviews.length - 1) this.#position = 0;
@@ -112,11 +116,13 @@ class RecordingPlayer {
       case 'right':
         return this.#pauseAt(this.#position + 1);
       case 'n':
-        return this.#pauseAt(later === undefined ? this.#overviews.length - 1 : this.#findPosition(later));
+        return this.#pauseAt(
+          nextEventMs === undefined ? this.#overviews.length - 1 : this.#findPosition(nextEventMs),
+        );
       case 'N':
-        return this.#pauseAt(earlier === undefined ? 0 : this.#findPosition(earlier));
+        return this.#pauseAt(previousEventMs === undefined ? 0 : this.#findPosition(previousEventMs));
       case '>':
-        this.#speedIndex = Math.min(SPEEDS.length - 1, this.#speedIndex + 1);
+        this.#speedIndex = Math.min(SPEED_FACTORS.length - 1, this.#speedIndex + 1);
         return true;
       case '<':
         this.#speedIndex = Math.max(0, this.#speedIndex - 1);
@@ -126,6 +132,7 @@ class RecordingPlayer {
     }
   }
 
+  /** Pauses at a position. Returns true, so that `#handlePlaybackKey` can report the key as handled. */
   #pauseAt(position: number): true {
     this.#isPlaying = false;
     this.#position = Math.min(this.#overviews.length - 1, Math.max(0, position));
@@ -147,29 +154,34 @@ class RecordingPlayer {
     return this.#overviews[this.#position] as ClusterOverview;
   }
 
-  get #atMs(): number {
+  get #currentTimeMs(): number {
     return this.#overview.atMs;
   }
 
   get #speedFactor(): number {
-    return SPEEDS[this.#speedIndex] ?? 1;
+    return SPEED_FACTORS[this.#speedIndex] ?? 1;
   }
 
   #renderFrame(): readonly Line[] {
     const lines = renderTopFrame(this.#state, this.#overview, this.#timeline);
-    const { page, isTyping, message } = this.#state;
-    return page !== undefined || isTyping || message !== undefined
+    const { page, isTypingFilter, message } = this.#state;
+    return page !== undefined || isTypingFilter || message !== undefined
       ? lines
       : [...lines.slice(0, -1), this.#renderStatusLine()];
   }
 
   #renderStatusLine(): Line {
-    const [first, last] = [this.#overviews[0], this.#overviews.at(-1)].map((overview) => overview?.atMs ?? 0);
-    const elapsed = `${formatDuration(this.#atMs - (first ?? 0), 'compact')} of ${formatDuration((last ?? 0) - (first ?? 0), 'compact')}`;
-    const state = this.#isPlaying ? `${this.#speedFactor}x` : 'stopped';
+    const [firstMs, lastMs] = [this.#overviews[0], this.#overviews.at(-1)].map(
+      (overview) => overview?.atMs ?? 0,
+    );
+    const elapsed = `${formatDuration(this.#currentTimeMs - (firstMs ?? 0), 'compact')} of ${formatDuration((lastMs ?? 0) - (firstMs ?? 0), 'compact')}`;
+    const playbackLabel = this.#isPlaying ? `${this.#speedFactor}x` : 'stopped';
     const keys = 'Space plays and stops, ← → step, n N next event, < > speed, q quits';
     return [
-      span(`${formatRecentTime(this.#atMs, this.#atMs)}  ${elapsed}  ${state}  `, 'bold'),
+      span(
+        `${formatRecentTime(this.#currentTimeMs, this.#currentTimeMs)}  ${elapsed}  ${playbackLabel}  `,
+        'bold',
+      ),
       ...line(keys, 'dim'),
     ];
   }

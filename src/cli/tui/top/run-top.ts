@@ -1,5 +1,5 @@
 // Runs the full-screen view of `raft top`. This file does the I/O (sampling, actions, drawing) and turns the results
-// into events for the pure `reduceTop`.
+// into events for the pure `reduceTop`. Each sample is an overview: the status of all nodes at one point in time.
 
 import { toRaftError } from '../../../lib/errors.ts';
 import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
@@ -22,11 +22,11 @@ export interface TopRequest {
   /** The actions that change the cluster. Without them, the view is read-only. */
   readonly actions?: TopActions | undefined;
   /** Access to the files of the nodes; only for a local cluster. */
-  readonly tools?: LocalNodeFiles | undefined;
+  readonly nodeFiles?: LocalNodeFiles | undefined;
 }
 
 /** How the user left `raft top`. */
-export type TopExit = Exclude<TopState['end'], undefined | 'inspect'>;
+export type TopExit = Exclude<TopState['exitReason'], undefined | 'inspect'>;
 
 /** The minimum interval between frames. */
 const FRAME_MS = 100;
@@ -54,9 +54,9 @@ const EMPTY_OVERVIEW: ClusterOverview = {
 /** Gives `raft top` access to the files of a node in a local cluster. */
 export interface LocalNodeFiles {
   /** Reads the last lines of the node's process output. */
-  output(name: string): Promise<readonly string[]>;
+  readOutput(name: string): Promise<readonly string[]>;
   /** Locates the log of a node, for the inspector. */
-  log(name: string): Promise<Pick<InspectRequest, 'location' | 'writer' | 'timeNear'>>;
+  locateLog(name: string): Promise<Pick<InspectRequest, 'location' | 'writer' | 'parseTimeNear'>>;
 }
 
 /**
@@ -70,7 +70,7 @@ export async function runTop(request: TopRequest): Promise<TopExit> {
 class TopScreen {
   readonly #request: TopRequest;
   #session = new ScreenSession<TopExit | 'inspect'>();
-  #watching: Promise<void> | undefined;
+  #watchTask: Promise<void> | undefined;
   readonly #timeline: Timeline;
   #state: TopState;
   /** The overview on the screen; undefined until the first sample arrives. */
@@ -82,8 +82,8 @@ class TopScreen {
   constructor(request: TopRequest) {
     this.#request = request;
     this.#timeline = new Timeline(request);
-    const { actions, tools } = request;
-    const capabilities = { mayAct: actions !== undefined, isLocal: tools !== undefined };
+    const { actions, nodeFiles } = request;
+    const capabilities = { canChangeCluster: actions !== undefined, isLocal: nodeFiles !== undefined };
     this.#state = createTopState(getTerminalSize(), capabilities);
   }
 
@@ -107,24 +107,24 @@ class TopScreen {
 
   /** Opens the selected node's log in the inspector until the user quits it. Sampling continues meanwhile. */
   async #inspect(): Promise<InspectorExit | undefined> {
-    const node = this.#getSelectedName();
+    const nodeName = this.#getSelectedName();
     let message: TopState['message'];
     try {
-      const found = await this.#request.tools?.log(node);
-      if (found === undefined) return undefined;
-      return await runInspector({ ...found, name: node, isFollowing: false, areSecretsMasked: true });
+      const log = await this.#request.nodeFiles?.locateLog(nodeName);
+      if (log === undefined) return undefined;
+      return await runInspector({ ...log, name: nodeName, isFollowing: false, areSecretsMasked: true });
     } catch (error) {
       message = { text: toRaftError(error).message, isFailure: true };
       return undefined;
     } finally {
-      this.#state = { ...this.#state, end: undefined, size: getTerminalSize(), message };
+      this.#state = { ...this.#state, exitReason: undefined, size: getTerminalSize(), message };
     }
   }
 
   #open(): Promise<void> {
     this.#draw();
-    this.#watching ??= this.#watch();
-    return this.#watching;
+    this.#watchTask ??= this.#watch();
+    return this.#watchTask;
   }
 
   async #watch(): Promise<void> {
@@ -136,24 +136,25 @@ class TopScreen {
         this.#scheduleDraw();
       }
       this.#readOutput().catch(this.#session.fail);
-      // Ink is slow to load, so the first overview is drawn without it.
+      // Ink, the terminal UI library, is slow to load, so each screen session draws its first overview without it.
       if (sessionWithInk !== this.#session) await this.#session.canvas.loadInk();
       sessionWithInk = this.#session;
     }
   }
 
   #dispatch(event: TopEvent): void {
-    const { request: previousRequest, page, message: previousMessage } = this.#state;
+    const { pendingAction: previousRequest, page, message: previousMessage } = this.#state;
     this.#state = reduceTop(this.#state, event, this.#overview ?? EMPTY_OVERVIEW, this.#timeline);
-    const { end, request, message } = this.#state;
+    const { exitReason, pendingAction, message } = this.#state;
     if (message !== previousMessage) {
       clearTimeout(this.#messageTimer);
+      // A message that is not a failure expires: the `read` event removes it.
       if (message?.isFailure === false)
         this.#messageTimer = setTimeout(() => this.#dispatch({ type: 'read', message }), MESSAGE_DISPLAY_MS);
     }
-    if (end !== undefined) this.#session.finish(end);
-    if (request?.phase === 'running' && previousRequest?.phase !== 'running') {
-      this.#runAction(request).catch(this.#session.fail);
+    if (exitReason !== undefined) this.#session.finish(exitReason);
+    if (pendingAction?.phase === 'running' && previousRequest?.phase !== 'running') {
+      this.#runAction(pendingAction).catch(this.#session.fail);
     }
     if (event.type === 'key' && this.#state.page !== page) this.#readOutput().catch(this.#session.fail);
     this.#scheduleDraw();
@@ -166,17 +167,17 @@ class TopScreen {
 
   /** Reloads the selected node's process output, if its detail or output page is open. */
   async #readOutput(): Promise<void> {
-    const { tools } = this.#request;
+    const { nodeFiles } = this.#request;
     const type = this.#state.page?.type;
-    if (tools === undefined || (type !== 'output' && type !== 'node')) return;
+    if (nodeFiles === undefined || (type !== 'output' && type !== 'node')) return;
     const node = this.#getSelectedName();
-    const lines = await tools.output(node).catch((error) => [toRaftError(error).message]);
-    this.#dispatch({ type: 'output', output: { node, lines } });
+    const lines = await nodeFiles.readOutput(node).catch((error) => [toRaftError(error).message]);
+    this.#dispatch({ type: 'output', output: { nodeName: node, lines } });
   }
 
-  async #runAction({ action, node }: ActionRequest): Promise<void> {
+  async #runAction({ action, nodeName }: ActionRequest): Promise<void> {
     try {
-      const text = await this.#request.actions?.[action](node);
+      const text = await this.#request.actions?.[action](nodeName);
       this.#dispatch({ type: 'acted', text: text ?? '', isFailure: false });
     } catch (error) {
       // The status line fits only the first line. Further lines may be the output of a node.

@@ -1,5 +1,6 @@
 // Renders the timeline of `raft top`. Each node has a lane: one line that shows its phase (leader, follower, down, …)
-// over time. Charts of write rate and commit latency share the time axis.
+// over time. Charts of write rate and commit latency share the time axis. An overview is the status of all nodes at
+// one point in time.
 
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { formatCount, formatDuration } from '../../../lib/text/format.ts';
@@ -27,9 +28,11 @@ import { measureText } from '../screen/text-width.ts';
 const PHASE_APPEARANCE: Readonly<Record<Phase, readonly [sign: string, words: string, style: Style]>> = {
   leader: ['█', 'leader', 'kind'],
   follower: ['─', 'follower', 'dim'],
+  // The node runs, but is neither the leader nor following it.
   'no-contact': ['░', 'no contact', 'note'],
   down: ['x', 'down', 'fatal'],
   paused: ['=', 'paused', 'crc'],
+  // The node does not respond, but may be running.
   silent: ['?', 'no answer', 'fatal'],
   starting: ['.', 'starting', 'note'],
 };
@@ -46,7 +49,7 @@ export interface TimelineSize {
   readonly columns: number;
   readonly rows: number;
   /** The height of each chart. */
-  readonly barRows: number;
+  readonly chartRows: number;
 }
 
 export interface TimelineView {
@@ -54,14 +57,13 @@ export interface TimelineView {
   readonly timeline: Timeline;
   /** The nodes to show, in the order of the table. */
   readonly nodes: readonly NodeOverview[];
-  /** The address of the selected node. */
-  readonly selected?: string | undefined;
+  readonly selectedUrl?: string | undefined;
   /** How many steps the scale is coarser than the one that fits the whole history. Negative values zoom in. */
   readonly zoom: number;
 }
 
-const BARS = ' ▁▂▃▄▅▆▇█';
-const LEVELS_PER_ROW = BARS.length - 1;
+const BAR_GLYPHS = ' ▁▂▃▄▅▆▇█';
+const LEVELS_PER_ROW = BAR_GLYPHS.length - 1;
 
 /**
  * Renders one lane per node, with the charts below. A short screen drops the legend first, then the latency chart,
@@ -69,61 +71,62 @@ const LEVELS_PER_ROW = BARS.length - 1;
  */
 export function renderTimeline(
   view: TimelineView,
-  { columns, rows, barRows }: TimelineSize,
+  { columns, rows, chartRows }: TimelineSize,
 ): readonly Line[] {
   const { overview, timeline, nodes, zoom } = view;
   const labelWidth = computeLabelWidth(overview);
-  const headWidth = computeHeadWidth(overview);
-  const cells = columns - headWidth;
-  if (rows < 2 || nodes.length === 0 || cells < 1) return [];
-  const grid = buildGrid(overview, timeline, { count: cells, zoom });
-  const shown = selectVisibleNodes(nodes, view.selected, rows - 1);
+  const gutterWidth = computeGutterWidth(overview);
+  const cellCount = columns - gutterWidth;
+  if (rows < 2 || nodes.length === 0 || cellCount < 1) return [];
+  const grid = buildGrid(overview, timeline, { count: cellCount, zoom });
+  const shown = selectVisibleNodes(nodes, view.selectedUrl, rows - 1);
   const lanes = shown.map((node) => {
     const periods = timeline.lanes.find(({ url, id }) =>
       node.id === null ? url === node.url : id === node.id,
     )?.periods;
     return { node, phases: computePhaseCells(periods ?? [], grid) };
   });
-  const spareRows = rows - 1 - lanes.length;
-  const steps = computeThroughputCells(timeline.steps, grid);
+  const rowsBelowLanes = rows - 1 - lanes.length;
+  const throughput = computeThroughputCells(timeline.steps, grid);
   const { writesPerSecond, commitP99Ms } = overview.history;
   const renderChart = (label: string, value: string, values: readonly (number | null)[]) =>
-    renderSparkline(values, { columns: cells, rows: barRows }).map((bars, i): Line => {
+    renderSparkline(values, { columns: cellCount, rows: chartRows }).map((bars, i): Line => {
       // The label and the current value go on the bottom row of the chart.
-      const head = i === barRows - 1 ? `${label.padEnd(labelWidth)} ${value.padStart(VALUE_COLUMNS)}` : '';
-      return [span(`${' '.repeat(MARKER_COLUMNS)}${head}`.padEnd(headWidth)), span(bars, 'term')];
+      const gutterText =
+        i === chartRows - 1 ? `${label.padEnd(labelWidth)} ${value.padStart(VALUE_COLUMNS)}` : '';
+      return [span(`${' '.repeat(MARKER_COLUMNS)}${gutterText}`.padEnd(gutterWidth)), span(bars, 'term')];
     });
   const visiblePhases = new Set(lanes.flatMap(({ phases }) => phases));
   return [
     ...lanes.map(({ node, phases }): Line => {
-      const isSelected = node.url === view.selected;
+      const isSelected = node.url === view.selectedUrl;
       const name = span(getNodeLabel(node), 'bold');
       const marker = (isSelected ? '>' : '').padEnd(MARKER_COLUMNS);
       return [
-        ...fitLine([span(marker), isSelected ? highlightSelected(name) : name], headWidth),
+        ...fitLine([span(marker), isSelected ? highlightSelected(name) : name], gutterWidth),
         ...renderLane(phases),
       ];
     }),
-    ...(spareRows < barRows
+    ...(rowsBelowLanes < chartRows
       ? []
       : renderChart(
           'writes/s',
           formatCount(writesPerSecond.at(-1) ?? null),
-          steps.map((step) => step.writesPerSecond),
+          throughput.map((cell) => cell.writesPerSecond),
         )),
-    ...(spareRows < 2 * barRows
+    ...(rowsBelowLanes < 2 * chartRows
       ? []
       : renderChart(
           'commit p99',
           formatDuration(commitP99Ms.at(-1) ?? null, 'compact'),
-          steps.map((step) => step.commitP99Ms),
+          throughput.map((cell) => cell.commitP99Ms),
         )),
     renderTimeAxis(grid, overview, {
-      headWidth,
-      // This replaces the column duration, which the times at both ends of the axis imply anyway.
-      head: lanes.length < nodes.length ? `${lanes.length} of ${nodes.length} nodes` : undefined,
+      gutterWidth,
+      // If some nodes do not fit, say so instead of showing the duration of a column.
+      gutterText: lanes.length < nodes.length ? `${lanes.length} of ${nodes.length} nodes` : undefined,
     }),
-    ...(spareRows > 2 * barRows ? [renderLegend(visiblePhases, columns)] : []),
+    ...(rowsBelowLanes > 2 * chartRows ? [renderLegend(visiblePhases, columns)] : []),
   ];
 }
 
@@ -131,12 +134,12 @@ function computeLabelWidth({ nodes }: ClusterOverview): number {
   return Math.max('commit p99'.length, ...nodes.map((node) => measureText(getNodeLabel(node))));
 }
 
-/** Computes the width of the area to the left of the lanes: marker, label and current value. */
-function computeHeadWidth(overview: ClusterOverview): number {
+/** Computes the width of the gutter, the area to the left of the lanes: marker, label and current value. */
+function computeGutterWidth(overview: ClusterOverview): number {
   return MARKER_COLUMNS + computeLabelWidth(overview) + VALUE_COLUMNS + 2;
 }
 
-/** Counts the rows of a complete timeline whose charts are one row high. */
+/** Counts the rows of a complete timeline: the lanes, two charts of one row each, the time axis and the legend. */
 export function countTimelineRows(nodeCount: number): number {
   return nodeCount + 4;
 }
@@ -162,19 +165,19 @@ export function adjustZoom(
   }: Pick<TimelineView, 'overview' | 'zoom'> & { readonly timeline: TimelineStart },
   columns: number,
 ): number {
-  const fitting = findFittingScale(overview, timeline, columns - computeHeadWidth(overview));
-  return clampScale(clampScale(fitting + zoom) + steps) - fitting;
+  const fittingScale = findFittingScale(overview, timeline, columns - computeGutterWidth(overview));
+  return clampScale(clampScale(fittingScale + zoom) + steps) - fittingScale;
 }
 
 type TimelineStart = Pick<Timeline, 'firstMs'>;
 
-/** Returns the finest scale at which the time since the first overview fits in `cells` columns. */
+/** Returns the finest scale at which the time since the first overview fits in `cellCount` columns. */
 function findFittingScale(
   { atMs }: ClusterOverview,
   { firstMs = atMs }: TimelineStart,
-  cells: number,
+  cellCount: number,
 ): number {
-  const fitting = COLUMN_SECONDS.findIndex((seconds) => atMs - firstMs <= seconds * 1000 * (cells - 1));
+  const fitting = COLUMN_SECONDS.findIndex((seconds) => atMs - firstMs <= seconds * 1000 * (cellCount - 1));
   return fitting === -1 ? COLUMN_SECONDS.length - 1 : fitting;
 }
 
@@ -185,13 +188,13 @@ function clampScale(scale: number): number {
 function buildGrid(
   overview: ClusterOverview,
   timeline: TimelineStart,
-  { count: cells, zoom }: { readonly count: number; readonly zoom: number },
+  { count: cellCount, zoom }: { readonly count: number; readonly zoom: number },
 ): TimeGrid {
   const { atMs } = overview;
-  const scale = clampScale(findFittingScale(overview, timeline, cells) + zoom);
+  const scale = clampScale(findFittingScale(overview, timeline, cellCount) + zoom);
   const cellMs = (COLUMN_SECONDS[scale] ?? 1) * 1000;
   // Align to a column boundary, so that past columns do not flicker as time advances.
-  return { toMs: Math.ceil(atMs / cellMs) * cellMs, cellMs, count: cells };
+  return { toMs: Math.ceil(atMs / cellMs) * cellMs, cellMs, count: cellCount };
 }
 
 /** Renders one lane. Adjacent cells of the same phase are merged into one span. */
@@ -207,18 +210,20 @@ function renderLane(phases: readonly (Phase | undefined)[]): readonly Span[] {
   return pieces;
 }
 
-/** Renders the time axis: `head` or else the column duration, then the times of the first and last column. */
+/** Renders the time axis: `gutterText` or else the column duration, then the times of the first and last column. */
 function renderTimeAxis(
-  { toMs, cellMs, count: cells }: TimeGrid,
+  { toMs, cellMs, count: cellCount }: TimeGrid,
   { atMs }: ClusterOverview,
-  { headWidth, head }: { readonly headWidth: number; readonly head: string | undefined },
+  { gutterWidth, gutterText }: { readonly gutterWidth: number; readonly gutterText: string | undefined },
 ): Line {
-  const first = formatRecentTime(toMs - cells * cellMs, atMs);
+  const first = formatRecentTime(toMs - cellCount * cellMs, atMs);
   const last = formatRecentTime(atMs, atMs);
   const times =
-    first.length + last.length < cells ? first.padEnd(cells - last.length) + last : last.padStart(cells);
+    first.length + last.length < cellCount
+      ? first.padEnd(cellCount - last.length) + last
+      : last.padStart(cellCount);
   return [
-    span(`  ${head ?? `${formatDuration(cellMs, 'compact')} a column`}`.padEnd(headWidth), 'dim'),
+    span(`  ${gutterText ?? `${formatDuration(cellMs, 'compact')} a column`}`.padEnd(gutterWidth), 'dim'),
     span(times, 'dim'),
   ];
 }
@@ -246,9 +251,9 @@ export function renderSparkline(
     value === null ? 0 : 1 + Math.ceil((value / axisMax) * (rows * LEVELS_PER_ROW - 1)),
   );
   return Array.from({ length: rows }, (_, row) => {
-    const below = (rows - 1 - row) * LEVELS_PER_ROW;
+    const levelsBelow = (rows - 1 - row) * LEVELS_PER_ROW;
     return heights
-      .map((height) => getBarCharacter(height - below))
+      .map((height) => getBarCharacter(height - levelsBelow))
       .join('')
       .padStart(columns);
   });
@@ -256,7 +261,7 @@ export function renderSparkline(
 
 /** Returns the block character that fills `eighths` eighths of a cell. */
 function getBarCharacter(eighths: number): string {
-  return BARS[Math.max(0, Math.min(eighths, LEVELS_PER_ROW))] ?? ' ';
+  return BAR_GLYPHS[Math.max(0, Math.min(eighths, LEVELS_PER_ROW))] ?? ' ';
 }
 
 /**

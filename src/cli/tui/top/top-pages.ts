@@ -1,4 +1,5 @@
-// The pages that `raft top` shows instead of the cluster view: help, problems, node detail and node output.
+// The pages that `raft top` shows instead of the cluster view: help, problems, node detail and node output. An
+// overview is the status of all nodes at one point in time.
 
 import { assertNever } from '../../../lib/assert.ts';
 import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
@@ -15,11 +16,11 @@ import type { TopState } from './top-state.ts';
 
 /** Returns the selected node, or else the first one in the table; undefined if the cluster has no nodes. */
 export function findSelectedNode(
-  state: Pick<TopState, 'selected' | 'sort' | 'filter' | 'page'>,
+  state: Pick<TopState, 'selectedUrl' | 'sort' | 'filter' | 'page'>,
   overview: ClusterOverview,
 ): NodeOverview | undefined {
   const nodes = filterAndSortNodes(overview, state);
-  return nodes.find(({ url }) => url === state.selected) ?? nodes[0];
+  return nodes.find(({ url }) => url === state.selectedUrl) ?? nodes[0];
 }
 
 /** Builds the page that is open; undefined if the cluster view is shown. */
@@ -34,7 +35,7 @@ export function buildOpenPage(state: TopState, overview: ClusterOverview): Page 
       return {
         lines: lines.length === 0 ? [line('No problems.')] : lines,
         legend: [],
-        keys: { scroll: 'j k move', back: 'other keys go back' },
+        keyHints: { scroll: 'j k move', back: 'other keys go back' },
       };
     }
     case 'node': {
@@ -45,7 +46,7 @@ export function buildOpenPage(state: TopState, overview: ClusterOverview): Page 
             ? []
             : renderNodeDetail(node, overview, { columns: size.columns, output: getNodeOutput(node, state) }),
         legend: [],
-        keys: { scroll: 'PgUp PgDn move', back: 'Esc goes back' },
+        keyHints: { scroll: 'PgUp PgDn move', back: 'Esc goes back' },
       };
     }
     case 'output': {
@@ -59,7 +60,7 @@ export function buildOpenPage(state: TopState, overview: ClusterOverview): Page 
                 .filter((text) => includesIgnoreCase(text, state.filter))
                 .flatMap((text) => wrapParagraph(text, size.columns).map((part) => line(part))),
         legend: [],
-        keys: {
+        keyHints: {
           scroll: 'j k move',
           back: `/ filters, Esc goes back   ${node === undefined ? '' : getNodeLabel(node)}`,
         },
@@ -72,7 +73,7 @@ export function buildOpenPage(state: TopState, overview: ClusterOverview): Page 
 
 /** Returns the loaded process output of `node`; undefined if it has not been read. */
 function getNodeOutput(node: NodeOverview, { output }: TopState): readonly string[] | undefined {
-  return output?.node === getNodeLabel(node) ? output.lines : undefined;
+  return output?.nodeName === getNodeLabel(node) ? output.lines : undefined;
 }
 
 const GENERAL_KEY_HELP: readonly KeyHelp[] = [
@@ -107,10 +108,11 @@ const COLUMN_HELP: readonly KeyHelp[] = [
   ['event loop', 'how late timers fire: high if the process is short of CPU'],
 ];
 
-function listHelpEntries({ mayAct }: { readonly mayAct: boolean }): readonly KeyHelp[] {
+/** Lists the help's entries. The action keys go before the last two general keys, `?` and `q`. */
+function listHelpEntries({ canChangeCluster }: { readonly canChangeCluster: boolean }): readonly KeyHelp[] {
   return [
     ...GENERAL_KEY_HELP.slice(0, -2),
-    ...(mayAct ? ACTION_KEY_HELP : []),
+    ...(canChangeCluster ? ACTION_KEY_HELP : []),
     ...GENERAL_KEY_HELP.slice(-2),
     ...COLUMN_HELP,
   ];

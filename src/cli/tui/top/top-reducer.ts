@@ -17,8 +17,8 @@ const ACTIONS_BY_KEY: Readonly<Record<string, ActionRequest['action']>> = {
 };
 
 /**
- * Returns the state of `raft top` after an event. `overview` is the one on the screen, and `timeline` holds the
- * history before it.
+ * Returns the state of `raft top` after an event. `overview` is the cluster status on the screen, and `timeline`
+ * tells when its history starts.
  */
 export function reduceTop(
   state: TopState,
@@ -28,21 +28,23 @@ export function reduceTop(
 ): TopState {
   switch (event.type) {
     case 'key': {
-      const after = handleKey({ ...state, message: undefined }, event.key, overview);
-      const steps = after.zoom - state.zoom;
-      if (steps === 0) return after;
+      const nextState = handleKey({ ...state, message: undefined }, event.key, overview);
+      const zoomSteps = nextState.zoom - state.zoom;
+      if (zoomSteps === 0) return nextState;
       const view = { overview, timeline, zoom: state.zoom };
-      return { ...after, zoom: adjustZoom(steps, view, state.size.columns) };
+      return { ...nextState, zoom: adjustZoom(zoomSteps, view, state.size.columns) };
     }
+    // A status message has expired. Remove it, unless a newer one has replaced it.
     case 'read':
       return state.message === event.message ? { ...state, message: undefined } : state;
     case 'resized':
       return clampPageScroll({ ...state, size: event.size }, overview);
     case 'output':
       return handleOutput(state, event.output, overview);
+    // The running action has finished.
     case 'acted': {
       const { text, isFailure } = event;
-      return { ...state, request: undefined, message: { text, isFailure } };
+      return { ...state, pendingAction: undefined, message: { text, isFailure } };
     }
     default:
       return assertNever(event, 'event');
@@ -50,9 +52,9 @@ export function reduceTop(
 }
 
 function handleKey(state: TopState, key: Key, overview: ClusterOverview): TopState {
-  if (key.type === 'interrupt') return { ...state, end: 'interrupted' };
-  if (state.request?.phase === 'asked') return handleConfirmation(state, state.request, key);
-  if (state.isTyping) return clampPageScroll(handleFilterKey(state, key), overview);
+  if (key.type === 'interrupt') return { ...state, exitReason: 'interrupted' };
+  if (state.pendingAction?.phase === 'asked') return handleConfirmation(state, state.pendingAction, key);
+  if (state.isTypingFilter) return clampPageScroll(handleFilterKey(state, key), overview);
   const { page } = state;
   if (page === undefined) return handleCommandKey(state, key, overview);
   switch (page.type) {
@@ -73,7 +75,7 @@ function handleKey(state: TopState, key: Key, overview: ClusterOverview): TopSta
 /** Handles the answer to a confirmation prompt. Only `y` confirms the action. */
 function handleConfirmation(state: TopState, request: ActionRequest, key: Key): TopState {
   const isConfirmed = key.type === 'text' && key.character.toLowerCase() === 'y';
-  return { ...state, request: isConfirmed ? { ...request, phase: 'running' } : undefined };
+  return { ...state, pendingAction: isConfirmed ? { ...request, phase: 'running' } : undefined };
 }
 
 function isBackKey({ type }: Key): boolean {
@@ -87,11 +89,11 @@ function handleFilterKey(state: TopState, key: Key): TopState {
     case 'text':
       return { ...state, filter: filter + key.character };
     case 'backspace':
-      return filter === '' ? { ...state, isTyping: false } : { ...state, filter: filter.slice(0, -1) };
+      return filter === '' ? { ...state, isTypingFilter: false } : { ...state, filter: filter.slice(0, -1) };
     case 'enter':
-      return { ...state, isTyping: false };
+      return { ...state, isTypingFilter: false };
     case 'escape':
-      return { ...state, isTyping: false, filter: '' };
+      return { ...state, isTypingFilter: false, filter: '' };
     default:
       return state;
   }
@@ -123,7 +125,7 @@ function handleCommandKey(state: TopState, key: Key, overview: ClusterOverview):
     case 'i':
       return openOutputOrLog(state, key, overview);
     case '/':
-      return { ...state, isTyping: true, filter: '' };
+      return { ...state, isTypingFilter: true, filter: '' };
     case '!':
       return { ...state, page: { type: 'problems', top: 0 } };
     case '?':
@@ -141,7 +143,7 @@ function handleCommandKey(state: TopState, key: Key, overview: ClusterOverview):
     case '-':
       return { ...state, zoom: state.zoom + 1 };
     case 'q':
-      return { ...state, end: 'quit' };
+      return { ...state, exitReason: 'quit' };
     default:
       return key.type === 'text' ? requestAction(state, key.character, overview) : state;
   }
@@ -158,7 +160,7 @@ function openOutputOrLog(state: TopState, key: Key, overview: ClusterOverview): 
   if (state.isLocal)
     return isOutput
       ? { ...state, page: { type: 'output', top: 0 }, filter: '' }
-      : { ...state, end: 'inspect' };
+      : { ...state, exitReason: 'inspect' };
   const program = overview.system === undefined ? 'raft' : 'etcd';
   const command = isOutput ? `journalctl -u ${program} -n 100` : `raft log inspect /var/lib/${program}`;
   return {
@@ -169,25 +171,27 @@ function openOutputOrLog(state: TopState, key: Key, overview: ClusterOverview): 
 
 /** Stores new output. If the output page was scrolled to its end, it stays at the end. */
 function handleOutput(state: TopState, output: NodeOutput, overview: ClusterOverview): TopState {
-  const before = buildOpenPage(state, overview);
-  const after = { ...state, output };
-  const page = buildOpenPage(after, overview);
-  if (before === undefined || page === undefined || state.page?.type !== 'output') return after;
-  const isAtEnd = state.page.top >= getPageTopMax(before, state.size);
-  return isAtEnd ? { ...after, page: { ...state.page, top: getPageTopMax(page, state.size) } } : after;
+  const oldPage = buildOpenPage(state, overview);
+  const nextState = { ...state, output };
+  const newPage = buildOpenPage(nextState, overview);
+  if (oldPage === undefined || newPage === undefined || state.page?.type !== 'output') return nextState;
+  const isAtEnd = state.page.top >= getPageTopMax(oldPage, state.size);
+  return isAtEnd
+    ? { ...nextState, page: { ...state.page, top: getPageTopMax(newPage, state.size) } }
+    : nextState;
 }
 
 /** Asks the user to confirm the action bound to `character` for the selected node. */
 function requestAction(state: TopState, character: string, overview: ClusterOverview): TopState {
-  const action = state.mayAct ? ACTIONS_BY_KEY[character] : undefined;
+  const action = state.canChangeCluster ? ACTIONS_BY_KEY[character] : undefined;
   if (action === undefined) {
     const text = `Unknown key ${JSON.stringify(character)}. Press ? for help.`;
     return { ...state, message: { text, isFailure: false } };
   }
   const node = findSelectedNode(state, overview);
   // Only one action runs at a time, because the status line can show only one result.
-  if (node === undefined || state.request !== undefined) return state;
-  return { ...state, request: { action, node: getNodeLabel(node), phase: 'asked' } };
+  if (node === undefined || state.pendingAction !== undefined) return state;
+  return { ...state, pendingAction: { action, nodeName: getNodeLabel(node), phase: 'asked' } };
 }
 
 function getSelectionStep(key: Key): -1 | 0 | 1 {
@@ -201,7 +205,7 @@ function moveSelection(state: TopState, lines: number, overview: ClusterOverview
   const nodes = filterAndSortNodes(overview, state);
   const from = nodes.findIndex(({ url }) => url === findSelectedNode(state, overview)?.url);
   const to = Math.max(0, Math.min(from + lines, nodes.length - 1));
-  return { ...state, selected: nodes[to]?.url };
+  return { ...state, selectedUrl: nodes[to]?.url };
 }
 
 /** Scrolls the open page. Returns undefined if the key does not scroll. */

@@ -3,14 +3,15 @@ import type { Key } from '../screen/keys.ts';
 import type { TerminalSize } from '../screen/line.ts';
 import type { SortKey } from './node-order.ts';
 
-/** An action to run, and the name of its target node. */
+/** An action that the user requested for a node. */
 export interface ActionRequest {
   readonly action: keyof TopActions;
-  readonly node: string;
+  readonly nodeName: string;
 }
 
+/** The last lines of a node's process output. */
 export interface NodeOutput {
-  readonly node: string;
+  readonly nodeName: string;
   readonly lines: readonly string[];
 }
 
@@ -18,15 +19,16 @@ export interface NodeOutput {
 export interface TopState {
   readonly size: TerminalSize;
   /** Whether the user can stop, start and kill nodes and transfer leadership. */
-  readonly mayAct: boolean;
+  readonly canChangeCluster: boolean;
   /** Whether the files of the nodes are on this host. */
   readonly isLocal: boolean;
   /**
    * The address of the selected node. If it is undefined or no longer listed, the first node in the table is
    * selected.
    */
-  readonly selected: string | undefined;
+  readonly selectedUrl: string | undefined;
   readonly sort: SortKey;
+  /** Whether the user has frozen the screen. Sampling continues. */
   readonly isPaused: boolean;
   /**
    * How many steps the timeline's scale is coarser than the one that fits the whole history. Negative values zoom in.
@@ -38,16 +40,16 @@ export interface TopState {
   readonly output: NodeOutput | undefined;
   /** Only nodes, events and output lines that contain this text are shown. Empty means no filter. */
   readonly filter: string;
-  readonly isTyping: boolean;
+  readonly isTypingFilter: boolean;
   /** An action that is waiting for confirmation (`asked`) or for its result (`running`). */
-  readonly request: (ActionRequest & { readonly phase: 'asked' | 'running' }) | undefined;
+  readonly pendingAction: (ActionRequest & { readonly phase: 'asked' | 'running' }) | undefined;
   /**
    * A status message, shown until the next key press. Unless it reports a failure, it also expires after a few
    * seconds.
    */
   readonly message: { readonly text: string; readonly isFailure: boolean } | undefined;
   /** Set when the view closes: by `q`, by Ctrl-C, or temporarily by `i`, which opens the inspector. */
-  readonly end: 'quit' | 'interrupted' | 'inspect' | undefined;
+  readonly exitReason: 'quit' | 'interrupted' | 'inspect' | undefined;
 }
 
 /** The events that `reduceTop` handles. */
@@ -62,22 +64,25 @@ export type TopEvent =
 
 export function createTopState(
   size: TerminalSize,
-  { mayAct, isLocal = mayAct }: Pick<TopState, 'mayAct'> & Partial<Pick<TopState, 'isLocal'>>,
+  {
+    canChangeCluster,
+    isLocal = canChangeCluster,
+  }: Pick<TopState, 'canChangeCluster'> & Partial<Pick<TopState, 'isLocal'>>,
 ): TopState {
   return {
     size,
-    mayAct,
+    canChangeCluster,
     isLocal,
-    selected: undefined,
+    selectedUrl: undefined,
     sort: 'name',
     isPaused: false,
     zoom: 0,
     page: undefined,
     output: undefined,
     filter: '',
-    isTyping: false,
-    request: undefined,
+    isTypingFilter: false,
+    pendingAction: undefined,
     message: undefined,
-    end: undefined,
+    exitReason: undefined,
   };
 }

@@ -1,4 +1,5 @@
-// Renders the screen of `raft top` by stacking its sections: health, problems, node table, locks, timeline and events.
+// Renders the screen of `raft top` by stacking its sections: health, problems, node table, locks, timeline and
+// events. The input is an overview: the status of all nodes at one point in time.
 
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
@@ -40,8 +41,8 @@ import type { ActionRequest, TopState } from './top-state.ts';
 const FULL_HEADER_ROWS_MIN = 20;
 
 /** The range of chart heights on a tall screen. */
-const BAR_ROWS = { min: 4, max: 10 } as const;
-const TALL_CHART_ROWS_MIN = 40;
+const CHART_ROWS = { min: 4, max: 10 } as const;
+const TALL_SCREEN_ROWS_MIN = 40;
 
 /** Up to this many events take priority over taller charts. */
 const EVENT_ROWS_RESERVED = 12;
@@ -69,9 +70,12 @@ export function formatTopText(overview: ClusterOverview, { columns }: { readonly
   const renderTable = () => renderNodeTable(overview.nodes, { columns, overview });
   const { nodes } = overview;
   const view = { overview, timeline: buildInitialTimeline(overview), nodes, zoom: 0 };
-  const renderLanes = () =>
-    renderTimeline(view, { columns, rows: countTimelineRows(nodes.length), barRows: 1 });
-  const sections = buildSections(overview, { columns, rows, isLow: false }, [renderTable, renderLanes]);
+  const renderTimelineSection = () =>
+    renderTimeline(view, { columns, rows: countTimelineRows(nodes.length), chartRows: 1 });
+  const sections = buildSections(overview, { columns, rows, isShortScreen: false }, [
+    renderTable,
+    renderTimelineSection,
+  ]);
   const lines = stackSections(sections, rows, 1);
   return lines.map((each) => toPlainText(escapeSpans(each))).join('\n');
 }
@@ -92,16 +96,20 @@ function renderContent(
   if (size.columns < TERMINAL_SIZE_MIN.columns || size.rows < TERMINAL_SIZE_MIN.rows)
     return [line(`${TERMINAL_SIZE_MIN.columns}x${TERMINAL_SIZE_MIN.rows} at least; q quits`)];
   const status = renderStatusLine(state, overview);
-  const opened = buildOpenPage(state, overview);
-  if (opened !== undefined && page !== undefined) return renderPage(opened, size, page.top, status.notice);
+  const openPage = buildOpenPage(state, overview);
+  if (openPage !== undefined && page !== undefined)
+    return renderPage(openPage, size, page.top, status.notice);
   const renderTable = (rows: number) => renderVisibleTable(state, overview, rows);
-  const isLow = size.rows < FULL_HEADER_ROWS_MIN;
-  const renderLanes = (rows: number) => renderVisibleTimeline(state, { overview, timeline }, rows);
+  const isShortScreen = size.rows < FULL_HEADER_ROWS_MIN;
+  const renderTimelineSection = (rows: number) => renderVisibleTimeline(state, { overview, timeline }, rows);
   const events = overview.events.filter(({ node, message }) =>
     includesIgnoreCase(`${node} ${message}`, state.filter),
   );
-  const sections = buildSections({ ...overview, events }, { ...size, isLow }, [renderTable, renderLanes]);
-  const body = stackSections(sections, lineCount - 1, isLow ? 0 : 1);
+  const sections = buildSections({ ...overview, events }, { ...size, isShortScreen }, [
+    renderTable,
+    renderTimelineSection,
+  ]);
+  const body = stackSections(sections, lineCount - 1, isShortScreen ? 0 : 1);
   return [...body.slice(0, lineCount - 1), status.notice ?? status.keys];
 }
 
@@ -109,7 +117,7 @@ function renderContent(
 function buildSections(
   overview: ClusterOverview,
   layout: HeaderLayout,
-  [table, lanes]: readonly [Section, Section],
+  [table, timeline]: readonly [Section, Section],
 ): readonly Section[] {
   const { columns } = layout;
   return [
@@ -124,7 +132,7 @@ function buildSections(
     () => renderUpgradeStatus(overview, layout),
     table,
     (rows) => renderLocks(overview, Math.ceil(rows / 4)),
-    lanes,
+    timeline,
     (rows) => renderClusterEvents(overview.events.slice(0, Math.max(0, rows)), overview),
   ];
 }
@@ -144,12 +152,12 @@ function stackSections(sections: readonly Section[], rows: number, gap: number):
 /** Renders the table with as many nodes as fit, including the selected one. */
 function renderVisibleTable(state: TopState, overview: ClusterOverview, rows: number): readonly Line[] {
   const nodes = filterAndSortNodes(overview, state);
-  const selected = findSelectedNode(state, overview)?.url;
+  const selectedUrl = findSelectedNode(state, overview)?.url;
   const { columns } = state.size;
-  return renderNodeTable(selectVisibleNodes(nodes, selected, Math.max(1, rows - 1)), {
+  return renderNodeTable(selectVisibleNodes(nodes, selectedUrl, Math.max(1, rows - 1)), {
     columns,
     overview,
-    selected,
+    selectedUrl,
   });
 }
 
@@ -161,11 +169,14 @@ function renderVisibleTimeline(
 ): readonly Line[] {
   const { size, zoom } = state;
   const nodes = filterAndSortNodes(view.overview, state);
-  const selected = findSelectedNode(state, view.overview)?.url;
-  const events = Math.min(EVENT_ROWS_RESERVED, view.overview.events.length);
-  const spare = Math.floor((rows - countTimelineRows(nodes.length) - events) / 2);
-  const barRows = size.rows < TALL_CHART_ROWS_MIN ? 1 : Math.max(BAR_ROWS.min, Math.min(spare, BAR_ROWS.max));
-  return renderTimeline({ ...view, nodes, selected, zoom }, { columns: size.columns, rows, barRows });
+  const selectedUrl = findSelectedNode(state, view.overview)?.url;
+  const eventRows = Math.min(EVENT_ROWS_RESERVED, view.overview.events.length);
+  const freeRowsPerChart = Math.floor((rows - countTimelineRows(nodes.length) - eventRows) / 2);
+  const chartRows =
+    size.rows < TALL_SCREEN_ROWS_MIN
+      ? 1
+      : Math.max(CHART_ROWS.min, Math.min(freeRowsPerChart, CHART_ROWS.max));
+  return renderTimeline({ ...view, nodes, selectedUrl, zoom }, { columns: size.columns, rows, chartRows });
 }
 
 /** Adds the time of the overview in the upper right corner, if there is room. */
@@ -193,17 +204,17 @@ const ACTION_MESSAGES: Readonly<
   transfer: (node) => [`Transfer leadership to ${node}?`, `Transferring leadership to ${node}...`],
 };
 
-/** Renders both candidates for the status line. The screen shows `notice` if there is one, and otherwise `keys`. */
+/** Renders both candidates for the status line. The screen shows `notice` if there is one, and otherwise `keyHints`. */
 function renderStatusLine(
   state: TopState,
   overview: ClusterOverview,
 ): { readonly notice: Line | undefined; readonly keys: Line } {
-  const actions = state.mayAct ? ['S stop', 'R start', 'K kill', 'T transfer leadership'] : [];
+  const actions = state.canChangeCluster ? ['S stop', 'R start', 'K kill', 'T transfer leadership'] : [];
   // A short screen has no separate line for the number of hidden problems, so it goes here.
-  const hidden =
+  const hiddenProblemCount =
     state.size.rows < FULL_HEADER_ROWS_MIN ? (countHiddenProblems(overview, state.size) ?? 0) : 0;
-  const keys = [
-    ...(hidden === 0 ? [] : [`! ${pluralize(hidden, 'more problem')}`]),
+  const hintTexts = [
+    ...(hiddenProblemCount === 0 ? [] : [`! ${pluralize(hiddenProblemCount, 'more problem')}`]),
     '? help',
     'q quit',
     'Enter details',
@@ -215,19 +226,19 @@ function renderStatusLine(
     'p freeze',
   ];
   const [fitting = []] = wrapSpans(
-    keys.map((text) => span(text, 'dim')),
+    hintTexts.map((text) => span(text, 'dim')),
     state.size.columns,
   );
   return { notice: renderNotice(state, overview.atMs), keys: fitting };
 }
 
 function renderNotice(state: TopState, atMs: number): Line | undefined {
-  const { request, message, isPaused, filter, isTyping } = state;
-  if (isTyping)
+  const { pendingAction, message, isPaused, filter, isTypingFilter } = state;
+  if (isTypingFilter)
     return [span('/', 'bold'), span(`${filter}_`), span('   Enter keeps it, Esc shows all', 'dim')];
-  if (request !== undefined) {
-    const [question, running] = ACTION_MESSAGES[request.action](request.node);
-    return request.phase === 'asked' ? line(`${question} y/n`, 'bold') : line(running, 'note');
+  if (pendingAction !== undefined) {
+    const [question, running] = ACTION_MESSAGES[pendingAction.action](pendingAction.nodeName);
+    return pendingAction.phase === 'asked' ? line(`${question} y/n`, 'bold') : line(running, 'note');
   }
   if (message !== undefined) return line(message.text, message.isFailure ? 'fatal' : 'note');
   const frozen = isPaused ? `Frozen at ${formatRecentTime(atMs, atMs)}: p goes on` : '';
@@ -242,6 +253,7 @@ function renderLocks({ locks, atMs, nodes }: ClusterOverview, rows: number): rea
   const describeHolder = ({ owner, sinceMs, token }: LockHolder) =>
     `${owner} since ${formatRecentTime(sinceMs, atMs)} (token ${token})`;
   const formatLockName = (name: string) => {
+    // The right to stop a node is reserved with a specially named lock.
     const reserved = parseReservationName(name);
     return reserved === undefined ? name : `to stop ${getNodeLabelById({ nodes }, reserved.id)}`;
   };

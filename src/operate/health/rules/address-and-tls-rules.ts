@@ -200,7 +200,7 @@ export function findRejectedCertificates(
     .filter((node) => !explained.has(node))
     .map((node) => {
       const refusals = peerProbes.flatMap(({ from, to, response }) =>
-        to === node.id && response.type === 'forbidden' ? [{ from, answer }] : [],
+        to === node.id && response.type === 'forbidden' ? [{ from, response }] : [],
       );
       const refusingNodes = nodes.filter(({ id }) => refusals.some(({ from }) => from === id));
       // Trust a rejection by the leader or by several nodes. Any other single node may itself be misconfigured.
@@ -214,7 +214,7 @@ export function findRejectedCertificates(
           : isRejectedByAll
             ? 'the other nodes'
             : formatNodeNames(refusingNodes);
-      const failure = refusals[0]?.answer ?? node.probeFailure;
+      const failure = refusals[0]?.response ?? node.probeFailure;
       const reason = (failure?.reason ?? '').replace(/\.$/, '');
       const name = `${node.name}${node === silentLeader ? ', the leader,' : ''}`;
       return {

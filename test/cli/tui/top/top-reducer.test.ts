@@ -14,7 +14,7 @@ class Screen {
 
   constructor(overview: ClusterOverview, { mayAct = true, columns = 80, rows = 24 } = {}) {
     this.overview = overview;
-    this.state = createTopState({ columns, rows }, { mayAct });
+    this.state = createTopState({ columns, rows }, { canChangeCluster: mayAct });
   }
 
   press(keys: string): void {
@@ -88,7 +88,7 @@ describe('an action', () => {
     screen.press('jK');
     expect(screen.lastLine).toBe('Kill node2? y/n');
     screen.press('y');
-    expect(screen.state.request).toEqual({ action: 'kill', node: 'node2', phase: 'running' });
+    expect(screen.state.pendingAction).toEqual({ action: 'kill', node: 'node2', phase: 'running' });
     expect(screen.lastLine).toBe('Killing node2...');
     screen.tell({ type: 'acted', text: 'node2 was killed.', isFailure: false });
     expect(screen.lastLine).toBe('node2 was killed.');
@@ -107,20 +107,20 @@ describe('an action', () => {
     screen.press('S');
     screen.overview = { ...HEALTHY, nodes: HEALTHY.nodes.slice(1) };
     screen.press('y');
-    expect(screen.state.request).toMatchObject({ action: 'stop', node: 'node1' });
+    expect(screen.state.pendingAction).toMatchObject({ action: 'stop', node: 'node1' });
   });
 
   it('waits for the one before', () => {
     const screen = new Screen(HEALTHY);
     screen.press('SyjK');
-    expect(screen.state.request).toEqual({ action: 'stop', node: 'node1', phase: 'running' });
+    expect(screen.state.pendingAction).toEqual({ action: 'stop', node: 'node1', phase: 'running' });
   });
 
   it('does not exist where the cluster can only be looked at', () => {
     const screen = new Screen(HEALTHY, { mayAct: false });
     for (const key of 'SRKT') {
       screen.press(key);
-      expect(screen.state.request).toBeUndefined();
+      expect(screen.state.pendingAction).toBeUndefined();
     }
     screen.press('?');
     expect(screen.text).toContain('select a node');
@@ -179,9 +179,9 @@ describe('from a row to its cause', () => {
     screen.press('<enter>');
     expect(screen.text).toContain('Last sign of life at 14:03:00, 12 s ago.');
     expect(screen.text).not.toMatch(/ -( |$)/m);
-    screen.tell({ type: 'output', output: { node: 'node1', lines } });
+    screen.tell({ type: 'output', output: { nodeName: 'node1', lines } });
     expect(screen.text).toContain('It was stopped: SIGTERM.');
-    screen.tell({ type: 'output', output: { node: 'node1', lines: lines.slice(0, 1) } });
+    screen.tell({ type: 'output', output: { nodeName: 'node1', lines: lines.slice(0, 1) } });
     expect(screen.text).toContain('It ended without a word');
   });
 
@@ -190,7 +190,7 @@ describe('from a row to its cause', () => {
     screen.press('jl');
     expect(screen.text).toContain('Reading...');
     const long = Array.from({ length: 50 }, (_, i) => `line ${i}`);
-    screen.tell({ type: 'output', output: { node: 'node2', lines: long } });
+    screen.tell({ type: 'output', output: { nodeName: 'node2', lines: long } });
     expect(screen.text).toContain('line 49');
     screen.press('/line 4');
     expect(screen.lines.slice(0, 11)).toEqual(['line 4', ...long.slice(40)]);
@@ -206,7 +206,7 @@ describe('from a row to its cause', () => {
     screen.press('<enter>');
     expect(screen.lastLine).toBe('Only "node3": Esc shows all');
     screen.press('i');
-    expect(screen.state.end).toBe('inspect');
+    expect(screen.state.exitReason).toBe('inspect');
   });
 
   it('is on the machine of the node if the cluster is not local', () => {
@@ -272,10 +272,10 @@ it('freezes and goes on with p or Space', () => {
 it('ends with q, and with Ctrl-C wherever one is', () => {
   const quit = new Screen(HEALTHY);
   quit.press('q');
-  expect(quit.state.end).toBe('quit');
+  expect(quit.state.exitReason).toBe('quit');
   for (const keys of ['', '?', 'K', '<enter>']) {
     const screen = new Screen(HEALTHY);
     screen.press(`${keys}<ctrl-c>`);
-    expect(screen.state.end).toBe('interrupted');
+    expect(screen.state.exitReason).toBe('interrupted');
   }
 });

@@ -17,7 +17,9 @@ const CLUSTERS = {
 };
 
 function frameOf(overview: ClusterOverview, columns: number, rows: number): readonly string[] {
-  return renderTopFrame(createTopState({ columns, rows }, { mayAct: true }), overview).map(toPlainText);
+  return renderTopFrame(createTopState({ columns, rows }, { canChangeCluster: true }), overview).map(
+    toPlainText,
+  );
 }
 
 describe('the frames of raft top', () => {
@@ -33,7 +35,10 @@ describe('the frames of raft top', () => {
 
 it.each(Object.entries(SIZES))('the pages on %s are as they were', (size, [columns, rows]) => {
   for (const type of ['node', 'problems', 'help'] as const) {
-    const state = { ...createTopState({ columns, rows }, { mayAct: true }), page: { type, top: 0 } };
+    const state = {
+      ...createTopState({ columns, rows }, { canChangeCluster: true }),
+      page: { type, top: 0 },
+    };
     expectFrame(`top-${size}-${type}`, renderTopFrame(state, MAJORITY_LOST).map(toPlainText).join('\n'));
   }
 });

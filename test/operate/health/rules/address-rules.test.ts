@@ -17,7 +17,7 @@ const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http:/
 
 /** The answers of three nodes, some of which this machine does not get. */
 function answersWith(silences: Readonly<Record<string, ProbeFailure>>): readonly ProbeResult[] {
-  return threeNodes().map((each, i) => ({ ...each, answer: silences[String(i + 1)] ?? each.response }));
+  return threeNodes().map((each, i) => ({ ...each, response: silences[String(i + 1)] ?? each.response }));
 }
 
 function problems(answers: readonly ProbeResult[], context: Partial<ObservationContext> = {}) {
@@ -310,7 +310,7 @@ it('a member without any data does not vote, and no other node can fail', () => 
 it('whether writes are possible is not known if only a node that is down was asked', () => {
   const place = { isLocal: false };
   const writes = (probeFailure: ProbeFailure) => {
-    const answers = [{ url: 'http://node-3', answer: probeFailure }];
+    const answers = [{ url: 'http://node-3', response: probeFailure }];
     return buildOverview(buildObservation(answers, { knownNodes: KNOWN }, 0), place).writes;
   };
   expect(writes({ type: 'refused', reason: 'nothing listens at node-3' })).toBe('unknown');
@@ -337,7 +337,7 @@ it('two nodes down and a third one cut off are too few voters, although three of
   const alone = { status: { role: 'candidate', leaderId: null } } as const;
   const answers = threeNodes({ 1: alone, 2: alone, 3: null });
   const cut: ProbeFailure = { type: 'unreachable', reason: 'there is no connection to node-2' };
-  const peerProbes = [seen('2', cut), { from: '2', to: '1', answer: cut }];
+  const peerProbes = [seen('2', cut), { from: '2', to: '1', response: cut }];
 
   expect(problems(answers, { peerProbes })).toEqual([
     [

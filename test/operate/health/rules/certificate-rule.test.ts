@@ -11,10 +11,10 @@ const { atMs } = statsWith();
 function problems(days: number, left: readonly (number | null)[], place: Partial<SuggestionContext> = {}) {
   const answers = threeNodes().map(({ url, response }, at) => {
     const leftDays = left[at] ?? null;
-    if (response.type !== 'report' || leftDays === null) return { url, answer };
+    if (response.type !== 'report' || leftDays === null) return { url, response };
     const endsMs = atMs + leftDays * DAY_MS;
     const certificate = { startsMs: endsMs - days * DAY_MS, endsMs };
-    return { url, answer: { ...response, report: { ...response.report, certificate } } };
+    return { url, response: { ...response, report: { ...response.report, certificate } } };
   });
   return diagnose(buildObservation(answers, { knownNodes: [] }, 0), { isLocal: false, ...place });
 }

@@ -13,9 +13,9 @@ interface Read {
 function problems(...read: readonly Read[]) {
   const answers = threeNodes().map(({ url, response }, at) => {
     const { aheadMs = 0, roundTripMs = 10 } = read[at] ?? {};
-    if (aheadMs === null) return { url, answer: { type: 'stopped', reason: '' } as const };
+    if (aheadMs === null) return { url, response: { type: 'stopped', reason: '' } as const };
     // The node reads its clock when the request arrives, which is not always in the middle of the round trip.
-    return { url, answer, clock: estimateClockOffset(5_000 + aheadMs, 5_000, 5_000 + roundTripMs) };
+    return { url, response, clock: estimateClockOffset(5_000 + aheadMs, 5_000, 5_000 + roundTripMs) };
   });
   const known = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
   return diagnose(buildObservation(answers, { knownNodes: known }, 0), { isLocal: false }).filter(

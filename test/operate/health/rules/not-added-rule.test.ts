@@ -12,7 +12,7 @@ const PLACE = { isLocal: false };
 function newNode(uptimeMs = 60_000) {
   const status = statusOf('9', { role: 'follower', leaderId: null, members: [], name: 'node9' });
   const report = { status, stats: statsWith({ uptimeMs }) };
-  return { url: 'http://node-9', answer: { type: 'report', report } } as const;
+  return { url: 'http://node-9', response: { type: 'report', report } } as const;
 }
 
 /** The problems of three nodes and the new one; `leader` changes the status of the leader. */
@@ -39,7 +39,7 @@ describe('a node that runs but was never added', () => {
   });
 
   it('is not called silent if it is the only one that answers', () => {
-    const missing = { url: 'http://node-1', answer: { type: 'stopped', reason: '' } } as const;
+    const missing = { url: 'http://node-1', response: { type: 'stopped', reason: '' } } as const;
     const alone = (...others: readonly (typeof missing)[]) =>
       diagnose(buildObservation([newNode(), ...others], { knownNodes: KNOWN }, 0), PLACE);
 

@@ -11,7 +11,7 @@ function overviewOf(first: ProbeFailure['type'], second = first) {
   const alone = { status: { role: 'candidate', leaderId: null } } as const;
   const silent = (id: number, type: ProbeFailure['type']) => ({
     url: `http://node-${id}`,
-    answer: { type, reason: `there is no connection to node-${id}` },
+    response: { type, reason: `there is no connection to node-${id}` },
   });
   const answers = threeNodes({ 1: null, 2: null, 3: alone }).with(0, silent(1, first));
   return buildOverview(buildObservation(answers.with(1, silent(2, second)), { knownNodes: KNOWN }, 0), {
@@ -42,7 +42,7 @@ describe('a majority that nobody who answers can see', () => {
     const [, , third] = threeNodes({ 3: { status: alone } });
     const away = ['1', '2', '4', '5'].map((id) => {
       const type = id === '4' ? ('refused' as const) : ('unreachable' as const);
-      return { url: `http://node-${id}`, answer: { type, reason: type } };
+      return { url: `http://node-${id}`, response: { type, reason: type } };
     });
     const answers = [...away, ...(third === undefined ? [] : [third])];
     const { problems } = buildOverview(buildObservation(answers, { knownNodes: KNOWN }, 0), {
