@@ -70,7 +70,7 @@ latency of a request includes its wait for a free connection. To measure a leade
   async run(): Promise<void> {
     const { flags } = await this.parse(Bench);
     const { credentials } = await findCluster(flags);
-    const { url, name } = await withClient(flags, (client) => client.leader());
+    const { url, name: leaderName } = await withClient(flags, (client) => client.leader());
     if (url === null) throw createUsageError('The leader has no address.');
     if (flags.server === undefined && !isLoopbackUrl(url))
       throw createUsageError(`The leader runs on another machine. To measure it, add --server ${url}`);
@@ -88,17 +88,18 @@ latency of a request includes its wait for a free connection. To measure a leade
     const result = await this.#measure('Measuring', mainProgress, mainProgress, () =>
       runBenchmark(options, mainProgress.recordResponse),
     );
-    const leaderLoss = describeLeaderLoss(options, result);
-    if (leaderLoss !== undefined) this.note(leaderLoss);
+    const leaderLossWarning = describeLeaderLoss(options, result);
+    if (leaderLossWarning !== undefined) this.note(leaderLossWarning);
+    // A short second run estimates the best possible throughput of one connection (`optimum` in the JSON output).
     const probeProgress = new BenchmarkProgress(LIMIT_PROBE_MS);
-    const optimum =
-      leaderLoss === undefined
+    const singleConnectionLimit =
+      leaderLossWarning === undefined
         ? await this.#measure('Measuring one connection', probeProgress, mainProgress, () =>
             measureSingleConnectionLimit(options, probeProgress.recordResponse),
           )
         : null;
-    this.printResult({ leader: name, ...settings, ...result, optimum }, () =>
-      renderBenchmarkResult(options, result, optimum),
+    this.printResult({ leader: leaderName, ...settings, ...result, optimum: singleConnectionLimit }, () =>
+      renderBenchmarkResult(options, result, singleConnectionLimit),
     );
   }
 

@@ -19,9 +19,9 @@ import { requireHealthyCluster } from '../testing/chaos/healthy-cluster.ts';
 
 const DEFAULT_DURATION_MS = 60_000;
 const DEFAULT_LOCK_CLIENTS = 4;
-const REFRESH_MS = 500;
+const PROGRESS_REFRESH_MS = 500;
 
-/** Polling interval for `--record`. It is short because most faults are. */
+/** Polling interval for `--record`. It is short because most faults are brief. */
 const RECORDING_INTERVAL_MS = 500;
 
 export class ChaosCommand extends BaseCommand {
@@ -64,44 +64,45 @@ Ctrl-C ends the faults early.`;
     const { flags } = await this.parse(ChaosCommand);
     const cluster = await requireHealthyCluster(await requireCluster(flags.dir));
     const durationMs = flags.duration ?? DEFAULT_DURATION_MS;
-    const stop = new AbortController();
+    const stopController = new AbortController();
     const recorder = new Recorder({ record: flags.record }, createRecordingHeader(RECORDING_INTERVAL_MS));
     const faults: InjectedFault[] = [];
-    const area = process.stderr.isTTY && !this.jsonEnabled() ? new LiveArea(process.stderr) : undefined;
+    const statusArea = process.stderr.isTTY && !this.jsonEnabled() ? new LiveArea(process.stderr) : undefined;
     const chaos = new ChaosRun({
       cluster,
       durationMs,
       lockClientCount: flags['lock-clients'] ?? DEFAULT_LOCK_CLIENTS,
-      stopSignal: stop.signal,
+      stopSignal: stopController.signal,
       actions: await createChaosActions(cluster),
-      log: (sentence) => {
-        faults.push({ atMs: Date.now(), description: sentence });
+      log: (description) => {
+        faults.push({ atMs: Date.now(), description: description });
         const atMs = Math.round(chaos.getProgress().elapsedMs);
-        area?.clear();
+        statusArea?.clear();
         this.printResult(
-          { atMs, fault: sentence },
-          () => `${(atMs / 1_000).toFixed(1).padStart(6)} s  ${sentence}`,
+          { atMs, fault: description },
+          () => `${(atMs / 1_000).toFixed(1).padStart(6)} s  ${description}`,
         );
       },
     });
-    this.setSignalHandler(() => stop.abort());
+    this.setSignalHandler(() => stopController.abort());
     this.continueWithoutOutput();
     const timer = setInterval(() => {
       const { elapsedMs, answered } = chaos.getProgress();
       const secondsLeft = Math.ceil((durationMs - elapsedMs) / 1_000);
       const statusText =
-        stop.signal.aborted || secondsLeft <= 0
+        stopController.signal.aborted || secondsLeft <= 0
           ? 'repairing and checking the cluster'
           : `${secondsLeft} s left`;
-      area?.show([`${answered.toLocaleString('en')} requests answered, ${statusText}`]);
-    }, REFRESH_MS);
-    const run = () =>
+      statusArea?.show([`${answered.toLocaleString('en')} requests answered, ${statusText}`]);
+    }, PROGRESS_REFRESH_MS);
+    const runChaos = () =>
       chaos.run().finally(() => {
         clearInterval(timer);
-        area?.clear();
+        statusArea?.clear();
       });
     const chaosFinished = new AbortController();
-    const watch = async () => {
+    // For `--record`: saves a series of overviews (the state of all nodes at one time), with the faults as events.
+    const recordOverviews = async () => {
       const overviews = watchCluster({
         ...toTargetCluster(cluster),
         intervalMs: RECORDING_INTERVAL_MS,
@@ -109,12 +110,12 @@ Ctrl-C ends the faults early.`;
       });
       for await (const overview of overviews) recorder.add(withFaultEvents(overview, faults));
     };
-    const watching = flags.record === undefined ? undefined : recorder.recordWhile(watch);
+    const recording = flags.record === undefined ? undefined : recorder.recordWhile(recordOverviews);
     // Hold back a recording error until the end, so that the nodes are always repaired first.
-    const recordingResult = watching?.then(() => undefined, toRaftError);
+    const recordingResult = recording?.then(() => undefined, toRaftError);
     const report = await (flags.history === undefined
-      ? run()
-      : writeHistory(flags.history, chaos, run)
+      ? runChaos()
+      : writeHistory(flags.history, chaos, runChaos)
     ).finally(() => chaosFinished.abort());
     this.printResult(report, () => this.makePasteable(renderChaosSummary(report)));
     const recordingError = await recordingResult;
@@ -131,15 +132,18 @@ function parseHistoryFile(text: string): string {
   ]);
 }
 
-/** Calls `run`, then writes the client history to `file`. The file is created first, so that a bad path fails early. */
+/**
+ * Calls `runChaos`, then writes the client history to `file`. The file is created first, so that a bad path fails
+ * early.
+ */
 async function writeHistory(
   file: string,
   { history }: ChaosRun,
-  run: () => Promise<ChaosReport>,
+  runChaos: () => Promise<ChaosReport>,
 ): Promise<ChaosReport> {
   let report: ChaosReport | undefined;
   const generateLines = async function* () {
-    report = await run();
+    report = await runChaos();
     for (const operation of history.operations) yield formatJsonLine(operation);
   };
   await writeNewFile(file, generateLines());

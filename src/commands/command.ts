@@ -57,45 +57,47 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
       ]);
     }
     if (text === STDIO_PATH) {
-      await withClient(flags, (client) => this.#sendLines(client, this.#createInput(client, flags.timeout)));
+      await withClient(flags, (client) =>
+        this.#sendLines(client, this.#createValidator(client, flags.timeout)),
+      );
       return;
     }
     const command = flags.file === undefined ? encodeUtf8(text ?? '') : await readFileOrStdin(flags.file);
     if (command.length === 0) throw createUsageError('The command is empty.');
     const result = await withClient(flags, async (client) => {
-      const parsed = await this.#createInput(client, flags.timeout).validate(command);
-      if (parsed === undefined) throw createUsageError('The command is empty.');
-      return this.sendWithInterruptNotice(() => client.command(parsed));
+      const validated = await this.#createValidator(client, flags.timeout).validate(command);
+      if (validated === undefined) throw createUsageError('The command is empty.');
+      return this.sendWithInterruptNotice(() => client.command(validated));
     });
     throwIfKvError(result.response);
     await this.#printResponse(result);
   }
 
-  #createInput(client: RaftClient, timeoutMs: number | undefined): CommandValidator {
+  #createValidator(client: RaftClient, timeoutMs: number | undefined): CommandValidator {
     return new CommandValidator(client, (text) => this.note(text), timeoutMs);
   }
 
-  async #sendLines(client: RaftClient, input: CommandValidator): Promise<void> {
+  async #sendLines(client: RaftClient, validator: CommandValidator): Promise<void> {
     this.continueWithoutOutput();
-    const lines = new LineTracker(input);
-    await withLiveBar('Applying', lines, async (bar) => {
+    const lineTracker = new LineTracker(validator);
+    await withLiveBar('Applying', lineTracker, async (bar) => {
       const send = async (): Promise<void> => {
-        for await (const result of client.commands(lines.readCommands(readStandardInputLines()))) {
+        for await (const result of client.commands(lineTracker.readCommands(readStandardInputLines()))) {
           bar.hideForOutput();
           await this.#printResponse(result);
-          lines.recordResponse(findKvErrorMessage(result.response));
+          lineTracker.recordResponse(findKvErrorMessage(result.response));
         }
       };
       const describeInterruption = (): string | undefined => {
         bar.clear();
-        return lines.describeInterruption();
+        return lineTracker.describeInterruption();
       };
       await this.sendWithInterruptNotice(send, describeInterruption).catch((error) => {
-        throw lines.explainFailure(toRaftError(error));
+        throw lineTracker.explainFailure(toRaftError(error));
       });
     });
-    const refusal = lines.getRejectionError();
-    if (refusal !== undefined) throw refusal;
+    const machineError = lineTracker.getRejectionError();
+    if (machineError !== undefined) throw machineError;
   }
 
   async #printResponse({ index, term, response }: CommandResult): Promise<void> {
@@ -107,7 +109,9 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
     }
     // Sanitize output to a terminal, which binary data could garble. A pipe gets the bytes unchanged.
     const hex = `0x${Buffer.from(response).toString('hex')}`;
-    const shown = process.stdout.isTTY ? escapeLinesIfTty(text ?? hex) : text;
-    await this.write(shown === undefined || shown.endsWith('\n') ? (shown ?? response) : `${shown}\n`);
+    const printable = process.stdout.isTTY ? escapeLinesIfTty(text ?? hex) : text;
+    await this.write(
+      printable === undefined || printable.endsWith('\n') ? (printable ?? response) : `${printable}\n`,
+    );
   }
 }

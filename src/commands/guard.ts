@@ -1,3 +1,6 @@
+// The guard is a watchdog process for `raft lock`. If `raft lock` is killed or suspended, the guard kills the command
+// that runs under the lock before the lock expires.
+
 import { BaseCommand } from '../cli/base-command.ts';
 import { runWatchdog } from '../cli/lock/guard.ts';
 

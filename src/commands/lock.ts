@@ -77,13 +77,13 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
   };
 
   async run(): Promise<void> {
-    const dashesAt = this.argv.includes('--') ? this.argv.indexOf('--') : this.argv.length;
-    const command = this.argv.slice(dashesAt + 1);
+    const dashesIndex = this.argv.includes('--') ? this.argv.indexOf('--') : this.argv.length;
+    const command = this.argv.slice(dashesIndex + 1);
     const {
       args: { name },
       argv,
       flags,
-    } = await this.parse(LockCommand, this.argv.slice(0, dashesAt)).catch((error: unknown) => {
+    } = await this.parse(LockCommand, this.argv.slice(0, dashesIndex)).catch((error: unknown) => {
       throw command.length === 0 && /Nonexistent flag/.test(String(error))
         ? createUsageError(`${toFailure(error).message} ${MISSING_DASHES_MESSAGE}`)
         : error;
@@ -101,41 +101,48 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
       owner: flags.owner,
       waitMs: flags.try ? 0 : flags.wait,
     };
-    const variables = await buildClusterEnvironment(flags);
-    const ending = await withClient(flags, async (client) => {
-      const lock = await this.#acquire(client, name, options);
-      if (typeof lock === 'string') return lock;
+    const environment = await buildClusterEnvironment(flags);
+    const exitStatus = await withClient(flags, async (client) => {
+      const lockOrSignal = await this.#acquire(client, name, options);
+      if (typeof lockOrSignal === 'string') return lockOrSignal;
       // If the lock is lost, this throws and skips the release: the cluster is unreachable, or has already expired
       // the lock.
-      const ending = await runLocked(lock, { argv: command, variables, note: (text) => this.note(text) });
-      if (!(await lock.release()))
+      const exitStatus = await runLocked(lockOrSignal, {
+        argv: command,
+        variables: environment,
+        note: (text) => this.note(text),
+      });
+      if (!(await lockOrSignal.release()))
         this.note('The cluster has not confirmed the release of the lock. It will expire.');
-      return ending;
+      return exitStatus;
     });
-    this.#exitLikeCommand(ending);
+    this.#exitLikeCommand(exitStatus);
   }
 
-  #exitLikeCommand(ending: ExitStatus): void {
-    // Die of SIGINT too: a shell aborts its script after Ctrl-C only if the command was killed by that signal.
-    if (ending === 'SIGINT') process.removeAllListeners(ending).kill(process.pid, ending);
-    if (ending !== 0) this.exit(typeof ending === 'string' ? getSignalExitCode(ending) : ending);
+  #exitLikeCommand(exitStatus: ExitStatus): void {
+    // If the command died of SIGINT, die of SIGINT too: a shell aborts its script after Ctrl-C only if its child was
+    // killed by that signal.
+    if (exitStatus === 'SIGINT') process.removeAllListeners(exitStatus).kill(process.pid, exitStatus);
+    if (exitStatus !== 0)
+      this.exit(typeof exitStatus === 'string' ? getSignalExitCode(exitStatus) : exitStatus);
   }
 
   /** Waits for the lock. If a signal arrives first, leaves the queue and returns the signal. */
   async #acquire(client: RaftClient, name: string, options: LockOptions): Promise<Lock | NodeJS.Signals> {
-    const waiting = new AbortController();
-    this.setSignalHandler((signal) => waiting.abort(signal));
+    const cancelWait = new AbortController();
+    this.setSignalHandler((signal) => cancelWait.abort(signal));
     const onWait = (lock: LockState): void => {
-      // Report the wait even without a terminal if a script may be waiting for a lock that it already holds.
+      // Report the wait even without a terminal if `RAFT_LOCK_NAME` shows that this command runs under the same lock:
+      // it may be waiting for its own parent.
       if (process.stderr.isTTY || process.env.RAFT_LOCK_NAME === name)
         this.note(
           escapeLineIfTty(`Waiting for the lock, which is ${formatLockHolders(lock)}.`, process.stderr),
         );
     };
     try {
-      return await client.lock(name, { ...options, onWait, signal: waiting.signal });
+      return await client.lock(name, { ...options, onWait, signal: cancelWait.signal });
     } catch (error) {
-      if (waiting.signal.aborted) return waiting.signal.reason;
+      if (cancelWait.signal.aborted) return cancelWait.signal.reason;
       throw error;
     }
   }

@@ -80,11 +80,11 @@ shows the shortest list of faults that was found, and the command that reproduce
 
   async run(): Promise<void> {
     const { flags } = await this.parse(Simulate);
-    const [from, to] = parseRange(flags.seeds, { min: 0, max: SEEDS_MAX });
-    const { record } = flags;
-    if (record !== undefined && from !== to)
+    const [firstSeed, lastSeed] = parseRange(flags.seeds, { min: 0, max: SEEDS_MAX });
+    const { record: recordingFile } = flags;
+    if (recordingFile !== undefined && firstSeed !== lastSeed)
       throw createUsageError('--record needs one seed.', [
-        `raft simulate --seeds ${from} --record ${quoteShellArg(record)}`,
+        `raft simulate --seeds ${firstSeed} --record ${quoteShellArg(recordingFile)}`,
       ]);
     const machine = flags.machine === undefined ? undefined : await loadMachineModule(flags.machine);
     // Restore default signal handling: a handler could never run while the user's state machine is in an infinite loop.
@@ -96,58 +96,60 @@ shows the shortest list of faults that was found, and the command that reproduce
       loadMachine: machine?.load,
       ...(flags.faults === undefined ? {} : { faults: parseFaults(flags.faults) }),
     };
-    if (record !== undefined) {
+    if (recordingFile !== undefined) {
       const { recordSeed } = await import('../cli/trials/record-seed.ts');
       // This run only records. The same seed runs again below to produce the report.
-      await recordSeed(record, { seed: from, ...options });
-      this.note(`To watch it: raft top --replay ${quoteShellArg(record)}`);
+      await recordSeed(recordingFile, { seed: firstSeed, ...options });
+      this.note(`To watch it: raft top --replay ${quoteShellArg(recordingFile)}`);
     }
-    const jobs = Math.min(flags.jobs ?? availableParallelism(), to - from + 1);
-    const failed: SeedReport[] = [];
-    const totals = { seeds: to - from + 1, answered: 0, undecided: 0, stuck: 0, skipped: 0 };
-    await this.#runWithProgress({ from, to, jobs, ...options }, async (report, bar) => {
+    const jobs = Math.min(flags.jobs ?? availableParallelism(), lastSeed - firstSeed + 1);
+    const failedReports: SeedReport[] = [];
+    // `answered` counts client requests. The others count seeds: `undecided` if the linearizability check was
+    // inconclusive, `stuck` if no node could lead, `skipped` if the disaster recovery test was skipped.
+    const totals = { seeds: lastSeed - firstSeed + 1, answered: 0, undecided: 0, stuck: 0, skipped: 0 };
+    await this.#runWithProgress({ from: firstSeed, to: lastSeed, jobs, ...options }, async (report, bar) => {
       totals.answered += report.answered;
       if (report.linearizable === null && report.violation === null) totals.undecided++;
       if (report.needsRecovery) totals.stuck++;
       if (report.disaster === 'skipped') totals.skipped++;
       if (this.jsonEnabled()) await this.writeJson(report);
       if (report.violation === null) return;
-      failed.push(report);
+      failedReports.push(report);
       bar.hideForOutput();
       this.print(renderSeedFailure(report, options));
     });
     if (!this.jsonEnabled())
-      this.print(formatSimulationSummary({ ...totals, failed: failed.length, ...options }));
-    if (failed.length === 0) return machine && this.print(formatMachineSummary(machine));
-    const isUnsafe = failed.some(({ violation }) => violation?.kind === 'safety');
-    this.exit(VIOLATION_EXIT_CODE[isUnsafe ? 'safety' : 'liveness']);
+      this.print(formatSimulationSummary({ ...totals, failed: failedReports.length, ...options }));
+    if (failedReports.length === 0) return machine && this.print(formatMachineSummary(machine));
+    const hasSafetyViolation = failedReports.some(({ violation }) => violation?.kind === 'safety');
+    this.exit(VIOLATION_EXIT_CODE[hasSafetyViolation ? 'safety' : 'liveness']);
   }
 
   /**
-   * Runs the seeds with a progress bar. With `--json` there is no bar: each output line shows the progress, also to a
-   * parent command.
+   * Runs the seeds with a progress bar. With `--json` there is no bar, because the output has one line per finished
+   * seed.
    */
   async #runWithProgress(
     request: SeedsRequest,
     onReport: (report: SeedReport, bar: LiveBar) => Promise<void>,
   ): Promise<void> {
-    const seeds = new SeedProgress(request);
-    const getProgress = () => (this.jsonEnabled() ? undefined : seeds.getProgress());
-    await withLiveBar('Simulating', { getProgress, describeRate: seeds.describeRate }, async (bar) => {
+    const seedProgress = new SeedProgress(request);
+    const getProgress = () => (this.jsonEnabled() ? undefined : seedProgress.getProgress());
+    await withLiveBar('Simulating', { getProgress, describeRate: seedProgress.describeRate }, async (bar) => {
       this.setSignalHandler((signal) => {
         bar.clear();
-        if (!this.jsonEnabled()) this.note(`Interrupted: ${seeds.suggestResume()}`);
+        if (!this.jsonEnabled()) this.note(`Interrupted: ${seedProgress.suggestResume()}`);
         process.exit(getSignalExitCode(signal));
       });
       try {
         for await (const report of runSeeds(request)) {
-          seeds.add(report);
+          seedProgress.add(report);
           await onReport(report, bar);
         }
       } catch (thrown) {
         const error = toRaftError(thrown);
         if (error.code === 'usage') throw error;
-        const suggestions = [...error.suggestions, seeds.suggestResume()];
+        const suggestions = [...error.suggestions, seedProgress.suggestResume()];
         throw new RaftError(error.code, error.message, { suggestions, cause: error });
       }
     });
@@ -159,6 +161,8 @@ function parseFaults(text: string): readonly number[] {
     ? []
     : text
         .split(',')
-        .map((part) => parseRange(part, { min: 1, max: SEEDS_MAX }))
-        .flatMap(([from, to]) => Array.from({ length: to - from + 1 }, (_, i) => from + i));
+        .map((range) => parseRange(range, { min: 1, max: SEEDS_MAX }))
+        .flatMap(([firstSeed, lastSeed]) =>
+          Array.from({ length: lastSeed - firstSeed + 1 }, (_, i) => firstSeed + i),
+        );
 }

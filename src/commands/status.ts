@@ -47,11 +47,12 @@ If all members are down, give their data directories, or copies of them: it says
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(Status);
     if (argv.length > 0) return this.#inspectOffline(argv.map(String));
-    const found = await findAnyCluster(flags);
-    const overview = rewriteSuggestions(await fetchClusterOverview(found), (text) =>
+    const targetCluster = await findAnyCluster(flags);
+    // An overview is the state of all nodes at one time, and the problems found in it.
+    const overview = rewriteSuggestions(await fetchClusterOverview(targetCluster), (text) =>
       this.makePasteable(text),
     );
-    const text = this.makePasteable(await formatStatusReport(overview, found));
+    const text = this.makePasteable(await formatStatusReport(overview, targetCluster));
     this.printResult(overview, () => escapeLinesIfTty(text));
     this.exit(overview.leader === null ? getExitCode('no-leader') : 0);
   }
@@ -87,7 +88,7 @@ async function formatStatusReport(overview: ClusterOverview, { cluster }: Target
 function listRemovedNodes({ leader, nodes }: ClusterOverview): readonly string[] {
   if (leader === null) return [];
   // Require `stopped`: a rejoining node is also removed briefly, but its process keeps running.
-  return nodes.flatMap(({ name, part, state }) =>
-    state === 'stopped' && part === 'removed' ? (name ?? []) : [],
+  return nodes.flatMap(({ name, part: suffrage, state }) =>
+    state === 'stopped' && suffrage === 'removed' ? (name ?? []) : [],
   );
 }

@@ -22,7 +22,7 @@ import { readRecording } from '../operate/recording/read-recording.ts';
 const DEFAULT_INTERVAL_MS = 1_000;
 
 /** Width of the output if it goes to a file or a pipe. */
-const TEXT_COLUMNS = 100;
+const NON_TTY_COLUMNS = 100;
 
 export class Top extends BaseCommand {
   static override summary = 'Watch a cluster live: its health, its nodes and its problems.';
@@ -64,33 +64,38 @@ recording has the names and addresses of the nodes, but no keys and values.`;
     const { flags } = await this.parse(Top);
     checkFlagConflicts(flags);
     if (flags.replay !== undefined) return this.#replay(flags.replay, flags.html);
-    const found = await findAnyCluster(flags);
+    const targetCluster = await findAnyCluster(flags);
     const intervalMs = flags.interval ?? DEFAULT_INTERVAL_MS;
     const { record, html } = flags;
     const isRecorded = record !== undefined || html !== undefined;
     const recorder = new Recorder({ record, html }, createRecordingHeader(intervalMs));
-    const stop = new AbortController();
+    const stopController = new AbortController();
     // A signal is the normal way to finish a recording, so stop cleanly.
-    if (isRecorded) this.setSignalHandler(() => stop.abort());
-    const samples = this.#watchAndRecord({ ...found, signal: stop.signal, intervalMs }, recorder);
+    if (isRecorded) this.setSignalHandler(() => stopController.abort());
+    // An overview is the state of all nodes at one time, and the problems found in it.
+    const overviews = this.#watchAndRecord(
+      { ...targetCluster, signal: stopController.signal, intervalMs },
+      recorder,
+    );
     let exitReason = 'quit' as TopExit;
     try {
       await recorder.recordWhile(async () => {
         if (canUseFullScreen() && !this.jsonEnabled() && !flags.once) {
           // Imported lazily, because Ink is slow to load.
           const { runTop } = await import('../cli/tui/top/run-top.ts');
-          const { cluster } = found;
+          const { cluster } = targetCluster;
           const actions = cluster === undefined || flags['read-only'] ? undefined : createTopActions(cluster);
-          const tools = cluster && createNodeLookup(cluster);
-          exitReason = await runTop({ samples, intervalMs, actions, nodeFiles: nodeLookup });
+          const nodeLookup = cluster && createNodeLookup(cluster);
+          exitReason = await runTop({ samples: overviews, intervalMs, actions, nodeFiles: nodeLookup });
         } else if (isRecorded && !this.jsonEnabled()) {
           this.note('Recording until Ctrl-C.');
-          for await (const _ of samples);
-        } else await this.#printAll(samples, flags.once);
-        stop.abort();
+          // Consuming the generator does the recording.
+          for await (const _ of overviews);
+        } else await this.#printAll(overviews, flags.once);
+        stopController.abort();
       });
     } finally {
-      stop.abort();
+      stopController.abort();
     }
     if (isRecorded) this.note(recorder.renderSummary());
     else if (exitReason === 'interrupted') this.exit(getSignalExitCode('SIGINT'));
@@ -101,7 +106,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
     const { formatTopText } = await import('../cli/tui/top/top-view.ts');
     for await (const overview of overviews) {
       if (this.jsonEnabled()) await this.writeJson(overview);
-      else this.print(formatTopText(overview, { columns: process.stdout.columns || TEXT_COLUMNS }));
+      else this.print(formatTopText(overview, { columns: process.stdout.columns || NON_TTY_COLUMNS }));
       if (isOnce || !this.jsonEnabled()) return;
     }
   }
@@ -132,7 +137,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
       if (this.jsonEnabled()) await this.writeJson(overview);
       else
         await this.write(
-          `${formatTopText(overview, { columns: process.stdout.columns || TEXT_COLUMNS })}\n\n`,
+          `${formatTopText(overview, { columns: process.stdout.columns || NON_TTY_COLUMNS })}\n\n`,
         );
   }
 }

@@ -36,16 +36,20 @@ Restore it with raft snapshot restore. Ctrl-C stops the command. Exit code 0 mea
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(BackupCommand);
-    const stop = new AbortController();
+    const stopController = new AbortController();
+    // The first signal stops the backup cleanly. A second one, or any with `--once`, exits immediately.
     this.setSignalHandler((signal) =>
-      stop.signal.aborted || flags.once ? process.exit(getSignalExitCode(signal)) : stop.abort(),
+      stopController.signal.aborted || flags.once
+        ? process.exit(getSignalExitCode(signal))
+        : stopController.abort(),
     );
+    // Keep backing up even if standard output is closed.
     this.continueWithoutOutput();
     await runBackup(await findCluster(flags), {
       dir: args.backup,
       keepMs: flags.keep,
       isOnce: flags.once,
-      stopSignal: stop.signal,
+      stopSignal: stopController.signal,
       report: (event) =>
         this.printResult(
           { atMs: Date.now(), ...event },

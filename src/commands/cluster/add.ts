@@ -47,23 +47,25 @@ another terminal, it shows their output and stops them with the others.`;
     const { args, flags } = await this.parse(ClusterAdd);
     if (args.name !== undefined && flags.nodes !== undefined)
       throw createUsageError('Give a NAME or -n, not both.');
+    // Record which nodes already have data, so that an empty data directory is later recognized as data loss.
     const cluster = await markEstablished(await requireCluster(flags.dir));
-    const joins = flags.learner ? 'learner' : 'voter';
+    const suffrage = flags.learner ? 'learner' : 'voter';
     const added: ClusterNode[] = [];
-    for (let count = flags.nodes ?? 1; count > 0; count--) {
+    for (let remaining = flags.nodes ?? 1; remaining > 0; remaining--) {
       // Reload the cluster, so that it includes the node added in the previous iteration.
       const current = await requireCluster(cluster.dir);
       const options = {
         name: args.name,
-        joins,
+        joins: suffrage,
         withProgress: this.withProgress,
         timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS,
       } as const;
       added.push(await joinNode(current, options));
     }
     const document = await readClusterDocument(cluster, added);
+    // The table's column `part` shows whether each new node is a voter or a learner.
     this.printResult(document, () =>
-      renderClusterTable(document, new Map(added.map(({ id }) => [id, joins])), 'part'),
+      renderClusterTable(document, new Map(added.map(({ id }) => [id, suffrage])), 'part'),
     );
   }
 }

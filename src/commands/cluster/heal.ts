@@ -37,7 +37,7 @@ export class ClusterHeal extends BaseCommand {
   }
 }
 
-/** Whether any link between the nodes is reported as broken. Undefined if no node reports its links. */
+/** Whether the nodes report any link between them as broken (`cutLinks`). Undefined if no node reports its links. */
 async function hasBlockedLinks(cluster: Cluster): Promise<boolean | undefined> {
   const overview = await fetchClusterOverview(toTargetCluster(cluster)).catch(() => undefined);
   return overview?.cutLinks && overview.cutLinks.length > 0;

@@ -47,7 +47,7 @@ export class ClusterLogs extends BaseCommand {
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ClusterLogs);
     const cluster = await requireCluster(flags.dir);
-    const names = new NodeNames(cluster.dir);
+    const nodeNames = new NodeNames(cluster.dir);
     const readers = new Map<string, OutputReader>();
     const nodes = selectNodes(cluster, splitNodeNames(argv));
     this.#nameWidth = Math.max(...nodes.map(({ name }) => name.length));
@@ -58,15 +58,16 @@ export class ClusterLogs extends BaseCommand {
       for (const line of await reader.skipToLast(flags.lines ?? DEFAULT_LINES))
         recentLines.push({ node: node.name, line });
     }
-    for (const line of sortOutputByTime(recentLines)) await this.#printLine(line, names);
+    for (const line of sortOutputByTime(recentLines)) await this.#printLine(line, nodeNames);
     if (!flags.follow) return;
+    // Never aborted: following lasts until a signal ends the process.
     const { signal } = new AbortController();
-    for await (const line of followOutputs(readers, signal)) await this.#printLine(line, names);
+    for await (const line of followOutputs(readers, signal)) await this.#printLine(line, nodeNames);
   }
 
-  async #printLine(line: OutputLine, names: NodeNames): Promise<void> {
-    const text = await names.replaceIds(line.line);
-    if (this.jsonEnabled()) await this.writeJson({ ...line, text });
-    else await this.write(`${formatOutputLine(line.node, text, this.#nameWidth)}\n`);
+  async #printLine(outputLine: OutputLine, nodeNames: NodeNames): Promise<void> {
+    const text = await nodeNames.replaceIds(outputLine.line);
+    if (this.jsonEnabled()) await this.writeJson({ ...outputLine, text });
+    else await this.write(`${formatOutputLine(outputLine.node, text, this.#nameWidth)}\n`);
   }
 }

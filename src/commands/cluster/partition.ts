@@ -25,13 +25,16 @@ until raft cluster heal, or until the cluster is started again with raft cluster
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ClusterPartition);
     const cluster = await requireCluster(flags.dir);
-    const group = selectNodes(cluster, splitNodeNames(argv));
-    if (group.length === cluster.nodes.length)
+    const isolatedNodes = selectNodes(cluster, splitNodeNames(argv));
+    if (isolatedNodes.length === cluster.nodes.length)
       throw createUsageError(
         'These are all nodes of the cluster. Name only those on one side of the partition.',
       );
-    const cuts = selectBlockedLinks(cluster.nodes, (from, to) => group.includes(from) !== group.includes(to));
-    const faults = { cuts, delayMs: 0 };
+    const blockedLinks = selectBlockedLinks(
+      cluster.nodes,
+      (from, to) => isolatedNodes.includes(from) !== isolatedNodes.includes(to),
+    );
+    const faults = { cuts: blockedLinks, delayMs: 0 };
     await setLinkFaults(cluster, faults);
     this.printResult({ dir: cluster.dir, network: faults }, () =>
       this.makePasteable(renderNetworkFaults(cluster, faults).join('\n')),

@@ -44,7 +44,7 @@ you add --purge, but the cluster cannot use it again.`;
     const { argv, flags } = await this.parse(ClusterRemove);
     const cluster = await requireCluster(flags.dir);
     const nodes = selectNodes(cluster, splitNodeNames(argv));
-    const index = await this.#removeMembers(cluster, nodes, flags.force);
+    const configurationIndex = await this.#removeMembers(cluster, nodes, flags.force);
     await Promise.all(nodes.map((node) => waitForState(node, 'stopped', SELF_STOP_TIMEOUT_MS)));
     // A node that cannot reach the others never learns of its removal, so stop it explicitly.
     await stopNodes(nodes);
@@ -56,7 +56,7 @@ you add --purge, but the cluster cannot use it again.`;
       name,
       dataDir: flags.purge ? null : dataDir,
     }));
-    this.printResult({ dir: cluster.dir, index, removed }, () => {
+    this.printResult({ dir: cluster.dir, index: configurationIndex, removed }, () => {
       const keptDataLines = flags.purge
         ? []
         : [`Their data is kept: ${nodes.map(({ dataDir }) => dataDir).join(', ')}`];
@@ -76,8 +76,9 @@ you add --purge, but the cluster cannot use it again.`;
       throw createUsageError('This would remove every voter.', ['To stop all nodes: raft cluster down']);
     };
     const request = {
-      found: toTargetCluster(cluster),
+      targetCluster: toTargetCluster(cluster),
       plan,
+      // The plan depends on the current members, so it is recomputed after a concurrent change.
       dependsOnCurrentMembers: true,
       isForced,
       timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS,

@@ -9,8 +9,8 @@ import { runRollingRestart } from '../../operate/local/rolling-restart.ts';
 
 const DEFAULT_TIMEOUT_MS = 30_000;
 
-/** Time allowed after a signal to start a stopped node again and release its stop reservation. */
-const GRACE_MS = 10_000;
+/** Time allowed after a signal to start a stopped node again and release its reservation (`raft node may-stop`). */
+const INTERRUPT_GRACE_MS = 10_000;
 
 export class ClusterRestart extends BaseCommand {
   static override summary = 'Restart a local cluster node by node, while writes go on.';
@@ -64,12 +64,12 @@ last. The nodes start with this program, so this also upgrades them.`;
       if (interrupted.signal.aborted) return;
       this.#interruptedExitCode = getSignalExitCode(signal);
       interrupted.abort();
-      this.note(`Interrupted. Finishing the current step, for at most ${GRACE_MS / 1_000} s.`);
+      this.note(`Interrupted. Finishing the current step, for at most ${INTERRUPT_GRACE_MS / 1_000} s.`);
       setTimeout(() => {
         this.note('A node may be stopped: raft cluster start');
         this.note('It may still be reserved: raft node may-stop NODE --release');
         process.exit(this.#interruptedExitCode);
-      }, GRACE_MS).unref();
+      }, INTERRUPT_GRACE_MS).unref();
     });
     return interrupted.signal;
   }

@@ -19,11 +19,11 @@ export class ClusterStatus extends BaseCommand {
     const { flags } = await this.parse(ClusterStatus);
     const cluster = await requireCluster(flags.dir);
     const document = await readClusterDocument(cluster, cluster.nodes);
-    const network = await readLinkFaults(cluster);
-    this.printResult({ ...document, network }, () =>
+    const linkFaults = await readLinkFaults(cluster);
+    this.printResult({ ...document, network: linkFaults }, () =>
       [
         renderClusterTable(document),
-        ...renderNetworkFaults(cluster, network).map((line) => this.makePasteable(line)),
+        ...renderNetworkFaults(cluster, linkFaults).map((line) => this.makePasteable(line)),
       ].join('\n'),
     );
   }

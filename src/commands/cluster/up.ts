@@ -80,13 +80,13 @@ nodes keep running.`;
     })(),
   };
 
-  readonly #stop = new AbortController();
+  readonly #stopController = new AbortController();
   /** Description of the snapshot that the cluster was restored from. Undefined without `--restore`. */
   #restoredFrom: string | undefined;
 
   /** Stops the nodes when standard output closes, for example because the terminal was closed. */
   protected override onOutputClosed(): void {
-    this.#stop.abort();
+    this.#stopController.abort();
   }
 
   async run(): Promise<void> {
@@ -95,20 +95,21 @@ nodes keep running.`;
       flags.restore === undefined
         ? undefined
         : await loadSnapshotArgument(flags.restore, flags, (text) => this.note(text));
-    const size = { count: flags.nodes, basePort: flags['base-port'] };
+    const layout = { count: flags.nodes, basePort: flags['base-port'] };
     const prepared = await prepareCluster({
-      ...size,
+      ...layout,
       dir: flags.dir ?? DEFAULT_CLUSTER_DIR,
       machine: flags.machine,
       tls: flags.tls,
       mustBeNew: snapshot !== undefined,
     });
-    const ignored = describeIgnoredFlags(prepared, size);
-    if (ignored !== undefined) this.note(ignored);
+    const ignoredFlagsNote = describeIgnoredFlags(prepared, layout);
+    if (ignoredFlagsNote !== undefined) this.note(ignoredFlagsNote);
     if (snapshot !== undefined) {
       await restoreAllNodes(prepared, snapshot);
       this.#restoredFrom = `the state of ${flags.restore === STDIO_PATH ? 'the snapshot' : flags.restore} after ${formatSnapshotPosition(snapshot)}`;
     }
+    // A node is established once it has had data. From then on, an empty data directory means that it lost the data.
     const cluster = await markEstablished(prepared);
     await clearLinkFaults(cluster);
     const children = await this.#start(cluster, flags.detach ? 'detached' : 'supervised');
@@ -116,43 +117,44 @@ nodes keep running.`;
   }
 
   /** Starts all nodes and waits for a leader. Stops the nodes again if that fails. */
-  async #start(cluster: Cluster, attachment: LaunchMode): Promise<readonly LaunchedNode[]> {
+  async #start(cluster: Cluster, launchMode: LaunchMode): Promise<readonly LaunchedNode[]> {
     let exitCode = 1;
     this.setSignalHandler((signal) => {
       exitCode = getSignalExitCode(signal);
       // Exit at once on a second signal. Supervised nodes stop by themselves when this process exits.
-      if (this.#stop.signal.aborted) process.exit(exitCode);
-      this.#stop.abort();
+      if (this.#stopController.signal.aborted) process.exit(exitCode);
+      this.#stopController.abort();
     });
-    const children = await launchNodes(cluster, cluster.nodes, attachment);
+    const children = await launchNodes(cluster, cluster.nodes, launchMode);
     try {
-      const ready = await waitForLeader(children, this.#stop.signal, ({ message, suggestions }) => {
+      const ready = await waitForLeader(children, this.#stopController.signal, ({ message, suggestions }) => {
         this.note([message, ...suggestions.map((line) => `  ${this.makePasteable(line)}`)].join('\n'));
       });
       await markEstablished(cluster);
-      await this.#printReady(cluster, ready, attachment);
+      await this.#printReady(cluster, ready, launchMode);
       // With `--detach`, a signal cancels the start. In the foreground, it is a normal shutdown.
-      if (attachment === 'detached') this.#stop.signal.throwIfAborted();
+      if (launchMode === 'detached') this.#stopController.signal.throwIfAborted();
       return children;
     } catch (error) {
       // Stop only our own children: another command may have started other nodes of this directory.
       await stopChildren(children);
       await markEstablished(cluster);
-      if (this.#stop.signal.aborted) this.exit(exitCode);
+      if (this.#stopController.signal.aborted) this.exit(exitCode);
       throw error;
     }
   }
 
   async #printReady(
     cluster: Cluster,
-    { leader, absent }: ReadyCluster,
-    attachment: LaunchMode,
+    { leader, notFollowing: nodesNotFollowing }: ReadyCluster,
+    launchMode: LaunchMode,
   ): Promise<void> {
     const document = await readClusterDocument(cluster, cluster.nodes);
     const running = document.nodes.filter(({ state }) => state !== 'stopped');
-    const isAbsent = ({ id }: Pick<ClusterNode, 'id'>) => absent.some((node) => node.id === id);
+    const isNotFollowing = ({ id }: Pick<ClusterNode, 'id'>) =>
+      nodesNotFollowing.some((node) => node.id === id);
     const roles = new Map(
-      running.map((node) => [node.id, isAbsent(node) ? 'no answer' : getDisplayRole(node, leader)]),
+      running.map((node) => [node.id, isNotFollowing(node) ? 'no answer' : getDisplayRole(node, leader)]),
     );
     const hasExistingData = cluster.nodes.some(({ established }) => established);
     this.printResult({ leader: leader.id, ...document }, () =>
@@ -161,17 +163,17 @@ nodes keep running.`;
         ...(hasExistingData
           ? [`The nodes continue with ${this.#restoredFrom ?? `their data in ${cluster.dir}`}.`]
           : []),
-        formatNextSteps(cluster, attachment),
+        formatNextSteps(cluster, launchMode),
       ].join('\n'),
     );
   }
 
   async #stayInForeground(cluster: Cluster, children: readonly LaunchedNode[]): Promise<void> {
-    const names = new NodeNames(cluster.dir);
+    const nodeNames = new NodeNames(cluster.dir);
     const stoppedCleanly = await superviseCluster(cluster, children, {
-      stopSignal: this.#stop.signal,
+      stopSignal: this.#stopController.signal,
       onLine: async (line) => {
-        const text = await names.replaceIds(line.line);
+        const text = await nodeNames.replaceIds(line.line);
         this.printResult(line, () => formatOutputLine(line.node, text));
       },
       onExit: (node, exit) => void this.#reportExit(cluster, node, exit),
@@ -194,7 +196,7 @@ nodes keep running.`;
         return;
       }
     }
-    if (this.#stop.signal.aborted) return;
+    if (this.#stopController.signal.aborted) return;
     this.note(`${node.name} ${describeExit(exit)}. Start it again: raft cluster start ${node.name}`);
   }
 }
@@ -212,21 +214,21 @@ async function restoreAllNodes(
 
 function getDisplayRole({ id }: Pick<ClusterNode, 'id'>, leader: NodeStatus): string {
   if (id === leader.id) return 'leader';
-  const part = leader.members.find((member) => member.id === id)?.part;
-  if (part === undefined) return 'removed';
-  return part === 'learner' ? 'learner' : 'follower';
+  const suffrage = leader.members.find((member) => member.id === id)?.part;
+  if (suffrage === undefined) return 'removed';
+  return suffrage === 'learner' ? 'learner' : 'follower';
 }
 
 /** Returns the commands to suggest once the cluster is ready. */
-function formatNextSteps({ dir, nodes, machine }: Cluster, attachment: LaunchMode): string {
-  const flag = formatDirFlagIfNeeded(dir);
-  const isDetached = attachment === 'detached';
+function formatNextSteps({ dir, nodes, machine }: Cluster, launchMode: LaunchMode): string {
+  const dirFlag = formatDirFlagIfNeeded(dir);
+  const isDetached = launchMode === 'detached';
   const commands = [
-    `raft command 'put greeting hello'${flag}`,
-    ...(machine === 'kv' ? [`raft kv get greeting${flag}`] : []),
-    `raft status${flag}`,
-    `raft log inspect ${nodes[0]?.name}${flag}`,
-    ...(isDetached ? [`raft cluster down${flag}`] : []),
+    `raft command 'put greeting hello'${dirFlag}`,
+    ...(machine === 'kv' ? [`raft kv get greeting${dirFlag}`] : []),
+    `raft status${dirFlag}`,
+    `raft log inspect ${nodes[0]?.name}${dirFlag}`,
+    ...(isDetached ? [`raft cluster down${dirFlag}`] : []),
   ];
   return [
     isDetached ? 'The nodes run in the background. Next:' : 'Next, in another terminal:',

@@ -38,12 +38,12 @@ changes the address. On a local cluster, raft cluster add also creates and start
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ConfigAdd);
-    await this.changeMembers(flags, async (view, leader) => {
+    await this.changeMembers(flags, async (clusterView, leader) => {
       let membership = getStableMembership(leader);
-      for (const text of splitMemberArguments(view, argv)) {
-        const member = await resolveMemberAddress(view, text);
+      for (const memberArgument of splitMemberArguments(clusterView, argv)) {
+        const member = await resolveMemberAddress(clusterView, memberArgument);
         if (flags.learner && membership.voters.some(({ id }) => id === member.id)) {
-          throw createUsageError(`${getNodeNameOrId(view, member.id)} is a voter already.`, [
+          throw createUsageError(`${getNodeNameOrId(clusterView, member.id)} is a voter already.`, [
             'To make it a learner, name all members: raft config set NODE NODE --learner NODE',
           ]);
         }

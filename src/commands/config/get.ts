@@ -26,15 +26,20 @@ a leader, the command shows the newest configuration that a node knows, and the 
 
   async run(): Promise<void> {
     const { flags } = await this.parse(ConfigGet);
-    const view = await fetchClusterView(await findCluster(flags), LEADER_WAIT_MS);
-    if (view.source === undefined) {
-      const error = new RaftError('unreachable', `The members are not known: ${view.turnout}.`, {
-        suggestions: ['raft status   # shows which nodes are down'],
-      });
-      throw view.refusal ?? error;
+    const clusterView = await fetchClusterView(await findCluster(flags), LEADER_WAIT_MS);
+    // The members are read from the leader's status, or else from the status with the newest configuration.
+    if (clusterView.source === undefined) {
+      const unreachableError = new RaftError(
+        'unreachable',
+        `The members are not known: ${clusterView.turnout}.`,
+        {
+          suggestions: ['raft status   # shows which nodes are down'],
+        },
+      );
+      throw clusterView.refusal ?? unreachableError;
     }
-    const report = buildConfigReport(view, view.source);
-    this.printResult(report, () => escapeLinesIfTty(renderConfigReport(report, view)));
+    const report = buildConfigReport(clusterView, clusterView.source);
+    this.printResult(report, () => escapeLinesIfTty(renderConfigReport(report, clusterView)));
     if (report.leader === null) this.exit(getExitCode('no-leader'));
   }
 }

@@ -20,8 +20,8 @@ export class ConfigPromote extends MembershipCommand {
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ConfigPromote);
-    await this.changeMembers(flags, async (view, leader) =>
-      resolveMemberIds(view, argv).reduce(planPromotion, getStableMembership(leader)),
+    await this.changeMembers(flags, async (clusterView, leader) =>
+      resolveMemberIds(clusterView, argv).reduce(planPromotion, getStableMembership(leader)),
     );
   }
 }

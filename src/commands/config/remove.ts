@@ -22,8 +22,8 @@ can be removed, too.`;
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ConfigRemove);
-    await this.changeMembers(flags, async (view, leader) =>
-      resolveMemberIds(view, argv).reduce(planRemoval, getStableMembership(leader)),
+    await this.changeMembers(flags, async (clusterView, leader) =>
+      resolveMemberIds(clusterView, argv).reduce(planRemoval, getStableMembership(leader)),
     );
   }
 }

@@ -45,16 +45,21 @@ before they vote. The cluster keeps serving during the change. If the change fai
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ConfigSet);
-    const resolveAll = (view: ClusterView, texts: readonly unknown[]) =>
-      Promise.all(splitMemberArguments(view, texts).map((text) => resolveMemberAddress(view, text)));
-    const plan = async (view: ClusterView) => {
+    const resolveAll = (clusterView: ClusterView, memberArguments: readonly unknown[]) =>
+      Promise.all(
+        splitMemberArguments(clusterView, memberArguments).map((text) =>
+          resolveMemberAddress(clusterView, text),
+        ),
+      );
+    const plan = async (clusterView: ClusterView) => {
       const members = {
-        voters: await resolveAll(view, argv),
-        learners: await resolveAll(view, flags.learner ?? []),
+        voters: await resolveAll(clusterView, argv),
+        learners: await resolveAll(clusterView, flags.learner ?? []),
       };
-      rejectDuplicateMembers(view, members);
+      rejectDuplicateMembers(clusterView, members);
       return members;
     };
+    // `false`: the plan does not depend on the current members, so it is not recomputed after a concurrent change.
     await this.changeMembers(flags, plan, false);
   }
 }

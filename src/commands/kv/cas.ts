@@ -46,20 +46,21 @@ and the key must not exist.`;
   async run(): Promise<void> {
     const { args, flags } = await this.parse(KvCas);
     const { key } = args;
-    const isAbsent = flags.absent === true;
-    if (isAbsent !== (args.value === undefined))
+    const expectsAbsent = flags.absent === true;
+    if (expectsAbsent !== (args.value === undefined))
       throw createUsageError('Give KEY EXPECTED VALUE, or --absent KEY VALUE.', [SEE_HELP]);
-    const expect = isAbsent ? null : args.expected;
+    const expectedValue = expectsAbsent ? null : args.expected;
+    // With `--absent` there are only two arguments, so the new value arrives in `args.expected`.
     const value = await readValueArgument(args.value ?? args.expected);
     const { response, index } = await this.sendWithInterruptNotice(() =>
-      withClient(flags, (client) => sendKv(client, { op: 'cas', key, expect, value })),
+      withClient(flags, (client) => sendKv(client, { op: 'cas', key, expect: expectedValue, value })),
     );
-    if (getField(answer, 'swapped') !== true) {
-      const isFound = getField(answer, 'found') === true;
-      const current = isFound
-        ? `is ${JSON.stringify(requireStringField(answer, 'value'))}`
+    if (getField(response, 'swapped') !== true) {
+      const isFound = getField(response, 'found') === true;
+      const currentDescription = isFound
+        ? `is ${JSON.stringify(requireStringField(response, 'value'))}`
         : 'does not exist';
-      throw new RaftError('answered-no', `Nothing was changed: the key "${key}" ${current}.`);
+      throw new RaftError('answered-no', `Nothing was changed: the key "${key}" ${currentDescription}.`);
     }
     this.printResult({ key, index }, () => `${escapeLineIfTty(key)} was written at index ${index}`);
   }

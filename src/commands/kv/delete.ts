@@ -19,9 +19,9 @@ export class KvDelete extends BaseCommand {
     const { response, index } = await this.sendWithInterruptNotice(() =>
       withClient(flags, (client) => sendKv(client, { op: 'delete', key })),
     );
-    const found = getField(answer, 'found') === true;
-    this.printResult({ key, found, index }, () =>
-      found
+    const didExist = getField(response, 'found') === true;
+    this.printResult({ key, found: didExist, index }, () =>
+      didExist
         ? `${escapeLineIfTty(key)} was deleted at index ${index}`
         : `${escapeLineIfTty(key)} did not exist at index ${index}`,
     );

@@ -31,16 +31,16 @@ pipe or a file is exactly the value, without a trailing newline.`;
     const { args, flags } = await this.parse(KvGet);
     const { key } = args;
     const consistency = flags.stale ? 'stale' : 'linearizable';
-    const answer = await withClient(flags, (client) => queryKv(client, { op: 'get', key }, consistency));
-    if (getField(answer, 'found') !== true)
+    const response = await withClient(flags, (client) => queryKv(client, { op: 'get', key }, consistency));
+    if (getField(response, 'found') !== true)
       throw new RaftError('answered-no', `The key "${key}" does not exist.`);
-    const value = requireStringField(answer, 'value');
+    const value = requireStringField(response, 'value');
     if (this.jsonEnabled())
       this.printJson({
         key,
         value,
-        index: requireNumberField(answer, 'index'),
-        lease: getField(answer, 'lease'),
+        index: requireNumberField(response, 'index'),
+        lease: getField(response, 'lease'),
       });
     else if (process.stdout.isTTY) this.print(escapeLinesIfTty(value));
     else await this.write(value);

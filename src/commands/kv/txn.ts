@@ -50,21 +50,27 @@ is read only if FILE is -.`;
     if (file?.includes('=') && !existsSync(file))
       throw createUsageError(`"${file}" needs a flag of its own, such as --put.`);
     if (file === undefined) rejectUnreadTransaction();
-    const fromFile = file === undefined ? undefined : parseTransactionInput(await readFileOrStdin(file));
+    const fileTransaction =
+      file === undefined ? undefined : parseTransactionInput(await readFileOrStdin(file));
     const conditions = [
-      fromFile?.conditions,
+      fileTransaction?.conditions,
       flags.if,
       flags['if-index'],
       flags['if-exists'],
       flags['if-absent'],
       flags['if-lock'],
     ].flatMap((each) => each ?? []);
-    const changes = [fromFile?.changes, flags.put, flags.delete].flatMap((each) => each ?? []);
+    const changes = [fileTransaction?.changes, flags.put, flags.delete].flatMap((each) => each ?? []);
     if (conditions.length + changes.length === 0)
       throw createUsageError('Give --put, --delete or a condition.', [SEE_HELP]);
     if (file === undefined && isInputPiped())
       this.note('Standard input is not read. To read a transaction from it, add "-".');
-    const transaction = { conditions, changes, ttlMs: flags.ttl ?? fromFile?.ttlMs, lease: fromFile?.lease };
+    const transaction = {
+      conditions,
+      changes,
+      ttlMs: flags.ttl ?? fileTransaction?.ttlMs,
+      lease: fileTransaction?.lease,
+    };
     const { index } = await this.sendWithInterruptNotice(() =>
       withClient(flags, (client) => applyTransaction(client, transaction)),
     );

@@ -79,8 +79,8 @@ code is 3 if the nodes no longer keep the changes since --from. Ctrl-C ends the 
   #printNotice(notice: WatchNotice, { key, prefix }: WatchTarget): void {
     switch (notice.type) {
       case 'watching': {
-        const keys = key ?? (prefix === '' ? 'all keys' : `keys that start with ${prefix}`);
-        const text = `Watching ${keys} from index ${notice.from}. Press Ctrl-C to stop.`;
+        const targetDescription = key ?? (prefix === '' ? 'all keys' : `keys that start with ${prefix}`);
+        const text = `Watching ${targetDescription} from index ${notice.from}. Press Ctrl-C to stop.`;
         if (!this.jsonEnabled()) this.note(escapeLineIfTty(text, process.stderr));
         return;
       }

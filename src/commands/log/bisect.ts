@@ -46,18 +46,20 @@ The exit code is 3 if no entry makes it true. The command is read-only and works
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogBisect);
-    const when = await compileBisectCondition(flags.when);
+    const condition = await compileBisectCondition(flags.when);
+    // `writer` tells whether a node is writing to the log.
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     await requireLog(location);
+    // Secrets are masked by default in text (`people`), but not in JSON (`exact`).
     const secrets = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     const result = await withProgressBar('Replaying', async ({ update }) =>
-      bisectLog(createLogSource(location), when, {
+      bisectLog(createLogSource(location), condition, {
         writer,
         secrets,
         progress: await createLogProgress(location, update),
       }),
     );
-    for (const gap of result.gaps) this.note(gap);
+    for (const gapNote of result.gaps) this.note(gapNote);
     if (result.type === 'none') throw createNoMatchError(result);
     const { row, changes, keys } = result;
     this.printResult({ ...row, change: changes[0] ?? null, changes, keys }, () =>
@@ -67,23 +69,23 @@ The exit code is 3 if no entry makes it true. The command is read-only and works
   }
 }
 
-function formatKeyChange({ key, before, after, words }: BisectChange): string {
+function formatKeyChange({ key, before, after, words: description }: BisectChange): string {
   return escapeLineIfTty(
-    `${JSON.stringify(key)}: ${words ?? `${formatKvValue(before)} -> ${formatKvValue(after)}`}`,
+    `${JSON.stringify(key)}: ${description ?? `${formatKvValue(before)} -> ${formatKvValue(after)}`}`,
   );
 }
 
 function createNoMatchError({
   lastIndex,
   holdsThroughout,
-  heldBefore,
+  heldBefore: wasTrueInitially,
 }: Extract<BisectResult, { type: 'none' }>): RaftError {
   if (lastIndex === 0n) return new RaftError('answered-no', 'The log has no entries.');
-  if (heldBefore && !holdsThroughout)
+  if (wasTrueInitially && !holdsThroughout)
     return new RaftError(
       'answered-no',
       `No entry up to index ${lastIndex} made the condition true. It was true when the state became known.`,
     );
-  const how = holdsThroughout ? 'true from the beginning' : 'never true';
-  return new RaftError('answered-no', `The condition is ${how}, up to index ${lastIndex}.`);
+  const verdict = holdsThroughout ? 'true from the beginning' : 'never true';
+  return new RaftError('answered-no', `The condition is ${verdict}, up to index ${lastIndex}.`);
 }

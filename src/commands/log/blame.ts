@@ -39,45 +39,48 @@ writing.`;
     const { key } = args;
     let isChanged = false;
     const log = args.log ?? (await this.#chooseLog(flags.dir));
+    // `writer` tells whether a node is writing to the log.
     const { location, writer } = await findLog(log, flags.dir, (text) => this.note(text));
     await requireLog(location);
+    // Secrets are masked by default in text (`people`), but not in JSON (`exact`).
     const secrets = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     const history = await withProgressBar('Replaying', async (bar) => {
       const progress = await createLogProgress(location, bar.update);
-      const found = await readKeyHistory(createLogSource(location), key, { writer, progress, secrets });
-      if (found.startIndex > 0n)
+      const keyHistory = await readKeyHistory(createLogSource(location), key, { writer, progress, secrets });
+      if (keyHistory.startIndex > 0n)
         this.note(
-          `A snapshot has replaced the log up to index ${found.startIndex}. Earlier changes are gone.`,
+          `A snapshot has replaced the log up to index ${keyHistory.startIndex}. Earlier changes are gone.`,
         );
-      if (found.indexAfterLastGap !== undefined)
+      if (keyHistory.indexAfterLastGap !== undefined)
         this.note(
-          `Entries are missing before index ${found.indexAfterLastGap}. What they changed is not known.`,
+          `Entries are missing before index ${keyHistory.indexAfterLastGap}. What they changed is not known.`,
         );
-      const lines = new KeyChangeRenderer(process.stdout.columns);
-      for await (const change of found.changes) {
+      const renderer = new KeyChangeRenderer(process.stdout.columns);
+      for await (const change of keyHistory.changes) {
         bar.clear();
         if (this.jsonEnabled()) await this.writeJson(change);
-        else await this.write(lines.render(change));
+        else await this.write(renderer.render(change));
         isChanged ||= change.refusal == null;
       }
-      return found;
+      return keyHistory;
     });
     this.noteIfDefined(getSecretsWarning(flags, secrets));
     if (isChanged) return;
-    const item = history.getCurrent();
-    const held = history.listHeldLocks();
-    for (const lock of held) {
-      const texts = formatLockChange(lock);
+    // No replayed entry changed the key. It may still have a value, or be a held lock, from before the replay began.
+    const currentItem = history.getCurrent();
+    const heldLocks = history.listHeldLocks();
+    for (const lock of heldLocks) {
+      const formatted = formatLockChange(lock);
       this.printResult({ key, holder: lock.after }, () =>
-        escapeLineIfTty(`${texts.key} is held by ${texts.after}`),
+        escapeLineIfTty(`${formatted.key} is held by ${formatted.after}`),
       );
     }
-    if (item === undefined && held.length > 0) return;
-    if (item === undefined)
+    if (currentItem === undefined && heldLocks.length > 0) return;
+    if (currentItem === undefined)
       throw new RaftError('answered-no', `No entry of ${location.path} changed the key "${key}".`);
-    this.printResult(item, () =>
+    this.printResult(currentItem, () =>
       escapeLineIfTty(
-        `"${key}" was last written at index ${item.index}: ${formatKvValue(toText(item.value))}`,
+        `"${key}" was last written at index ${currentItem.index}: ${formatKvValue(toText(currentItem.value))}`,
       ),
     );
   }

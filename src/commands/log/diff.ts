@@ -67,34 +67,37 @@ common. The command is read-only and works while nodes are writing.`;
       );
     if (new Set(names).size < names.length)
       throw createUsageError('One log is named twice.', ['Name each log once.']);
-    const { logs, withoutLog } = await this.#findLogs(names, flags.dir);
+    const { logs, withoutLog: namesWithoutLog } = await this.#findLogs(names, flags.dir);
     const locations = logs.map(({ location }) => location);
     await throwIfDifferentPrograms(locations);
     await throwIfDifferentClusters(locations);
+    // Secrets are masked by default in text (`people`), but not in JSON (`exact`).
     const secrets = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     const summary = await this.#compare(logs, flags.entries ? secrets : undefined);
     this.noteIfDefined(getSecretsWarning(flags, secrets));
     if (!this.jsonEnabled() && flags.entries && summary.divergeAt !== null) await this.write('\n');
     const verify = (log: NamedLog) => withProgressBar('Checking', (bar) => verifyNamedLog(log, bar.update));
-    const remaining = await chooseRecoverySource(logs, summary, verify, withoutLog);
+    const recoveryChoice = await chooseRecoverySource(logs, summary, verify, namesWithoutLog);
     const json = {
+      // Scripts may still read the JSON keys of the first release.
       ...(await addLegacyDiffKeys(summary, logs)),
-      continueWith: remaining.best ?? null,
-      withoutLog,
+      continueWith: recoveryChoice.best ?? null,
+      withoutLog: namesWithoutLog,
     };
     this.printResult(json, () =>
-      [renderDiffSummary(summary), ...this.#renderNextSteps(remaining)].join('\n'),
+      [renderDiffSummary(summary), ...this.#renderNextSteps(recoveryChoice)].join('\n'),
     );
     const failure = findFailureCode(summary);
     if (failure !== undefined) this.exit(getExitCode(failure));
   }
 
-  #renderNextSteps({ best, unfit }: RecoveryChoice): readonly string[] {
-    const verifyCommands = unfit.map(
+  /** Suggests how to recover from the best log if the quorum is lost, and how to examine the damaged ones. */
+  #renderNextSteps({ best, damagedServers }: RecoveryChoice): readonly string[] {
+    const verifyCommands = damagedServers.map(
       (log) => `  ${this.makePasteable(`raft log verify ${quoteShellArg(log)}`)}`,
     );
     if (best === undefined)
-      return unfit.length === 0
+      return damagedServers.length === 0
         ? []
         : ['', 'None of them would start on these files. What is missing or wrong:', ...verifyCommands];
     const { log, command, isRestore } = best;
@@ -104,9 +107,9 @@ common. The command is read-only and works while nodes are writing.`;
         ? `If most members are lost, restore the state of ${log}, the newest that is whole:`
         : `If most members are lost, continue with ${log}:`,
       ...command.split('\n').map((line) => `  ${this.makePasteable(line)}`),
-      ...(unfit.length === 0
+      ...(damagedServers.length === 0
         ? []
-        : [`Something is wrong with ${unfit.join(', ')}. What it is:`, ...verifyCommands]),
+        : [`Something is wrong with ${damagedServers.join(', ')}. What it is:`, ...verifyCommands]),
     ];
   }
 
@@ -116,7 +119,7 @@ common. The command is read-only and works while nodes are writing.`;
     return await withProgressBar('Comparing', async (bar) => {
       const progress = await createCombinedProgress(locations, bar.update);
       const comparison = diffLogs(
-        logs.map((log, at) => ({ ...log, progress: progress[at] })),
+        logs.map((log, position) => ({ ...log, progress: progress[position] })),
         { secrets },
       );
       for (;;) {
@@ -135,9 +138,9 @@ common. The command is read-only and works while nodes are writing.`;
     const failures = new Map<string, RaftError>();
     for (const name of names) {
       try {
-        const found = await findLog(name, dir, (text) => this.note(text));
-        await requireLog(found.location);
-        logs.push({ name, ...found });
+        const foundLog = await findLog(name, dir, (text) => this.note(text));
+        await requireLog(foundLog.location);
+        logs.push({ name, ...foundLog });
       } catch (error) {
         const failure = toRaftError(error);
         const hasNoLog = failure.code === 'no-such-file' || failure.code === 'damaged';
@@ -145,8 +148,8 @@ common. The command is read-only and works while nodes are writing.`;
         failures.set(name, failure);
       }
     }
-    const [first] = failures.values();
-    if (first !== undefined && logs.length < 2) throw first;
+    const [firstFailure] = failures.values();
+    if (firstFailure !== undefined && logs.length < 2) throw firstFailure;
     for (const { message } of failures.values()) this.note(`${message} Only the others are compared.`);
     return { logs, withoutLog: [...failures.keys()] };
   }
@@ -159,6 +162,7 @@ common. The command is read-only and works while nodes are writing.`;
 
 interface FoundLogs {
   readonly logs: readonly NamedLog[];
+  /** The arguments that name a directory without a usable log. */
   readonly withoutLog: readonly string[];
 }
 

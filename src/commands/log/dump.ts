@@ -28,14 +28,16 @@ Index and term are strings, so that no reader rounds them. The command is read-o
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogDump);
+    // `writer` tells whether a node is writing to the log.
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     await requireLog(location);
     const selection = await resolveSelection(location, flags, (text) => this.note(text));
-    const matches = new MatchCount();
+    const matchCount = new MatchCount();
+    // `exact` output is for programs, so secrets are masked only with `--mask`.
     const secrets = createMaskerFromFlags(flags, 'exact');
-    for await (const row of dumpLog(location, { writer, selection, matches, secrets }))
+    for await (const row of dumpLog(location, { writer, selection, matches: matchCount, secrets }))
       await this.writeJson(row);
     this.noteIfDefined(getSecretsWarning(flags, secrets));
-    this.noteIfDefined(describeNoMatch(flags, matches));
+    this.noteIfDefined(describeNoMatch(flags, matchCount));
   }
 }

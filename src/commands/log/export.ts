@@ -21,6 +21,7 @@ import { assertNever } from '../../lib/assert.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 
+/** `original` is the log file format of peterbourgon/raft, the Go implementation. */
 const FORMATS = ['ndjson', 'csv', 'parquet', 'original'] as const;
 
 type Format = (typeof FORMATS)[number];
@@ -62,19 +63,20 @@ directory that records it. The command is read-only and works while a node is wr
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogExport);
-    const { format, committed } = flags;
-    const output = flags.output === STDIO_PATH ? undefined : flags.output;
+    const { format, committed: committedIndex } = flags;
+    const outputPath = flags.output === STDIO_PATH ? undefined : flags.output;
     if (format === 'original' && describeSelection(flags) !== undefined)
       throw createUsageError(
         '--format original writes all committed entries, so it cannot be combined with a selection.',
       );
-    if (format !== 'original' && committed !== undefined)
+    if (format !== 'original' && committedIndex !== undefined)
       throw createUsageError('--committed needs --format original. For other formats, use --to INDEX.');
-    if (output === undefined && (format === 'original' || format === 'parquet'))
+    if (outputPath === undefined && (format === 'original' || format === 'parquet'))
       requireRedirectedOutput(
         `--format ${format}`,
         `raft log export ${quoteShellArg(args.log)} --format ${format} --output FILE`,
       );
+    // `writer` tells whether a node is writing to the log.
     const { location, writer } = await (format === 'original' ? findNativeLog : findLog)(
       args.log,
       flags.dir,
@@ -82,19 +84,22 @@ directory that records it. The command is read-only and works while a node is wr
     );
     await requireLog(location);
     const selection = await resolveSelection(location, flags, (text) => this.note(text));
+    // `exact` output is for programs, so secrets are masked only with `--mask`.
     const secrets = createMaskerFromFlags(flags, 'exact');
-    const count: ExportCounters = { entries: 0, problems: 0, nonCommands: 0 };
+    const counters: ExportCounters = { entries: 0, problems: 0, nonCommands: 0 };
     await withProgressBar('Exporting', async ({ update }) => {
       // Hide the progress bar if the rows go to the terminal too: they would overwrite each other.
       const progress =
-        output === undefined && process.stdout.isTTY ? undefined : await createLogProgress(location, update);
+        outputPath === undefined && process.stdout.isTTY
+          ? undefined
+          : await createLogProgress(location, update);
       const options = { writer, selection, progress, secrets };
       await this.#writeOutput(
-        await createExportStream(location, { format, committed }, count, options),
-        output,
+        await createExportStream(location, { format, committed: committedIndex }, counters, options),
+        outputPath,
       );
     });
-    this.#reportCounts(location, count);
+    this.#reportCounts(location, counters);
     this.noteIfDefined(getSecretsWarning(flags, secrets));
   }
 
@@ -108,35 +113,35 @@ directory that records it. The command is read-only and works while a node is wr
     await writeNewFile(path, chunks);
   }
 
-  #reportCounts({ path }: LogLocation, { problems, foreign }: ExportCounters): void {
+  #reportCounts({ path }: LogLocation, { problems, nonCommands }: ExportCounters): void {
     if (problems > 0)
       this.note(
         `Skipped ${pluralize(problems, 'damaged range')}. To list them: raft log verify ${quoteShellArg(path)}`,
       );
-    if (foreign > 0)
+    if (nonCommands > 0)
       this.note(
-        `${pluralize(foreign, 'no-op, configuration or session command', 'no-ops, configurations and session commands')} written. The Go program will treat them as ordinary commands.`,
+        `${pluralize(nonCommands, 'no-op, configuration or session command', 'no-ops, configurations and session commands')} written. The Go program will treat them as ordinary commands.`,
       );
   }
 }
 
 async function createExportStream(
   location: LogLocation,
-  { format, committed }: { readonly format: Format; readonly committed: bigint | undefined },
-  count: ExportCounters,
+  { format, committed: committedIndex }: { readonly format: Format; readonly committed: bigint | undefined },
+  counters: ExportCounters,
   options: RowOptions,
 ): Promise<AsyncIterable<string | Uint8Array>> {
   switch (format) {
     case 'ndjson':
     case 'csv':
-      return exportTable(location, format, count, options);
+      return exportTable(location, format, counters, options);
     case 'parquet':
-      return exportParquet(location, count, options);
+      return exportParquet(location, counters, options);
     case 'original':
       return exportPeterbourgonLog(
         location,
-        await resolveCommitIndex(location, committed),
-        count,
+        await resolveCommitIndex(location, committedIndex),
+        counters,
         options.progress,
       );
     default:
@@ -144,9 +149,9 @@ async function createExportStream(
   }
 }
 
-async function resolveCommitIndex(location: LogLocation, given: bigint | undefined): Promise<bigint> {
-  const known = given ?? (await readCommitHint(location));
-  if (known > 0n) return known;
+async function resolveCommitIndex(location: LogLocation, flagValue: bigint | undefined): Promise<bigint> {
+  const commitIndex = flagValue ?? (await readCommitHint(location));
+  if (commitIndex > 0n) return commitIndex;
   throw createUsageError(`${location.path} does not record which entries are committed.`, [
     'Use the data directory of a node, or give the last committed index: --committed INDEX',
     'raft status   # shows it for a running cluster',

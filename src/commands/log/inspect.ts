@@ -57,12 +57,14 @@ and works while a node is writing: an unfinished write does not count as damage.
       throw createUsageError('--follow does not work with standard input.', [
         'raft log inspect -   # shows the whole log',
       ]);
+    // `writer` tells whether a node is writing to the log.
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     await requireLog(location);
     const selection = await resolveSelection(location, flags, (text) => this.note(text));
     if (canUseFullScreen() && !this.jsonEnabled()) {
-      const filter = describeSelection(flags);
-      const filterOptions = filter === undefined ? {} : { selection, filter };
+      const filterDescription = describeSelection(flags);
+      const filterOptions =
+        filterDescription === undefined ? {} : { selection, selectionLabel: filterDescription };
       const areSecretsMasked = !flags.secrets;
       const isFollowing = flags.follow;
       const request = { location, writer, ...filterOptions, name: args.log };
@@ -70,24 +72,25 @@ and works while a node is writing: an unfinished write does not count as damage.
       return;
     }
     this.print(formatInspectHeading());
+    // Secrets are masked by default in text (`people`), but not in JSON (`exact`).
     const secrets = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     const noteSecrets = () => this.noteIfDefined(getSecretsWarning(flags, secrets));
     if (flags.follow) {
       const selector = new Selector(selection, location, { isFollowing: true });
-      await this.#follow(location, selector, { secrets, noteSecrets });
+      await this.#follow(location, selector, { secrets, warnIfSecretsShown: noteSecrets });
       return;
     }
-    const matches = new MatchCount();
+    const matchCount = new MatchCount();
     for await (const row of inspectLog(location, {
       writer,
       selection,
-      matches,
+      matches: matchCount,
       secrets,
       previewMax: this.#previewLengthMax,
     }))
       await this.#printRow(row);
     noteSecrets();
-    this.noteIfDefined(describeNoMatch(flags, matches));
+    this.noteIfDefined(describeNoMatch(flags, matchCount));
   }
 
   /**
@@ -108,21 +111,25 @@ and works while a node is writing: an unfinished write does not count as damage.
   async #follow(
     location: LogLocation,
     selector: Selector,
-    { secrets, noteSecrets }: { readonly secrets: SecretMasker; readonly noteSecrets: () => void },
+    {
+      secrets,
+      warnIfSecretsShown,
+    }: { readonly secrets: SecretMasker; readonly warnIfSecretsShown: () => void },
   ): Promise<void> {
     for await (const event of followLog(location)) {
+      // The node has truncated its log.
       if (event.type === 'cut') {
         this.note(
           `Entries from offset ${event.offset} of ${event.segment.name} on were replaced by the next ones.`,
         );
         continue;
       }
-      const { isShown, isOver } = selector.evaluate(event.item);
-      const hasNotedSecrets = secrets.hasShownSecret;
+      const { isShown, shouldStop } = selector.evaluate(event.item);
+      const hasWarned = secrets.hasShownSecret;
       if (isShown)
         await this.#printRow(toInspectRow(applySecretMasking(event, secrets), this.#previewLengthMax));
-      if (!hasNotedSecrets) noteSecrets();
-      if (isOver) return;
+      if (!hasWarned) warnIfSecretsShown();
+      if (shouldStop) return;
     }
   }
 

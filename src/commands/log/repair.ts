@@ -1,3 +1,5 @@
+// A donor is the intact log of another node (`--from`), from which a repair copies damaged or missing entries.
+
 import { realpath } from 'node:fs/promises';
 import { basename } from 'node:path';
 import * as Args from '@oclif/core/args';
@@ -73,19 +75,19 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogRepair);
     throwIfStdin(args.log);
-    const found = await findNativeLog(args.log, flags.dir, (text) => this.note(text));
-    throwIfSingleSegment(found.location);
-    if (flags.apply) throwIfInUse(found);
+    const damagedLog = await findNativeLog(args.log, flags.dir, (text) => this.note(text));
+    throwIfSingleSegment(damagedLog.location);
+    if (flags.apply) throwIfInUse(damagedLog);
     const donorLog =
       flags.from === undefined
         ? undefined
         : await findNativeLog(flags.from, flags.dir, (text) => this.note(text));
     if (donorLog !== undefined) {
-      await throwIfSameLog(found, donorLog);
-      await requireSameCluster(found.location, donorLog.location);
+      await throwIfSameLog(damagedLog, donorLog);
+      await requireSameCluster(damagedLog.location, donorLog.location);
     }
-    if (flags.apply) await this.#apply(found.location, donorLog);
-    else await this.#printPlan(await buildRepairPlan(found.location, donorLog));
+    if (flags.apply) await this.#apply(damagedLog.location, donorLog);
+    else await this.#printPlan(await buildRepairPlan(damagedLog.location, donorLog));
   }
 
   async #apply(location: LogLocation, donorLog: ResolvedLog | undefined): Promise<void> {
@@ -101,7 +103,7 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
       await this.#printPlan(plan);
       if (plan.verdict !== 'repairable') return;
       const files = await withProgressBar('Writing', async ({ update }) => {
-        // Open the donor again: it can be read only once, and planning has consumed the first one.
+        // Open the donor again: a `Donor` can be read only once, and planning has consumed the first instance.
         await using donor = donorLog === undefined ? undefined : await openDonor(donorLog, () => {});
         return await applyRepair(plan, donor, update);
       });
@@ -140,6 +142,10 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
     if (plan.verdict === 'refused') this.exit(getExitCode('damaged'));
   }
 
+  /**
+   * Checks the repaired log. `abstainThrough` is set if the node may have lost acknowledged entries: it then starts
+   * no election until a leader has sent them again.
+   */
   async #verifyRepaired(location: LogLocation, { abstainThrough }: RepairPlan): Promise<void> {
     const repaired = await locateRepairedLog(location);
     await withProgressBar('Checking', async ({ update }) => {
@@ -164,8 +170,8 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
 async function withSuggestedDonor(report: PlanReport, directory: string | undefined): Promise<PlanReport> {
   const node = directory === undefined ? undefined : await findMostCommittedPeer(directory);
   if (node === undefined) return report;
-  const from = `--from ${quoteShellArg(node.dataDir)}`;
-  const suggestions = report.suggestions.map((line) => line.replace(/--from NODE\b/, () => from));
+  const fromFlag = `--from ${quoteShellArg(node.dataDir)}`;
+  const suggestions = report.suggestions.map((line) => line.replace(/--from NODE\b/, () => fromFlag));
   return { ...report, suggestions };
 }
 
@@ -213,11 +219,11 @@ async function throwIfSameLog({ location }: ResolvedLog, donorLog: ResolvedLog):
 
 function throwIfInUse({ location, writer }: ResolvedLog): void {
   if (writer === 'none') return;
-  const node = basename(getDataDirectory(location) ?? 'NODE');
-  const why = writer === 'running' ? 'A node is using' : 'A node may be using';
-  throw new RaftError('already-running', `${why} ${location.path}. Nothing was changed.`, {
+  const nodeName = basename(getDataDirectory(location) ?? 'NODE');
+  const subject = writer === 'running' ? 'A node is using' : 'A node may be using';
+  throw new RaftError('already-running', `${subject} ${location.path}. Nothing was changed.`, {
     suggestions: [
-      `Stop the node first: raft cluster stop ${quoteShellArg(node)}`,
+      `Stop the node first: raft cluster stop ${quoteShellArg(nodeName)}`,
       `To check it without changes: raft log verify ${quoteShellArg(location.path)}`,
     ],
   });

@@ -54,25 +54,38 @@ command is read-only and works while a node is writing.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogState);
-    const { prefix = '', value: wanted } = flags;
-    const isWanted = (key: string) => (wanted === undefined ? key.startsWith(prefix) : key === wanted);
-    const found =
+    const { prefix = '', value: requestedKey } = flags;
+    const isRequested = (key: string) =>
+      requestedKey === undefined ? key.startsWith(prefix) : key === requestedKey;
+    // If the argument is a database or backup of another system, such as etcd, its keys can be read without a replay.
+    const stateFileKeys =
       flags.at === undefined && existsSync(args.log)
-        ? await readStateFileKeys(args.log, isWanted)
+        ? await readStateFileKeys(args.log, isRequested)
         : undefined;
-    const { index, term, items, committed } =
-      found === undefined
-        ? await this.#replay(args.log, flags, isWanted)
-        : { ...found, committed: found.index };
-    const all = [...items];
-    const shown = all.filter(({ key }) => isWanted(key));
+    const {
+      index,
+      term,
+      items,
+      committed: commitIndex,
+    } = stateFileKeys === undefined
+      ? await this.#replay(args.log, flags, isRequested)
+      : { ...stateFileKeys, committed: stateFileKeys.index };
+    const allItems = [...items];
+    const selectedItems = allItems.filter(({ key }) => isRequested(key));
+    // Secrets are masked by default in text (`people`), but not in JSON (`exact`).
     const secrets = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
-    if (wanted !== undefined) return await this.#writeValue(wanted, shown[0], secrets);
-    const document = { type: 'state', index, term, keys: all.length, committedThrough: committed };
+    if (requestedKey !== undefined) return await this.#writeValue(requestedKey, selectedItems[0], secrets);
+    const document = { type: 'state', index, term, keys: allItems.length, committedThrough: commitIndex };
     this.printResult(document, () =>
-      formatStateHeading({ index, term, keys: all.length, prefix, shown: shown.length }),
+      formatStateHeading({
+        index,
+        term,
+        keyCount: allItems.length,
+        prefix,
+        matchCount: selectedItems.length,
+      }),
     );
-    for (const item of shown) {
+    for (const item of selectedItems) {
       const value = secrets.maskValue(item);
       if (this.jsonEnabled()) await this.writeJson({ type: 'item', ...toJsonItem(item, value) });
       else await this.write(formatItemLine(item, value));
@@ -80,19 +93,25 @@ command is read-only and works while a node is writing.`;
     this.noteIfDefined(getSecretsWarning(flags, secrets));
   }
 
-  async #replay(log: string, { at, dir }: StateFlags, isWanted: (key: string) => boolean) {
+  async #replay(log: string, { at, dir }: StateFlags, isRequested: (key: string) => boolean) {
+    // `writer` tells whether a node is writing to the log.
     const { location, writer } = await findLog(log, dir, (text) => this.note(text));
     await requireLog(location);
     this.noteIfDefined(describeTimeFlags({ at }));
     const source = createLogSource(location);
-    const committed = await source.readCommitIndex();
+    const commitIndex = await source.readCommitIndex();
     const state = await withProgressBar('Replaying', async ({ update }) =>
-      readKeyState(source, { at, writer, isWanted, progress: await createLogProgress(location, update) }),
+      readKeyState(source, {
+        at,
+        writer,
+        isWanted: isRequested,
+        progress: await createLogProgress(location, update),
+      }),
     );
     this.noteIfDefined(state.note);
     if (typeof at === 'bigint' && state.index < at)
       throw createUsageError(`--at ${at} is after the last index, ${state.index}.`);
-    return { ...state, committed };
+    return { ...state, committed: commitIndex };
   }
 
   async #writeValue(key: string, item: KeyStateItem | undefined, secrets: SecretMasker): Promise<void> {
@@ -104,6 +123,7 @@ command is read-only and works while a node is writing.`;
 }
 
 interface StateFlags {
+  /** The log index or time after which to show the state. */
   readonly at?: bigint | Date | undefined;
   readonly dir?: string | undefined;
 }
@@ -121,33 +141,33 @@ function toJsonItem({ key, index, revision, properties }: KeyStateItem, value: U
 }
 
 function formatItemLine(item: KeyStateItem, value: Uint8Array): string {
-  const { key, words, isSecret, index, revision, properties } = item;
+  const { key, words: description, isSecret, index, revision, properties } = item;
   const metadata = Object.entries({ index, revision, ...properties }).filter(
-    ([, fact]) => fact !== undefined,
+    ([, field]) => field !== undefined,
   );
-  const metadataText = metadata.map((fact) => fact.join(' ')).join(', ');
-  const shown = formatPreview(isSecret === true ? value : (words ?? value));
-  return `${formatPreview(key)} = ${shown}${metadataText === '' ? '' : `  (${metadataText})`}\n`;
+  const metadataText = metadata.map((field) => field.join(' ')).join(', ');
+  const preview = formatPreview(isSecret === true ? value : (description ?? value));
+  return `${formatPreview(key)} = ${preview}${metadataText === '' ? '' : `  (${metadataText})`}\n`;
 }
 
 interface StateSummary {
   readonly index: bigint;
   readonly term: bigint;
-  readonly keys: number;
+  readonly keyCount: number;
   readonly prefix: string;
   /** Number of keys that start with `prefix`. */
-  readonly shown: number;
+  readonly matchCount: number;
 }
 
-function formatStateHeading({ index, term, keys, prefix, shown }: StateSummary): string {
+function formatStateHeading({ index, term, keyCount, prefix, matchCount }: StateSummary): string {
   if (index === 0n) return 'Before the first entry there are no keys.';
-  const after = `After index ${index} (term ${term})`;
-  if (keys === 0) return `${after} there are no keys.`;
+  const intro = `After index ${index} (term ${term})`;
+  if (keyCount === 0) return `${intro} there are no keys.`;
   if (prefix !== '') {
-    const matchText = `${shown} of ${pluralize(keys, 'key')} ${shown === 1 ? 'begins' : 'begin'}`;
-    return `${after} ${matchText} with "${formatPreview(prefix)}"${shown === 0 ? '.' : ':'}`;
+    const matchText = `${matchCount} of ${pluralize(keyCount, 'key')} ${matchCount === 1 ? 'begins' : 'begin'}`;
+    return `${intro} ${matchText} with "${formatPreview(prefix)}"${matchCount === 0 ? '.' : ':'}`;
   }
-  return `${after} there ${keys === 1 ? 'is' : 'are'} ${pluralize(keys, 'key')}:`;
+  return `${intro} there ${keyCount === 1 ? 'is' : 'are'} ${pluralize(keyCount, 'key')}:`;
 }
 
 /** Formats any text or bytes as one short, printable line. */

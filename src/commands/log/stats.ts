@@ -57,26 +57,29 @@ writing.`;
     const { args, flags } = await this.parse(LogStats);
     if (args.log === STDIO_PATH) requireRedirectedInput('A log');
     const file = args.log === STDIO_PATH ? await getSeekableInputPath() : args.log;
-    const state = await withProgressBar('Measuring', ({ update }) => measureStateFile(file, update));
-    if (state !== undefined) {
-      const space = { ...state, file: args.log };
+    // If the argument is a database or backup of another system, such as etcd, only its disk usage is reported.
+    const stateFileSpace = await withProgressBar('Measuring', ({ update }) => measureStateFile(file, update));
+    if (stateFileSpace !== undefined) {
+      const space = { ...stateFileSpace, file: args.log };
       return this.printResult({ space }, () => renderSpaceReport(space));
     }
-    const prefix = { separators: flags.separators, depth: flags.depth };
+    const prefixOptions = { separators: flags.separators, depth: flags.depth };
+    // `writer` tells whether a node is writing to the log.
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     await requireLog(location);
     const selection = await resolveSelection(location, flags, (text) => this.note(text));
+    // Secrets are masked by default in text (`people`), but not in JSON (`exact`).
     const secrets = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     const stats = await withProgressBar('Counting', async ({ update }) =>
       computeLogStats(location, {
-        ...prefix,
+        ...prefixOptions,
         writer,
         selection,
         secrets,
         progress: await createLogProgress(location, update),
       }),
     );
-    // With a selection, the user wants statistics of entries only, so skip measuring the database.
+    // Also measure the database next to the log, unless the user selected entries and so wants only their statistics.
     const space =
       describeSelection(flags) === undefined
         ? await withProgressBar('Measuring', ({ update }) => createLogSource(location).measureSpace(update))

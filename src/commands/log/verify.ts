@@ -39,8 +39,9 @@ The command is read-only and works while a node is writing: an unfinished write 
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogVerify);
-    const state = await this.#verifyStateFile(args.log);
-    if (state !== undefined) return this.#printStateReport(state);
+    const stateFile = await this.#verifyStateFile(args.log);
+    if (stateFile !== undefined) return this.#printStateFileReport(stateFile);
+    // `writer` tells whether a node is writing to the log.
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     const verdict = await withProgressBar('Checking', async (bar) => {
       const reports = createLogSource(location).verify({ writer, onProgress: bar.update });
@@ -53,8 +54,9 @@ The command is read-only and works while a node is writing: an unfinished write 
         );
       }
     });
-    const { ok, summary, states = [], failure, advice } = verdict;
-    for (const state of states) this.printResult(toStateFileJson(state), () => renderStateFileReport(state));
+    const { ok, summary, states: databaseReports = [], failure, advice } = verdict;
+    for (const stateFile of databaseReports)
+      this.printResult(toStateFileJson(stateFile), () => renderStateFileReport(stateFile));
     if (summary !== undefined)
       this.printResult(toLogSummaryJson(summary, verdict), () => formatLogSummary(summary));
     if (failure !== undefined) this.print(failure);
@@ -63,15 +65,17 @@ The command is read-only and works while a node is writing: an unfinished write 
   }
 
   /** Verifies the argument if it is a state file, such as a snapshot or database. Returns undefined if it is a log. */
-  async #verifyStateFile(log: string): Promise<CheckedState | undefined> {
-    if (log === STDIO_PATH) requireRedirectedInput('A log');
-    const path = log === STDIO_PATH ? await getSeekableInputPath() : log;
-    const quotedPath = log === STDIO_PATH ? 'FILE' : quoteShellArg(log);
-    const state = await withProgressBar('Checking', (bar) => checkStateFile(path, quotedPath, bar.update));
-    return state && { ...state, report: { ...state.report, file: log } };
+  async #verifyStateFile(logName: string): Promise<CheckedState | undefined> {
+    if (logName === STDIO_PATH) requireRedirectedInput('A log');
+    const path = logName === STDIO_PATH ? await getSeekableInputPath() : logName;
+    const quotedPath = logName === STDIO_PATH ? 'FILE' : quoteShellArg(logName);
+    const stateFile = await withProgressBar('Checking', (bar) =>
+      checkStateFile(path, quotedPath, bar.update),
+    );
+    return stateFile && { ...stateFile, report: { ...stateFile.report, file: logName } };
   }
 
-  #printStateReport({ report, advice }: CheckedState): void {
+  #printStateFileReport({ report, advice }: CheckedState): void {
     this.printResult(toStateFileJson(report, advice), () => renderStateFileReport(report));
     for (const line of advice) this.print(line);
     if (!report.ok) this.exit(getExitCode('damaged'));

@@ -49,25 +49,27 @@ A reservation ends when the node has started again and caught up, or its time is
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(NodeMayStop);
-    const found = await findCluster(flags);
+    const targetCluster = await findCluster(flags);
     if (flags.release) {
-      const released = await releaseStopReservations(found, args.node);
-      return this.printResult(released, () =>
-        escapeLineIfTty(`${released.name} ${released.index === null ? 'was not' : 'is no longer'} reserved.`),
+      const releaseResult = await releaseStopReservations(targetCluster, args.node);
+      return this.printResult(releaseResult, () =>
+        escapeLineIfTty(
+          `${releaseResult.name} ${releaseResult.index === null ? 'was not' : 'is no longer'} reserved.`,
+        ),
       );
     }
-    const permit = await requestStopPermit(found, args.node, {
+    const approval = await requestStopPermit(targetCluster, args.node, {
       reserveMs: flags.reserve,
       waitMs: flags.wait,
       canShareWith: () => flags.share,
       onWait: (reason) => this.note(escapeLineIfTty(`Waiting: ${reason}`)),
     });
-    const reserved =
+    const reservationNote =
       flags.reserve === undefined
         ? ''
         : ` It is reserved for ${formatDuration(flags.reserve)}, or until it is back.`;
-    this.printResult(permit, () =>
-      escapeLineIfTty(`${permit.name} may stop: the others are a majority.${reserved}`),
+    this.printResult(approval, () =>
+      escapeLineIfTty(`${approval.name} may stop: the others are a majority.${reservationNote}`),
     );
   }
 }

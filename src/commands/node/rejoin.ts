@@ -61,26 +61,28 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     const cluster = await requireCluster(dir);
     const [node] = selectNodes(cluster, [name]);
     if (node === undefined) return;
-    const found = toTargetCluster(cluster);
+    const targetCluster = toTargetCluster(cluster);
     const certificate = await loadCredentials(
       isTlsNode(node) ? [getLocalCertificatePath(cluster, node)] : undefined,
     );
-    await requireCanRejoin(found, { id: node.id, machine: cluster.machine, certificate });
+    await requireCanRejoin(targetCluster, { id: node.id, machine: cluster.machine, certificate });
     await stopNodes([node]);
-    const part = (await removeStoppedMember(found, node.id, this.withProgress)) ?? node.joins ?? 'voter';
+    // The node rejoins as what it was: a voter or a learner.
+    const suffrage =
+      (await removeStoppedMember(targetCluster, node.id, this.withProgress)) ?? node.joins ?? 'voter';
     this.note(`The old data is in ${await moveDataAside(node.dataDir, node.id)}.`);
-    const resetNode = { ...node, joins: part, established: false };
-    const updatedCluster = await editCluster(cluster, async (before) => ({
-      ...before,
-      nodes: before.nodes.map((each) => (each.id === node.id ? resetNode : each)),
+    const resetNode = { ...node, joins: suffrage, established: false };
+    const updatedCluster = await editCluster(cluster, async (current) => ({
+      ...current,
+      nodes: current.nodes.map((each) => (each.id === node.id ? resetNode : each)),
     }));
     await startMember(updatedCluster, resetNode, {
-      joins: part,
+      joins: suffrage,
       timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS,
       withProgress: this.withProgress,
     });
     const document = await readClusterDocument(updatedCluster, [resetNode]);
-    this.printResult(document, () => renderClusterTable(document, new Map([[node.id, part]]), 'part'));
+    this.printResult(document, () => renderClusterTable(document, new Map([[node.id, suffrage]]), 'part'));
   }
 
   async #rejoinByDataDir(dataDir: string, flags: ServerFlags): Promise<void> {
@@ -90,38 +92,38 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
       this.overrideClusterFlags({ dir: cluster.dir });
       return this.#rejoinLocalClusterNode(localNode.name, cluster.dir);
     }
-    const startup = await readStartupSettings(dataDir);
-    if (startup === undefined) {
+    const startupSettings = await readStartupSettings(dataDir);
+    if (startupSettings === undefined) {
       throw createUsageError(`${dataDir} has no data of a node that has run.`, [
         'raft config remove ID   # on another node',
         suggestJoinCommand(flags.server?.[0], dataDir),
       ]);
     }
-    const peers = flags.server === undefined ? await readInitialPeerUrls(dataDir, startup.id) : [];
-    const certificate = await loadCredentials(startup.tls?.files);
+    const peerUrls = flags.server === undefined ? await readInitialPeerUrls(dataDir, startupSettings.id) : [];
+    const certificate = await loadCredentials(startupSettings.tls?.files);
     const credentials = flags.tls === undefined ? certificate : await loadCredentials(flags.tls);
-    const { servers } = peers.length > 0 ? { servers: peers } : await findOtherMembers(dataDir, flags);
-    const running = await readLiveLock(dataDir, createSystemProcessTable());
-    if (running !== undefined) {
+    const { servers } = peerUrls.length > 0 ? { servers: peerUrls } : await findOtherMembers(dataDir, flags);
+    const liveLock = await readLiveLock(dataDir, createSystemProcessTable());
+    if (liveLock !== undefined) {
       throw new RaftError(
         'already-running',
-        `Node ${startup.id} is running. Stop it first. Nothing was changed.`,
+        `Node ${startupSettings.id} is running. Stop it first. Nothing was changed.`,
         {
-          suggestions: [`kill ${running.pid}   # then repeat this command`],
+          suggestions: [`kill ${liveLock.pid}   # then repeat this command`],
         },
       );
     }
-    const found = { servers, cluster: undefined, credentials };
+    const targetCluster = { servers, cluster: undefined, credentials };
     const { withProgress } = this;
-    const { kept } = await prepareRejoin({
+    const { kept: oldDataDir } = await prepareRejoin({
       dataDir,
-      id: startup.id,
-      startup,
-      found,
+      id: startupSettings.id,
+      startup: startupSettings,
+      targetCluster,
       certificate,
       withProgress,
     });
-    this.note(`The old data is in ${kept}.`);
+    this.note(`The old data is in ${oldDataDir}.`);
     // Ignore signals from here on: `raft node run` handles them, and this command must not exit before the node has
     // stopped.
     this.setSignalHandler(() => {});

@@ -73,8 +73,8 @@ if the configuration is inconsistent.`;
     name: Flags.custom<string>({
       description: 'Display name of the node.',
       helpValue: 'NAME',
-      // Trim whitespace, which nobody could type later. An empty name comes from an unset shell variable, so treat it
-      // as absent.
+      // Trim the name: nobody could type its surrounding whitespace later. An empty name comes from an unset shell
+      // variable, so treat it as absent.
       parse: async (text) => text.trim() || undefined,
     })(),
     'data-dir': directoryFlag({ description: "Directory of the node's data.", required: true }),
@@ -157,6 +157,7 @@ if the configuration is inconsistent.`;
       description:
         'Refuse an empty data directory, because the node has run before and would have lost its data.',
     }),
+    // Set by `raft cluster up` in the foreground, which is then the node's supervisor.
     supervised: Flags.boolean({
       hidden: true,
       description: 'Ignore SIGINT, and stop when standard input ends.',
@@ -177,9 +178,9 @@ if the configuration is inconsistent.`;
   async run(): Promise<void> {
     const { flags } = await this.parse(NodeRun);
     const dataDir = resolve(flags['data-dir']);
-    const given = {
+    const flagSettings = {
       ...flags,
-      join: flags.join === undefined ? undefined : { servers: flags.join, part: getJoinRole(flags) },
+      join: flags.join === undefined ? undefined : { servers: flags.join, part: getJoinSuffrage(flags) },
       tls:
         flags.tls === undefined
           ? undefined
@@ -194,20 +195,20 @@ if the configuration is inconsistent.`;
       if (!hasAllSettings) throw error;
       return undefined;
     });
-    const settings = resolveNodeSettings(given, savedStartup, dataDir);
+    const settings = resolveNodeSettings(flagSettings, savedStartup, dataDir);
     const plaintextWarning = checkTlsMismatch({
       settings,
-      // A data directory that was restored from a snapshot records the address, so it needs no flag.
+      // A data directory that was restored from a snapshot records the node's URL, so `--advertise` may be absent.
       url: settings.advertise ?? (await readInitialPeers(dataDir)).find(({ id }) => id === settings.id)?.url,
       hasStartedBefore: savedStartup !== undefined,
       command: ['raft node run', ...this.argv.map(quoteShellArg)].join(' '),
     });
     const logger = createSafeLogger(this.#createLogger(flags['output-file']));
     if (plaintextWarning !== undefined) logger.warn(plaintextWarning);
-    const stop = new AbortController();
-    void this.#waitForStopRequest(flags.supervised).then((why) => {
-      logger.info(`stopping: ${why}`);
-      stop.abort();
+    const stopController = new AbortController();
+    void this.#waitForStopRequest(flags.supervised).then((reason) => {
+      logger.info(`stopping: ${reason}`);
+      stopController.abort();
     });
     const options: NodeOptions = {
       ...settings,
@@ -217,26 +218,26 @@ if the configuration is inconsistent.`;
       networkFile: flags['network-file'],
       quickHttp: !flags['no-quick-http'],
       moved: flags.moved,
-      // A node that has yet to join has no data, so its empty directory is not a data loss.
+      // An empty data directory of an `--established` node means data loss, unless the node has yet to join.
       blankDirectory: flags.established && savedStartup?.join === undefined ? 'refuse' : 'initialize',
     };
     // Imported lazily, because it is slow to load.
     const { runNode } = await import('../../node/run-node.ts');
-    const reason = await runNode(options, {
-      signal: stop.signal,
+    const stopError = await runNode(options, {
+      signal: stopController.signal,
       keepsDamagedData: flags['keep-damaged'],
       onStarted: ({ url }) => {
         logger.info(`${settings.name} (${settings.id}) listens on ${url}, its data is in ${dataDir}`);
         notifySystemdReady(logger);
       },
     });
-    if (reason !== null && reason.code !== 'removed') throw reason;
+    if (stopError !== null && stopError.code !== 'removed') throw stopError;
     // The node was removed from the cluster, which is not a failure.
-    if (reason !== null) {
-      const others = (await readInitialPeers(dataDir)).filter(({ id }) => id !== settings.id);
-      logger.info(reason.message);
+    if (stopError !== null) {
+      const otherPeers = (await readInitialPeers(dataDir)).filter(({ id }) => id !== settings.id);
+      logger.info(stopError.message);
       logger.info(
-        `To add it again: ${suggestRejoinCommand(dataDir, others.length > 0, settings.join?.servers)}`,
+        `To add it again: ${suggestRejoinCommand(dataDir, otherPeers.length > 0, settings.join?.servers)}`,
       );
     }
     logger.info(`${settings.name} has stopped`);
@@ -285,7 +286,11 @@ async function readInitialPeers(dataDir: string): Promise<readonly IdentityPeer[
   return (await readNodeIdentity(dataDir))?.peers ?? [];
 }
 
-function getJoinRole(flags: { readonly learner: boolean; readonly standby: boolean }): JoinOptions['part'] {
+/** Returns whether the node joins as a voter or a learner. `none` waits until an operator adds it. */
+function getJoinSuffrage(flags: {
+  readonly learner: boolean;
+  readonly standby: boolean;
+}): JoinOptions['part'] {
   if (flags.standby) return 'none';
   return flags.learner ? 'learner' : 'voter';
 }

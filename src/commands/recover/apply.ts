@@ -1,3 +1,6 @@
+// A survivor is a node's data directory that is left after a permanent loss of quorum. The plan lists the best one
+// first.
+
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import * as Args from '@oclif/core/args';
@@ -48,16 +51,16 @@ refused.`;
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(RecoverApply);
-    const { plan, cluster } = await loadRecoveryPlan(argv.map(String), flags.dir);
+    const { plan, cluster: localCluster } = await loadRecoveryPlan(argv.map(String), flags.dir);
     if (plan.isMajority && !flags.force)
       throw new RaftError(
         'answered-no',
         'The surviving nodes are a majority, so no recovery is needed. Start them, and nothing is lost.',
         {
-          suggestions: cluster === undefined ? [] : ['raft cluster start'],
+          suggestions: localCluster === undefined ? [] : ['raft cluster start'],
         },
       );
-    const [best] = plan.survivors;
+    const [bestSurvivor] = plan.survivors;
     const planCommand = ['raft recover plan', ...argv.map((name) => quoteShellArg(String(name)))].join(' ');
     if (plan.repairable.length > 0 && !flags.force)
       throw new RaftError(
@@ -67,41 +70,45 @@ refused.`;
           suggestions: [planCommand],
         },
       );
-    if (best.damage !== undefined)
+    if (bestSurvivor.damage !== undefined)
       throw new RaftError(
         'damaged',
-        `The log of ${best.name} is damaged: ${best.damage}. Nothing was changed.`,
+        `The log of ${bestSurvivor.name} is damaged: ${bestSurvivor.damage}. Nothing was changed.`,
         {
           suggestions: [
-            ...suggestSalvageCommands(best),
+            ...suggestSalvageCommands(bestSurvivor),
             'raft snapshot restore --help   # starts a new cluster from a backup',
           ],
         },
       );
-    const loss = describeDataLoss(plan);
-    if (loss !== undefined && !flags.force)
-      throw new RaftError('answered-no', `${loss} Nothing was changed.`, {
+    const lossDescription = describeDataLoss(plan);
+    if (lossDescription !== undefined && !flags.force)
+      throw new RaftError('answered-no', `${lossDescription} Nothing was changed.`, {
         suggestions: [`${planCommand}   # shows what each node has`, 'Or continue without them: --force'],
       });
-    if (cluster !== undefined) await requireStopped(cluster);
-    // After an interrupted attempt, the other nodes already expect the new cluster id, so reuse it.
-    const isRetry = cluster !== undefined && cluster.clusterId !== best.identity.clusterId;
-    const clusterId = isRetry ? cluster.clusterId : randomUUID();
-    const url = getSurvivorUrl(best);
-    if (cluster !== undefined) await resetOtherNodes(cluster, best, clusterId);
-    const oldDataDir = await recoverNode(best, url, clusterId);
+    if (localCluster !== undefined) await requireStopped(localCluster);
+    // If the local cluster's id differs from the survivor's, an interrupted attempt has already stored a new id.
+    // Reuse it, because the other nodes expect it.
+    const isRetry = localCluster !== undefined && localCluster.clusterId !== bestSurvivor.identity.clusterId;
+    const clusterId = isRetry ? localCluster.clusterId : randomUUID();
+    const url = getSurvivorUrl(bestSurvivor);
+    if (localCluster !== undefined) await resetOtherNodes(localCluster, bestSurvivor, clusterId);
+    const oldDataDir = await recoverNode(bestSurvivor, url, clusterId);
     this.printResult(
-      { startFrom: best.name, clusterId, safeThrough: String(plan.safeThrough), kept: oldDataDir },
+      { startFrom: bestSurvivor.name, clusterId, safeThrough: String(plan.safeThrough), kept: oldDataDir },
       () =>
         [
-          `${best.name} is the only member of a new cluster. Its old data is in ${oldDataDir}.`,
-          ...suggestNextSteps(best, url, cluster).map((line) => this.makePasteable(line)),
+          `${bestSurvivor.name} is the only member of a new cluster. Its old data is in ${oldDataDir}.`,
+          ...suggestNextSteps(bestSurvivor, url, localCluster).map((line) => this.makePasteable(line)),
         ].join('\n'),
     );
   }
 }
 
-/** Describes the committed entries that the new cluster would lack. Returns undefined if there are none. */
+/**
+ * Describes the committed entries that the new cluster would lack: those after `safeThrough`, the last index up to
+ * which nothing is missing. Returns undefined if there are none.
+ */
 function describeDataLoss(plan: RecoveryPlan): string | undefined {
   const { survivors, safeThrough, committedThrough } = plan;
   const [{ name, lastIndex }] = survivors;
@@ -121,15 +128,19 @@ async function requireStopped({ nodes }: Cluster): Promise<void> {
 }
 
 /** Moves the data of the local cluster's other nodes aside, and configures them to join the new cluster. */
-async function resetOtherNodes(cluster: Cluster, { identity }: Survivor, clusterId: string): Promise<void> {
-  await editCluster(cluster, async (before) => ({
-    ...before,
+async function resetOtherNodes(
+  localCluster: Cluster,
+  { identity }: Survivor,
+  clusterId: string,
+): Promise<void> {
+  await editCluster(localCluster, async (current) => ({
+    ...current,
     clusterId,
-    nodes: before.nodes.map((node) =>
+    nodes: current.nodes.map((node) =>
       node.id === identity.id ? node : { ...node, joins: 'voter', established: false },
     ),
   }));
-  for (const { id, dataDir } of cluster.nodes)
+  for (const { id, dataDir } of localCluster.nodes)
     if (id !== identity.id && existsSync(dataDir)) await moveDataAside(dataDir, id);
 }
 
@@ -143,9 +154,9 @@ function getSurvivorUrl({ identity, configuration }: Survivor): string {
 function suggestNextSteps(
   { directory }: Survivor,
   url: string,
-  cluster: Cluster | undefined,
+  localCluster: Cluster | undefined,
 ): readonly string[] {
-  if (cluster !== undefined) return ['Next: raft cluster start'];
+  if (localCluster !== undefined) return ['Next: raft cluster start'];
   return [
     `Start it as before: raft node run --data-dir ${quoteShellArg(directory)}`,
     `Then, for each other node, on its machine: raft node rejoin --data-dir DIR --server=${url}`,

@@ -35,13 +35,15 @@ has the newest entry, up to which entry nothing can be missing, and how the logs
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(RecoverPlan);
     const names = argv.map(String);
-    const found = await loadRecoveryPlan(names, flags.dir);
-    const { plan } = found;
-    const next = suggestRecoveryCommands(found, names);
+    const loadedPlan = await loadRecoveryPlan(names, flags.dir);
+    const { plan } = loadedPlan;
+    const nextCommands = suggestRecoveryCommands(loadedPlan, names);
     this.printResult(toRecoveryPlanJson(plan), () =>
       [
         renderRecoveryPlan(plan),
-        ...(next.length > 0 ? ['', 'Next:', ...next.map((line) => `  ${this.makePasteable(line)}`)] : []),
+        ...(nextCommands.length > 0
+          ? ['', 'Next:', ...nextCommands.map((line) => `  ${this.makePasteable(line)}`)]
+          : []),
       ].join('\n'),
     );
   }

@@ -34,24 +34,24 @@ function formatSnapshotStats(
   file: string,
   { clusterId, index, term, time, members, bytes, keys, prefixes }: SnapshotStats,
 ): string {
-  const state = keys === null ? 'the state of another machine' : pluralize(keys, 'key');
-  const groups = prefixes.map(({ name, entries, bytes: groupBytes }) => [
+  const stateDescription = keys === null ? 'the state of another machine' : pluralize(keys, 'key');
+  const prefixRows = prefixes.map(({ name, entries, bytes: prefixBytes }) => [
     name === null ? '(others)' : name || '(none)',
     String(entries),
-    formatBytes(groupBytes, 'binary'),
+    formatBytes(prefixBytes, 'binary'),
   ]);
   return [
-    `${file}: ok, ${state} in ${formatBytes(bytes, 'binary')}`,
+    `${file}: ok, ${stateDescription} in ${formatBytes(bytes, 'binary')}`,
     `The state after index ${index} (term ${term}) of cluster ${clusterId}`,
     ...(time === null ? [] : [`Latest time in its log: ${time}`]),
     `Members: ${members.map(({ id, url }) => (url === null ? id : `${id}=${url}`)).join(', ')}`,
-    ...(groups.length === 0
+    ...(prefixRows.length === 0
       ? []
       : [
           '',
           renderTable(
             [{ title: 'prefix' }, { title: 'keys', align: 'right' }, { title: 'size', align: 'right' }],
-            groups,
+            prefixRows,
           ),
         ]),
   ].join('\n');

@@ -79,27 +79,27 @@ empty prefix and the backup of another cluster get a warning with the number of 
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SnapshotRestore);
-    const { peers, output, prefix, to } = flags;
-    const loadState = () => loadSnapshotArgument(args.file, flags, (text) => this.note(text));
-    if (peers !== undefined && output !== undefined)
-      return await this.#createNodes(await loadState(), peers, output);
+    const { peers, output: outputDir, prefix, to } = flags;
+    const loadSnapshot = () => loadSnapshotArgument(args.file, flags, (text) => this.note(text));
+    if (peers !== undefined && outputDir !== undefined)
+      return await this.#createNodes(await loadSnapshot(), peers, outputDir);
     if (prefix === undefined || to === undefined)
       throw createUsageError(
         'Give --peers and --output for a new cluster, or --prefix and --to for a running one.',
         [SEE_HELP],
       );
-    const cluster = parseClusterTarget(to, flags.tls);
-    this.overrideClusterFlags(cluster);
-    const found = await findCluster(cluster);
-    const saved = await loadState();
+    const clusterFlags = parseClusterTarget(to, flags.tls);
+    this.overrideClusterFlags(clusterFlags);
+    const targetCluster = await findCluster(clusterFlags);
+    const snapshot = await loadSnapshot();
     const timeoutMs = flags.timeout ?? CLIENT_TIMEOUT_MS;
-    const live = await fetchLiveState(found, timeoutMs);
-    const comparison = compareKeys(saved, live, prefix);
-    const { servers, credentials } = found;
+    const liveSnapshot = await fetchLiveState(targetCluster, timeoutMs);
+    const comparison = compareKeys(snapshot, liveSnapshot, prefix);
+    const { servers, credentials } = targetCluster;
     // Pin the cluster id: the transaction's conditions are log indexes, which are valid only in the cluster that was
     // compared.
-    const client = createClient({ servers, credentials, clusterId: live.info.clusterId, timeoutMs });
-    await this.#restoreKeys(client, saved, comparison, flags).finally(() => client.close());
+    const client = createClient({ servers, credentials, clusterId: liveSnapshot.info.clusterId, timeoutMs });
+    await this.#restoreKeys(client, snapshot, comparison, flags).finally(() => client.close());
   }
 
   async #restoreKeys(
@@ -108,47 +108,47 @@ empty prefix and the backup of another cluster get a warning with the number of 
     comparison: KeyComparison,
     { prefix, 'dry-run': isDryRun }: { readonly prefix: string | undefined; readonly 'dry-run': boolean },
   ): Promise<void> {
-    const { changes, leased, hasKeys } = comparison;
+    const { changes, leasedKeys, hasKeys } = comparison;
     this.continueWithoutOutput();
     for (const change of changes) this.print(formatKeyDifference(change));
-    if (leased.length > 0) this.print(`Left alone: ${pluralize(leased.length, 'key')} with a lease.`);
+    if (leasedKeys.length > 0) this.print(`Left alone: ${pluralize(leasedKeys.length, 'key')} with a lease.`);
     this.noteIfDefined(formatWarning(comparison, prefix === ''));
     const transaction = buildRestoreTransaction(changes);
-    const written =
+    const writeResult =
       isDryRun || changes.length === 0
         ? undefined
         : await this.sendWithInterruptNotice(() => sendRestoreTransaction(client, transaction));
     const description = `${pluralize(changes.length, 'key')} to the state after ${formatSnapshotPosition(snapshot)}`;
     this.printResult(
-      { index: snapshot.info.index, changes, leased, writtenAt: written?.index ?? null },
+      { index: snapshot.info.index, changes, leased: leasedKeys, writtenAt: writeResult?.index ?? null },
       () => {
         if (!hasKeys)
           return `There are no keys with this prefix, either now or after ${formatSnapshotPosition(snapshot)}.`;
         if (changes.length === 0)
           return `No key with this prefix has to change for the state after ${formatSnapshotPosition(snapshot)}.`;
-        return written === undefined
+        return writeResult === undefined
           ? `Without --dry-run, this restores ${description}.`
-          : `Restored ${description}, at index ${written.index}.`;
+          : `Restored ${description}, at index ${writeResult.index}.`;
       },
     );
   }
 
-  async #createNodes(snapshot: Snapshot, members: readonly PeerAddress[], output: string): Promise<void> {
+  async #createNodes(snapshot: Snapshot, members: readonly PeerAddress[], outputDir: string): Promise<void> {
     const { restoreNode } = await import('../../operate/recovery/restore-node.ts');
     const clusterId = randomUUID();
     const nodes = members.map(({ id, url }) => ({
       id,
       url: url ?? '',
       name: `node-${id}`,
-      dataDir: join(resolve(output), `node-${id}`),
+      dataDir: join(resolve(outputDir), `node-${id}`),
     }));
     for (const node of nodes) await restoreNode({ snapshot, clusterId, members, node });
-    const certificates = suggestCertificateCommands(nodes);
+    const certificateCommands = suggestCertificateCommands(nodes);
     this.printResult({ clusterId, index: snapshot.info.index, nodes }, () =>
       this.makePasteable(
         [
-          `Created the data of ${pluralize(nodes.length, 'node')}, with the state after ${formatSnapshotPosition(snapshot)}.${certificates.length === 0 ? '' : ' Create certificates:'}`,
-          ...certificates.map((command) => `  ${command}`),
+          `Created the data of ${pluralize(nodes.length, 'node')}, with the state after ${formatSnapshotPosition(snapshot)}.${certificateCommands.length === 0 ? '' : ' Create certificates:'}`,
+          ...certificateCommands.map((command) => `  ${command}`),
           'Start each node on its machine:',
           ...nodes.map((node) => `  ${suggestStartCommand(node)}`),
         ].join('\n'),
@@ -170,6 +170,6 @@ function formatWarning(
     ...(isOtherCluster ? ['This backup is from another cluster.'] : []),
   ];
   if (reasons.length === 0) return undefined;
-  const deleted = changes.filter(({ restored }) => restored === null).length;
-  return `Warning: ${reasons.join(' ')} The restore will delete ${pluralize(deleted, 'key')}.`;
+  const deleteCount = changes.filter(({ restored }) => restored === null).length;
+  return `Warning: ${reasons.join(' ')} The restore will delete ${pluralize(deleteCount, 'key')}.`;
 }

@@ -36,20 +36,24 @@ writes continue meanwhile. The command checks the file before it reports success
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SnapshotSave);
-    const isStream = args.file === STDIO_PATH;
-    if (isStream) {
+    const isStdout = args.file === STDIO_PATH;
+    if (isStdout) {
       requireRedirectedOutput('A snapshot', 'raft snapshot save FILE');
       if (this.jsonEnabled())
         throw createUsageError('--json and - both need standard output.', [
           'Save to a FILE, or leave out --json.',
         ]);
     }
-    const found = await findCluster(flags);
-    const chunks = fetchClusterSnapshot(found.servers, found, flags.timeout ?? CLIENT_TIMEOUT_MS);
-    if (isStream) return this.#streamToStdout(chunks);
+    const targetCluster = await findCluster(flags);
+    const chunks = fetchClusterSnapshot(
+      targetCluster.servers,
+      targetCluster,
+      flags.timeout ?? CLIENT_TIMEOUT_MS,
+    );
+    if (isStdout) return this.#streamToStdout(chunks);
     let info: SnapshotInfo | undefined;
-    await writeNewFile(args.file, chunks, async (temporary) => {
-      info = await verifySnapshotFile(temporary);
+    await writeNewFile(args.file, chunks, async (temporaryPath) => {
+      info = await verifySnapshotFile(temporaryPath);
       if (info === undefined) throw createDamagedDownloadError('Nothing was saved. Try again.');
     });
     const { size: bytes } = await stat(args.file);

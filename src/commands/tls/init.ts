@@ -28,12 +28,12 @@ not copy the directory to the nodes. Use a separate authority for each cluster.`
   async run(): Promise<void> {
     const { directory = DEFAULT_TLS_DIR } = (await this.parse(TlsInit)).args;
     await CertificateAuthority.create(directory);
-    const flag = directory === DEFAULT_TLS_DIR ? '' : ` --ca ${quoteShellArg(directory)}`;
+    const caFlag = directory === DEFAULT_TLS_DIR ? '' : ` --ca ${quoteShellArg(directory)}`;
     this.printResult({ directory }, () =>
       [
         `The certificate authority is in ${directory}. Next:`,
-        `  raft tls issue --node 1${flag}             # for each node`,
-        `  raft tls issue NAME --role admin${flag}    # for each person or program`,
+        `  raft tls issue --node 1${caFlag}             # for each node`,
+        `  raft tls issue NAME --role admin${caFlag}    # for each person or program`,
       ].join('\n'),
     );
   }

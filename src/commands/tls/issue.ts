@@ -76,11 +76,14 @@ name with each write. A token is for clients that cannot use a certificate: they
       return;
     }
     const fileName = node === undefined ? caller.name : `node-${node}`;
-    const existing = authority.readCaller(fileName);
-    if (existing !== undefined && (existing.name !== caller.name || existing.role !== caller.role))
+    const existingCaller = authority.readCaller(fileName);
+    if (
+      existingCaller !== undefined &&
+      (existingCaller.name !== caller.name || existingCaller.role !== caller.role)
+    )
       throw new RaftError(
         'cannot-create',
-        `${fileName}.pem has another certificate: ${existing.name}, ${existing.role}.`,
+        `${fileName}.pem has another certificate: ${existingCaller.name}, ${existingCaller.role}.`,
         {
           suggestions: ['Choose another name, or delete the file.'],
         },
@@ -91,6 +94,7 @@ name with each write. A token is for clients that cannot use a certificate: they
   }
 }
 
+/** Returns the identity (name and role) that the certificate or token grants. A node has the role `peer`. */
 function resolveCaller(
   name: string | undefined,
   node: NodeId | undefined,

@@ -19,6 +19,7 @@ cannot read the data. If the new version has such features, every member must ru
 
   async run(): Promise<void> {
     const { flags } = await this.parse(UpgradeFinish);
+    // `level` is the cluster's feature level, and `isRaised` whether this call raised it.
     const { level, isRaised } = await withClient(flags, (client) => client.finishUpgrade());
     const text = isRaised
       ? 'The upgrade is finished. Older versions can no longer run in this cluster.'
