@@ -10,10 +10,10 @@ import { VIOLATION_EXIT_CODE } from '../cli/trials/simulation-report.ts';
 import { requirePresent } from '../lib/assert.ts';
 import { toRaftError } from '../lib/errors.ts';
 import { formatJsonLine } from '../lib/text/json-line.ts';
-import { toTargetCluster } from '../operate/found-cluster.ts';
 import { requireCluster } from '../operate/local/cluster-file.ts';
 import { watchCluster } from '../operate/monitor/watch-cluster.ts';
 import { type InjectedFault, withFaultEvents } from '../operate/recording/with-faults.ts';
+import { toTargetCluster } from '../operate/target-cluster.ts';
 import { type ChaosReport, ChaosRun } from '../testing/chaos/chaos.ts';
 import { requireHealthyCluster } from '../testing/chaos/healthy-cluster.ts';
 

@@ -8,11 +8,11 @@ import { createUsageError } from '../cli/flags/parse-values.ts';
 import { escapeLinesIfTty } from '../cli/io/terminal.ts';
 import { getExitCode } from '../lib/errors.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';
-import type { TargetCluster } from '../operate/found-cluster.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import { renderRemovedNodes } from '../operate/local/cluster-status.ts';
 import { readLinkFaults } from '../operate/local/link-faults.ts';
 import { fetchClusterOverview } from '../operate/monitor/watch-cluster.ts';
+import type { TargetCluster } from '../operate/target-cluster.ts';
 
 export class Status extends BaseCommand {
   static override summary = 'Show the state of every node, and the problems of the cluster.';

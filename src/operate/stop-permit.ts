@@ -19,9 +19,9 @@ import { quoteShellArg } from '../lib/text/quote.ts';
 import { nodeId } from '../raft/model/brands.ts';
 import type { LockHolder } from '../raft/model/lock.ts';
 import { parseReservationName, RESERVATION_PREFIX } from '../raft/model/lock.ts';
-import type { TargetCluster } from './found-cluster.ts';
 import { findStopBlocker } from './health/stop-safety.ts';
 import { observeCluster } from './monitor/watch-cluster.ts';
+import type { TargetCluster } from './target-cluster.ts';
 
 const RETRY_MS = 250;
 

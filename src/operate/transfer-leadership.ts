@@ -13,7 +13,7 @@ import { RaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';
 import { nodeId } from '../raft/model/brands.ts';
-import type { TargetCluster } from './found-cluster.ts';
+import type { TargetCluster } from './target-cluster.ts';
 
 /**
  * Transfers leadership to the named voter, or to the one with the most complete log, and returns the new leader.

@@ -5,8 +5,8 @@ import { toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { getDefaultScheme, type Scheme } from '../../lib/node-url.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
-import { type TargetCluster, toTargetCluster } from '../../operate/found-cluster.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
+import { type TargetCluster, toTargetCluster } from '../../operate/target-cluster.ts';
 import { createUsageError, parseNodeUrls } from '../flags/parse-values.ts';
 import { getServerVariable, getTlsVariable, type ServerFlags } from './cluster-flags.ts';
 

@@ -1,12 +1,12 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { NO_LINK_FAULTS } from '../../lib/link-faults.ts';
-import { toTargetCluster } from '../../operate/found-cluster.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { setLinkFaults } from '../../operate/local/link-faults.ts';
 import { pollUntil } from '../../operate/local/poll-until.ts';
 import { fetchClusterOverview } from '../../operate/monitor/watch-cluster.ts';
+import { toTargetCluster } from '../../operate/target-cluster.ts';
 
 /** How long to wait for the nodes to reconnect to each other. */
 const RECONNECT_TIMEOUT_MS = 2_500;

@@ -7,13 +7,13 @@ import { requiredNodesArgument, splitNodeNames } from '../../cli/node/arguments.
 import { changeMembers, type PlanMembers } from '../../client/admin/change-members.ts';
 import { getStableMembership, planRemoval } from '../../client/protocol/membership-plan.ts';
 import { MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
-import { toTargetCluster } from '../../operate/found-cluster.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
 import { removeNodeFiles } from '../../operate/local/join-node.ts';
 import { dropNodesFromCluster } from '../../operate/local/node-list.ts';
 import { waitForState } from '../../operate/local/node-process.ts';
 import { stopNodes } from '../../operate/local/stop-nodes.ts';
+import { toTargetCluster } from '../../operate/target-cluster.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 
 /** How long to wait for removed nodes to stop by themselves. */

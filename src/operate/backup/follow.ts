@@ -5,7 +5,7 @@ import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { makeDirectories } from '../../lib/sys/owner.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import type { TargetCluster } from '../found-cluster.ts';
+import type { TargetCluster } from '../target-cluster.ts';
 import { buildRestoreChain, getLastBackupIndex, listBackup, requireBackupOrEmpty } from './directory.ts';
 import type { BackupReporter } from './events.ts';
 import { deleteLeftovers, isSnapshotDue, mergeSmallFiles } from './maintenance.ts';

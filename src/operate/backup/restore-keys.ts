@@ -11,7 +11,7 @@ import { decodeKvSnapshot, isKvSnapshot, type KvItem } from '../../raft/kv/kv-sn
 import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
-import type { TargetCluster } from '../found-cluster.ts';
+import type { TargetCluster } from '../target-cluster.ts';
 
 /**
  * A key that differs between the live cluster (`now`) and a snapshot (`restored`). Null means that the key does not

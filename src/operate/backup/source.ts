@@ -10,7 +10,7 @@ import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { encodeFrames } from '../../logfmt/frame.ts';
 import { ExpectedCluster, HttpAgents } from '../../net/http/agents.ts';
 import type { Entry } from '../../raft/model/entry.ts';
-import type { TargetCluster } from '../found-cluster.ts';
+import type { TargetCluster } from '../target-cluster.ts';
 import { createDivergedHistoryError } from './identity.ts';
 import { findTail } from './resume-point.ts';
 

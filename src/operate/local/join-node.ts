@@ -3,7 +3,7 @@ import type { WithProgress } from '../../client/admin/change-members.ts';
 import { fetchClusterView, requireLeader } from '../../client/admin/cluster-view.ts';
 import { createClient } from '../../client/client.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import { toTargetCluster } from '../found-cluster.ts';
+import { toTargetCluster } from '../target-cluster.ts';
 import { markEstablished } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { type LaunchedNode, launchNodes } from './launch.ts';

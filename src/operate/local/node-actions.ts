@@ -3,7 +3,7 @@
 import { appendFileSync } from 'node:fs';
 import { RaftError } from '../../lib/errors.ts';
 import { createLineLogger } from '../../lib/sys/line-logger.ts';
-import { toTargetCluster } from '../found-cluster.ts';
+import { toTargetCluster } from '../target-cluster.ts';
 import { transferLeadership } from '../transfer-leadership.ts';
 import { markEstablished, requireCluster, selectNodes } from './cluster-file.ts';
 import type { Cluster } from './cluster-format.ts';

@@ -7,7 +7,6 @@ import { RaftError, toRaftError } from '../../lib/errors.ts';
 import type { KnownNode } from '../../lib/find-node.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import type { ClusterPoller, TargetCluster } from '../found-cluster.ts';
 import { buildOverview } from '../health/build-overview.ts';
 import { HealedLinkFilter } from '../health/healing-links.ts';
 import {
@@ -27,6 +26,7 @@ import { readLinkFaults } from '../local/link-faults.ts';
 import { TLS_DIR } from '../local/names.ts';
 import { findNodeProcess } from '../local/node-process.ts';
 import { readLastError } from '../local/output.ts';
+import type { ClusterPoller, TargetCluster } from '../target-cluster.ts';
 import { ClusterEventHistory } from './event-history.ts';
 import { computeLastMinuteHistory } from './timeline/cells.ts';
 import { Timeline } from './timeline/timeline.ts';

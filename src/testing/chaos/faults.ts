@@ -3,9 +3,9 @@ import { getStableMembership, planSetMember } from '../../client/protocol/member
 import { RaftError } from '../../lib/errors.ts';
 import { type LinkFaults, NO_LINK_FAULTS } from '../../lib/link-faults.ts';
 import { nextInteger, type Prng } from '../../lib/prng.ts';
-import { toTargetCluster } from '../../operate/found-cluster.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
 import { selectBlockedLinks } from '../../operate/local/link-faults.ts';
+import { toTargetCluster } from '../../operate/target-cluster.ts';
 import { transferLeadership } from '../../operate/transfer-leadership.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 

@@ -3,9 +3,9 @@ import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { findUnanimousLeader } from '../../client/protocol/leadership.ts';
 import { getStableMembership } from '../../client/protocol/membership-plan.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { toTargetCluster } from '../../operate/found-cluster.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { pollUntil } from '../../operate/local/poll-until.ts';
+import { toTargetCluster } from '../../operate/target-cluster.ts';
 
 /** With fewer voters, the quorum needs all of them, so no node could fail. */
 const VOTERS_MIN = 3;
