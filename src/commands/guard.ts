@@ -2,7 +2,7 @@
 // that runs under the lock before the lock expires.
 
 import { BaseCommand } from '../cli/base-command.ts';
-import { runWatchdog } from '../cli/lock/guard.ts';
+import { runWatchdog } from '../cli/lock/watchdog.ts';
 
 export class GuardCommand extends BaseCommand {
   static override hidden = true;

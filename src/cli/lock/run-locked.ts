@@ -9,8 +9,8 @@ import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { describeSystemError, isNotFoundError, isPermissionError } from '../../lib/fs-errors.ts';
 import { JOB_VARIABLE } from '../../operate/local/names.ts';
 import { getUserEnvironment } from '../environment.ts';
-import { WATCHDOG_HEARTBEAT_MS, WatchdogProcess } from './guard.ts';
 import { isInForeground, Job } from './job.ts';
+import { WATCHDOG_HEARTBEAT_MS, WatchdogProcess } from './watchdog.ts';
 
 const FORWARDED_SIGNALS = ['SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const;
 
