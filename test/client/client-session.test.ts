@@ -34,9 +34,9 @@ type Mishap =
 
 const LIMITS = {
   ...SMALL_LIMITS,
-  commandsMax: SESSION_COMMANDS_MAX,
-  sessionAnswerBytesMax: 10_000,
-  answerBytesMax: 10_000,
+  commandsPerSessionMax: SESSION_COMMANDS_MAX,
+  responseBytesPerSessionMax: 10_000,
+  totalResponseBytesMax: 10_000,
 };
 
 /** A leader whose log and machine are real and whose network is not, as far as a client can tell. */

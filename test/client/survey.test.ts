@@ -66,7 +66,7 @@ describe('servers that refuse this client', () => {
       servers: ['http://a', 'http://b'],
       members: [],
     });
-    expect(turnout).toMatchObject({ answered: 1, asked: 2, refused: { code: 'not-permitted' } });
+    expect(turnout).toMatchObject({ answered: 1, asked: 2, authError: { code: 'not-permitted' } });
   });
 
   it('are a mistake of the user if they belong to another cluster than the rest', () => {

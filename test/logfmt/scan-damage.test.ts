@@ -111,7 +111,7 @@ describe('a torn tail', () => {
     expect(result.tornTail).toEqual({
       offset: 400,
       maybeAcknowledged: false,
-      entriesCut: 0,
+      truncatedEntries: 0,
       firstIndex: 5n,
       lastIndex: 5n,
     });
@@ -176,7 +176,13 @@ describe('a torn tail', () => {
       fatal: false,
       lastKept: { index: 10n },
       keptBytes: 1000,
-      tornTail: { offset: 1000, maybeAcknowledged: false, entriesCut: 24, firstIndex: 11n, lastIndex: 40n },
+      tornTail: {
+        offset: 1000,
+        maybeAcknowledged: false,
+        truncatedEntries: 24,
+        firstIndex: 11n,
+        lastIndex: 40n,
+      },
     });
   });
 
@@ -184,7 +190,10 @@ describe('a torn tail', () => {
     // Entries 1 to 4 were synced before; the sector that they share with entry 5 lost what it gained.
     const { result, problems } = recordScan(zeros(hundreds(40), 400, 512));
     expect(problems).toMatchObject([{ kind: 'torn-tail', offset: 400, length: 200 }]);
-    expect(result).toMatchObject({ fatal: false, tornTail: { maybeAcknowledged: false, entriesCut: 34 } });
+    expect(result).toMatchObject({
+      fatal: false,
+      tornTail: { maybeAcknowledged: false, truncatedEntries: 34 },
+    });
   });
 
   it.each([1, 2, 3, 4, 5, 8, 11, 12, 20])(

@@ -67,7 +67,7 @@ export type BoltPage =
     };
 
 const DAMAGED = { type: 'damaged' } as const;
-const BEYOND_END_OF_FILE = { type: 'damaged', why: 'the file ends before it' } as const;
+const BEYOND_END_OF_FILE = { type: 'damaged', reason: 'the file ends before it' } as const;
 
 /** How many leading bytes are needed to recognize a bbolt file, even if its first meta page is lost. */
 export const BOLT_HEAD_BYTES: number = PAGE_SIZE_MAX + PAGE_HEADER_BYTES + META_BYTES;

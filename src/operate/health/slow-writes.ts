@@ -4,7 +4,7 @@ import type { NodeReport } from '../../client/protocol/schema.ts';
 
 /**
  * A disk is slow if its median write takes this long, or one write takes `STUCK_WRITE_MS`. The median needs
- * `WRITES_MIN` samples, or fewer that add up to `SAMPLED_TIME_MS_MIN`.
+ * `SAMPLES_MIN` samples, or fewer that add up to `SAMPLED_TIME_MS_MIN`.
  */
 const SLOW_DISK_MS = 40;
 const SAMPLES_MIN = 4;

@@ -64,7 +64,7 @@ async function onScreen(
   const indexer = new ForeignIndexer(location);
   await indexer.update();
   const log = indexer.index;
-  const state = { ...createInspectorState({ rows: 30, columns: 140 }), form, areSecretsMasked };
+  const state = { ...createInspectorState({ rows: 30, columns: 140 }), chosenFormat: form, areSecretsMasked };
   const shown: string[] = [];
   let hasNews = () => {};
   const stories = new EntryEffectLoader(location, log, { areSecretsMasked, onUpdate: () => hasNews() });

@@ -104,7 +104,7 @@ export class KeyReplay implements ForeignReplay {
           key: each,
           before: (isKnown && before?.value) || null,
           after: null,
-          assumes: isAssumed ? CONDITION_HELD : isKnown ? undefined : 'it existed',
+          assumption: isAssumed ? CONDITION_HELD : isKnown ? undefined : 'it existed',
           describe: () => ({ text: 'DELETED' }),
         },
       ];

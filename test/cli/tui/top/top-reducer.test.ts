@@ -12,9 +12,9 @@ class Screen {
   state: TopState;
   overview: ClusterOverview;
 
-  constructor(overview: ClusterOverview, { mayAct = true, columns = 80, rows = 24 } = {}) {
+  constructor(overview: ClusterOverview, { canChangeCluster = true, columns = 80, rows = 24 } = {}) {
     this.overview = overview;
-    this.state = createTopState({ columns, rows }, { canChangeCluster: mayAct });
+    this.state = createTopState({ columns, rows }, { canChangeCluster: canChangeCluster });
   }
 
   press(keys: string): void {
@@ -117,7 +117,7 @@ describe('an action', () => {
   });
 
   it('does not exist where the cluster can only be looked at', () => {
-    const screen = new Screen(HEALTHY, { mayAct: false });
+    const screen = new Screen(HEALTHY, { canChangeCluster: false });
     for (const key of 'SRKT') {
       screen.press(key);
       expect(screen.state.pendingAction).toBeUndefined();
@@ -210,7 +210,7 @@ describe('from a row to its cause', () => {
   });
 
   it('is on the machine of the node if the cluster is not local', () => {
-    const screen = new Screen(HEALTHY, { mayAct: false });
+    const screen = new Screen(HEALTHY, { canChangeCluster: false });
     screen.press('l');
     expect(screen.lastLine).toBe('On the machine of node1: journalctl -u raft -n 100');
     screen.press('i');
@@ -219,7 +219,7 @@ describe('from a row to its cause', () => {
 
   it('has other names for a member of etcd', () => {
     const system = { title: 'etcd 3.5.30', answers: [] };
-    const screen = new Screen({ ...HEALTHY, system }, { mayAct: false });
+    const screen = new Screen({ ...HEALTHY, system }, { canChangeCluster: false });
     screen.press('l');
     expect(screen.lastLine).toBe('On the machine of node1: journalctl -u etcd -n 100');
     screen.press('i');

@@ -131,7 +131,10 @@ describe('a comparison of the logs of other systems', () => {
     await dir.write('damaged/member/snap/db', new Uint8Array(40_960));
     const { best, damagedServers } = await compare(noState, damaged, whole);
     expect([best?.log, damagedServers]).toEqual([whole, [noState, damaged]]);
-    expect(await compare(noState, damaged)).toMatchObject({ best: undefined, unfit: [noState, damaged] });
+    expect(await compare(noState, damaged)).toMatchObject({
+      best: undefined,
+      damagedServers: [noState, damaged],
+    });
   });
 
   it('proposes a whole state beside a damaged log, if no whole member has as much', async () => {

@@ -11,12 +11,12 @@ it('an entry without a time has that of one close by, or is only known to be lat
   times.addHint(12n, { timeMs: 900_000, precision: 'after' });
 
   expect(times.estimateTime(1n)).toBeUndefined();
-  expect(times.estimateTime(3n)).toEqual({ timeMs: 9_000, is: 'about' });
-  expect(times.estimateTime(5n)).toEqual({ timeMs: 9_000, is: 'about' });
-  expect(times.estimateTime(6n)).toEqual({ timeMs: 9_000, is: 'about' });
-  expect(times.estimateTime(10n)).toEqual({ timeMs: 19_000, is: 'after' });
-  expect(times.estimateTime(20n)).toEqual({ timeMs: 900_000, is: 'after' });
-  expect(times.findLastEntryBy(10_000, 20n)).toEqual({ index: 5n, mayBeThrough: 7n });
+  expect(times.estimateTime(3n)).toEqual({ timeMs: 9_000, precision: 'about' });
+  expect(times.estimateTime(5n)).toEqual({ timeMs: 9_000, precision: 'about' });
+  expect(times.estimateTime(6n)).toEqual({ timeMs: 9_000, precision: 'about' });
+  expect(times.estimateTime(10n)).toEqual({ timeMs: 19_000, precision: 'after' });
+  expect(times.estimateTime(20n)).toEqual({ timeMs: 900_000, precision: 'after' });
+  expect(times.findLastEntryBy(10_000, 20n)).toEqual({ index: 5n, latestPossibleIndex: 7n });
 });
 
 it('selects the entries that may have been written in a span of time', () => {
@@ -25,7 +25,12 @@ it('selects the entries that may have been written in a span of time', () => {
   times.addHint(5n, { timeMs: 9_000, precision: 'about' });
   times.addHint(8n, { timeMs: 19_000, precision: 'about' });
 
-  expect(times.findRange(10_000, 15_000)).toEqual({ from: 6n, to: 7n, afterMs: 9_000, beforeMs: 19_000 });
+  expect(times.findRange(10_000, 15_000)).toEqual({
+    from: 6n,
+    to: 7n,
+    earlierHintMs: 9_000,
+    laterHintMs: 19_000,
+  });
   // A member that started at 1,000 can have written entry 3 at any time since.
   expect(times.findRange(5_000, 60_000)).toEqual({ from: 1n, to: undefined });
   // Nothing in a file is newer than the file.
@@ -38,7 +43,7 @@ it('forgets what replaced entries said', () => {
   times.addHint(5n, { timeMs: 9_000, precision: 'about' });
   times.addHint(6n, { timeMs: 50_000, precision: 'about' });
   times.addHint(5n, { timeMs: 30_000, precision: 'about' });
-  expect(times.estimateTime(6n)).toEqual({ timeMs: 30_000, is: 'after' });
+  expect(times.estimateTime(6n)).toEqual({ timeMs: 30_000, precision: 'after' });
 });
 
 it('does not tell the state at a time if only the start of a member is known before', () => {

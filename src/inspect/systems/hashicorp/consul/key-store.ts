@@ -87,7 +87,7 @@ export class ConsulKeyStore {
     this.#isConditionAssumed = false;
     for (const { key, after, covers } of events)
       if (covers === undefined) this.#store(key, after ? { ...after, isAssumed: true } : undefined);
-    return events.map((event) => ({ ...event, assumes: 'its condition held' }));
+    return events.map((event) => ({ ...event, assumption: 'its condition held' }));
   }
 
   /** Discards the events of an entry that failed. */
