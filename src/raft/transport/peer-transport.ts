@@ -5,7 +5,6 @@
 import { assertNever } from '../../lib/assert.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { isWildcardUrl } from '../../lib/node-url.ts';
 import type { Envelope, Request, Response } from '../core/messages.ts';
 import { compareNodeIds, logIndex, type NodeId, term } from '../model/brands.ts';
 import type { Member, PeerAddress } from '../model/configuration.ts';
@@ -29,7 +28,7 @@ import {
   isDataLoss,
 } from './admission.ts';
 import { DataFindings, describeDispute, findComparisonAboutSelf, toDataFinding } from './findings.ts';
-import { HELLO_TEXT_LENGTH_MAX, MEMBERS_TEXT_LENGTH_MAX } from './hello-header.ts';
+import { MEMBERS_TEXT_LENGTH_MAX } from './hello-header.ts';
 import {
   collectOperatorMoves,
   describeUnconfirmedMove,
@@ -39,6 +38,7 @@ import {
 } from './member-addresses.ts';
 import { getSenderId } from './message-json.ts';
 import { ReachabilityTracker } from './reachability.ts';
+import { SelfAddressChecker, SelfHelloCache } from './self-identity.ts';
 import type { Wire, WireMessage, WireReply } from './wire.ts';
 
 /** How often nodes exchange greetings. */
@@ -96,34 +96,6 @@ interface PeerSummary {
 }
 
 type PeerSummaries = ReadonlyMap<NodeId, PeerSummary>;
-
-/** The delay between a node's attempts to reach itself at its own address. */
-const SELF_ADDRESS_RETRY_MS = 1_000;
-
-/** A node that cannot reach itself at its own address after this many attempts has the wrong address. */
-const SELF_ADDRESS_ATTEMPTS = 3;
-
-interface SelfAddressCheckerOptions {
-  readonly greet: Greet;
-  readonly clock: Clock;
-  readonly self: Pick<Hello, 'id' | 'clusterId' | 'run'>;
-  /**
-   * Called if another process responds as this node. One of the two runs on a copy of the data, and this one must
-   * stop.
-   */
-  onDuplicateProcess(reason: string): void;
-  /** Called if this node cannot be reached at its current address. */
-  onUnreachable(url: string): void;
-}
-
-/** How long a hello is reused, in milliseconds. */
-const HELLO_REUSE_MS = 1_000;
-
-interface SelfHelloOptions
-  extends Pick<NetworkNode, 'self' | 'name' | 'levelMax' | 'startCount' | 'progress'>,
-    Pick<Hello, 'format' | 'machine' | 'run'> {
-  readonly clock: Clock;
-}
 
 /**
  * Exchanges messages with peers over any `Wire`, and decides which nodes to accept messages from (`decideAdmission`).
@@ -547,70 +519,4 @@ function describeMemberDifference(
     ...(onlyRemote.length === 0 ? [] : [`only node ${id} has ${onlyRemote.join(' and ')}`]),
   ];
   return clauses.length === 0 ? undefined : `the members differ: ${clauses.join(', ')}`;
-}
-
-/** Greets this node's own address, to check that this process is the one that responds there. */
-class SelfAddressChecker {
-  readonly #options: SelfAddressCheckerOptions;
-  #urls: ReadonlySet<string | null> = new Set();
-
-  constructor(options: SelfAddressCheckerOptions) {
-    this.#options = options;
-  }
-
-  /** Starts checking these addresses and stops checking all others. The first is the node's current address. */
-  check(urls: readonly (string | null)[]): void {
-    const urlSet = new Set(urls);
-    this.#urls = urlSet;
-    for (const url of urlSet) if (url !== null) this.#probe(url, 1, urlSet);
-  }
-
-  #probe(url: string, attempt: number, urlSet: ReadonlySet<string | null>): void {
-    const { greet, clock, self, onDuplicateProcess, onUnreachable } = this.#options;
-    // Stop if a later call to `check` has replaced the set of addresses.
-    if (urlSet !== this.#urls) return;
-    const [currentUrl] = urlSet;
-    greet({ id: self.id, url }, (hello) => {
-      if (hello?.run === self.run || urlSet !== this.#urls) return;
-      if (hello?.id === self.id && hello.clusterId === self.clusterId)
-        onDuplicateProcess(`another process runs as node ${self.id} at ${url}`);
-      else if (attempt === SELF_ADDRESS_ATTEMPTS && url === currentUrl) onUnreachable(url);
-      clock.after(SELF_ADDRESS_RETRY_MS, () => this.#probe(url, attempt + 1, urlSet));
-    });
-    if (attempt === 1 && url === currentUrl && isWildcardUrl(url)) onUnreachable(url);
-  }
-}
-
-/**
- * Builds and caches the hello of this process. Peers save it to disk, so it changes at most once a second, except for
- * a new term, a new address or a data loss.
- */
-class SelfHelloCache {
-  readonly #options: SelfHelloOptions;
-  #hello: Hello;
-  #builtAtMs = Number.NEGATIVE_INFINITY;
-
-  constructor(options: SelfHelloOptions) {
-    const { self, startCount, format, machine, run, levelMax } = options;
-    const { id, clusterId, incarnation } = self;
-    const name = options.name.slice(0, HELLO_TEXT_LENGTH_MAX);
-    const node = { id, clusterId, incarnation, format, machine, startCount, run, name, levelMax };
-    const progress = options.progress();
-    const atStart = { term: progress.term, lastIndex: progress.lastIndex };
-    this.#options = options;
-    this.#hello = { ...node, url: null, ...progress, atStart };
-  }
-
-  /** Returns the current hello. It is the same object until it changes, so that a stream can tell when to resend it. */
-  get(url: string | null, hasMoved: boolean): Hello {
-    const nowMs = this.#options.clock.nowMs();
-    const progress = this.#options.progress();
-    const cached = this.#hello;
-    const isCurrent =
-      cached.term === progress.term && cached.url === url && cached.isOutdated === progress.isOutdated;
-    if (isCurrent && nowMs - this.#builtAtMs < HELLO_REUSE_MS) return cached;
-    this.#builtAtMs = nowMs;
-    this.#hello = { ...cached, ...progress, url, hasMoved };
-    return this.#hello;
-  }
 }
