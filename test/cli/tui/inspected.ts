@@ -96,7 +96,7 @@ export class Inspected {
     this.#content = await readScreenContent(this.state, this.#rows.rows);
     while (this.#isReading()) await this.#news();
     const place = findChangeJumpTarget(this.state, this.#shown().entryEffect);
-    if (place !== undefined) return await this.tell({ type: 'change-known', indexOrMessage: place });
+    if (place !== undefined) return await this.tell({ type: 'jump-target-found', indexOrMessage: place });
     this.#reduce({ type: 'drawn', frameMetrics: measureFrame(this.state, this.#shown()) });
   }
 

@@ -80,7 +80,7 @@ describe('the keys of the inspector', () => {
     await screen.press(':50<enter>');
     const { listTop } = screen.state;
     await screen.press('<enter>j<enter>');
-    expect(screen.state).toMatchObject({ top: listTop, cursor: 50 });
+    expect(screen.state).toMatchObject({ listTop, cursor: 50 });
   });
 
   it('go back to where the last jump began, and to a mark before that', async () => {

@@ -57,21 +57,21 @@ export function reduceInspector(
     case 'indexed':
       return handleRowsAdded({ ...state, progress: event.progress, failure: undefined }, log);
     // A filter was set or removed. The cursor -1 makes `setCursor` treat any row as a new selection.
-    case 'listed':
+    case 'filter-changed':
       return setCursor({ ...state, search: undefined, listTop: 0, cursor: -1 }, event.row, log);
-    case 'filtered':
+    case 'filter-progress':
       return state.filter?.id === event.id ? handleFilterProgress(state, state.filter, event, log) : state;
     case 'filter-refused':
       return state.filter?.id === event.id ? { ...state, filter: undefined, message: event.reason } : state;
     // Background work has a message for the status line.
-    case 'told':
+    case 'message-shown':
       return { ...state, message: event.message };
     case 'failed':
       return { ...state, failure: event.reason };
     case 'drawn':
       // Scrolling by 0 clamps the position to the new length of the detail pane.
       return scrollDetail({ ...state, frameMetrics: event.frameMetrics }, 0);
-    case 'change-known':
+    case 'jump-target-found':
       return handleChangeFound(state, event.indexOrMessage, log);
     case 'search-at':
       return state.search?.id === event.id
@@ -98,7 +98,10 @@ function handleFilterProgress(
   {
     insertedAboveCount,
     scannedFraction,
-  }: Pick<Extract<InspectorEvent, { readonly type: 'filtered' }>, 'insertedAboveCount' | 'scannedFraction'>,
+  }: Pick<
+    Extract<InspectorEvent, { readonly type: 'filter-progress' }>,
+    'insertedAboveCount' | 'scannedFraction'
+  >,
   log: RowLookup,
 ): InspectorState {
   // Rows were inserted above: shift the list so that the selected row stays in place on the screen.

@@ -123,16 +123,16 @@ export type InspectorEvent =
   | { readonly type: 'resized'; readonly size: TerminalSize }
   | { readonly type: 'indexed'; readonly progress: IndexProgress | undefined }
   // Background work has a message for the status line.
-  | { readonly type: 'told'; readonly message: string }
+  | { readonly type: 'message-shown'; readonly message: string }
   | { readonly type: 'failed'; readonly reason: string }
   | { readonly type: 'drawn'; readonly frameMetrics: FrameMetrics }
   /** The target of a pending jump to a key's change is known: its log index, or a message if there is none. */
-  | { readonly type: 'change-known'; readonly indexOrMessage: bigint | string }
+  | { readonly type: 'jump-target-found'; readonly indexOrMessage: bigint | string }
   /** A filter was set or removed, so the list has different rows. `row` is the one to select. */
-  | { readonly type: 'listed'; readonly row: number }
+  | { readonly type: 'filter-changed'; readonly row: number }
   /** The filter's scan has made progress. `insertedAboveCount` new matches precede the rows already listed. */
   | {
-      readonly type: 'filtered';
+      readonly type: 'filter-progress';
       readonly id: number;
       readonly insertedAboveCount: number;
       readonly scannedFraction: number | undefined;

@@ -52,7 +52,7 @@ export class RowFilter {
       rows.rowCount === 0 ? (this.#activeFilter?.log.start ?? 0) : rows.toUnfilteredRow(cursor);
     if (filter === undefined) {
       this.close();
-      return { type: 'listed', row: unfilteredRow };
+      return { type: 'filter-changed', row: unfilteredRow };
     }
     const { pattern, id } = filter;
     try {
@@ -64,7 +64,7 @@ export class RowFilter {
       return { type: 'filter-refused', id, reason: error.message };
     }
     this.#startScan(this.#activeFilter);
-    return { type: 'listed', row: 0 };
+    return { type: 'filter-changed', row: 0 };
   }
 
   /** Removes the filter and stops its scan. */
@@ -93,7 +93,7 @@ export class RowFilter {
         if (signal.aborted) return;
         const insertedAboveCount = log.add(matches);
         dispatch({
-          type: 'filtered',
+          type: 'filter-progress',
           id,
           insertedAboveCount,
           scannedFraction: log.isFullyScanned ? undefined : log.scannedFraction,

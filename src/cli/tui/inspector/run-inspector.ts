@@ -172,9 +172,9 @@ class Inspector {
     readClipboardText(rows.getRow(this.#state.cursor), this.#state).then(
       (copied) => {
         if (copied !== undefined) copyToClipboard(copied.text);
-        this.#dispatch({ type: 'told', message: describeCopyResult(copied) });
+        this.#dispatch({ type: 'message-shown', message: describeCopyResult(copied) });
       },
-      (error) => this.#dispatch({ type: 'told', message: toRaftError(error).message }),
+      (error) => this.#dispatch({ type: 'message-shown', message: toRaftError(error).message }),
     );
   }
 
@@ -205,7 +205,7 @@ class Inspector {
     if (this.#abortController.signal.aborted) return;
     const data = this.#collectData();
     const indexOrMessage = findChangeJumpTarget(this.#state, data.entryEffect);
-    if (indexOrMessage !== undefined) return this.#dispatch({ type: 'change-known', indexOrMessage });
+    if (indexOrMessage !== undefined) return this.#dispatch({ type: 'jump-target-found', indexOrMessage });
     const frameMetrics = measureFrame(this.#state, data);
     if (!isDeepStrictEqual(frameMetrics, this.#state.frameMetrics))
       this.#reduce({ type: 'drawn', frameMetrics });

@@ -35,7 +35,7 @@ export function reduceTop(
       return { ...nextState, zoom: adjustZoom(zoomSteps, view, state.size.columns) };
     }
     // A status message has expired. Remove it, unless a newer one has replaced it.
-    case 'read':
+    case 'message-expired':
       return state.message === event.message ? { ...state, message: undefined } : state;
     case 'resized':
       return clampPageScroll({ ...state, size: event.size }, overview);

@@ -58,7 +58,7 @@ export type TopEvent =
   | { readonly type: 'resized'; readonly size: TerminalSize }
   | { readonly type: 'output'; readonly output: NodeOutput }
   /** `message` has been on the screen long enough, and expires. */
-  | { readonly type: 'read'; readonly message: TopState['message'] }
+  | { readonly type: 'message-expired'; readonly message: TopState['message'] }
   /** The running action has finished. */
   | { readonly type: 'acted'; readonly text: string; readonly isFailure: boolean };
 

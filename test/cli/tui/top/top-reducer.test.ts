@@ -88,7 +88,7 @@ describe('an action', () => {
     screen.press('jK');
     expect(screen.lastLine).toBe('Kill node2? y/n');
     screen.press('y');
-    expect(screen.state.pendingAction).toEqual({ action: 'kill', node: 'node2', phase: 'running' });
+    expect(screen.state.pendingAction).toEqual({ action: 'kill', nodeName: 'node2', phase: 'running' });
     expect(screen.lastLine).toBe('Killing node2...');
     screen.tell({ type: 'acted', text: 'node2 was killed.', isFailure: false });
     expect(screen.lastLine).toBe('node2 was killed.');
@@ -99,7 +99,7 @@ describe('an action', () => {
   it.each(['n', '<enter>', '<esc>', 'q'])('is given up by %s', (key) => {
     const screen = new Screen(HEALTHY);
     screen.press(`T${key}`);
-    expect(screen.state).toMatchObject({ request: undefined, end: undefined });
+    expect(screen.state).toMatchObject({ pendingAction: undefined, exitReason: undefined });
   });
 
   it('is about the node that was selected when it was asked for', () => {
@@ -107,13 +107,13 @@ describe('an action', () => {
     screen.press('S');
     screen.overview = { ...HEALTHY, nodes: HEALTHY.nodes.slice(1) };
     screen.press('y');
-    expect(screen.state.pendingAction).toMatchObject({ action: 'stop', node: 'node1' });
+    expect(screen.state.pendingAction).toMatchObject({ action: 'stop', nodeName: 'node1' });
   });
 
   it('waits for the one before', () => {
     const screen = new Screen(HEALTHY);
     screen.press('SyjK');
-    expect(screen.state.pendingAction).toEqual({ action: 'stop', node: 'node1', phase: 'running' });
+    expect(screen.state.pendingAction).toEqual({ action: 'stop', nodeName: 'node1', phase: 'running' });
   });
 
   it('does not exist where the cluster can only be looked at', () => {
@@ -255,9 +255,9 @@ it('shows a result until the next key, or until it was there for some seconds', 
   const { message } = screen.state;
   expect(screen.lastLine).toBe('node3 is running.');
   screen.press('s');
-  screen.tell({ type: 'read', message });
+  screen.tell({ type: 'message-expired', message });
   expect(screen.lastLine).toBe('Sorted by lag.');
-  screen.tell({ type: 'read', message: screen.state.message });
+  screen.tell({ type: 'message-expired', message: screen.state.message });
   expect(screen.lastLine).toContain('? help');
 });
 
