@@ -30,7 +30,7 @@ function textsIn(source: ts.Node): readonly string[] {
 
 function textOfTemplate({ head, templateSpans }: ts.TemplateExpression): string {
   const spans = templateSpans.map(({ expression, literal }) => {
-    const isPlace = /^(flag$|(dirFlag|writtenDirFlag)\()/.test(expression.getText());
+    const isPlace = /^((flag|dirFlag)$|formatDirFlag)/.test(expression.getText());
     return `${isPlace ? PLACE : 'X'}${literal.text}`;
   });
   return `${head.text}${spans.join('')}`;
@@ -44,7 +44,7 @@ function bareIn(source: ts.Node): readonly string[] {
       let before = node.head.text;
       for (const { expression, literal } of node.templateSpans) {
         const text = expression.getText();
-        const isPath = /^[\w.]*(path|directory|dataDir|dir)$/i.test(text);
+        const isPath = /^(?!quoted)[\w.]*(path|directory|dataDir|dir)$/i.test(text);
         if (isPath && /(^|: )raft [a-z]+ [^#]*$/.test(before)) bare.push(text);
         before += `X${literal.text}`;
       }

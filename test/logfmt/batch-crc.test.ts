@@ -63,7 +63,7 @@ describe('frames that are checked together', () => {
           };
           expect(fold.check(request)).toEqual({
             end: from + frames.length,
-            entries: entries.length,
+            entryCount: entries.length,
             last: { index: BigInt(last?.index ?? 0), term: BigInt(last?.term ?? 0) },
             isValid: true,
           });
@@ -141,7 +141,7 @@ describe('frames that are checked together', () => {
     expect(cut(20, [255, 255, 255, 255])).toBe(4);
     expect(cut(20, [255, 2, 0, 0])).toBe(4);
     expect(check(encodeFrames(entries).subarray(0, 400))).toMatchObject({
-      entries: 7,
+      entryCount: 7,
       end: 378,
       isValid: true,
     });
@@ -170,12 +170,12 @@ describe('frames that are checked together', () => {
       command: Uint8Array.of(i + 1),
     }));
     const stretch = check(encodeFrames(entries), { index: 2n ** 32n - 5n, term: 1n });
-    expect(stretch).toMatchObject({ entries: 9, isValid: true, last: { index: 2n ** 32n + 4n } });
+    expect(stretch).toMatchObject({ entryCount: 9, isValid: true, last: { index: 2n ** 32n + 4n } });
     const highest = encodeFrames(plainLog(2, 10));
     highest.fill(0xff, 12, 20);
     highest.fill(0, 34 + 12, 34 + 20);
     expect(check(highest, { index: 2n ** 64n - 2n, term: 1n })).toMatchObject({
-      entries: 1,
+      entryCount: 1,
       last: { index: 2n ** 64n - 1n },
     });
   });

@@ -96,7 +96,7 @@ describe('the frame codec', () => {
       fc.property(arbitraryLog(), (entries) => {
         const bytes = encodeFrames(entries);
         expect(bytes.length).toBe(entries.reduce((sum, entry) => sum + getFrameBytes(entry), 0));
-        expect(decodeEntries(bytes)).toEqual({ entries, bytes: bytes.length, end: 'complete' });
+        expect(decodeEntries(bytes)).toEqual({ entries, decodedBytes: bytes.length, stopReason: 'complete' });
       }),
     );
   });
@@ -146,9 +146,12 @@ describe('the frame codec', () => {
   it('keeps what a node cannot count with out of entries', () => {
     const command = encodeUtf8('x');
     const decoded = (index: bigint, term: bigint) => decodeEntries(encodeRawFrame({ index, term, command }));
-    expect(decoded(2n ** 53n, 1n)).toEqual({ entries: [], bytes: 0, end: 'damaged' });
-    expect(decoded(1n, 2n ** 53n)).toEqual({ entries: [], bytes: 0, end: 'damaged' });
-    expect(decoded(2n ** 53n - 1n, 1n)).toMatchObject({ entries: [{ index: 2 ** 53 - 1 }], end: 'complete' });
+    expect(decoded(2n ** 53n, 1n)).toEqual({ entries: [], decodedBytes: 0, stopReason: 'damaged' });
+    expect(decoded(1n, 2n ** 53n)).toEqual({ entries: [], decodedBytes: 0, stopReason: 'damaged' });
+    expect(decoded(2n ** 53n - 1n, 1n)).toMatchObject({
+      entries: [{ index: 2 ** 53 - 1 }],
+      stopReason: 'complete',
+    });
   });
 
   it('refuses to write what no reader would take: that is a bug of the caller', () => {

@@ -101,7 +101,7 @@ export async function bisectLog(
       }
       for (const { key, after, isOutcomeUnknown } of effect.changes) {
         if (after !== null) state.set(key, toText(after));
-        // `isUnsure` means that it is unknown whether the key still exists, so keep it.
+        // `isOutcomeUnknown` means that it is unknown whether the key still exists, so keep it.
         else if (isOutcomeUnknown !== true) state.delete(key);
       }
       lastIndex = frame.index;

@@ -84,7 +84,7 @@ describe('an export as a table', () => {
     const location = await locateLog(fixturePath('damaged-log/two-bitflips.log'));
     const lines = (await collect(exportTable(location, 'ndjson', count))).join('').trimEnd().split('\n');
     expect(lines.length).toBe(400);
-    expect(count).toEqual({ entries: 400, problems: 2, foreign: 0 });
+    expect(count).toEqual({ entries: 400, problems: 2, nonCommands: 0 });
   });
 });
 
@@ -197,7 +197,7 @@ describe('an export as Parquet', () => {
       const path = await dir.write('x.log', encodeFrames(entries));
       const { rows, groups, count } = await parquet(path);
       expect(groups).toBe(groupsExpected);
-      expect(count).toEqual({ entries: entries.length, problems: 0, foreign: 0 });
+      expect(count).toEqual({ entries: entries.length, problems: 0, nonCommands: 0 });
       expect(rows.map(asJson)).toEqual(await ndjson(path));
     }
   });
@@ -211,7 +211,7 @@ describe('an export for the original', () => {
     expect(Buffer.from(bytes).equals(fixture('seed-log/mixed.log'))).toBe(true);
     const part = concatBytes(await collect(exportPeterbourgonLog(location, 3n, noCount())));
     expect(Buffer.from(bytes.subarray(0, part.length)).equals(part)).toBe(true);
-    expect(count).toEqual({ entries: 402, problems: 0, foreign: 0 });
+    expect(count).toEqual({ entries: 402, problems: 0, nonCommands: 0 });
   });
 
   it('counts entries that are no plain commands', async () => {
@@ -219,7 +219,7 @@ describe('an export for the original', () => {
     const location = await locateLog(await dir.write('x.log', LOG));
     const count = noCount();
     await collect(exportPeterbourgonLog(location, 4n, count));
-    expect(count).toMatchObject({ entries: 4, foreign: 2 });
+    expect(count).toMatchObject({ entries: 4, nonCommands: 2 });
   });
 
   it('is refused where one of them is damaged or not there', async () => {

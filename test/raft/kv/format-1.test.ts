@@ -13,7 +13,7 @@ import { sessionId } from '../machine/sessions.ts';
 
 /** What f11d6a8, the first release, did with random commands in sessions. */
 const SESSIONS: {
-  readonly limits: SessionLimits;
+  readonly limits: Record<'sessionsMax' | 'commandsMax' | 'sessionAnswerBytesMax' | 'answerBytesMax', number>;
   /** The response to a list of all keys at the end. */
   readonly items: string;
   /** The bytes of each entry after its mark and kind, and the result. */
@@ -71,7 +71,13 @@ function describeAnswer(answer: ApplyResult): string {
 
 describe('entries of format 1', () => {
   it('are applied, answered and refused as by the release that wrote them', () => {
-    const log = new Log(SESSIONS.limits);
+    const { limits } = SESSIONS;
+    const log = new Log({
+      sessionsMax: limits.sessionsMax,
+      commandsPerSessionMax: limits.commandsMax,
+      responseBytesPerSessionMax: limits.sessionAnswerBytesMax,
+      totalResponseBytesMax: limits.answerBytesMax,
+    });
     const results = SESSIONS.steps.map(([body]) =>
       log.apply(concatBytes([ENTRY_MARK, Uint8Array.of(3), Buffer.from(body, 'base64')])),
     );

@@ -58,7 +58,11 @@ describe('a typed command', () => {
     ['put a ', undefined],
     ['{"op":"put","key":"a","value":"1 "}', undefined],
   ])('keeps its value: %j', (text, note) => {
-    expect(parseCommandInput(encodeUtf8(text))).toEqual({ type: 'command', bytes: encodeUtf8(text), note });
+    expect(parseCommandInput(encodeUtf8(text))).toEqual({
+      type: 'command',
+      bytes: encodeUtf8(text),
+      warning: note,
+    });
   });
 });
 

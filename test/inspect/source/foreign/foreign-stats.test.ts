@@ -73,14 +73,14 @@ it('the space is that of the log and of each part of the state beside it', async
     oldRevisions: 2670,
     pageOverhead: 20_447,
     freePages: 12_288,
-    preallocated: 4096,
+    unusedEnd: 4096,
   });
   expect(await spaceOf('vault/v1')).toEqual({
     log: 73_728,
     currentKeys: 10_943,
     pageOverhead: 25_921,
     freePages: 16_384,
-    preallocated: 4096,
+    unusedEnd: 4096,
   });
   expect(await spaceOf('etcd/deposed')).toBeUndefined();
   expect(await spaceOf('damaged-log/zero-tail.log')).toBeUndefined();

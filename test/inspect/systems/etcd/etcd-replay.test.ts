@@ -168,5 +168,5 @@ it('a condition with the value of another target compares with 0', () => {
   const transaction = Buffer.concat([Buffer.of(0x0a, condition.length), condition]);
   const request = decodeEtcdRequest(Buffer.concat([Buffer.of(0x32, transaction.length), transaction]));
 
-  expect(request?.operation).toMatchObject({ compare: [{ target: 'version', result: '=', value: 0n }] });
+  expect(request?.operation).toMatchObject({ compare: [{ target: 'version', operator: '=', value: 0n }] });
 });

@@ -156,8 +156,8 @@ export class ConsulReplay {
     const session = this.#catalog.getSession(holder);
     const condition = this.#hasCatalogCondition ? 'if its condition on the catalog held' : '';
     const describe = () => {
-      const { text, suffix } = describeKeyEvent(event, () => describeSession(holder, session));
-      return { text, suffix: [suffix, condition].filter(Boolean).join(', ') };
+      const { suffix, ...rest } = describeKeyEvent(event, () => describeSession(holder, session));
+      return { ...rest, suffix: [suffix, condition].filter(Boolean).join(', ') };
     };
     return {
       key,
