@@ -290,8 +290,11 @@ it('a backup deletes old history before it writes', async () => {
     return Date.parse(headers.get('date') ?? '') > Date.now() - DAY_MS || undefined;
   });
 
+  // An entry that the node appended by itself after the last snapshot has a file already, so count only new files.
+  const oldFiles = findFiles('.entries.gz');
+  const countNewFiles = () => findFiles('.entries.gz').filter((path) => !oldFiles.includes(path)).length;
   const seen: [string, number][] = [];
-  await backUp({ keepMs: DAY_MS, report: ({ type }) => seen.push([type, findFiles('.entries.gz').length]) });
+  await backUp({ keepMs: DAY_MS, report: ({ type }) => seen.push([type, countNewFiles()]) });
   expect(seen).toEqual([
     ['keeping', 0],
     ['deleted', 0],
