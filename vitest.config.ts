@@ -4,7 +4,7 @@ import { defineConfig } from 'vitest/config';
 const REPORT_FILE = process.env.TEST_REPORT_FILE;
 
 /** Ends a test of the built program that hangs, in milliseconds. No test measures time. */
-const PATIENT = { testTimeout: 300_000, hookTimeout: 120_000 } as const;
+const PATIENT = { testTimeout: 300_000 } as const;
 
 /**
  * Three projects. `unit` starts no clusters of processes and runs first. `command-line` runs the built program as its user
@@ -16,18 +16,25 @@ export default defineConfig({
   test: {
     disableConsoleIntercept: true,
     maxWorkers: '100%',
-    // Some screens and lines show local times.
-    env: { TZ: 'UTC' },
+    env: {
+      // Some screens and lines show local times.
+      TZ: 'UTC',
+      // With this variable, each Node process parses all root certificates at startup, which takes 0.2 s of CPU time.
+      // Only the `npm ci` of an earlier release needs it, to reach the registry.
+      NODE_EXTRA_CA_CERTS: '',
+      REGISTRY_CA_CERTS: process.env.NODE_EXTRA_CA_CERTS ?? '',
+    },
+    // Files share their modules: none of them keeps state there, and loading them anew takes a second for each file.
+    isolate: false,
     // On a busy machine a second of work takes ten. This only ends what hangs.
     testTimeout: 120_000,
+    hookTimeout: 120_000,
     reporters: REPORT_FILE === undefined ? ['default'] : ['default', ['json', { outputFile: REPORT_FILE }]],
     projects: [
       {
         extends: true,
         test: {
           name: 'unit',
-          // Files share their modules: none of them keeps state there, and loading them anew takes a quarter of the time.
-          isolate: false,
           include: ['test/*.test.ts', 'test/!(e2e)/**/*.test.ts'],
         },
       },
@@ -45,6 +52,8 @@ export default defineConfig({
         test: {
           ...PATIENT,
           name: 'process',
+          // These tests run clients and load loops in the worker, which must not outlive a failed test.
+          isolate: true,
           include: ['test/e2e/clusters/**/*.test.ts'],
           sequence: { groupOrder: 1 },
         },

@@ -60,7 +60,12 @@ function claim(directory: string): boolean {
 async function build(commit: string, staging: string, directory: string): Promise<void> {
   // Not in the cache, because esbuild ignores a tsconfig.json below node_modules.
   const source = mkdtempSync(join(tmpdir(), 'raft-release-'));
-  const run = (file: string, ...args: string[]) => promisify(execFile)(file, args, { cwd: source });
+  // vitest.config.ts moves the certificates that the registry may need to another variable.
+  const env = {
+    ...process.env,
+    NODE_EXTRA_CA_CERTS: process.env.REGISTRY_CA_CERTS ?? process.env.NODE_EXTRA_CA_CERTS,
+  };
+  const run = (file: string, ...args: string[]) => promisify(execFile)(file, args, { cwd: source, env });
   try {
     await run('git', '-C', ROOT, 'archive', '--output', join(source, 'source.tar'), commit);
     await run('tar', '-xf', 'source.tar');
