@@ -1,5 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { createClient, createServer, httpPeer, httpTransport, KvMachine } from '../../src/index.ts';
+import { LEVEL_MAX } from '../../src/raft/model/level.ts';
+import { eventually } from '../support/eventually.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 async function startNode() {
@@ -12,6 +14,8 @@ async function startNode() {
   const client = createClient({ servers: url });
   onTestFinished(() => client.close());
   await client.command('put first 1');
+  // A new cluster appends an entry that raises its level, which must not arrive while a test counts entries.
+  await eventually('the level is raised', () => server.status().level === LEVEL_MAX || undefined);
   const post = async (path: string, body: string) => {
     const response = await fetch(`${url}/raft/${path}`, { method: 'POST', body });
     return { status: response.status, lines: (await response.text()).trim().split('\n') };
