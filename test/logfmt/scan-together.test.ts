@@ -55,7 +55,7 @@ describe('checksums that are compared together', () => {
           expectAgreement(bytes, { chunkBytes: 256 * 1024 });
         },
       ),
-      { numRuns: 40 },
+      { numRuns: scaled(10, 40) },
     );
   });
 

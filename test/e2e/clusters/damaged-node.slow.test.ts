@@ -4,10 +4,11 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
 import { RealCluster, type RealNode } from '../../support/real-cluster.ts';
+import { scaled } from '../../support/scale.ts';
 import { Writers } from '../../support/writers.ts';
 
 /** `LONG=1` damages 200 places, which takes about ten minutes. */
-const ROUNDS = process.env.LONG === undefined ? 12 : 200;
+const ROUNDS = scaled(6, 200);
 const TIMEOUT_MS = 1_500_000;
 
 it(

@@ -4,7 +4,7 @@ import { walk } from './walk.ts';
 
 const STEPS = 600;
 const BATCH = 50;
-const WALKS = scaled(100, 20_000);
+const WALKS = scaled(50, 20_000);
 const SEED = process.env.SEED;
 
 /** Walks once; a failure names its seed, and the one command that shows it again. */

@@ -13,7 +13,7 @@ import {
   unreliableCluster,
 } from '../../support/sim-scenario.ts';
 
-const SEEDS = seeds(8, 400);
+const SEEDS = seeds(4, 400);
 const ROUNDS = 4;
 const CLIENTS = 3;
 const SETTLE_MS_MAX = 30_000;

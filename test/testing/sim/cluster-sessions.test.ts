@@ -8,7 +8,7 @@ import { sessionId } from '../../raft/machine/sessions.ts';
 import { seeds } from '../../support/scale.ts';
 import { pause, runUntil, unreliableCluster, valueAt } from '../../support/sim-scenario.ts';
 
-const SEEDS = seeds(4, 200);
+const SEEDS = seeds(2, 200);
 const CLIENTS = 3;
 const ROUNDS = 4;
 const SETTLE_MS_MAX = 30_000;

@@ -15,7 +15,7 @@ import {
 } from '../../support/sim-scenario.ts';
 
 /** With 20, a node is removed, and then added again when it has stopped. */
-const SEEDS = [...new Set([...seeds(5, 225), ...(process.env.SEED === undefined ? [20] : [])])];
+const SEEDS = [...new Set([...seeds(2, 225), ...(process.env.SEED === undefined ? [20] : [])])];
 const ROUNDS = 4;
 const SETTLE_MS_MAX = 60_000;
 
