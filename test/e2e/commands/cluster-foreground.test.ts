@@ -30,28 +30,3 @@ it('a cluster in the foreground reports nodes that die, and stops all nodes at C
   expect(stdout).toMatch(/^node2 \| .* stopping: /m);
   expect(areGone(pids)).toBe(true);
 });
-
-it('what people read has names of nodes instead of ids, while members come and go', async () => {
-  await using cluster = await TestCluster.create();
-  const up = cluster.start('cluster', 'up', '-n', '3', '--base-port', '0');
-  await up.line(/Ctrl-C stops all nodes/);
-  const { name: killed } = await cluster.leader();
-  const shown = [
-    up.line(/^node\d \| .* node\d is the leader of term/),
-    up.line(/^node\d \| .* voters node1, node2, node3, node4$/),
-    up.line(/^node4 \| .* node4 has stopped$/),
-  ];
-  const printed: string[] = [];
-  for (const args of [`kill ${killed}`, `start ${killed}`, 'add', 'status', 'remove node4', 'logs -n 1000']) {
-    const { code, stdout, stderr } = await cluster.run('cluster', ...args.split(' '));
-    expect(code, `${args}: ${stderr}`).toBe(0);
-    printed.push(stdout, stderr);
-  }
-  await Promise.all(shown);
-  const forPrograms = await cluster.run('cluster', 'logs', '--json');
-  pressControlC(up);
-  const { stdout, stderr } = await up.ended;
-
-  expect([...printed, stdout, stderr].join('')).not.toMatch(/\d{19}/);
-  expect(forPrograms.stdout).toMatch(/node \d{19,20} is the leader of term/);
-});

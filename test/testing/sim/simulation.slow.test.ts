@@ -26,7 +26,7 @@ describe('production nodes under random faults', () => {
     [24_302, 'a node is taken for an older copy while it installs a snapshot'],
     [24_443, 'most of the majority runs a release that is too old'],
     [24_499, 'clients write faster than one entry per request can follow'],
-    [30_964, 'the only initial member lost its disk, a fault that is now left to missed-change.test.ts'],
+    [30_964, 'the only initial member lost its disk, a fault that is now left to missed-change.slow.test.ts'],
     [31_959, 'the same'],
     [53_234, 'a learner with the newest log blocks the leader that began to promote it'],
     [63_084, 'the only voter has cut an entry that a learner has'],
