@@ -1,3 +1,5 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { onTestFinished } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { eventually } from './eventually.ts';
@@ -5,15 +7,21 @@ import type { RealCluster } from './real-cluster.ts';
 
 const LIST_LIMIT = 1_000;
 
+/** The pause after each write while the test waits for something other than writes. */
+const PAUSE_MS = 25;
+
 /**
- * Clients that write without a pause, each its own keys, and remember what was acknowledged. A write whose outcome is
- * unknown is not repeated: it may stand, or not.
+ * Clients that write, each its own keys, and remember what was acknowledged. A write whose outcome is unknown is not
+ * repeated: it may stand, or not. They write at full speed during `more`, so a fault that follows it hits writes in
+ * flight. At other times they pause between writes, to leave CPU time for the nodes.
  */
 export class Writers {
   readonly #cluster: RealCluster;
   readonly #acknowledged = new Map<string, string>();
   readonly #running: Promise<void>[] = [];
   #isStopped = false;
+  /** The number of pending calls of `more`. */
+  #waiters = 0;
 
   constructor(cluster: RealCluster) {
     this.#cluster = cluster;
@@ -22,6 +30,8 @@ export class Writers {
   static start(cluster: RealCluster, clients: number): Writers {
     const writers = new Writers(cluster);
     for (let i = 0; i < clients; i++) writers.#running.push(writers.#write(i));
+    // Clients that a test does not stop would keep writing during the next test.
+    onTestFinished(() => writers.stop());
     return writers;
   }
 
@@ -32,9 +42,10 @@ export class Writers {
   /** Resolves once `count` more writes are acknowledged. */
   async more(count: number): Promise<void> {
     const goal = this.acknowledgedCount + count;
+    this.#waiters++;
     await eventually(`${count} more writes are acknowledged`, () =>
       this.acknowledgedCount >= goal ? true : undefined,
-    );
+    ).finally(() => this.#waiters--);
   }
 
   async stop(): Promise<void> {
@@ -62,6 +73,7 @@ export class Writers {
       } catch (error) {
         if (!(error instanceof RaftError)) throw error;
       }
+      if (this.#waiters === 0) await sleep(PAUSE_MS);
     }
     raft.close();
   }

@@ -1,4 +1,5 @@
-import { expect, it } from 'vitest';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, it, onTestFinished } from 'vitest';
 import { createClient } from '../../../src/client/client.ts';
 import { getStableMembership } from '../../../src/client/protocol/membership-plan.ts';
 import { decodeUtf8 } from '../../../src/lib/bytes.ts';
@@ -11,6 +12,9 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { Writers } from '../../support/writers.ts';
 
 const DAYS = 1;
+
+/** The pause between two new clients while a test waits for a certificate to expire. */
+const CLIENT_INTERVAL_MS = 50;
 
 /** Sends commands over ever new connections until `stop`, and counts those that fail. */
 function startLoad(servers: readonly string[], file: string) {
@@ -47,6 +51,7 @@ it('certificates and their authority are replaced while clients come and go, and
   const file = await authority.issueFile('load', { name: 'load', role: 'write', hosts: [], days: DAYS });
   const servers = cluster.nodes.map(({ url }) => url);
   const load = startLoad(servers, file);
+  onTestFinished(load.stop);
 
   await load.more(20);
   const next = await authority.rotate();
@@ -126,6 +131,7 @@ it('a leader whose certificate expires hands over before, so that new clients ca
     const client = createClient({ servers, credentials: cluster.credentials, timeoutMs: 30_000 });
     expect(decodeUtf8((await client.command('put color blue')).response)).toContain('"ok":true');
     client.close();
+    await sleep(CLIENT_INTERVAL_MS);
   }
   expect((await cluster.leader()).id).not.toBe(leader.id);
 });
