@@ -1,5 +1,5 @@
 import { connect, type Socket } from 'node:net';
-import { connect as connectSecurely, type SecureContextOptions } from 'node:tls';
+import { connect as connectSecurely, type SecureContext } from 'node:tls';
 import type { FuzzRequest } from './fuzz-request.ts';
 
 /** A response as it came, byte for byte. */
@@ -33,16 +33,12 @@ const ABANDONED_AFTER_MS = 50;
  * Sends a request over a connection of its own, and resolves when it is answered or the connection has ended. `tls`: what
  * the client shows, to whoever answers.
  */
-export function exchangeRaw(
-  port: number,
-  request: FuzzRequest,
-  tls?: SecureContextOptions,
-): Promise<RawOutcome> {
+export function exchangeRaw(port: number, request: FuzzRequest, tls?: SecureContext): Promise<RawOutcome> {
   return new Promise((resolve) => {
     const socket =
       tls === undefined
         ? connect(port, '127.0.0.1')
-        : connectSecurely({ ...tls, port, host: '127.0.0.1', rejectUnauthorized: false });
+        : connectSecurely({ secureContext: tls, port, host: '127.0.0.1', rejectUnauthorized: false });
     const parser = new ResponseParser(request.isHead);
     const end = (how: RawOutcome['end']): void => {
       clearTimeout(timer);

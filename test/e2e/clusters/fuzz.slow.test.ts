@@ -4,7 +4,7 @@ import { requirePresent } from '../../../src/lib/assert.ts';
 import type { Hello } from '../../../src/raft/ports.ts';
 import { encodeHello, parseHelloHeader } from '../../../src/raft/transport/hello-header.ts';
 import { helloOf } from '../../raft/transport/hellos.ts';
-import { exchangeRaw } from '../../support/fuzz-connection.ts';
+import { exchangeRaw, type RawOutcome } from '../../support/fuzz-connection.ts';
 import { Dice } from '../../support/fuzz-dice.ts';
 import { HTTP_MAKERS } from '../../support/fuzz-http.ts';
 import { changedRecording } from '../../support/fuzz-recorded.ts';
@@ -25,6 +25,7 @@ const REQUESTS = ROUNDS * REQUESTS_PER_ROUND;
 const SENDERS = 12;
 const CLIENTS = 4;
 const WRITES = 500;
+const ATTEMPTS_MAX = 5;
 
 /** As many complaints as a person wants to read. */
 const COMPLAINTS_SHOWN = 10;
@@ -37,6 +38,20 @@ function makeRequest(dice: Dice, situation: Situation): FuzzRequest {
   const request = dice.pick(makers)(dice, situation);
   const isSlow = request.delivery === 'whole' && dice.chance(0.02);
   return isSlow ? { ...request, delivery: 'slow' } : request;
+}
+
+/**
+ * Sends a request. The core finds some malformations, and a busy node responds with 503 if its core takes more than a
+ * second. Such a request is sent again, because only the core's response shows that it was rejected.
+ */
+async function sendUntilJudged(target: RealNode, request: FuzzRequest): Promise<RawOutcome> {
+  for (let attempt = 1; ; attempt++) {
+    const outcome = await exchangeRaw(Number(new URL(target.url).port), request);
+    const isBusy = outcome.responses.some(
+      ({ status, body }) => status === 503 && body.includes('did not answer within'),
+    );
+    if (!isBusy || request.expected.type !== 'malformed' || attempt === ATTEMPTS_MAX) return outcome;
+  }
 }
 
 /** Sends a share of all requests to the nodes in turn, and says what was wrong with the answers. */
@@ -72,7 +87,7 @@ class Fuzzer {
     queue: Iterable<{ readonly target: RealNode; readonly request: FuzzRequest }>,
   ): Promise<void> {
     for (const { target, request } of queue) {
-      const outcome = await exchangeRaw(Number(new URL(target.url).port), request);
+      const outcome = await sendUntilJudged(target, request);
       this.sent++;
       const complaint = complaintAbout(request, outcome);
       const begin = JSON.stringify(request.bytes.subarray(0, 300).toString('latin1'));

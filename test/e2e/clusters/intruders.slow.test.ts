@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import type { SecureContextOptions } from 'node:tls';
+import { createSecureContext, type SecureContext } from 'node:tls';
 import { expect, it, onTestFailed } from 'vitest';
 import { dumpLog } from '../../../src/inspect/entry/output-rows.ts';
 import { locateLog } from '../../../src/inspect/source/locate.ts';
@@ -14,7 +14,7 @@ import { HTTP_MAKERS } from '../../support/fuzz-http.ts';
 import { type FuzzRequest, fuzzRequest, type Situation } from '../../support/fuzz-request.ts';
 import { RPC_MAKERS } from '../../support/fuzz-rpc.ts';
 import { USER_MAKERS } from '../../support/fuzz-user.ts';
-import { RealCluster, type RealNode, STEADY_LEADER } from '../../support/real-cluster.ts';
+import { RealCluster, type RealNode } from '../../support/real-cluster.ts';
 import { scaled } from '../../support/scale.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { Writers } from '../../support/writers.ts';
@@ -22,6 +22,9 @@ import { Writers } from '../../support/writers.ts';
 const SEED = process.env.SEED ?? String(randomInt(2 ** 31));
 const REQUESTS = scaled(2_000, 50_000);
 const SENDERS = 12;
+
+/** The test expects no election. On a busy host, the TLS handshakes can delay heartbeats for seconds. */
+const TIMING_FLAGS = ['--election-timeout-ms', '10000', '--heartbeat-ms', '100'];
 
 /** What everybody may have, and what a reader may have besides. */
 const FOR_ALL: ReadonlySet<string> = new Set([PATHS.id, PATHS.live, PATHS.ready]);
@@ -34,29 +37,31 @@ const FOR_READERS: ReadonlySet<string> = new Set([
 interface Intruder {
   readonly who: string;
   /** Undefined without TLS. */
-  readonly tls: SecureContextOptions | undefined;
+  readonly tls: SecureContext | undefined;
   readonly token: string;
   readonly may: ReadonlySet<string>;
 }
 
 async function intrudersOf(authority: CertificateAuthority, victim: RealNode): Promise<readonly Intruder[]> {
   const other = await CertificateAuthority.create(temporaryDirectory());
-  const pemOf = async (from: CertificateAuthority, name: string, role: 'read' | 'peer') =>
-    new Credentials([await from.issueFile(`intruder-${role}`, { name, role, hosts: [], days: 1 })]).identity
-      .pem;
+  const createContext = async (from: CertificateAuthority, name: string, role: 'read' | 'peer') => {
+    const file = await from.issueFile(`intruder-${role}`, { name, role, hosts: [], days: 1 });
+    return createSecureContext(new Credentials([file]).identity.pem);
+  };
+  const anonymous = createSecureContext();
   const token = other.issueToken({ name: 'client', role: 'admin' }, 1);
   const expired = authority.issueToken({ name: 'client', role: 'admin' }, -1);
   return [
-    { who: 'nobody', tls: {}, token: '', may: FOR_ALL },
+    { who: 'nobody', tls: anonymous, token: '', may: FOR_ALL },
     { who: 'somebody without TLS', tls: undefined, token, may: new Set() },
-    { who: 'the owner of an old token', tls: {}, token: expired, may: FOR_ALL },
+    { who: 'the owner of an old token', tls: anonymous, token: expired, may: FOR_ALL },
     {
       who: 'a node of another authority',
-      tls: await pemOf(other, victim.id, 'peer'),
+      tls: await createContext(other, victim.id, 'peer'),
       token: '',
       may: FOR_ALL,
     },
-    { who: 'a reader', tls: await pemOf(authority, 'reader', 'read'), token: '', may: FOR_READERS },
+    { who: 'a reader', tls: await createContext(authority, 'reader', 'read'), token: '', may: FOR_READERS },
   ];
 }
 
@@ -94,7 +99,7 @@ function complaintAbout(request: FuzzRequest, { responses }: RawOutcome, { who, 
 it('nobody reads or writes more than the own role allows, whatever is forged', async () => {
   onTestFailed(() => void process.stderr.write(`SEED=${SEED} npx vitest run --project process intruders\n`));
   const authority = await CertificateAuthority.create(temporaryDirectory());
-  const cluster = await RealCluster.start(3, authority, STEADY_LEADER);
+  const cluster = await RealCluster.start(3, authority, { flags: TIMING_FLAGS });
   const writers = Writers.start(cluster, 2);
   const leader = await cluster.leader();
   const { term, lastIndex, clusterId } = await cluster.client.status(leader.url);

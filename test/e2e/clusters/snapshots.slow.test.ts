@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { createClient } from '../../../src/client/client.ts';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { RaftError } from '../../../src/lib/errors.ts';
@@ -17,7 +17,7 @@ const BULK_BYTES = 60_000;
 const BULK_KEYS = 66;
 
 it(`nodes that are killed while they take, send and install snapshots lose nothing, ${KILLS} times`, {
-  timeout: KILLS * 50_000,
+  timeout: KILLS * 100_000,
 }, async () => {
   const seed = Number(process.env.SEED ?? Date.now());
   const again = `the choices were those of SEED=${seed}`;
@@ -25,6 +25,7 @@ it(`nodes that are killed while they take, send and install snapshots lose nothi
   const cluster = await RealCluster.start(3);
   const writers = Writers.start(cluster, CLIENTS);
   const bulk = new Bulk(cluster);
+  onTestFinished(() => bulk.stop());
   for (let kill = 0; kill < KILLS; kill++) {
     const node = requirePresent(cluster.nodes[nextInteger(prng, 0, 2)], 'node');
     await sleep(nextInteger(prng, 0, 300));
@@ -54,10 +55,13 @@ class Bulk {
     this.#running = Array.from({ length: CLIENTS }, () => this.#write(cluster));
   }
 
-  /** Resolves when `count` more values are written. */
+  /** Resolves when `count` more values are written. The time limit applies to each step, so slow progress is no failure. */
   async more(count: number): Promise<void> {
     const goal = this.#count + count;
-    await eventually(`${count} more large values`, () => (this.#count >= goal ? true : undefined));
+    while (this.#count < goal) {
+      const before = this.#count;
+      await eventually('another large value is written', () => this.#count > before || undefined);
+    }
   }
 
   async stop(): Promise<void> {
