@@ -1,4 +1,4 @@
-import { withoutScheme } from '../lib/node-url.ts';
+import { stripScheme } from '../lib/node-url.ts';
 import { HttpAgents } from '../net/http/agents.ts';
 import { parseDenial, parseErrorBody } from '../net/http/error-body.ts';
 import type { ExchangeResult } from '../net/http/exchange.ts';
@@ -58,7 +58,7 @@ export class NodeProbe {
     const program = await identifyProgram((path) =>
       this.#get(url, path, { ...options, timeoutMs: Math.max(1, deadlineMs - performance.now()) }),
     );
-    return { type: 'stranger', reason: `${program ?? 'another program'} answers at ${withoutScheme(url)}` };
+    return { type: 'stranger', reason: `${program ?? 'another program'} answers at ${stripScheme(url)}` };
   }
 
   /**
@@ -90,7 +90,7 @@ export function classifyProbeFailure(
   url: string,
   { cause, code, sent, reason, waitingFor }: Extract<ExchangeResult, { type: 'failed' }>,
 ): NodeProbeFailure {
-  const address = withoutScheme(url);
+  const address = stripScheme(url);
   if (cause === 'certificate') {
     const tlsCause = classifyTlsError(code);
     const error = createTlsConnectError(url, { reason, code });

@@ -4,15 +4,16 @@ export class AssertionFailure extends Error {
 }
 
 /**
- * Throws if `condition` is false, in production too: a faulty node must not continue. `numbers` are appended to the
- * message. Hot paths pass them separately, because a template string would be built even if the assertion holds.
+ * Throws if `condition` is false, in production too: a faulty node must not continue. `messageNumbers` are appended
+ * to the message. Hot paths pass them separately, because a template string would be built even if the assertion
+ * holds.
  */
 export function assert(
   condition: unknown,
   message: string,
-  ...numbers: readonly number[]
+  ...messageNumbers: readonly number[]
 ): asserts condition {
-  if (!condition) throw new AssertionFailure([message, ...numbers].join(' '));
+  if (!condition) throw new AssertionFailure([message, ...messageNumbers].join(' '));
 }
 
 /** Marks the default branch of an exhaustive switch. The compiler proves that it is unreachable. */

@@ -7,7 +7,7 @@ const strictDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 export const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
 
-const BEYOND_LATIN_1 = /[\u0100-\uffff]/;
+const NON_LATIN1_PATTERN = /[\u0100-\uffff]/;
 
 export function encodeUtf8(text: string): Uint8Array {
   return (text.length <= SHORT_TEXT_LENGTH_MAX ? tryEncodeAscii(text) : undefined) ?? encoder.encode(text);
@@ -18,8 +18,8 @@ export function toBytes(bytesOrText: Uint8Array | string): Uint8Array {
 }
 
 /**
- * Texts up to this length are encoded by hand. V8 keeps short arrays on its own heap, which costs a fraction of the
- * `TextEncoder`'s allocation.
+ * ASCII text up to this length is encoded without `TextEncoder`. V8 keeps short arrays on its own heap, which costs a
+ * fraction of the encoder's allocation.
  */
 const SHORT_TEXT_LENGTH_MAX = 64;
 
@@ -64,6 +64,7 @@ export function getUint64(bytes: Uint8Array, offset: number): number {
   return getUint32(bytes, offset + 4) * 2 ** 32 + getUint32(bytes, offset);
 }
 
+/** Writes a little-endian uint32. */
 export function setUint32(bytes: Uint8Array, offset: number, value: number): void {
   bytes[offset] = value;
   bytes[offset + 1] = value >>> 8;
@@ -126,5 +127,5 @@ export function startsWith(bytes: Uint8Array, prefix: Uint8Array, start = 0): bo
  */
 export function estimateTextBytes(text: string): number {
   const bytes = Buffer.byteLength(text);
-  return bytes > text.length && BEYOND_LATIN_1.test(text) ? Math.max(bytes, 2 * text.length) : bytes;
+  return bytes > text.length && NON_LATIN1_PATTERN.test(text) ? Math.max(bytes, 2 * text.length) : bytes;
 }

@@ -1,7 +1,7 @@
 /**
- * A machine-readable reason why a client and a server rejected each other over TLS; it accompanies the error message.
- * The client detects the `server-…` causes during the handshake. The node that rejects a request sends the `client-…`
- * causes.
+ * A machine-readable reason why a TLS connection or request was rejected; it accompanies the error message. A
+ * `server-…` cause means that the client rejected the server during the handshake. A `client-…` cause is sent by the
+ * node that rejected the client.
  */
 export interface Denial {
   readonly cause: DenialCause;

@@ -29,6 +29,7 @@ export type RaftErrorCode =
   | 'already-running'
   | 'address-in-use'
   | 'cannot-create'
+  // The node's settings, certificates or files do not fit its cluster or each other. Not a Raft configuration.
   | 'configuration'
   // This node has been removed from its cluster.
   | 'removed'
@@ -147,13 +148,13 @@ export function toRaftError(error: unknown): RaftError {
 
 /**
  * Creates the error for a client whose command made the state machine's `apply` fail. The code is `outcome-unknown`,
- * because the command is already committed and can still take effect on any node where `apply` succeeds. `reason` (a
- * `machine-error`) becomes the cause.
+ * because the command is already committed and can still take effect on any node where `apply` succeeds.
+ * `machineError` becomes the cause.
  */
-export function createApplyError(reason: RaftError): RaftError {
-  return new RaftError('outcome-unknown', reason.message, {
-    suggestions: reason.suggestions,
-    cause: reason,
+export function createApplyError(machineError: RaftError): RaftError {
+  return new RaftError('outcome-unknown', machineError.message, {
+    suggestions: machineError.suggestions,
+    cause: machineError,
   });
 }
 

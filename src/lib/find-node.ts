@@ -9,8 +9,8 @@ export interface KnownNode {
 }
 
 /**
- * Finds a node by id, name or address (with or without the scheme). Returns undefined if none matches. Throws `usage`
- * if several do.
+ * Finds the node whose id, name or address (with or without the scheme) is `text`. Returns undefined if none matches.
+ * Throws a `usage` error if several do.
  */
 export function findNode<T extends KnownNode>(nodes: readonly T[], text: string): T | undefined {
   const matchersByPriority: readonly ((node: T) => boolean)[] = [
@@ -34,17 +34,18 @@ function matchesAddress(url: string, text: string, isSameHost: (a: string, b: st
   if (!URL.canParse(textWithScheme)) return false;
   const { protocol, hostname, port, pathname } = new URL(textWithScheme);
   // The host must appear literally: `URL` parses 010.0.0.1 as 8.0.0.1, which is not what the user wrote.
-  const isLiteral = text.toLowerCase().includes(hostname);
-  const isSameEndpoint =
+  const isHostLiteral = text.toLowerCase().includes(hostname);
+  const hasSameSchemeAndPort =
     protocol === nodeAddress.protocol && port === nodeAddress.port && /^\/*$/.test(pathname);
-  return isLiteral && isSameEndpoint && isSameHost(hostname, nodeAddress.hostname);
+  return isHostLiteral && hasSameSchemeAndPort && isSameHost(hostname, nodeAddress.hostname);
 }
 
-const LOCAL_ADDRESSES: readonly string[] = ['127.0.0.1', '[::1]'];
+const LOOPBACK_ADDRESSES: readonly string[] = ['127.0.0.1', '[::1]'];
 
 /** Whether one host is `localhost` and the other is a loopback address. */
 function areLocalhostAliases(a: string, b: string): boolean {
   return (
-    (a === 'localhost' && LOCAL_ADDRESSES.includes(b)) || (b === 'localhost' && LOCAL_ADDRESSES.includes(a))
+    (a === 'localhost' && LOOPBACK_ADDRESSES.includes(b)) ||
+    (b === 'localhost' && LOOPBACK_ADDRESSES.includes(a))
   );
 }

@@ -9,9 +9,9 @@ const FNV_PRIME = 0x01000193;
 
 /** Mixes `bytes` into a 32-bit hash. */
 export function hashBytes(hash: number, bytes: Uint8Array): number {
-  let next = hash;
-  for (const byte of bytes) next = Math.imul(next ^ byte, FNV_PRIME);
-  return next >>> 0;
+  let result = hash;
+  for (const byte of bytes) result = Math.imul(result ^ byte, FNV_PRIME);
+  return result >>> 0;
 }
 
 /**
@@ -21,12 +21,12 @@ export function hashBytes(hash: number, bytes: Uint8Array): number {
 const LONG_TEXT_LENGTH_MIN = 128;
 
 /**
- * Mixes `text` into a 32-bit hash. Includes the length, so that different splits of the same characters hash
- * differently.
+ * Mixes `text` into a 32-bit hash. Includes the length, so that hashing "ab" and then "c" differs from "a" and then
+ * "bc".
  */
 export function hashText(hash: number, text: string): number {
-  let next = Math.imul(hash ^ text.length, FNV_PRIME);
-  if (text.length >= LONG_TEXT_LENGTH_MIN) return crc32(text, next >>> 0);
-  for (let i = 0; i < text.length; i++) next = Math.imul(next ^ text.charCodeAt(i), FNV_PRIME);
-  return next >>> 0;
+  let result = Math.imul(hash ^ text.length, FNV_PRIME);
+  if (text.length >= LONG_TEXT_LENGTH_MIN) return crc32(text, result >>> 0);
+  for (let i = 0; i < text.length; i++) result = Math.imul(result ^ text.charCodeAt(i), FNV_PRIME);
+  return result >>> 0;
 }

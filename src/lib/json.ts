@@ -1,13 +1,12 @@
 export type JsonObject = Readonly<Record<string, unknown>>;
 
-/** Whether a value is an object or an array, so that its properties can be read. */
-export function isObject(value: unknown): value is JsonObject {
+export function isObjectOrArray(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null;
 }
 
 /** Whether a value is an object, but not an array. */
 export function isRecord(value: unknown): value is JsonObject {
-  return isObject(value) && !Array.isArray(value);
+  return isObjectOrArray(value) && !Array.isArray(value);
 }
 
 /** Parses JSON. Returns undefined if the text is missing or is not JSON. */

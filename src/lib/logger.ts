@@ -6,7 +6,7 @@ export interface Logger {
 
 /** Wraps a logger so that it never throws. A logging failure, such as a full disk, must not stop the node. */
 export function createSafeLogger(logger: Logger): Logger {
-  const attempt = (log: () => void): void => {
+  const ignoreErrors = (log: () => void): void => {
     try {
       log();
     } catch {
@@ -14,7 +14,7 @@ export function createSafeLogger(logger: Logger): Logger {
     }
   };
   return {
-    info: (message) => attempt(() => logger.info(message)),
-    warn: (message) => attempt(() => logger.warn(message)),
+    info: (message) => ignoreErrors(() => logger.info(message)),
+    warn: (message) => ignoreErrors(() => logger.warn(message)),
   };
 }

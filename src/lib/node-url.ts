@@ -7,12 +7,15 @@ import { MEMBER_URL_BYTES_MAX } from './limits.ts';
 const INVISIBLE_CHARACTERS = /[\u00AD\u200B-\u200F\u202A-\u202E\u2060\uFEFF]/g;
 /** Dashes that word processors substitute for a hyphen. No host name contains one. */
 const TYPOGRAPHIC_DASHES = /[\u2010-\u2015\u2212]/g;
-const IPV6_WITHOUT_BRACKETS = /^[\da-f]*:[\da-f]*:[\da-f:]*$/i;
-const PORT_ONLY = /^(?:https?:\/\/)?:?(\d{1,5})\/?$/i;
+const BARE_IPV6_PATTERN = /^[\da-f]*:[\da-f]*:[\da-f:]*$/i;
+const PORT_ONLY_PATTERN = /^(?:https?:\/\/)?:?(\d{1,5})\/?$/i;
 
 export type Scheme = 'http' | 'https';
 
-/** Wildcard addresses, as `URL` normalizes them. `0` and `[::ffff:0.0.0.0]` become one of these. */
+/**
+ * Wildcard addresses, as `URL` normalizes them. Other spellings, such as `0` and `[::ffff:0.0.0.0]`, become one of
+ * these.
+ */
 const WILDCARD_HOSTS: ReadonlySet<string> = new Set(['0.0.0.0', '[::]', '[::ffff:0:0]']);
 
 /** Returns https if there is a certificate, otherwise http. */
@@ -29,7 +32,7 @@ export function tryParseBaseUrl(text: string, scheme: Scheme = 'http'): string |
   throwIfAmbiguousIp(address);
   // Reject what `URL` would accept too leniently: it drops line breaks, keeps quotes in a host name, parses a bare
   // port such as 7600 as the host 0.0.29.176, and assumes port 80 for `host:$PORT` with an unset PORT.
-  if (/[\s"'`,;*\\]|:\/*$/.test(address) || PORT_ONLY.test(address)) return undefined;
+  if (/[\s"'`,;*\\]|:\/*$/.test(address) || PORT_ONLY_PATTERN.test(address)) return undefined;
   const withScheme = address.includes('://') ? address : `${scheme}://${address}`;
   const url = URL.canParse(withScheme) ? new URL(withScheme) : undefined;
   const isHttpBaseUrl = /^https?:$/.test(url?.protocol ?? '') && !/[?#@]/.test(withScheme);
@@ -37,7 +40,7 @@ export function tryParseBaseUrl(text: string, scheme: Scheme = 'http'): string |
 }
 
 /** Strips the scheme: `http://127.0.0.1:7600` becomes `127.0.0.1:7600`. */
-export function withoutScheme(url: string): string {
+export function stripScheme(url: string): string {
   return url.replace(/^https?:\/\//, '');
 }
 
@@ -52,25 +55,26 @@ export function cleanAddress(text: string): string {
 }
 
 /**
- * Returns an example of a valid address for the invalid `text`: IPv6 with brackets, or a host with the bare port that
- * the user gave.
+ * Returns an example of a valid address to show for the invalid `text`: IPv6 with brackets if `text` is IPv6 without
+ * them, otherwise 127.0.0.1 with the user's bare port or the default port.
  */
 export function suggestAddress(text: string): string {
-  if (IPV6_WITHOUT_BRACKETS.test(text.trim())) return '[::1]:7600';
-  return `127.0.0.1:${PORT_ONLY.exec(text.trim())?.[1] ?? 7600}`;
+  if (BARE_IPV6_PATTERN.test(text.trim())) return '[::1]:7600';
+  return `127.0.0.1:${PORT_ONLY_PATTERN.exec(text.trim())?.[1] ?? 7600}`;
 }
 
 /**
- * Throws `usage` for an IPv4 address that systems would read as a different one. Zero padding means octal: 010.0.0.1
- * is 8.0.0.1. A missing part is filled in: 10.0.1 is 10.0.0.1. Short loopback addresses such as 127.1 are allowed,
- * because people write them on purpose.
+ * Throws `usage` for an IPv4 address that resolves to something other than it seems to say. Zero padding means octal:
+ * 010.0.0.1 is 8.0.0.1. A missing part is filled in: 10.0.1 is 10.0.0.1. Short loopback addresses such as 127.1 are
+ * allowed, because people write them on purpose.
  */
 export function throwIfAmbiguousIp(address: string): void {
   const [, host = ''] = /^(?:https?:\/\/)?([\d.]+)(?:[:/]|$)/i.exec(address) ?? [];
-  if (!PORT_ONLY.test(address) && /^(?!127\.)[1-9]\d*(\.\d+){0,2}$/.test(host))
+  if (!PORT_ONLY_PATTERN.test(address) && /^(?!127\.)[1-9]\d*(\.\d+){0,2}$/.test(host))
     throw new RaftError('usage', `"${host}" is not a complete IP address.`, {
       suggestions: ['Write all four numbers, such as 10.0.0.1.'],
     });
+  // Zero padding is harmless for numbers up to 7, which are the same in octal.
   if (!/(^|\.)0+([1-9]\d|[89])/.test(host)) return;
   const decimal = host.replace(/(^|\.)0+(?=\d)/g, '$1');
   throw new RaftError(
@@ -112,8 +116,8 @@ export function isPeerUrl(text: string): boolean {
 }
 
 /**
- * Whether a URL has a wildcard address. A server can listen on one, but a node on another host that connects to it
- * reaches its own host.
+ * Whether a URL has a wildcard address such as 0.0.0.0. A server can listen on it, but connecting to it reaches only
+ * the caller's own host.
  */
 export function isWildcardUrl(url: string): boolean {
   return URL.canParse(url) && WILDCARD_HOSTS.has(new URL(url).hostname);

@@ -5,11 +5,12 @@ const CHUNK_KEYS_MAX = 32_768;
 const SMALL_CHUNK_KEYS_MAX = 512;
 
 /** Number of keys sampled to estimate the median at which a chunk is split. */
-const SAMPLE_KEYS = 15;
+const MEDIAN_SAMPLE_SIZE = 15;
 
 interface Chunk {
   /**
-   * Every key of this chunk is at least this, and every key of an earlier chunk is less. Ignored for the first chunk.
+   * The inclusive lower bound of this chunk's keys; earlier chunks have only smaller keys. Ignored for the first
+   * chunk.
    */
   readonly lowerBound: string;
   /** The chunk's keys, not necessarily sorted. */
@@ -27,14 +28,14 @@ export class SortedKeys {
 
   /** Adds a key, which must not already be in the set. */
   add(key: string): void {
-    const chunkIndex = this.#findChunk(key);
+    const chunkIndex = this.#findChunkIndex(key);
     const chunk = this.#chunks[chunkIndex];
     if (chunk === undefined) this.#chunks.push({ lowerBound: key, keys: [key] });
     else if (chunk.keys.push(key) > CHUNK_KEYS_MAX) this.#chunks.splice(chunkIndex, 1, ...splitChunk(chunk));
   }
 
   remove(key: string): void {
-    const chunkIndex = this.#findSmallChunk(key);
+    const chunkIndex = this.#splitAndFindChunk(key);
     const keys = this.#chunks[chunkIndex]?.keys ?? [];
     const position = keys.indexOf(key);
     if (position === -1) return;
@@ -43,16 +44,16 @@ export class SortedKeys {
   }
 
   /** Iterates in order over the keys from `startKey` on. The set must not change during the iteration. */
-  *from(startKey: string): Generator<string> {
-    for (let next: string | undefined = startKey; next !== undefined; ) {
-      const chunkIndex = this.#findSmallChunk(next);
+  *iterateFrom(startKey: string): Generator<string> {
+    for (let nextLowerBound: string | undefined = startKey; nextLowerBound !== undefined; ) {
+      const chunkIndex = this.#splitAndFindChunk(nextLowerBound);
       for (const key of this.#chunks[chunkIndex]?.keys.sort() ?? []) if (key >= startKey) yield key;
-      next = this.#chunks[chunkIndex + 1]?.lowerBound;
+      nextLowerBound = this.#chunks[chunkIndex + 1]?.lowerBound;
     }
   }
 
   /** Returns the index of the chunk that `key` belongs to. */
-  #findChunk(key: string): number {
+  #findChunkIndex(key: string): number {
     let low = 1;
     let high = this.#chunks.length;
     while (low < high) {
@@ -63,10 +64,10 @@ export class SortedKeys {
     return low - 1;
   }
 
-  /** Like `#findChunk`, but splits the chunk until it has at most `SMALL_CHUNK_KEYS_MAX` keys. */
-  #findSmallChunk(key: string): number {
+  /** Like `#findChunkIndex`, but first splits the key's chunk until it has at most `SMALL_CHUNK_KEYS_MAX` keys. */
+  #splitAndFindChunk(key: string): number {
     for (;;) {
-      const chunkIndex = this.#findChunk(key);
+      const chunkIndex = this.#findChunkIndex(key);
       const chunk = this.#chunks[chunkIndex];
       if (chunk === undefined || chunk.keys.length <= SMALL_CHUNK_KEYS_MAX) return chunkIndex;
       this.#chunks.splice(chunkIndex, 1, ...splitChunk(chunk));
@@ -77,10 +78,10 @@ export class SortedKeys {
 /** Splits a chunk at its approximate median. */
 function splitChunk({ lowerBound, keys }: Chunk): [Chunk, Chunk] {
   const sample = Array.from(
-    { length: SAMPLE_KEYS },
-    (_, i) => keys[Math.floor((i * keys.length) / SAMPLE_KEYS)] ?? '',
+    { length: MEDIAN_SAMPLE_SIZE },
+    (_, i) => keys[Math.floor((i * keys.length) / MEDIAN_SAMPLE_SIZE)] ?? '',
   );
-  const median = sample.sort()[SAMPLE_KEYS >> 1] ?? '';
+  const median = sample.sort()[MEDIAN_SAMPLE_SIZE >> 1] ?? '';
   const lower: Chunk = { lowerBound, keys: [] };
   const upper: Chunk = { lowerBound: median, keys: [] };
   for (const key of keys) (key < median ? lower : upper).keys.push(key);

@@ -1,18 +1,21 @@
 import { MACHINE_STATE_BYTES_MAX } from './limits.ts';
 
-/** Besides the state, the heap must hold the data of a snapshot in progress, requests and recent changes. */
+/**
+ * How much larger than the state machine's state the heap must be: it also holds a snapshot in progress, requests and
+ * recent changes.
+ */
 const HEAP_TO_STATE_RATIO = 4;
 
 const MIB = 2 ** 20;
 
 /** Returns the maximum size of the state machine's state for a heap of `heapBytes`. */
-export function computeStateLimit(heapBytes: number): number {
+export function computeStateBytesMax(heapBytes: number): number {
   return Math.min(MACHINE_STATE_BYTES_MAX, Math.floor(heapBytes / HEAP_TO_STATE_RATIO));
 }
 
 /**
- * Returns the Node option that would allow a state about twice as large. Undefined if the limit is already
- * `MACHINE_STATE_BYTES_MAX`.
+ * Returns the Node.js option that would allow a state twice as large as `stateBytesMax`, up to
+ * `MACHINE_STATE_BYTES_MAX`. Returns undefined if that limit is already reached.
  */
 export function suggestLargerHeap(stateBytesMax: number): string | undefined {
   if (stateBytesMax >= MACHINE_STATE_BYTES_MAX) return undefined;

@@ -16,7 +16,7 @@ interface Timers {
 const TIME_MS_MAX = 8.64e15;
 
 /** Size of an encoded timestamp, a uint64. */
-export const TIME_BYTES = 8;
+export const TIMESTAMP_BYTES = 8;
 
 /** Waits for `ms` on an injected clock, or until `signal` aborts. Never rejects. For real time, see `sys/sleep.ts`. */
 export function sleepOnClock(clock: Timers, ms: number, signal?: AbortSignal): Promise<void> {
@@ -36,14 +36,14 @@ export function isWallTime(value: unknown): value is number {
   return Number.isInteger(value) && Number(value) >= 0 && Number(value) <= TIME_MS_MAX;
 }
 
-/** Writes a Unix time in milliseconds as a uint64 at offset `at`. */
-export function setWallTime(bytes: Uint8Array, at: number, timeMs: number): void {
+/** Writes a Unix time in milliseconds as a little-endian uint64. */
+export function setWallTime(bytes: Uint8Array, offset: number, timeMs: number): void {
   assert(isWallTime(timeMs), 'Not a time in whole milliseconds since 1970:', timeMs);
-  setUint64(bytes, at, timeMs);
+  setUint64(bytes, offset, timeMs);
 }
 
-/** Reads the timestamp at offset `at`. Returns undefined if it is truncated or out of range. */
-export function getWallTime(bytes: Uint8Array, at: number): number | undefined {
-  const timeMs = getUint64(bytes, at);
-  return bytes.length >= at + TIME_BYTES && timeMs <= TIME_MS_MAX ? timeMs : undefined;
+/** Reads a Unix time in milliseconds. Returns undefined if it is truncated or out of range. */
+export function getWallTime(bytes: Uint8Array, offset: number): number | undefined {
+  const timeMs = getUint64(bytes, offset);
+  return bytes.length >= offset + TIMESTAMP_BYTES && timeMs <= TIME_MS_MAX ? timeMs : undefined;
 }

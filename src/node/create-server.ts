@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto';
 import { getHeapStatistics } from 'node:v8';
 import { RaftError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
-import { computeStateLimit } from '../lib/state-limit.ts';
+import { computeStateBytesMax } from '../lib/state-limit.ts';
 import { systemClock } from '../raft/clock.ts';
 import { type LogIndex, parseNodeId } from '../raft/model/brands.ts';
 import { createSystemProcessTable, readProcessUsage } from '../raft/processes.ts';
@@ -39,7 +39,7 @@ const NOOP_LOGGER: Logger = { info: () => {}, warn: () => {} };
 
 const SEED_RANGE = 2 ** 47;
 
-const stateBytesMax = computeStateLimit(getHeapStatistics().heap_size_limit);
+const stateBytesMax = computeStateBytesMax(getHeapStatistics().heap_size_limit);
 
 /**
  * Creates a server (NewServer in peterbourgon/raft). Set its members with `setConfiguration`, connect it with

@@ -9,7 +9,7 @@ const keyOf = (i: number): string => `key-${(i * 7_919) % MANY}`;
 
 function take(keys: SortedKeys, first: string, count: number): readonly string[] {
   const taken: string[] = [];
-  for (const key of keys.from(first)) {
+  for (const key of keys.iterateFrom(first)) {
     if (taken.length === count) break;
     taken.push(key);
   }
@@ -23,9 +23,9 @@ describe('sorted keys', () => {
     for (const key of all) keys.add(key);
     all.sort();
     expect(take(keys, 'key-3', 20)).toEqual(all.filter((key) => key >= 'key-3').slice(0, 20));
-    expect([...keys.from('')]).toEqual(all);
-    expect([...keys.from('key-99')]).toEqual(all.filter((key) => key >= 'key-99'));
-    expect([...keys.from('z')]).toEqual([]);
+    expect([...keys.iterateFrom('')]).toEqual(all);
+    expect([...keys.iterateFrom('key-99')]).toEqual(all.filter((key) => key >= 'key-99'));
+    expect([...keys.iterateFrom('z')]).toEqual([]);
   });
 
   it('behave like a sorted list while they are added, removed and listed in any order', () => {
@@ -51,7 +51,7 @@ describe('sorted keys', () => {
             if (type === 'remove many') model.delete(key);
           }
         }
-        expect([...keys.from('')]).toEqual([...model].sort());
+        expect([...keys.iterateFrom('')]).toEqual([...model].sort());
       }),
       { numRuns: scaled(60, 600) },
     );

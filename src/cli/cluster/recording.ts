@@ -30,7 +30,7 @@ export const recordingFileFlag = Flags.custom<string>({
 });
 
 export function createRecordingHeader(intervalMs: number): RecordingHeader {
-  return { version: VERSION, intervalMs, utcOffsetMinutes: getLocalZone().offsetAt(Date.now()) / 60_000 };
+  return { version: VERSION, intervalMs, utcOffsetMinutes: getLocalZone().getOffsetMs(Date.now()) / 60_000 };
 }
 
 /** The output paths from `--record` and `--html`. */

@@ -77,7 +77,7 @@ export function parseTimeNear(text: string, nearMs = Date.now()): number {
  */
 export function describeTimeFlags(flags: Readonly<Record<string, unknown>>): string | undefined {
   const clauses = Object.entries(flags).flatMap(([name, value]) =>
-    value instanceof Date && getLocalZone().offsetAt(value.getTime()) !== 0
+    value instanceof Date && getLocalZone().getOffsetMs(value.getTime()) !== 0
       ? `--${name} is ${formatZonedTime(value.getTime())}`
       : [],
   );
@@ -145,18 +145,18 @@ function toIsoOffset(zone = 'Z'): string {
  * daylight saving change skips or repeats it.
  */
 function resolveLocalTime(text: string, wallMs: number, { isStartOfDay }: { isStartOfDay: boolean }): number {
-  const { offsetAt, isExact } = getLocalZone();
+  const { getOffsetMs, isExact } = getLocalZone();
   if (!isExact)
     throw createUsageError(`"${text}" is a local time, but the time zone TZ=${process.env.TZ} is unknown.`, [
       OFFSET_SUGGESTION,
     ]);
   // Try the UTC offsets of the day before and the day after. They differ only near a daylight saving change.
   const [withOldOffsetMs, withNewOffsetMs] = [
-    wallMs - offsetAt(wallMs - DAY_MS),
-    wallMs - offsetAt(wallMs + DAY_MS),
+    wallMs - getOffsetMs(wallMs - DAY_MS),
+    wallMs - getOffsetMs(wallMs + DAY_MS),
   ];
   const [firstMs, secondMs] = [...new Set([withOldOffsetMs, withNewOffsetMs])].filter(
-    (ms) => ms + offsetAt(ms) === wallMs,
+    (ms) => ms + getOffsetMs(ms) === wallMs,
   );
   // A day has a start even if its midnight is skipped or repeated.
   if (isStartOfDay) return firstMs ?? withOldOffsetMs;

@@ -1,6 +1,6 @@
 // Formats commands and values for the terminal, with control characters made safe.
 
-import { isObject, tryParseJson } from '../../lib/json.ts';
+import { isObjectOrArray, tryParseJson } from '../../lib/json.ts';
 import { DETAIL_TEXT_CHARACTERS_MAX } from '../../lib/limits.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 
@@ -53,5 +53,5 @@ export function parseJsonContainer(text: string): object | undefined {
   // Reject text with 16 digits in a row: `JSON.parse` could round such a number.
   if (!/^\s*[[{]/.test(text) || /\d{16}/.test(text)) return undefined;
   const value = tryParseJson(text);
-  return isObject(value) ? value : undefined;
+  return isObjectOrArray(value) ? value : undefined;
 }

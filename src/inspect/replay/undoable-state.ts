@@ -112,7 +112,7 @@ export class UndoableState {
     const keyCount = this.#values.size;
     const items: StateItem[] = [];
     const firstKey = firstChange === undefined || keyCount <= STATE_ITEMS_SHOWN_MAX ? '' : firstChange.key;
-    for (const key of this.#keys.from(firstKey)) {
+    for (const key of this.#keys.iterateFrom(firstKey)) {
       if (items.length === STATE_ITEMS_SHOWN_MAX) break;
       items.push({ key: truncate(key), value: truncate(this.#values.get(key) ?? '') });
     }

@@ -13,7 +13,7 @@ export interface AtomicWriteOptions {
   readonly beforeRename?: (temporaryPath: string) => Promise<unknown>;
   /**
    * For a new file whose name depends on its content: called with the temporary path, and returns the final path,
-   * which must be in the same directory.
+   * which must be in the same directory. Ignored if `overwrite` is set.
    */
   readonly choosePath?: (temporaryPath: string) => Promise<string>;
 }
@@ -33,21 +33,21 @@ export async function writeFileAtomic(
   chunks: AsyncIterable<string | Uint8Array> | Iterable<string | Uint8Array>,
   { overwrite = false, mode, beforeRename, choosePath }: AtomicWriteOptions = {},
 ): Promise<void> {
-  const existing = await (overwrite ? stat(path) : lstat(path)).catch(() => undefined);
-  if (existing !== undefined && !overwrite) throw createExistsError(path);
+  const existingStats = await (overwrite ? stat(path) : lstat(path)).catch(() => undefined);
+  if (existingStats !== undefined && !overwrite) throw createExistsError(path);
   // The name is random so that it does not collide with an existing link or with another command's temporary file.
   const temporaryPath = `${path}.${randomBytes(4).toString('hex')}.new`;
-  const discard = (): void => rmSync(temporaryPath, { force: true });
+  const removeTemporaryFile = (): void => rmSync(temporaryPath, { force: true });
   // This program's signal handlers call `process.exit`, which skips the `finally` block.
-  process.once('exit', discard);
+  process.once('exit', removeTemporaryFile);
   try {
-    await writeAndSync(temporaryPath, chunks, { existing, mode });
+    await writeAndSync(temporaryPath, chunks, { existing: existingStats, mode });
     await beforeRename?.(temporaryPath);
     if (overwrite) await rename(temporaryPath, path);
     else await linkWithoutReplacing(temporaryPath, (await choosePath?.(temporaryPath)) ?? path);
   } finally {
-    process.off('exit', discard);
-    discard();
+    process.off('exit', removeTemporaryFile);
+    removeTemporaryFile();
   }
   await syncDirectory(dirname(path));
 }

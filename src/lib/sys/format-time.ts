@@ -8,14 +8,18 @@ export function formatUtcTime(timeMs: number): string {
 
 /** Formats a time in the local time zone: `2026-12-21 14:05:00`. */
 export function formatLocalTime(timeMs: number): string {
-  const date = toWallClock(timeMs);
-  const day = [date.getUTCFullYear(), padTwoDigits(date.getUTCMonth() + 1), padTwoDigits(date.getUTCDate())];
-  return `${day.join('-')} ${formatClock(date)}`;
+  const date = shiftToLocalTime(timeMs);
+  const dateParts = [
+    date.getUTCFullYear(),
+    padTwoDigits(date.getUTCMonth() + 1),
+    padTwoDigits(date.getUTCDate()),
+  ];
+  return `${dateParts.join('-')} ${formatUtcTimeOfDay(date)}`;
 }
 
 /** Formats the local time of day: `14:05:00`. */
 export function formatLocalClock(timeMs: number): string {
-  return formatClock(toWallClock(timeMs));
+  return formatUtcTimeOfDay(shiftToLocalTime(timeMs));
 }
 
 /** Formats the local time of day, `14:03:12`, or `2026-05-09 14:03` if `timeMs` is a day or more before `nowMs`. */
@@ -28,17 +32,17 @@ export function formatRecentTime(timeMs: number, nowMs: number): string {
  * `2026-12-21 14:05:00 +01:00` or `2026-12-21 13:05:00 UTC`.
  */
 export function formatZonedTime(timeMs: number): string {
-  const offsetMs = getLocalZone().offsetAt(timeMs);
-  const offset = `${offsetMs < 0 ? '-' : '+'}${formatClock(new Date(Math.abs(offsetMs))).replace(/:00$/, '')}`;
-  return `${formatLocalTime(timeMs)} ${offsetMs === 0 ? 'UTC' : offset}`;
+  const offsetMs = getLocalZone().getOffsetMs(timeMs);
+  const offsetText = `${offsetMs < 0 ? '-' : '+'}${formatUtcTimeOfDay(new Date(Math.abs(offsetMs))).replace(/:00$/, '')}`;
+  return `${formatLocalTime(timeMs)} ${offsetMs === 0 ? 'UTC' : offsetText}`;
 }
 
 /** Returns a date whose UTC fields show the local time. */
-function toWallClock(timeMs: number): Date {
-  return new Date(timeMs + getLocalZone().offsetAt(timeMs));
+function shiftToLocalTime(timeMs: number): Date {
+  return new Date(timeMs + getLocalZone().getOffsetMs(timeMs));
 }
 
-function formatClock(date: Date): string {
+function formatUtcTimeOfDay(date: Date): string {
   return [date.getUTCHours(), date.getUTCMinutes(), date.getUTCSeconds()].map(padTwoDigits).join(':');
 }
 

@@ -32,10 +32,10 @@ export async function needsOwnerChange(directory: string): Promise<boolean> {
 }
 
 /**
- * If running as root, creates an empty file with the owner of its directory. If it cannot be created, the caller's
- * own `open` reports why.
+ * If running as root, creates an empty file with the owner of its directory. Ignores a failure, which the caller's
+ * own `open` will report.
  */
-export async function createFileForOwner(path: string): Promise<void> {
+export async function precreateFileIfRoot(path: string): Promise<void> {
   if (process.geteuid?.() !== 0) return;
   const file = await open(path, 'wx').catch(() => undefined);
   if (file === undefined) return;
@@ -61,8 +61,9 @@ export async function makeDirectory(path: string): Promise<void> {
 }
 
 /**
- * Creates a directory and its missing parents, and returns the topmost one created. Avoids Node's recursive `mkdir`,
- * which never returns if the kernel reports ENOENT although the parent exists, as under /proc.
+ * Creates a directory and its missing parents. Returns the topmost one created, or undefined if the directory
+ * existed. Avoids Node's recursive `mkdir`, which never returns if the kernel reports ENOENT although the parent
+ * exists, as under /proc.
  */
 export async function makeDirectories(path: string): Promise<string | undefined> {
   try {

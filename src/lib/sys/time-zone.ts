@@ -7,7 +7,7 @@ import { resolve } from 'node:path';
 import { DAY_MS, HOUR_MS } from '../time.ts';
 
 export interface TimeZone {
-  readonly offsetAt: OffsetAt;
+  readonly getOffsetMs: UtcOffsetLookup;
   /** False if the offsets are a guess: good enough to print a time, but not to interpret one that the user gives. */
   readonly isExact: boolean;
 }
@@ -16,7 +16,7 @@ const SYSTEM_ZONE_FILE = '/etc/localtime';
 const ZONE_DIRECTORY = '/usr/share/zoneinfo';
 
 /** Values of TZ that mean UTC even if no such zone file exists. */
-const UTC_NAME = /^(|(Etc\/)?(UTC|GMT)|\/etc\/localtime)$/;
+const UTC_NAME_PATTERN = /^(|(Etc\/)?(UTC|GMT)|\/etc\/localtime)$/;
 
 /** The US daylight saving dates, which most C libraries assume if a rule has none. */
 const DEFAULT_DST_DATES = 'M3.2.0,M11.1.0';
@@ -25,33 +25,33 @@ const TZIF_HEADER_BYTES = 44;
 /** The size of a "local time type" record in a TZif zone file. Its first four bytes are the UTC offset in seconds. */
 const TIME_TYPE_BYTES = 6;
 
-let cached: { readonly name: string; readonly zone: TimeZone } | undefined;
+let cachedZone: { readonly name: string; readonly zone: TimeZone } | undefined;
 
 /** Returns how far local time is ahead of UTC at a Unix time. Both values are in milliseconds. */
-export type OffsetAt = (timeMs: number) => number;
+export type UtcOffsetLookup = (timeMs: number) => number;
 
 const ZONE_NAME_PATTERN = '(?:[A-Za-z]{3,}|<[A-Za-z0-9+-]{3,}>)';
 const HOURS_PATTERN = String.raw`\d{1,3}(?::[0-5]?\d){0,2}`;
 const OFFSET_PATTERN = String.raw`([+-]?(?:2[0-4]|[01]?\d)(?::[0-5]?\d){0,2})`;
 const TRANSITION_PATTERN = String.raw`,(J?\d{1,3}|M(?:1[0-2]|0?[1-9])\.[1-5]\.[0-6])(?:/([+-]?${HOURS_PATTERN}))?`;
-const POSIX_RULE = new RegExp(
+const POSIX_RULE_PATTERN = new RegExp(
   `^${ZONE_NAME_PATTERN}${OFFSET_PATTERN}(?:${ZONE_NAME_PATTERN}${OFFSET_PATTERN}?${TRANSITION_PATTERN}${TRANSITION_PATTERN})?$`,
 );
 
 export function getLocalZone(): TimeZone {
   const name = process.env.TZ ?? SYSTEM_ZONE_FILE;
-  if (cached?.name !== name) cached = { name, zone: findZone(name.replace(/^:/, '')) };
-  return cached.zone;
+  if (cachedZone?.name !== name) cachedZone = { name, zone: loadZone(name.replace(/^:/, '')) };
+  return cachedZone.zone;
 }
 
-function findZone(name: string): TimeZone {
+function loadZone(name: string): TimeZone {
   const zone = readZoneFile(resolve(process.env.TZDIR || ZONE_DIRECTORY, name));
   if (zone !== undefined) return zone;
-  const offsetAt = parseZoneRule(name);
-  if (offsetAt !== undefined) return { offsetAt, isExact: true };
+  const getOffsetMs = parseZoneRule(name);
+  if (getOffsetMs !== undefined) return { getOffsetMs, isExact: true };
   return {
-    offsetAt: parseZoneRule(`${name},${DEFAULT_DST_DATES}`) ?? (() => 0),
-    isExact: UTC_NAME.test(name),
+    getOffsetMs: parseZoneRule(`${name},${DEFAULT_DST_DATES}`) ?? (() => 0),
+    isExact: UTC_NAME_PATTERN.test(name),
   };
 }
 
@@ -74,19 +74,19 @@ function decodeZoneFile(file: Buffer): TimeZone | undefined {
   const { changeCount, leapCount, blockBytes } = decodeHeader(block, 8);
   // Each transition takes 9 bytes: all 8-byte times come first, then a 1-byte type index for each.
   const typesStart = TZIF_HEADER_BYTES + 9 * changeCount;
-  const readTypeOffset = (type: number) => 1_000 * block.readInt32BE(typesStart + TIME_TYPE_BYTES * type);
+  const readUtcOffsetMs = (type: number) => 1_000 * block.readInt32BE(typesStart + TIME_TYPE_BYTES * type);
   const transitions = Array.from({ length: changeCount }, (_, i) => ({
     timeMs: 1_000 * Number(block.readBigInt64BE(TZIF_HEADER_BYTES + 8 * i)),
-    offsetMs: readTypeOffset(block.readUInt8(typesStart - changeCount + i)),
+    offsetMs: readUtcOffsetMs(block.readUInt8(typesStart - changeCount + i)),
   }));
-  const firstOffsetMs = readTypeOffset(0);
-  const ruleOffsetAt = parseZoneRule(block.toString('latin1', blockBytes).trim());
-  const ruleFromMs = transitions.at(-1)?.timeMs ?? Number.POSITIVE_INFINITY;
+  const firstOffsetMs = readUtcOffsetMs(0);
+  const getRuleOffsetMs = parseZoneRule(block.toString('latin1', blockBytes).trim());
+  const lastTransitionAtMs = transitions.at(-1)?.timeMs ?? Number.POSITIVE_INFINITY;
   return {
-    offsetAt: (timeMs) =>
-      ruleOffsetAt !== undefined && timeMs >= ruleFromMs
-        ? ruleOffsetAt(timeMs)
-        : (transitions.findLast((change) => change.timeMs <= timeMs)?.offsetMs ?? firstOffsetMs),
+    getOffsetMs: (timeMs) =>
+      getRuleOffsetMs !== undefined && timeMs >= lastTransitionAtMs
+        ? getRuleOffsetMs(timeMs)
+        : (transitions.findLast((transition) => transition.timeMs <= timeMs)?.offsetMs ?? firstOffsetMs),
     // In a zone that counts leap seconds, `date` is about half a minute behind these offsets.
     isExact: leapCount === 0,
   };
@@ -113,40 +113,42 @@ function decodeHeader(block: Buffer, timeBytes: number) {
  * Parses a POSIX time zone rule, such as `EST5EDT,M3.2.0,M11.1.0`. Returns undefined if it is invalid, or has
  * daylight saving time without dates.
  */
-function parseZoneRule(text: string): OffsetAt | undefined {
-  const [, standard, dstOffset, startDay, startTime = '2', endDay, endTime = '2'] =
-    POSIX_RULE.exec(text) ?? [];
-  if (standard === undefined) return undefined;
+function parseZoneRule(text: string): UtcOffsetLookup | undefined {
+  const [, standardOffset, dstOffset, startDay, startTime = '2', endDay, endTime = '2'] =
+    POSIX_RULE_PATTERN.exec(text) ?? [];
+  if (standardOffset === undefined) return undefined;
   // POSIX offsets are positive west of Greenwich, so negate them.
-  const standardMs = 0 - parseHours(standard);
-  if (startDay === undefined || endDay === undefined) return () => standardMs;
-  const dstMs = dstOffset === undefined ? standardMs + HOUR_MS : 0 - parseHours(dstOffset);
+  const standardOffsetMs = 0 - parseRuleTimeMs(standardOffset);
+  if (startDay === undefined || endDay === undefined) return () => standardOffsetMs;
+  const dstOffsetMs = dstOffset === undefined ? standardOffsetMs + HOUR_MS : 0 - parseRuleTimeMs(dstOffset);
   return (timeMs) => {
     const year = new Date(timeMs).getUTCFullYear();
-    const startMs = resolveRuleDay(startDay, year) + parseHours(startTime) - standardMs;
-    const endMs = resolveRuleDay(endDay, year) + parseHours(endTime) - dstMs;
-    const [hasStarted, hasEnded] = [timeMs >= startMs, timeMs >= endMs];
+    const dstStartAtMs = resolveRuleDay(startDay, year) + parseRuleTimeMs(startTime) - standardOffsetMs;
+    const dstEndAtMs = resolveRuleDay(endDay, year) + parseRuleTimeMs(endTime) - dstOffsetMs;
+    const [hasStarted, hasEnded] = [timeMs >= dstStartAtMs, timeMs >= dstEndAtMs];
     // In the southern hemisphere, daylight saving time spans the new year.
-    const isDst = startMs > endMs ? hasStarted || !hasEnded : hasStarted && !hasEnded;
-    return isDst ? dstMs : standardMs;
+    const isDst = dstStartAtMs > dstEndAtMs ? hasStarted || !hasEnded : hasStarted && !hasEnded;
+    return isDst ? dstOffsetMs : standardOffsetMs;
   };
 }
 
 /** Parses a time such as `-3:30` into milliseconds. */
-function parseHours(text: string): number {
+function parseRuleTimeMs(text: string): number {
   const [hours = 0, minutes = 0, seconds = 0] = text.split(':').map((part) => Math.abs(Number(part)));
   return (text.startsWith('-') ? -1_000 : 1_000) * (3_600 * hours + 60 * minutes + seconds);
 }
 
 /**
- * Returns midnight UTC of a day in a POSIX rule: `M3.5.0` is the last Sunday of March, `J60` is always 1 March, and a
- * bare number is the zero-based day of the year.
+ * Returns midnight UTC, in Unix milliseconds, of a day in a POSIX rule: `M3.5.0` is the last Sunday of March, `J60`
+ * is always 1 March, and a bare number is the zero-based day of the year.
  */
 function resolveRuleDay(day: string, year: number): number {
-  const [number = 0, week = 0, weekday = 0] = day.replace(/^[JM]/, '').split('.').map(Number);
-  if (day.startsWith('J')) return number < 60 ? Date.UTC(year, 0, number) : Date.UTC(year, 2, number - 59);
-  if (!day.startsWith('M')) return Date.UTC(year, 0, number + 1);
-  const firstMs = Date.UTC(year, number - 1);
-  const dayMs = firstMs + DAY_MS * (((weekday - new Date(firstMs).getUTCDay() + 7) % 7) + 7 * (week - 1));
-  return dayMs < Date.UTC(year, number) ? dayMs : dayMs - 7 * DAY_MS;
+  const [dayOrMonth = 0, week = 0, weekday = 0] = day.replace(/^[JM]/, '').split('.').map(Number);
+  if (day.startsWith('J'))
+    return dayOrMonth < 60 ? Date.UTC(year, 0, dayOrMonth) : Date.UTC(year, 2, dayOrMonth - 59);
+  if (!day.startsWith('M')) return Date.UTC(year, 0, dayOrMonth + 1);
+  const monthStartMs = Date.UTC(year, dayOrMonth - 1);
+  const dayMs =
+    monthStartMs + DAY_MS * (((weekday - new Date(monthStartMs).getUTCDay() + 7) % 7) + 7 * (week - 1));
+  return dayMs < Date.UTC(year, dayOrMonth) ? dayMs : dayMs - 7 * DAY_MS;
 }

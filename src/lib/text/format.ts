@@ -15,7 +15,7 @@ const DURATION_STYLES = {
 
 /**
  * Formats a duration in one of these styles:
- * - `sentence`: in the largest unit of which there are at least two: `90 s`, `5 minutes`, `36 hours`.
+ * - `sentence`: rounded, switching to a larger unit at two of it: `90 s`, `2 minutes`, `36 hours`, `2 days`.
  * - `precise`: like `sentence`, but short durations are precise enough to compare: `740 ms`, `1.4 s`, `14 s`.
  * - `exact`: spelled out without rounding: `1 hour 30 minutes`.
  * - `compact`: at most six characters, for tables: `0.8 ms`, `340 ms`, `1.2 s`, `4 min`.
@@ -53,14 +53,14 @@ export function formatCount(count: number | null): string {
   return rounded < 10_000_000 ? `${Math.floor(rounded / 1_000)}k` : `${Math.floor(rounded / 1_000_000)}M`;
 }
 
-const LONG_UNITS = [
+const UNITS_ABOVE_SECOND = [
   ['day', DAY_MS],
   ['hour', HOUR_MS],
   ['minute', MINUTE_MS],
 ] as const;
 
 function formatSentenceDuration(ms: number): string {
-  for (const [name, unitMs] of LONG_UNITS)
+  for (const [name, unitMs] of UNITS_ABOVE_SECOND)
     if (ms >= 2 * unitMs) return pluralize(Math.round(ms / unitMs), name);
   return `${Math.round(ms / SECOND_MS)} s`;
 }
@@ -73,7 +73,7 @@ function formatPreciseDuration(ms: number): string {
 function formatExactDuration(ms: number): string {
   const parts: string[] = [];
   let restMs = ms;
-  for (const [name, unitMs] of [...LONG_UNITS, ['second', SECOND_MS], ['millisecond', 1]] as const) {
+  for (const [name, unitMs] of [...UNITS_ABOVE_SECOND, ['second', SECOND_MS], ['millisecond', 1]] as const) {
     if (restMs < unitMs) continue;
     parts.push(pluralize(Math.floor(restMs / unitMs), name));
     restMs %= unitMs;
@@ -105,7 +105,7 @@ function formatCompactBytes(bytes: number): string {
   return `${formatShortNumber(bytes / 1000 ** power)} ${units[power]}`;
 }
 
-/** Keeps one decimal for a number below 10, unless that decimal is 0. */
+/** Rounds a number below 10 to one decimal (dropping `.0`), and a larger one to an integer. */
 function formatShortNumber(value: number): string {
   const short = value < 9.95 ? value.toFixed(1) : value.toFixed(0);
   return short.replace(/\.0$/, '');

@@ -9,11 +9,11 @@ import type { Denial } from '../denial.ts';
  * Matches the certificate date in a rejection message, in UTC: the day of expiry, or the day and time from which it
  * is valid.
  */
-const VALIDITY_LIMIT = /(expired on|not valid before) (\d{4}-\d\d-\d\d)(?: (\d\d:\d\d))?/;
+const CERTIFICATE_DATE_PATTERN = /(expired on|not valid before) (\d{4}-\d\d-\d\d)(?: (\d\d:\d\d))?/;
 
 /**
- * Error messages of the key-value store that were worded differently in data format 1. Sessions store responses,
- * so replaying an old entry must produce the old wording.
+ * The starts of the key-value store's error messages that were worded differently in data format 1. Sessions store
+ * responses, so replaying an old entry must produce the old wording.
  */
 const FORMAT_1_MESSAGES: readonly (readonly [now: string, before: string])[] = [
   ['the command begins with { but is not valid JSON', 'the command begins like JSON but is none'],
@@ -26,8 +26,11 @@ const FORMAT_1_MESSAGES: readonly (readonly [now: string, before: string])[] = [
 
 /** Returns an error message of the key-value store as data format 1 worded it. */
 export function toFormat1Message(message: string): string {
-  const [current, original] = FORMAT_1_MESSAGES.find(([start]) => message.startsWith(start)) ?? ['', ''];
-  return original + message.slice(current.length);
+  const [currentStart, format1Start] = FORMAT_1_MESSAGES.find(([start]) => message.startsWith(start)) ?? [
+    '',
+    '',
+  ];
+  return format1Start + message.slice(currentStart.length);
 }
 
 /**
@@ -38,18 +41,21 @@ export function parseLegacyDenial(message: string): Denial | undefined {
   if (message.includes('requires TLS')) return { cause: 'client-without-tls' };
   if (message.includes('is not from an authority')) return { cause: 'client-untrusted' };
   if (message.includes('is from an authority')) return { cause: 'server-untrusted' };
-  const [, verb, day, time = '00:00'] = VALIDITY_LIMIT.exec(message) ?? [];
+  const [, verb, day, time = '00:00'] = CERTIFICATE_DATE_PATTERN.exec(message) ?? [];
   const limitMs = new Date(`${day}T${time}Z`).getTime();
   if (Number.isNaN(limitMs)) return undefined;
   return { cause: verb === 'expired on' ? 'client-expired' : 'client-not-yet-valid', limitMs };
 }
 
-/** Whether the key-value store rejected an operation because its release does not know it. */
+/** Whether an error message says that the key-value store does not know an operation, as an older release would. */
 export function isUnknownOperationMessage(message: string): boolean {
   return message.includes('expected "put KEY VALUE"');
 }
 
-/** Whether a node exited because its data is damaged or gone: its error then suggests a repair or a rejoin. */
+/**
+ * Whether an error suggests a repair or a rejoin, which means that the node exited because its data is damaged or
+ * gone.
+ */
 export function hasRepairSuggestion(suggestions: readonly string[]): boolean {
   return suggestions.some((text) => /\braft (log repair|node rejoin)\b/.test(text));
 }

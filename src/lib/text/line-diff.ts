@@ -1,5 +1,4 @@
-/** One line of a diff. */
-export interface ComparedLine {
+export interface DiffLine {
   readonly kind: 'same' | 'removed' | 'added';
   readonly text: string;
 }
@@ -11,19 +10,19 @@ export interface ComparedLine {
 const COMPARISONS_MAX = 1_000_000;
 
 /** Computes a line diff of two texts, with as many unchanged lines as possible. */
-export function compareLines(before: readonly string[], after: readonly string[]): readonly ComparedLine[] {
-  const shorter = Math.min(before.length, after.length);
+export function computeLineDiff(before: readonly string[], after: readonly string[]): readonly DiffLine[] {
+  const shorterLength = Math.min(before.length, after.length);
   let prefixLength = 0;
-  while (prefixLength < shorter && before[prefixLength] === after[prefixLength]) prefixLength++;
+  while (prefixLength < shorterLength && before[prefixLength] === after[prefixLength]) prefixLength++;
   let suffixLength = 0;
   while (
-    suffixLength < shorter - prefixLength &&
+    suffixLength < shorterLength - prefixLength &&
     before.at(-1 - suffixLength) === after.at(-1 - suffixLength)
   )
     suffixLength++;
   return [
     ...markLines('same', before.slice(0, prefixLength)),
-    ...compareMiddle(
+    ...diffByCommonSubsequence(
       before.slice(prefixLength, before.length - suffixLength),
       after.slice(prefixLength, after.length - suffixLength),
     ),
@@ -31,29 +30,30 @@ export function compareLines(before: readonly string[], after: readonly string[]
   ];
 }
 
-function markLines(kind: ComparedLine['kind'], texts: readonly string[]): readonly ComparedLine[] {
+function markLines(kind: DiffLine['kind'], texts: readonly string[]): readonly DiffLine[] {
   return texts.map((text) => ({ kind, text }));
 }
 
 /**
- * Compares lines by their longest common subsequence. Of several equally long ones, it takes the one that removes lines
- * first. The `diff` package breaks such ties differently.
+ * Diffs lines by their longest common subsequence. On a tie, removed lines come before added ones. The `diff` package
+ * breaks such ties differently.
  */
-function compareMiddle(before: readonly string[], after: readonly string[]): readonly ComparedLine[] {
+function diffByCommonSubsequence(before: readonly string[], after: readonly string[]): readonly DiffLine[] {
   const [rows, columns] = [before.length, after.length];
   if (rows * columns > COMPARISONS_MAX)
     return [...markLines('removed', before), ...markLines('added', after)];
-  // `common[i * width + j]` is the length of the longest common subsequence of `before.slice(i)` and `after.slice(j)`.
+  // `commonLengths[i * width + j]` is the length of the longest common subsequence of `before.slice(i)` and
+  // `after.slice(j)`.
   const width = columns + 1;
-  const common = new Uint32Array((rows + 1) * width);
-  const getCommonLength = (i: number, j: number) => common[i * width + j] ?? 0;
+  const commonLengths = new Uint32Array((rows + 1) * width);
+  const getCommonLength = (i: number, j: number) => commonLengths[i * width + j] ?? 0;
   for (let i = rows - 1; i >= 0; i--)
     for (let j = columns - 1; j >= 0; j--)
-      common[i * width + j] =
+      commonLengths[i * width + j] =
         before[i] === after[j]
           ? getCommonLength(i + 1, j + 1) + 1
           : Math.max(getCommonLength(i + 1, j), getCommonLength(i, j + 1));
-  const lines: ComparedLine[] = [];
+  const lines: DiffLine[] = [];
   let [i, j] = [0, 0];
   while (i < rows || j < columns) {
     const [beforeLine = '', afterLine = ''] = [before[i], after[j]];

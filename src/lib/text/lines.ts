@@ -5,12 +5,12 @@ const LINE_FEED = 0x0a;
 export interface LineLimit {
   readonly bytesMax: number;
   /** Creates the error for a line longer than `bytesMax`. Line numbers start at 1. */
-  createTooLongError(line: number): Error;
+  createTooLongError(lineNumber: number): Error;
 }
 
 /**
- * Splits a byte stream into lines, without LF, and yields one batch for each chunk. Rejects an overlong line before
- * reading all of it.
+ * Splits a byte stream into lines, without LF, and yields the lines that each chunk completes. Throws as soon as an
+ * unfinished line exceeds `bytesMax`; finished lines are not checked.
  */
 export async function* readLineBatches(
   chunks: AsyncIterable<Uint8Array>,

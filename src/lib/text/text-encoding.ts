@@ -24,21 +24,22 @@ export function decodeTextFile(bytes: Uint8Array): string | undefined {
 }
 
 /** Detects the encoding from the first bytes of a file. Anything that is not clearly UTF-16 counts as UTF-8. */
-export function detectEncoding(head: Uint8Array): Encoding {
-  const [first, second, third = 0, fourth = 0] = head;
+export function detectEncoding(leadingBytes: Uint8Array): Encoding {
+  const [first, second, third = 0, fourth = 0] = leadingBytes;
   // A byte-order mark counts only if an ASCII character follows it.
   if (first === 0xff && second === 0xfe && isAsciiText(third) && fourth === 0) return 'utf-16le';
   if (first === 0xfe && second === 0xff && third === 0 && isAsciiText(fourth)) return 'utf-16be';
-  if (isAsciiAsUtf16(head, 0)) return 'utf-16le';
-  return isAsciiAsUtf16(head, 1) ? 'utf-16be' : 'utf-8';
+  if (isAsciiAsUtf16(leadingBytes, 0)) return 'utf-16le';
+  return isAsciiAsUtf16(leadingBytes, 1) ? 'utf-16be' : 'utf-8';
 }
 
 /** Whether each byte pair in the sample has an ASCII character at `asciiOffset`, and zero as the other byte. */
-function isAsciiAsUtf16(head: Uint8Array, asciiOffset: 0 | 1): boolean {
-  const end = Math.min(head.length - (head.length % 2), SAMPLE_BYTES);
+function isAsciiAsUtf16(leadingBytes: Uint8Array, asciiOffset: 0 | 1): boolean {
+  const end = Math.min(leadingBytes.length - (leadingBytes.length % 2), SAMPLE_BYTES);
   if (end < SAMPLE_BYTES_MIN) return false;
-  for (let at = 0; at < end; at += 2)
-    if (!isAsciiText(head[at + asciiOffset] ?? 0) || head[at + 1 - asciiOffset] !== 0) return false;
+  for (let offset = 0; offset < end; offset += 2)
+    if (!isAsciiText(leadingBytes[offset + asciiOffset] ?? 0) || leadingBytes[offset + 1 - asciiOffset] !== 0)
+      return false;
   return true;
 }
 

@@ -1,5 +1,5 @@
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
-import { isObject, tryParseJson } from '../../lib/json.ts';
+import { isObjectOrArray, tryParseJson } from '../../lib/json.ts';
 
 /** Parses JSON. Returns undefined if the bytes are not valid UTF-8 or not JSON. */
 export function tryParseJsonBytes(body: Uint8Array): unknown {
@@ -8,6 +8,6 @@ export function tryParseJsonBytes(body: Uint8Array): unknown {
 
 /** Returns an own property of a value of unknown shape, or undefined if there is none. */
 export function getField(value: unknown, name: string): unknown {
-  if (!isObject(value)) return undefined;
+  if (!isObjectOrArray(value)) return undefined;
   return Object.getOwnPropertyDescriptor(value, name)?.value;
 }

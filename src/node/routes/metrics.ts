@@ -1,5 +1,5 @@
 import type { NodeReport } from '../../client/protocol/schema.ts';
-import { withoutScheme } from '../../lib/node-url.ts';
+import { stripScheme } from '../../lib/node-url.ts';
 import { LATENCY_BOUNDS_MS, type Latency, type ServiceStats } from '../../raft/stats.ts';
 
 /** The content type of the Prometheus text format. */
@@ -17,7 +17,7 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
   // Label peers by address, which is how operators and Prometheus identify a node.
   const getPeerLabels = (id: string): Labels => {
     const url = status.members.find((member) => member.id === id)?.url;
-    return { peer: url == null ? id : withoutScheme(url) };
+    return { peer: url == null ? id : stripScheme(url) };
   };
   // Empty on other nodes: only the leader knows whether it has recently heard from a member (`isHeard`).
   const peersOnLeader = status.members.filter(({ id, isHeard }) => id !== status.id && isHeard !== null);

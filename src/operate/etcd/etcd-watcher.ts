@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Poller, type PollOptions } from '../../client/poller.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { withoutScheme } from '../../lib/node-url.ts';
+import { stripScheme } from '../../lib/node-url.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { isDown } from './availability.ts';
@@ -230,7 +230,7 @@ export class EtcdWatcher {
       (reason === LOGIN_NEEDS_LEADER_REASON
         ? 'Start the members that are down, then try again.'
         : undefined) ??
-      suggestServerCertificateFix(rejected.failure, withoutScheme(rejected.url)) ??
+      suggestServerCertificateFix(rejected.failure, stripScheme(rejected.url)) ??
       (certificateProblem === undefined
         ? 'Give the same as to etcdctl: --cacert FILE, --cert FILE and --key FILE, or --user NAME.'
         : 'Give another one: --cert FILE --key FILE');

@@ -2,7 +2,7 @@
 // rules.
 
 import { compareNodes } from '../../client/protocol/compare-nodes.ts';
-import { withoutScheme } from '../../lib/node-url.ts';
+import { stripScheme } from '../../lib/node-url.ts';
 import type { Validity } from '../../net/tls/validity.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
 import type { ClockOffset, ObservedNode, ProbeFailure } from '../health/observation.ts';
@@ -176,7 +176,7 @@ export function buildEtcdObservation(
     const isHeard = heard === true && isRecentlyGone ? null : heard;
     return {
       id,
-      name: entry?.name || withoutScheme(url),
+      name: entry?.name || stripScheme(url),
       url,
       state:
         failure === undefined ? 'running' : isHeard === true ? 'unreachable' : classifyMemberState(failure),
@@ -348,7 +348,7 @@ function classifyMissingMember(
   const [other] = resultsAtUrls;
   // Many members advertise http://localhost:2379, which leads to whichever member runs on this host.
   if (other !== undefined)
-    return { type: 'stranger', reason: `another member answers at its address ${withoutScheme(other.url)}` };
+    return { type: 'stranger', reason: `another member answers at its address ${stripScheme(other.url)}` };
   return { type: 'unresolved', reason: 'it announces no address for clients' };
 }
 
@@ -357,7 +357,7 @@ function toUnidentifiedMember({ url, failure, refusal, answeredAtMs }: MemberPol
   const probeFailure = failure ?? { type: 'forbidden', reason };
   return {
     id: null,
-    name: withoutScheme(url),
+    name: stripScheme(url),
     url,
     state: classifyMemberState(probeFailure),
     report: null,

@@ -1,7 +1,7 @@
 import { HTTP2_ONLY_CODE } from '../../client/http-request.ts';
 import { classifyProbeFailure } from '../../client/node-probe.ts';
 import { decodeUtf8 } from '../../lib/bytes.ts';
-import { withoutScheme } from '../../lib/node-url.ts';
+import { stripScheme } from '../../lib/node-url.ts';
 import type { ExchangeResult } from '../../net/http/exchange.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import type { ProbeFailure } from '../health/observation.ts';
@@ -155,12 +155,11 @@ function classifyRequestFailure(
   if (/BAD_CERTIFICATE|UNKNOWN_CA|CERTIFICATE_(UNKNOWN|EXPIRED|REVOKED)/.test(code))
     return { type: 'forbidden', reason: CERTIFICATE_REJECTED_REASON };
   if (code === HTTP2_ONLY_CODE) {
-    const reason = `${withoutScheme(url)} answers only gRPC: give the address in its --listen-client-http-urls`;
+    const reason = `${stripScheme(url)} answers only gRPC: give the address in its --listen-client-http-urls`;
     return { type: 'unreachable', reason };
   }
   // `HPE_` codes come from Node's HTTP parser: the response is not HTTP.
-  if (code.startsWith('HPE_'))
-    return { type: 'unreachable', reason: `${withoutScheme(url)} is not for HTTP` };
+  if (code.startsWith('HPE_')) return { type: 'unreachable', reason: `${stripScheme(url)} is not for HTTP` };
   if (sent && cause === 'connection') {
     const hint = url.startsWith('http:') ? ', so it may need https://' : '';
     return { type: 'forbidden', reason: `it closes the connection${hint}` };
@@ -176,5 +175,5 @@ function describeStatusRefusal(exchange: Extract<ExchangeResult, { type: 'answer
   if (/user name|user not found|permission denied/.test(text)) return ROOT_ONLY_REASON;
   if (/CommonName/.test(text)) return 'it does not tell its status to a certificate with a common name';
   if (/bad certificate|tls:/.test(text)) return 'its own certificate does not allow it to forward requests';
-  return `its answer is ${exchange.status} at ${withoutScheme(exchange.headers.location ?? ETCD_REQUESTS.status.path)}`;
+  return `its answer is ${exchange.status} at ${stripScheme(exchange.headers.location ?? ETCD_REQUESTS.status.path)}`;
 }

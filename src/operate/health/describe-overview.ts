@@ -2,13 +2,13 @@
 // its membership status: voter or learner, or joining, leaving or removed.
 
 import { assertNever } from '../../lib/assert.ts';
-import { withoutScheme } from '../../lib/node-url.ts';
+import { stripScheme } from '../../lib/node-url.ts';
 import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
 import type { ClusterOverview, NodeOverview } from './overview.ts';
 
 /** Returns the node's name, falling back to its id, then its address. */
 export function getNodeLabel({ name, id, url }: NodeOverview): string {
-  return name || id || withoutScheme(url);
+  return name || id || stripScheme(url);
 }
 
 export function getNodeLabelById({ nodes }: Pick<ClusterOverview, 'nodes'>, id: string): string {

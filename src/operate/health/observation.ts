@@ -12,7 +12,7 @@ import type { MemberStatus, NodeReport, NodeStatus } from '../../client/protocol
 import type { Denial } from '../../lib/denial.ts';
 import type { KnownNode } from '../../lib/find-node.ts';
 import type { BlockedLink } from '../../lib/link-faults.ts';
-import { withoutScheme } from '../../lib/node-url.ts';
+import { stripScheme } from '../../lib/node-url.ts';
 import type { NodeOverview } from './overview.ts';
 
 /** The result of probing one address from this host. */
@@ -178,7 +178,7 @@ export function buildObservation(
     const id =
       directReport?.status.id ?? knownNode?.id ?? members.find((member) => member.url === url)?.id ?? null;
     const report = directReport ?? relayedReports.get(id ?? '') ?? null;
-    const name = report?.status.name || knownNodes.find((node) => node.id === id)?.name || withoutScheme(url);
+    const name = report?.status.name || knownNodes.find((node) => node.id === id)?.name || stripScheme(url);
     const existing = nodes.get(id ?? url);
     if (existing?.report != null) {
       // Only a different pid means a copy: a moved node is gone from its old address, and one process can have

@@ -1,6 +1,6 @@
 import { join, relative, resolve } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
-import { isObject } from '../../lib/json.ts';
+import { isObjectOrArray } from '../../lib/json.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { decodeTextFile } from '../../lib/text/text-encoding.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
@@ -120,7 +120,7 @@ function parseStoredCluster(text: string, dir: string): StoredCluster {
 }
 
 function isStoredCluster(value: unknown): value is StoredCluster {
-  if (!isObject(value)) return false;
+  if (!isObjectOrArray(value)) return false;
   const { formatVersion, clusterId, machine, initialPeers, nodes, removed = [] } = value;
   return (
     formatVersion === FORMAT_VERSION &&
@@ -133,12 +133,14 @@ function isStoredCluster(value: unknown): value is StoredCluster {
     nodes.length <= MEMBERS_MAX &&
     nodes.every(isStoredNode) &&
     Array.isArray(removed) &&
-    removed.every((node) => isObject(node) && typeof node.id === 'string' && typeof node.name === 'string')
+    removed.every(
+      (node) => isObjectOrArray(node) && typeof node.id === 'string' && typeof node.name === 'string',
+    )
   );
 }
 
 function isStoredNode(value: unknown): value is StoredNode {
-  if (!isObject(value)) return false;
+  if (!isObjectOrArray(value)) return false;
   const { name, dataDir, established, joins = null } = value;
   return (
     isPeer(value) &&
@@ -151,7 +153,7 @@ function isStoredNode(value: unknown): value is StoredNode {
 }
 
 function isPeer(value: unknown): value is ClusterPeer {
-  if (!isObject(value)) return false;
+  if (!isObjectOrArray(value)) return false;
   const { id, url } = value;
   return (
     typeof id === 'string' && parseNodeId(id) !== undefined && typeof url === 'string' && URL.canParse(url)

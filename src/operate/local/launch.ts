@@ -5,7 +5,7 @@ import type { execa as Execa } from 'execa';
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { describeSystemError, isPermissionError } from '../../lib/fs-errors.ts';
-import { createFileForOwner } from '../../lib/sys/owner.ts';
+import { precreateFileIfRoot } from '../../lib/sys/owner.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { getLocalCertificatePath, isTlsNode } from './cluster-tls.ts';
@@ -115,7 +115,7 @@ function spawnNode(
 
 async function openOutput(node: ClusterNode): Promise<OutputFile> {
   try {
-    await createFileForOwner(node.outputPath);
+    await precreateFileIfRoot(node.outputPath);
     const file = await open(node.outputPath, 'a');
     return { node, file, startOffset: (await file.stat()).size };
   } catch (cause) {

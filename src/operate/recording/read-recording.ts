@@ -80,6 +80,6 @@ function inferHeader(overviews: readonly ClusterOverview[]): RecordingHeader {
   return {
     intervalMs: Math.max(medianMs, 1),
     version: first?.nodes.find(({ version }) => version !== null)?.version ?? 'unknown',
-    utcOffsetMinutes: getLocalZone().offsetAt(first?.atMs ?? 0) / 60_000,
+    utcOffsetMinutes: getLocalZone().getOffsetMs(first?.atMs ?? 0) / 60_000,
   };
 }

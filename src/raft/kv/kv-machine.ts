@@ -312,7 +312,7 @@ export class KvMachine implements BuiltInMachine {
   #list({ prefix, limit, after }: Extract<KvCommand, { op: 'list' }>): KvResponse<'list'> {
     const items: KvListItem[] = [];
     let totalBytes = 0;
-    for (const key of this.#sortedKeys.from(after !== null && after > prefix ? after : prefix)) {
+    for (const key of this.#sortedKeys.iterateFrom(after !== null && after > prefix ? after : prefix)) {
       if (key === after) continue;
       if (!key.startsWith(prefix)) break;
       const item = this.#items.get(key);

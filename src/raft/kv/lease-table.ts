@@ -206,7 +206,7 @@ export class LeaseTable {
   /** Returns up to `limit` locks whose names begin with `prefix` and sort after `after`, in name order. */
   locks(limit: number, prefix = '', after = ''): readonly LockState[] {
     const locks: LockState[] = [];
-    for (const name of this.#lockNames.from(after > prefix ? after : prefix)) {
+    for (const name of this.#lockNames.iterateFrom(after > prefix ? after : prefix)) {
       if (locks.length === limit || !name.startsWith(prefix)) break;
       if (name !== after) locks.push(requirePresent(this.lock(name), 'a listed lock'));
     }

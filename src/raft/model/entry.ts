@@ -14,7 +14,7 @@ import {
   tryDecodeUtf8,
 } from '../../lib/bytes.ts';
 import { CALLER_NAME_BYTES_MAX } from '../../lib/limits.ts';
-import { getWallTime, setWallTime, TIME_BYTES } from '../../lib/time.ts';
+import { getWallTime, setWallTime, TIMESTAMP_BYTES } from '../../lib/time.ts';
 import type { LogIndex, Term } from './brands.ts';
 import { type Configuration, decodeConfiguration, encodeConfiguration } from './configuration.ts';
 import { decodeFormat1Session, FORMAT_1_LEVEL, type Format1Session } from './format-1.ts';
@@ -90,7 +90,7 @@ const LEVEL_BYTES = 8;
 const MARK_AND_KIND_BYTES: number = ENTRY_MARK.length + 1;
 
 /** The offset of the content in an entry that has a time. */
-const TIMED_CONTENT_OFFSET: number = MARK_AND_KIND_BYTES + TIME_BYTES;
+const TIMED_CONTENT_OFFSET: number = MARK_AND_KIND_BYTES + TIMESTAMP_BYTES;
 
 /** The offset of the client's name, after its length byte. */
 const CALLER_NAME_OFFSET: number = MARK_AND_KIND_BYTES + 1;
@@ -193,9 +193,9 @@ function decodeWithoutCaller(command: Uint8Array): Payload {
     const format1Session = decodeFormat1Session(body);
     if (format1Session !== undefined) return format1Session;
   }
-  if (kindByte === KIND_LEVEL && body.length === TIME_BYTES + LEVEL_BYTES) {
+  if (kindByte === KIND_LEVEL && body.length === TIMESTAMP_BYTES + LEVEL_BYTES) {
     const timeMs = getWallTime(body, 0);
-    const level = getUint64(body, TIME_BYTES);
+    const level = getUint64(body, TIMESTAMP_BYTES);
     if (timeMs !== undefined && Number.isSafeInteger(level)) return { kind: 'level', timeMs, level };
   }
   return { kind: 'unknown', kindByte, body };

@@ -4,7 +4,7 @@
 import { assert } from '../../lib/assert.ts';
 import { concatBytes, getUint64, setUint64 } from '../../lib/bytes.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
-import { getWallTime, setWallTime, TIME_BYTES } from '../../lib/time.ts';
+import { getWallTime, setWallTime, TIMESTAMP_BYTES } from '../../lib/time.ts';
 import { parseSessionId, type SessionId } from './brands.ts';
 
 /** A command's position in its client's session (§8; dissertation 6.3). */
@@ -43,7 +43,7 @@ const SEQUENCE_OFFSET = 17;
 const ACKNOWLEDGED_BELOW_OFFSET = 25;
 const OPENED_AT_OFFSET = 33;
 const TIME_OFFSET = 41;
-const COMMAND_OFFSET = TIME_OFFSET + TIME_BYTES;
+const COMMAND_OFFSET = TIME_OFFSET + TIMESTAMP_BYTES;
 
 const SESSION_ID_BYTES = 16;
 const HEX_RADIX = 16;

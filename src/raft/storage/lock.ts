@@ -7,7 +7,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { getSystemErrorCode } from '../../lib/fs-errors.ts';
 import { tryParseJson } from '../../lib/json.ts';
 import { DATA_LOCK_HEARTBEAT_MS, DATA_LOCK_RECHECK_MS, DATA_LOCK_STALE_MS } from '../../lib/limits.ts';
-import { createFileForOwner } from '../../lib/sys/owner.ts';
+import { precreateFileIfRoot } from '../../lib/sys/owner.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { ProcessTable } from '../ports.ts';
 import { createDiskError } from './disk-error.ts';
@@ -154,7 +154,7 @@ export class HeldLock {
     this.#content = { ...this.#content, ...details };
     const temporaryPath = `${this.#path}.${this.#content.token}`;
     try {
-      await createFileForOwner(temporaryPath);
+      await precreateFileIfRoot(temporaryPath);
       await writeFile(temporaryPath, serializeLock(this.#content));
       await rename(temporaryPath, this.#path);
     } catch (error) {
@@ -203,7 +203,7 @@ async function tryAcquire(attempt: LockAttempt, content: LockContent): Promise<H
   const newLockPath = join(directory, `${LOCK_FILE}.${content.token}`);
   let isAcquired = false;
   try {
-    await createFileForOwner(newLockPath);
+    await precreateFileIfRoot(newLockPath);
     await writeFile(newLockPath, serializeLock(content));
     isAcquired =
       (await tryLink(newLockPath, join(directory, LOCK_FILE))) ||

@@ -3,7 +3,7 @@ import { dirname, join, resolve } from 'node:path';
 import { assert } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { getSystemErrorCode } from '../../lib/fs-errors.ts';
-import { createFileForOwner, makeDirectories, needsOwnerChange } from '../../lib/sys/owner.ts';
+import { makeDirectories, needsOwnerChange, precreateFileIfRoot } from '../../lib/sys/owner.ts';
 import type { Disk, DiskFile } from './disk.ts';
 import { createDiskError } from './disk-error.ts';
 import { assertSameDirectory, splitDiskPath } from './disk-path.ts';
@@ -36,7 +36,7 @@ export class NodeDisk implements Disk {
   async open(path: string, options: { readonly create: boolean }): Promise<DiskFile | undefined> {
     const absolutePath = this.#resolvePath(path);
     const flags = fs.constants.O_RDWR | (options.create ? fs.constants.O_CREAT : 0);
-    if (options.create && this.#hasOtherOwner) await createFileForOwner(absolutePath);
+    if (options.create && this.#hasOtherOwner) await precreateFileIfRoot(absolutePath);
     const open = (): Promise<number> =>
       callFs<number>('open', absolutePath, (done) => fs.open(absolutePath, flags, 0o644, done));
     const fd = options.create ? await open() : await ignoreMissing(open);

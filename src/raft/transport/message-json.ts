@@ -1,7 +1,7 @@
 // Encodes and decodes Raft RPCs in the JSON format of peterbourgon/raft.
 
 import { assertNever } from '../../lib/assert.ts';
-import { isObject } from '../../lib/json.ts';
+import { isObjectOrArray } from '../../lib/json.ts';
 import { FRAME_COMMAND_BYTES_MAX, INDEX_MAX } from '../../lib/limits.ts';
 import type { AppendEntriesResponse, Conflict, Request, Response } from '../core/messages.ts';
 import {
@@ -279,7 +279,7 @@ function parseAppendResult(fields: Fields): Omit<AppendEntriesResponse, 'type' |
 }
 
 function requireObject(value: unknown): Fields {
-  if (isObject(value)) return value;
+  if (isObjectOrArray(value)) return value;
   throw new MalformedMessage('not an object');
 }
 

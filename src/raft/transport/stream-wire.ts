@@ -2,10 +2,10 @@ import { decodeUtf8, EMPTY_BYTES, encodeUtf8 } from '../../lib/bytes.ts';
 import {
   computeTransferTimeoutMs,
   MEMBERS_MAX,
-  PEER_FRAME_BYTES_MAX,
   PEER_REQUESTS_MAX,
   PEER_TIMEOUT_MS,
   SMALL_BODY_BYTES_MAX,
+  STREAM_FRAME_BYTES_MAX,
 } from '../../lib/limits.ts';
 import { cacheFrames, decodeEntries, encodeFramesCached } from '../../logfmt/frame.ts';
 import type { Request, Response } from '../core/messages.ts';
@@ -48,7 +48,7 @@ type FrameKind = (typeof FRAME_KINDS)[number];
 const SWEEP_INTERVAL_MS = PEER_TIMEOUT_MS / 4;
 
 /** No more requests are sent to a peer while more than this many bytes are queued for it. */
-const WAITING_BYTES_MAX = 2 * PEER_FRAME_BYTES_MAX;
+const WAITING_BYTES_MAX = 2 * STREAM_FRAME_BYTES_MAX;
 
 /**
  * Two streams for each member, and as many again for senders that are not members yet. At the limit, all streams are
@@ -140,7 +140,7 @@ class PeerStream {
   readonly url: string;
   isClosed = false;
   readonly #stream: Stream;
-  readonly #reader = new StreamFrameReader(PEER_FRAME_BYTES_MAX);
+  readonly #reader = new StreamFrameReader(STREAM_FRAME_BYTES_MAX);
   /** The unanswered requests by id, oldest first. */
   readonly #pending = new Map<number, PendingReply>();
   #pendingBytes = 0;
@@ -239,7 +239,7 @@ export function serveStream(
     writer.writeReply(id, reply);
     if (isAdmitted || reply.type !== 'answered') return;
     isAdmitted = true;
-    reader.setFrameLimit(PEER_FRAME_BYTES_MAX);
+    reader.setFrameLimit(STREAM_FRAME_BYTES_MAX);
     events.onAdmitted?.();
   };
   /** Handles one frame. Returns false if it is malformed: nothing after it can be trusted. */

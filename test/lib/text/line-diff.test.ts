@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { compareLines } from '../../../src/lib/text/line-diff.ts';
+import { computeLineDiff } from '../../../src/lib/text/line-diff.ts';
 
 describe('the lines of two texts', () => {
   it('that differ are marked, and the others stand once', () => {
     const signs = { same: ' ', removed: '-', added: '+' };
-    const shown = compareLines(['a', 'b', 'c', 'd'], ['a', 'x', 'c', 'y', 'd']).map(
+    const shown = computeLineDiff(['a', 'b', 'c', 'd'], ['a', 'x', 'c', 'y', 'd']).map(
       ({ kind, text }) => `${signs[kind]}${text}`,
     );
     expect(shown).toEqual([' a', '-b', '+x', ' c', '+y', ' d']);
@@ -15,7 +15,7 @@ describe('the lines of two texts', () => {
     const lines = fc.array(fc.constantFrom('a', 'b', 'c'), { maxLength: 8 });
     fc.assert(
       fc.property(lines, lines, (before, after) => {
-        const compared = compareLines(before, after);
+        const compared = computeLineDiff(before, after);
         const without = (is: string) => compared.filter((line) => line.kind !== is).map(({ text }) => text);
         expect(without('added')).toEqual(before);
         expect(without('removed')).toEqual(after);
@@ -28,7 +28,7 @@ describe('the lines of two texts', () => {
   it('are not compared one by one if there are too many', () => {
     const texts = ['a', 'b'].map((name) => Array.from({ length: 2_000 }, (_, i) => `${name}${i}`));
     const [before = [], after = []] = texts;
-    const compared = compareLines(['head', ...before], ['head', ...after]);
+    const compared = computeLineDiff(['head', ...before], ['head', ...after]);
     expect(compared.map(({ kind }) => kind)).toEqual([
       'same',
       ...before.map(() => 'removed'),

@@ -6,7 +6,7 @@ import type { KeyChangeContext } from '../../../inspect/replay/key-history-loade
 import type { KeyChange } from '../../../inspect/replay/log-replay.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
-import { type ComparedLine, compareLines } from '../../../lib/text/line-diff.ts';
+import { computeLineDiff, type DiffLine } from '../../../lib/text/line-diff.ts';
 import { quoteValue } from '../../../lib/text/quote.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { EMPTY_LINE, type Line, line, type Style, span, wrapSpans } from '../screen/line.ts';
@@ -127,7 +127,7 @@ function formatTimeBetween(one: KeyChange, other: KeyChange): string | undefined
 }
 
 /** Diffs are cached, because long values are slow to compare and each key press redraws the change. */
-const diffCache = new WeakMap<KeyChange, readonly ComparedLine[]>();
+const diffCache = new WeakMap<KeyChange, readonly DiffLine[]>();
 
 /**
  * Renders a line diff of the old and the new value. Returns no lines if the summary or the entry itself already shows
@@ -138,20 +138,20 @@ function renderValueDiff(change: KeyChange, fitsInSummary: boolean): readonly Li
   if (op === 'unknown' || before === null || before === after) return [];
   const lines =
     diffCache.get(change) ??
-    compareLines(renderValueLines(before), after === null ? [] : renderValueLines(after));
+    computeLineDiff(renderValueLines(before), after === null ? [] : renderValueLines(after));
   diffCache.set(change, lines);
   if (after !== null && fitsInSummary && lines.length <= 2) return [];
   return renderDiffHunks(lines);
 }
 
-const DIFF_APPEARANCE: Readonly<Record<ComparedLine['kind'], readonly [sign: string, style: Style]>> = {
+const DIFF_APPEARANCE: Readonly<Record<DiffLine['kind'], readonly [sign: string, style: Style]>> = {
   same: [' ', 'dim'],
   removed: ['-', 'removed'],
   added: ['+', 'added'],
 };
 
 /** Renders the changed lines with their context, and an ellipsis for each skipped range. */
-function renderDiffHunks(lines: readonly ComparedLine[]): readonly Line[] {
+function renderDiffHunks(lines: readonly DiffLine[]): readonly Line[] {
   const shown: Line[] = [];
   let isSkipping = false;
   lines.forEach(({ kind, text }, i) => {

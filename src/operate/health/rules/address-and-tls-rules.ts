@@ -5,7 +5,7 @@
 
 import type { NodeReport } from '../../../client/protocol/schema.ts';
 import type { DenialCause } from '../../../lib/denial.ts';
-import { withoutScheme } from '../../../lib/node-url.ts';
+import { stripScheme } from '../../../lib/node-url.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { DAY_MS } from '../../../lib/time.ts';
 import { isDueForRenewal } from '../../../net/tls/validity.ts';
@@ -126,8 +126,8 @@ export function findCopiedNodes({ copies }: Observation): readonly Finding[] {
   return copies.map(({ node, url }) => ({
     code: 'node-copied',
     nodes: [node],
-    message: `Two processes run as ${node.name}: the members use the one at ${withoutScheme(node.url)}, but another one runs at ${withoutScheme(url)}.`,
-    suggestions: [{ text: `Stop the one at ${withoutScheme(url)}, and do not start it again.` }],
+    message: `Two processes run as ${node.name}: the members use the one at ${stripScheme(node.url)}, but another one runs at ${stripScheme(url)}.`,
+    suggestions: [{ text: `Stop the one at ${stripScheme(url)}, and do not start it again.` }],
   }));
 }
 

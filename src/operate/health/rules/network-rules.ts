@@ -1,7 +1,7 @@
 // Health rules for the network between members: broken links, and round trips that are too slow for the election
 // timeout.
 
-import { withoutScheme } from '../../../lib/node-url.ts';
+import { stripScheme } from '../../../lib/node-url.ts';
 import { DEFAULT_TIMING } from '../../../raft/timing.ts';
 import { canReplaceLeader } from '../fault-tolerance.ts';
 import { type Finding, formatNodeNames, type Suggestion } from '../finding.ts';
@@ -91,10 +91,9 @@ function describeBrokenLink({ from, to, worksInReverse }: BrokenLink): string {
 }
 
 function suggestFirewallCheck({ from, to, worksInReverse }: BrokenLink): Suggestion {
-  const reverseNote =
-    worksInReverse === false ? `, and that of ${to.name} to ${withoutScheme(from.url)}` : '';
+  const reverseNote = worksInReverse === false ? `, and that of ${to.name} to ${stripScheme(from.url)}` : '';
   return {
-    text: `Let the machine of ${from.name} connect to ${withoutScheme(to.url)}${reverseNote}: check firewalls, routes and lost packets.`,
+    text: `Let the machine of ${from.name} connect to ${stripScheme(to.url)}${reverseNote}: check firewalls, routes and lost packets.`,
   };
 }
 

@@ -85,7 +85,7 @@ export class KeyStore {
       if (this.#items.has(range.key)) yield range.key;
       return;
     }
-    for (const key of this.#sortedKeys.from(range.key)) {
+    for (const key of this.#sortedKeys.iterateFrom(range.key)) {
       if (!isKeyInRange(key as BinaryKey, range)) return;
       yield key as BinaryKey;
     }

@@ -56,7 +56,7 @@ export class Table<Row extends object> {
   /** Lists the rows whose keys start with a prefix, in key order. */
   listByPrefix(prefix: string): readonly (readonly [string, Row])[] {
     const rows: [string, Row][] = [];
-    for (const key of this.#sortedKeys.from(prefix)) {
+    for (const key of this.#sortedKeys.iterateFrom(prefix)) {
       if (!key.startsWith(prefix)) break;
       const row = this.#rows.get(key);
       if (row) rows.push([key, row]);
