@@ -198,7 +198,7 @@ class HttpClient extends Coordinator implements RaftClient {
   }
 
   async status(server: string, options: CallOptions = {}): Promise<NodeStatus> {
-    const url = parseBaseUrl(server, this.#agents.scheme);
+    const url = parseBaseUrl(server, this.#agents.defaultScheme);
     const report = await this.#fetchReport(
       url,
       this.#createDeadline(options).getRemainingMs(),

@@ -8,7 +8,7 @@ import { MEMBERS_MAX } from '../lib/limits.ts';
 import { IDENTITY_FORMAT_VERSION } from '../logfmt/identity.ts';
 import { HttpServer } from '../net/http/http-server.ts';
 import { HEADERS } from '../net/http/paths.ts';
-import { RateLimitedLog } from '../net/http/rate-limited-log.ts';
+import { RateLimitedLogger } from '../net/http/rate-limited-log.ts';
 import { isPlaintextForbidden, type TlsOptions } from '../net/http/tls-acceptor.ts';
 import { isCertificateProblem } from '../net/http/tls-problem.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
@@ -102,7 +102,7 @@ export class HttpNetwork implements Network {
     const credentials = tls?.credentials;
     if (tls !== undefined && protocol === 'http')
       throw new RaftError('unsupported', 'TLS needs streams between nodes, not the protocol "http".');
-    const warnings = new RateLimitedLog(logger);
+    const warnings = new RateLimitedLogger(logger);
     const tlsRejectedUrls = new Set<string>();
     const directDial = createSocketDialer(tls, (url, problem, cause) => {
       // Bound the set: unknown peers can announce any number of addresses.
@@ -152,8 +152,8 @@ export class HttpNetwork implements Network {
         [HEADERS.incarnation]: incarnation,
         [HEADERS.levelMax]: String(node.levelMax),
       },
-      ({ socket, head, caller, markAsPeer }) =>
-        serveStream(wrapSocket(socket, head, caller?.name), receive, {
+      ({ socket, initialBytes, caller, markAsPeer }) =>
+        serveStream(wrapSocket(socket, initialBytes, caller?.name), receive, {
           onAdmitted: markAsPeer,
           onError: (error) => logger.warn(`A stream failed unexpectedly: ${toRaftError(error).message}`),
         }),

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { getExitCode, getHttpStatus, isRaftErrorCode, type RaftErrorCode } from '../../src/lib/errors.ts';
 import * as limits from '../../src/lib/limits.ts';
-import { STREAM_ROUTE } from '../../src/net/http/http-server.ts';
+import { PEER_STREAM_ACCESS } from '../../src/net/http/http-server.ts';
 import { ROLES } from '../../src/net/tls/roles.ts';
 import { addOpenApiRoute } from '../../src/node/routes/openapi/document.ts';
 import { createClientRoutes } from '../../src/node/routes/routes.ts';
@@ -73,7 +73,7 @@ function requestsByRole(): ReadonlyMap<string, readonly string[]> {
   const node = { clusterId: '', incarnation: '', version: '', pid: 0, machine: 'kv' };
   const users = createClientRoutes({ service: fakeService({}), node });
   const served = addOpenApiRoute([...createPeerRoutes(nodeId('1'), () => {}), ...users], '');
-  const routes = [...served, STREAM_ROUTE];
+  const routes = [...served, PEER_STREAM_ACCESS];
   const roles = new Map<string, string[]>();
   for (const { method, path, role } of routes) {
     const requests = roles.get(role ?? '(none)') ?? [];

@@ -58,13 +58,13 @@ export function readLeafCertificates(files: readonly string[]): readonly Certifi
 
 /** Returns a row for each certificate in a PEM file. Errors: `configuration`. */
 export function listCertificateRows(pem: PemFile): readonly CertificateRow[] {
-  return requireCertificates(pem).map((certificate) => toCertificateRow(pem.file, certificate));
+  return requireCertificates(pem).map((certificate) => toCertificateRow(pem.path, certificate));
 }
 
 function requireCertificates(pem: PemFile): readonly X509Certificate[] {
-  const { file, text } = pem;
+  const { path, text } = pem;
   const createInvalidFileError = (problem: string, cause?: unknown) =>
-    new RaftError('configuration', `${file} has ${problem}.`, { cause });
+    new RaftError('configuration', `${path} has ${problem}.`, { cause });
   let certificates: readonly X509Certificate[];
   try {
     certificates = parsePemCertificates(text);

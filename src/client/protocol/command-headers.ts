@@ -5,7 +5,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { createApplyError, RaftError, toRaftError } from '../../lib/errors.ts';
 import { HEADERS } from '../../net/http/paths.ts';
-import { isCallerName } from '../../net/tls/roles.ts';
+import { isValidCallerName } from '../../net/tls/roles.ts';
 import { logIndex, parseSessionId, term } from '../../raft/model/brands.ts';
 import { type SessionPlace, validateSessionPlace } from '../../raft/model/session-command.ts';
 import type { CommandResult } from '../../raft/service.ts';
@@ -71,7 +71,7 @@ export function buildCallerHeader(name: string): Readonly<Record<string, string>
 /** Returns the client name in a `raft-caller` header, or undefined if the header is invalid. */
 export function parseCallerHeader(header: string): string | undefined {
   const name = tryDecodeUtf8(Buffer.from(header, 'base64url'));
-  return name !== undefined && isCallerName(name) ? name : undefined;
+  return name !== undefined && isValidCallerName(name) ? name : undefined;
 }
 
 /** Parses a node's response to a command. Throws `outcome-unknown` if the index or term header is missing. */

@@ -76,7 +76,7 @@ name with each write. A token is for clients that cannot use a certificate: they
       return;
     }
     const fileName = node === undefined ? caller.name : `node-${node}`;
-    const existingCaller = authority.readCaller(fileName);
+    const existingCaller = authority.readIssuedSubject(fileName);
     if (
       existingCaller !== undefined &&
       (existingCaller.name !== caller.name || existingCaller.role !== caller.role)

@@ -6,8 +6,8 @@ import { HEADERS } from './paths.ts';
 
 /** A client's connection pools to nodes: one for plain HTTP, and one for TLS if there are credentials. */
 export class HttpAgents {
-  readonly #plain: Agent;
-  readonly #secure: Agent | undefined;
+  readonly #httpAgent: Agent;
+  readonly #httpsAgent: Agent | undefined;
   /** The cluster that responses must come from; undefined if any cluster is accepted. */
   readonly expectedCluster: ExpectedCluster | undefined;
 
@@ -18,23 +18,23 @@ export class HttpAgents {
   ) {
     const options = { ...agentOptions, lookup: lookUpHost };
     this.expectedCluster = expectedCluster;
-    this.#plain = new Agent(options);
-    this.#secure = credentials?.agent(options);
+    this.#httpAgent = new Agent(options);
+    this.#httpsAgent = credentials?.agent(options);
   }
 
-  /** The default scheme for addresses that have none. */
-  get scheme(): Scheme {
-    return getDefaultScheme(this.#secure);
+  /** The scheme for addresses that have none. */
+  get defaultScheme(): Scheme {
+    return getDefaultScheme(this.#httpsAgent);
   }
 
   /** Returns the agent for a base URL, or undefined if the URL needs TLS and there are no credentials. */
   findAgent(url: string): Agent | undefined {
-    return url.startsWith('https:') ? this.#secure : this.#plain;
+    return url.startsWith('https:') ? this.#httpsAgent : this.#httpAgent;
   }
 
   destroy(): void {
-    this.#plain.destroy();
-    this.#secure?.destroy();
+    this.#httpAgent.destroy();
+    this.#httpsAgent?.destroy();
   }
 }
 
@@ -56,8 +56,9 @@ export class ExpectedCluster {
   }
 
   /**
-   * Returns the cluster id in a response's headers if it is not the expected one. If no id is expected yet, pins this
-   * one. Responses without an id, from starting nodes and other programs, are accepted.
+   * Returns the cluster id in a response's headers if it is not the expected one. If no id is expected yet, this one
+   * becomes the expected id. Returns undefined for a response without an id, as from a starting node or another
+   * program.
    */
   findOtherClusterId(headers: IncomingHttpHeaders): string | undefined {
     const id = headers[HEADERS.clusterId];

@@ -13,7 +13,7 @@ import type { TlsOptions } from './tls-acceptor.ts';
 /** The cache of verified tokens is cleared when it reaches this size. */
 const CACHED_TOKENS_MAX = 1_000;
 
-const UNTRUSTED: Denial = { cause: 'client-untrusted' };
+const UNTRUSTED_DENIAL: Denial = { cause: 'client-untrusted' };
 
 /** A request's method and path, and the role that it requires (null for none). */
 export type AccessTarget = Pick<AnyRoute, 'path' | 'role'> &
@@ -29,11 +29,11 @@ export class TokenMissingError extends DeniedError {}
 export class Authorizer {
   readonly #tls: TlsOptions | undefined;
   /** The caller named by each TLS connection's client certificate; null if it has no valid one. */
-  readonly #certificateCallers = new WeakMap<Socket, Caller | null>();
+  readonly #callersByTlsSocket = new WeakMap<Socket, Caller | null>();
   /** Cached, because verifying a signature takes as long as processing a command. */
   readonly #verifiedTokens = new Map<string, TokenCaller>();
   /** This node's TLS identity, whose CAs verified the cached tokens. The cache is cleared when it changes. */
-  #identity: Identity | undefined;
+  #tokenCacheIdentity: Identity | undefined;
 
   constructor(tls: TlsOptions | undefined) {
     this.#tls = tls;
@@ -42,33 +42,40 @@ export class Authorizer {
   /** Records the caller named by the client certificate of a new TLS connection. */
   registerConnection(socket: TLSSocket): void {
     const subject = socket.authorized ? socket.getPeerCertificate().subject : undefined;
-    this.#certificateCallers.set(socket, parseCertificateSubject({ ...subject }) ?? null);
+    this.#callersByTlsSocket.set(socket, parseCertificateSubject({ ...subject }) ?? null);
   }
 
   /**
-   * Returns the caller of a request, or undefined without TLS. Throws `not-permitted` if the caller lacks the
-   * required role.
+   * Returns the caller of a request; undefined without TLS, or if an anonymous caller uses a route that requires no
+   * role. Throws `not-permitted` if the caller lacks the required role.
    */
   authorize(
     socket: Socket,
     headers: IncomingHttpHeaders,
-    { method, path, role, asksForToken }: AccessTarget,
+    { method, path, role: requiredRole, asksForToken }: AccessTarget,
   ): Caller | undefined {
-    const certificateCaller = this.#certificateCallers.get(socket);
+    const certificateCaller = this.#callersByTlsSocket.get(socket);
+    // Undefined (as opposed to null) means that this is not a TLS connection.
     if (certificateCaller === undefined && (this.#tls === undefined || this.#tls.acceptsPlain))
       return undefined;
     const token = /^Bearer +(.+)$/i.exec(headers.authorization ?? '')?.[1];
-    const verified = token === undefined ? undefined : this.#verifyToken(token);
-    const tokenCaller = verified !== undefined && verified.expiresMs > Date.now() ? verified : undefined;
+    const tokenClaims = token === undefined ? undefined : this.#verifyToken(token);
+    const tokenCaller =
+      tokenClaims !== undefined && tokenClaims.expiresAtMs > Date.now() ? tokenClaims : undefined;
+    // A token takes precedence over the certificate, even if the token is invalid.
     const caller = token === undefined ? (certificateCaller ?? undefined) : tokenCaller;
-    if (role === null || (caller !== undefined && includesRole(caller.role, role))) return caller;
+    if (requiredRole === null || (caller !== undefined && includesRole(caller.role, requiredRole)))
+      return caller;
     const { description, suggestion, denial }: CallerProblem =
       caller !== undefined
-        ? { description: `${caller.name} has the role ${caller.role}`, suggestion: suggestIssueCommand(role) }
+        ? {
+            description: `${caller.name} has the role ${caller.role}`,
+            suggestion: suggestIssueCommand(requiredRole),
+          }
         : token !== undefined
-          ? diagnoseToken(verified, role)
-          : diagnoseCertificate(socket, role);
-    const message = `${description}, and ${method} ${path} needs the role ${role}.`;
+          ? diagnoseToken(tokenClaims, requiredRole)
+          : diagnoseCertificate(socket, requiredRole);
+    const message = `${description}, and ${method} ${path} needs the role ${requiredRole}.`;
     if (caller === undefined && asksForToken === true)
       throw new TokenMissingError(message, denial, [suggestion]);
     throw new DeniedError(message, denial, [suggestion]);
@@ -77,9 +84,9 @@ export class Authorizer {
   /** Returns a token's claims, or undefined if no trusted CA signed it. Does not check expiry. */
   #verifyToken(token: string): TokenCaller | undefined {
     const identity = this.#tls?.credentials.identity;
-    if (identity !== this.#identity || this.#verifiedTokens.size >= CACHED_TOKENS_MAX)
+    if (identity !== this.#tokenCacheIdentity || this.#verifiedTokens.size >= CACHED_TOKENS_MAX)
       this.#verifiedTokens.clear();
-    this.#identity = identity;
+    this.#tokenCacheIdentity = identity;
     const claims = this.#verifiedTokens.get(token) ?? verifyBearerToken(token, identity?.roots ?? []);
     if (claims !== undefined) this.#verifiedTokens.set(token, claims);
     return claims;
@@ -101,25 +108,25 @@ function suggestIssueCommand(role: Role): string {
 }
 
 /**
- * Explains why a token was rejected. `verified` holds its claims if a trusted CA signed it, which means that it has
- * expired.
+ * Explains why a token was rejected. `tokenClaims` is set if a trusted CA signed the token; it was then rejected for
+ * having expired.
  */
-function diagnoseToken(verified: TokenCaller | undefined, requiredRole: Role): CallerProblem {
+function diagnoseToken(tokenClaims: TokenCaller | undefined, requiredRole: Role): CallerProblem {
   const suggestion = `${suggestIssueCommand(requiredRole)}${requiredRole === 'peer' ? '' : ' --token'}`;
-  if (verified !== undefined)
-    return { ...describeExpiry(`The token of ${verified.name}`, verified.expiresMs), suggestion };
+  if (tokenClaims !== undefined)
+    return { ...describeExpiry(`The token of ${tokenClaims.name}`, tokenClaims.expiresAtMs), suggestion };
   return {
     description: 'The token is not from an authority that this node trusts',
     suggestion,
-    denial: UNTRUSTED,
+    denial: UNTRUSTED_DENIAL,
   };
 }
 
 /** Explains why a connection's client certificate identifies no caller, or that there is none. */
 function diagnoseCertificate(socket: Socket, requiredRole: Role): CallerProblem {
   const suggestion = suggestIssueCommand(requiredRole);
-  const tls = socket instanceof TLSSocket ? socket : undefined;
-  const certificate = tls?.getPeerX509Certificate();
+  const tlsSocket = socket instanceof TLSSocket ? socket : undefined;
+  const certificate = tlsSocket?.getPeerX509Certificate();
   if (certificate === undefined)
     return { description: 'The request has no certificate or token', suggestion };
   const { subject } = certificate.toLegacyObject();
@@ -137,29 +144,29 @@ function diagnoseCertificate(socket: Socket, requiredRole: Role): CallerProblem 
       suggestion: `Check the clocks: the clock of the node shows ${formatUtcMinute(nowMs)}.`,
       denial: { cause: 'client-not-yet-valid', limitMs: startsMs },
     };
-  if (tls?.authorized === true) return { description: `${label} does not name a role`, suggestion };
+  if (tlsSocket?.authorized === true) return { description: `${label} does not name a role`, suggestion };
   // Despite its declared type, `authorizationError` is an error code, not an `Error`.
-  return String(tls?.authorizationError) === 'INVALID_PURPOSE'
+  return String(tlsSocket?.authorizationError) === 'INVALID_PURPOSE'
     ? { description: `${label} is not for clients (clientAuth)`, suggestion }
     : {
         description: `${label} is not from an authority that this node trusts`,
         suggestion,
-        denial: UNTRUSTED,
+        denial: UNTRUSTED_DENIAL,
       };
 }
 
 /** Describes an expired certificate or token. Includes this node's current date, in case the node's clock is wrong. */
-function describeExpiry(subject: string, expiredMs: number): Omit<CallerProblem, 'suggestion'> {
+function describeExpiry(label: string, expiredAtMs: number): Omit<CallerProblem, 'suggestion'> {
   return {
-    description: `${subject} expired on ${formatUtcDate(expiredMs)}, by the clock of the node (${formatUtcDate(Date.now())})`,
-    denial: { cause: 'client-expired', limitMs: expiredMs },
+    description: `${label} expired on ${formatUtcDate(expiredAtMs)}, by the clock of the node (${formatUtcDate(Date.now())})`,
+    denial: { cause: 'client-expired', limitMs: expiredAtMs },
   };
 }
 
-function formatUtcDate(ms: number): string {
-  return new Date(ms).toISOString().slice(0, 10);
+function formatUtcDate(timeMs: number): string {
+  return new Date(timeMs).toISOString().slice(0, 10);
 }
 
-function formatUtcMinute(ms: number): string {
-  return `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
+function formatUtcMinute(timeMs: number): string {
+  return `${new Date(timeMs).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
 }

@@ -7,7 +7,7 @@ import { closeWithLinger } from './lingering-close.ts';
 import { buildErrorResponse, type RouteResponse } from './route.ts';
 
 /**
- * Responds to an error from the HTTP parser, for which there is no request and so no route: data that is not HTTP,
+ * Responds to a `clientError` of `node:http`, which occurs before there is a request to route: data that is not HTTP,
  * oversized headers, or a client that is too slow. Always closes the connection.
  */
 export function respondToClientError(error: Error, socket: Duplex): void {
@@ -33,7 +33,7 @@ export function refuseConnection(socket: Duplex, error: RaftError): void {
 }
 
 /** Rejects a CONNECT request: a node is not a proxy. */
-export function refuseTunnel(socket: Duplex): void {
+export function refuseConnectRequest(socket: Duplex): void {
   refuseConnection(socket, new RaftError('method-not-allowed', 'CONNECT is not supported.'));
 }
 

@@ -5,10 +5,10 @@ import { getField } from './json.ts';
 
 interface ConnectionState {
   /**
-   * A logical timestamp of when the connection became idle; the lowest is closed first. Infinity while it must not be
-   * closed.
+   * The value of `#idleCounter` when the connection became idle; the lowest is closed first. Infinity while the
+   * connection must not be closed.
    */
-  idleSince: number;
+  idleOrder: number;
   /** Whether the connection is from another node of the cluster. */
   isPeer: boolean;
 }
@@ -16,11 +16,11 @@ interface ConnectionState {
 /**
  * Limits the open connections of a server. At the limit, it closes the one that has been idle longest, so that idle
  * clients cannot lock out others. A connection counts as idle until its request has arrived completely. Connections
- * from other nodes (peers) are never closed.
+ * from other nodes (peers) are exempt; see `markAsPeer`.
  */
 export class ConnectionLimiter {
   readonly #connectionsMax: number;
-  readonly #open = new Map<Socket, ConnectionState>();
+  readonly #openConnections = new Map<Socket, ConnectionState>();
   #peerCount = 0;
   #idleCounter = 0;
 
@@ -34,8 +34,8 @@ export class ConnectionLimiter {
    */
   add(socket: Socket): boolean {
     socket.once('close', () => this.#remove(socket));
-    this.#open.set(socket, { idleSince: this.#idleCounter++, isPeer: false });
-    if (this.#open.size <= this.#connectionsMax) return true;
+    this.#openConnections.set(socket, { idleOrder: this.#idleCounter++, isPeer: false });
+    if (this.#openConnections.size <= this.#connectionsMax) return true;
     const longestIdle = this.#findLongestIdle();
     this.#remove(longestIdle);
     longestIdle.destroy();
@@ -43,23 +43,23 @@ export class ConnectionLimiter {
   }
 
   /** Tracks a TLS socket in place of the raw socket that it wraps. */
-  replace(socket: Socket, tlsSocket: Socket): void {
-    const state = this.#open.get(socket);
-    this.#open.delete(socket);
-    if (state !== undefined) this.#open.set(tlsSocket, state);
+  replaceWithTlsSocket(rawSocket: Socket, tlsSocket: Socket): void {
+    const state = this.#openConnections.get(rawSocket);
+    this.#openConnections.delete(rawSocket);
+    if (state !== undefined) this.#openConnections.set(tlsSocket, state);
     tlsSocket.once('close', () => this.#remove(tlsSocket));
   }
 
   /** Protects a connection from being closed while its complete request is processed. */
   markBusy(socket: Socket): void {
-    const state = this.#open.get(socket);
-    if (state !== undefined) state.idleSince = Number.POSITIVE_INFINITY;
+    const state = this.#openConnections.get(socket);
+    if (state !== undefined) state.idleOrder = Number.POSITIVE_INFINITY;
   }
 
   /** Allows a connection to be closed again once its response is being sent, even if the client reads slowly. */
   markIdle(socket: Socket): void {
-    const state = this.#open.get(socket);
-    if (state !== undefined && !state.isPeer) state.idleSince = this.#idleCounter++;
+    const state = this.#openConnections.get(socket);
+    if (state !== undefined && !state.isPeer) state.idleOrder = this.#idleCounter++;
   }
 
   /**
@@ -67,27 +67,27 @@ export class ConnectionLimiter {
    * is exempted.
    */
   markAsPeer(socket: Socket): void {
-    const state = this.#open.get(socket);
+    const state = this.#openConnections.get(socket);
     if (state === undefined || state.isPeer || this.#peerCount >= this.#connectionsMax / 2) return;
     this.#peerCount++;
     state.isPeer = true;
-    state.idleSince = Number.POSITIVE_INFINITY;
+    state.idleOrder = Number.POSITIVE_INFINITY;
   }
 
   #findLongestIdle(): Socket {
     let longestIdle: Socket | undefined;
-    let earliestIdleSince = Number.POSITIVE_INFINITY;
-    for (const [socket, { idleSince }] of this.#open) {
-      if (idleSince >= earliestIdleSince) continue;
+    let lowestIdleOrder = Number.POSITIVE_INFINITY;
+    for (const [socket, { idleOrder }] of this.#openConnections) {
+      if (idleOrder >= lowestIdleOrder) continue;
       longestIdle = socket;
-      earliestIdleSince = idleSince;
+      lowestIdleOrder = idleOrder;
     }
     return requirePresent(longestIdle, 'the connection that was just added');
   }
 
   #remove(socket: Socket): void {
-    if (this.#open.get(socket)?.isPeer === true) this.#peerCount--;
-    this.#open.delete(socket);
+    if (this.#openConnections.get(socket)?.isPeer === true) this.#peerCount--;
+    this.#openConnections.delete(socket);
   }
 }
 
@@ -95,8 +95,10 @@ export class ConnectionLimiter {
  * Returns how many connections a server in this process may accept. Clients must not use up the file descriptors that
  * the log needs. If the OS reports no limit (`unlimited`, or on Windows), only `CONNECTIONS_MAX` applies.
  */
-export function computeConnectionLimit(report: object = process.report.getReport()): number {
-  const openFilesMax = Number(getField(getField(getField(report, 'userLimits'), 'open_files'), 'soft'));
+export function computeConnectionLimit(processReport: object = process.report.getReport()): number {
+  const openFilesMax = Number(
+    getField(getField(getField(processReport, 'userLimits'), 'open_files'), 'soft'),
+  );
   if (Number.isNaN(openFilesMax)) return CONNECTIONS_MAX;
   return Math.max(1, Math.min(CONNECTIONS_MAX, openFilesMax - DESCRIPTORS_RESERVED));
 }

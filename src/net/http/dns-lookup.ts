@@ -3,7 +3,7 @@ import type { LookupFunction } from 'node:net';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 
 /** If a DNS lookup takes longer than this, the cached addresses are used. */
-const FALLBACK_AFTER_MS = 300;
+const CACHE_FALLBACK_DELAY_MS = 300;
 
 /** The cache is cleared when it holds this many names, which is more than any cluster uses. */
 const CACHED_NAMES_MAX = 4 * MEMBERS_MAX;
@@ -19,24 +19,25 @@ type SystemLookup = (name: string, options: { readonly all: true }, done: Lookup
  */
 export function createCachingLookup(systemLookup: SystemLookup = lookup): LookupFunction {
   const cache = new Map<string, LookupAddress[]>();
-  const inFlight = new Map<string, LookupCallback[]>();
+  const waitersByName = new Map<string, LookupCallback[]>();
   return (name, options, done) => {
     let isDone = false;
     const finish: LookupCallback = (error, addresses) => {
       if (isDone) return;
       isDone = true;
-      clearTimeout(timer);
+      clearTimeout(fallbackTimer);
       if (options.all === true) done(error, addresses);
       else done(error, addresses[0]?.address ?? '', addresses[0]?.family);
     };
-    const cached = cache.get(name);
-    const timer = cached && setTimeout(() => finish(null, cached), FALLBACK_AFTER_MS);
-    const waiting = inFlight.get(name);
-    if (waiting !== undefined) return void waiting.push(finish);
+    const cachedAddresses = cache.get(name);
+    const fallbackTimer =
+      cachedAddresses && setTimeout(() => finish(null, cachedAddresses), CACHE_FALLBACK_DELAY_MS);
+    const waiters = waitersByName.get(name);
+    if (waiters !== undefined) return void waiters.push(finish);
     const callbacks = [finish];
-    inFlight.set(name, callbacks);
+    waitersByName.set(name, callbacks);
     systemLookup(name, { ...options, all: true }, (error, resolved) => {
-      inFlight.delete(name);
+      waitersByName.delete(name);
       if (cache.size >= CACHED_NAMES_MAX) cache.clear();
       if (error === null) cache.set(name, resolved);
       // `ENOTFOUND` means that DNS works and the name no longer exists, so do not fall back to the cache.

@@ -28,11 +28,11 @@ export class DeniedError extends RaftError {
 }
 
 /**
- * Parses the `denial` property of `parent`. Returns undefined if it is missing, or has a cause that this release does
- * not know.
+ * Parses the `denial` property of `errorObject`. Returns undefined if it is missing, or has a cause that this release
+ * does not know.
  */
-export function parseDenial(parent: unknown): Denial | undefined {
-  const denial = getField(parent, 'denial');
+export function parseDenial(errorObject: unknown): Denial | undefined {
+  const denial = getField(errorObject, 'denial');
   const cause = DENIAL_CAUSES.find((knownCause) => knownCause === getField(denial, 'cause'));
   const limitMs = getField(denial, 'limitMs');
   const isValidTime = typeof limitMs === 'number' && !Number.isNaN(new Date(limitMs).getTime());

@@ -13,7 +13,7 @@ export interface ExchangeRequest {
   /** Timeout for the request and the complete response, in milliseconds. */
   readonly timeoutMs: number;
   readonly responseBytesMax: number;
-  /** Whether a response longer than `responseBytesMax` is truncated instead of failing. */
+  /** Whether a response longer than `responseBytesMax` is truncated. By default it fails with `too-long`. */
   readonly truncatesResponse?: boolean;
   readonly signal?: AbortSignal;
 }
@@ -35,8 +35,8 @@ export type ExchangeResult =
       /** The OS or Node.js error code, such as `ECONNREFUSED`. */
       readonly code?: string | undefined;
       /**
-       * What the request was still waiting for when it timed out: the DNS lookup, the connection or the response.
-       * Undefined if unknown.
+       * What the request was still waiting for when it timed out: the DNS lookup (`address`), the connection, or the
+       * response (`answer`). Undefined if unknown.
        */
       readonly waitingFor?: 'address' | 'connection' | 'answer' | undefined;
     };
@@ -63,8 +63,8 @@ export function sendExchange(dispatcher: Dispatcher, request: ExchangeRequest): 
 
 /**
  * Collects the response to one request. It has its own timer, because undici's timers are only accurate to half a
- * second. Until undici has a connection there is nothing to abort, so a request that fails earlier is aborted when
- * undici is about to send it.
+ * second. undici cannot abort a request that has no connection yet, so one that fails before then is aborted in
+ * `onRequestStart`.
  */
 class ExchangeHandler implements Dispatcher.DispatchHandler {
   readonly #request: ExchangeRequest;
@@ -75,6 +75,7 @@ class ExchangeHandler implements Dispatcher.DispatchHandler {
   #receivedBytes = 0;
   #status = 0;
   #headers: IncomingHttpHeaders = {};
+  /** Set once undici starts to send the request. */
   #controller: Dispatcher.DispatchController | undefined;
   #failure: Error | undefined;
 
@@ -118,8 +119,8 @@ class ExchangeHandler implements Dispatcher.DispatchHandler {
 
   onResponseError(_: Dispatcher.DispatchController, error: Error): void {
     // The HTTP parser reports this if the server dies in the middle of a response.
-    const isBroken = error.message.includes('Invalid EOF state');
-    this.#fail('connection', isBroken ? 'the connection broke' : error.message);
+    const isCutOff = error.message.includes('Invalid EOF state');
+    this.#fail('connection', isCutOff ? 'the connection broke' : error.message);
   }
 
   #fail(cause: FailureCause, reason: string): void {

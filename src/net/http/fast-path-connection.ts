@@ -25,7 +25,7 @@ const SLOW_PATH_HEADERS: ReadonlySet<string> = new Set([
   'http2-settings',
 ]);
 
-export interface FastPathOptions {
+export interface FastPathCallbacks {
   /** Returns the route for a path, or undefined if `node:http` must serve it. */
   findRoute(path: string): FastPathRoute | undefined;
   /** See `Authorizer.authorize`. */
@@ -43,7 +43,7 @@ export interface FastPathOptions {
   /** Called when a response fills the socket's buffer. `onIdle` follows, unless the client reads too slowly. */
   onBackpressure(socket: Socket): void;
   /** Hands the connection to `node:http`, along with the bytes that were already read. */
-  fallBackToNode(socket: Socket, bytes: Uint8Array): void;
+  fallBackToNodeHttp(socket: Socket, bytes: Uint8Array): void;
 }
 
 /**
@@ -58,23 +58,23 @@ interface RequestHead {
 }
 
 /**
- * Serves simple requests on one connection. For a command, `node:http` would take three times as long as all the
- * node's other work. A simple request is a POST to one of a few paths, with a short body, that arrives in one chunk.
- * The first request that is not simple hands the connection to `node:http` permanently.
+ * Serves simple requests on one connection, because `node:http` would take three times as long as all other work for
+ * a command. A simple request is a POST to one of a few paths, with a short body, that arrives in one chunk. The
+ * first request that is not simple hands the connection to `node:http` permanently.
  */
 export class FastPathConnection {
   readonly #socket: Socket;
-  readonly #options: FastPathOptions;
+  readonly #callbacks: FastPathCallbacks;
   #currentHead: RequestHead | undefined;
   #isBusy = false;
   /** Whether a request has arrived since `FastPath` last checked for idle connections. That check resets it. */
-  wasUsed = false;
+  hadRecentRequest = false;
   /** Whether to close the connection after the current request. */
   closesAfterResponse = false;
 
-  constructor(socket: Socket, options: FastPathOptions) {
+  constructor(socket: Socket, callbacks: FastPathCallbacks) {
     this.#socket = socket;
-    this.#options = options;
+    this.#callbacks = callbacks;
     socket.on('data', this.#receive);
     // Node.js calls `push` with each chunk that it reads. Overriding it to serve a complete request at once skips the
     // stream machinery and saves 1 µs. Any other chunk reaches `#receive` as a `data` event, so this stays correct
@@ -95,7 +95,7 @@ export class FastPathConnection {
     // connection.
     if (!this.#socket.writable) return;
     if (!this.#isBusy) {
-      if (!this.#tryServe(chunk)) this.#fallBackToNode(chunk);
+      if (!this.#tryServe(chunk)) this.#fallBackToNodeHttp(chunk);
       return;
     }
     // The client has pipelined a request. Put it back, and `node:http` takes over after the current response. Few
@@ -114,8 +114,8 @@ export class FastPathConnection {
     if (head === undefined || chunk.length !== head.bytes.length + head.bodyBytes) return false;
     this.#currentHead = head;
     this.#isBusy = true;
-    this.wasUsed = true;
-    this.#options.onBusy(this.#socket);
+    this.hadRecentRequest = true;
+    this.#callbacks.onBusy(this.#socket);
     const body = new Uint8Array(chunk.buffer, chunk.byteOffset + head.bytes.length, head.bodyBytes);
     this.#serve(head, body);
     return true;
@@ -123,21 +123,21 @@ export class FastPathConnection {
 
   #findHead(chunk: Buffer): RequestHead | undefined {
     const previousHead = this.#currentHead;
-    const isSame =
+    const isSameHead =
       previousHead !== undefined &&
       chunk.length === previousHead.bytes.length + previousHead.bodyBytes &&
       previousHead.bytes.compare(chunk, 0, previousHead.bytes.length) === 0;
-    if (isSame) return previousHead;
-    const end = chunk.indexOf(HEAD_END);
-    if (end === -1 || end > HEAD_BYTES_MAX) return undefined;
-    return parseHead(chunk.subarray(0, end + HEAD_END.length), (path) => this.#options.findRoute(path));
+    if (isSameHead) return previousHead;
+    const headEnd = chunk.indexOf(HEAD_END);
+    if (headEnd === -1 || headEnd > HEAD_BYTES_MAX) return undefined;
+    return parseHead(chunk.subarray(0, headEnd + HEAD_END.length), (path) => this.#callbacks.findRoute(path));
   }
 
   #serve({ route, headers }: RequestHead, body: Uint8Array): void {
     try {
-      const caller = this.#options.authorize(this.#socket, headers, route);
+      const caller = this.#callbacks.authorize(this.#socket, headers, route);
       route
-        .handle({ headers, caller, body, query: NO_QUERY, signal: NEVER_ABORTED, headersOnly: false })
+        .handle({ headers, caller, body, query: NO_QUERY, signal: NEVER_ABORTED, isHeadRequest: false })
         .then(this.#reply, this.#replyWithError);
     } catch (error) {
       this.#replyWithError(error);
@@ -146,7 +146,7 @@ export class FastPathConnection {
 
   readonly #replyWithError = (error: unknown): void => {
     if (this.#currentHead !== undefined)
-      this.#reply(this.#options.buildRejection(this.#currentHead.route, error));
+      this.#reply(this.#callbacks.buildRejection(this.#currentHead.route, error));
   };
 
   readonly #reply = (response: RouteResponse): void => {
@@ -159,16 +159,18 @@ export class FastPathConnection {
     }
     // Serve nothing more until the client reads: further responses would only fill up memory.
     this.#socket.once('drain', this.#finishRequest);
-    this.#options.onBackpressure(this.#socket);
+    this.#callbacks.onBackpressure(this.#socket);
   };
 
   readonly #finishRequest = (): void => {
     if (this.closesAfterResponse) this.#socket.end();
     this.#isBusy = false;
-    this.#options.onIdle(this.#socket);
+    this.#callbacks.onIdle(this.#socket);
     if (this.#socket.readableEnded) this.#onClientEnd();
+    // The connection is closing: keep reading, and dropping, until the client closes too.
     else if (!this.#socket.writable) this.#socket.resume();
-    else if (this.#socket.readableLength > 0) this.#fallBackToNode(EMPTY_BYTES);
+    // A pipelined request is waiting.
+    else if (this.#socket.readableLength > 0) this.#fallBackToNodeHttp(EMPTY_BYTES);
   };
 
   /** Handles the client's half-close. A request in progress still gets its response first. */
@@ -176,12 +178,12 @@ export class FastPathConnection {
     if (!this.#isBusy) this.#socket.end();
   };
 
-  #fallBackToNode(bytes: Uint8Array): void {
+  #fallBackToNodeHttp(bytes: Uint8Array): void {
     this.#socket.push = Readable.prototype.push;
     this.#socket.off('data', this.#receive);
     this.#socket.off('error', ignore);
     this.#socket.off('end', this.#onClientEnd);
-    this.#options.fallBackToNode(this.#socket, bytes);
+    this.#callbacks.fallBackToNodeHttp(this.#socket, bytes);
   }
 }
 
@@ -196,25 +198,29 @@ function parseHead(
   bytes: Buffer,
   findRoute: (path: string) => FastPathRoute | undefined,
 ): RequestHead | undefined {
-  const [requestLine = '', ...lines] = bytes
+  const [requestLine = '', ...headerLines] = bytes
     .toString('latin1', 0, bytes.length - HEAD_END.length)
     .split('\r\n');
   const path = /^POST (\/[\w/]+) HTTP\/1\.1$/.exec(requestLine)?.[1];
   const route = path === undefined ? undefined : findRoute(path);
   if (route === undefined) return undefined;
   const headers: Record<string, string> = {};
-  for (const line of lines) {
+  for (const line of headerLines) {
     const [, name = '', value = ''] = /^([\w-]+):[ \t]*([ -~]*?)[ \t]*$/.exec(line) ?? [];
     const key = name.toLowerCase();
     const isKeepAlive = key === 'connection' && value.toLowerCase() === 'keep-alive';
     if (key === '' || key in headers || (SLOW_PATH_HEADERS.has(key) && !isKeepAlive)) return undefined;
     headers[key] = value;
   }
-  const length = headers['content-length'] ?? '';
-  if (headers.host === undefined || !/^\d{1,6}$/.test(length) || Number(length) > route.bodyBytesMax)
+  const contentLength = headers['content-length'] ?? '';
+  if (
+    headers.host === undefined ||
+    !/^\d{1,6}$/.test(contentLength) ||
+    Number(contentLength) > route.bodyBytesMax
+  )
     return undefined;
   // Copy the head, so that caching it does not retain the request's large buffer.
-  return { bytes: Buffer.from(bytes), route, headers, bodyBytes: Number(length) };
+  return { bytes: Buffer.from(bytes), route, headers, bodyBytes: Number(contentLength) };
 }
 
 /** Formats a complete response as one Latin-1 string, so that sending it takes one system call. */
@@ -222,11 +228,11 @@ function formatResponse(
   { status, contentType, body, headers = {} }: RouteResponse,
   closesAfterResponse: boolean,
 ): string {
-  const text = typeof body === 'string' ? Buffer.from(body).toString('latin1') : toLatin1(body);
-  let head = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\ncontent-type: ${contentType}\r\ncontent-length: ${text.length}\r\n`;
+  const bodyText = typeof body === 'string' ? Buffer.from(body).toString('latin1') : toLatin1(body);
+  let head = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\ncontent-type: ${contentType}\r\ncontent-length: ${bodyText.length}\r\n`;
   for (const name in headers) head += `${name}: ${headers[name]}\r\n`;
   if (closesAfterResponse) head += 'connection: close\r\n';
-  return `${head}date: ${formatDateHeader()}\r\n\r\n${text}`;
+  return `${head}date: ${formatDateHeader()}\r\n\r\n${bodyText}`;
 }
 
 const scratch = Buffer.alloc(1024);
@@ -243,13 +249,13 @@ function toLatin1(bytes: Uint8Array): string {
 }
 
 let cachedDateSecond = 0;
-let cachedDate = '';
+let cachedDateHeader = '';
 
 function formatDateHeader(): string {
   const second = Math.floor(Date.now() / 1000);
   if (second !== cachedDateSecond) {
     cachedDateSecond = second;
-    cachedDate = new Date().toUTCString();
+    cachedDateHeader = new Date().toUTCString();
   }
-  return cachedDate;
+  return cachedDateHeader;
 }

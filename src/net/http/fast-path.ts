@@ -5,10 +5,10 @@ import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { createRequestTimeoutError, respondToClientError } from './client-error.ts';
 import type { ConnectionLimiter } from './connection-limiter.ts';
-import { FastPathConnection, type FastPathOptions } from './fast-path-connection.ts';
+import { type FastPathCallbacks, FastPathConnection } from './fast-path-connection.ts';
 
 export interface FastPathServerOptions
-  extends Pick<FastPathOptions, 'findRoute' | 'authorize' | 'buildRejection'> {
+  extends Pick<FastPathCallbacks, 'findRoute' | 'authorize' | 'buildRejection'> {
   readonly connections: ConnectionLimiter;
   /** If false, every connection goes straight to `node:http`. */
   readonly isEnabled: boolean;
@@ -17,27 +17,27 @@ export interface FastPathServerOptions
   /** An idle connection is closed after one to two times this duration, in milliseconds. */
   readonly idleTimeoutMs: number;
   /** The longest that a client may pause while reading a response, in milliseconds. */
-  readonly readTimeoutMs: number;
-  /** Disconnects a client that has exceeded `readTimeoutMs`. */
+  readonly slowClientTimeoutMs: number;
+  /** Disconnects a client that has exceeded `slowClientTimeoutMs`. */
   disconnectSlowClient(socket: Socket): void;
 }
 
 /** Intercepts the connections of a `node:http` server, and passes on those that a `FastPathConnection` cannot serve. */
 export class FastPath {
   readonly #options: FastPathServerOptions;
-  readonly #serveWithNode: (socket: Socket) => void;
-  readonly #connectionOptions: FastPathOptions;
-  readonly #open = new Map<Socket, FastPathConnection>();
+  readonly #serveWithNodeHttp: (socket: Socket) => void;
+  readonly #connectionCallbacks: FastPathCallbacks;
+  readonly #openConnections = new Map<Socket, FastPathConnection>();
   readonly #idleTimer: NodeJS.Timeout;
 
   constructor(server: Server, options: FastPathServerOptions) {
     this.#options = options;
     const { findRoute, authorize, buildRejection, connections } = options;
-    const [serveWithNode] = server.listeners('connection');
+    const [nodeHttpListener] = server.listeners('connection');
     server.removeAllListeners('connection');
-    this.#serveWithNode = (socket) => serveWithNode?.call(server, socket);
-    this.#idleTimer = setInterval(() => this.#closeUnused(), options.idleTimeoutMs).unref();
-    this.#connectionOptions = {
+    this.#serveWithNodeHttp = (socket) => nodeHttpListener?.call(server, socket);
+    this.#idleTimer = setInterval(() => this.#closeIdleConnections(), options.idleTimeoutMs).unref();
+    this.#connectionCallbacks = {
       findRoute,
       authorize,
       buildRejection,
@@ -45,12 +45,12 @@ export class FastPath {
       onIdle: (socket) => this.#markIdle(socket),
       onBackpressure: (socket) => {
         connections.markIdle(socket);
-        socket.setTimeout(options.readTimeoutMs);
+        socket.setTimeout(options.slowClientTimeoutMs);
       },
-      fallBackToNode: (socket, bytes) => {
+      fallBackToNodeHttp: (socket, bytes) => {
         socket.setTimeout(0).removeAllListeners('timeout');
-        this.#open.delete(socket);
-        this.#serveWithNode(socket);
+        this.#openConnections.delete(socket);
+        this.#serveWithNodeHttp(socket);
         if (bytes.length > 0) socket.unshift(bytes);
         socket.resume();
       },
@@ -59,11 +59,11 @@ export class FastPath {
 
   add(socket: Socket): void {
     if (!this.#options.isEnabled) {
-      this.#serveWithNode(socket);
+      this.#serveWithNodeHttp(socket);
       return;
     }
-    this.#open.set(socket, new FastPathConnection(socket, this.#connectionOptions));
-    socket.once('close', () => this.#open.delete(socket));
+    this.#openConnections.set(socket, new FastPathConnection(socket, this.#connectionCallbacks));
+    socket.once('close', () => this.#openConnections.delete(socket));
     socket.setTimeout(this.#options.firstRequestTimeoutMs);
     socket.on('timeout', () => this.#handleTimeout(socket));
   }
@@ -71,38 +71,38 @@ export class FastPath {
   /** Closes idle connections now, and the others after their response. */
   close(): void {
     clearInterval(this.#idleTimer);
-    for (const [socket, connection] of this.#open) {
+    for (const [socket, connection] of this.#openConnections) {
       if (connection.isBusy) connection.closesAfterResponse = true;
       else socket.destroy();
     }
   }
 
   destroy(): void {
-    for (const socket of this.#open.keys()) socket.destroy();
+    for (const socket of this.#openConnections.keys()) socket.destroy();
   }
 
   #markIdle(socket: Socket): void {
     this.#options.connections.markIdle(socket);
-    // From now on, `#closeUnused` detects idleness. The socket timeout costs more: Node.js restarts its timer on
-    // every read and write.
+    // From now on, `#closeIdleConnections` detects idleness. A socket timeout costs more: Node.js restarts its timer
+    // on every read and write.
     if (socket.timeout !== 0) socket.setTimeout(0);
   }
 
   /**
-   * Closes the connections that have had no request since the last call. Skips those that still have a socket
-   * timeout, because they await their first request or a slow reader. A request still in transit is not served.
+   * Closes the connections that have had no request since the last call, even if a request is on its way. Skips those
+   * with a socket timeout, which are waiting for their first request or for a slow client to read.
    */
-  #closeUnused(): void {
-    for (const [socket, connection] of this.#open) {
-      if (socket.timeout === 0 && !connection.isBusy && !connection.wasUsed) socket.destroy();
-      connection.wasUsed = false;
+  #closeIdleConnections(): void {
+    for (const [socket, connection] of this.#openConnections) {
+      if (socket.timeout === 0 && !connection.isBusy && !connection.hadRecentRequest) socket.destroy();
+      connection.hadRecentRequest = false;
     }
   }
 
   /** Handles a client that has not sent its first request in time, or does not read its response. */
   #handleTimeout(socket: Socket): void {
     if (socket.writableNeedDrain) this.#options.disconnectSlowClient(socket);
-    else if (this.#open.get(socket)?.isBusy === false)
+    else if (this.#openConnections.get(socket)?.isBusy === false)
       respondToClientError(createRequestTimeoutError(), socket);
   }
 }

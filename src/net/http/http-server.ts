@@ -17,15 +17,15 @@ import {
 import type { Logger } from '../../lib/logger.ts';
 import type { Caller } from '../tls/roles.ts';
 import { type AccessTarget, Authorizer, TokenMissingError } from './authorizer.ts';
-import { refuseConnection, refuseTunnel, respondToClientError } from './client-error.ts';
+import { refuseConnection, refuseConnectRequest, respondToClientError } from './client-error.ts';
 import { ConnectionLimiter, computeConnectionLimit } from './connection-limiter.ts';
 import { FastPath } from './fast-path.ts';
 import { discardUnreadBody } from './lingering-close.ts';
 import { createListenError } from './listen-error.ts';
 import { STREAM_TARGET } from './paths.ts';
 import { PipelinedRequests } from './pipelined-requests.ts';
-import { RateLimitedLog } from './rate-limited-log.ts';
-import { type Expectation, RequestBodies } from './request-bodies.ts';
+import { RateLimitedLogger } from './rate-limited-log.ts';
+import { type Expectation, RequestBodyReader } from './request-bodies.ts';
 import { createExpectationError, validateRequestHeaders } from './request-validation.ts';
 import {
   type AnyRoute,
@@ -33,13 +33,13 @@ import {
   type FastPathRoute,
   type RouteRequest,
   type RouteResponse,
-  type RouteStream,
+  type StreamedRouteResponse,
   type StreamRequest,
 } from './route.ts';
 import { TlsAcceptor, type TlsOptions } from './tls-acceptor.ts';
 
 /** The access rule for the CONNECT request that opens a stream between nodes. */
-export const STREAM_ROUTE: AccessTarget = { method: 'CONNECT', path: STREAM_TARGET, role: 'peer' };
+export const PEER_STREAM_ACCESS: AccessTarget = { method: 'CONNECT', path: STREAM_TARGET, role: 'peer' };
 
 const BEARER_CHALLENGE = { status: 401, headers: { 'www-authenticate': 'Bearer realm="raft"' } };
 
@@ -49,7 +49,7 @@ const CONNECTIONS_CHECK_INTERVAL_MS = 250;
 export interface HttpServerOptions {
   /** The routes available during startup. Other paths return 503 until `serve` is called. */
   readonly routes: readonly AnyRoute[];
-  /** Headers added to every response except those to POST, until `serve` replaces them. */
+  /** Headers added to the response of every request except POSTs, until `serve` replaces them. */
   readonly headers: Readonly<Record<string, string>>;
   /** Default: no TLS, and every request is allowed. */
   readonly tls?: TlsOptions | undefined;
@@ -81,7 +81,7 @@ export type PeerStreamHandler = (connection: StreamConnection) => void;
 export interface StreamConnection {
   readonly socket: Socket;
   /** Bytes that were already read from the socket. */
-  readonly head: Uint8Array;
+  readonly initialBytes: Uint8Array;
   readonly caller: Caller | undefined;
   /** Exempts the connection from being closed to make room for others. */
   markAsPeer(): void;
@@ -113,11 +113,11 @@ export class HttpServer {
   #isClosing = false;
   readonly #logger: Logger | undefined;
   readonly #bodyTimeoutMs: number;
-  readonly #bodies: RequestBodies;
-  readonly #connections: ConnectionLimiter;
+  readonly #requestBodies: RequestBodyReader;
+  readonly #connectionLimiter: ConnectionLimiter;
   readonly #authorizer: Authorizer;
-  readonly #tls: TlsAcceptor | undefined;
-  readonly #limitWarnings: RateLimitedLog;
+  readonly #tlsAcceptor: TlsAcceptor | undefined;
+  readonly #limitWarnings: RateLimitedLogger;
   readonly #abortControllers = new Set<AbortController>();
 
   constructor(options: HttpServerOptions) {
@@ -125,15 +125,18 @@ export class HttpServer {
     this.#headers = options.headers;
     this.#logger = options.logger;
     this.#bodyTimeoutMs = options.bodyTimeoutMs ?? BODY_TIMEOUT_MS;
-    this.#bodies = new RequestBodies(options.bodiesBytesMax ?? PENDING_BODIES_BYTES_MAX, this.#bodyTimeoutMs);
+    this.#requestBodies = new RequestBodyReader(
+      options.bodiesBytesMax ?? PENDING_BODIES_BYTES_MAX,
+      this.#bodyTimeoutMs,
+    );
     const connectionsMax = options.connectionsMax ?? computeConnectionLimit();
-    this.#connections = new ConnectionLimiter(connectionsMax);
-    this.#limitWarnings = new RateLimitedLog(options.logger);
+    this.#connectionLimiter = new ConnectionLimiter(connectionsMax);
+    this.#limitWarnings = new RateLimitedLogger(options.logger);
     const headersTimeout = options.headersTimeoutMs ?? HEADERS_TIMEOUT_MS;
     const idleTimeoutMs = options.idleTimeoutMs ?? IDLE_CONNECTION_TIMEOUT_MS;
     this.#server = createServer({
       headersTimeout,
-      // `RequestBodies` enforces its own timeout, and a streamed request has none.
+      // `RequestBodyReader` enforces its own timeout, and a streamed request must not time out.
       requestTimeout: 0,
       keepAliveTimeout: idleTimeoutMs,
       connectionsCheckingInterval: CONNECTIONS_CHECK_INTERVAL_MS,
@@ -146,11 +149,11 @@ export class HttpServer {
     // option is undocumented.
     Object.assign(this.#server, { httpAllowHalfOpen: true });
     this.#fastPath = new FastPath(this.#server, {
-      connections: this.#connections,
+      connections: this.#connectionLimiter,
       isEnabled: options.isFastPathEnabled ?? true,
       firstRequestTimeoutMs: headersTimeout,
       idleTimeoutMs,
-      readTimeoutMs: this.#bodyTimeoutMs,
+      slowClientTimeoutMs: this.#bodyTimeoutMs,
       disconnectSlowClient: (socket) => this.#disconnectSlowClient(socket),
       findRoute: (path) =>
         this.#routes.find((route): route is FastPathRoute => route.path === path && 'isFrequent' in route),
@@ -158,36 +161,38 @@ export class HttpServer {
       buildRejection: ({ path }, error) => buildErrorResponse(this.#toClientError(`POST ${path}`, error)),
     });
     this.#authorizer = new Authorizer(options.tls);
-    this.#tls =
+    this.#tlsAcceptor =
       options.tls &&
       new TlsAcceptor({
         ...options.tls,
         handshakeTimeoutMs: headersTimeout,
         onPlain: (socket) => this.#fastPath.add(socket),
-        onSecure: (socket, raw) => {
-          this.#connections.replace(raw, socket);
+        onSecure: (socket, rawSocket) => {
+          this.#connectionLimiter.replaceWithTlsSocket(rawSocket, socket);
           this.#authorizer.registerConnection(socket);
           this.#fastPath.add(socket);
         },
       });
     this.#server.on('connection', (socket) => {
-      if (!this.#connections.add(socket))
+      if (!this.#connectionLimiter.add(socket))
         this.#limitWarnings.warn(
           `limit reached: ${connectionsMax} connections are open; the longest idle one is closed for each new one.`,
         );
-      if (!socket.destroyed) (this.#tls ?? this.#fastPath).add(socket);
+      if (!socket.destroyed) (this.#tlsAcceptor ?? this.#fastPath).add(socket);
     });
-    const pipelines = new PipelinedRequests();
+    const pipelinedRequests = new PipelinedRequests();
     const serve = (expectation: Expectation) => (request: IncomingMessage, response: ServerResponse) =>
-      pipelines.add(request, response, () => void this.#serveRequest(request, response, expectation));
+      pipelinedRequests.add(request, response, () => void this.#serveRequest(request, response, expectation));
     this.#server.on('request', serve('none'));
     this.#server.on('checkContinue', serve('100-continue'));
     this.#server.on('checkExpectation', serve('unknown'));
     this.#server.on('connect', (request, socket, head) =>
-      pipelines.end(socket as Socket, () => this.#handleConnect(request, socket as Socket, head)),
+      pipelinedRequests.stopServing(socket as Socket, () =>
+        this.#handleConnect(request, socket as Socket, head),
+      ),
     );
     this.#server.on('clientError', (error, socket) =>
-      pipelines.end(socket as Socket, () => respondToClientError(error, socket)),
+      pipelinedRequests.stopServing(socket as Socket, () => respondToClientError(error, socket)),
     );
   }
 
@@ -240,7 +245,7 @@ export class HttpServer {
       });
       this.#server.closeIdleConnections();
       for (const socket of this.#peerSockets) socket.destroy();
-      this.#tls?.close();
+      this.#tlsAcceptor?.close();
       this.#fastPath.close();
     });
   }
@@ -266,7 +271,7 @@ export class HttpServer {
         needsToken ? { ...routeResponse, ...BEARER_CHALLENGE } : routeResponse,
       );
     } finally {
-      this.#connections.markIdle(request.socket);
+      this.#connectionLimiter.markIdle(request.socket);
     }
   }
 
@@ -278,10 +283,10 @@ export class HttpServer {
     request: IncomingMessage,
     response: ServerResponse,
     expectation: Expectation,
-  ): Promise<RouteResponse | RouteStream | undefined> {
+  ): Promise<RouteResponse | StreamedRouteResponse | undefined> {
     validateRequestHeaders(request);
     if (expectation === 'unknown') return buildErrorResponse(createExpectationError(), 417);
-    const [path, query] = splitTarget(request.url ?? '/');
+    const [path, query] = splitRequestTarget(request.url ?? '/');
     const routeMatch = this.#findRoute(path, request.method ?? 'GET');
     if (routeMatch.type === 'refused') return routeMatch.response;
     const { route } = routeMatch;
@@ -298,25 +303,25 @@ export class HttpServer {
         ),
       );
     }
-    const body = await this.#bodies.read(request, response, route, expectation);
+    const body = await this.#requestBodies.read(request, response, route, expectation);
     if (body === undefined) return undefined;
-    this.#connections.markBusy(request.socket);
+    this.#connectionLimiter.markBusy(request.socket);
     const routeResponse = await route.handle(
       new NodeHttpRequest(request, response, { caller, query, rest, body }, this.#abortControllers),
     );
-    if (route.isForPeers && routeResponse.status === 200) this.#connections.markAsPeer(request.socket);
+    if (route.isForPeers && routeResponse.status === 200) this.#connectionLimiter.markAsPeer(request.socket);
     return routeResponse;
   }
 
   /** Authorizes a CONNECT request and hands its connection to the peer transport. */
-  #handleConnect(request: IncomingMessage, socket: Socket, head: Uint8Array): void {
+  #handleConnect(request: IncomingMessage, socket: Socket, initialBytes: Uint8Array): void {
     if (request.url !== STREAM_TARGET || this.#onPeerStream === undefined || this.#isClosing) {
-      refuseTunnel(socket);
+      refuseConnectRequest(socket);
       return;
     }
     let caller: Caller | undefined;
     try {
-      caller = this.#authorizer.authorize(socket, request.headers, STREAM_ROUTE);
+      caller = this.#authorizer.authorize(socket, request.headers, PEER_STREAM_ACCESS);
     } catch (error) {
       refuseConnection(socket, this.#toClientError(`CONNECT ${request.url}`, error));
       return;
@@ -324,7 +329,12 @@ export class HttpServer {
     this.#peerSockets.add(socket);
     socket.once('close', () => this.#peerSockets.delete(socket));
     socket.write('HTTP/1.1 200 Connected\r\n\r\n');
-    this.#onPeerStream({ socket, head, caller, markAsPeer: () => this.#connections.markAsPeer(socket) });
+    this.#onPeerStream({
+      socket,
+      initialBytes,
+      caller,
+      markAsPeer: () => this.#connectionLimiter.markAsPeer(socket),
+    });
   }
 
   #findRoute(
@@ -350,7 +360,10 @@ export class HttpServer {
     };
   }
 
-  /** A starting node does not have all its routes yet, so it asks for a retry instead of reporting `not-found`. */
+  /**
+   * Creates the error for an unknown path. A starting node does not have all its routes yet, so it asks for a retry
+   * (code `stopping`, HTTP 503) instead of reporting `not-found`.
+   */
   #createUnknownPathError(path: string): RaftError {
     return this.#phase === 'starting'
       ? new RaftError('stopping', 'This node is starting. Try again later.')
@@ -383,6 +396,7 @@ export class HttpServer {
       ...(this.#isClosing ? { connection: 'close' } : undefined),
       ...routeResponse.headers,
     });
+    // If the request body has not fully arrived, send the response now, but end it only after draining the body.
     if (request.complete) {
       response.end(body);
     } else {
@@ -397,7 +411,7 @@ export class HttpServer {
   async #sendStreamed(
     request: IncomingMessage,
     response: ServerResponse,
-    routeResponse: RouteStream,
+    routeResponse: StreamedRouteResponse,
   ): Promise<void> {
     const slowClient = {
       timeoutMs: this.#bodyTimeoutMs,
@@ -428,7 +442,7 @@ export class HttpServer {
 }
 
 /** Splits a request target into path and query. Proxy clients send an absolute URL (RFC 9112, section 3.2.2). */
-function splitTarget(target: string): readonly [path: string, query: string] {
+function splitRequestTarget(target: string): readonly [path: string, query: string] {
   const relative = target.startsWith('/') ? target : target.replace(/^https?:\/\/[^/?]*/i, '');
   const queryStart = relative.indexOf('?');
   return queryStart === -1 ? [relative, ''] : [relative.slice(0, queryStart), relative.slice(queryStart + 1)];
@@ -441,7 +455,7 @@ function splitTarget(target: string): readonly [path: string, query: string] {
  */
 async function sendResponseStream(
   response: ServerResponse,
-  { status, contentType, chunks }: RouteStream,
+  { status, contentType, chunks }: StreamedRouteResponse,
   headers: Readonly<Record<string, string>>,
   slowClient: SlowClientPolicy,
 ): Promise<void> {
@@ -474,7 +488,7 @@ function waitForDrain(response: ServerResponse): Promise<void> {
 class NodeHttpRequest implements RouteRequest, StreamRequest {
   readonly headers: IncomingHttpHeaders;
   readonly caller: Caller | undefined;
-  readonly headersOnly: boolean;
+  readonly isHeadRequest: boolean;
   readonly body: Uint8Array;
   /** The part of the request path after the route's own path. */
   readonly rest: string;
@@ -488,16 +502,16 @@ class NodeHttpRequest implements RouteRequest, StreamRequest {
   constructor(
     request: IncomingMessage,
     response: ServerResponse,
-    content: Pick<NodeHttpRequest, 'caller' | 'body' | 'rest'> & { readonly query: string },
+    parts: Pick<NodeHttpRequest, 'caller' | 'body' | 'rest'> & { readonly query: string },
     abortControllers: Set<AbortController>,
   ) {
     this.#request = request;
     this.headers = request.headers;
-    this.headersOnly = request.method === 'HEAD';
-    this.caller = content.caller;
-    this.body = content.body;
-    this.rest = content.rest;
-    this.#query = content.query;
+    this.isHeadRequest = request.method === 'HEAD';
+    this.caller = parts.caller;
+    this.body = parts.body;
+    this.rest = parts.rest;
+    this.#query = parts.query;
     this.#response = response;
     this.#abortControllers = abortControllers;
   }

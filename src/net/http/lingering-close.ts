@@ -3,8 +3,8 @@ import type { Duplex } from 'node:stream';
 import { REFUSED_BODY_TIMEOUT_MS } from '../../lib/limits.ts';
 
 /**
- * Closes a connection once everything is sent, and discards further input for a limited time. Closing a socket with
- * unread input makes TCP reset the connection, and the client would lose its last responses.
+ * Half-closes a connection once everything is sent, then discards further input for a limited time. Closing a socket
+ * with unread input makes TCP reset the connection, and the client would lose its last responses.
  */
 export function closeWithLinger(socket: Duplex): void {
   socket.end();

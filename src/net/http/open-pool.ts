@@ -9,6 +9,7 @@ import { lookUpHost } from './dns-lookup.ts';
  */
 export function openPool(url: string, connectionsMax: number, credentials: Credentials | undefined): Pool {
   const connectOptions = { timeout: PEER_TIMEOUT_MS, lookup: lookUpHost };
+  // With TLS, build a connector for each connection, so that it uses the current certificate.
   const connect: buildConnector.connector | typeof connectOptions =
     credentials === undefined
       ? connectOptions

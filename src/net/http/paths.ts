@@ -17,7 +17,7 @@ export const PATHS = {
   transfer: '/raft/transfer',
   /** Finishes a rolling upgrade. */
   upgrade: '/raft/upgrade',
-  /** Many commands, one per line. */
+  /** Accepts a stream of commands, one per line. */
   commands: '/raft/commands',
   query: '/raft/query',
   snapshot: '/raft/snapshot',
@@ -49,8 +49,8 @@ export const HEADERS = {
   commitIndex: 'raft-commit-index',
   stateHash: 'raft-state-hash',
   /**
-   * With the next three headers, a command's position in its client session (`SessionPlace`), by which retries are
-   * deduplicated.
+   * `session`, `sequence`, `acknowledged` and `sessionOpened` carry a command's position in its client session
+   * (`SessionPlace`), by which retries are deduplicated.
    */
   session: 'raft-session',
   sequence: 'raft-sequence',
@@ -66,8 +66,8 @@ export const HEADERS = {
    */
   roleChecked: 'raft-role-checked',
   /**
-   * With the next two headers, identifies the responding node; its incarnation is the random id of its data
-   * directory. A forwarded request also carries the cluster id.
+   * `clusterId`, `nodeId` and `incarnation` (the random id of the data directory) identify the responding node. A
+   * forwarded request also carries the cluster id.
    */
   clusterId: 'raft-cluster-id',
   nodeId: 'raft-node-id',
@@ -79,8 +79,8 @@ export const HEADERS = {
   /** Why a node rejects the sender's messages (`AdmissionProblem`). */
   refused: 'raft-refused',
   /**
-   * Sent only by nodes of the first release (data format 1), with every request and response. It identifies them,
-   * because they cannot work with later releases.
+   * Sent only by nodes of the first release (data format 1), with every request and response. Later releases are
+   * incompatible with such nodes, and recognize them by this header.
    */
   firstRelease: 'raft-run',
 } as const;

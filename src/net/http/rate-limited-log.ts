@@ -5,9 +5,9 @@ import type { Logger } from '../../lib/logger.ts';
  * Logs a warning once, and again only after it has not occurred for `LIMIT_WARNING_QUIET_MS`. Otherwise clients could flood
  * the log.
  */
-export class RateLimitedLog {
+export class RateLimitedLogger {
   readonly #logger: Logger | undefined;
-  readonly #lastOccurredMs = new Map<string, number>();
+  readonly #lastOccurredAtMs = new Map<string, number>();
 
   constructor(logger: Logger | undefined) {
     this.#logger = logger;
@@ -19,8 +19,8 @@ export class RateLimitedLog {
    */
   warn(message: string): void {
     const nowMs = performance.now();
-    const lastOccurredMs = this.#lastOccurredMs.get(message) ?? Number.NEGATIVE_INFINITY;
-    this.#lastOccurredMs.set(message, nowMs);
-    if (nowMs - lastOccurredMs > LIMIT_WARNING_QUIET_MS) this.#logger?.warn(message);
+    const lastOccurredAtMs = this.#lastOccurredAtMs.get(message) ?? Number.NEGATIVE_INFINITY;
+    this.#lastOccurredAtMs.set(message, nowMs);
+    if (nowMs - lastOccurredAtMs > LIMIT_WARNING_QUIET_MS) this.#logger?.warn(message);
   }
 }

@@ -9,16 +9,16 @@ import type { Route } from './route.ts';
 /** The `Expect` header: the client may wait for `100 Continue` before it sends the body. */
 export type Expectation = 'none' | '100-continue' | 'unknown';
 
-/** Reads request bodies, enforcing each route's size limit and the server's memory budget. */
-export class RequestBodies {
-  readonly #bytesMax: number;
+/** Reads request bodies, enforcing each route's size limit and each path's memory budget. */
+export class RequestBodyReader {
+  readonly #bytesPerPathMax: number;
   readonly #timeoutMs: number;
   /** Each path has its own budget, so that client uploads cannot starve peers. */
   readonly #budgets = new Map<string, BodyBudget>();
 
   /** `bytesMax` limits the total of all concurrent bodies for one path. `timeoutMs` applies to each body. */
   constructor(bytesMax: number, timeoutMs: number) {
-    this.#bytesMax = bytesMax;
+    this.#bytesPerPathMax = bytesMax;
     this.#timeoutMs = timeoutMs;
   }
 
@@ -37,7 +37,7 @@ export class RequestBodies {
     if (expectation === '100-continue') response.writeContinue();
     if (!hasBody(request)) return EMPTY_BYTES;
     const budget = this.#getBudget(route);
-    // The route may use the body until the response is sent.
+    // The handler may use the body until the response is sent, so the memory stays reserved until then.
     response.once('close', () => budget.release(request));
     let timer: NodeJS.Timeout | undefined;
     try {
@@ -54,7 +54,7 @@ export class RequestBodies {
   }
 
   #getBudget({ path }: Route): BodyBudget {
-    const budget = this.#budgets.get(path) ?? new BodyBudget(this.#bytesMax);
+    const budget = this.#budgets.get(path) ?? new BodyBudget(this.#bytesPerPathMax);
     this.#budgets.set(path, budget);
     return budget;
   }
@@ -117,8 +117,8 @@ class BodyBudget {
   }
 
   /**
-   * Reserves memory for the next chunk of a body, aborting stalled uploads if needed. Returns false if complete
-   * bodies leave too little room.
+   * Reserves memory for the next chunk of a body, aborting stalled uploads if needed. Returns false if there is still
+   * too little room. `abortUpload` is called if this upload is later aborted to make room for another.
    */
   reserve(request: object, bytes: number, abortUpload: () => void): boolean {
     this.#arrivingUploads.delete(request);

@@ -14,7 +14,7 @@ export interface Route {
    * If set, an unauthenticated caller gets 401 and `WWW-Authenticate`, as web clients expect. Otherwise it gets 403.
    */
   readonly asksForToken?: true;
-  /** Marks a route that other nodes call. Their connections are not closed to make room for others. */
+  /** Marks a route that other nodes call. A connection that uses it is not closed to make room for new connections. */
   readonly isForPeers?: true;
   /** A longer body is rejected with `too-large` (413). */
   readonly bodyBytesMax: number;
@@ -22,7 +22,7 @@ export interface Route {
    * Handles a request. A thrown `RaftError` is sent as an `ErrorBody` with the status of its code; any other
    * exception as a 500.
    */
-  handle(request: RouteRequest): RouteResponse | Promise<RouteResponse | RouteStream>;
+  handle(request: RouteRequest): RouteResponse | Promise<RouteResponse | StreamedRouteResponse>;
 }
 
 /** A route that is called so often that its simple requests are served on the fast path, without `node:http`. */
@@ -33,7 +33,7 @@ export interface FastPathRoute extends Route {
 
 /** A route that processes the request body as it arrives, with no limit on its length. */
 export interface StreamRoute extends Pick<Route, 'method' | 'path' | 'role'> {
-  handleStream(request: StreamRequest): RouteStream;
+  handleStream(request: StreamRequest): StreamedRouteResponse;
 }
 
 export type AnyRoute = Route | FastPathRoute | StreamRoute;
@@ -52,8 +52,7 @@ export interface RouteRequest {
    * half-closed and still awaits its response, so a disconnect is detected only at the next write.
    */
   readonly signal: AbortSignal;
-  /** Whether this is a HEAD request. */
-  readonly headersOnly: boolean;
+  readonly isHeadRequest: boolean;
 }
 
 export interface StreamRequest extends Pick<RouteRequest, 'headers' | 'caller' | 'signal'> {
@@ -72,23 +71,23 @@ export interface RouteResponse {
  * A response of unlimited length that is sent in chunks. If `chunks` throws, the connection is closed with the
  * response incomplete.
  */
-export interface RouteStream {
+export interface StreamedRouteResponse {
   readonly status: number;
   readonly contentType: string;
   readonly chunks: AsyncIterable<string> | Iterable<Uint8Array>;
 }
 
 /** One JSON document per line. */
-export const NDJSON_TYPE = 'application/x-ndjson';
+export const NDJSON_CONTENT_TYPE = 'application/x-ndjson';
 
 /** The content type that Go's HTTP server, and therefore peterbourgon/raft, sends for text. */
-export const TEXT_TYPE = 'text/plain; charset=utf-8';
+export const TEXT_CONTENT_TYPE = 'text/plain; charset=utf-8';
 
-const JSON_TYPE = 'application/json; charset=utf-8';
+const JSON_CONTENT_TYPE = 'application/json; charset=utf-8';
 
 /** Builds a JSON response. The body ends with a line feed, for readability in a terminal. */
 export function buildJsonResponse(status: number, value: unknown): RouteResponse {
-  return { status, contentType: JSON_TYPE, body: `${JSON.stringify(value)}\n` };
+  return { status, contentType: JSON_CONTENT_TYPE, body: `${JSON.stringify(value)}\n` };
 }
 
 /** Builds an error response. The status defaults to the one for the error's code. */

@@ -25,8 +25,8 @@ export function isPlaintextForbidden(url: string, tls: TlsOptions | undefined): 
 export interface TlsAcceptorOptions extends TlsOptions {
   /** Time for a client to finish the TLS handshake, in milliseconds. */
   readonly handshakeTimeoutMs: number;
-  /** Called when the handshake is complete. `raw` is the underlying TCP socket. */
-  onSecure(socket: TLSSocket, raw: Socket): void;
+  /** Called when the TLS handshake is complete. */
+  onSecure(socket: TLSSocket, tcpSocket: Socket): void;
   onPlain(socket: Socket): void;
 }
 
@@ -35,14 +35,14 @@ export class TlsAcceptor {
   readonly #options: TlsAcceptorOptions;
   readonly #server: Server;
   /** Connections that are not ready for HTTP yet, by remote address. */
-  readonly #handshaking = new Map<string, Socket>();
-  #identity: Identity;
+  readonly #pendingSockets = new Map<string, Socket>();
+  #installedIdentity: Identity;
 
   constructor(options: TlsAcceptorOptions) {
     this.#options = options;
-    this.#identity = options.credentials.identity;
+    this.#installedIdentity = options.credentials.identity;
     this.#server = createServer({
-      ...this.#identity.pem,
+      ...this.#installedIdentity.pem,
       secureOptions,
       handshakeTimeout: options.handshakeTimeoutMs,
       // A client certificate is optional: clients may send a token instead, and health probes need neither.
@@ -52,16 +52,16 @@ export class TlsAcceptor {
     this.#server.on('tlsClientError', (_, socket) => socket.destroy());
     this.#server.on('secureConnection', (socket) => {
       const clientAddress = formatRemoteAddress(socket);
-      const raw = this.#handshaking.get(clientAddress);
-      if (raw === undefined) return socket.destroy();
-      this.#untrack(clientAddress, raw);
-      return options.onSecure(socket, raw);
+      const tcpSocket = this.#pendingSockets.get(clientAddress);
+      if (tcpSocket === undefined) return socket.destroy();
+      this.#untrack(clientAddress, tcpSocket);
+      return options.onSecure(socket, tcpSocket);
     });
   }
 
   add(socket: Socket): void {
     const clientAddress = formatRemoteAddress(socket);
-    this.#handshaking.set(clientAddress, socket);
+    this.#pendingSockets.set(clientAddress, socket);
     socket.once('close', () => this.#untrack(clientAddress, socket));
     const destroy = () => socket.destroy();
     socket.on('error', destroy).setTimeout(this.#options.handshakeTimeoutMs, destroy);
@@ -81,21 +81,22 @@ export class TlsAcceptor {
 
   /** Closes the connections that are not ready for HTTP yet. */
   close(): void {
-    for (const socket of this.#handshaking.values()) socket.destroy();
+    for (const socket of this.#pendingSockets.values()) socket.destroy();
   }
 
   /** Stops tracking `socket`, unless a newer connection has reused its remote address. */
   #untrack(clientAddress: string, socket: Socket): void {
-    if (this.#handshaking.get(clientAddress) === socket) this.#handshaking.delete(clientAddress);
+    if (this.#pendingSockets.get(clientAddress) === socket) this.#pendingSockets.delete(clientAddress);
   }
 
-  #startHandshake(raw: Socket): void {
+  #startHandshake(tcpSocket: Socket): void {
     const { identity } = this.#options.credentials;
-    if (identity !== this.#identity) {
-      this.#identity = identity;
+    // `Credentials` returns a new object after its files have changed.
+    if (identity !== this.#installedIdentity) {
+      this.#installedIdentity = identity;
       this.#server.setSecureContext({ ...identity.pem, secureOptions });
     }
-    this.#server.emit('connection', raw);
+    this.#server.emit('connection', tcpSocket);
   }
 
   #servePlain(clientAddress: string, socket: Socket): void {

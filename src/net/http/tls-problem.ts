@@ -1,10 +1,10 @@
 import type { DenialCause } from '../../lib/denial.ts';
 
 /** Why a client aborted a TLS handshake with a server. */
-export type TlsCause = Extract<DenialCause, `server-${string}`>;
+export type TlsFailureCause = Extract<DenialCause, `server-${string}`>;
 
 /** The keys are the error codes of Node.js. */
-const CAUSES_BY_ERROR_CODE: Readonly<Record<string, TlsCause>> = {
+const CAUSES_BY_ERROR_CODE: Readonly<Record<string, TlsFailureCause>> = {
   CERT_HAS_EXPIRED: 'server-expired',
   CERT_NOT_YET_VALID: 'server-not-yet-valid',
   DEPTH_ZERO_SELF_SIGNED_CERT: 'server-untrusted',
@@ -18,7 +18,7 @@ const CAUSES_BY_ERROR_CODE: Readonly<Record<string, TlsCause>> = {
 };
 
 /** Each description is a clause for an error message, in which "it" is the server. */
-const DESCRIPTIONS_BY_CAUSE: Readonly<Record<TlsCause, string>> = {
+const DESCRIPTIONS_BY_CAUSE: Readonly<Record<TlsFailureCause, string>> = {
   'server-expired': 'its certificate has expired',
   'server-not-yet-valid': 'its certificate is not valid yet: check the clocks',
   'server-untrusted': 'its certificate is from an authority that is not trusted here',
@@ -27,7 +27,7 @@ const DESCRIPTIONS_BY_CAUSE: Readonly<Record<TlsCause, string>> = {
 };
 
 /** Classifies the `code` of a connection error. Returns undefined if the error is not about TLS. */
-export function classifyTlsError(code: string | undefined): TlsCause | undefined {
+export function classifyTlsError(code: string | undefined): TlsFailureCause | undefined {
   return CAUSES_BY_ERROR_CODE[code ?? ''];
 }
 

@@ -34,7 +34,7 @@ const LOCAL_HOSTS: readonly string[] = ['localhost', '127.0.0.1', '::1'];
 export interface CertificateRequest extends Caller {
   /** Additional host names and IP addresses of a node, for clients that verify them. */
   readonly hosts: readonly string[];
-  readonly days: number;
+  readonly lifetimeDays: number;
 }
 
 /**
@@ -75,10 +75,10 @@ export class CertificateAuthority {
   /** Loads the CA in `directory`. Throws `no-such-file` if there is none, or `configuration` if it is unusable. */
   static open(directory: string): CertificateAuthority {
     try {
-      const { file, text } = toPemFile(join(directory, KEY_FILE), readFileSync(join(directory, KEY_FILE)));
+      const { path, text } = toPemFile(join(directory, KEY_FILE), readFileSync(join(directory, KEY_FILE)));
       const key = findPemPrivateKey(text);
       if (key === undefined && hasEncryptedKey(text))
-        throw createPassphraseError(file, join(directory, CERTIFICATE_FILE));
+        throw createPassphraseError(path, join(directory, CERTIFICATE_FILE));
       const certificates = parsePemCertificates(text);
       assert(certificates.some(isRootCertificate), 'It has a certificate');
       return new CertificateAuthority(directory, certificates.join(''), createPrivateKey(key ?? ''));
@@ -92,15 +92,15 @@ export class CertificateAuthority {
     }
   }
 
-  /** Returns a new private key, its certificate and the trusted CA certificates, as PEM. */
-  async issue({ name, role, hosts, days }: CertificateRequest): Promise<string> {
+  /** Returns a new private key, its certificate and the trusted CA certificates, as one PEM text. */
+  async issue({ name, role, hosts, lifetimeDays }: CertificateRequest): Promise<string> {
     const key = generatePrivateKey();
     const usage =
       role === 'peer'
         ? ({ type: 'node', hosts: [...new Set([...LOCAL_HOSTS, ...hosts])] } as const)
         : ({ type: 'client' } as const);
     const certificate = await signCertificate(
-      { name, organizationalUnit: toOrganizationalUnit(role), key, days, usage },
+      { name, organizationalUnit: toOrganizationalUnit(role), key, lifetimeDays, usage },
       this.#issuer,
     );
     return `${toPem(key)}${certificate}${this.#trustedPem}`;
@@ -112,7 +112,7 @@ export class CertificateAuthority {
   }
 
   /** Returns the name and role in `<fileName>.pem`, or undefined if there is no such certificate. */
-  readCaller(fileName: string): Caller | undefined {
+  readIssuedSubject(fileName: string): Caller | undefined {
     const path = join(this.#directory, `${fileName}.pem`);
     const [leaf] = existsSync(path) ? parsePemCertificates(readFileSync(path, 'utf8')) : [];
     return parseCertificateSubject({ ...leaf?.toLegacyObject().subject });
@@ -132,9 +132,9 @@ export class CertificateAuthority {
       const caller = parseCertificateSubject({ ...leaf?.toLegacyObject().subject });
       if (leaf === undefined || caller === undefined) continue;
       const { startsMs, endsMs } = getCertificateValidity(leaf);
-      // A certificate that was capped at its CA's expiry may have lasted less than a day.
+      // At least one day: a certificate that was capped at its CA's expiry may have a shorter lifetime.
       const days = Math.max(1, Math.round((endsMs - startsMs) / DAY_MS));
-      const request = { ...caller, hosts: listCertificateHosts(leaf), days };
+      const request = { ...caller, hosts: listCertificateHosts(leaf), lifetimeDays: days };
       renewed.push(await this.issueFile(file.slice(0, -'.pem'.length), request));
     }
     return renewed;
@@ -153,7 +153,7 @@ export class CertificateAuthority {
       name,
       organizationalUnit: undefined,
       key,
-      days: AUTHORITY_LIFETIME_DAYS,
+      lifetimeDays: AUTHORITY_LIFETIME_DAYS,
       usage: { type: 'authority' },
     } as const;
     const crossSigned = await signCertificate(content, this.#issuer);
@@ -162,7 +162,7 @@ export class CertificateAuthority {
 
   /** Stops trusting the CAs that this one has replaced. */
   dropOldAuthorities(): Promise<CertificateAuthority> {
-    return CertificateAuthority.#save(this.#directory, this.#certificate, this.#key);
+    return CertificateAuthority.#save(this.#directory, this.#ownRootPem, this.#key);
   }
 
   static async #save(directory: string, trustedPem: string, key: KeyObject): Promise<CertificateAuthority> {
@@ -172,12 +172,12 @@ export class CertificateAuthority {
     return new CertificateAuthority(directory, trustedPem, key);
   }
 
-  get #certificate(): string {
+  get #ownRootPem(): string {
     return `${parsePemCertificates(this.#trustedPem).find(isRootCertificate)}`;
   }
 
   get #issuer(): Issuer {
-    return { certificate: this.#certificate, key: this.#key };
+    return { certificate: this.#ownRootPem, key: this.#key };
   }
 }
 
@@ -195,20 +195,21 @@ function createPassphraseError(keyPath: string, certificatesPath: string): RaftE
 }
 
 function createRootCertificate(key: KeyObject): Promise<string> {
-  // Two authorities of the same cluster must have different names.
+  // The random suffix is needed because two CAs of the same cluster must have different names.
   const name = `raft CA ${randomBytes(4).toString('hex')}`;
   const content = {
     name,
     organizationalUnit: undefined,
     key,
-    days: AUTHORITY_LIFETIME_DAYS,
+    lifetimeDays: AUTHORITY_LIFETIME_DAYS,
     usage: { type: 'authority' },
   } as const;
   return signCertificate(content, { certificate: undefined, key });
 }
 
 /**
- * Calls `createCertificate`, which is imported lazily: loading its X.509 library takes longer than most commands run.
+ * Calls `createCertificate`, which is imported lazily because its X.509 library takes longer to load than most CLI
+ * commands take to run.
  */
 async function signCertificate(content: CertificateContent, issuer: Issuer): Promise<string> {
   const { createCertificate } = await import('./certificate.ts');

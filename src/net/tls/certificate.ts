@@ -33,8 +33,9 @@ export interface CertificateContent {
   readonly name: string;
   /** The subject's OU, which holds the access role of a node or client. Undefined for a CA. */
   readonly organizationalUnit: string | undefined;
+  /** The subject's key. Only its public part goes into the certificate. */
   readonly key: KeyObject;
-  readonly days: number;
+  readonly lifetimeDays: number;
   readonly usage:
     | { readonly type: 'authority' }
     | { readonly type: 'client' }
@@ -44,7 +45,7 @@ export interface CertificateContent {
 
 /** Creates a certificate and returns it as PEM. It expires no later than its issuer's certificate. */
 export async function createCertificate(content: CertificateContent, issuer: Issuer): Promise<string> {
-  const { name, organizationalUnit, days } = content;
+  const { name, organizationalUnit, lifetimeDays } = content;
   const subject = new Name([
     { CN: [{ utf8String: name }] },
     ...(organizationalUnit === undefined ? [] : [{ OU: [{ utf8String: organizationalUnit }] }]),
@@ -52,8 +53,8 @@ export async function createCertificate(content: CertificateContent, issuer: Iss
   const issuerCertificate =
     issuer.certificate === undefined ? undefined : new X509Certificate(issuer.certificate);
   const nowMs = Date.now();
-  const endMs = Math.min(
-    nowMs + days * DAY_MS,
+  const expiresAtMs = Math.min(
+    nowMs + lifetimeDays * DAY_MS,
     issuerCertificate?.notAfter.getTime() ?? Number.POSITIVE_INFINITY,
   );
   const publicKey = await importPublicKey(content.key);
@@ -63,7 +64,7 @@ export async function createCertificate(content: CertificateContent, issuer: Iss
     publicKey,
     signingKey: await importSigningKey(issuer.key),
     notBefore: new Date(nowMs - CLOCK_SKEW_MS),
-    notAfter: new Date(endMs),
+    notAfter: new Date(expiresAtMs),
     serialNumber: generateSerialNumber(),
     signingAlgorithm: ALGORITHM,
     extensions: [
@@ -102,6 +103,7 @@ function buildExtensions(usage: CertificateContent['usage']) {
 /** Returns a random serial number in hex that is positive when read as a signed integer. */
 function generateSerialNumber(): string {
   const bytes = randomBytes(SERIAL_BYTES);
+  // Clear the sign bit, and set the next bit so that there is no leading zero byte.
   bytes[0] = ((bytes[0] ?? 0) & 0x7f) | 0x40;
   return bytes.toString('hex');
 }

@@ -18,11 +18,12 @@ import { type Caller, parseCertificateSubject } from './roles.ts';
 import { getCertificateValidity, isDueForRenewal, type Validity } from './validity.ts';
 
 /** How often the files are checked for changes, in milliseconds. */
-const CHECK_INTERVAL_MS = 1_000;
+const RELOAD_CHECK_INTERVAL_MS = 1_000;
 
 /**
- * Only these curves are offered: with Node's other defaults, a handshake takes three times as long, and a burst of
- * clients would delay heartbeats. The cipher listed first is faster than Node's first choice, and no less secure.
+ * TLS options for speed. Only two curves are offered, because with Node's default list a handshake takes three times
+ * as long, and a burst of clients would delay heartbeats. AES-128-GCM comes first: it is faster than Node's first
+ * choice, and no less secure.
  */
 const FAST_TLS_OPTIONS = {
   ecdhCurve: 'X25519:P-256',
@@ -70,28 +71,28 @@ export class Credentials {
   readonly #options: CredentialsOptions;
   #identity: Identity;
   #filesFingerprint: string;
-  #checkedMs = performance.now();
-  #warnedMs = 0;
+  #checkedAtMs = performance.now();
+  #warnedAtMs = 0;
 
   /** Loads the files. Throws `no-such-file`, `not-permitted`, `configuration`, or whatever `options.check` throws. */
   constructor(files: readonly string[], options: CredentialsOptions = {}) {
     this.files = files;
     this.#options = options;
     this.#filesFingerprint = readFilesFingerprint(files);
-    this.#identity = this.#read();
+    this.#identity = this.#loadIdentity();
   }
 
   /** The current content of the files. The same object is returned until they change. */
   get identity(): Identity {
     const nowMs = performance.now();
-    if (nowMs - this.#checkedMs < CHECK_INTERVAL_MS) return this.#identity;
-    this.#checkedMs = nowMs;
+    if (nowMs - this.#checkedAtMs < RELOAD_CHECK_INTERVAL_MS) return this.#identity;
+    this.#checkedAtMs = nowMs;
     this.#warnIfExpiring();
     const fingerprint = readFilesFingerprint(this.files);
     if (fingerprint === this.#filesFingerprint) return this.#identity;
     this.#filesFingerprint = fingerprint;
     try {
-      this.#identity = this.#read();
+      this.#identity = this.#loadIdentity();
     } catch (error) {
       this.#options.warn?.(`${toRaftError(error).message} The last valid certificate stays in use.`);
     }
@@ -117,7 +118,7 @@ export class Credentials {
     return { secureContext: this.identity.context, checkServerIdentity: checkNodeIdentity };
   }
 
-  #read(): Identity {
+  #loadIdentity(): Identity {
     const identity = readIdentity(this.files);
     this.#options.check?.(identity);
     return identity;
@@ -129,11 +130,11 @@ export class Credentials {
     const nowMs = Date.now();
     if (
       leaf === undefined ||
-      nowMs - this.#warnedMs < DAY_MS ||
+      nowMs - this.#warnedAtMs < DAY_MS ||
       !isDueForRenewal(getCertificateValidity(leaf), nowMs)
     )
       return;
-    this.#warnedMs = nowMs;
+    this.#warnedAtMs = nowMs;
     const verb = getCertificateValidity(leaf).endsMs < nowMs ? 'expired' : 'expires';
     this.#options.warn?.(`The certificate in ${this.files.join(', ')} ${verb} on ${leaf.validTo}.`);
   }
@@ -191,18 +192,18 @@ function readIdentity(files: readonly string[]): Identity {
   const fileToShow = pems.find((pem) => pem.text.includes('BEGIN CERTIFICATE')) ?? pems[0];
   const createInvalidError = (problem: string): RaftError =>
     new RaftError('configuration', `${fileNames} ${problem}.`, {
-      suggestions: [`raft tls show ${quoteShellArg(fileToShow?.file ?? '')}`],
+      suggestions: [`raft tls show ${quoteShellArg(fileToShow?.path ?? '')}`],
     });
   try {
     const certificates = parsePemCertificates(text);
     const roots = certificates.filter(isRootCertificate);
     const leaf = certificates.find((each) => !each.ca);
-    // These intermediates may include the cross-signed certificate of a rotated CA, so they can exist without a leaf.
-    // The chain is then empty.
-    const issuers = certificates.filter((each) => each !== leaf && !isRootCertificate(each));
-    const chain = leaf === undefined ? [] : [leaf, ...issuers];
+    // A file without a leaf can still contain an intermediate: the cross-signed certificate of a rotated CA. The
+    // chain is empty in that case.
+    const intermediates = certificates.filter((each) => each !== leaf && !isRootCertificate(each));
+    const chain = leaf === undefined ? [] : [leaf, ...intermediates];
     const key = findPemPrivateKey(text);
-    // Ignore unusable files if the others provide a CA, a certificate and a key.
+    // Look for unusable files only if a CA, a certificate or a key is missing.
     const isComplete = roots.length > 0 && leaf !== undefined && key !== undefined;
     const mistake = isComplete ? undefined : pems.map(findPemMistake).find((each) => each !== undefined);
     if (mistake !== undefined) throw mistake;

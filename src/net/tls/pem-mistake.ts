@@ -19,7 +19,7 @@ const TEXT_MISTAKES: readonly (readonly [RegExp, string, (file: string) => strin
     ENCRYPTED_KEY_PATTERN,
     'has a private key that is protected by a passphrase',
     (file) =>
-      `openssl pkey -in ${quoteShellArg(file)} -out ${formatConvertedPath(file)}   # removes it; then add the new file to --tls`,
+      `openssl pkey -in ${quoteShellArg(file)} -out ${formatOutputPathArg(file)}   # removes it; then add the new file to --tls`,
   ],
   [
     /BEGIN (NEW )?CERTIFICATE REQUEST/,
@@ -29,12 +29,12 @@ const TEXT_MISTAKES: readonly (readonly [RegExp, string, (file: string) => strin
   [
     /BEGIN PKCS7/,
     'has its certificates in the format PKCS#7, not in PEM',
-    (file) => `openssl pkcs7 -print_certs -in ${quoteShellArg(file)} -out ${formatConvertedPath(file)}`,
+    (file) => `openssl pkcs7 -print_certs -in ${quoteShellArg(file)} -out ${formatOutputPathArg(file)}`,
   ],
   [
     /BEGIN TRUSTED CERTIFICATE/,
     'has a certificate in the OpenSSL format TRUSTED CERTIFICATE',
-    (file) => `openssl x509 -in ${quoteShellArg(file)} -out ${formatConvertedPath(file)}`,
+    (file) => `openssl x509 -in ${quoteShellArg(file)} -out ${formatOutputPathArg(file)}`,
   ],
   [/BEGIN OPENSSH PRIVATE KEY|^ssh-/, 'has an SSH key, not a TLS key', () => ISSUE_SUGGESTION],
   [/BEGIN (RSA )?PUBLIC KEY/, 'has a public key, not a certificate or a private key', () => ISSUE_SUGGESTION],
@@ -54,18 +54,19 @@ export function hasEncryptedKey(text: string): boolean {
  * Returns an error if a file shows a common mistake: it is empty, truncated, passphrase-protected or in another
  * format.
  */
-export function findPemMistake({ file, bytes, text }: PemFile): RaftError | undefined {
+export function findPemMistake({ path, bytes, text }: PemFile): RaftError | undefined {
+  // An empty `text` alone does not mean an empty file: it is also empty for a binary file.
   if (bytes.length === 0 || (text !== '' && text.trim() === ''))
-    return createMistakeError(file, 'is empty', ISSUE_SUGGESTION);
+    return createMistakeError(path, 'is empty', ISSUE_SUGGESTION);
   for (const [pattern, problem, suggestFix] of TEXT_MISTAKES)
-    if (pattern.test(text)) return createMistakeError(file, problem, suggestFix(file));
+    if (pattern.test(text)) return createMistakeError(path, problem, suggestFix(path));
   // DER and PKCS#12 files both begin with an ASN.1 SEQUENCE tag.
-  return bytes[0] === 0x30 ? findBinaryMistake(file, bytes) : undefined;
+  return bytes[0] === 0x30 ? findBinaryMistake(path, bytes) : undefined;
 }
 
 function findBinaryMistake(file: string, bytes: Uint8Array): RaftError | undefined {
   const suggestConversion = (command: string): string =>
-    `openssl ${command} -in ${quoteShellArg(file)} -out ${formatConvertedPath(file)}   # then use the new file`;
+    `openssl ${command} -in ${quoteShellArg(file)} -out ${formatOutputPathArg(file)}   # then use the new file`;
   if (isPkcs12(bytes))
     return createMistakeError(
       file,
@@ -92,6 +93,7 @@ function findBinaryMistake(file: string, bytes: Uint8Array): RaftError | undefin
 
 /** Whether an ASN.1 sequence begins with the PKCS#12 version number, 3. */
 function isPkcs12(bytes: Uint8Array): boolean {
+  // In the ASN.1 long form, the length byte is 0x80 plus the number of length bytes that follow.
   const extraLengthBytes = (bytes[1] ?? 0) > 0x80 ? (bytes[1] ?? 0) - 0x80 : 0;
   const [type, length, version] = bytes.subarray(2 + extraLengthBytes);
   // The first element must be an INTEGER (tag 2) of one byte.
@@ -111,6 +113,6 @@ function createMistakeError(file: string, problem: string, suggestion: string): 
   return new RaftError('configuration', `${file} ${problem}.`, { suggestions: [suggestion] });
 }
 
-function formatConvertedPath(file: string): string {
+function formatOutputPathArg(file: string): string {
   return quoteShellArg(`${file}.pem`);
 }

@@ -5,7 +5,7 @@ import { decodeTextFile } from '../../lib/text/text-encoding.ts';
 
 /** A file that is expected to contain PEM certificates and keys. */
 export interface PemFile {
-  readonly file: string;
+  readonly path: string;
   readonly bytes: Uint8Array;
   /** The decoded content; empty if the file is not text. */
   readonly text: string;
@@ -21,7 +21,7 @@ export function readPem(file: string): PemFile {
 }
 
 export function toPemFile(file: string, bytes: Uint8Array): PemFile {
-  return { file, bytes, text: decodeTextFile(bytes) ?? '' };
+  return { path: file, bytes, text: decodeTextFile(bytes) ?? '' };
 }
 
 /** Parses the certificates in PEM text, in order. Throws if one is damaged. */
@@ -42,6 +42,7 @@ export function isRootCertificate(certificate: X509Certificate): boolean {
 /** Returns a certificate's subject alternative names: host names and IP addresses. */
 export function listCertificateHosts({ subjectAltName }: X509Certificate): readonly string[] {
   const hosts = subjectAltName?.split(', ').map((each) => each.slice(each.indexOf(':') + 1)) ?? [];
+  // Restore the short form of the IPv6 loopback address.
   return hosts.map((host) => (host === '0:0:0:0:0:0:0:1' ? '::1' : host));
 }
 
@@ -49,8 +50,10 @@ export function listCertificateHosts({ subjectAltName }: X509Certificate): reado
  * Extracts the PEM blocks of one type and rewraps them as OpenSSL requires. Blocks copied from a YAML file may be
  * indented, and those from an environment variable may contain escaped line breaks.
  */
-function extractPemBlocks(text: string, type: string): readonly string[] {
-  const blocks = text.matchAll(new RegExp(`(-----BEGIN ${type}-----)([^-]+)(-----END ${type}-----)`, 'g'));
+function extractPemBlocks(text: string, labelPattern: string): readonly string[] {
+  const blocks = text.matchAll(
+    new RegExp(`(-----BEGIN ${labelPattern}-----)([^-]+)(-----END ${labelPattern}-----)`, 'g'),
+  );
   return [...blocks].map(([, begin, body = '', end]) => {
     const lines = body.replaceAll(/\\[nr]|\s/g, '').match(/.{1,64}/g) ?? [];
     return [begin, ...lines, end, ''].join('\n');

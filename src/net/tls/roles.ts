@@ -33,13 +33,13 @@ export function parseCertificateSubject(
   subject: Readonly<Record<string, unknown>> | undefined,
 ): Caller | undefined {
   const name = subject?.CN;
-  const units = [subject?.OU].flat();
-  const role = ROLES.findLast((each) => units.includes(toOrganizationalUnit(each)));
-  if (typeof name !== 'string' || role === undefined || !isCallerName(name)) return undefined;
+  const organizationalUnits = [subject?.OU].flat();
+  const role = ROLES.findLast((each) => organizationalUnits.includes(toOrganizationalUnit(each)));
+  if (typeof name !== 'string' || role === undefined || !isValidCallerName(name)) return undefined;
   return { name, role };
 }
 
-export function isCallerName(name: string): boolean {
+export function isValidCallerName(name: string): boolean {
   return name !== '' && encodeUtf8(name).length <= CALLER_NAME_BYTES_MAX;
 }
 

@@ -1,19 +1,19 @@
 import { type KeyObject, sign, verify, type X509Certificate } from 'node:crypto';
-import { type Caller, CLIENT_ROLES, isCallerName } from './roles.ts';
+import { type Caller, CLIENT_ROLES, isValidCallerName } from './roles.ts';
 
 /** Tokens are JSON Web Tokens (RFC 7519). Only this exact header is accepted. */
 const JWT_HEADER = encodeJwtPart({ alg: 'ES256', typ: 'JWT' });
 
-/** Signs a token with a CA's key. `expiresMs` is in milliseconds since the Unix epoch. */
-export function signToken({ name, role }: Caller, expiresMs: number, key: KeyObject): string {
-  const content = `${JWT_HEADER}.${encodeJwtPart({ sub: name, role, exp: Math.floor(expiresMs / 1000) })}`;
+/** Signs a token with a CA's key. `expiresAtMs` is in milliseconds since the Unix epoch. */
+export function signToken({ name, role }: Caller, expiresAtMs: number, key: KeyObject): string {
+  const content = `${JWT_HEADER}.${encodeJwtPart({ sub: name, role, exp: Math.floor(expiresAtMs / 1000) })}`;
   const signature = sign('sha256', Buffer.from(content), { key, dsaEncoding: 'ieee-p1363' });
   return `${content}.${signature.toString('base64url')}`;
 }
 
 export interface TokenCaller extends Caller {
   /** When the token expires, in milliseconds since the Unix epoch. */
-  readonly expiresMs: number;
+  readonly expiresAtMs: number;
 }
 
 /**
@@ -34,9 +34,9 @@ export function verifyBearerToken(token: string, roots: readonly X509Certificate
   if (!isSigned) return undefined;
   const { sub, role, exp } = JSON.parse(Buffer.from(claims, 'base64url').toString());
   const clientRole = CLIENT_ROLES.find((each) => each === role);
-  const isValid = typeof sub === 'string' && isCallerName(sub) && typeof exp === 'number';
+  const isValid = typeof sub === 'string' && isValidCallerName(sub) && typeof exp === 'number';
   return isValid && clientRole !== undefined
-    ? { name: sub, role: clientRole, expiresMs: exp * 1000 }
+    ? { name: sub, role: clientRole, expiresAtMs: exp * 1000 }
     : undefined;
 }
 

@@ -12,7 +12,7 @@ import {
   type Route,
   type RouteRequest,
   type RouteResponse,
-  TEXT_TYPE,
+  TEXT_CONTENT_TYPE,
 } from '../../net/http/route.ts';
 import type { RaftService, RequestOptions } from '../../raft/service.ts';
 
@@ -78,5 +78,5 @@ async function handleSetConfiguration(
 }
 
 function buildLegacyResponse(status: number, body: unknown): RouteResponse {
-  return { status, contentType: TEXT_TYPE, body: `${JSON.stringify(body)}\n` };
+  return { status, contentType: TEXT_CONTENT_TYPE, body: `${JSON.stringify(body)}\n` };
 }

@@ -4,7 +4,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX } from '../../lib/limits.ts';
 import { readLineBatches } from '../../lib/text/lines.ts';
 import { PATHS } from '../../net/http/paths.ts';
-import { NDJSON_TYPE, type StreamRequest, type StreamRoute } from '../../net/http/route.ts';
+import { NDJSON_CONTENT_TYPE, type StreamRequest, type StreamRoute } from '../../net/http/route.ts';
 import type { SessionPlace } from '../../raft/model/session-command.ts';
 import type { ClientCommand, RaftService, RequestOptions } from '../../raft/service.ts';
 
@@ -28,7 +28,7 @@ export function createCommandsRoute(
     role: 'write',
     handleStream: (request) => ({
       status: 200,
-      contentType: NDJSON_TYPE,
+      contentType: NDJSON_CONTENT_TYPE,
       chunks: streamResults(service, request, toRequestOptions(request)),
     }),
   };

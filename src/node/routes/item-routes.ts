@@ -9,7 +9,7 @@ import {
   type Route,
   type RouteRequest,
   type RouteResponse,
-  TEXT_TYPE,
+  TEXT_CONTENT_TYPE,
 } from '../../net/http/route.ts';
 import type { KvRequest, KvResponse } from '../../raft/kv/protocol.ts';
 
@@ -85,11 +85,11 @@ async function handleRead(store: ItemStore, request: RouteRequest): Promise<Rout
   if (isNotModified(headers, index))
     return {
       status: NOT_MODIFIED,
-      contentType: TEXT_TYPE,
+      contentType: TEXT_CONTENT_TYPE,
       body: '',
       headers: { ...cacheHeaders, 'content-length': String(body.length) },
     };
-  return { status: 200, contentType: TEXT_TYPE, body, headers: cacheHeaders };
+  return { status: 200, contentType: TEXT_CONTENT_TYPE, body, headers: cacheHeaders };
 }
 
 async function handleList(store: ItemStore, request: RouteRequest): Promise<RouteResponse> {

@@ -20,7 +20,7 @@ import {
   type Route,
   type RouteRequest,
   type RouteResponse,
-  TEXT_TYPE,
+  TEXT_CONTENT_TYPE,
 } from '../../net/http/route.ts';
 import { includesRole, type Role } from '../../net/tls/roles.ts';
 import type { Validity } from '../../net/tls/validity.ts';
@@ -133,7 +133,11 @@ function createItemStore(service: RaftService, clusterId: string): ItemStore {
  * starting or has no leader.
  */
 export function createLivenessRoute(): Route {
-  return createGetRoute(PATHS.live, null, () => ({ status: 200, contentType: TEXT_TYPE, body: 'ok\n' }));
+  return createGetRoute(PATHS.live, null, () => ({
+    status: 200,
+    contentType: TEXT_CONTENT_TYPE,
+    body: 'ok\n',
+  }));
 }
 
 function createGetRoute(
@@ -239,7 +243,7 @@ function parseConsistency(request: RouteRequest): Consistency {
 async function handleReadiness(service: RaftService): Promise<RouteResponse> {
   try {
     await service.ready({ timeoutMs: READY_TIMEOUT_MS });
-    return { status: 200, contentType: TEXT_TYPE, body: 'ready\n' };
+    return { status: 200, contentType: TEXT_CONTENT_TYPE, body: 'ready\n' };
   } catch (error) {
     return buildErrorResponse(toRaftError(error), 503);
   }
@@ -283,7 +287,7 @@ const SNIFFED_BYTES = 512;
 function detectContentType(bytes: Uint8Array): string {
   const length = Math.min(bytes.length, SNIFFED_BYTES);
   for (let i = 0; i < length; i++) if (isBinary(bytes[i] ?? 0)) return 'application/octet-stream';
-  return TEXT_TYPE;
+  return TEXT_CONTENT_TYPE;
 }
 
 /** Whether `byte` is a "binary data byte" in the WHATWG MIME sniffing standard, which Go implements. */

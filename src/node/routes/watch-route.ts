@@ -4,10 +4,10 @@ import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { INDEX_MAX, KEY_BYTES_MAX, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { PATHS } from '../../net/http/paths.ts';
 import {
-  NDJSON_TYPE,
+  NDJSON_CONTENT_TYPE,
   type Route,
   type RouteRequest,
-  type RouteStream,
+  type StreamedRouteResponse,
   toErrorBody,
 } from '../../net/http/route.ts';
 import { type LogIndex, logIndex } from '../../raft/model/brands.ts';
@@ -33,8 +33,8 @@ export function createWatchRoute(
 
 async function handleWatch(
   service: RaftService,
-  { query, signal, headersOnly }: RouteRequest,
-): Promise<RouteStream> {
+  { query, signal, isHeadRequest }: RouteRequest,
+): Promise<StreamedRouteResponse> {
   const from = parseStartIndex(query);
   // Whether the client accepts several changes with the same index. All but the last of them are marked `more`.
   const together = query.get('together') === 'true';
@@ -43,9 +43,9 @@ async function handleWatch(
     together,
     ...(from === undefined ? {} : { from }),
   });
-  if (signal.aborted || headersOnly) watch.close();
+  if (signal.aborted || isHeadRequest) watch.close();
   else signal.addEventListener('abort', () => watch.close(), { once: true });
-  return { status: 200, contentType: NDJSON_TYPE, chunks: streamWatchLines(watch, service) };
+  return { status: 200, contentType: NDJSON_CONTENT_TYPE, chunks: streamWatchLines(watch, service) };
 }
 
 /** Yields response lines until the watch is closed. If the watch fails, the last line is its error. */

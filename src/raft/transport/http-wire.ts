@@ -17,7 +17,7 @@ import {
   type Route,
   type RouteRequest,
   type RouteResponse,
-  TEXT_TYPE,
+  TEXT_CONTENT_TYPE,
 } from '../../net/http/route.ts';
 import type { Request } from '../core/messages.ts';
 import type { NodeId } from '../model/brands.ts';
@@ -181,7 +181,7 @@ export function createIdRoute(id: NodeId): Route {
  * time.
  */
 function buildIdResponse(id: NodeId): RouteResponse {
-  return { status: 200, contentType: TEXT_TYPE, body: id, headers: { 'cache-control': 'no-store' } };
+  return { status: 200, contentType: TEXT_CONTENT_TYPE, body: id, headers: { 'cache-control': 'no-store' } };
 }
 
 function handleRpc(
@@ -194,7 +194,7 @@ function handleRpc(
   if (message === undefined) return buildMalformedResponse(type);
   return deliverAndRespond({ ...sender, message }, receive, (reply) => {
     const body = reply.response === null ? '' : encodeResponse(reply.response);
-    return { status: 200, contentType: TEXT_TYPE, body };
+    return { status: 200, contentType: TEXT_CONTENT_TYPE, body };
   });
 }
 
@@ -253,5 +253,10 @@ function addHelloHeader(hello: Hello | undefined, response: RouteResponse): Rout
  */
 function buildMalformedResponse(type: RequestType): RouteResponse {
   const body = `${encodeResponse(createEmptyResponse(type)).toString('latin1')}\n`;
-  return { status: 400, contentType: TEXT_TYPE, body, headers: { 'x-content-type-options': 'nosniff' } };
+  return {
+    status: 400,
+    contentType: TEXT_CONTENT_TYPE,
+    body,
+    headers: { 'x-content-type-options': 'nosniff' },
+  };
 }

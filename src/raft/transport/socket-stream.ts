@@ -5,7 +5,7 @@ import { PEER_TIMEOUT_MS } from '../../lib/limits.ts';
 import { HttpAgents } from '../../net/http/agents.ts';
 import { STREAM_TARGET } from '../../net/http/paths.ts';
 import { isPlaintextForbidden, type TlsOptions } from '../../net/http/tls-acceptor.ts';
-import { classifyTlsError, describeTlsError, type TlsCause } from '../../net/http/tls-problem.ts';
+import { classifyTlsError, describeTlsError, type TlsFailureCause } from '../../net/http/tls-problem.ts';
 import { parseCertificateSubject } from '../../net/tls/roles.ts';
 import type { Accept, Dial, Stream, StreamEvents } from './wire.ts';
 
@@ -20,7 +20,7 @@ const KEEP_ALIVE_MS = 10_000;
  */
 export function createSocketDialer(
   tls: TlsOptions | undefined,
-  onTlsFailure: (url: string, problem: string, cause?: TlsCause) => void = () => {},
+  onTlsFailure: (url: string, problem: string, cause?: TlsFailureCause) => void = () => {},
 ): Dial {
   const agents = new HttpAgents({}, tls?.credentials);
   return (url, events) => {

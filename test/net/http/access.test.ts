@@ -14,7 +14,7 @@ import { HttpAgents } from '../../../src/net/http/agents.ts';
 import { parseErrorBody } from '../../../src/net/http/error-body.ts';
 import { HttpServer } from '../../../src/net/http/http-server.ts';
 import { PATHS } from '../../../src/net/http/paths.ts';
-import { type AnyRoute, TEXT_TYPE } from '../../../src/net/http/route.ts';
+import { type AnyRoute, TEXT_CONTENT_TYPE } from '../../../src/net/http/route.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { Credentials } from '../../../src/net/tls/credentials.ts';
 import { ROLES, type Role } from '../../../src/net/tls/roles.ts';
@@ -62,7 +62,11 @@ async function start({ acceptsPlain = false, credentials = credentialsOf('peer')
       role,
       bodyBytesMax: 1_000,
       isFrequent: true,
-      handle: async ({ caller }) => ({ status: 200, contentType: TEXT_TYPE, body: caller?.name ?? 'nobody' }),
+      handle: async ({ caller }) => ({
+        status: 200,
+        contentType: TEXT_CONTENT_TYPE,
+        body: caller?.name ?? 'nobody',
+      }),
     }),
   );
   const item: AnyRoute = {
@@ -71,7 +75,7 @@ async function start({ acceptsPlain = false, credentials = credentialsOf('peer')
     role: 'write',
     asksForToken: true,
     bodyBytesMax: 0,
-    handle: () => ({ status: 200, contentType: TEXT_TYPE, body: '' }),
+    handle: () => ({ status: 200, contentType: TEXT_CONTENT_TYPE, body: '' }),
   };
   const stats: AnyRoute = {
     method: 'GET',

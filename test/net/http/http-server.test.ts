@@ -3,7 +3,7 @@ import { RaftError } from '../../../src/lib/errors.ts';
 import { CONNECTIONS_MAX, DESCRIPTORS_RESERVED } from '../../../src/lib/limits.ts';
 import { computeConnectionLimit } from '../../../src/net/http/connection-limiter.ts';
 import { HttpServer } from '../../../src/net/http/http-server.ts';
-import { type Route, TEXT_TYPE } from '../../../src/net/http/route.ts';
+import { type Route, TEXT_CONTENT_TYPE } from '../../../src/net/http/route.ts';
 import { latch } from '../../support/latch.ts';
 import { BODY_BYTES_MAX, bodyLength, postServers } from '../../support/post-servers.ts';
 
@@ -149,7 +149,7 @@ describe.each([
   });
 
   it('answers HEAD like GET, without the body', async () => {
-    const { url } = await start(() => ({ status: 200, contentType: TEXT_TYPE, body: 'hello' }));
+    const { url } = await start(() => ({ status: 200, contentType: TEXT_CONTENT_TYPE, body: 'hello' }));
     const response = await fetch(`${url}/get`, { method: 'HEAD' });
     expect(response.status).toBe(200);
     expect(response.headers.get('content-length')).toBe('5');
@@ -240,7 +240,7 @@ describe.each([
     const length = 64 * 1024 * 1024;
     let cutOff = latch();
     const { port } = await start(
-      () => ({ status: 200, contentType: TEXT_TYPE, body: Buffer.alloc(length) }),
+      () => ({ status: 200, contentType: TEXT_CONTENT_TYPE, body: Buffer.alloc(length) }),
       {
         logger: {
           info: (message) => message.includes('did not read its response') && cutOff.open(),
@@ -397,7 +397,7 @@ describe.each([
   });
 
   itWithNode('lives on where an answer cannot be sent, and where not even the error can', async () => {
-    const answer = { status: 200, contentType: TEXT_TYPE, body: '', headers: { 'x-bad': 'a\nb' } };
+    const answer = { status: 200, contentType: TEXT_CONTENT_TYPE, body: '', headers: { 'x-bad': 'a\nb' } };
     const { url, server } = await start(() => answer);
     expect((await post(url, '')).status).toBe(500);
     server.serve([], { 'x-bad': '\u2603' });
@@ -409,7 +409,7 @@ describe.each([
   it('takes a target that is a whole URL, as proxies write it', async () => {
     const { port } = await start((request) => ({
       status: 200,
-      contentType: TEXT_TYPE,
+      contentType: TEXT_CONTENT_TYPE,
       body: String(request.query),
     }));
     const client = connect(port);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { decodeUtf8 } from '../../../src/lib/bytes.ts';
-import { TEXT_TYPE } from '../../../src/net/http/route.ts';
+import { TEXT_CONTENT_TYPE } from '../../../src/net/http/route.ts';
 import { eventually } from '../../support/eventually.ts';
 import { latch } from '../../support/latch.ts';
 import { bodyLength, postServers } from '../../support/post-servers.ts';
@@ -251,7 +251,11 @@ describe.each([
     let served = 0;
     const { port, url } = await start((request) => {
       if (request.body.length === 1) served++;
-      return { status: 200, contentType: TEXT_TYPE, body: Buffer.alloc(1024 * 1024 * request.body.length) };
+      return {
+        status: 200,
+        contentType: TEXT_CONTENT_TYPE,
+        body: Buffer.alloc(1024 * 1024 * request.body.length),
+      };
     });
     const client = connect(port);
     client.pause();

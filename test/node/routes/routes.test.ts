@@ -296,7 +296,7 @@ it('only another node may say whose command it forwards', async () => {
     { name: '7', role: 'peer' },
     { name: 'eve', role: 'admin' },
   ] as const)
-    await route.handle({ ...rest, headers, caller, headersOnly: false });
+    await route.handle({ ...rest, headers, caller, isHeadRequest: false });
 
   expect(callers).toEqual(['ann', 'eve']);
 });

@@ -63,8 +63,8 @@ export async function startNode({
     machine: 'kv',
   };
   const routes = [...createPeerRoutes(hello.id, receive), ...createClientRoutes({ service, node })];
-  server.serve(routes, { 'raft-cluster-id': hello.clusterId }, ({ socket, head }) =>
-    serveStream(wrapSocket(socket, head, undefined), receive),
+  server.serve(routes, { 'raft-cluster-id': hello.clusterId }, ({ socket, initialBytes }) =>
+    serveStream(wrapSocket(socket, initialBytes, undefined), receive),
   );
   const { port } = await server.listen({ port: wanted });
   return { identity, port, url: `http://127.0.0.1:${port}`, received, stop: () => server.close(0) };

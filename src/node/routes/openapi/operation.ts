@@ -1,6 +1,6 @@
 import type { RaftErrorCode } from '../../../lib/errors.ts';
 import { HEADERS } from '../../../net/http/paths.ts';
-import { NDJSON_TYPE } from '../../../net/http/route.ts';
+import { NDJSON_CONTENT_TYPE } from '../../../net/http/route.ts';
 import { bytes, enumeration, integer, type Schema, string } from './schema-builders.ts';
 
 /** The OpenAPI description of one method and path. Other details, such as the required role, come from its route. */
@@ -50,7 +50,7 @@ export function toJsonContent(schema: Schema<never>): Content {
  * extension `x-line`.
  */
 export function toNdjsonContent(line: Schema<never>): Content {
-  return { [NDJSON_TYPE]: { schema: { ...string, 'x-line': line } } };
+  return { [NDJSON_CONTENT_TYPE]: { schema: { ...string, 'x-line': line } } };
 }
 
 export function defineQueryParameter(

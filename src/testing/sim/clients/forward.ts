@@ -7,7 +7,7 @@ import {
   type AnyRoute,
   buildErrorResponse,
   type RouteResponse,
-  type RouteStream,
+  type StreamedRouteResponse,
 } from '../../../net/http/route.ts';
 import { createClientRoutes } from '../../../node/routes/routes.ts';
 import type { NodeId } from '../../../raft/model/brands.ts';
@@ -89,7 +89,7 @@ async function serve(service: Server, clusterId: string, request: ExchangeReques
 async function callRoute(
   route: AnyRoute,
   { headers, body = EMPTY_BYTES }: ExchangeRequest,
-): Promise<RouteResponse | RouteStream> {
+): Promise<RouteResponse | StreamedRouteResponse> {
   if ('handle' in route)
     return await route.handle({
       headers,
@@ -97,7 +97,7 @@ async function callRoute(
       signal: new AbortController().signal,
       body,
       query: new URLSearchParams(),
-      headersOnly: false,
+      isHeadRequest: false,
     });
   const chunks = (async function* () {
     yield body;
