@@ -7,20 +7,23 @@ import { FRAME_HEADER_BYTES, type Position } from './frame.ts';
 /** The result of checking consecutive frames in one pass. */
 export interface FrameBatch {
   /** The offset in the given bytes at which the last frame ends. */
-  readonly end: number;
+  readonly endOffset: number;
   readonly entryCount: number;
   /** The index and term of the last frame. */
-  readonly last: Position;
-  /** Whether all checksums are valid. If several are wrong, the error is missed with a probability of 2^-32. */
+  readonly lastPosition: Position;
+  /**
+   * Whether all checksums are valid. One wrong checksum is always detected; several are missed with a probability of
+   * 2^-32.
+   */
   readonly isValid: boolean;
 }
 
 interface FrameBatchRequest {
   readonly bytes: Uint8Array;
   /** The offset of the first frame in `bytes`. */
-  readonly from: number;
+  readonly startOffset: number;
   /** The index and term of the entry before the first frame. */
-  readonly previous: Position;
+  readonly previousPosition: Position;
 }
 
 /** The best read size: large enough to amortize the fixed costs, and small enough for the CPU's last-level cache. */
@@ -36,7 +39,8 @@ interface WasmExports {
   /** The address of the area for input frames. */
   readonly framesAt: { readonly value: number };
   /**
-   * With `term`: the entry before the first frame when `check` is called, and the last entry checked when it returns.
+   * `index` and `term` are in/out parameters of `check`: before the call, the entry before the first frame; after it,
+   * the last entry checked.
    */
   readonly index: { value: bigint };
   readonly term: { value: bigint };
@@ -71,9 +75,9 @@ declare const WebAssembly:
  */
 export class BatchCrcChecker {
   readonly #exports: WasmExports;
-  /** The linear memory of the module. `#frames` and `#remainder` are views of it. */
+  /** The linear memory of the module. `#frameArea` and `#remainder` are views of it. */
   readonly #memory: ArrayBuffer;
-  readonly #frames: Uint8Array;
+  readonly #frameArea: Uint8Array;
   readonly #remainder: Uint8Array;
   /** The `crc32` of an all-zero remainder, which is what a valid batch leaves. */
   readonly #zeroRemainderCrc: number;
@@ -81,7 +85,7 @@ export class BatchCrcChecker {
   private constructor(exports: WasmExports) {
     this.#exports = exports;
     this.#memory = exports.memory.buffer;
-    this.#frames = new Uint8Array(this.#memory, exports.framesAt.value);
+    this.#frameArea = new Uint8Array(this.#memory, exports.framesAt.value);
     this.#remainder = new Uint8Array(this.#memory, 0, exports.remainderBytes.value);
     this.#zeroRemainderCrc = crc32(new Uint8Array(this.#remainder.length));
   }
@@ -102,12 +106,13 @@ export class BatchCrcChecker {
   }
 
   /**
-   * Returns a buffer in the module's memory, so that bytes read into it need no copy. Only one scan may use it, and
-   * its content lasts until the next read. Returns undefined if `length` does not fit.
+   * Returns a buffer in the module's memory, so that bytes read into it need no copy. Every call returns the same
+   * memory, so only one scan may use it, and each read overwrites the last. Returns undefined if `length` does not
+   * fit.
    */
   getReadBuffer(length: number): Uint8Array | undefined {
-    return length + TRAILING_PADDING_BYTES <= this.#frames.length
-      ? this.#frames.subarray(0, length)
+    return length + TRAILING_PADDING_BYTES <= this.#frameArea.length
+      ? this.#frameArea.subarray(0, length)
       : undefined;
   }
 
@@ -115,29 +120,29 @@ export class BatchCrcChecker {
    * Checks consecutive frames up to the first one that is out of order. Returns undefined if no frame could be
    * checked. Leaves the bytes unchanged.
    */
-  check({ bytes, from, previous }: FrameBatchRequest): FrameBatch | undefined {
-    const length = Math.min(bytes.length - from, this.#frames.length - TRAILING_PADDING_BYTES);
+  check({ bytes, startOffset, previousPosition }: FrameBatchRequest): FrameBatch | undefined {
+    const length = Math.min(bytes.length - startOffset, this.#frameArea.length - TRAILING_PADDING_BYTES);
     const startLimit = length - FRAME_HEADER_BYTES + 1;
     if (startLimit <= 0) return undefined;
-    const start = this.#ensureInMemory(bytes, from, length);
+    const startAddress = this.#ensureInWasmMemory(bytes, startOffset, length);
     const { index, term, check } = this.#exports;
-    index.value = previous.index;
-    term.value = previous.term;
-    const end = check(start, start + startLimit, start + length);
-    if (end === start) return undefined;
+    index.value = previousPosition.index;
+    term.value = previousPosition.term;
+    const endAddress = check(startAddress, startAddress + startLimit, startAddress + length);
+    if (endAddress === startAddress) return undefined;
     const last = { index: BigInt.asUintN(64, index.value), term: BigInt.asUintN(64, term.value) };
     return {
-      end: from + end - start,
-      entryCount: Number(last.index - previous.index),
-      last,
+      endOffset: startOffset + endAddress - startAddress,
+      entryCount: Number(last.index - previousPosition.index),
+      lastPosition: last,
       isValid: crc32(this.#remainder) === this.#zeroRemainderCrc,
     };
   }
 
   /** Copies the bytes into the module's memory unless they are already there, and returns their address. */
-  #ensureInMemory(bytes: Uint8Array, from: number, length: number): number {
-    if (bytes.buffer === this.#memory) return bytes.byteOffset + from;
-    this.#frames.set(bytes.subarray(from, from + length));
-    return this.#frames.byteOffset;
+  #ensureInWasmMemory(bytes: Uint8Array, startOffset: number, length: number): number {
+    if (bytes.buffer === this.#memory) return bytes.byteOffset + startOffset;
+    this.#frameArea.set(bytes.subarray(startOffset, startOffset + length));
+    return this.#frameArea.byteOffset;
   }
 }

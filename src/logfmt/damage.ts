@@ -7,7 +7,7 @@ import { FRAME_BYTES_MIN, FRAME_HEADER_BYTES } from './frame.ts';
 import {
   countPlausibleFields,
   type ExpectedEntry,
-  isPlausiblePrefix,
+  isPlausiblePartialHeader,
   isPlausibleSize,
   type RawFrameHeader,
 } from './frame-header.ts';
@@ -42,8 +42,8 @@ export interface Problem {
   /** Bytes from the start of the file. */
   readonly offset: number;
   /**
-   * The number of damaged bytes. It is 0 if the next frame is valid but out of order, or if entries are missing at
-   * the end. Valid frames and problems together cover each byte of a file exactly once.
+   * The number of damaged bytes. It is 0 if no bytes are damaged: for a valid frame that is out of order, or for
+   * entries missing at the end. Valid frames and problems together cover each byte of a file exactly once.
    */
   readonly length: number;
   /** The log index found or expected at this offset, if known. */
@@ -63,10 +63,10 @@ export function isPreallocated({ kind, fatal }: Pick<Problem, 'kind' | 'fatal'>)
 }
 
 /**
- * Whether a file is known to be a log. It is `'unknown'` until a valid frame is found. Only in a known log does a
+ * Whether a file is known to be a log: `unknown` until a valid frame is found, then `log`. Only in a known log does a
  * header with a wrong checksum count as a damaged frame.
  */
-export type LogTrust = 'log' | 'unknown';
+export type FileIdentity = 'log' | 'unknown';
 
 /** What a scan knows about a damaged region. Offsets are from the start of the file. */
 export interface DamageEvidence {
@@ -79,21 +79,21 @@ export interface DamageEvidence {
   readonly dataEnd: number;
   readonly fileBytes: number;
   /** Whether the file is the log's last segment, the one that is appended to. */
-  readonly segment: 'last' | 'earlier';
+  readonly segmentPosition: 'last' | 'earlier';
   /** The bytes at `offset`, read as a frame header. */
   readonly header: RawFrameHeader;
   readonly expected: ExpectedEntry;
   /** `log` if valid frames precede the damage. */
-  readonly trust: LogTrust;
+  readonly fileIdentity: FileIdentity;
   /**
    * The correct SIZE if the frame is intact except for one flipped bit. Only the first damage in a file is checked
    * for this.
    */
-  readonly sizeIfFlipped: number | undefined;
+  readonly sizeWithoutBitFlip: number | undefined;
   /** Whether a sector in this region was written but never reached the disk. */
   readonly hasLostSector: boolean;
   /** Whether the data from `offset` on is small enough to be a single write that was never fsynced. */
-  readonly fitsInOneBatch: boolean;
+  readonly fitsInOneWrite: boolean;
   /** Whether the search for the next valid frame ran out of its work budget. */
   readonly isSearchAbandoned: boolean;
 }
@@ -115,19 +115,20 @@ export function classifyDamage(evidence: DamageEvidence): DamageVerdict {
   }
   if (
     evidence.hasLostSector &&
-    evidence.fitsInOneBatch &&
-    evidence.segment === 'last' &&
+    evidence.fitsInOneWrite &&
+    evidence.segmentPosition === 'last' &&
     mayBeLog(evidence)
   ) {
     const detail =
-      evidence.sizeIfFlipped === undefined
+      evidence.sizeWithoutBitFlip === undefined
         ? `a sector of the last batch never reached the disk, so ${frameLabel} is incomplete`
         : `${frameLabel} has one wrong bit, from an interrupted write or from later damage`;
     return { kind: 'torn-tail', detail };
   }
   if (evidence.nextIndex !== undefined) return classifyMidLogDamage(evidence, frameLabel);
-  const tail = classifyTail(evidence, frameLabel);
-  if (evidence.trust === 'log' || (tail.kind === 'torn-tail' && mayBeLog(evidence))) return tail;
+  const tailVerdict = classifyTail(evidence, frameLabel);
+  if (evidence.fileIdentity === 'log' || (tailVerdict.kind === 'torn-tail' && mayBeLog(evidence)))
+    return tailVerdict;
   return { kind: 'not-a-log', detail: 'it has no valid entries' };
 }
 
@@ -139,8 +140,11 @@ export function getDeclaredFrameEnd(evidence: Pick<DamageEvidence, 'offset' | 'h
 
 /** Classifies damage that is followed by a valid frame. */
 function classifyMidLogDamage(evidence: DamageEvidence, frameLabel: string): DamageVerdict {
-  const end = getDeclaredFrameEnd(evidence);
-  if (evidence.header.size > FRAME_COMMAND_BYTES_MAX || (end !== undefined && end > evidence.fileBytes)) {
+  const declaredEnd = getDeclaredFrameEnd(evidence);
+  if (
+    evidence.header.size > FRAME_COMMAND_BYTES_MAX ||
+    (declaredEnd !== undefined && declaredEnd > evidence.fileBytes)
+  ) {
     return {
       kind: 'oversized',
       detail: `${frameLabel} claims ${evidence.header.size} bytes of command${describeLostEntries(evidence)}`,
@@ -152,7 +156,10 @@ function classifyMidLogDamage(evidence: DamageEvidence, frameLabel: string): Dam
   };
 }
 
-/** Returns a message suffix that lists the lost entries, or an empty string unless several were lost. */
+/**
+ * Returns a message suffix with the range of lost entries. It is empty if at most one was lost, or if that many could
+ * not fit in the damaged region.
+ */
 function describeLostEntries({ expected, nextIndex, offset, end }: DamageEvidence): string {
   if (expected.index === undefined || nextIndex === undefined || nextIndex <= expected.index + 1n) return '';
   return nextIndex <= expected.index + countEntriesThatFit(offset, end)
@@ -170,14 +177,14 @@ function classifyTail(evidence: DamageEvidence, frameLabel: string): DamageVerdi
   const { header, expected, dataEnd, offset, fileBytes } = evidence;
   const writtenBytes = dataEnd - offset;
   if (writtenBytes < FRAME_HEADER_BYTES || header.availableBytes < FRAME_HEADER_BYTES) {
-    if (isPlausiblePrefix(header, Math.min(header.availableBytes, writtenBytes), expected)) {
+    if (isPlausiblePartialHeader(header, Math.min(header.availableBytes, writtenBytes), expected)) {
       return { kind: 'torn-tail', detail: `${frameLabel} is cut short inside its header` };
     }
     return createGarbageVerdict(evidence);
   }
   if (countPlausibleFields(header, expected) < 2) return createGarbageVerdict(evidence);
-  const end = getDeclaredFrameEnd(evidence);
-  if (end === undefined) {
+  const declaredEnd = getDeclaredFrameEnd(evidence);
+  if (declaredEnd === undefined) {
     if (header.size > FRAME_COMMAND_BYTES_MAX) {
       return {
         kind: 'oversized',
@@ -186,13 +193,13 @@ function classifyTail(evidence: DamageEvidence, frameLabel: string): DamageVerdi
     }
     return { kind: 'checksum-mismatch', detail: `${frameLabel} claims to have no command` };
   }
-  if (end > fileBytes) {
+  if (declaredEnd > fileBytes) {
     return {
       kind: 'torn-tail',
-      detail: `${frameLabel} is cut short: ${end - fileBytes} bytes of it are missing`,
+      detail: `${frameLabel} is cut short: ${declaredEnd - fileBytes} bytes of it are missing`,
     };
   }
-  if (dataEnd <= end) {
+  if (dataEnd <= declaredEnd) {
     return {
       kind: 'torn-tail',
       detail: `${frameLabel} is the last, and its checksum does not match its bytes`,
@@ -205,22 +212,22 @@ function classifyTail(evidence: DamageEvidence, frameLabel: string): DamageVerdi
 }
 
 function createGarbageVerdict(evidence: DamageEvidence): DamageVerdict {
-  const bytes = evidence.dataEnd - evidence.offset;
+  const garbageBytes = evidence.dataEnd - evidence.offset;
   return {
     kind: 'garbage-tail',
-    detail: `${bytes} bytes after the last frame are neither zeros nor a part of the log`,
+    detail: `${garbageBytes} bytes after the last frame are neither zeros nor a part of the log`,
   };
 }
 
 /**
- * Whether the file may be a log, even one without a valid frame because its first write was torn. A file that starts
- * with zeros counts as a log only if the caller supplied the index that it expects there.
+ * Whether the file may be a log, even one without a valid frame because its first write was torn. If the first header
+ * is zeroed or incomplete, the file counts as a log only if the caller supplied the expected index.
  */
 function mayBeLog(evidence: DamageEvidence): boolean {
-  if (evidence.trust === 'log' || evidence.nextIndex !== undefined) return true;
+  if (evidence.fileIdentity === 'log' || evidence.nextIndex !== undefined) return true;
   if (evidence.dataEnd - evidence.offset < FRAME_HEADER_BYTES) return evidence.expected.index !== undefined;
-  const isLostHeader = evidence.header.term === 0n && evidence.header.index === 0n;
-  if (isLostHeader) return evidence.expected.index !== undefined;
+  const isHeaderZeroed = evidence.header.term === 0n && evidence.header.index === 0n;
+  if (isHeaderZeroed) return evidence.expected.index !== undefined;
   return countPlausibleFields(evidence.header, evidence.expected) === 3;
 }
 
@@ -234,9 +241,11 @@ export function describeOrderViolation(violation: OrderViolation): string {
   const { kind, previous, current } = violation;
   switch (kind) {
     case 'index-gap': {
-      const missing = current.index - previous.index - 1n;
+      const missingCount = current.index - previous.index - 1n;
       const missingRange =
-        missing === 1n ? `${previous.index + 1n} is` : `${previous.index + 1n} to ${current.index - 1n} are`;
+        missingCount === 1n
+          ? `${previous.index + 1n} is`
+          : `${previous.index + 1n} to ${current.index - 1n} are`;
       return `index ${current.index} follows ${previous.index}: ${missingRange} missing`;
     }
     case 'index-repeat':

@@ -2,7 +2,7 @@
 // plausible at that position in the log.
 
 import { FRAME_COMMAND_BYTES_MAX, INDEX_MAX, TERM_JUMP_MAX } from '../lib/limits.ts';
-import { FRAME_FIELDS, FRAME_HEADER_BYTES } from './frame.ts';
+import { FRAME_FIELD_OFFSETS, FRAME_HEADER_BYTES } from './frame.ts';
 import type { FileWindow, ReadSteps } from './window.ts';
 
 /** The unverified fields of what should be a frame header. */
@@ -12,6 +12,7 @@ export interface RawFrameHeader {
   readonly crc: number;
   readonly term: bigint;
   readonly index: bigint;
+  /** The length of the command in bytes. */
   readonly size: number;
 }
 
@@ -27,20 +28,20 @@ const INDEX_MAX_BIGINT = BigInt(INDEX_MAX);
 const TERM_MAX = BigInt(Number.MAX_SAFE_INTEGER);
 const TERM_JUMP_MAX_BIGINT = BigInt(TERM_JUMP_MAX);
 
-export function* readFrameHeader(window: FileWindow, position: number): ReadSteps<RawFrameHeader> {
-  const available = Math.max(0, Math.min(FRAME_HEADER_BYTES, window.fileBytes - position));
+export function* readFrameHeader(window: FileWindow, fileOffset: number): ReadSteps<RawFrameHeader> {
+  const availableBytes = Math.max(0, Math.min(FRAME_HEADER_BYTES, window.fileBytes - fileOffset));
   const padded = new Uint8Array(FRAME_HEADER_BYTES);
-  if (yield* window.load(position, available)) {
-    const at = position - window.chunkOffset;
-    padded.set(window.bytes.subarray(at, at + available));
+  if (yield* window.load(fileOffset, availableBytes)) {
+    const bufferOffset = fileOffset - window.chunkOffset;
+    padded.set(window.bytes.subarray(bufferOffset, bufferOffset + availableBytes));
   }
   const view = new DataView(padded.buffer);
   return {
-    availableBytes: available,
-    crc: view.getUint32(FRAME_FIELDS.crc, true),
-    term: view.getBigUint64(FRAME_FIELDS.term, true),
-    index: view.getBigUint64(FRAME_FIELDS.index, true),
-    size: view.getUint32(FRAME_FIELDS.size, true),
+    availableBytes: availableBytes,
+    crc: view.getUint32(FRAME_FIELD_OFFSETS.crc, true),
+    term: view.getBigUint64(FRAME_FIELD_OFFSETS.term, true),
+    index: view.getBigUint64(FRAME_FIELD_OFFSETS.index, true),
+    size: view.getUint32(FRAME_FIELD_OFFSETS.size, true),
   };
 }
 
@@ -64,13 +65,13 @@ export function isPlausibleSize(size: number): boolean {
 }
 
 /** Whether the first `prefixBytes` bytes of a partly written header are plausible. */
-export function isPlausiblePrefix(
+export function isPlausiblePartialHeader(
   header: RawFrameHeader,
   prefixBytes: number,
   expected: ExpectedEntry,
 ): boolean {
-  const termBytes = Math.min(8, prefixBytes - FRAME_FIELDS.term);
-  const indexBytes = Math.min(8, prefixBytes - FRAME_FIELDS.index);
+  const termBytes = Math.min(8, prefixBytes - FRAME_FIELD_OFFSETS.term);
+  const indexBytes = Math.min(8, prefixBytes - FRAME_FIELD_OFFSETS.index);
   if (termBytes === 8 && !isPlausibleTerm(header.term, expected.termMin)) return false;
   if (indexBytes <= 0) return true;
   if (expected.index === undefined) return header.index <= INDEX_MAX_BIGINT;
@@ -78,6 +79,6 @@ export function isPlausiblePrefix(
   return BigInt.asUintN(8 * indexBytes, header.index) === BigInt.asUintN(8 * indexBytes, expected.index);
 }
 
-function isPlausibleIndex(index: bigint, expected: bigint | undefined): boolean {
-  return expected === undefined ? index >= 1n && index <= INDEX_MAX_BIGINT : index === expected;
+function isPlausibleIndex(index: bigint, expectedIndex: bigint | undefined): boolean {
+  return expectedIndex === undefined ? index >= 1n && index <= INDEX_MAX_BIGINT : index === expectedIndex;
 }

@@ -1,7 +1,7 @@
 import { FRAME_COMMAND_BYTES_MAX } from '../lib/limits.ts';
 import type { BatchCrcChecker } from './batch-crc.ts';
 import { crc32 } from './crc.ts';
-import { FRAME_FIELDS, FRAME_HEADER_BYTES, type Position } from './frame.ts';
+import { FRAME_FIELD_OFFSETS, FRAME_HEADER_BYTES, type Position } from './frame.ts';
 import type { FileWindow } from './window.ts';
 
 /** Two adjacent valid frames whose indexes or terms are out of order. */
@@ -13,8 +13,8 @@ export interface OrderViolation {
 }
 
 /**
- * A callback for each valid frame. `offset` is its position in the file, `at` its position in `bytes`, and `size` the
- * length of its command. See also `ScanVisitor.frame`.
+ * A callback for each valid frame. `offset` is its offset in the file, `bufferOffset` its offset in `bytes`, and
+ * `size` the length of its command. See also `ScanVisitor.frame`.
  */
 export type FrameCallback = (
   offset: number,
@@ -22,7 +22,7 @@ export type FrameCallback = (
   term: number,
   size: number,
   bytes: Uint8Array,
-  at: number,
+  bufferOffset: number,
 ) => void;
 
 const UINT32_RANGE = 0x1_0000_0000;
@@ -43,15 +43,18 @@ export class FrameWalker {
   readonly #onOrderViolation: (violation: OrderViolation) => void;
   /** Verifies many checksums at once. If undefined, each checksum is verified separately. */
   readonly #batchChecker: BatchCrcChecker | undefined;
-  /** The offset up to which frames are checked one by one, because a batch was damaged or short. */
-  #checkSinglyUntil = 0;
+  /**
+   * The file offset at which batch checking may resume. Frames before it are checked one by one, because a batch was
+   * damaged or short.
+   */
+  #nextBatchOffset = 0;
   #entryCount = 0;
-  #first: Position | undefined;
+  #firstPosition: Position | undefined;
   /** The index and term of the previous entry, either read from the file or set by `setExpected`. */
-  #indexLow = 0;
-  #indexHigh = 0;
-  #termLow = 0;
-  #termHigh = 0;
+  #previousIndexLow = 0;
+  #previousIndexHigh = 0;
+  #previousTermLow = 0;
+  #previousTermHigh = 0;
   #isIndexKnown = false;
 
   constructor(
@@ -70,123 +73,144 @@ export class FrameWalker {
   }
 
   get first(): Position | undefined {
-    return this.#first;
+    return this.#firstPosition;
   }
 
   get last(): Position | undefined {
-    return this.#entryCount === 0 ? undefined : this.#getPrevious();
+    return this.#entryCount === 0 ? undefined : this.#getPreviousPosition();
   }
 
   /** The index that should come next, if known. */
   get expectedIndex(): bigint | undefined {
-    return this.#isIndexKnown ? joinUint64(this.#indexHigh, this.#indexLow) + 1n : undefined;
+    return this.#isIndexKnown ? joinUint64(this.#previousIndexHigh, this.#previousIndexLow) + 1n : undefined;
   }
 
   /** The lowest term that may come next; 0 if nothing is known. */
   get termMin(): bigint {
-    return joinUint64(this.#termHigh, this.#termLow);
+    return joinUint64(this.#previousTermHigh, this.#previousTermLow);
   }
 
   /** Sets the expected index and minimum term of the next frame. Called at the start of a scan and after damage. */
   setExpected(next: { readonly index?: bigint; readonly termMin?: bigint }): void {
     if (next.index !== undefined) {
-      this.#indexHigh = getHigh32(next.index - 1n);
-      this.#indexLow = getLow32(next.index - 1n);
+      this.#previousIndexHigh = getHigh32(next.index - 1n);
+      this.#previousIndexLow = getLow32(next.index - 1n);
       this.#isIndexKnown = true;
     }
     if (next.termMin !== undefined) {
-      this.#termHigh = getHigh32(next.termMin);
-      this.#termLow = getLow32(next.termMin);
+      this.#previousTermHigh = getHigh32(next.termMin);
+      this.#previousTermLow = getLow32(next.termMin);
     }
   }
 
   /**
-   * Consumes the valid frames from file offset `position` on, as far as `window` has buffered them. Returns the file
-   * offset at which it stopped.
+   * Consumes the valid frames from file offset `startOffset` on, as far as `window` has buffered them. Returns the
+   * file offset at which it stopped.
    */
-  consume(window: FileWindow, position: number): number {
-    if (this.#batchChecker === undefined) return this.#consumeSingly(window, position, window.fileBytes);
-    let at = position;
-    while (at < window.fileBytes) {
-      if (at >= this.#checkSinglyUntil) at = this.#consumeBatches(this.#batchChecker, window, at);
+  consume(window: FileWindow, startOffset: number): number {
+    if (this.#batchChecker === undefined) return this.#consumeSingly(window, startOffset, window.fileBytes);
+    let fileOffset = startOffset;
+    while (fileOffset < window.fileBytes) {
+      if (fileOffset >= this.#nextBatchOffset)
+        fileOffset = this.#consumeBatches(this.#batchChecker, window, fileOffset);
       // Check the frame that ended the batch on its own, to find out what is wrong with it.
-      const stopOffset = this.#consumeSingly(window, at, Math.max(this.#checkSinglyUntil, at + 1));
-      if (stopOffset === at) return at;
-      at = stopOffset;
+      const stopOffset = this.#consumeSingly(
+        window,
+        fileOffset,
+        Math.max(this.#nextBatchOffset, fileOffset + 1),
+      );
+      if (stopOffset === fileOffset) return fileOffset;
+      fileOffset = stopOffset;
     }
-    return at;
+    return fileOffset;
   }
 
-  /** Checks the frames that start before `until` one by one, and returns the file offset at which it stopped. */
-  #consumeSingly(window: FileWindow, position: number, until: number): number {
+  /** Checks the frames that start before `limitOffset` one by one, and returns the file offset at which it stopped. */
+  #consumeSingly(window: FileWindow, startOffset: number, limitOffset: number): number {
     const { bytes, view, chunkOffset } = window;
     const length = bytes.length;
-    let at = position - chunkOffset;
-    while (at + FRAME_HEADER_BYTES <= length && chunkOffset + at < until) {
-      const size = view.getUint32(at + FRAME_FIELDS.size, true);
-      const end = at + FRAME_HEADER_BYTES + size;
+    let bufferOffset = startOffset - chunkOffset;
+    while (bufferOffset + FRAME_HEADER_BYTES <= length && chunkOffset + bufferOffset < limitOffset) {
+      const size = view.getUint32(bufferOffset + FRAME_FIELD_OFFSETS.size, true);
+      const end = bufferOffset + FRAME_HEADER_BYTES + size;
       if (size === 0 || size > FRAME_COMMAND_BYTES_MAX || end > length) break;
-      if (crc32(bytes, at + FRAME_FIELDS.term, end) !== view.getUint32(at, true)) break;
-      const termLow = view.getUint32(at + FRAME_FIELDS.term, true);
-      const termHigh = view.getUint32(at + FRAME_FIELDS.term + 4, true);
-      const indexLow = view.getUint32(at + FRAME_FIELDS.index, true);
-      const indexHigh = view.getUint32(at + FRAME_FIELDS.index + 4, true);
+      if (crc32(bytes, bufferOffset + FRAME_FIELD_OFFSETS.term, end) !== view.getUint32(bufferOffset, true))
+        break;
+      const termLow = view.getUint32(bufferOffset + FRAME_FIELD_OFFSETS.term, true);
+      const termHigh = view.getUint32(bufferOffset + FRAME_FIELD_OFFSETS.term + 4, true);
+      const indexLow = view.getUint32(bufferOffset + FRAME_FIELD_OFFSETS.index, true);
+      const indexHigh = view.getUint32(bufferOffset + FRAME_FIELD_OFFSETS.index + 4, true);
       if ((termLow | termHigh) === 0 || (indexLow | indexHigh) === 0) break;
       if (!this.#isNextInOrder(indexHigh, indexLow, termHigh, termLow)) {
-        this.#reportOrderViolation(chunkOffset + at, {
+        this.#reportOrderViolation(chunkOffset + bufferOffset, {
           index: joinUint64(indexHigh, indexLow),
           term: joinUint64(termHigh, termLow),
         });
       }
-      this.#indexLow = indexLow;
-      this.#indexHigh = indexHigh;
-      this.#termLow = termLow;
-      this.#termHigh = termHigh;
+      this.#previousIndexLow = indexLow;
+      this.#previousIndexHigh = indexHigh;
+      this.#previousTermLow = termLow;
+      this.#previousTermHigh = termHigh;
       this.#isIndexKnown = true;
       this.#entryCount++;
-      if (this.#entryCount === 1) this.#first = this.#getPrevious();
+      if (this.#entryCount === 1) this.#firstPosition = this.#getPreviousPosition();
       this.#onFrame?.(
-        chunkOffset + at,
+        chunkOffset + bufferOffset,
         indexHigh * UINT32_RANGE + indexLow,
         termHigh * UINT32_RANGE + termLow,
         size,
         bytes,
-        at,
+        bufferOffset,
       );
-      at = end;
+      bufferOffset = end;
     }
-    return chunkOffset + at;
+    return chunkOffset + bufferOffset;
   }
 
   /** Checks frames in batches until a batch is damaged or short, and returns the file offset at which it stopped. */
-  #consumeBatches(batchChecker: BatchCrcChecker, window: FileWindow, position: number): number {
+  #consumeBatches(batchChecker: BatchCrcChecker, window: FileWindow, startOffset: number): number {
     const { bytes, chunkOffset } = window;
-    let at = position;
-    // A batch can only be checked against a previous entry.
+    let fileOffset = startOffset;
+    // A batch is checked against the previous entry, so the first frame must be checked on its own.
     while (this.#entryCount > 0) {
-      const batch = batchChecker.check({ bytes, from: at - chunkOffset, previous: this.#getPrevious() });
-      const end = batch === undefined ? at : chunkOffset + batch.end;
-      const isShort = end - at < CRC_BATCH_BYTES_MIN && chunkOffset + bytes.length - at > CRC_BATCH_BYTES_MIN;
-      if (isShort) this.#checkSinglyUntil = at + CRC_BATCH_BYTES_MIN;
-      if (batch === undefined) return at;
+      const batch = batchChecker.check({
+        bytes,
+        startOffset: fileOffset - chunkOffset,
+        previousPosition: this.#getPreviousPosition(),
+      });
+      const end = batch === undefined ? fileOffset : chunkOffset + batch.endOffset;
+      // A batch that merely reaches the end of the buffer does not count as short.
+      const isShort =
+        end - fileOffset < CRC_BATCH_BYTES_MIN &&
+        chunkOffset + bytes.length - fileOffset > CRC_BATCH_BYTES_MIN;
+      if (isShort) this.#nextBatchOffset = fileOffset + CRC_BATCH_BYTES_MIN;
+      if (batch === undefined) return fileOffset;
       if (!batch.isValid) {
-        this.#checkSinglyUntil = Math.max(this.#checkSinglyUntil, end);
-        return at;
+        this.#nextBatchOffset = Math.max(this.#nextBatchOffset, end);
+        return fileOffset;
       }
-      if (this.#onFrame !== undefined) visitFrames(window, at, end, this.#onFrame);
-      this.setExpected({ index: batch.last.index + 1n, termMin: batch.last.term });
+      if (this.#onFrame !== undefined) visitFrames(window, fileOffset, end, this.#onFrame);
+      this.setExpected({ index: batch.lastPosition.index + 1n, termMin: batch.lastPosition.term });
       this.#entryCount += batch.entryCount;
-      at = end;
-      if (isShort) return at;
+      fileOffset = end;
+      if (isShort) return fileOffset;
     }
-    return at;
+    return fileOffset;
   }
 
   #isNextInOrder(indexHigh: number, indexLow: number, termHigh: number, termLow: number): boolean {
-    if (termHigh < this.#termHigh || (termHigh === this.#termHigh && termLow < this.#termLow)) return false;
+    if (
+      termHigh < this.#previousTermHigh ||
+      (termHigh === this.#previousTermHigh && termLow < this.#previousTermLow)
+    )
+      return false;
     if (!this.#isIndexKnown) return true;
-    if (indexHigh === this.#indexHigh) return indexLow === this.#indexLow + 1;
-    return indexHigh === this.#indexHigh + 1 && indexLow === 0 && this.#indexLow === UINT32_RANGE - 1;
+    if (indexHigh === this.#previousIndexHigh) return indexLow === this.#previousIndexLow + 1;
+    return (
+      indexHigh === this.#previousIndexHigh + 1 &&
+      indexLow === 0 &&
+      this.#previousIndexLow === UINT32_RANGE - 1
+    );
   }
 
   /**
@@ -194,7 +218,7 @@ export class FrameWalker {
    * repeated index, which already explains it.
    */
   #reportOrderViolation(offset: number, current: Position): void {
-    const previous = this.#getPrevious();
+    const previous = this.#getPreviousPosition();
     if (this.#isIndexKnown && current.index <= previous.index) {
       this.#onOrderViolation({ kind: 'index-repeat', offset, previous, current });
       return;
@@ -206,27 +230,32 @@ export class FrameWalker {
       this.#onOrderViolation({ kind: 'term-regression', offset, previous, current });
   }
 
-  #getPrevious(): Position {
+  #getPreviousPosition(): Position {
     return {
-      index: joinUint64(this.#indexHigh, this.#indexLow),
-      term: joinUint64(this.#termHigh, this.#termLow),
+      index: joinUint64(this.#previousIndexHigh, this.#previousIndexLow),
+      term: joinUint64(this.#previousTermHigh, this.#previousTermLow),
     };
   }
 }
 
 /** Calls `onFrame` for each frame between two file offsets. The frames must be known to be valid. */
-function visitFrames(window: FileWindow, position: number, end: number, onFrame: FrameCallback): void {
+function visitFrames(
+  window: FileWindow,
+  startOffset: number,
+  endOffset: number,
+  onFrame: FrameCallback,
+): void {
   const { bytes, view, chunkOffset } = window;
-  for (let at = position - chunkOffset; at < end - chunkOffset; ) {
-    const size = view.getUint32(at + FRAME_FIELDS.size, true);
+  for (let bufferOffset = startOffset - chunkOffset; bufferOffset < endOffset - chunkOffset; ) {
+    const size = view.getUint32(bufferOffset + FRAME_FIELD_OFFSETS.size, true);
     const index =
-      view.getUint32(at + FRAME_FIELDS.index + 4, true) * UINT32_RANGE +
-      view.getUint32(at + FRAME_FIELDS.index, true);
+      view.getUint32(bufferOffset + FRAME_FIELD_OFFSETS.index + 4, true) * UINT32_RANGE +
+      view.getUint32(bufferOffset + FRAME_FIELD_OFFSETS.index, true);
     const term =
-      view.getUint32(at + FRAME_FIELDS.term + 4, true) * UINT32_RANGE +
-      view.getUint32(at + FRAME_FIELDS.term, true);
-    onFrame(chunkOffset + at, index, term, size, bytes, at);
-    at += FRAME_HEADER_BYTES + size;
+      view.getUint32(bufferOffset + FRAME_FIELD_OFFSETS.term + 4, true) * UINT32_RANGE +
+      view.getUint32(bufferOffset + FRAME_FIELD_OFFSETS.term, true);
+    onFrame(chunkOffset + bufferOffset, index, term, size, bytes, bufferOffset);
+    bufferOffset += FRAME_HEADER_BYTES + size;
   }
 }
 

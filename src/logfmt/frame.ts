@@ -19,8 +19,7 @@ import { crc32 } from './crc.ts';
  */
 export const FRAME_HEADER_BYTES = 24;
 
-/** The offsets of the fields in a frame. */
-export const FRAME_FIELDS = { crc: 0, term: 4, index: 12, size: 20, command: 24 } as const;
+export const FRAME_FIELD_OFFSETS = { crc: 0, term: 4, index: 12, size: 20, command: 24 } as const;
 
 /** The largest valid frame. A header that declares more is damaged. */
 export const FRAME_BYTES_MAX: number = FRAME_HEADER_BYTES + FRAME_COMMAND_BYTES_MAX;
@@ -36,7 +35,7 @@ export interface Position {
   readonly term: bigint;
 }
 
-/** A decoded frame whose term and index keep their full uint64 range. */
+/** A decoded frame whose term and index are bigints, so that any uint64 is exact. */
 export interface RawFrame {
   /** Bytes from the start of the file. */
   readonly offset: number;
@@ -73,13 +72,13 @@ export function encodeFrames(entries: readonly Entry[]): Uint8Array {
   let length = 0;
   for (const entry of entries) length += getFrameBytes(entry);
   const bytes = new Uint8Array(length);
-  let at = 0;
+  let bufferOffset = 0;
   for (const entry of entries) {
     assert(Number.isSafeInteger(entry.term) && entry.term >= 1, 'Not the term of an entry:', entry.term);
     assert(Number.isSafeInteger(entry.index) && entry.index >= 1, 'Not the index of an entry:', entry.index);
-    setUint64(bytes, at + FRAME_FIELDS.term, entry.term);
-    setUint64(bytes, at + FRAME_FIELDS.index, entry.index);
-    at = finishFrame(bytes, at, entry.command);
+    setUint64(bytes, bufferOffset + FRAME_FIELD_OFFSETS.term, entry.term);
+    setUint64(bytes, bufferOffset + FRAME_FIELD_OFFSETS.index, entry.index);
+    bufferOffset = finishFrame(bytes, bufferOffset, entry.command);
   }
   return bytes;
 }
@@ -96,51 +95,68 @@ export function encodeRawFrame(frame: Omit<RawFrame, 'offset'>): Uint8Array {
   );
   const bytes = new Uint8Array(getFrameBytes(frame));
   const view = new DataView(bytes.buffer);
-  view.setBigUint64(FRAME_FIELDS.term, frame.term, true);
-  view.setBigUint64(FRAME_FIELDS.index, frame.index, true);
+  view.setBigUint64(FRAME_FIELD_OFFSETS.term, frame.term, true);
+  view.setBigUint64(FRAME_FIELD_OFFSETS.index, frame.index, true);
   finishFrame(bytes, 0, frame.command);
   return bytes;
 }
 
 /**
- * Decodes the frame at `at` in `bytes`. `offset` is the frame's offset in the file, if that differs from `at`. Never
- * throws on damaged input, and never allocates memory based on SIZE, which may be damaged.
+ * Decodes the frame at `bufferOffset` in `bytes`. Never throws on damaged input, and never allocates memory based on
+ * SIZE, which may be damaged.
  */
-export function decodeFrame(bytes: Uint8Array, at = 0, offset: number = at): DecodedFrame {
-  const lengthOrError = checkFrame(bytes, at);
+export function decodeFrame(
+  bytes: Uint8Array,
+  bufferOffset = 0,
+  fileOffset: number = bufferOffset,
+): DecodedFrame {
+  const lengthOrError = checkFrame(bytes, bufferOffset);
   return typeof lengthOrError === 'number'
-    ? { type: 'frame', frame: decodeFrameUnchecked(bytes, at, offset), frameBytes: lengthOrError }
+    ? {
+        type: 'frame',
+        frame: decodeFrameUnchecked(bytes, bufferOffset, fileOffset),
+        frameBytes: lengthOrError,
+      }
     : lengthOrError;
 }
 
-/** Validates the frame at `at`. Returns its length, or the reason why it is not valid. */
-function checkFrame(bytes: Uint8Array, at: number): number | Exclude<DecodedFrame, { type: 'frame' }> {
-  const available = bytes.length - at;
-  if (available < FRAME_HEADER_BYTES)
-    return { type: 'incomplete', missingBytes: FRAME_HEADER_BYTES - available };
-  const size = getUint32(bytes, at + FRAME_FIELDS.size);
+/** Validates a frame. Returns its length, or the reason why it is not valid. */
+function checkFrame(
+  bytes: Uint8Array,
+  bufferOffset: number,
+): number | Exclude<DecodedFrame, { type: 'frame' }> {
+  const availableBytes = bytes.length - bufferOffset;
+  if (availableBytes < FRAME_HEADER_BYTES)
+    return { type: 'incomplete', missingBytes: FRAME_HEADER_BYTES - availableBytes };
+  const size = getUint32(bytes, bufferOffset + FRAME_FIELD_OFFSETS.size);
   if (size === 0) return { type: 'damaged', detail: 'SIZE is 0: every entry has a command' };
   if (size > FRAME_COMMAND_BYTES_MAX) {
     return { type: 'damaged', detail: `SIZE is ${size}, over the limit of ${FRAME_COMMAND_BYTES_MAX} bytes` };
   }
   const length = FRAME_HEADER_BYTES + size;
-  if (available < length) return { type: 'incomplete', missingBytes: length - available };
-  if (crc32(bytes, at + FRAME_FIELDS.term, at + length) !== getUint32(bytes, at + FRAME_FIELDS.crc))
+  if (availableBytes < length) return { type: 'incomplete', missingBytes: length - availableBytes };
+  if (
+    crc32(bytes, bufferOffset + FRAME_FIELD_OFFSETS.term, bufferOffset + length) !==
+    getUint32(bytes, bufferOffset + FRAME_FIELD_OFFSETS.crc)
+  )
     return { type: 'damaged', detail: 'the checksum does not match' };
-  if (getUint64(bytes, at + FRAME_FIELDS.term) === 0 || getUint64(bytes, at + FRAME_FIELDS.index) === 0)
+  if (
+    getUint64(bytes, bufferOffset + FRAME_FIELD_OFFSETS.term) === 0 ||
+    getUint64(bytes, bufferOffset + FRAME_FIELD_OFFSETS.index) === 0
+  )
     return { type: 'damaged', detail: 'TERM or INDEX is 0' };
   return length;
 }
 
 /** Decodes a frame that is known to be valid. The command is a view of `bytes`, not a copy. */
-export function decodeFrameUnchecked(bytes: Uint8Array, at: number, offset: number): RawFrame {
-  const view = new DataView(bytes.buffer, bytes.byteOffset + at);
-  const start = at + FRAME_FIELDS.command;
+export function decodeFrameUnchecked(bytes: Uint8Array, bufferOffset: number, fileOffset: number): RawFrame {
+  const view = new DataView(bytes.buffer, bytes.byteOffset + bufferOffset);
+  const commandStart = bufferOffset + FRAME_FIELD_OFFSETS.command;
   return {
-    offset,
-    term: view.getBigUint64(FRAME_FIELDS.term, true),
-    index: view.getBigUint64(FRAME_FIELDS.index, true),
-    command: bytes.subarray(start, start + view.getUint32(FRAME_FIELDS.size, true)),
+    offset: fileOffset,
+    term: view.getBigUint64(FRAME_FIELD_OFFSETS.term, true),
+    index: view.getBigUint64(FRAME_FIELD_OFFSETS.index, true),
+    command: bytes.subarray(commandStart, commandStart + view.getUint32(FRAME_FIELD_OFFSETS.size, true)),
   };
 }
 
@@ -150,41 +166,46 @@ export function decodeFrameUnchecked(bytes: Uint8Array, at: number, offset: numb
  */
 export function decodeEntries(bytes: Uint8Array): DecodedEntries {
   const entries: Entry[] = [];
-  let at = 0;
-  while (at < bytes.length) {
-    const length = checkFrame(bytes, at);
-    if (typeof length !== 'number') return { entries, decodedBytes: at, stopReason: length.type };
-    const index = getUint64(bytes, at + FRAME_FIELDS.index);
-    const entryTerm = getUint64(bytes, at + FRAME_FIELDS.term);
+  let bufferOffset = 0;
+  while (bufferOffset < bytes.length) {
+    const lengthOrError = checkFrame(bytes, bufferOffset);
+    if (typeof lengthOrError !== 'number')
+      return { entries, decodedBytes: bufferOffset, stopReason: lengthOrError.type };
+    const index = getUint64(bytes, bufferOffset + FRAME_FIELD_OFFSETS.index);
+    const entryTerm = getUint64(bytes, bufferOffset + FRAME_FIELD_OFFSETS.term);
     if (index > Number.MAX_SAFE_INTEGER || entryTerm > Number.MAX_SAFE_INTEGER)
-      return { entries, decodedBytes: at, stopReason: 'damaged' };
-    const command = bytes.subarray(at + FRAME_FIELDS.command, at + length);
+      return { entries, decodedBytes: bufferOffset, stopReason: 'damaged' };
+    const command = bytes.subarray(bufferOffset + FRAME_FIELD_OFFSETS.command, bufferOffset + lengthOrError);
     entries.push({ index: logIndex(index), term: term(entryTerm), command });
-    at += length;
+    bufferOffset += lengthOrError;
   }
-  return { entries, decodedBytes: at, stopReason: 'complete' };
+  return { entries, decodedBytes: bufferOffset, stopReason: 'complete' };
 }
 
 /**
  * Writes SIZE, COMMAND and CRC into a frame whose TERM and INDEX are already set. Returns the end offset of the
  * frame.
  */
-function finishFrame(bytes: Uint8Array, at: number, command: Uint8Array): number {
+function finishFrame(bytes: Uint8Array, bufferOffset: number, command: Uint8Array): number {
   assert(command.length >= 1, 'An entry has a command of at least one byte');
   assert(command.length <= FRAME_COMMAND_BYTES_MAX, 'The command of a frame is too long:', command.length);
-  const end = at + FRAME_HEADER_BYTES + command.length;
-  setUint32(bytes, at + FRAME_FIELDS.size, command.length);
-  bytes.set(command, at + FRAME_FIELDS.command);
-  setUint32(bytes, at + FRAME_FIELDS.crc, crc32(bytes, at + FRAME_FIELDS.term, end));
+  const end = bufferOffset + FRAME_HEADER_BYTES + command.length;
+  setUint32(bytes, bufferOffset + FRAME_FIELD_OFFSETS.size, command.length);
+  bytes.set(command, bufferOffset + FRAME_FIELD_OFFSETS.command);
+  setUint32(
+    bytes,
+    bufferOffset + FRAME_FIELD_OFFSETS.crc,
+    crc32(bytes, bufferOffset + FRAME_FIELD_OFFSETS.term, end),
+  );
   return end;
 }
 
 let frameCache: { readonly entries: readonly Entry[]; readonly frames: Uint8Array } | undefined;
 
 /**
- * Like `encodeFrames`, but reuses the bytes of the most recently cached batch if the entries are identical. A leader
- * sends the same frames to its disk and to each peer, and a follower writes the frames that it received. Do not
- * modify the result.
+ * Like `encodeFrames`, but reuses the most recently cached frames if the entries are the same objects. A leader sends
+ * the same frames to its disk and to each peer, and a follower writes the frames that it received. Do not modify the
+ * result.
  */
 export function encodeFramesCached(entries: readonly Entry[]): Uint8Array {
   const isCached =
@@ -195,7 +216,10 @@ export function encodeFramesCached(entries: readonly Entry[]): Uint8Array {
     : cacheFrames([...entries], encodeFrames(entries));
 }
 
-/** Caches the valid `frames` of `entries` for the next call of `encodeFramesCached`, and returns them. */
+/**
+ * Caches `frames`, which must be the encoding of `entries`, for the next call of `encodeFramesCached`. Returns
+ * `frames`.
+ */
 export function cacheFrames(entries: readonly Entry[], frames: Uint8Array): Uint8Array {
   frameCache = { entries, frames };
   return frames;

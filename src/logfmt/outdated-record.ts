@@ -16,9 +16,9 @@ export function encodeOutdatedMark(incarnation: string, reporterId: NodeId): Uin
 
 /**
  * Returns the ID of the node that reported this data directory as outdated, or undefined if none did. Returns
- * `self.id` if the directory is outdated but the reporter is unknown. That happens if `outdatedFile` is damaged, or
- * if an earlier release wrote the mark: it stored a record for the node itself in the `peers` file
- * (`selfPeerRecord`).
+ * `self.id` if the directory is outdated but the reporter is unknown: if `outdatedFile` is damaged, or if the mark is
+ * a `selfPeerRecord`. Earlier releases marked a node by storing that record, for the node itself, in its `peers`
+ * file.
  */
 export function findOutdatedReporter(
   self: { readonly id: NodeId; readonly incarnation: string },
@@ -29,6 +29,7 @@ export function findOutdatedReporter(
     const decoded = decodeJsonFile(outdatedFile);
     const { incarnation, by, checksum } = decoded.type === 'value' ? decoded.value : {};
     if (checksum !== computeJsonChecksum({ incarnation, by })) return self.id;
+    // A mark with another incarnation belongs to an earlier data directory, and is ignored.
     if (incarnation === self.incarnation) return parseNodeId(String(by)) ?? self.id;
   }
   return selfPeerRecord?.incarnation === self.incarnation ? self.id : undefined;

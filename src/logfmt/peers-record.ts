@@ -14,6 +14,7 @@ import { createDamagedResult, type Decoded } from './records.ts';
 export interface PeerRecord {
   /** The random ID of the peer's data directory. It changes if the directory is wiped. */
   readonly incarnation: string;
+  /** How many times the peer has started on its data directory. */
   readonly startCount: number;
   /** The random ID of the peer's process. It changes with every start. */
   readonly run: string;

@@ -10,22 +10,23 @@ const MMAP_PAGE_BYTES = 4096;
 
 /** Serves small read requests from a cache of larger chunks, because each disk read is slow. */
 export function* readAhead<T>(steps: ReadSteps<T>): ReadSteps<T> {
-  const chunks = new Map<number, Uint8Array>();
+  const chunksByOffset = new Map<number, Uint8Array>();
   let step = steps.next();
   while (step.done !== true) {
     const { position, length } = step.value;
-    const start = Math.floor(position / CHUNK_BYTES) * CHUNK_BYTES;
-    if (position + length > start + CHUNK_BYTES) {
+    const chunkStart = Math.floor(position / CHUNK_BYTES) * CHUNK_BYTES;
+    // A request that crosses a chunk boundary bypasses the cache.
+    if (position + length > chunkStart + CHUNK_BYTES) {
       step = steps.next(yield step.value);
       continue;
     }
-    const chunk = chunks.get(start) ?? (yield { position: start, length: CHUNK_BYTES });
+    const chunk = chunksByOffset.get(chunkStart) ?? (yield { position: chunkStart, length: CHUNK_BYTES });
     // Reinsert the chunk, so that the least recently used one is evicted first.
-    chunks.delete(start);
-    chunks.set(start, chunk);
-    const [oldest = 0] = chunks.keys();
-    if (chunks.size > CACHED_CHUNKS_MAX) chunks.delete(oldest);
-    step = steps.next(chunk.subarray(position - start, position - start + length));
+    chunksByOffset.delete(chunkStart);
+    chunksByOffset.set(chunkStart, chunk);
+    const [oldestChunkStart = 0] = chunksByOffset.keys();
+    if (chunksByOffset.size > CACHED_CHUNKS_MAX) chunksByOffset.delete(oldestChunkStart);
+    step = steps.next(chunk.subarray(position - chunkStart, position - chunkStart + length));
   }
   return step.value;
 }
@@ -41,9 +42,9 @@ export function* padLikeMmap<T>(steps: ReadSteps<T>): ReadSteps<T> {
     let bytes = yield step.value;
     if (bytes.length > 0 && bytes.length < length) {
       const mappedEnd = Math.ceil((position + bytes.length) / MMAP_PAGE_BYTES) * MMAP_PAGE_BYTES;
-      const mapped = new Uint8Array(Math.min(length, mappedEnd - position));
-      mapped.set(bytes);
-      bytes = mapped;
+      const padded = new Uint8Array(Math.min(length, mappedEnd - position));
+      padded.set(bytes);
+      bytes = padded;
     }
     step = steps.next(bytes);
   }

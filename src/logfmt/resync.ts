@@ -4,7 +4,7 @@
 import { BATCH_BYTES_MAX, FRAME_COMMAND_BYTES_MAX, INDEX_MAX } from '../lib/limits.ts';
 import { crc32 } from './crc.ts';
 import type { DamageEvidence } from './damage.ts';
-import { FRAME_BYTES_MIN, FRAME_FIELDS, FRAME_HEADER_BYTES } from './frame.ts';
+import { FRAME_BYTES_MIN, FRAME_FIELD_OFFSETS, FRAME_HEADER_BYTES } from './frame.ts';
 import { countPlausibleFields, isPlausibleSize, isPlausibleTerm, readFrameHeader } from './frame-header.ts';
 import type { FileWindow, ReadSteps } from './window.ts';
 
@@ -15,19 +15,16 @@ export interface NextFrame {
 }
 
 /** The start of a damaged region, and what is known about it. */
-export type ResyncStart = Pick<
+export type DamageStart = Pick<
   DamageEvidence,
-  'offset' | 'header' | 'expected' | 'dataEnd' | 'trust' | 'sizeIfFlipped'
+  'offset' | 'header' | 'expected' | 'dataEnd' | 'fileIdentity' | 'sizeWithoutBitFlip'
 >;
 
 /** The maximum index distance between the damaged frame and the next valid frame. */
 const INDEX_JUMP_MAX = 2 ** 24;
 
-/**
- * How far a valid frame's nonzero bytes reach at least: to the first byte of SIZE, which is never zero. Everything
- * after that may be zeros.
- */
-const FRAME_DATA_BYTES_MIN = FRAME_FIELDS.size + 1;
+/** The minimum offset, within a valid frame, at which trailing zeros can begin: just past the first byte of SIZE. */
+const FRAME_NONZERO_BYTES_MIN = FRAME_FIELD_OFFSETS.size + 1;
 
 const UINT32_RANGE = 0x1_0000_0000;
 
@@ -40,7 +37,7 @@ const UINT32_RANGE = 0x1_0000_0000;
 export class WorkBudget {
   readonly #window: FileWindow;
   readonly #bytesMax: number;
-  #failedBytes = 0;
+  #failedChecksumBytes = 0;
 
   constructor(window: FileWindow, bytesMax: number = 64 * BATCH_BYTES_MAX + 16 * window.fileBytes) {
     this.#window = window;
@@ -49,31 +46,31 @@ export class WorkBudget {
 
   /** Charges the budget for a checksum over `bytes` bytes that did not match. */
   chargeFailedChecksum(bytes: number): void {
-    this.#failedBytes += bytes;
+    this.#failedChecksumBytes += bytes;
   }
 
   get isExhausted(): boolean {
-    return this.#failedBytes + this.#window.bytesRead > this.#bytesMax;
+    return this.#failedChecksumBytes + this.#window.bytesRead > this.#bytesMax;
   }
 }
 
-/** Returns the offset just past the last nonzero byte of the file, or `from` if only zeros follow `from`. */
-export function* findDataEnd(window: FileWindow, from: number): ReadSteps<number> {
+/** Returns the offset just past the last nonzero byte of the file, or `startOffset` if only zeros follow it. */
+export function* findDataEnd(window: FileWindow, startOffset: number): ReadSteps<number> {
   let end = window.fileBytes;
-  while (end > from) {
-    const start = Math.max(from, end - window.chunkBytes);
+  while (end > startOffset) {
+    const start = Math.max(startOffset, end - window.chunkBytes);
     yield* window.load(start, end - start, 0);
     end = Math.min(end, window.fileBytes);
     for (
-      let at = Math.min(end - window.chunkOffset, window.bytes.length) - 1;
-      at >= start - window.chunkOffset;
-      at--
+      let bufferOffset = Math.min(end - window.chunkOffset, window.bytes.length) - 1;
+      bufferOffset >= start - window.chunkOffset;
+      bufferOffset--
     ) {
-      if (window.bytes[at] !== 0) return window.chunkOffset + at + 1;
+      if (window.bytes[bufferOffset] !== 0) return window.chunkOffset + bufferOffset + 1;
     }
     end = start;
   }
-  return from;
+  return startOffset;
 }
 
 /**
@@ -81,52 +78,55 @@ export function* findDataEnd(window: FileWindow, from: number): ReadSteps<number
  *
  * A command can contain the bytes of a complete frame, so a valid checksum is not enough. If the SIZE of the damaged
  * frame points to a frame with the next index, that frame is chosen, which skips whatever the command contains.
- * Otherwise the search looks for a frame that continues the log and is itself followed by a plausible frame.
+ * Otherwise the search looks for a frame that continues the log and is "confirmed": followed by a plausible header.
  */
 export function* findNextFrame(
   window: FileWindow,
-  start: ResyncStart,
+  damage: DamageStart,
   budget: WorkBudget,
 ): ReadSteps<NextFrame | undefined> {
-  const adjacent = yield* findAdjacentFrame(window, start);
+  const adjacent = yield* findFrameBySize(window, damage);
   if (adjacent !== undefined) return adjacent;
-  let unconfirmed: Candidate | undefined;
-  const { sizeIfFlipped } = start;
-  let offset = start.offset + (sizeIfFlipped === undefined ? 1 : FRAME_HEADER_BYTES + sizeIfFlipped);
-  while (offset + FRAME_DATA_BYTES_MIN <= start.dataEnd && !budget.isExhausted) {
+  let firstUnconfirmed: Candidate | undefined;
+  const { sizeWithoutBitFlip } = damage;
+  let offset =
+    damage.offset + (sizeWithoutBitFlip === undefined ? 1 : FRAME_HEADER_BYTES + sizeWithoutBitFlip);
+  while (offset + FRAME_NONZERO_BYTES_MIN <= damage.dataEnd && !budget.isExhausted) {
     if (!(yield* window.load(offset, FRAME_HEADER_BYTES))) break;
-    const headerOffset = findPlausibleHeader(window, offset, start);
+    const headerOffset = findPlausibleHeader(window, offset, damage);
     if (headerOffset === undefined) {
       offset = window.chunkOffset + window.bytes.length - FRAME_HEADER_BYTES + 1;
       continue;
     }
     offset = headerOffset;
-    const candidate = yield* checkCandidate(window, offset, budget);
+    const candidate = yield* readCandidate(window, offset, budget);
     if (candidate !== undefined) {
-      if (yield* isConfirmed(window, candidate, start.dataEnd)) {
-        return unconfirmed !== undefined && canPrecede(unconfirmed, candidate) ? unconfirmed : candidate;
+      if (yield* hasPlausibleSuccessor(window, candidate, damage.dataEnd)) {
+        return firstUnconfirmed !== undefined && canPrecede(firstUnconfirmed, candidate)
+          ? firstUnconfirmed
+          : candidate;
       }
-      unconfirmed ??= candidate;
+      firstUnconfirmed ??= candidate;
     }
     offset++;
   }
-  return budget.isExhausted ? undefined : unconfirmed;
+  return budget.isExhausted ? undefined : firstUnconfirmed;
 }
 
 /** A frame with a valid checksum, which may still turn out to be part of another frame's command. */
 interface Candidate extends NextFrame {
   readonly term: bigint;
-  readonly end: number;
+  readonly endOffset: number;
 }
 
 /** Returns the frame that the damaged frame's SIZE points to, if all its header fields are plausible. */
-function* findAdjacentFrame(window: FileWindow, start: ResyncStart): ReadSteps<NextFrame | undefined> {
-  const { header, expected, sizeIfFlipped } = start;
-  const size = sizeIfFlipped ?? header.size;
-  const offset = start.offset + FRAME_HEADER_BYTES + size;
-  const canTrustHeader = start.trust === 'log' || sizeIfFlipped !== undefined;
+function* findFrameBySize(window: FileWindow, damage: DamageStart): ReadSteps<NextFrame | undefined> {
+  const { header, expected, sizeWithoutBitFlip } = damage;
+  const size = sizeWithoutBitFlip ?? header.size;
+  const offset = damage.offset + FRAME_HEADER_BYTES + size;
+  const canTrustHeader = damage.fileIdentity === 'log' || sizeWithoutBitFlip !== undefined;
   if (!canTrustHeader || expected.index === undefined || !isPlausibleSize(size)) return undefined;
-  if (offset + FRAME_DATA_BYTES_MIN > start.dataEnd) return undefined;
+  if (offset + FRAME_NONZERO_BYTES_MIN > damage.dataEnd) return undefined;
   const nextHeader = yield* readFrameHeader(window, offset);
   const expectedNext = { index: expected.index + 1n, termMin: expected.termMin };
   if (countPlausibleFields(nextHeader, expectedNext) < 3) return undefined;
@@ -139,31 +139,31 @@ function* findAdjacentFrame(window: FileWindow, start: ResyncStart): ReadSteps<N
  * Returns the next offset in the current chunk with a header that could continue the log. A few comparisons reject
  * nearly every offset, so the search is about as fast as reading.
  */
-function findPlausibleHeader(window: FileWindow, offset: number, start: ResyncStart): number | undefined {
+function findPlausibleHeader(window: FileWindow, offset: number, damage: DamageStart): number | undefined {
   const { view, chunkOffset } = window;
-  const lastStart = Math.min(
+  const lastBufferOffset = Math.min(
     view.byteLength - FRAME_HEADER_BYTES,
-    start.dataEnd - chunkOffset - FRAME_DATA_BYTES_MIN,
+    damage.dataEnd - chunkOffset - FRAME_NONZERO_BYTES_MIN,
   );
-  const { expected } = start;
+  const { expected } = damage;
   const indexMin = expected.index === undefined ? 1 : Number(expected.index);
   const indexMax = expected.index === undefined ? INDEX_MAX : indexMin + INDEX_JUMP_MAX;
-  for (let at = offset - chunkOffset; at <= lastStart; at++) {
-    const size = view.getUint32(at + FRAME_FIELDS.size, true);
+  for (let bufferOffset = offset - chunkOffset; bufferOffset <= lastBufferOffset; bufferOffset++) {
+    const size = view.getUint32(bufferOffset + FRAME_FIELD_OFFSETS.size, true);
     if (size === 0 || size > FRAME_COMMAND_BYTES_MAX) continue;
     // These comparisons are inexact above 2^53, but the checksum has the final say.
     const index =
-      view.getUint32(at + FRAME_FIELDS.index + 4, true) * UINT32_RANGE +
-      view.getUint32(at + FRAME_FIELDS.index, true);
+      view.getUint32(bufferOffset + FRAME_FIELD_OFFSETS.index + 4, true) * UINT32_RANGE +
+      view.getUint32(bufferOffset + FRAME_FIELD_OFFSETS.index, true);
     if (index < indexMin || index > indexMax) continue;
-    if (chunkOffset + at + FRAME_HEADER_BYTES + size > window.fileBytes) continue;
-    if (isPlausibleTerm(view.getBigUint64(at + FRAME_FIELDS.term, true), expected.termMin))
-      return chunkOffset + at;
+    if (chunkOffset + bufferOffset + FRAME_HEADER_BYTES + size > window.fileBytes) continue;
+    if (isPlausibleTerm(view.getBigUint64(bufferOffset + FRAME_FIELD_OFFSETS.term, true), expected.termMin))
+      return chunkOffset + bufferOffset;
   }
   return undefined;
 }
 
-function* checkCandidate(
+function* readCandidate(
   window: FileWindow,
   offset: number,
   budget: WorkBudget,
@@ -171,21 +171,25 @@ function* checkCandidate(
   const header = yield* readFrameHeader(window, offset);
   const length = FRAME_HEADER_BYTES + header.size;
   if (!isPlausibleSize(header.size) || !(yield* window.load(offset, length))) return undefined;
-  const at = offset - window.chunkOffset;
-  if (crc32(window.bytes, at + FRAME_FIELDS.term, at + length) !== header.crc) {
+  const bufferOffset = offset - window.chunkOffset;
+  if (crc32(window.bytes, bufferOffset + FRAME_FIELD_OFFSETS.term, bufferOffset + length) !== header.crc) {
     budget.chargeFailedChecksum(length);
     return undefined;
   }
-  return { offset, index: header.index, term: header.term, end: offset + length };
+  return { offset, index: header.index, term: header.term, endOffset: offset + length };
 }
 
 /**
  * Whether a candidate is followed by a plausible header (one field may be damaged), by zeros, or by the end of the
  * data.
  */
-function* isConfirmed(window: FileWindow, candidate: Candidate, dataEnd: number): ReadSteps<boolean> {
-  if (candidate.end + FRAME_HEADER_BYTES > dataEnd) return true;
-  const header = yield* readFrameHeader(window, candidate.end);
+function* hasPlausibleSuccessor(
+  window: FileWindow,
+  candidate: Candidate,
+  dataEnd: number,
+): ReadSteps<boolean> {
+  if (candidate.endOffset + FRAME_HEADER_BYTES > dataEnd) return true;
+  const header = yield* readFrameHeader(window, candidate.endOffset);
   if (header.crc === 0 && header.term === 0n && header.index === 0n && header.size === 0) return true;
   return countPlausibleFields(header, { index: candidate.index + 1n, termMin: candidate.term }) >= 2;
 }
@@ -199,6 +203,6 @@ function canPrecede(earlier: Candidate, later: Candidate): boolean {
   return (
     missingEntries >= 0n &&
     earlier.term <= later.term &&
-    missingEntries * BigInt(FRAME_BYTES_MIN) <= later.offset - earlier.end
+    missingEntries * BigInt(FRAME_BYTES_MIN) <= later.offset - earlier.endOffset
   );
 }

@@ -12,7 +12,7 @@ import {
   getDeclaredFrameEnd,
   type Problem,
 } from './damage.ts';
-import { FRAME_FIELDS, FRAME_HEADER_BYTES, type Position } from './frame.ts';
+import { FRAME_FIELD_OFFSETS, FRAME_HEADER_BYTES, type Position } from './frame.ts';
 import {
   countPlausibleFields,
   isPlausibleSize,
@@ -27,10 +27,10 @@ export interface ScanOptions {
   /** The length of the file in bytes. Bytes that are appended later are ignored. */
   readonly fileBytes: number;
   /**
-   * Which segment of the log this file is. Torn and zero tails are normal only in the last one. A single file counts
-   * as `last`.
+   * Whether this file is the last segment of the log or an earlier one. Torn and zero tails are normal only in the
+   * last. A single file counts as `last`.
    */
-  readonly segment: 'last' | 'earlier';
+  readonly segmentPosition: 'last' | 'earlier';
   /** The expected index of the first entry, for example from the name of the segment. */
   readonly firstIndex?: bigint;
   /** The term of the entry before the first one. Terms never decrease. */
@@ -54,9 +54,9 @@ export interface ScanOptions {
 /** Callbacks that the scan invokes in file order. */
 export interface ScanVisitor {
   /**
-   * Called for each valid frame with `(offset, index, term, size, bytes, at)`. `index` and `term` are exact up to
-   * 2^53-1; above that, use `decodeFrameUnchecked(bytes, at, offset)`. The complete frame is in `bytes` at `at`. The
-   * reader may reuse these bytes, so copy a command to keep it.
+   * Called for each valid frame with `(offset, index, term, size, bytes, bufferOffset)`. `index` and `term` are exact
+   * up to 2^53-1; above that, use `decodeFrameUnchecked(bytes, bufferOffset, offset)`. The complete frame is in
+   * `bytes` at `bufferOffset`. The reader may reuse these bytes, so copy a command to keep it.
    */
   readonly frame?: FrameCallback;
   /** Called for each problem, including those beyond `PROBLEMS_KEPT_MAX`. */
@@ -68,8 +68,8 @@ interface TornTail {
   /** The offset at which to truncate the log. */
   readonly offset: number;
   /**
-   * Whether the tail contains a frame with one flipped bit, or a complete frame with a wrong checksum and no lost
-   * sector. Bit rot in an acknowledged entry looks the same, so the node must vote as if it still had that entry.
+   * Whether the tail may hold an acknowledged entry that rotted: a frame with one flipped bit, or a complete frame
+   * with a wrong checksum and no lost sector. The node must then vote as if it still had that entry.
    */
   readonly maybeAcknowledged: boolean;
   /** The first index that truncation removes, if known. */
@@ -115,14 +115,14 @@ const SECTOR_BYTES = 512;
 const SECTOR_OVERLAP_BYTES_MIN = 16;
 
 /** The length of a frame's CRC and TERM fields. Together they are never all zeros, because TERM is at least 1. */
-const NONZERO_PREFIX_BYTES = FRAME_FIELDS.index;
+const NONZERO_PREFIX_BYTES = FRAME_FIELD_OFFSETS.index;
 
 /** The file offsets that bound a search for a lost sector: one that was written but never reached the disk. */
 interface SectorSearch {
   /** The start of the damaged frame. */
-  readonly from: number;
+  readonly startOffset: number;
   /** The start of the next valid frame, or the end of the damaged frame. */
-  readonly to: number;
+  readonly endOffset: number;
   /** Only sectors that end at or before this offset count. */
   readonly sectorEndMax: number;
   /** The offset just past the last nonzero byte of the file. */
@@ -144,7 +144,7 @@ export function scanLog(options: ScanOptions, visitor: ScanVisitor = {}): ReadSt
 interface TruncationPoint {
   readonly offset: number;
   readonly firstIndex: bigint | undefined;
-  readonly entriesBefore: number;
+  readonly entryCountBefore: number;
   readonly lastKept: Position | undefined;
   maybeAcknowledged: boolean;
 }
@@ -182,48 +182,51 @@ class LogScanner {
   }
 
   *scan(): ReadSteps<ScanResult> {
-    let position = this.#options.startOffset ?? 0;
-    while (position < this.#window.fileBytes) {
-      position = yield* this.#consumeValidFrames(position);
-      if (this.#truncation === undefined) this.#keptBytes = position;
-      if (position >= this.#window.fileBytes) break;
+    let offset = this.#options.startOffset ?? 0;
+    while (offset < this.#window.fileBytes) {
+      offset = yield* this.#consumeValidFrames(offset);
+      if (this.#truncation === undefined) this.#keptBytes = offset;
+      if (offset >= this.#window.fileBytes) break;
       if (this.#dataEnd === undefined) {
         // A running node may still be writing this frame. Find the end of the data first, then retry: by then,
         // everything before that end has been written.
-        this.#dataEnd = yield* findDataEnd(this.#window, position);
+        this.#dataEnd = yield* findDataEnd(this.#window, offset);
       } else {
-        position = yield* this.#handleDamage(position, this.#dataEnd);
+        offset = yield* this.#handleDamage(offset, this.#dataEnd);
       }
     }
     return this.#buildResult();
   }
 
   /** Consumes valid frames, and returns the offset at which they end. */
-  *#consumeValidFrames(start: number): ReadSteps<number> {
-    let position = start;
+  *#consumeValidFrames(startOffset: number): ReadSteps<number> {
+    let offset = startOffset;
     for (;;) {
-      if (!(yield* this.#window.load(position, FRAME_HEADER_BYTES))) return position;
-      position = this.#walker.consume(this.#window, position);
+      if (!(yield* this.#window.load(offset, FRAME_HEADER_BYTES))) return offset;
+      offset = this.#walker.consume(this.#window, offset);
       const { chunkOffset, bytes, view, fileBytes } = this.#window;
       // The chunk ends inside the next header, so load another chunk.
-      if (position - chunkOffset + FRAME_HEADER_BYTES > bytes.length) continue;
-      const length = FRAME_HEADER_BYTES + view.getUint32(position - chunkOffset + FRAME_FIELDS.size, true);
-      if (!isPlausibleSize(length - FRAME_HEADER_BYTES) || position + length > fileBytes) return position;
-      if (this.#window.contains(position, length)) {
+      if (offset - chunkOffset + FRAME_HEADER_BYTES > bytes.length) continue;
+      const length =
+        FRAME_HEADER_BYTES + view.getUint32(offset - chunkOffset + FRAME_FIELD_OFFSETS.size, true);
+      if (!isPlausibleSize(length - FRAME_HEADER_BYTES) || offset + length > fileBytes) return offset;
+      // The entire frame is buffered and the walker still stopped at it, so it is invalid.
+      if (this.#window.contains(offset, length)) {
         this.#budget.chargeFailedChecksum(length);
-        return position;
+        return offset;
       }
-      if (!(yield* this.#window.load(position, length))) return position;
+      if (!(yield* this.#window.load(offset, length))) return offset;
     }
   }
 
   /** Reports the damage at `offset`, and returns the offset of the next valid frame. */
   *#handleDamage(offset: number, dataEnd: number): ReadSteps<number> {
-    if (offset >= dataEnd) return this.#reportZeros(offset);
+    if (offset >= dataEnd) return this.#reportZeroTail(offset);
     const evidence = yield* this.#gatherEvidence(offset, dataEnd);
     const verdict = classifyDamage(evidence);
     const { index } = evidence.expected;
-    const isTruncatable = verdict.kind === 'torn-tail' && this.#options.segment === 'last';
+    const isTruncatable = verdict.kind === 'torn-tail' && this.#options.segmentPosition === 'last';
+    // Damage at or after a torn tail is truncated with it, and so is not fatal.
     if (isTruncatable || this.#truncation !== undefined) yield* this.#recordTruncation(evidence);
     this.#skipLostIndexes(evidence);
     this.#report({
@@ -240,27 +243,35 @@ class LogScanner {
   *#gatherEvidence(offset: number, dataEnd: number): ReadSteps<DamageEvidence> {
     const header = yield* readFrameHeader(this.#window, offset);
     const expected = { index: this.#walker.expectedIndex, termMin: this.#walker.termMin };
-    const trust = this.#walker.entryCount > 0 || (this.#options.startOffset ?? 0) > 0 ? 'log' : 'unknown';
+    const fileIdentity =
+      this.#walker.entryCount > 0 || (this.#options.startOffset ?? 0) > 0 ? 'log' : 'unknown';
     // Test only the first damage for a flipped bit: it alone decides what a node truncates, and testing each would
     // make the scan quadratic.
     const isFirstDamage = this.#truncation === undefined && !this.#hasFatalProblem;
     const sizeIfFlipped = isFirstDamage
       ? yield* findSizeIfBitFlipped(this.#window, offset, header)
       : undefined;
-    const start = { offset, header, expected, dataEnd, trust, sizeIfFlipped } as const;
-    const next = yield* findNextFrame(this.#window, start, this.#budget);
+    const damageStart = {
+      offset,
+      header,
+      expected,
+      dataEnd,
+      fileIdentity,
+      sizeWithoutBitFlip: sizeIfFlipped,
+    } as const;
+    const nextFrame = yield* findNextFrame(this.#window, damageStart, this.#budget);
     const { fileBytes } = this.#window;
-    const end = next?.offset ?? fileBytes;
-    const search = { from: offset, to: end, sectorEndMax: dataEnd, dataEnd };
+    const end = nextFrame?.offset ?? fileBytes;
+    const search = { startOffset: offset, endOffset: end, sectorEndMax: dataEnd, dataEnd };
     return {
-      ...start,
+      ...damageStart,
       end,
       fileBytes,
-      nextIndex: next?.index,
-      segment: this.#options.segment,
+      nextIndex: nextFrame?.index,
+      segmentPosition: this.#options.segmentPosition,
       hasLostSector: yield* hasLostSector(this.#window, search, header),
-      fitsInOneBatch: dataEnd - offset <= (this.#options.batchBytesMax ?? BATCH_BYTES_MAX),
-      isSearchAbandoned: next === undefined && this.#budget.isExhausted,
+      fitsInOneWrite: dataEnd - offset <= (this.#options.batchBytesMax ?? BATCH_BYTES_MAX),
+      isSearchAbandoned: nextFrame === undefined && this.#budget.isExhausted,
     };
   }
 
@@ -283,27 +294,37 @@ class LogScanner {
     this.#truncation ??= {
       offset,
       firstIndex: expected.index,
-      entriesBefore: this.#walker.entryCount,
+      entryCountBefore: this.#walker.entryCount,
       lastKept: this.#walker.last,
       // After a bit flip, zeros do not prove a torn write: they may be part of the command.
-      maybeAcknowledged: evidence.sizeIfFlipped !== undefined,
+      maybeAcknowledged: evidence.sizeWithoutBitFlip !== undefined,
     };
-    const end = getDeclaredFrameEnd(evidence);
+    const declaredEnd = getDeclaredFrameEnd(evidence);
     const search = {
-      from: offset,
-      to: end ?? offset,
+      startOffset: offset,
+      endOffset: declaredEnd ?? offset,
       sectorEndMax: this.#window.fileBytes,
       dataEnd: evidence.dataEnd,
     };
-    if (end !== undefined && end <= evidence.end && countPlausibleFields(header, expected) >= 2)
+    if (
+      declaredEnd !== undefined &&
+      declaredEnd <= evidence.end &&
+      countPlausibleFields(header, expected) >= 2
+    )
       this.#truncation.maybeAcknowledged ||= !(yield* hasLostSector(this.#window, search, header));
   }
 
-  #reportZeros(offset: number): number {
+  #reportZeroTail(offset: number): number {
     const { fileBytes } = this.#window;
     const length = fileBytes - offset;
     const detail = `${length} zeros, reserved for more entries`;
-    this.#report({ kind: 'zero-tail', offset, length, detail, fatal: this.#options.segment === 'earlier' });
+    this.#report({
+      kind: 'zero-tail',
+      offset,
+      length,
+      detail,
+      fatal: this.#options.segmentPosition === 'earlier',
+    });
     return fileBytes;
   }
 
@@ -345,8 +366,8 @@ class LogScanner {
 
   #buildTornTail(): TornTail | undefined {
     if (this.#truncation === undefined) return undefined;
-    const { offset, firstIndex, entriesBefore, maybeAcknowledged } = this.#truncation;
-    const truncatedEntries = this.#walker.entryCount - entriesBefore;
+    const { offset, firstIndex, entryCountBefore, maybeAcknowledged } = this.#truncation;
+    const truncatedEntries = this.#walker.entryCount - entryCountBefore;
     const lastIndex = truncatedEntries > 0 ? this.#walker.last?.index : firstIndex;
     return {
       offset,
@@ -373,7 +394,7 @@ function* findSizeIfBitFlipped(
   for (let bit = 0; bit < 32; bit++) {
     const size = (header.size ^ (1 << bit)) >>> 0;
     const resized = yield* copyFrameWithSize(window, offset, size);
-    if (resized !== undefined && crc32(resized, FRAME_FIELDS.term) === header.crc) return size;
+    if (resized !== undefined && crc32(resized, FRAME_FIELD_OFFSETS.term) === header.crc) return size;
   }
   const frame = yield* copyFrameWithSize(window, offset, header.size);
   return frame !== undefined && isExplainedByBitFlip(frame, header.crc) ? header.size : undefined;
@@ -391,9 +412,9 @@ function* copyFrameWithSize(
   const length = FRAME_HEADER_BYTES + size;
   if (!isPlausibleSize(size) || offset + length > window.fileBytes) return undefined;
   if (!(yield* window.load(offset, length))) return undefined;
-  const at = offset - window.chunkOffset;
-  const frame = new Uint8Array(window.bytes.subarray(at, at + length));
-  new DataView(frame.buffer).setUint32(FRAME_FIELDS.size, size, true);
+  const bufferOffset = offset - window.chunkOffset;
+  const frame = new Uint8Array(window.bytes.subarray(bufferOffset, bufferOffset + length));
+  new DataView(frame.buffer).setUint32(FRAME_FIELD_OFFSETS.size, size, true);
   return frame;
 }
 
@@ -403,9 +424,9 @@ function* copyFrameWithSize(
  * error shows up as a single bit at the byte where it occurred.
  */
 function isExplainedByBitFlip(frame: Uint8Array, storedCrc: number): boolean {
-  let register = crc32(frame, FRAME_FIELDS.term) ^ storedCrc;
+  let register = crc32(frame, FRAME_FIELD_OFFSETS.term) ^ storedCrc;
   if (hasOneBitSet(register)) return true;
-  for (let at = frame.length - 1; at >= FRAME_FIELDS.term; at--) {
+  for (let bufferOffset = frame.length - 1; bufferOffset >= FRAME_FIELD_OFFSETS.term; bufferOffset--) {
     for (let bit = 0; bit < 8; bit++)
       register = register < 0 ? ((register ^ CRC32_POLYNOMIAL) << 1) | 1 : register << 1;
     if (register >>> 8 === 0 && hasOneBitSet(register)) return true;
@@ -419,27 +440,28 @@ function hasOneBitSet(value: number): boolean {
 
 /**
  * Whether a range contains an aligned sector of zeros, which means that a write to a preallocated file never reached
- * the disk. In the first sector, only the bytes from the damaged frame on count, because the older frames before it
- * survive.
+ * the disk. In the first sector, only the bytes from the damaged frame on must be zero, because earlier writes filled
+ * the rest.
  */
 function* hasLostSector(
   window: FileWindow,
   search: SectorSearch,
   header: RawFrameHeader,
 ): ReadSteps<boolean> {
-  const { from, to, sectorEndMax } = search;
-  const firstAligned = Math.ceil(from / SECTOR_BYTES) * SECTOR_BYTES;
-  if (firstAligned > from && firstAligned <= sectorEndMax) {
-    if (yield* isRestOfSectorLost(window, from, firstAligned, header)) return true;
+  const { startOffset, endOffset, sectorEndMax } = search;
+  const firstSectorBoundary = Math.ceil(startOffset / SECTOR_BYTES) * SECTOR_BYTES;
+  if (firstSectorBoundary > startOffset && firstSectorBoundary <= sectorEndMax) {
+    if (yield* isRestOfSectorLost(window, startOffset, firstSectorBoundary, header)) return true;
   }
-  for (let sector = firstAligned; sector < to; sector += SECTOR_BYTES) {
-    const end = Math.min(sector + SECTOR_BYTES, window.fileBytes);
-    if (end > sectorEndMax) return false;
-    const overlapsFrame = Math.min(to, end) - sector >= SECTOR_OVERLAP_BYTES_MIN;
+  for (let sectorStart = firstSectorBoundary; sectorStart < endOffset; sectorStart += SECTOR_BYTES) {
+    const sectorEnd = Math.min(sectorStart + SECTOR_BYTES, window.fileBytes);
+    if (sectorEnd > sectorEndMax) return false;
+    const overlapsFrame = Math.min(endOffset, sectorEnd) - sectorStart >= SECTOR_OVERLAP_BYTES_MIN;
     // If the sector reaches well past this frame and data follows, the next frame started inside it. No frame starts
     // with that many zeros, so zeros there prove a lost write too.
-    const containedNextFrame = end < search.dataEnd && end - to >= NONZERO_PREFIX_BYTES;
-    if ((overlapsFrame || containedNextFrame) && (yield* isAllZeros(window, sector, end))) return true;
+    const coversNextFrameStart = sectorEnd < search.dataEnd && sectorEnd - endOffset >= NONZERO_PREFIX_BYTES;
+    if ((overlapsFrame || coversNextFrameStart) && (yield* isAllZeros(window, sectorStart, sectorEnd)))
+      return true;
   }
   return false;
 }
@@ -447,13 +469,13 @@ function* hasLostSector(
 /** Whether the write from the start of the damaged frame to the end of its first sector was lost. */
 function* isRestOfSectorLost(
   window: FileWindow,
-  from: number,
-  to: number,
+  frameStart: number,
+  sectorEnd: number,
   header: RawFrameHeader,
 ): ReadSteps<boolean> {
-  if (!(yield* isAllZeros(window, from, to))) return false;
-  if (to - from >= NONZERO_PREFIX_BYTES || header.term === 0n) return true;
-  return yield* isOnlyChecksumLost(window, from, to - from, header);
+  if (!(yield* isAllZeros(window, frameStart, sectorEnd))) return false;
+  if (sectorEnd - frameStart >= NONZERO_PREFIX_BYTES || header.term === 0n) return true;
+  return yield* isOnlyChecksumLost(window, frameStart, sectorEnd - frameStart, header);
 }
 
 /**
@@ -462,15 +484,16 @@ function* isRestOfSectorLost(
  */
 function* isOnlyChecksumLost(
   window: FileWindow,
-  from: number,
+  frameStart: number,
   zeroBytes: number,
   header: RawFrameHeader,
 ): ReadSteps<boolean> {
   const length = FRAME_HEADER_BYTES + header.size;
-  if (!isPlausibleSize(header.size) || !(yield* window.load(from, length))) return false;
-  const at = from - window.chunkOffset;
-  const difference = (crc32(window.bytes, at + FRAME_FIELDS.term, at + length) ^ header.crc) >>> 0;
-  const lostBits = 8 * Math.min(FRAME_FIELDS.term, zeroBytes);
+  if (!isPlausibleSize(header.size) || !(yield* window.load(frameStart, length))) return false;
+  const bufferOffset = frameStart - window.chunkOffset;
+  const difference =
+    (crc32(window.bytes, bufferOffset + FRAME_FIELD_OFFSETS.term, bufferOffset + length) ^ header.crc) >>> 0;
+  const lostBits = 8 * Math.min(FRAME_FIELD_OFFSETS.term, zeroBytes);
   const differsOutsideLostBytes = lostBits < 32 && difference >>> lostBits !== 0;
   const isSingleBit = (difference & (difference - 1)) === 0;
   return !differsOutsideLostBytes && !isSingleBit;
@@ -479,6 +502,7 @@ function* isOnlyChecksumLost(
 function* isAllZeros(window: FileWindow, from: number, to: number): ReadSteps<boolean> {
   if (!(yield* window.load(from, to - from))) return false;
   const { bytes, chunkOffset } = window;
-  for (let at = from - chunkOffset; at < to - chunkOffset; at++) if (bytes[at] !== 0) return false;
+  for (let bufferOffset = from - chunkOffset; bufferOffset < to - chunkOffset; bufferOffset++)
+    if (bytes[bufferOffset] !== 0) return false;
   return true;
 }

@@ -1,10 +1,10 @@
-// File reading without I/O. Parsers are generators (`ReadSteps`) that yield read requests, so the same code runs on
-// files and on memory.
+// Lets parsers read files without doing I/O themselves. A parser is a generator (`ReadSteps`) that yields read
+// requests, so the same code runs on files and on memory.
 
 import { EMPTY_BYTES } from '../lib/bytes.ts';
 import { FRAME_BYTES_MAX, FRAME_HEADER_BYTES } from './frame.ts';
 
-/** A request for a byte range. A response of fewer than `length` bytes means that the file has become shorter. */
+/** A request for a byte range. A response of fewer than `length` bytes means that the file ends there. */
 interface ReadRequest {
   readonly position: number;
   readonly length: number;
@@ -17,8 +17,8 @@ interface ReadRequest {
 export type ReadSteps<T> = Generator<ReadRequest, T, Uint8Array>;
 
 /**
- * Returns the length of the longest possible read request: a frame (the record of one log entry), the next header and
- * a chunk.
+ * Returns an upper bound for the length of one read request: a frame (the record of one log entry), the next header
+ * and a chunk.
  */
 export function computeReadBytesMax(chunkBytes: number): number {
   return FRAME_BYTES_MAX + FRAME_HEADER_BYTES + chunkBytes;
@@ -70,15 +70,17 @@ export class FileWindow {
   }
 
   /**
-   * Ensures that the chunk contains `length` bytes from `position`, and returns false if the file is too short. A
-   * read fetches `aheadBytes` extra. Callers pass a `length` of at most a frame and a header, so a damaged size field
-   * cannot cause a huge request. After a frame longer than a chunk, only the next header is read ahead: the next
-   * frame may be just as long, and its start would then be read twice.
+   * Ensures that the chunk contains `length` bytes from `position`. Returns false if the file is too short.
+   *
+   * A read fetches `readAheadBytes` extra, but only one header extra if `length` exceeds a chunk: the next frame may
+   * be just as long, and would then be read twice. Callers pass a `length` of at most a frame and a header, so a
+   * damaged size field cannot cause a huge request.
    */
-  *load(position: number, length: number, aheadBytes: number = this.chunkBytes): ReadSteps<boolean> {
+  *load(position: number, length: number, readAheadBytes: number = this.chunkBytes): ReadSteps<boolean> {
     if (length === 0 || this.contains(position, length)) return true;
     if (position + length > this.#fileBytes) return false;
-    const extraBytes = length > this.chunkBytes ? Math.min(aheadBytes, FRAME_HEADER_BYTES) : aheadBytes;
+    const extraBytes =
+      length > this.chunkBytes ? Math.min(readAheadBytes, FRAME_HEADER_BYTES) : readAheadBytes;
     const request = { position, length: Math.min(length + extraBytes, this.#fileBytes - position) };
     const bytes = yield request;
     this.#chunkOffset = position;

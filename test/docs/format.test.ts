@@ -6,7 +6,7 @@ import { locateLog } from '../../src/inspect/source/locate.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { decodeEntries, encodeFrames } from '../../src/logfmt/frame.ts';
 import { decodeIdentity, encodeIdentity } from '../../src/logfmt/identity.ts';
-import { decodeCommitHint, decodeState } from '../../src/logfmt/records.ts';
+import { decodeCommitHint, decodeHardState } from '../../src/logfmt/records.ts';
 import { decodePayload } from '../../src/raft/model/entry.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { bytesOfHex, exampleIn, ROOT, readDocument, tableUnder } from './markdown.ts';
@@ -75,7 +75,7 @@ describe('docs/FORMAT.md', () => {
   });
 
   it('shows a state file and a commit file that decode to what its text says', () => {
-    expect(decodeState(bytesOfHex(exampleIn(FORMAT, 'state')))).toEqual({
+    expect(decodeHardState(bytesOfHex(exampleIn(FORMAT, 'state')))).toEqual({
       type: 'value',
       value: { currentTerm: 2, votedFor: '11689843973510773323', abstainThrough: 0, startCount: 1 },
     });

@@ -2,10 +2,10 @@ import type { LogEntry } from '../../src/inspect/systems/foreign-entry.ts';
 import { concatBytes } from '../../src/lib/bytes.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../../src/lib/limits.ts';
 import { crc32 } from '../../src/logfmt/crc.ts';
-import { encodeRawFrame, FRAME_FIELDS } from '../../src/logfmt/frame.ts';
+import { encodeRawFrame, FRAME_FIELD_OFFSETS } from '../../src/logfmt/frame.ts';
 import { encodeIdentity } from '../../src/logfmt/identity.ts';
 import { encodePeers } from '../../src/logfmt/peers-record.ts';
-import { encodeCommitHint, encodeState } from '../../src/logfmt/records.ts';
+import { encodeCommitHint, encodeHardState } from '../../src/logfmt/records.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { fixture } from '../logfmt/logs.ts';
 import { Dice } from '../support/fuzz-dice.ts';
@@ -185,11 +185,12 @@ function lyingFrame(dice: Dice, frame: Frame): Uint8Array {
       const view = new DataView(bytes.buffer);
       const size = frame.command.length;
       view.setUint32(
-        FRAME_FIELDS.size,
+        FRAME_FIELD_OFFSETS.size,
         dice.pick([0, 1, Math.max(0, size - 1), size + 1, size + 30, FRAME_COMMAND_BYTES_MAX, 2 ** 32 - 1]),
         true,
       );
-      if (dice.chance(0.5)) view.setUint32(FRAME_FIELDS.crc, crc32(bytes, FRAME_FIELDS.term), true);
+      if (dice.chance(0.5))
+        view.setUint32(FRAME_FIELD_OFFSETS.crc, crc32(bytes, FRAME_FIELD_OFFSETS.term), true);
       return bytes;
     }
   }
@@ -256,7 +257,12 @@ function addDataDirectory(
     peers: [{ id, url: 'http://127.0.0.1:7601' }],
   };
   addSmall(dice, files, `${name}/node.json`, encodeIdentity(identity));
-  addSmall(dice, files, `${name}/state`, encodeState({ ...STATE, currentTerm: term(dice.integer(0, 9)) }));
+  addSmall(
+    dice,
+    files,
+    `${name}/state`,
+    encodeHardState({ ...STATE, currentTerm: term(dice.integer(0, 9)) }),
+  );
   addSmall(dice, files, `${name}/commit`, encodeCommitHint(hint));
   addSmall(dice, files, `${name}/peers`, encodePeers(new Map([[id, PEER]])));
   if (dice.chance(0.1)) files.set(`${name}/lock`, dice.mutate(Buffer.from('{"pid":1,"id":"1"}')));

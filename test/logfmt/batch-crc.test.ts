@@ -19,7 +19,7 @@ const fold = makeFold();
 
 /** What the fold says of frames that follow `previous`, from the first byte on. */
 function check(bytes: Uint8Array, previous = { index: 0n, term: 1n }): FrameBatch | undefined {
-  return fold.check({ bytes, from: 0, previous });
+  return fold.check({ bytes, startOffset: 0, previousPosition: previous });
 }
 
 /** The bytes with one bit turned over. */
@@ -58,8 +58,8 @@ describe('frames that are checked together', () => {
           place.set(bytes);
           const request = {
             bytes: place,
-            from,
-            previous: { index: 0n, term: 0n },
+            startOffset: from,
+            previousPosition: { index: 0n, term: 0n },
           };
           expect(fold.check(request)).toEqual({
             end: from + frames.length,
@@ -80,7 +80,7 @@ describe('frames that are checked together', () => {
         fc.property(fc.nat({ max: 8 * frames.length - 1 }), (bit) => {
           const stretch = check(flipped(frames, bit));
           // A wrong SIZE, INDEX or TERM may end the stretch before it.
-          const isBehind = stretch === undefined || stretch.end <= bit >>> 3;
+          const isBehind = stretch === undefined || stretch.endOffset <= bit >>> 3;
           expect(isBehind || stretch.isValid === false).toBe(true);
         }),
         { numRuns: scaled(200, 1_000) },
@@ -119,7 +119,7 @@ describe('frames that are checked together', () => {
       expect(stretch?.isValid).toBe(true);
       // There is room for two of the longest frames.
       const entries = bytes === FRAME_COMMAND_BYTES_MAX ? 2 : 3;
-      expect(stretch?.end).toBe(entries * (bytes + 24));
+      expect(stretch?.endOffset).toBe(entries * (bytes + 24));
       for (const bit of [8 * 24, 8 * (bytes + 24) - 1, 8 * (2 * bytes + 48) - 1]) {
         expect(check(flipped(frames, bit))?.isValid).toBe(false);
       }

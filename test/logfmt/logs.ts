@@ -6,7 +6,7 @@ import type { Problem } from '../../src/logfmt/damage.ts';
 import {
   decodeFrameUnchecked,
   encodeFrame,
-  FRAME_FIELDS,
+  FRAME_FIELD_OFFSETS,
   FRAME_HEADER_BYTES,
   type RawFrame,
 } from '../../src/logfmt/frame.ts';
@@ -67,7 +67,7 @@ export function recordScan(bytes: Uint8Array, options: Partial<ScanOptions> = {}
   const frames: RawFrame[] = [];
   const problems: Problem[] = [];
   const scan = scanLog(
-    { segment: 'last', fileBytes: bytes.length, ...options },
+    { segmentPosition: 'last', fileBytes: bytes.length, ...options },
     {
       frame: (offset, _index, _term, _size, chunk, at) =>
         void frames.push(decodeFrameUnchecked(chunk, at, offset)),
@@ -116,7 +116,7 @@ export function plainLog(count: number, commandBytes: number): Entry[] {
 export function headerOfSize(size: number, entry: Pick<Entry, 'index' | 'term'>): Uint8Array {
   const bytes = encodeFrame({ ...entry, command: Uint8Array.of(1) }).subarray(0, FRAME_HEADER_BYTES);
   const view = new DataView(bytes.buffer);
-  view.setUint32(FRAME_FIELDS.size, size, true);
-  view.setUint32(FRAME_FIELDS.crc, crc32(bytes, FRAME_FIELDS.term, FRAME_HEADER_BYTES), true);
+  view.setUint32(FRAME_FIELD_OFFSETS.size, size, true);
+  view.setUint32(FRAME_FIELD_OFFSETS.crc, crc32(bytes, FRAME_FIELD_OFFSETS.term, FRAME_HEADER_BYTES), true);
   return bytes;
 }

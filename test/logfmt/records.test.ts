@@ -4,7 +4,12 @@ import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { crc32 } from '../../src/logfmt/crc.ts';
 import { decodeIdentity, encodeIdentity, type NodeIdentity } from '../../src/logfmt/identity.ts';
 import { computeJsonChecksum, encodeJsonFile } from '../../src/logfmt/json-file.ts';
-import { decodeCommitHint, decodeState, encodeCommitHint, encodeState } from '../../src/logfmt/records.ts';
+import {
+  decodeCommitHint,
+  decodeHardState,
+  encodeCommitHint,
+  encodeHardState,
+} from '../../src/logfmt/records.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { scaled } from '../support/scale.ts';
 
@@ -54,34 +59,34 @@ describe('the state file', () => {
     });
     fc.assert(
       fc.property(arbitraryState, (value) => {
-        expect(decodeState(encodeState(value))).toEqual({ type: 'value', value });
+        expect(decodeHardState(encodeHardState(value))).toEqual({ type: 'value', value });
       }),
     );
   });
 
   it('is known to be damaged by any flipped bit and at any other length', () => {
-    const bytes = encodeState(state);
-    for (const flipped of flips(bytes)) expect(decodeState(flipped).type).toBe('damaged');
+    const bytes = encodeHardState(state);
+    for (const flipped of flips(bytes)) expect(decodeHardState(flipped).type).toBe('damaged');
     for (let length = 0; length < bytes.length; length++) {
-      expect(decodeState(bytes.subarray(0, length)).type).toBe('damaged');
+      expect(decodeHardState(bytes.subarray(0, length)).type).toBe('damaged');
     }
-    expect(decodeState(new Uint8Array(44)).type).toBe('damaged');
+    expect(decodeHardState(new Uint8Array(44)).type).toBe('damaged');
   });
 
   it('is not read where it is another kind of file, of another version, or beyond what a node counts with', () => {
-    expect(decodeState(encodeCommitHint(logIndex(3)))).toMatchObject({
+    expect(decodeHardState(encodeCommitHint(logIndex(3)))).toMatchObject({
       detail: expect.stringContaining('mark'),
     });
-    const bytes = encodeState(state);
+    const bytes = encodeHardState(state);
     const markAndVersion = 0x0000_0002_5453_4652n;
-    expect(decodeState(rewritten(bytes, 4, markAndVersion))).toMatchObject({
+    expect(decodeHardState(rewritten(bytes, 4, markAndVersion))).toMatchObject({
       type: 'unknown',
       detail: expect.stringContaining('version is 2'),
     });
-    expect(decodeState(rewritten(bytes, 12, 2n ** 53n))).toMatchObject({
+    expect(decodeHardState(rewritten(bytes, 12, 2n ** 53n))).toMatchObject({
       detail: expect.stringContaining('currentTerm'),
     });
-    expect(decodeState(rewritten(bytes, 28, 2n ** 53n))).toMatchObject({
+    expect(decodeHardState(rewritten(bytes, 28, 2n ** 53n))).toMatchObject({
       detail: expect.stringContaining('abstain'),
     });
   });
@@ -89,7 +94,7 @@ describe('the state file', () => {
   it('never makes the decoder throw', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
-        expect(decodeState(bytes).type).toBe('damaged');
+        expect(decodeHardState(bytes).type).toBe('damaged');
         expect(decodeCommitHint(bytes).type).toBe('damaged');
       }),
       { numRuns: scaled(400, 2_000) },

@@ -238,12 +238,12 @@ describe('a torn tail', () => {
   });
 
   it('is no torn tail in a segment that is not the last', () => {
-    const lost = recordScan(zeros(hundreds(40), 1024, 1536), { segment: 'earlier' });
+    const lost = recordScan(zeros(hundreds(40), 1024, 1536), { segmentPosition: 'earlier' });
     expect(lost.problems).toMatchObject([{ kind: 'checksum-mismatch', fatal: true }]);
-    const cut = recordScan(hundreds(5).subarray(0, 470), { segment: 'earlier' });
+    const cut = recordScan(hundreds(5).subarray(0, 470), { segmentPosition: 'earlier' });
     expect(cut.problems).toMatchObject([{ kind: 'torn-tail', fatal: true }]);
     expect(cut.result.tornTail).toBeUndefined();
-    const filled = recordScan(concatBytes([hundreds(2), new Uint8Array(10)]), { segment: 'earlier' });
+    const filled = recordScan(concatBytes([hundreds(2), new Uint8Array(10)]), { segmentPosition: 'earlier' });
     expect(filled.problems).toMatchObject([{ kind: 'zero-tail', fatal: true }]);
   });
 

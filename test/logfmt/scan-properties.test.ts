@@ -166,7 +166,7 @@ describe('any log', () => {
         (entries, moments, chunkBytes) => {
           const whole = concatBytes([encodeFrames(entries), new Uint8Array(500)]);
           const visible = moments.map((moment) => moment % whole.length).sort((a, b) => a - b);
-          const scan = scanLog({ fileBytes: whole.length, segment: 'last', firstIndex, chunkBytes });
+          const scan = scanLog({ fileBytes: whole.length, segmentPosition: 'last', firstIndex, chunkBytes });
           let step = scan.next();
           for (let read = 0; !step.done; read++) {
             // Each read sees what is written by then; the file was filled ahead with zeros.
@@ -242,10 +242,10 @@ describe('hostile bytes', () => {
         fc.constantFrom('last' as const, 'earlier' as const),
         (pieces, chunkBytes, segment) => {
           const bytes = concatBytes(pieces);
-          const scan = recordScan(bytes, { chunkBytes, segment });
+          const scan = recordScan(bytes, { chunkBytes, segmentPosition: segment });
           expectTiling(scan, bytes);
           expect(scan.requestBytesMax).toBeLessThanOrEqual(computeReadBytesMax(chunkBytes));
-          expect(recordScan(bytes, { segment }).result).toEqual(scan.result);
+          expect(recordScan(bytes, { segmentPosition: segment }).result).toEqual(scan.result);
         },
       ),
       { numRuns: scaled(800, 4_000) },

@@ -37,8 +37,8 @@ describe('checksums that are compared together', () => {
         fc.constantFrom('last' as const, 'earlier' as const),
         (entries, hits, chunkBytes, segment) => {
           const bytes = hits.reduce(damaged, encodeFrames(entries));
-          expectAgreement(bytes, { chunkBytes, segment, firstIndex: 1n });
-          expectAgreement(bytes, { segment });
+          expectAgreement(bytes, { chunkBytes, segmentPosition: segment, firstIndex: 1n });
+          expectAgreement(bytes, { segmentPosition: segment });
         },
       ),
       { numRuns: scaled(300, 1_500) },

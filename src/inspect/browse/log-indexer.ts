@@ -131,7 +131,7 @@ export class LogIndexer implements Indexer {
     const scanOptions = buildScanOptions(this.#location, segment, continuity);
     await using file = await LogFile.open(segment.path);
     const { bytes, modifiedMs } = await file.readSizeAndMtime();
-    const fileStamp = `${segment.path} ${scanOptions.segment} ${bytes} ${modifiedMs}`;
+    const fileStamp = `${segment.path} ${scanOptions.segmentPosition} ${bytes} ${modifiedMs}`;
     if (fileStamp === this.#scannedFileStamp) return false;
     this.index.truncate(rowCount, skippedCount);
     this.index.startSegment(segment);

@@ -11,7 +11,7 @@ import { sum } from '../../lib/math.ts';
 import { syncDirectory, writeFileAtomic } from '../../lib/sys/atomic-write.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { encodeRawFrame } from '../../logfmt/frame.ts';
-import { decodeState, encodeState } from '../../logfmt/records.ts';
+import { decodeHardState, encodeHardState } from '../../logfmt/records.ts';
 import { logIndex } from '../../raft/model/brands.ts';
 import { getDataDirectory, type LogLocation, type SegmentFile } from '../source/locate.ts';
 import { LogFile, readBytes } from '../source/log-file.ts';
@@ -205,13 +205,13 @@ async function linkBackup(path: string): Promise<string> {
  */
 async function recordAbstention(directory: string, index: bigint): Promise<void> {
   const path = join(directory, 'state');
-  const state = decodeState(await readBytes(path, 0, SMALL_BODY_BYTES_MAX));
+  const state = decodeHardState(await readBytes(path, 0, SMALL_BODY_BYTES_MAX));
   if (state.type === 'unknown') throw createOtherVersionError(`Could not read ${path} (${state.detail})`);
   if (state.type === 'damaged')
     throw new RaftError('damaged', `${path} is missing or damaged. A node does not start without it.`, {
       suggestions: [suggestNodeRejoin(directory)],
     });
   const abstainThrough = logIndex(Math.max(Number(index), state.value.abstainThrough));
-  const encodedState = encodeState({ ...state.value, abstainThrough });
+  const encodedState = encodeHardState({ ...state.value, abstainThrough });
   await replaceFile(path, [encodedState]);
 }

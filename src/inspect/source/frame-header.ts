@@ -1,4 +1,4 @@
-import { FRAME_FIELDS, FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
+import { FRAME_FIELD_OFFSETS, FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import type { SegmentFile } from './locate.ts';
 import { readBytes } from './log-file.ts';
 
@@ -16,10 +16,10 @@ export function decodeFrameHeader(bytes: Uint8Array): FrameHeader | undefined {
   if (bytes.length < FRAME_HEADER_BYTES) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   return {
-    crc: view.getUint32(FRAME_FIELDS.crc, true),
-    term: view.getBigUint64(FRAME_FIELDS.term, true),
-    index: view.getBigUint64(FRAME_FIELDS.index, true),
-    size: view.getUint32(FRAME_FIELDS.size, true),
+    crc: view.getUint32(FRAME_FIELD_OFFSETS.crc, true),
+    term: view.getBigUint64(FRAME_FIELD_OFFSETS.term, true),
+    index: view.getBigUint64(FRAME_FIELD_OFFSETS.index, true),
+    size: view.getUint32(FRAME_FIELD_OFFSETS.size, true),
   };
 }
 

@@ -66,7 +66,7 @@ export class NativeFollower implements Follower {
     const { bytes } = await file.readSizeAndMtime();
     let pendingProblems: Problem[] = [];
     for await (const items of file.readItems({
-      segment: role,
+      segmentPosition: role,
       startOffset: this.#offset,
       ...this.#continuity,
     })) {

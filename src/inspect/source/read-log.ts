@@ -73,7 +73,7 @@ export function buildScanOptions(
     location.kind === 'directory' && location.omitsEarlierSegments !== true && !hasSnapshotBefore(location);
   const firstIndex = mustStartAtOne ? 1n : segment.firstIndex;
   return {
-    segment: isLast ? location.end : 'earlier',
+    segmentPosition: isLast ? location.end : 'earlier',
     ...(firstIndex === undefined ? {} : { firstIndex }),
     ...continuity,
   };

@@ -13,7 +13,7 @@ import {
 } from './bbolt-pages.ts';
 
 /** The maximum depth of a page tree. A deeper tree counts as damaged. */
-const DEPTH_MAX = 32;
+const TREE_DEPTH_MAX = 32;
 
 /** The size of a bucket header: the ID of the root page and a sequence number. */
 const BUCKET_HEADER_BYTES = 16;
@@ -27,13 +27,13 @@ export interface BucketVisitor {
   /** Called with the size of each page that is read. Not called for an inline bucket. */
   readonly onPage?: (bytes: number) => void;
   /**
-   * Called for each damaged page. The subtree of an undecodable page is skipped. Page 0 stands for an inline bucket.
+   * Called for each damaged page. The subtree of an undecodable page is skipped. `pageId` is 0 for an inline bucket.
    */
   readonly onDamage: (pageId: number, reason: string) => void;
 }
 
 /** The bounds of the keys in a page: inclusive start, exclusive end. Undefined means unbounded. */
-type KeyRange = readonly [Uint8Array | undefined, Uint8Array | undefined];
+type KeyBounds = readonly [Uint8Array | undefined, Uint8Array | undefined];
 
 /** Decodes the root of the bucket that an item holds as its value. */
 export function decodeBucketRoot({ value, valueOffset }: BoltItem): BucketRoot {
@@ -56,7 +56,7 @@ export function* readBuckets(
   const collectBuckets = (items: readonly BoltItem[]) => {
     for (const item of items) if (item.isBucket) buckets.set(decodeUtf8(item.key), decodeBucketRoot(item));
   };
-  yield* readBucket(meta.rootPage, meta, { onItems: collectBuckets, onDamage });
+  yield* readBucket(meta.rootPageId, meta, { onItems: collectBuckets, onDamage });
   return { meta, buckets };
 }
 
@@ -70,12 +70,12 @@ export function* readBucket(
   visitor: BucketVisitor,
   seenPageIds: Set<number> = new Set(),
 ): ReadSteps<void> {
-  function* visit(node: BucketRoot, range: KeyRange, depth: number): ReadSteps<void> {
-    const pageId = typeof node === 'number' ? node : 0;
-    const page = typeof node === 'number' ? yield* readUnseenPage(node, depth) : node;
+  function* visit(pageOrId: BucketRoot, range: KeyBounds, depth: number): ReadSteps<void> {
+    const pageId = typeof pageOrId === 'number' ? pageOrId : 0;
+    const page = typeof pageOrId === 'number' ? yield* readUnseenPage(pageOrId, depth) : pageOrId;
     if (page.type === 'damaged') return visitor.onDamage(pageId, page.reason ?? 'it cannot be decoded');
-    const keys = page.type === 'leaf' ? page.items : page.children;
-    if (!isInOrder(keys, range)) visitor.onDamage(pageId, 'its keys are not in order');
+    const elements = page.type === 'leaf' ? page.items : page.children;
+    if (!areKeysInOrder(elements, range)) visitor.onDamage(pageId, 'its keys are not in order');
     if (page.type === 'leaf') return visitor.onItems(page.items);
     for (const [i, { key, pageId: child }] of page.children.entries())
       yield* visit(child, [key, page.children[i + 1]?.key ?? range[1]], depth + 1);
@@ -83,7 +83,7 @@ export function* readBucket(
   function* readUnseenPage(pageId: number, depth: number): ReadSteps<BoltPage> {
     if (seenPageIds.has(pageId)) return { type: 'damaged', reason: `page ${pageId}: multiple references` };
     if (pageId >= meta.pageCount) return { type: 'damaged', reason: `page ${pageId}: out of bounds` };
-    if (depth > DEPTH_MAX) return { type: 'damaged', reason: 'it is too deep in the tree' };
+    if (depth > TREE_DEPTH_MAX) return { type: 'damaged', reason: 'it is too deep in the tree' };
     seenPageIds.add(pageId);
     const page = yield* readBoltPage(pageId, meta);
     if (page.type !== 'damaged') visitor.onPage?.(page.bytes);
@@ -92,13 +92,20 @@ export function* readBucket(
   yield* visit(root, [undefined, undefined], 0);
 }
 
-function isInOrder(items: readonly { readonly key: Uint8Array }[], [from, to]: KeyRange): boolean {
-  let previous: Uint8Array | undefined;
+function areKeysInOrder(
+  items: readonly { readonly key: Uint8Array }[],
+  [lowerBound, upperBound]: KeyBounds,
+): boolean {
+  let previousKey: Uint8Array | undefined;
   for (const { key } of items) {
-    if (previous !== undefined && compareBytes(previous, key) >= 0) return false;
-    previous = key;
+    if (previousKey !== undefined && compareBytes(previousKey, key) >= 0) return false;
+    previousKey = key;
   }
   const first = items[0]?.key;
-  const startsInRange = first === undefined || from === undefined || compareBytes(from, first) <= 0;
-  return startsInRange && (previous === undefined || to === undefined || compareBytes(previous, to) < 0);
+  const startsInRange =
+    first === undefined || lowerBound === undefined || compareBytes(lowerBound, first) <= 0;
+  return (
+    startsInRange &&
+    (previousKey === undefined || upperBound === undefined || compareBytes(previousKey, upperBound) < 0)
+  );
 }

@@ -21,7 +21,7 @@ const META_BYTES = 64;
  * The size of an element header. In a leaf: flags, position, key length, value length. In a branch: position, key
  * length, child page ID. The position is the offset of the key from the element header.
  */
-const ELEMENT_BYTES = 16;
+const ELEMENT_HEADER_BYTES = 16;
 
 const PAGE_SIZE_MIN = 1024;
 const PAGE_SIZE_MAX = 65_536;
@@ -32,7 +32,7 @@ const OVERFLOW_PAGE_BYTES_MAX = 64 * 1024 * 1024;
 export interface BoltMeta {
   readonly pageSize: number;
   /** The ID of the root page, which lists all top-level buckets. */
-  readonly rootPage: number;
+  readonly rootPageId: number;
   readonly transactionId: number;
   /** The number of pages in the file, used or free. */
   readonly pageCount: number;
@@ -66,8 +66,8 @@ export type BoltPage =
       readonly reason?: string;
     };
 
-const DAMAGED = { type: 'damaged' } as const;
-const BEYOND_END_OF_FILE = { type: 'damaged', reason: 'the file ends before it' } as const;
+const DAMAGED_PAGE = { type: 'damaged' } as const;
+const TRUNCATED_PAGE = { type: 'damaged', reason: 'the file ends before it' } as const;
 
 /** How many leading bytes are needed to recognize a bbolt file, even if its first meta page is lost. */
 export const BOLT_HEAD_BYTES: number = PAGE_SIZE_MAX + PAGE_HEADER_BYTES + META_BYTES;
@@ -78,9 +78,11 @@ export const BOLT_HEAD_BYTES: number = PAGE_SIZE_MAX + PAGE_HEADER_BYTES + META_
  */
 export function isBoltFile(bytes: Uint8Array): boolean {
   if (hasMagic(bytes)) return true;
+  // The first meta page is damaged, so look for the second one at each possible page size.
   return listPowersOfTwo(PAGE_SIZE_MIN, PAGE_SIZE_MAX).some(
-    (position) =>
-      decodeMeta(bytes.subarray(position, position + PAGE_HEADER_BYTES + META_BYTES))?.pageSize === position,
+    (pageSizeGuess) =>
+      decodeMeta(bytes.subarray(pageSizeGuess, pageSizeGuess + PAGE_HEADER_BYTES + META_BYTES))?.pageSize ===
+      pageSizeGuess,
   );
 }
 
@@ -93,8 +95,9 @@ export function* readBoltMeta(): ReadSteps<BoltMeta | undefined> {
   const first = decodeMeta(yield { position: 0, length: PAGE_HEADER_BYTES + META_BYTES });
   // The second meta page starts at an offset of one page size. If the first is damaged, that size is unknown, so try
   // each.
-  const sizes = first === undefined ? listPowersOfTwo(PAGE_SIZE_MIN, PAGE_SIZE_MAX) : [first.pageSize];
-  for (const position of sizes) {
+  const candidatePageSizes =
+    first === undefined ? listPowersOfTwo(PAGE_SIZE_MIN, PAGE_SIZE_MAX) : [first.pageSize];
+  for (const position of candidatePageSizes) {
     const second = decodeMeta(yield { position, length: PAGE_HEADER_BYTES + META_BYTES });
     if (second === undefined) continue;
     if (first === undefined) return second;
@@ -106,50 +109,54 @@ export function* readBoltMeta(): ReadSteps<BoltMeta | undefined> {
 export function* readBoltPage(pageId: number, { pageSize }: BoltMeta): ReadSteps<BoltPage> {
   const position = pageId * pageSize;
   let bytes = yield { position, length: pageSize };
-  if (bytes.length < pageSize) return BEYOND_END_OF_FILE;
+  if (bytes.length < pageSize) return TRUNCATED_PAGE;
   const id = getUint64(bytes, 0);
   if (id !== pageId)
     return { type: 'damaged', reason: `Page expected to be: ${pageId}, but self identifies as ${id}` };
   const length = pageSize * (1 + getUint32(bytes, 12));
-  if (length > OVERFLOW_PAGE_BYTES_MAX) return DAMAGED;
+  if (length > OVERFLOW_PAGE_BYTES_MAX) return DAMAGED_PAGE;
   if (length > pageSize) bytes = yield { position, length };
-  return bytes.length < length ? BEYOND_END_OF_FILE : decodeBoltPage(bytes, position);
+  return bytes.length < length ? TRUNCATED_PAGE : decodeBoltPage(bytes, position);
 }
 
 /** Decodes a page, or the inline page of a small bucket. `position` is the offset of `bytes` in the file. */
 export function decodeBoltPage(bytes: Uint8Array, position: number): BoltPage {
-  if (bytes.length < PAGE_HEADER_BYTES) return DAMAGED;
+  if (bytes.length < PAGE_HEADER_BYTES) return DAMAGED_PAGE;
   const flags = getUint32(bytes, 8) & 0xffff;
-  const count = getUint32(bytes, 8) >>> 16;
-  if (PAGE_HEADER_BYTES + count * ELEMENT_BYTES > bytes.length) return DAMAGED;
-  const elementOffsets = Array.from({ length: count }, (_, i) => PAGE_HEADER_BYTES + i * ELEMENT_BYTES);
+  const elementCount = getUint32(bytes, 8) >>> 16;
+  if (PAGE_HEADER_BYTES + elementCount * ELEMENT_HEADER_BYTES > bytes.length) return DAMAGED_PAGE;
+  const elementOffsets = Array.from(
+    { length: elementCount },
+    (_, i) => PAGE_HEADER_BYTES + i * ELEMENT_HEADER_BYTES,
+  );
   if (flags === BRANCH_FLAG) {
-    const children = elementOffsets.map((at) => {
-      const start = at + getUint32(bytes, at);
+    const children = elementOffsets.map((elementOffset) => {
+      const keyStart = elementOffset + getUint32(bytes, elementOffset);
       return {
-        key: bytes.subarray(start, start + getUint32(bytes, at + 4)),
-        pageId: getUint64(bytes, at + 8),
+        key: bytes.subarray(keyStart, keyStart + getUint32(bytes, elementOffset + 4)),
+        pageId: getUint64(bytes, elementOffset + 8),
       };
     });
-    return count > 0 ? { type: 'branch', bytes: bytes.length, children } : DAMAGED;
+    return elementCount > 0 ? { type: 'branch', bytes: bytes.length, children } : DAMAGED_PAGE;
   }
-  if (flags !== LEAF_FLAG) return DAMAGED;
+  if (flags !== LEAF_FLAG) return DAMAGED_PAGE;
   const items: BoltItem[] = [];
-  for (const at of elementOffsets) {
-    const keyStart = at + getUint32(bytes, at + 4);
-    const valueStart = keyStart + getUint32(bytes, at + 8);
-    const end = valueStart + getUint32(bytes, at + 12);
-    if (end > bytes.length) return DAMAGED;
+  for (const elementOffset of elementOffsets) {
+    const keyStart = elementOffset + getUint32(bytes, elementOffset + 4);
+    const valueStart = keyStart + getUint32(bytes, elementOffset + 8);
+    const valueEnd = valueStart + getUint32(bytes, elementOffset + 12);
+    if (valueEnd > bytes.length) return DAMAGED_PAGE;
     items.push({
       key: bytes.subarray(keyStart, valueStart),
-      value: bytes.subarray(valueStart, end),
+      value: bytes.subarray(valueStart, valueEnd),
       valueOffset: position + valueStart,
-      isBucket: (getUint32(bytes, at) & 1) === 1,
+      isBucket: (getUint32(bytes, elementOffset) & 1) === 1,
     });
   }
   return { type: 'leaf', bytes: bytes.length, items };
 }
 
+/** Decodes one meta page, or returns undefined if it is damaged. `readBoltMeta` sets `areBothCopiesIntact`. */
 function decodeMeta(bytes: Uint8Array): BoltMeta | undefined {
   if (bytes.length < PAGE_HEADER_BYTES + META_BYTES || !hasMagic(bytes)) return undefined;
   const meta = bytes.subarray(PAGE_HEADER_BYTES);
@@ -159,7 +166,7 @@ function decodeMeta(bytes: Uint8Array): BoltMeta | undefined {
   if (!isValid || !listPowersOfTwo(PAGE_SIZE_MIN, PAGE_SIZE_MAX).includes(pageSize)) return undefined;
   return {
     pageSize,
-    rootPage: getUint64(meta, 16),
+    rootPageId: getUint64(meta, 16),
     transactionId: getUint64(meta, 48),
     pageCount: getUint64(meta, 40),
     areBothCopiesIntact: false,

@@ -4,12 +4,12 @@ import type { ReadSteps } from '../window.ts';
 import { decodeBucketRoot, readBucket } from './bbolt-buckets.ts';
 import { type BoltItem, readBoltMeta } from './bbolt-pages.ts';
 
-/** How the space in a bbolt file is used, in bytes. */
+/** How the space in a bbolt file is used. */
 export interface PageUsage {
-  readonly used: number;
-  readonly free: number;
+  readonly usedBytes: number;
+  readonly freeBytes: number;
   /** The space after the last page. */
-  readonly preallocated: number;
+  readonly preallocatedBytes: number;
   /** False if a page is damaged or the file was written to during the read. */
   readonly isExact: boolean;
 }
@@ -25,20 +25,20 @@ export function* readPageUsage(
   const meta = yield* readBoltMeta();
   if (meta === undefined) return undefined;
   // Start with the two meta pages.
-  let used = 2 * meta.pageSize;
+  let usedBytes = 2 * meta.pageSize;
   let isExact = true;
   const buckets: BoltItem[] = [];
   const createVisitor = (onItems: (items: readonly BoltItem[]) => void) => ({
     onItems,
     onPage: (pageBytes: number) => {
-      used += pageBytes;
+      usedBytes += pageBytes;
     },
     onDamage: () => {
       isExact = false;
     },
   });
   const rootVisitor = createVisitor((items) => buckets.push(...items.filter(({ isBucket }) => isBucket)));
-  yield* readBucket(meta.rootPage, meta, rootVisitor);
+  yield* readBucket(meta.rootPageId, meta, rootVisitor);
   for (const bucket of buckets) {
     const name = decodeUtf8(bucket.key);
     yield* readAhead(
@@ -52,10 +52,10 @@ export function* readPageUsage(
   const metaAfter = yield* readBoltMeta();
   const allPagesBytes = meta.pageCount * meta.pageSize;
   return {
-    used,
-    free: Math.max(0, allPagesBytes - used),
-    // Less than a page after the last page is not preallocated space: an etcd backup stores its hash there.
-    preallocated: fileBytes - allPagesBytes < meta.pageSize ? 0 : fileBytes - allPagesBytes,
+    usedBytes,
+    freeBytes: Math.max(0, allPagesBytes - usedBytes),
+    // A remainder of less than one page is not preallocated space: an etcd backup stores its hash there.
+    preallocatedBytes: fileBytes - allPagesBytes < meta.pageSize ? 0 : fileBytes - allPagesBytes,
     isExact: isExact && metaAfter?.transactionId === meta.transactionId,
   };
 }

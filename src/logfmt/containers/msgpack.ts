@@ -21,14 +21,14 @@ const DEPTH_MAX = 32;
  * there is no valid one.
  */
 export function decodeMsgpack(bytes: Uint8Array): MsgpackValue | undefined {
-  return decodeMsgpackPrefix(bytes)?.value;
+  return decodeMsgpackWithLength(bytes)?.value;
 }
 
 /**
  * Decodes the value at the start of `bytes` and returns it with its encoded length. Returns undefined if the value is
  * invalid or truncated.
  */
-export function decodeMsgpackPrefix(
+export function decodeMsgpackWithLength(
   bytes: Uint8Array,
 ): { readonly value: MsgpackValue; readonly length: number } | undefined {
   const reader = new MsgpackReader(bytes);
@@ -63,6 +63,7 @@ class MsgpackReader {
   readValue(depth: number): MsgpackValue {
     const type = this.#readUint(1);
     if (!this.isValid || depth > DEPTH_MAX) return this.#fail();
+    // In order: positive fixint, fixmap, fixarray, fixstr and negative fixint.
     if (type < 0x80) return type;
     if (type < 0x90) return this.#readMap(type & 0x0f, depth);
     if (type < 0xa0) return this.#readArray(type & 0x0f, depth);
@@ -83,6 +84,7 @@ class MsgpackReader {
       case 0xc6:
       case 0xdb:
         return this.#readBytes(this.#readUint(4));
+      // ext 8, 16 and 32: the bytes include the extension's type byte, hence the + 1.
       case 0xc7:
         return this.#readBytes(this.#readUint(1) + 1);
       case 0xc8:
@@ -90,9 +92,9 @@ class MsgpackReader {
       case 0xc9:
         return this.#readBytes(this.#readUint(4) + 1);
       case 0xca:
-        return this.#readNumber(4, (at) => this.#view.getFloat32(at));
+        return this.#readNumber(4, (offset) => this.#view.getFloat32(offset));
       case 0xcb:
-        return this.#readNumber(8, (at) => this.#view.getFloat64(at));
+        return this.#readNumber(8, (offset) => this.#view.getFloat64(offset));
       case 0xcc:
         return this.#readUint(1);
       case 0xcd:
@@ -100,15 +102,15 @@ class MsgpackReader {
       case 0xce:
         return this.#readUint(4);
       case 0xcf:
-        return this.#readNumber(8, (at) => toNumberIfSafe(this.#view.getBigUint64(at)));
+        return this.#readNumber(8, (offset) => toNumberIfSafe(this.#view.getBigUint64(offset)));
       case 0xd0:
-        return this.#readNumber(1, (at) => this.#view.getInt8(at));
+        return this.#readNumber(1, (offset) => this.#view.getInt8(offset));
       case 0xd1:
-        return this.#readNumber(2, (at) => this.#view.getInt16(at));
+        return this.#readNumber(2, (offset) => this.#view.getInt16(offset));
       case 0xd2:
-        return this.#readNumber(4, (at) => this.#view.getInt32(at));
+        return this.#readNumber(4, (offset) => this.#view.getInt32(offset));
       case 0xd3:
-        return this.#readNumber(8, (at) => toNumberIfSafe(this.#view.getBigInt64(at)));
+        return this.#readNumber(8, (offset) => toNumberIfSafe(this.#view.getBigInt64(offset)));
       case 0xd4:
       case 0xd5:
       case 0xd6:
@@ -152,16 +154,17 @@ class MsgpackReader {
   #readUint(length: 1 | 2 | 4): number {
     const start = this.#advance(length);
     let value = 0;
-    for (let at = start; at < start + length; at++) value = value * 256 + (this.#bytes[at] ?? 0);
+    for (let offset = start; offset < start + length; offset++)
+      value = value * 256 + (this.#bytes[offset] ?? 0);
     return value;
   }
 
-  #readNumber(length: number, read: (at: number) => number | bigint): MsgpackValue {
+  #readNumber(length: number, read: (offset: number) => number | bigint): MsgpackValue {
     const start = this.#advance(length);
     return this.isValid ? read(start) : null;
   }
 
-  /** Consumes `length` bytes and returns their start offset. */
+  /** Consumes `length` bytes and returns their start offset, or the end of the input if it is invalid or too short. */
   #advance(length: number): number {
     const start = this.offset;
     if (length > this.#bytes.length - start) {

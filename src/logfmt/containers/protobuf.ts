@@ -49,8 +49,8 @@ export class FieldReader {
     return this.isValid ? field : 0;
   }
 
-  /** Whether the value of the current field is an integer. */
-  get isNumber(): boolean {
+  /** Whether the value of the current field is a variable-length integer. */
+  get isVarint(): boolean {
     return this.#wireType === WIRE_VARINT;
   }
 
@@ -62,8 +62,8 @@ export class FieldReader {
 
   readUint64(): bigint {
     const start = this.#offset;
-    const rounded = this.readNumber();
-    if (rounded <= Number.MAX_SAFE_INTEGER) return BigInt(rounded);
+    const approximateValue = this.readNumber();
+    if (approximateValue <= Number.MAX_SAFE_INTEGER) return BigInt(approximateValue);
     // A varint above 2^53 is decoded in two exact parts, split after 5 bytes (35 bits). That is faster than one
     // BigInt operation per byte.
     const middle = start + 5;
@@ -113,9 +113,10 @@ export class FieldReader {
   }
 
   /** Combines the low 7 bits of each byte in the range, least significant byte first. */
-  #decodeVarintRange(from: number, to: number): number {
+  #decodeVarintRange(start: number, end: number): number {
     let value = 0;
-    for (let at = to - 1; at >= from; at--) value = value * 128 + ((this.#bytes[at] ?? 0) & 127);
+    for (let offset = end - 1; offset >= start; offset--)
+      value = value * 128 + ((this.#bytes[offset] ?? 0) & 127);
     return value;
   }
 

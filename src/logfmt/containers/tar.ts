@@ -26,24 +26,25 @@ export class TarReader {
   /** Whether the input turned out not to be a valid tar archive. */
   isDamaged = false;
   /** The number of all-zero blocks seen. Two mark the end of an archive, and some programs write more. */
-  emptyBlocks = 0;
+  zeroBlockCount = 0;
   #partialHeader: Uint8Array = EMPTY_BYTES;
-  #name = '';
-  #type = '';
+  #fileName = '';
+  #fileType = '';
   #contentBytesLeft = 0;
   #paddingBytesLeft = 0;
   #paxRecords = '';
 
   *feed(chunk: Uint8Array): Generator<TarChunk, void> {
     for (let rest = chunk; rest.length > 0 && !this.isDamaged; ) {
-      const expectedBytes =
+      const sectionBytesLeft =
+        // The current section is a file's content, its padding, or else the next header.
         this.#contentBytesLeft || this.#paddingBytesLeft || BLOCK_BYTES - this.#partialHeader.length;
-      const bytes = rest.subarray(0, expectedBytes);
-      rest = rest.subarray(expectedBytes);
+      const bytes = rest.subarray(0, sectionBytesLeft);
+      rest = rest.subarray(sectionBytesLeft);
       if (this.#contentBytesLeft > 0) {
         this.#contentBytesLeft -= bytes.length;
-        if (this.#type === PAX_HEADER_TYPE) this.#paxRecords += decodeUtf8(bytes);
-        else yield { name: this.#name, bytes };
+        if (this.#fileType === PAX_HEADER_TYPE) this.#paxRecords += decodeUtf8(bytes);
+        else yield { name: this.#fileName, bytes };
       } else if (this.#paddingBytesLeft > 0) {
         this.#paddingBytesLeft -= bytes.length;
       } else {
@@ -56,17 +57,18 @@ export class TarReader {
   #parseHeader(header: Uint8Array): void {
     this.#partialHeader = EMPTY_BYTES;
     if (header.every((byte) => byte === 0)) {
-      this.emptyBlocks++;
+      this.zeroBlockCount++;
       return;
     }
     const readField = ([from, to]: readonly [number, number]) =>
       decodeUtf8(header.subarray(from, to)).split('\0')[0];
     const paxSize = /(?:^|\n)\d+ size=(\d+)\n/.exec(this.#paxRecords)?.[1];
-    this.#name = readField(NAME_RANGE) ?? '';
-    this.#type = String.fromCharCode(header[TYPE_OFFSET] ?? 0);
+    this.#fileName = readField(NAME_RANGE) ?? '';
+    this.#fileType = String.fromCharCode(header[TYPE_OFFSET] ?? 0);
     this.#paxRecords = '';
     this.#contentBytesLeft =
       paxSize === undefined ? Number.parseInt(readField(SIZE_RANGE) ?? '', 8) : Number(paxSize);
+    // The size is NaN if its field is not octal.
     this.isDamaged = readField(MAGIC_RANGE) !== 'ustar' || !(this.#contentBytesLeft >= 0);
     this.#paddingBytesLeft = (BLOCK_BYTES - (this.#contentBytesLeft % BLOCK_BYTES)) % BLOCK_BYTES;
   }

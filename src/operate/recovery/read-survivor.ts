@@ -14,7 +14,7 @@ import { quoteShellArg } from '../../lib/text/quote.ts';
 import { decodeIdentity, type NodeIdentity } from '../../logfmt/identity.ts';
 import { findOutdatedReporter } from '../../logfmt/outdated-record.ts';
 import { decodePeers, type PeerRecord } from '../../logfmt/peers-record.ts';
-import { type Decoded, decodeState, type StateRecord } from '../../logfmt/records.ts';
+import { type Decoded, decodeHardState, type HardStateRecord } from '../../logfmt/records.ts';
 import type { ScanResult } from '../../logfmt/scan.ts';
 import { logIndex, type NodeId } from '../../raft/model/brands.ts';
 import type { Configuration } from '../../raft/model/configuration.ts';
@@ -52,7 +52,7 @@ export interface Survivor {
    * The node's hard state; undefined if it is unreadable. Its `abstainThrough`, the highest index that the node may
    * have acknowledged and then lost, includes entries that it would truncate on startup.
    */
-  readonly state: StateRecord | undefined;
+  readonly state: HardStateRecord | undefined;
   /** Whether a peer has reported to the node that it has lost data. */
   readonly isMarkedOutdated: boolean;
   /** What the node has recorded about its peers. */
@@ -75,7 +75,7 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
   const snapshotIndex = BigInt(info?.index ?? 0);
   const { logEnd, truncatedThrough, damage, ...content } = await readLogContent(location, info);
   const firstIndex = location?.segments[0].firstIndex ?? 1n;
-  const state = await readRecordFile(join(directory, 'state'), decodeState);
+  const state = await readRecordFile(join(directory, 'state'), decodeHardState);
   const describeMissingData = () => {
     if (firstIndex > snapshotIndex + 1n) return `no intact snapshot has the entries before ${firstIndex}`;
     if (!hasLog && snapshotPaths.length > 0 && info === undefined)

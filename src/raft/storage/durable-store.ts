@@ -1,6 +1,6 @@
 import { assert } from '../../lib/assert.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import { encodeState, type StateRecord } from '../../logfmt/records.ts';
+import { encodeHardState, type HardStateRecord } from '../../logfmt/records.ts';
 import type { HardState } from '../core/effects.ts';
 import { INDEX_ZERO, type LogIndex, logIndex } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
@@ -37,12 +37,12 @@ export interface DurableStoreDeps {
  */
 export class DurableStore implements LogStore {
   readonly #deps: DurableStoreDeps;
-  #state: StateRecord & HardState;
+  #state: HardStateRecord & HardState;
   #pendingPersist: Promise<void> | undefined;
   #failure: RaftError | undefined;
   #isClosed = false;
 
-  constructor(deps: DurableStoreDeps, state: StateRecord & HardState) {
+  constructor(deps: DurableStoreDeps, state: HardStateRecord & HardState) {
     this.#deps = deps;
     this.#state = state;
   }
@@ -123,7 +123,7 @@ export class DurableStore implements LogStore {
       const nextState = { ...this.#state, ...batch.hardState };
       if (nextState.outdatedBy !== undefined && this.#state.outdatedBy === undefined)
         await this.#deps.outdatedMark.save(nextState.outdatedBy);
-      await replaceFile(this.#deps.disk, STATE_FILE, encodeState(nextState));
+      await replaceFile(this.#deps.disk, STATE_FILE, encodeHardState(nextState));
       this.#state = nextState;
     }
     if (batch.snapshot !== undefined) await this.#deps.log.install(batch.snapshot);

@@ -10,7 +10,7 @@ import {
   type IdentityPeer,
   type NodeIdentity,
 } from '../../logfmt/identity.ts';
-import { decodeState, encodeState, type StateRecord } from '../../logfmt/records.ts';
+import { decodeHardState, encodeHardState, type HardStateRecord } from '../../logfmt/records.ts';
 import { compareNodeIds, INDEX_ZERO, type NodeId, TERM_ZERO } from '../model/brands.ts';
 import type { Disk } from './disk.ts';
 import { LOG_DIRECTORY, NODE_FILE, parseSegmentName, STATE_FILE } from './layout.ts';
@@ -33,7 +33,7 @@ interface ExpectedIdentity {
   readonly incarnation: string;
 }
 
-const INITIAL_STATE: StateRecord = {
+const INITIAL_STATE: HardStateRecord = {
   currentTerm: TERM_ZERO,
   votedFor: null,
   abstainThrough: INDEX_ZERO,
@@ -103,7 +103,7 @@ async function initializeDirectory(disk: Disk, options: DirectoryOptions): Promi
     peers: sortById(peers),
   };
   await disk.mkdir(LOG_DIRECTORY);
-  await replaceFile(disk, STATE_FILE, encodeState(INITIAL_STATE));
+  await replaceFile(disk, STATE_FILE, encodeHardState(INITIAL_STATE));
   await replaceFile(disk, NODE_FILE, encodeIdentity(identity));
   return identity;
 }
@@ -186,7 +186,7 @@ async function requireMatchingIdentity(
 /** Whether the node may have voted or written an entry. Both require a term above 0. */
 async function mayHaveParticipated(disk: Disk): Promise<boolean> {
   const bytes = await readSmallFile(disk, STATE_FILE, SMALL_BODY_BYTES_MAX);
-  const state = bytes && decodeState(bytes);
+  const state = bytes && decodeHardState(bytes);
   return state?.type !== 'value' || state.value.currentTerm !== TERM_ZERO;
 }
 

@@ -4,7 +4,7 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
-import { decodeState, encodeState, type StateRecord } from '../../logfmt/records.ts';
+import { decodeHardState, encodeHardState, type HardStateRecord } from '../../logfmt/records.ts';
 import type { LoggedConfiguration } from '../core/quorum.ts';
 import { INDEX_ZERO, type LogIndex, logIndex } from '../model/brands.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
@@ -20,7 +20,7 @@ import { readSmallFile, replaceFile } from './small-file.ts';
 
 export interface RecoveredLog {
   readonly log: SegmentedLog;
-  readonly state: StateRecord;
+  readonly state: HardStateRecord;
   readonly configurations: readonly LoggedConfiguration[];
 }
 
@@ -50,7 +50,7 @@ export async function recoverLog(
   requireCommittedEntries(scanned, commitIndex, directory);
   const state = repairState(storedState, scanned, warnings);
   await deleteUnfinishedSnapshots(disk);
-  await replaceFile(disk, STATE_FILE, encodeState(state));
+  await replaceFile(disk, STATE_FILE, encodeHardState(state));
   const openSegment = await openLastSegment(disk, scanned, limits);
   if (scanned.lastSegmentScan?.tornTail !== undefined) {
     const savedTail = await quarantineTail(disk, openSegment);
@@ -88,9 +88,9 @@ async function openLastSegment(disk: Disk, scanned: ScannedLog, limits: LogLimit
   return await OpenSegment.open(disk, last, limits);
 }
 
-async function readStateFile(disk: Disk, directory: string): Promise<StateRecord> {
+async function readStateFile(disk: Disk, directory: string): Promise<HardStateRecord> {
   const bytes = await readSmallFile(disk, STATE_FILE, SMALL_BODY_BYTES_MAX);
-  const decoded = bytes === undefined ? undefined : decodeState(bytes);
+  const decoded = bytes === undefined ? undefined : decodeHardState(bytes);
   if (decoded?.type === 'value') return decoded.value;
   if (decoded?.type === 'unknown')
     throw createOtherVersionError(`Could not read ${directory}/${STATE_FILE} (${decoded.detail})`);
@@ -130,7 +130,7 @@ function requireCommittedEntries(scanned: ScannedLog, commitIndex: LogIndex, dir
  * - If the torn tail contains a complete frame, the node may have acknowledged that entry. `abstainThrough` records
  *   its index, so that the node votes as if it still had the entry.
  */
-function repairState(storedState: StateRecord, scanned: ScannedLog, warnings: string[]): StateRecord {
+function repairState(storedState: HardStateRecord, scanned: ScannedLog, warnings: string[]): HardStateRecord {
   let state = { ...storedState, startCount: storedState.startCount + 1 };
   const { lastTerm } = scanned.terms;
   if (lastTerm > state.currentTerm) {

@@ -3,7 +3,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
-import { encodeCommitHint, encodeState } from '../../../src/logfmt/records.ts';
+import { encodeCommitHint, encodeHardState } from '../../../src/logfmt/records.ts';
 import { createCluster } from '../../../src/operate/local/cluster-file.ts';
 import { logIndex, term } from '../../../src/raft/model/brands.ts';
 import { exampleIn, ROOT, readDocument } from '../../docs/markdown.ts';
@@ -84,7 +84,7 @@ async function writeCluster(
     await mkdir(join(dataDir, 'log'), { recursive: true });
     await writeFile(join(dataDir, segmentName(1)), log);
     const state = { currentTerm: term(3), votedFor: null, abstainThrough: logIndex(0), startCount: 1 };
-    await writeFile(join(dataDir, 'state'), encodeState(state));
+    await writeFile(join(dataDir, 'state'), encodeHardState(state));
     await writeFile(join(dataDir, 'commit'), encodeCommitHint(logIndex(hints[name] ?? 0)));
   }
 }

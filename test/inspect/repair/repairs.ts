@@ -9,7 +9,7 @@ import { locateRepairedLog, toPlanReport } from '../../../src/inspect/repair/rep
 import { surveyLog } from '../../../src/inspect/repair/survey.ts';
 import { type LogLocation, locateLog } from '../../../src/inspect/source/locate.ts';
 import { verifyLog } from '../../../src/inspect/source/verify.ts';
-import { decodeState, encodeCommitHint } from '../../../src/logfmt/records.ts';
+import { decodeHardState, encodeCommitHint } from '../../../src/logfmt/records.ts';
 import { logIndex } from '../../../src/raft/model/brands.ts';
 import { NodeDisk } from '../../../src/raft/storage/node-disk.ts';
 import { openStorage } from '../../../src/raft/storage/open-storage.ts';
@@ -96,7 +96,7 @@ export class NodeDir {
   }
 
   async abstainThrough(): Promise<number | undefined> {
-    const decoded = decodeState(await readFile(join(this.path, 'state')));
+    const decoded = decodeHardState(await readFile(join(this.path, 'state')));
     return decoded.type === 'value' ? decoded.value.abstainThrough : undefined;
   }
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { areBytesEqual, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { encodeFrames, encodeRawFrame } from '../../../src/logfmt/frame.ts';
-import { encodeState } from '../../../src/logfmt/records.ts';
+import { encodeHardState } from '../../../src/logfmt/records.ts';
 import { logIndex } from '../../../src/raft/model/brands.ts';
 import type { Disk } from '../../../src/raft/storage/disk.ts';
 import { openStorage } from '../../../src/raft/storage/open-storage.ts';
@@ -252,7 +252,7 @@ describe.each(DISKS)('a start $name', ({ make }) => {
   it('raises a term that is older than the log, and gives its vote up', async () => {
     const disk = await make();
     await withTenEntries(disk);
-    await tamper(disk, 'state', 0, encodeState({ ...hardStateOf(1, '3'), startCount: 1 }));
+    await tamper(disk, 'state', 0, encodeHardState({ ...hardStateOf(1, '3'), startCount: 1 }));
     const { recovered } = await open(disk);
     expect(recovered.hardState).toEqual(hardStateOf(2));
     expect(recovered.warnings).toEqual([

@@ -17,7 +17,7 @@ import { decodeEntryPayload, findEntryCaller } from '../../../inspect/entry/payl
 import { SecretMasker } from '../../../inspect/entry/secrets.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { isPreallocated } from '../../../logfmt/damage.ts';
-import { FRAME_FIELDS } from '../../../logfmt/frame.ts';
+import { FRAME_FIELD_OFFSETS } from '../../../logfmt/frame.ts';
 import { EMPTY_LINE, type Line, line, type Span, type Style, span, wrapSpans } from '../screen/line.ts';
 import { wrapParagraph, wrapText } from '../screen/text-width.ts';
 import { renderEntrySummary, renderEntryText, shouldShowAsText } from './describe-entry.ts';
@@ -174,7 +174,7 @@ function describeNeighbour(where: 'before' | 'after', log: RowLookup, rowNumber:
 /** Renders the header fields of a native frame, with their offsets in the file. */
 function renderFrameFields(row: IndexedEntry, entry: RowEntry, columns: number): readonly Line[] {
   const formatRange = (from: number, to: number) => `${row.offset + from}..${row.offset + to}`;
-  const { crc, term, index, size, command } = FRAME_FIELDS;
+  const { crc, term, index, size, command } = FRAME_FIELD_OFFSETS;
   const pieces = [
     span(`CRC ${formatRange(crc, term)} ${formatPaddedHex(entry.crc ?? 0)} ok`, 'crc'),
     span(`TERM ${formatRange(term, index)} ${row.term}`, 'term'),
@@ -246,11 +246,11 @@ const BYTES_PER_LINE = [32, 16, 8, 4] as const;
 
 /** The style of each frame field with its starting offset, last field first. */
 const FIELD_STYLES: readonly (readonly [from: number, style: Style])[] = [
-  [FRAME_FIELDS.command, 'plain'],
-  [FRAME_FIELDS.size, 'size'],
-  [FRAME_FIELDS.index, 'index'],
-  [FRAME_FIELDS.term, 'term'],
-  [FRAME_FIELDS.crc, 'crc'],
+  [FRAME_FIELD_OFFSETS.command, 'plain'],
+  [FRAME_FIELD_OFFSETS.size, 'size'],
+  [FRAME_FIELD_OFFSETS.index, 'index'],
+  [FRAME_FIELD_OFFSETS.term, 'term'],
+  [FRAME_FIELD_OFFSETS.crc, 'crc'],
 ];
 
 export interface HexDumpOptions {

@@ -88,7 +88,7 @@ export function decodeEtcdRequest(bytes: Uint8Array): EtcdRequest | undefined {
   for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
     if (field === HEADER_FIELD) header = decodeHeader(reader.readBytes());
     // An integer in any other field means that this is a membership change (raftpb.ConfChange).
-    else if (reader.isNumber && field !== 1) return undefined;
+    else if (reader.isVarint && field !== 1) return undefined;
     // Skip field 1 (the ID in old releases) and field 2 (a v2 API request).
     else if (field <= 2) reader.skip();
     else operation = decodeOperation(field, reader.readBytes());
@@ -102,7 +102,7 @@ export function decodeEtcdRequest(bytes: Uint8Array): EtcdRequest | undefined {
  */
 export function decodeLegacyRequestId(bytes: Uint8Array): bigint {
   const reader = new FieldReader(bytes);
-  return reader.readTag() === 1 && reader.isNumber ? reader.readUint64() : 0n;
+  return reader.readTag() === 1 && reader.isVarint ? reader.readUint64() : 0n;
 }
 
 function decodeOperation(field: number, data: Uint8Array): Operation | OtherRequest | undefined {
@@ -220,7 +220,7 @@ function decodeCompare(bytes: Uint8Array): Compare {
     else if (field === 64) end = toBinaryKey(reader.readBytes());
     else {
       valueField = field;
-      if (reader.isNumber) integerValue = BigInt.asIntN(64, reader.readUint64());
+      if (reader.isVarint) integerValue = BigInt.asIntN(64, reader.readUint64());
       else value = reader.readBytes();
     }
   }

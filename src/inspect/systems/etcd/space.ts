@@ -22,9 +22,9 @@ export function* readEtcdSpace(fileBytes: number): ReadSteps<StateSpace | undefi
     parts: [
       { name: 'currentKeys', bytes: currentBytes },
       { name: 'oldRevisions', bytes: oldBytes, freedBy: `etcdctl compact ${lastRevision}` },
-      { name: 'pageOverhead', bytes: Math.max(0, usage.used - currentBytes - oldBytes) },
-      { name: 'freePages', bytes: usage.free, freedBy: 'etcdctl defrag' },
-      { name: 'unusedEnd', bytes: usage.preallocated },
+      { name: 'pageOverhead', bytes: Math.max(0, usage.usedBytes - currentBytes - oldBytes) },
+      { name: 'freePages', bytes: usage.freeBytes, freedBy: 'etcdctl defrag' },
+      { name: 'unusedEnd', bytes: usage.preallocatedBytes },
     ],
   };
 }

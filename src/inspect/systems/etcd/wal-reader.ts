@@ -283,7 +283,7 @@ function decodeIntegerFields(type: RecordType, data: Uint8Array): readonly bigin
   const values: bigint[] = [];
   const reader = new FieldReader(data);
   for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
-    if (reader.isNumber) values.push(reader.readUint64());
+    if (reader.isVarint) values.push(reader.readUint64());
     else if (type === 'snapshot') reader.skip();
     else return [];
   }

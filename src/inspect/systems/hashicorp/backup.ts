@@ -101,7 +101,7 @@ export class BackupChecker {
 
   /** Reports extra zeros after the archive, which the programs reject with "unread uncompressed bytes remain". */
   #checkPadding(): readonly string[] {
-    return this.#archive.emptyBlocks <= END_BLOCKS
+    return this.#archive.zeroBlockCount <= END_BLOCKS
       ? []
       : [
           'it has more zeros after its end than its program accepts. Unpack it, and pack it again with tar -b1',

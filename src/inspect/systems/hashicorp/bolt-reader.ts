@@ -98,7 +98,7 @@ export class BoltReader implements ForeignReader {
       into.push(...items);
       return true;
     };
-    if (!(yield* this.#walkTree(meta.rootPage, { meta, startKey, onLeaf: createCollector(buckets) })))
+    if (!(yield* this.#walkTree(meta.rootPageId, { meta, startKey, onLeaf: createCollector(buckets) })))
       return false;
     const conf: BoltItem[] = [];
     const confBucket = findBucketRoot(buckets, 'conf');

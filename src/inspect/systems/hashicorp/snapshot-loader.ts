@@ -1,6 +1,6 @@
 import { concatBytes, EMPTY_BYTES } from '../../../lib/bytes.ts';
 import {
-  decodeMsgpackPrefix,
+  decodeMsgpackWithLength,
   isMsgpackMap,
   type MsgpackValue,
   measureMsgpack,
@@ -73,7 +73,7 @@ export class SnapshotLoader {
       this.#decodeRow = (rest) => this.#decodeVaultRow(rest);
       return this.#decodeRow(bytes);
     }
-    const header = decodeMsgpackPrefix(bytes);
+    const header = decodeMsgpackWithLength(bytes);
     if (header === undefined) return measureMsgpack(bytes);
     this.#decodeRow = (rest) => this.#decodeMsgpackRow(rest);
     // Only Consul's header has `LastIndex`. Nomad's is empty.
@@ -84,7 +84,7 @@ export class SnapshotLoader {
 
   #decodeMsgpackRow(bytes: Uint8Array): RowResult {
     const body = bytes.subarray(1);
-    const decoded = decodeMsgpackPrefix(body);
+    const decoded = decodeMsgpackWithLength(body);
     if (decoded === undefined) return 1 + measureMsgpack(body);
     return {
       length: 1 + decoded.length,

@@ -65,7 +65,7 @@ class WriteRequest {
     for (let field = request.readTag(); field !== 0; field = request.readTag()) {
       const opField = field - 2;
       if (field === HEADER_FIELD) this.#readHeader(request.readMessage());
-      else if (!request.isNumber && opField >= PUT_FIELD && opField <= TRANSACTION_FIELD) {
+      else if (!request.isVarint && opField >= PUT_FIELD && opField <= TRANSACTION_FIELD) {
         hasOperation = true;
         this.#readOperation(opField, request.readMessage());
       } else if (field === 1) request.skip();

@@ -194,13 +194,13 @@ function* readVaultSpace(fileBytes: number): ReadSteps<StateSpace | undefined> {
     isExact: usage.isExact,
     parts: [
       { name: 'currentKeys', bytes: keyBytes },
-      { name: 'pageOverhead', bytes: Math.max(0, usage.used - keyBytes) },
+      { name: 'pageOverhead', bytes: Math.max(0, usage.usedBytes - keyBytes) },
       {
         name: 'freePages',
-        bytes: usage.free,
+        bytes: usage.freeBytes,
         freedBy: 'bbolt compact -o compacted.db vault.db   # while Vault is stopped',
       },
-      { name: 'unusedEnd', bytes: usage.preallocated },
+      { name: 'unusedEnd', bytes: usage.preallocatedBytes },
     ],
   };
 }
