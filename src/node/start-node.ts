@@ -8,7 +8,7 @@ import { pluralize } from '../lib/text/pluralize.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import type { Validity } from '../net/tls/validity.ts';
 import { systemClock } from '../raft/clock.ts';
-import { createMachine } from '../raft/create-machine.ts';
+import { createBuiltInMachine } from '../raft/create-machine.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import type { OpenedStore } from '../raft/ports.ts';
@@ -232,7 +232,7 @@ function createNodeServer(
   return createSystemServer({
     id,
     name,
-    machine: createMachine(options.machine),
+    machine: createBuiltInMachine(options.machine),
     logger,
     timing: {
       electionTimeoutMsMin: electionTimeoutMs,
@@ -261,7 +261,7 @@ function watchLinkFaults(file: string, faultyLinks: FaultyLinks, logger: Logger)
       logger.warn(`${file} is damaged, and was ignored`);
       return;
     }
-    faultyLinks.set(faults);
+    faultyLinks.setFaults(faults);
     const { cuts, delayMs } = faults;
     const activeFaults = [
       ...(cuts.length > 0 ? [`${pluralize(cuts.length, 'link is', 'links are')} cut`] : []),

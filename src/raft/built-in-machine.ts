@@ -26,14 +26,14 @@ export const ATTACH = Symbol('attach');
  */
 export interface BuiltInMachine extends StateMachine {
   /**
-   * Applies a command by the rules of a feature level (see `LEVEL_MAX`). The level is -1 for entries of the first
-   * release (data format 1). The rules of a level never change. `timeMs` is the timestamp of the command's entry.
+   * Applies a command by the rules of a feature level (see `LEVEL_MAX`). The level is -1 for entries of data format
+   * 1. The rules of a level never change. `timeMs` is the timestamp of the command's entry.
    */
   apply(index: LogIndex, command: Uint8Array, level?: number, timeMs?: number): Uint8Array;
   /**
-   * Normalizes a command before it enters the log, since other programs may write it in a different form. Throws a
-   * `RaftError` (`bad-request`) if `apply` would misread it, because the way `apply` parses stored commands cannot
-   * change. If `isLine` is true, the command was a line of text, and a trailing CR belongs to the line break.
+   * Normalizes a command before it enters the log, because clients may spell it differently. Throws `bad-request` if
+   * `apply` would misread it: `apply` cannot be fixed instead, since it must parse stored commands as it always has.
+   * `isLine` means that the command was a line of text, so a trailing CR is part of the line break.
    */
   correctCommand?(command: Uint8Array, isLine: boolean): Uint8Array;
   /**
@@ -56,7 +56,7 @@ export interface MachineHost {
   getLastApplied(): LogIndex;
   /** Resolves when the entry at `index` is applied. Errors: `stopping`, `too-many`, `unreachable`. */
   waitUntilApplied(index: LogIndex, options: RequestOptions): Promise<void>;
-  /** Returns an index that covers everything that was committed before the call. */
+  /** Returns a read index: one at least as high as that of every entry committed before the call. */
   readIndex(options: RequestOptions): Promise<LogIndex>;
   /**
    * Runs a linearizable query. The leader awaits `onConfirmed` after a majority has confirmed its leadership, and
@@ -68,21 +68,27 @@ export interface MachineHost {
     onConfirmed?: (term: Term) => Promise<void>,
   ): Promise<Uint8Array>;
   /**
-   * Appends a command of the leader itself, in this term or not at all, and resolves when it is applied. The command
-   * is never forwarded, and may use the disk space that is held in reserve.
+   * Proposes a command that originates on the leader, and resolves when it is applied. The command is appended in the
+   * current term or not at all, is never forwarded, and may use the reserved disk space.
    */
   propose(command: Uint8Array): Promise<CommandResult>;
   /** Throws `unsupported` if the cluster does not have the level that the command needs. */
   requireLevel(command: Uint8Array, options: RequestOptions): Promise<void>;
-  /** Returns how often a member has started, as far as this node knows; 0 if it does not know. */
+  /** Returns how many times a member has started, as far as this node knows; 0 if unknown. */
   getStartCount(id: NodeId): number;
-  /** Requests the uptime of another member. Undefined if the member does not respond, or the network cannot request it. */
+  /**
+   * Requests the uptime of another member. Resolves with undefined if the member does not respond. Returns undefined
+   * if the transport does not support the request.
+   */
   fetchUptimeMs(id: NodeId): Promise<number | undefined> | undefined;
 }
 
 /** The part of a state machine that is not replicated. It runs on every node, for as long as the server runs. */
 export interface MachineService {
-  /** Called after each applied command, before its client gets the response. It is on the write path. */
+  /**
+   * Called after each applied command, before its client gets the response. It delays every write, so it must be
+   * fast.
+   */
   applied(index: LogIndex): void;
   /** Called after each batch of applied entries. */
   progressed(): void;
@@ -92,7 +98,10 @@ export interface MachineService {
   maintain(): Promise<void>;
   /** See `RaftService.query`. */
   query(query: Uint8Array, consistency: Consistency, options: QueryOptions): Promise<Uint8Array>;
-  /** Whether this command must go through `screen` if its client lacks the `admin` role. It is on the write path. */
+  /**
+   * Whether this command must be authorized by `screen` if its client lacks the `admin` role. It delays writes, so it
+   * must be fast.
+   */
   needsScreening(command: Uint8Array): boolean;
   /**
    * Authorizes the command of a client that lacks the `admin` role, and returns the command to append. Errors:
@@ -101,7 +110,7 @@ export interface MachineService {
   screen(command: Uint8Array, options: RequestOptions): Promise<Uint8Array>;
   /** See `RaftService.reserveStop`. */
   reserveStop(request: ReservationRequest, options: RequestOptions): Promise<ReservationResult>;
-  /** Returns the ids of the nodes whose stop is reserved, or about to be. */
+  /** Returns the ids of the nodes that have a stop reservation (permission to stop), or one in progress. */
   listReservedIds(): readonly string[];
   getStats(): Required<Pick<ServiceStats, 'leases' | 'locks'>>;
   stop(): void;

@@ -7,7 +7,7 @@ import { EchoMachine } from './machine/echo-machine.ts';
 export const MACHINE_NAMES = ['kv', 'echo'] as const;
 
 /** Creates a built-in state machine in its initial state. Throws a `RaftError` (`usage`) for an unknown name. */
-export function createMachine(name: string): BuiltInMachine {
+export function createBuiltInMachine(name: string): BuiltInMachine {
   switch (name) {
     case 'kv':
       return new KvMachine();
@@ -15,7 +15,7 @@ export function createMachine(name: string): BuiltInMachine {
       return new EchoMachine();
     default:
       throw new RaftError('usage', `Unknown state machine "${name}".`, {
-        suggestions: MACHINE_NAMES.map((known) => `--machine ${known}`),
+        suggestions: MACHINE_NAMES.map((machineName) => `--machine ${machineName}`),
       });
   }
 }

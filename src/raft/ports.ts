@@ -22,11 +22,14 @@ import type { LinkStats } from './stats.ts';
 
 /** The durable log and hard state of one node. */
 export interface LogStore {
-  /** Writes a batch durably, in the order of its fields. Calls must not overlap. A failure is final: the node stops. */
+  /**
+   * Writes a batch durably, in the order in which `Persist` declares its fields. Calls must not overlap. A failure is
+   * fatal: the node stops.
+   */
   persist(batch: Omit<Persist, 'sequence'>): Promise<void>;
   /**
-   * Reads persisted entries, starting at `from`. Stops at `bytesMax` bytes of commands or at `entriesMax` entries,
-   * but returns a first entry of any size.
+   * Reads persisted entries, starting at `from`. Stops at `bytesMax` bytes of commands or at `entriesMax` entries.
+   * The first entry is returned even if it exceeds `bytesMax`.
    */
   read(from: LogIndex, bytesMax: number, entriesMax: number): Promise<readonly Entry[]>;
   /**
@@ -35,13 +38,13 @@ export interface LogStore {
    */
   saveCommitHint(index: LogIndex): Promise<void>;
   /**
-   * Rewrites existing data unchanged, to test whether the disk accepts writes. Optional, because implementations for
-   * earlier releases lack it.
+   * Tests whether the disk accepts writes, by rewriting existing data unchanged. Optional, because implementations
+   * written for earlier releases lack it.
    */
   writeAgain?(): Promise<void>;
   /**
-   * Whether the log files are still at the paths where the next start will look for them. Optional, because
-   * implementations for earlier releases lack it.
+   * Whether the open log files are still at their paths, and so have not been deleted or replaced. Optional, because
+   * implementations written for earlier releases lack it.
    */
   isFindable?(): Promise<boolean>;
   /**
@@ -70,7 +73,10 @@ export interface SnapshotStore {
   read(index: LogIndex, offset: number, length: number): Promise<Uint8Array>;
   /** Writes a chunk of a snapshot file that the leader is sending. */
   receive(index: LogIndex, offset: number, data: Uint8Array): Promise<void>;
-  /** Makes a fully received snapshot durable. If it is damaged, deletes it and returns undefined. */
+  /**
+   * Completes the file that `receive` has written, and makes it durable. If it is damaged, deletes it and returns
+   * undefined.
+   */
   received(index: LogIndex): Promise<SnapshotInfo | undefined>;
 }
 
@@ -85,8 +91,8 @@ export interface SavedSnapshot {
   /** Size of the file. */
   readonly bytes: number;
   /**
-   * The index of the oldest retained snapshot; 0 if there are fewer snapshots than requested. The log after this
-   * index must be retained.
+   * The index through which the log may be compacted: that of the oldest retained snapshot, or 0 if there are fewer
+   * snapshots than `SaveOptions.kept` asks for.
    */
   readonly coveredThrough: LogIndex;
 }
@@ -96,8 +102,8 @@ export interface RecoveredState {
   readonly hardState: HardState;
   readonly lastIndex: LogIndex;
   /**
-   * The ranges of entries with the same term, in log order. The first run starts at the index just before the log if
-   * that entry's term is known, otherwise at the log's first entry.
+   * The ranges of entries with the same term, in log order. The first range includes the last compacted entry if its
+   * term is known; otherwise it starts at the log's first entry.
    */
   readonly termRuns: readonly TermRun[];
   /** The configurations in the newest snapshot and in the log, in log order. */
@@ -125,8 +131,8 @@ export interface PeerMemory {
   /** Writes changes to disk. */
   save(): void;
   /**
-   * Drops all records except those of `peers` and the most recent other ones. Records of former members are useful,
-   * because a removed node that is restored from a copy still acts as a member.
+   * Keeps the records of `peers` and the most recent ones of other nodes, and drops the rest. Records of former
+   * members are useful, because a removed node that is restored from a copy still acts as a member.
    */
   retain(peers: ReadonlySet<NodeId>): void;
 }
@@ -143,7 +149,7 @@ export interface OpenedStore {
   /** The initial members, as stored in the data directory; empty if the node joins an existing cluster. */
   readonly members: readonly PeerAddress[];
   /**
-   * Resolves if another process may have taken over the lock on the data directory. The node must then stop
+   * Resolves if this process may have lost its lock on the data directory to another. The node must then stop
    * immediately.
    */
   readonly lost?: Promise<RaftError> | undefined;
@@ -196,20 +202,22 @@ export interface Hello extends LocalIdentity {
   readonly name?: string;
   /** Whether the operator has declared that the node has moved from its configured address to `url`. */
   readonly hasMoved?: boolean;
-  /** The index of the node's latest configuration that lists its incarnation. Undefined for initial members. */
+  /**
+   * The log index of the node's latest configuration entry that lists its incarnation. Undefined for initial members.
+   */
   readonly memberAt?: LogIndex | undefined;
   /** Whether the node is still waiting for a majority to confirm that it has lost no data. */
   readonly isUnproven?: boolean | undefined;
   /** Whether a peer has found that the node has lost data. If so, no peer counts its acknowledgements. */
   readonly isOutdated?: boolean | undefined;
   /**
-   * The term and last index that the process found on disk at its start. The current values soon hide a data loss,
-   * because the node catches up with its peers.
+   * The term and last index that the process found on disk at its start. Peers need them to detect a data loss, which
+   * the current values no longer show once the node has caught up.
    */
   readonly atStart?: Pick<Hello, 'term' | 'lastIndex'>;
   /**
-   * The sender's verdict on the receiver's data. Sent only to a receiver that has reported `isUnproven` or has lost
-   * data: that node may not know the sender, and so may never query it.
+   * The sender's verdict on whether the receiver has lost data. Sent only to a receiver that has reported
+   * `isUnproven` or has lost data, because such a node may not know the sender and so may never query it.
    */
   readonly comparison?: Comparison;
   /** A summary of the sender's cluster. Sent only to nodes of another cluster. */
@@ -238,7 +246,7 @@ export type NodeProgress = Pick<
 export interface ClusterDescription {
   /** The members in the format of `--peers`; empty if there are too many. */
   readonly members: string;
-  /** The number of members that work together, as far as the node knows. */
+  /** The number of nodes in the sender's cluster: itself, plus the peers known to accept it as a member. */
   readonly size: number;
 }
 
@@ -250,7 +258,7 @@ export interface KnownMembers {
   /** The members of the current configuration. */
   readonly inForce: readonly Member[];
   /**
-   * The current members, plus those removed by the current or last change, which still have to learn of their
+   * The current members, plus those that the latest membership change removes, which still have to learn of their
    * removal.
    */
   readonly all: readonly Member[];
@@ -306,8 +314,8 @@ export interface Transport {
   /** Reports which members this node can reach. Absent if the transport does not track that. */
   links?(): readonly LinkStats[];
   /**
-   * Looks up whether `node`, a non-member, has reported that it knows the local node with a different data directory.
-   * Returns its voters and commit index at that time, or undefined.
+   * Checks whether `node`, a non-member, has reported that it remembers this node with a different data directory. If
+   * so, returns the voters and commit index that `node` had at that time.
    */
   findDispute?(node: Pick<Member, 'id' | 'incarnation'>): FindingBasis | undefined;
   /** Stops the transport. Resolves when no message is in flight. */
@@ -332,7 +340,7 @@ export interface TransportHandlers {
   /**
    * Reports an identity conflict. `reason` is a clause without a full stop. `kind` is one of:
    * - `foreign`: the server at the peer's address belongs to another cluster.
-   * - `outnumbered`: like `foreign`, but this node is the one that must stop, if it is new.
+   * - `outnumbered`: like `foreign`, but this node is probably the misconfigured one. It stops if its log is empty.
    * - `twin`: another process uses this node's id.
    */
   mismatch(peer: NodeId, reason: string, kind: 'foreign' | 'outnumbered' | 'twin'): void;
@@ -341,8 +349,8 @@ export interface TransportHandlers {
 /** Forwards client requests to the leader. Errors are `RaftError`s. */
 export interface Forwarder {
   /**
-   * Applies commands in order: at least the first, but not always all. Rejects if the first fails. Commands of a
-   * session have consecutive sequence numbers.
+   * Forwards a series of commands, which the leader applies in order. Rejects if the first fails; otherwise the
+   * result may cover only a prefix of them. Commands of a session have consecutive sequence numbers.
    */
   commands(leader: NodeId, commands: readonly ClientCommand[], signal: AbortSignal): Promise<SeriesResult>;
   query(leader: NodeId, query: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
@@ -364,7 +372,10 @@ export interface Clock {
   wallMs(): number;
   /** Calls `callback` after at least `delayMs`. The returned function cancels it. */
   after(delayMs: number, callback: () => void): () => void;
-  /** Calls `callback` after pending I/O events, so that one batch collects everything that arrives together. */
+  /**
+   * Calls `callback` after pending I/O events, like `setImmediate`, so that events that arrive together share a
+   * batch.
+   */
   soon(callback: () => void): void;
 }
 

@@ -4,10 +4,10 @@ import { getSystemErrorCode } from '../lib/fs-errors.ts';
 import type { ProcessIdentity, ProcessTable } from './ports.ts';
 import type { ProcessUsage } from './stats.ts';
 
-const PS_TIMEOUT_MS = 5_000;
+const COMMAND_TIMEOUT_MS = 5_000;
 
-/** The position of the start time, field 22 of `/proc/<pid>/stat`, counted from the first field after the name. */
-const START_TIME_FIELD_AFTER_NAME = 19;
+/** The index of the start time (field 22 of `/proc/<pid>/stat`) among the fields that follow the process name. */
+const START_TIME_FIELD_INDEX = 19;
 
 /**
  * Returns the best process table for this host: `/proc` on Linux, `ps` elsewhere, and signal 0 if neither is
@@ -44,10 +44,10 @@ function createProcfsProcessTable(bootId: string): ProcessTable {
     // The name may contain spaces and parentheses, so the fields are counted from the last parenthesis.
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     const state = fields[0];
-    const startTime = fields[START_TIME_FIELD_AFTER_NAME];
+    const startTime = fields[START_TIME_FIELD_INDEX];
     return startTime === undefined || hasExited(state) ? undefined : { pid, startTime, bootId };
   };
-  return { self: () => findSelfProcess(find), find };
+  return { self: () => getOwnIdentity(find), find };
 }
 
 /** Creates a process table that runs `ps`. Start times are text, with a resolution of one second. */
@@ -59,7 +59,7 @@ export function createPsProcessTable(): ProcessTable {
     const startTime = match?.[2];
     return startTime === undefined || hasExited(match?.[1]) ? undefined : { pid, startTime, bootId };
   };
-  return { self: () => findSelfProcess(find), find };
+  return { self: () => getOwnIdentity(find), find };
 }
 
 /**
@@ -71,11 +71,12 @@ export function createSignalProcessTable(): ProcessTable {
     try {
       process.kill(pid, 0);
     } catch (error) {
+      // `EPERM` means that the process exists, but belongs to another user.
       if (getSystemErrorCode(error) !== 'EPERM') return undefined;
     }
     return { pid, startTime: 'unknown', bootId: 'unknown' };
   };
-  return { self: () => findSelfProcess(find), find };
+  return { self: () => getOwnIdentity(find), find };
 }
 
 /**
@@ -86,7 +87,7 @@ function hasExited(state: string | undefined): boolean {
   return state === undefined || state.startsWith('Z') || state.startsWith('X');
 }
 
-function findSelfProcess(find: (pid: number) => ProcessIdentity | undefined): ProcessIdentity {
+function getOwnIdentity(find: (pid: number) => ProcessIdentity | undefined): ProcessIdentity {
   return find(process.pid) ?? { pid: process.pid, startTime: 'unknown', bootId: 'unknown' };
 }
 
@@ -103,7 +104,7 @@ function tryRunCommand(command: string, args: readonly string[]): string | undef
   try {
     const text = execFileSync(command, args, {
       encoding: 'utf8',
-      timeout: PS_TIMEOUT_MS,
+      timeout: COMMAND_TIMEOUT_MS,
       stdio: ['ignore', 'pipe', 'ignore'],
       // The format of the start time must not depend on the caller's locale and time zone.
       env: { ...process.env, LC_ALL: 'C', TZ: 'UTC' },

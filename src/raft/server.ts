@@ -64,8 +64,8 @@ export class Server implements RaftService {
   #initialMembers: readonly PeerAddress[] | undefined;
   #network: Network | undefined;
   #runningServer: RunningServer | undefined;
-  /** Set by `start`, and also by a shutdown, so that a stopped server cannot be started. */
-  #hasStarted = false;
+  /** Once set, the server can no longer be configured or started. */
+  #isStartedOrStopped = false;
   #startPromise: Promise<void> | undefined;
   #shutdownPromise: Promise<void> | undefined;
   #gracefulStopPromise: Promise<void> | undefined;
@@ -86,7 +86,7 @@ export class Server implements RaftService {
    * the members of a running cluster.
    */
   setConfiguration(members: readonly PeerAddress[]): void {
-    if (this.#hasStarted) {
+    if (this.#isStartedOrStopped) {
       throw new RaftError('usage', 'setConfiguration sets the initial members, before start.', {
         suggestions: ['To change the members of a running cluster, call changeConfiguration.'],
       });
@@ -97,7 +97,7 @@ export class Server implements RaftService {
 
   /** Sets the network, which the server closes when it stops. Call it before `start`. */
   connect(network: Network): void {
-    assert(!this.#hasStarted, 'The network of a running server cannot be changed');
+    assert(!this.#isStartedOrStopped, 'The network of a running server cannot be changed');
     this.#network = network;
   }
 
@@ -112,11 +112,11 @@ export class Server implements RaftService {
         suggestions: ['Call connect() or httpTransport() before start().'],
       });
     }
-    if (this.#hasStarted)
+    if (this.#isStartedOrStopped)
       throw new RaftError('already-running', 'The server was already started. It can be started only once.');
-    this.#hasStarted = true;
+    this.#isStartedOrStopped = true;
     try {
-      this.#startPromise = this.#openStoreAndRun(network);
+      this.#startPromise = this.#openStoreAndStart(network);
       await this.#startPromise;
     } catch (error) {
       await network.close();
@@ -231,24 +231,24 @@ export class Server implements RaftService {
     return this.#requireRunning().checkDisk();
   }
 
-  async #openStoreAndRun(network: Network): Promise<void> {
+  async #openStoreAndStart(network: Network): Promise<void> {
     const openedStore = await this.#options.openStore(this.#initialMembers);
     try {
-      await this.#run(openedStore, network);
+      await this.#startRuntime(openedStore, network);
     } catch (error) {
       await openedStore.store.close();
       throw error;
     }
   }
 
-  async #run(openedStore: OpenedStore, network: Network): Promise<void> {
+  async #startRuntime(openedStore: OpenedStore, network: Network): Promise<void> {
     const { recovered, self, members, peerMemory } = openedStore;
     // A node that joins an existing cluster has no initial members.
     if (members.length > 0) validateInitialMembers(this.id, members);
     for (const warning of recovered.warnings) this.#options.logger.warn(warning);
     const { levelMax = LEVEL_MAX } = this.#options;
     const core = restoreCore({ ...this.#options, levelMax }, recovered, self, members);
-    // `outdatedBy` is the peer that found this node running on an older copy of its data.
+    // `outdatedBy` is set if this node was found to run on an older copy of its data.
     if (core.outdatedBy !== undefined) this.#options.logger.warn(OUTDATED_DATA_WARNING);
     const machine = new SessionMachine(this.#options.machine);
     const { snapshot } = recovered;
@@ -287,7 +287,7 @@ export class Server implements RaftService {
   }
 
   async #shutDown(reason: RaftError | null): Promise<void> {
-    this.#hasStarted = true;
+    this.#isStartedOrStopped = true;
     // If the server is still opening its storage, wait for that, so that the storage is closed too.
     if (this.#runningServer === undefined) await this.#startPromise?.catch(() => {});
     const running = this.#runningServer;

@@ -41,7 +41,7 @@ export interface RequestOptions {
 }
 
 export interface CommandOptions extends RequestOptions {
-  /** The command's position in its client's session. A retry with the same position is applied only once. */
+  /** The command's session id and sequence number. A retry with the same values is applied only once. */
   readonly place?: SessionPlace | undefined;
 }
 
@@ -73,8 +73,8 @@ export interface RaftService {
   /** Queries the state machine without writing to the log. */
   query(query: Uint8Array, consistency: Consistency, options?: QueryOptions): Promise<Uint8Array>;
   /**
-   * Returns an index that covers every command acknowledged before the call (dissertation 6.4). A node that has
-   * applied this index can serve a linearizable read. Errors: `no-leader`, `unreachable`.
+   * Returns a log index at or above that of every command acknowledged before the call (dissertation 6.4). A node
+   * that has applied this index can serve a linearizable read. Errors: `no-leader`, `unreachable`.
    */
   readIndex(options?: RequestOptions): Promise<LogIndex>;
   /**
@@ -89,10 +89,10 @@ export interface RaftService {
    */
   ready(options?: RequestOptions): Promise<void>;
   /**
-   * Watches the state machine's changes. Each is delivered once, in log order. Any node can serve a watch; it waits
-   * until it has applied the entry at `from`. Errors: `unsupported` if the state machine does not support watches,
-   * `compacted` if the history no longer reaches back to `from`, `too-many`, and `not-leader` or `no-leader` if
-   * `from` is omitted and this node is not the leader.
+   * Watches the state machine's changes. Each is delivered once, in log order. Any node can serve a watch, even
+   * before it has applied the entry at `options.from`. Errors: `unsupported` if the state machine does not support
+   * watches, `compacted` if the history no longer reaches back to `from`, `too-many`, and `not-leader` or `no-leader`
+   * if `from` is omitted and this node is not the leader.
    */
   watch(selector: ChangeSelector, options?: OpenWatchOptions): Promise<Watch>;
   /**
@@ -120,9 +120,9 @@ export interface RaftService {
   /** Reads a page of committed entries from this node's log. Needs no leader. Errors: `compacted`. */
   readLog(from: LogIndex): Promise<LogPage>;
   /**
-   * Reserves the right to stop a node, if the other voters that are up, caught up and not reserved form a quorum. The
-   * reservation lasts until the node has restarted and caught up, or until its TTL expires. Errors: `not-leader`,
-   * `usage`, and those of a command.
+   * Reserves the right to stop a node. It is granted only if a quorum remains without that node, counting only voters
+   * that are up, caught up and not reserved. The reservation lasts until the node has restarted and caught up, or
+   * until its TTL expires. Errors: `not-leader`, `usage`, and those of a command.
    */
   reserveStop(request: ReservationRequest, options?: RequestOptions): Promise<ReservationResult>;
   status(): ServiceStatus;
@@ -135,7 +135,7 @@ export interface LogPage {
   readonly entries: readonly Entry[];
   /** The commit index as last reported by the leader; null if the node knows no leader. */
   readonly commitIndex: LogIndex | null;
-  /** The hash of the state after the last of `entries`; undefined unless that is the current state. */
+  /** The hash of the state after the last of `entries`; undefined unless that is the last applied entry. */
   readonly stateHash: number | undefined;
 }
 
@@ -161,10 +161,10 @@ export interface ReservationResult {
   readonly unready: readonly string[];
 }
 
-/** The cluster's feature level after an upgrade: see `LEVEL_MAX`. */
+/** The result of `finishUpgrade`. `level` is the cluster's feature level afterward: see `LEVEL_MAX`. */
 export interface UpgradeResult {
   readonly level: number;
-  /** Whether the cluster had a lower level before. */
+  /** Whether this call raised the level. */
   readonly isRaised: boolean;
 }
 
@@ -175,7 +175,7 @@ export interface CommandResult {
   readonly response: Uint8Array;
 }
 
-/** A client's command, and its position in the client's session if it has one. */
+/** A client's command. `place` is its session id and sequence number, if it has a session. */
 export interface ClientCommand {
   readonly command: Uint8Array;
   /** The client's name, which is recorded in the log entry. */
@@ -183,7 +183,7 @@ export interface ClientCommand {
   readonly place: SessionPlace | undefined;
 }
 
-/** The results of commands that were sent together, up to the first that failed. */
+/** The results of commands that were sent together: those before the first failure, and that failure, if any. */
 export interface SeriesResult {
   readonly results: readonly CommandResult[];
   readonly failure?: RaftError;
@@ -193,7 +193,10 @@ export interface SeriesResult {
 export interface MembershipRequest {
   readonly voters: readonly PeerAddress[];
   readonly learners: readonly PeerAddress[];
-  /** The change is rejected unless the current configuration has this index. Null accepts any index. */
+  /**
+   * The log index of the configuration that the client expects to replace. The change is rejected if another is
+   * current. Null skips the check.
+   */
   readonly expectIndex: LogIndex | null;
   /** Whether to make the change even if the leader has not heard from a majority of the new voters. */
   readonly isForced: boolean;
@@ -223,9 +226,9 @@ export interface OpenWatchOptions extends RequestOptions {
    */
   readonly from?: LogIndex;
   /**
-   * Whether the reader can handle several changes with the same index (one entry that changes several keys). If not,
-   * the watch fails with `unsupported` at the first entry that changes two watched keys: a reader that resumes after
-   * the index of the first change would miss the second.
+   * Whether the reader accepts several changes with the same index (one entry that changes several keys). If not, the
+   * watch fails with `unsupported` at the first entry that changes two watched keys. This protects a reader that
+   * resumes at the next index after each change, which would skip the entry's other changes.
    */
   readonly together?: boolean;
 }
@@ -308,13 +311,16 @@ export type ConfigurationPhase =
 export interface ServiceMember {
   readonly id: NodeId;
   readonly url: string | null;
-  /** Whether the member is a voter or a learner, or is becoming one. */
+  /** The member's voting rights: voter, learner, or gaining or losing its vote. */
   readonly part: MemberPart;
   /** Whether the leader heard from the member within the last election timeout. Null on nodes other than the leader. */
   readonly isHeard: boolean | null;
   /** The highest index known to be replicated on the member. Null on nodes other than the leader. */
   readonly matchIndex: LogIndex | null;
-  /** The random id of the member's data directory. Null if this node has never been in contact with the member. */
+  /**
+   * The random id of the member's data directory. Null if it is neither in the configuration nor known from contact
+   * with the member.
+   */
   readonly incarnation: string | null;
   /**
    * `dialect` and `mayBeOriginal` are constants without meaning in this version. They are sent only because clients

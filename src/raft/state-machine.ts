@@ -4,7 +4,7 @@ import type { LogIndex } from './model/brands.ts';
  * A deterministic program whose commands are replicated (§2). Calls never overlap.
  */
 export interface StateMachine {
-  /** Recent changes, for watches. Without it, watches fail with `unsupported`. */
+  /** The history of recent changes, for watches. Without it, watches fail with `unsupported`. */
   readonly changes?: ChangeHistory;
   /**
    * Applies one committed command and returns its response. Report an invalid command in the response: an exception
@@ -28,8 +28,8 @@ export interface StateMachine {
   /** Replaces the state with one from `snapshot`, which was taken after the entry at `index`. */
   restore?(snapshot: Uint8Array, index: LogIndex): void;
   /**
-   * Returns a hash of the entire state, below 2^32. Nodes compare their hashes after every 1,024 entries, and report
-   * a difference. Default: a hash of the snapshot, if that is smaller than 1 MiB.
+   * Returns a 32-bit unsigned hash of the entire state. Nodes compare their hashes after every 1,024 entries, and
+   * report a difference. Default: a hash of the snapshot, unless that exceeds 1 MiB.
    */
   hash?(): number;
 }

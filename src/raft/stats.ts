@@ -58,7 +58,7 @@ export interface Totals {
 }
 
 export interface Latencies {
-  /** One disk write with its sync. It includes all entries that arrived during the previous write. */
+  /** One disk write with its sync. A write contains all entries that arrived during the previous one. */
   readonly disk: Latency;
   /** On the leader, from receiving a command until it is committed. */
   readonly commit: Latency;
@@ -68,10 +68,7 @@ export interface Latencies {
   readonly loopDelay: Latency;
 }
 
-/**
- * The upper bounds of the histogram buckets. They are close enough together to keep percentiles within 20% of the
- * true value.
- */
+/** The upper bounds of the histogram buckets. Percentiles are estimated by interpolating within a bucket. */
 export const LATENCY_BOUNDS_MS: readonly number[] = [
   0.1, 0.15, 0.2, 0.3, 0.5, 0.7, 1, 1.5, 2, 3, 5, 7, 10, 15, 20, 30, 50, 70, 100, 150, 200, 300, 500, 700,
   1_000, 1_500, 2_000, 3_000, 5_000, 10_000,
@@ -109,7 +106,9 @@ export interface RecentWrites {
 
 /** The lengths of this node's work queues. */
 export interface Queues {
+  /** Commands that wait to be appended or committed. */
   readonly proposals: number;
+  /** Linearizable reads that wait for a majority to confirm the leader. */
   readonly reads: number;
   /** Committed entries that the state machine has not applied yet. */
   readonly applies: number;
@@ -123,7 +122,10 @@ export interface PeerStats {
   readonly lastContactMs: number;
   /** From sending a request until its response, which may include a disk write on the peer. */
   readonly roundTrip: RecentLatency;
-  /** On the leader, how long ago the first entry that the peer lacks was written; null elsewhere. */
+  /**
+   * On the leader, the age of the first entry that the peer lacks; 0 if it lacks none. Null on other nodes, or if
+   * unknown.
+   */
   readonly lagMs: number | null;
   /** On the leader, how many bytes of a snapshot the peer has received; null if it needs no snapshot. */
   readonly snapshotBytes: number | null;
@@ -134,24 +136,24 @@ export interface PeerStats {
 /** A peer's restarts in the last five minutes. The times are null if there were none. */
 export interface Restarts {
   readonly count: number;
-  /** The length of the period, ending now, in which all counted restarts happened. */
+  /** How long ago the earliest counted restart began: all `count` restarts happened within this time. */
   readonly withinMs: number | null;
   /** The time since the last restart. */
   readonly lastMs: number | null;
-  /** How long the peer was not heard from during its last restart; omitted if it has not restarted. */
+  /** The downtime of the last restart, as the gap between the peer's messages; omitted if it has not restarted. */
   readonly lastAwayMs?: number;
 }
 
 /** The connectivity from this node to another member's address, to which it sends a greeting (a probe) every second. */
 export interface LinkStats {
   readonly id: NodeId;
-  /** How long this node has been sending greetings to the member. A pause of this process resets the time. */
+  /** How long this node has been probing the member. It restarts from 0 if this process was paused. */
   readonly greetedForMs: number;
   /** The time since this node last reached the member at its address; null if it never has. */
   readonly reachedMs: number | null;
   /**
-   * The time since the member last accepted a message from this node. A member would vote for this node only if it
-   * accepts its messages.
+   * The time since the member last accepted a message from this node. A member that rejects this node's messages
+   * would not vote for it.
    */
   readonly acceptedMs: number | null;
 }

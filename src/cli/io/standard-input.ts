@@ -19,7 +19,7 @@ import { COMMAND_BYTES_MAX } from '../../lib/limits.ts';
 import { readLineBatches } from '../../lib/text/lines.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { detectEncoding } from '../../lib/text/text-encoding.ts';
-import { SAVE_AS_UTF8 } from '../../raft/kv/normalize-command.ts';
+import { SAVE_AS_UTF8_SUGGESTION } from '../../raft/kv/normalize-command.ts';
 import { createUsageError, STDIO_PATH } from '../flags/parse-values.ts';
 
 const CARRIAGE_RETURN = 0x0d;
@@ -182,7 +182,9 @@ async function* convertToUtf8(chunks: AsyncGenerator<Uint8Array>): AsyncGenerato
     yield encodeUtf8(decoder.decode());
   } catch (cause) {
     if (!(cause instanceof TypeError)) throw cause;
-    throw createUsageError('Standard input begins as UTF-16, but is not valid UTF-16.', [SAVE_AS_UTF8]);
+    throw createUsageError('Standard input begins as UTF-16, but is not valid UTF-16.', [
+      SAVE_AS_UTF8_SUGGESTION,
+    ]);
   }
 }
 

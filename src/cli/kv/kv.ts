@@ -8,7 +8,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { pluralizeNoun } from '../../lib/text/pluralize.ts';
 import { detectEncoding } from '../../lib/text/text-encoding.ts';
 import { getField } from '../../net/http/json.ts';
-import { SAVE_AS_UTF8 } from '../../raft/kv/normalize-command.ts';
+import { SAVE_AS_UTF8_SUGGESTION } from '../../raft/kv/normalize-command.ts';
 import { encodeKvRequest, type KvRequest, type KvResponse } from '../../raft/kv/protocol.ts';
 import { describeCondition, type Transaction } from '../../raft/model/transaction.ts';
 import type { Consistency } from '../../raft/service.ts';
@@ -57,7 +57,8 @@ export async function readValueArgument(argument: string): Promise<string> {
   const bytes = await readStandardInput();
   const text = tryDecodeUtf8(bytes);
   if (text !== undefined) return text;
-  if (detectEncoding(bytes) !== 'utf-8') throw createUsageError('Standard input is UTF-16.', [SAVE_AS_UTF8]);
+  if (detectEncoding(bytes) !== 'utf-8')
+    throw createUsageError('Standard input is UTF-16.', [SAVE_AS_UTF8_SUGGESTION]);
   throw createUsageError('Standard input is not UTF-8. The key-value store holds text only.', [
     'Convert the text (iconv -f LATIN1 -t UTF-8), or encode binary data (base64).',
   ]);

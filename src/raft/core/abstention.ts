@@ -1,7 +1,7 @@
 // Keeps a node that may have lost data from voting. Raft assumes that votes and acknowledged entries survive, which
 // is false after a disk is replaced or an old copy is restored. So peers compare a starting node's data with what
-// they remember of it, and the node abstains until a majority has confirmed ("proven") that nothing is missing. A
-// node that turns out to have lost data is "outdated".
+// they remember of it, and the node abstains until a majority has confirmed that nothing is missing (`provenBy` holds
+// those peers). A node that turns out to have lost data is "outdated".
 
 import { INDEX_ZERO, type LogIndex, type NodeId } from '../model/brands.ts';
 import { hasMajorities } from '../model/configuration.ts';
@@ -9,14 +9,15 @@ import type { Draft } from './draft.ts';
 import type { Input } from './inputs.ts';
 import { containsId, isQuorum } from './quorum.ts';
 import { becomeFollower } from './roles.ts';
-import { type CoreState, isMember, listsSelfIncarnation } from './state.ts';
+import { type CoreState, isSelfMember, listsSelfIncarnation } from './state.ts';
 
 /**
- * Handles the verdict (`finding`) of peer `by` on this node's data. The node votes only after a majority has found
- * its data complete. If a single peer detects a loss, the node does not vote until it rejoins
- * (docs/decisions/0017-lost-data.md).
+ * Handles a peer's verdict on this node's data. The node votes only after a majority has found its data complete. If
+ * a single peer detects a loss, the node does not vote until it rejoins (docs/decisions/0017-lost-data.md).
+ *
+ * `by` is the peer, `finding` its verdict, `voters` its configuration, and `asOf` its commit index.
  */
-export function receiveComparison(
+export function receiveDataVerdict(
   draft: Draft,
   { by, finding, voters, asOf }: Extract<Input, { type: 'compared' }>,
 ): void {
@@ -26,8 +27,11 @@ export function receiveComparison(
     return;
   }
   // A node that is on its first start and waits to be added cannot be running on an old copy of its data.
-  const canBeOldCopy = !state.isFirstStart || isMember(state, state.configuration);
-  if (state.outdatedBy !== undefined || !(finding === 'outdated' ? canBeOldCopy : isReplaced(state, asOf)))
+  const canBeOldCopy = !state.isFirstStart || isSelfMember(state, state.configuration);
+  if (
+    state.outdatedBy !== undefined ||
+    !(finding === 'outdated' ? canBeOldCopy : hasReplacedDataDir(state, asOf))
+  )
     return;
   state.outdatedBy = by;
   draft.hardStateChanged = true;
@@ -36,11 +40,11 @@ export function receiveComparison(
 }
 
 /**
- * Whether this node runs on a new data directory under the id of a member, given that a peer expects another
- * directory for that id. False if the peer has only missed the change that added this directory, or if this node was
+ * Called when a peer expects a different data directory for this node's id. Whether the directory really was
+ * replaced: false if the peer has merely not committed the change that added this directory, or if this node was
  * never a member.
  */
-export function isReplaced(state: CoreState, peerCommitIndex: LogIndex = INDEX_ZERO): boolean {
+export function hasReplacedDataDir(state: CoreState, peerCommitIndex: LogIndex = INDEX_ZERO): boolean {
   const membershipIndex = findMembershipIndex(state);
   return membershipIndex === undefined
     ? containsId(state.options.configuration.voters, state.options.id)
@@ -61,7 +65,7 @@ export function findMembershipIndex(state: CoreState): LogIndex | undefined {
  * data.
  */
 export function mustAbstain(state: CoreState, candidate: NodeId): boolean {
-  return state.outdatedBy !== undefined || !(isProven(state) || isProvenFor(state, candidate));
+  return state.outdatedBy !== undefined || !(isDataConfirmed(state) || isDataConfirmedFor(state, candidate));
 }
 
 /** Whether this node is known to have every entry that it has acknowledged. Otherwise it must not lead. */
@@ -70,15 +74,15 @@ export function hasCompleteData(state: CoreState): boolean {
 }
 
 /** Whether a majority of this node's own configuration has found its data complete, or no confirmation is needed. */
-export function isProven({ provenBy, configuration, options }: CoreState): boolean {
+export function isDataConfirmed({ provenBy, configuration, options }: CoreState): boolean {
   return provenBy === null || isQuorum(configuration, (id) => id === options.id || provenBy.has(id));
 }
 
 /**
- * Whether a majority of the voters in the candidate's configuration has found this node's data complete. If this node
- * has missed a membership change, most of the members that it knows may be gone.
+ * Whether a majority of the candidate's configuration has found this node's data complete. This matters if this node
+ * has missed a membership change, because most of the members that it knows may be gone.
  */
-function isProvenFor({ provenBy, options, log }: CoreState, candidate: NodeId): boolean {
+function isDataConfirmedFor({ provenBy, options, log }: CoreState, candidate: NodeId): boolean {
   // An empty log may mean a new disk, and members that joined later may never have seen the lost data.
   if (log.lastIndex === 0) return false;
   const candidateVoters = provenBy?.get(candidate);

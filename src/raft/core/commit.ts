@@ -28,7 +28,7 @@ export function advanceCommitIndex(draft: Draft): void {
  * Applies the follower's commit rule (figure 2): adopts the leader's commit index, up to the last entry that is known
  * to match.
  */
-export function followCommitIndex(draft: Draft, leaderCommit: LogIndex, matchedThrough: LogIndex): void {
+export function adoptLeaderCommit(draft: Draft, leaderCommit: LogIndex, matchedThrough: LogIndex): void {
   // The log's last index is not a safe limit, because the entries after `matchedThrough` may diverge.
   const newCommitIndex = logIndex(Math.min(leaderCommit, matchedThrough));
   if (newCommitIndex > draft.state.commitIndex) commitThrough(draft, newCommitIndex);

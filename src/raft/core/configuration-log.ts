@@ -6,7 +6,7 @@ import { listAllMembers, type Member } from '../model/configuration.ts';
 import { decodeConfigurationEntry, type Entry } from '../model/entry.ts';
 import type { CoreEvent } from './effects.ts';
 import type { LoggedConfiguration } from './quorum.ts';
-import { type CoreState, isMember } from './state.ts';
+import { type CoreState, isSelfMember } from './state.ts';
 
 /** Returns the current configuration: the latest in the log, committed or not (§6). */
 export function getLatestConfiguration(state: CoreState): LoggedConfiguration {
@@ -15,15 +15,15 @@ export function getLatestConfiguration(state: CoreState): LoggedConfiguration {
 
 /** Records the configurations among newly appended entries. Returns whether there were any. */
 export function recordConfigurations(state: CoreState, entries: readonly Entry[]): boolean {
-  let isChanged = false;
+  let hasNewConfiguration = false;
   for (const { index, command } of entries) {
     const configuration = decodeConfigurationEntry(command);
     if (configuration === undefined) continue;
     state.configurations.push({ index, configuration });
-    isChanged = true;
+    hasNewConfiguration = true;
   }
-  if (isChanged) state.configuration = getLatestConfiguration(state).configuration;
-  return isChanged;
+  if (hasNewConfiguration) state.configuration = getLatestConfiguration(state).configuration;
+  return hasNewConfiguration;
 }
 
 /**
@@ -53,14 +53,14 @@ export function isConfigurationCommitted(state: CoreState): boolean {
 
 /** Returns the index of the committed configuration that removes this node; null if it was not removed. */
 export function findSelfRemovalIndex(state: CoreState): LogIndex | null {
-  if (!state.hasBeenMember || !isConfigurationCommitted(state) || isMember(state, state.configuration))
+  if (!state.hasBeenMember || !isConfigurationCommitted(state) || isSelfMember(state, state.configuration))
     return null;
   return getLatestConfiguration(state).index;
 }
 
 /**
- * Lists all members that this node may have to contact. Includes members removed by an uncommitted change, which may
- * be rolled back, or by the last committed one, because removed nodes must be informed.
+ * Lists all members that this node may have to contact. This includes those removed by an uncommitted change, which
+ * may be rolled back, and those removed by the last committed change, which must still be told.
  */
 export function listKnownMembers(state: CoreState): readonly Member[] {
   const members = new Map<NodeId, Member>();

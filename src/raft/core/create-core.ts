@@ -5,7 +5,7 @@ import type { SnapshotInfo } from '../model/snapshot.ts';
 import type { HardState } from './effects.ts';
 import { createLog, getLastTerm, type TermRun } from './log.ts';
 import type { LoggedConfiguration } from './quorum.ts';
-import { type CoreOptions, type CoreState, isMember, resetElectionTimer } from './state.ts';
+import { type CoreOptions, type CoreState, isSelfMember, resetElectionTimer } from './state.ts';
 
 /** The durable state that a core starts from. */
 export interface RestoredCoreState {
@@ -23,7 +23,7 @@ export interface RestoredCoreState {
   readonly snapshot: SnapshotInfo | null;
   /**
    * Whether the data may be an old copy. If so, the node neither votes nor campaigns until a majority, including
-   * itself, has found the data complete (the `compared` input). False by default.
+   * itself, has found the data complete (see abstention.ts). False by default.
    */
   readonly mayBeOldCopy?: boolean;
   /** How many times the node has started with this data, including this start. 1 by default. */
@@ -95,7 +95,7 @@ export function createCore(options: CoreOptions, restored: RestoredCoreState): C
     heldProposals: [],
     heldProposalBytes: 0,
   };
-  state.hasBeenMember = allConfigurations.some(({ configuration }) => isMember(state, configuration));
+  state.hasBeenMember = allConfigurations.some(({ configuration }) => isSelfMember(state, configuration));
   resetElectionTimer(state);
   return state;
 }

@@ -6,20 +6,20 @@ import {
   recordConfigurations,
   rollBackConfigurations,
 } from './configuration-log.ts';
-import type { CoreEvent, Effects, Halt, HardState, Outcome, Outgoing } from './effects.ts';
+import type { CoreEvent, Effects, Halt, HardState, Outcome, OutgoingMessage } from './effects.ts';
 import type { LogRead } from './inputs.ts';
 import { appendToLog, getWindowRange, truncateFrom } from './log.ts';
 import type { Message } from './messages.ts';
-import { type CoreState, getApplicableIndex, isMember } from './state.ts';
+import { type CoreState, getApplicableIndex, isSelfMember } from './state.ts';
 
 /**
- * The working context of one `step`: the core's state and the effects collected so far. `buildEffects` turns it into
- * `Effects`; that type and `Persist` document the fields.
+ * The working context of one `step`: the core's state and the effects collected so far. The fields are documented on
+ * `Effects` and `Persist`, which `buildEffects` creates from it.
  */
 export interface Draft {
   readonly state: CoreState;
-  readonly sendBeforePersist: Outgoing[];
-  readonly sendAfterPersist: Outgoing[];
+  readonly sendBeforePersist: OutgoingMessage[];
+  readonly sendAfterPersist: OutgoingMessage[];
   readonly appendedEntries: Entry[];
   snapshot: SnapshotInfo | undefined;
   truncateFrom: LogIndex | undefined;
@@ -48,7 +48,7 @@ export function createDraft(state: CoreState): Draft {
   };
 }
 
-/** Queues a response, to be sent once everything that it promises is durable. */
+/** Queues a response. It is sent only after this step's changes, and all earlier ones, are durable. */
 export function reply(draft: Draft, to: NodeId, requestId: number, message: Message): void {
   draft.sendAfterPersist.push({ to, requestId, message });
 }
@@ -71,8 +71,8 @@ export function truncateLog(draft: Draft, index: LogIndex): void {
   draft.truncateFrom = index;
   const newLastIndex = logIndex(index - 1);
   if (state.durableIndex > newLastIndex) state.durableIndex = newLastIndex;
-  for (const pending of state.pendingPersists)
-    if (pending.lastIndex > newLastIndex) pending.lastIndex = newLastIndex;
+  for (const pendingPersist of state.pendingPersists)
+    if (pendingPersist.lastIndex > newLastIndex) pendingPersist.lastIndex = newLastIndex;
   if (rollBackConfigurations(state, index)) onConfigurationChanged(draft);
 }
 
@@ -82,7 +82,7 @@ export function truncateLog(draft: Draft, index: LogIndex): void {
  */
 export function onConfigurationChanged(draft: Draft): void {
   const { state } = draft;
-  if (isMember(state, state.configuration)) state.hasBeenMember = true;
+  if (isSelfMember(state, state.configuration)) state.hasBeenMember = true;
   draft.events.push(createConfigurationEvent(state));
 }
 
@@ -97,7 +97,7 @@ export function buildEffects(draft: Draft): Effects {
     sendBeforePersist: draft.sendBeforePersist,
     persist: buildPersist(draft),
     sendAfterPersist: draft.sendAfterPersist,
-    committed: takeCommitted(state),
+    committed: takeNewlyCommitted(state),
     outcomes: draft.outcomes,
     logReads: draft.logReads,
     events: draft.events,
@@ -109,7 +109,7 @@ export function buildEffects(draft: Draft): Effects {
 function buildPersist(draft: Draft): Effects['persist'] {
   const { state, snapshot, truncateFrom, compactThrough } = draft;
   const changesLog = [snapshot, truncateFrom, compactThrough, draft.appendedEntries[0]].some(
-    (it) => it !== undefined,
+    (change) => change !== undefined,
   );
   if (!changesLog && !draft.hardStateChanged) return null;
   state.lastSequence = getNextPersistSequence(state);
@@ -134,7 +134,7 @@ function copyHardState({ currentTerm, votedFor, abstainThrough, outdatedBy }: Co
 }
 
 /** Returns the committed, durable entries that the runtime has not been given yet, and marks them as reported. */
-function takeCommitted(state: CoreState): Effects['committed'] {
+function takeNewlyCommitted(state: CoreState): Effects['committed'] {
   const from = logIndex(state.reportedCommitIndex + 1);
   const through = getApplicableIndex(state);
   if (through < from) return null;

@@ -12,9 +12,9 @@ export interface HardState {
   readonly currentTerm: Term;
   readonly votedFor: NodeId | null;
   /**
-   * The last index of truncated entries that this node may have acknowledged; 0 if there are none. Until a leader has
-   * replicated the log through this index again, the node does not campaign, and votes as if it still had the
-   * entries.
+   * The last index of entries that this node truncated on startup and may have acknowledged; 0 if there are none.
+   * Until a leader has replicated the log through this index again, the node does not campaign, and votes as if it
+   * still had the entries.
    */
   readonly abstainThrough: LogIndex;
   /**
@@ -25,7 +25,7 @@ export interface HardState {
 }
 
 /** A message for the runtime to send. */
-export interface Outgoing {
+export interface OutgoingMessage {
   readonly to: NodeId;
   readonly requestId: number;
   readonly message: Message;
@@ -58,7 +58,10 @@ export type ChangeRefusal =
   | { readonly reason: 'not-leader' | 'change-in-progress' }
   /** The current configuration, at `index`, is not the one that the client expected. */
   | { readonly reason: 'expectation-failed'; readonly index: LogIndex }
-  /** The new voters would have no majority once the nodes in `reserved` stop, which they have permission to do. */
+  /**
+   * The new voters would have no majority once the nodes in `reserved`, which hold a permission to stop, have
+   * stopped.
+   */
   | { readonly reason: 'stop-reserved'; readonly reserved: readonly NodeId[] }
   /** The new voters would have no majority, because the nodes in `silent` do not respond to the leader. */
   | { readonly reason: 'quorum-at-risk'; readonly silent: readonly NodeId[]; readonly quorum: number }
@@ -68,7 +71,7 @@ export type ChangeRefusal =
 /**
  * Why a leadership transfer failed. This node continues as the leader, unless another one was elected independently.
  */
-export type TransferRefusal =
+export type TransferRejectReason =
   | 'not-leader'
   | 'transfer-in-progress'
   /** The target is not a voter; or no target was given, and the leader hears from no other voter. */
@@ -90,7 +93,7 @@ export type Outcome =
   | {
       readonly type: 'transferRejected';
       readonly transferId: number;
-      readonly reason: TransferRefusal;
+      readonly reason: TransferRejectReason;
     }
   | { readonly type: 'committed'; readonly proposalId: number; readonly index: LogIndex; readonly term: Term }
   | { readonly type: 'rejected'; readonly proposalId: number; readonly reason: RejectReason }
@@ -101,7 +104,7 @@ export type Outcome =
   | { readonly type: 'readRejected'; readonly readId: number; readonly reason: RejectReason };
 
 /** Entries that are committed and durable on this node. */
-export interface Committed {
+export interface CommittedRange {
   readonly from: LogIndex;
   readonly through: LogIndex;
   /**
@@ -123,10 +126,10 @@ export interface Committed {
  * 5. Settle proposals and reads with `outcomes`.
  */
 export interface Effects {
-  readonly sendBeforePersist: readonly Outgoing[];
+  readonly sendBeforePersist: readonly OutgoingMessage[];
   readonly persist: Persist | null;
-  readonly sendAfterPersist: readonly Outgoing[];
-  readonly committed: Committed | null;
+  readonly sendAfterPersist: readonly OutgoingMessage[];
+  readonly committed: CommittedRange | null;
   readonly outcomes: readonly Outcome[];
   /** Entries to read from the log store and return as `logRead` inputs. */
   readonly logReads: readonly LogRead[];
@@ -152,7 +155,7 @@ export type CoreEvent =
       readonly reason: string;
     }
   | { readonly type: 'leader'; readonly leaderId: NodeId; readonly term: Term }
-  // This node again has the entries through `index` that it had truncated: see `HardState.abstainThrough`.
+  // This node has received the entries through `index` again, after truncating them: see `HardState.abstainThrough`.
   | { readonly type: 'caughtUp'; readonly index: LogIndex }
   /** Node `by` has seen votes or entries that this node no longer has. This node no longer votes. */
   | { readonly type: 'outdated'; readonly by: NodeId }

@@ -20,8 +20,8 @@ import {
   type Ballot,
   type CoreState,
   hasRecentLeaderContact,
-  isMember,
-  isVotingMember,
+  isSelfCurrentVoter,
+  isSelfMember,
   mayCampaign,
   resetElectionTimer,
 } from './state.ts';
@@ -30,7 +30,7 @@ import {
 export function campaign(draft: Draft): void {
   const { state } = draft;
   if (!hasCompleteData(state) || !mayCampaign(state)) {
-    // This node cannot campaign, so it keeps waiting. The previous leader has timed out.
+    // This node cannot campaign, so it only forgets the leader that timed out, and keeps waiting.
     resetElectionTimer(state);
     state.leaderId = null;
     checkSelfRemoval(draft);
@@ -46,7 +46,7 @@ export function campaign(draft: Draft): void {
 /** Reports this node's removal if its own log contains the committed configuration that removes it (§6). */
 function checkSelfRemoval(draft: Draft): void {
   const index = findSelfRemovalIndex(draft.state);
-  if (index !== null) reportRemoval(draft, index);
+  if (index !== null) emitRemovalAfterDelay(draft, index);
 }
 
 /**
@@ -56,14 +56,14 @@ function checkSelfRemoval(draft: Draft): void {
 const REMOVAL_DELAY_TIMEOUTS = 3;
 
 /**
- * Emits the `removed` event, but only after a delay. The source of the report may be behind: if a later configuration
- * added this node again, the leader sends it entries in the meantime.
+ * Emits the `removed` event if the delay since the first report has passed. The reporter may be behind: if a later
+ * configuration added this node again, the leader sends it entries during the delay.
  */
-function reportRemoval(draft: Draft, index: LogIndex): void {
+function emitRemovalAfterDelay(draft: Draft, index: LogIndex): void {
   const { state } = draft;
   state.removalReportedMs ??= state.nowMs;
-  const timeoutMs = REMOVAL_DELAY_TIMEOUTS * state.options.electionTimeoutMsMax;
-  if (state.nowMs - state.removalReportedMs >= timeoutMs) draft.events.push({ type: 'removed', index });
+  const delayMs = REMOVAL_DELAY_TIMEOUTS * state.options.electionTimeoutMsMax;
+  if (state.nowMs - state.removalReportedMs >= delayMs) draft.events.push({ type: 'removed', index });
 }
 
 /** Handles RequestVote (figure 2). */
@@ -86,8 +86,8 @@ export function receiveRequestVote(
       state.votedFor = request.candidateId;
       draft.hardStateChanged = true;
     }
-    // Leave the pre-vote, or a late response could make this node campaign against the candidate that it just voted
-    // for.
+    // Abandon this node's own pre-vote, or a late response could make it campaign against the candidate that it just
+    // voted for.
     if (state.role === 'pre-candidate') becomeFollower(draft, state.currentTerm, null, 'voted-for-another');
     // Only a granted vote resets the election timer.
     resetElectionTimer(state);
@@ -102,8 +102,8 @@ export function receiveRequestVote(
 const LEADERLESS_TIMEOUTS_MAX = 3;
 
 /**
- * Handles PreVote. A response is not a promise and changes no term (dissertation 9.6). Prefers candidates that this
- * node can connect to, because it could not forward requests to an unreachable leader.
+ * Handles PreVote. A response is not a promise and changes no term (dissertation 9.6). At first, denies a candidate
+ * that this node cannot connect to, because it could not forward requests to such a leader.
  */
 export function receivePreVote(
   draft: Draft,
@@ -120,7 +120,7 @@ export function receivePreVote(
     !hasRecentLeaderContact(state) &&
     !isLeaderWithQuorum(state) &&
     (isCandidateReachable || isLeaderlessTooLong(state)) &&
-    isUpToDate(state, request);
+    isCandidateLogUpToDate(state, request);
   state.blocksCandidate ||= isBlockingCandidate(state, request);
   const removalIndex = voteGranted ? undefined : findCandidateRemovalIndex(state, request);
   reply(draft, from, requestId, {
@@ -131,13 +131,16 @@ export function receivePreVote(
   });
 }
 
-/** Whether this node may be blocking the election: it neither votes for the candidate nor may campaign itself. */
+/**
+ * Whether this node may be why no leader gets elected: it denies its vote because its own log is newer, but is not
+ * allowed to campaign itself.
+ */
 function isBlockingCandidate(state: CoreState, request: PreVote): boolean {
   return (
     state.role === 'follower' &&
     !mayCampaign(state) &&
     isLeaderlessTooLong(state) &&
-    !isUpToDate(state, request)
+    !isCandidateLogUpToDate(state, request)
   );
 }
 
@@ -188,7 +191,7 @@ export function receiveTimeoutNow(draft: Draft, from: NodeId, requestId: number,
   const isStale = request.term < state.currentTerm || state.role === 'leader';
   if (!isStale) {
     if (request.term > state.currentTerm) becomeFollower(draft, request.term, request.leaderId, 'newer-term');
-    if (isVotingMember(state) && hasCompleteData(state)) {
+    if (isSelfCurrentVoter(state) && hasCompleteData(state)) {
       becomeCandidate(draft, 'transfer');
       requestVotes(draft);
       countVotes(draft);
@@ -204,9 +207,9 @@ export function receiveTimeoutNow(draft: Draft, from: NodeId, requestId: number,
 function receiveRemovalReport(draft: Draft, index: LogIndex): void {
   const { state } = draft;
   const latest = getLatestConfiguration(state);
-  const isCurrent =
-    index > latest.index || (index === latest.index && !isMember(state, latest.configuration));
-  if (state.hasBeenMember && isCurrent) reportRemoval(draft, index);
+  const isReportCurrent =
+    index > latest.index || (index === latest.index && !isSelfMember(state, latest.configuration));
+  if (state.hasBeenMember && isReportCurrent) emitRemovalAfterDelay(draft, index);
 }
 
 /**
@@ -215,8 +218,8 @@ function receiveRemovalReport(draft: Draft, index: LogIndex): void {
  */
 export function countSelfVote(draft: Draft, durableSequence: number): void {
   const { ballot, options } = draft.state;
-  const voteSequence = ballot?.ownVoteSequence ?? null;
-  if (ballot === null || voteSequence === null || voteSequence > durableSequence) return;
+  const selfVoteSequence = ballot?.ownVoteSequence ?? null;
+  if (ballot === null || selfVoteSequence === null || selfVoteSequence > durableSequence) return;
   ballot.granted.add(options.id);
   countVotes(draft);
 }
@@ -273,14 +276,14 @@ function mayVoteFor(state: CoreState, request: RequestVote): boolean {
   if (request.term !== state.currentTerm || mustAbstain(state, request.candidateId) || !state.hasBeenMember)
     return false;
   if (state.votedFor !== null && state.votedFor !== request.candidateId) return false;
-  return isUpToDate(state, request);
+  return isCandidateLogUpToDate(state, request);
 }
 
 /**
  * Whether the candidate's log is at least as up to date as this node's: its last term is later, or the terms are
  * equal and it is at least as long (§5.4.1).
  */
-function isUpToDate(state: CoreState, request: RequestVote | PreVote): boolean {
+function isCandidateLogUpToDate(state: CoreState, request: RequestVote | PreVote): boolean {
   if (!coversTruncatedEntries(state, request)) return false;
   const localLastTerm = getLastTerm(state.log);
   if (request.lastLogTerm !== localLastTerm) return request.lastLogTerm > localLastTerm;
@@ -288,9 +291,9 @@ function isUpToDate(state: CoreState, request: RequestVote | PreVote): boolean {
 }
 
 /**
- * Whether the candidate's log is as up to date as the entries that this node truncated at recovery, through index
- * `abstainThrough`. They are assumed to have the latest possible term, `startTerm`, so the node grants no vote that
- * it would have refused with them.
+ * Whether the candidate's log is as up to date as the entries that this node truncated on startup, through index
+ * `abstainThrough`. Their term is unknown, so the highest possible one, `startTerm`, is assumed. The node thus grants
+ * no vote that it would have denied with those entries.
  */
 function coversTruncatedEntries(
   { abstainThrough, startTerm }: CoreState,

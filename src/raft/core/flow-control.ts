@@ -5,7 +5,7 @@
  * How long data may queue on the link to a peer. Queued data delays everything that is sent after it: heartbeats, and
  * the entries for other peers.
  */
-const QUEUE_DELAY_MS = 25;
+const TARGET_QUEUE_DELAY_MS = 25;
 
 const LIMIT_BYTES_MIN = 64 * 1024;
 const LIMIT_BYTES_MAX = 4 * 1024 * 1024;
@@ -17,20 +17,22 @@ const LIMIT_BYTES_MAX = 4 * 1024 * 1024;
 const REQUEST_FRACTION_MIN = 1 / 4;
 
 /** The shortest interval from which a rate is computed, because clocks are imprecise. */
-const SAMPLE_MS_MIN = 0.1;
+const SAMPLE_INTERVAL_MS_MIN = 0.1;
 
 /** Network conditions change, so the measurement restarts after this time. */
 const MEASUREMENT_PERIOD_MS = 10_000;
 
 /**
- * The flow control state of one peer. The limit is `bytesPerMs * (quickestMs + QUEUE_DELAY_MS)`. It uses the highest
- * measured rate, because that reflects the link; a disk or CPU slows down only some of the samples.
+ * The flow control state of one peer. The limit is the throughput times the sum of the shortest round trip and
+ * `TARGET_QUEUE_DELAY_MS`. The highest measured throughput is used, because it reflects the link: a slow disk or CPU
+ * lowers only some of the samples.
  */
 export interface FlowControl {
   /** The maximum number of unacknowledged bytes of entries and snapshots. */
   limitBytes: number;
-  /** The total bytes that the peer has acknowledged. `deliveredMs` is the time of the last acknowledgement. */
+  /** The total bytes that the peer has acknowledged. */
   deliveredBytes: number;
+  /** When the peer last acknowledged data. */
   deliveredMs: number;
   /** When the current measurement started. */
   sinceMs: number;
@@ -48,8 +50,8 @@ interface SentRequest {
 }
 
 /**
- * The total bytes that a peer had acknowledged when a request was sent. The response yields a rate: the bytes
- * acknowledged since then, over the time since `sinceMs`.
+ * The starting point of a throughput sample, captured when a request is sent. The sample is the bytes acknowledged
+ * beyond `bytes` when the response arrives, divided by the time since `sinceMs`.
  */
 export interface DeliveryBaseline {
   readonly bytes: number;
@@ -109,12 +111,13 @@ export function updateFlowControl(
     restartFlowMeasurement(flow, nowMs);
     return;
   }
+  // Ignore a request that was sent before the current measurement started.
   if (sentAtMs < flow.sinceMs) return;
   flow.quickestMs = Math.min(flow.quickestMs, nowMs - sentAtMs);
-  const bytesPerMs =
+  const sampleBytesPerMs =
     (flow.deliveredBytes - delivered.bytes) /
-    Math.max(SAMPLE_MS_MIN, nowMs - Math.min(sentAtMs, delivered.sinceMs));
-  flow.bytesPerMs = Math.max(flow.bytesPerMs, bytesPerMs);
-  const capacityBytes = flow.bytesPerMs * (flow.quickestMs + QUEUE_DELAY_MS);
+    Math.max(SAMPLE_INTERVAL_MS_MIN, nowMs - Math.min(sentAtMs, delivered.sinceMs));
+  flow.bytesPerMs = Math.max(flow.bytesPerMs, sampleBytesPerMs);
+  const capacityBytes = flow.bytesPerMs * (flow.quickestMs + TARGET_QUEUE_DELAY_MS);
   flow.limitBytes = Math.round(Math.min(LIMIT_BYTES_MAX, Math.max(LIMIT_BYTES_MIN, capacityBytes)));
 }

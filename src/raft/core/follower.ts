@@ -2,18 +2,18 @@
 
 import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import { decodeLevelEntry, type Entry, findUnknownKind } from '../model/entry.ts';
-import { followCommitIndex } from './commit.ts';
+import { adoptLeaderCommit } from './commit.ts';
 import { appendEntries, type Draft, reply, truncateLog } from './draft.ts';
 import { getRunFirstIndex, getTermAt } from './log.ts';
 import type { AppendEntries, AppendEntriesResponse, Conflict, InstallSnapshot } from './messages.ts';
 import { isLowOnSpace } from './proposals.ts';
 import { becomeFollower } from './roles.ts';
-import { containsEntry } from './snapshots.ts';
+import { hasCommittedEntry } from './snapshots.ts';
 import { type CoreState, resetElectionTimer } from './state.ts';
 
 /**
- * Handles AppendEntries (figure 2). Every request gets a response, which waits until all entries accepted before it
- * are durable: a duplicate request must not be acknowledged before the original.
+ * Handles AppendEntries (figure 2). Every request gets a response, which is sent once all entries accepted so far are
+ * durable. This also holds for a duplicate request, whose entries may still be being written.
  */
 export function receiveAppendEntries(
   draft: Draft,
@@ -31,8 +31,9 @@ export function receiveAppendEntries(
 }
 
 /**
- * Handles InstallSnapshot (figure 13). The leader sends chunks until this node has the snapshot's last entry, either
- * through `installSnapshot` or from log entries that arrived in the meantime.
+ * Handles InstallSnapshot (figure 13); the runtime stores the chunk itself. `success` stays false, so the leader
+ * keeps sending chunks, until this node has the snapshot's last entry, either through `installSnapshot` or from log
+ * entries that arrived in the meantime.
  */
 export function receiveInstallSnapshot(
   draft: Draft,
@@ -41,11 +42,13 @@ export function receiveInstallSnapshot(
   request: InstallSnapshot,
 ): void {
   const { state } = draft;
-  const { lastIncludedIndex: index, lastIncludedTerm, offset, data } = request;
-  const isWellFormed = index > 0 && lastIncludedTerm > 0 && lastIncludedTerm <= request.term;
+  const { lastIncludedIndex: snapshotIndex, lastIncludedTerm, offset, data } = request;
+  const hasValidIndexAndTerm = snapshotIndex > 0 && lastIncludedTerm > 0 && lastIncludedTerm <= request.term;
   const success =
-    isWellFormed && acceptLeader(draft, request) && containsEntry(state, index, lastIncludedTerm);
-  if (success) followCommitIndex(draft, index, index);
+    hasValidIndexAndTerm &&
+    acceptLeader(draft, request) &&
+    hasCommittedEntry(state, snapshotIndex, lastIncludedTerm);
+  if (success) adoptLeaderCommit(draft, snapshotIndex, snapshotIndex);
   const { currentTerm: term } = state;
   const receivedBytes = offset + data.length;
   reply(draft, from, requestId, { type: 'installSnapshotResponse', term, success, receivedBytes });
@@ -75,17 +78,18 @@ function acceptEntries(draft: Draft, request: AppendEntries): AppendEntriesRespo
   if (conflict !== undefined) return createAppendRejection(state, conflict);
   const existingCount = countExistingEntries(state, request.entries);
   const newEntries = request.entries.slice(existingCount);
-  const firstIndex = newEntries[0]?.index;
+  const firstNewIndex = newEntries[0]?.index;
   // The leader contradicts an entry that is committed here. That would violate Leader Completeness (§5.4.3), so
   // reject the request.
-  if (firstIndex !== undefined && firstIndex <= state.commitIndex) return createAppendRejection(state);
-  if (!checkEntriesSupported(draft, newEntries)) return createAppendRejection(state);
-  if (firstIndex !== undefined && firstIndex <= state.log.lastIndex) truncateLog(draft, firstIndex);
+  if (firstNewIndex !== undefined && firstNewIndex <= state.commitIndex) return createAppendRejection(state);
+  if (!checkSupportedOrHalt(draft, newEntries)) return createAppendRejection(state);
+  if (firstNewIndex !== undefined && firstNewIndex <= state.log.lastIndex) truncateLog(draft, firstNewIndex);
   appendEntries(draft, newEntries);
   const matchedThrough = logIndex(request.prevLogIndex + request.entries.length);
-  followCommitIndex(draft, request.leaderCommit, matchedThrough);
+  adoptLeaderCommit(draft, request.leaderCommit, matchedThrough);
   endAbstentionIfCaughtUp(draft, matchedThrough);
-  // The response also reports the number of committed entries that are not applied yet, and the free disk space.
+  // The response also reports the number of committed entries that are not applied yet, and the free disk space if it
+  // is low.
   const { currentTerm: term, unapplied, spareBytes } = state;
   return {
     type: 'appendEntriesResponse',
@@ -124,7 +128,7 @@ function countExistingEntries(state: CoreState, entries: readonly Entry[]): numb
  * Returns whether this version supports the kinds of `entries` and any cluster feature level that they set. If not,
  * halts the node, which must not acknowledge them.
  */
-function checkEntriesSupported(draft: Draft, entries: readonly Entry[]): boolean {
+function checkSupportedOrHalt(draft: Draft, entries: readonly Entry[]): boolean {
   for (const entry of entries) {
     const unknownKind = findUnknownKind(entry.command);
     const level = decodeLevelEntry(entry.command) ?? 0;
@@ -157,10 +161,12 @@ function isWellFormed(request: AppendEntries): boolean {
 }
 
 /**
- * Ends the restriction on voting (`abstainThrough`) once the log again has all truncated entries that this node may
- * have acknowledged. They must already be durable: hard state is written before entries, so after a crash between the
- * two writes the node would vote without them. The restriction therefore ends with the first heartbeat after they are
- * written.
+ * Clears `abstainThrough`, which restricts voting, once the log again has all truncated entries that this node may
+ * have acknowledged.
+ *
+ * The entries must already be durable. Hard state is written before entries, so clearing it in the same write could,
+ * after a crash, let the node vote without them. It is therefore cleared by the first request that arrives after they
+ * are written.
  */
 function endAbstentionIfCaughtUp(draft: Draft, matchedThrough: LogIndex): void {
   const { state } = draft;
@@ -177,8 +183,8 @@ function createAppendRejection(state: CoreState, conflict?: Conflict): AppendEnt
 }
 
 /**
- * Converts free space to the value sent to the leader: 0 if the disk accepts no more writes, and at least 1 while it
- * still accepts commands that need little space.
+ * Converts free space to the value sent to the leader: 0 if the disk accepts no more writes, and otherwise at least
+ * 1, even if only the reserved space is left.
  */
 function toReportedSpareBytes(spareBytes: number): number {
   return spareBytes === Number.NEGATIVE_INFINITY ? 0 : Math.max(1, Math.floor(spareBytes));

@@ -7,10 +7,10 @@ import type { Message } from './messages.ts';
 /** All inputs of the core. It has no access to a clock, the network or a disk. */
 export type Input =
   /**
-   * Time has passed on the monotonic clock. Process a tick before other pending inputs.
-   * - `unapplied`: committed entries that the state machine has not applied; 0 by default.
+   * Time has passed on the monotonic clock. The runtime must deliver a tick before other pending inputs.
+   * - `unapplied`: number of committed entries that the state machine has not applied; 0 by default.
    * - `spareBytes`: disk space available for entries; infinite by default.
-   * - `wallMs`: Unix time in milliseconds, for the entries of a new leader; 0 by default.
+   * - `wallMs`: Unix time in milliseconds, to timestamp the entries of a new leader; 0 by default.
    */
   | {
       readonly type: 'tick';
@@ -31,8 +31,8 @@ export type Input =
       readonly isReachable?: boolean;
     }
   /**
-   * Node `by` has checked this node's data for losses, against what it remembers of this node: see
-   * `receiveComparison`.
+   * Peer `by` has compared this node's data with what it remembers of this node, to detect data loss. `finding` is
+   * its verdict: see `receiveDataVerdict`.
    */
   | ({ readonly type: 'compared'; readonly by: NodeId; readonly finding: Finding } & FindingBasis)
   /** Clients propose commands, which are appended as one batch. */
@@ -48,8 +48,8 @@ export type Input =
   /** The last part of a leader's snapshot has arrived, and the snapshot is intact. */
   | { readonly type: 'snapshotReceived'; readonly snapshot: SnapshotInfo }
   /**
-   * This node has saved a snapshot of its state machine. A restart does not need the log up to `coveredThrough`, even
-   * if this snapshot turns out to be damaged.
+   * This node has saved a snapshot of its state machine. The log may be compacted up to `coveredThrough`: a restart
+   * does not need those entries, even if this snapshot turns out to be damaged.
    */
   | {
       readonly type: 'snapshotSaved';
@@ -70,15 +70,15 @@ export interface Proposal {
   /** The encoded payload of the future entry. */
   readonly command: Uint8Array;
   /**
-   * Whether the command needs free disk space. If not, it may use the space that each node holds in reserve. False by
-   * default.
+   * Whether the command is rejected when the disk is low on space. If not, it may use the space that each node holds
+   * in reserve. False by default.
    */
   readonly needsSpace?: boolean;
   /** Whether to reject this proposal if the previous one in the batch is rejected. */
   readonly isChained?: boolean;
 }
 
-/** The complete requested membership: at least one voter, no duplicates. */
+/** A request to change the membership. It lists the complete new membership: at least one voter, no duplicates. */
 export interface ChangeRequest {
   readonly changeId: number;
   readonly voters: readonly Member[];

@@ -111,8 +111,11 @@ export function truncateFrom(log: CoreLog, index: LogIndex): void {
   log.lastIndex = logIndex(index - 1);
 }
 
-/** Drops the entries up to `index`, which a snapshot covers. */
-export function dropThrough(log: CoreLog, index: LogIndex): void {
+/**
+ * Moves `baseIndex` up to `index`, which a snapshot covers, and forgets the terms before it. The window is trimmed
+ * separately.
+ */
+export function compactLogThrough(log: CoreLog, index: LogIndex): void {
   const position = findRunPosition(log, index);
   const { term } = requirePresent(log.runs[position], 'term run');
   log.runs.splice(0, position + 1, { firstIndex: index, term });
@@ -129,13 +132,18 @@ export function isInWindow(log: CoreLog, index: LogIndex): boolean {
 }
 
 /**
- * Returns entries of the window, starting at `from`: at least one, and at most `entriesMax` or `bytesMax` of
- * commands.
+ * Returns a batch of entries from the window, starting at `fromIndex`. It has at most `entriesMax` entries and
+ * `bytesMax` bytes of commands, but the first entry is included whatever its size.
  */
-export function getWindowBatch(log: CoreLog, from: LogIndex, bytesMax: number, entriesMax: number): Entry[] {
+export function getWindowBatch(
+  log: CoreLog,
+  fromIndex: LogIndex,
+  bytesMax: number,
+  entriesMax: number,
+): Entry[] {
   const batch: Entry[] = [];
   let bytes = 0;
-  for (let i = from - log.windowFirstIndex; i < log.window.length && batch.length < entriesMax; i++) {
+  for (let i = fromIndex - log.windowFirstIndex; i < log.window.length && batch.length < entriesMax; i++) {
     const entry = log.window[i];
     if (entry === undefined || (batch.length > 0 && bytes + entry.command.length > bytesMax)) break;
     bytes += entry.command.length;
@@ -144,10 +152,14 @@ export function getWindowBatch(log: CoreLog, from: LogIndex, bytesMax: number, e
   return batch;
 }
 
-/** Returns the entries from `from` to `through`, inclusive; null if some are no longer in the window. */
-export function getWindowRange(log: CoreLog, from: LogIndex, through: LogIndex): readonly Entry[] | null {
-  if (from < log.windowFirstIndex) return null;
-  return log.window.slice(from - log.windowFirstIndex, through - log.windowFirstIndex + 1);
+/** Returns the entries from `fromIndex` to `throughIndex`, inclusive; null if some are no longer in the window. */
+export function getWindowRange(
+  log: CoreLog,
+  fromIndex: LogIndex,
+  throughIndex: LogIndex,
+): readonly Entry[] | null {
+  if (fromIndex < log.windowFirstIndex) return null;
+  return log.window.slice(fromIndex - log.windowFirstIndex, throughIndex - log.windowFirstIndex + 1);
 }
 
 /**

@@ -15,10 +15,10 @@ import type { ChangeRefusal } from './effects.ts';
 import type { ChangeRequest } from './inputs.ts';
 import type { CatchUp, MembershipChange } from './membership-state.ts';
 import { hasRecentContact, reconcilePeers } from './peers.ts';
-import { areSameIds, areSameMembers, containsId, getVoterIds } from './quorum.ts';
+import { areSameMembers, containsId, getVoterIds, haveSameIds } from './quorum.ts';
 import { replicateToAll } from './replication.ts';
 import { becomeFollower } from './roles.ts';
-import { type CoreState, hasCommittedInTerm, isVotingMember } from './state.ts';
+import { type CoreState, hasCommittedInOwnTerm, isSelfCurrentVoter } from './state.ts';
 import { handOverLeadership } from './transfer.ts';
 
 /** Catch-up fails if a learner makes no progress for this many election timeouts. */
@@ -35,8 +35,11 @@ type CatchUpProgress =
   | { readonly type: 'done' }
   | { readonly type: 'failed'; readonly behind: readonly NodeId[] };
 
-/** Handles a request for a membership change. Only one change runs at a time; `advanceChange` performs its steps. */
-export function receiveChange(draft: Draft, request: ChangeRequest): void {
+/**
+ * Handles a request for a membership change. Only one change runs at a time; `advanceMembershipChange` performs its
+ * steps.
+ */
+export function receiveMembershipChange(draft: Draft, request: ChangeRequest): void {
   const { state } = draft;
   const refusal = findChangeRefusal(state, request);
   if (refusal !== null) {
@@ -44,15 +47,15 @@ export function receiveChange(draft: Draft, request: ChangeRequest): void {
     return;
   }
   state.change = createChange(state, request);
-  advanceChange(draft);
+  advanceMembershipChange(draft);
 }
 
 /** Returns why a change would be refused now, or null if it would start. Does not change the state. */
-export function previewChange(state: CoreState, request: ChangeRequest): ChangeRefusal | null {
+export function previewMembershipChange(state: CoreState, request: ChangeRequest): ChangeRefusal | null {
   const refusal = findChangeRefusal(state, request);
   if (refusal !== null) return refusal;
-  const step = planNextStep(state, createChange(state, request));
-  return step.type === 'fail' ? step.refusal : null;
+  const nextAction = planNextAction(state, createChange(state, request));
+  return nextAction.type === 'fail' ? nextAction.refusal : null;
 }
 
 /** Creates the state of a change. `before` is the configuration to restore if the change fails. */
@@ -77,15 +80,15 @@ function findChangeRefusal(state: CoreState, request: ChangeRequest): ChangeRefu
     return { reason: 'expectation-failed', index };
   const isInProgress =
     state.change !== null || configuration.oldVoters !== null || !isConfigurationCommitted(state);
-  // A learner that was elected leader only cleans up an interrupted change and then steps down, which would abandon a
-  // new one.
-  return isInProgress || !isVotingMember(state) ? { reason: 'change-in-progress' } : null;
+  // A non-voter can be the leader, but only to finish an interrupted change. It then steps down, which would abandon
+  // a new change.
+  return isInProgress || !isSelfCurrentVoter(state) ? { reason: 'change-in-progress' } : null;
 }
 
 /**
  * Whether the request keeps a voter's id but changes its incarnation (the id of its data directory). One id would
  * then stand for two nodes, whose votes and acknowledgements could not be told apart, so the voter must be removed
- * first. Such a request is based on an older configuration in which the node was not a voter.
+ * first. The client must have seen an older configuration, so this counts as `expectation-failed`.
  */
 function wouldReplaceVoter({ voters }: Configuration, request: ChangeRequest): boolean {
   return [...request.voters, ...request.learners].some(({ id, incarnation }) =>
@@ -98,17 +101,17 @@ function wouldReplaceVoter({ voters }: Configuration, request: ChangeRequest): b
  * timeout. A new leader completes an earlier leader's joint configuration, even though it did not receive the
  * request.
  */
-export function advanceChange(draft: Draft): void {
+export function advanceMembershipChange(draft: Draft): void {
   const { state } = draft;
   // Until an entry of its own term is committed, a leader may not know the latest configuration.
-  if (state.role !== 'leader' || !hasCommittedInTerm(state) || !isConfigurationCommitted(state)) return;
+  if (state.role !== 'leader' || !hasCommittedInOwnTerm(state) || !isConfigurationCommitted(state)) return;
   const { configuration } = state;
   if (configuration.oldVoters !== null) {
     appendConfiguration(draft, { ...configuration, oldVoters: null });
     return;
   }
   if (state.change !== null) advanceRequestedChange(draft, state.change);
-  if (state.role === 'leader' && !isVotingMember(state)) stepDownAsNonVoter(draft);
+  if (state.role === 'leader' && !isSelfCurrentVoter(state)) stepDownAsNonVoter(draft);
 }
 
 /** Advances the change that was requested from this leader, or rolls it back if it has failed. */
@@ -116,43 +119,43 @@ function advanceRequestedChange(draft: Draft, change: MembershipChange): void {
   const { configuration } = draft.state;
   const { target, before, refusal } = change;
   if (refusal !== null) {
-    if (isSameConfiguration(configuration, before)) rejectChange(draft, change, refusal);
+    if (isSameStableConfiguration(configuration, before)) rejectChange(draft, change, refusal);
     else appendConfiguration(draft, before);
     return;
   }
-  if (isSameConfiguration(configuration, target)) {
+  if (isSameStableConfiguration(configuration, target)) {
     draft.state.change = null;
     const { index } = getLatestConfiguration(draft.state);
     draft.outcomes.push({ type: 'changed', changeId: change.changeId, index });
     return;
   }
-  const step = planNextStep(draft.state, change);
-  switch (step.type) {
+  const nextAction = planNextAction(draft.state, change);
+  switch (nextAction.type) {
     case 'append':
-      appendConfiguration(draft, step.configuration);
+      appendConfiguration(draft, nextAction.configuration);
       return;
     case 'wait':
       return;
     case 'fail':
-      change.refusal = step.refusal;
+      change.refusal = nextAction.refusal;
       advanceRequestedChange(draft, change);
   }
 }
 
-type ChangeStep =
+type ChangeAction =
   | { readonly type: 'append'; readonly configuration: Configuration }
   | { readonly type: 'wait' }
   | { readonly type: 'fail'; readonly refusal: ChangeRefusal };
 
-function planNextStep(state: CoreState, change: MembershipChange): ChangeStep {
+function planNextAction(state: CoreState, change: MembershipChange): ChangeAction {
   const { configuration } = state;
   const { target } = change;
   // The voters stay the same, so any two majorities overlap and a single entry is enough.
-  if (areSameIds(configuration.voters, target.voters)) return { type: 'append', configuration: target };
+  if (haveSameIds(configuration.voters, target.voters)) return { type: 'append', configuration: target };
   const newVoters = target.voters.filter(({ id }) => !containsId(configuration.voters, id));
   // Assume for now that the new voters are alive: they are checked after they have caught up.
-  const blockingStep = checkQuorum(state, change, newVoters);
-  if (blockingStep !== undefined) return blockingStep;
+  const blockingAction = checkTargetQuorum(state, change, newVoters);
+  if (blockingAction !== undefined) return blockingAction;
   // A voter with an empty log would delay commits until it has caught up (dissertation 4.2.1).
   if (!newVoters.every((member) => isLearner(configuration, member))) {
     return { type: 'append', configuration: addLearners(configuration, newVoters) };
@@ -165,8 +168,8 @@ function planNextStep(state: CoreState, change: MembershipChange): ChangeStep {
       return { type: 'fail', refusal: { reason: 'catch-up-failed', behind: progress.behind } };
     case 'done':
       return (
-        checkQuorum(state, change, []) ??
-        checkNewVoters(state, change) ?? {
+        checkTargetQuorum(state, change, []) ??
+        checkNewVotersResponsive(state, change) ?? {
           type: 'append',
           configuration: { ...target, oldVoters: configuration.voters },
         }
@@ -175,12 +178,18 @@ function planNextStep(state: CoreState, change: MembershipChange): ChangeStep {
 }
 
 /**
- * Delays the change while a new voter is unresponsive, and eventually fails it. Catch-up alone does not detect this:
- * in an idle cluster, a dead learner still has the complete log.
+ * Returns `wait` while a new voter is unresponsive, `fail` once it has stalled, and otherwise undefined. Catch-up
+ * alone does not detect this: in an idle cluster, a dead learner still has the complete log.
  */
-function checkNewVoters(state: CoreState, { catchUps, isForced }: MembershipChange): ChangeStep | undefined {
-  const isExempt = (id: NodeId) => isForced && (state.peers.get(id)?.matchIndex ?? 0) >= state.commitIndex;
-  const unresponsive = [...catchUps].filter(([id]) => !hasRecentContact(state, id) && !isExempt(id));
+function checkNewVotersResponsive(
+  state: CoreState,
+  { catchUps, isForced }: MembershipChange,
+): ChangeAction | undefined {
+  const isForcedAndUpToDate = (id: NodeId) =>
+    isForced && (state.peers.get(id)?.matchIndex ?? 0) >= state.commitIndex;
+  const unresponsive = [...catchUps].filter(
+    ([id]) => !hasRecentContact(state, id) && !isForcedAndUpToDate(id),
+  );
   if (unresponsive.length === 0) return undefined;
   const behind = unresponsive.filter(([, catchUp]) => hasStalled(state, catchUp)).map(([id]) => id);
   return behind.length === 0
@@ -188,6 +197,7 @@ function checkNewVoters(state: CoreState, { catchUps, isForced }: MembershipChan
     : { type: 'fail', refusal: { reason: 'catch-up-failed', behind } };
 }
 
+/** Whether `member` is a learner of `configuration`, with the same address and incarnation. */
 function isLearner(configuration: Configuration, member: Member): boolean {
   const learner = configuration.learners.find(({ id }) => id === member.id);
   return learner !== undefined && areSameMembers([learner], [member]);
@@ -199,13 +209,14 @@ function addLearners(configuration: Configuration, newVoters: readonly Member[])
 }
 
 /**
- * Delays or fails the change if it would leave C_new without a responsive majority. A forced change skips this check.
+ * Returns `wait` or `fail` if C_new would have no responsive majority, and otherwise undefined. A forced change skips
+ * this check.
  */
-function checkQuorum(
+function checkTargetQuorum(
   state: CoreState,
   change: MembershipChange,
   assumedAlive: readonly Member[],
-): ChangeStep | undefined {
+): ChangeAction | undefined {
   const refusal = change.isForced ? undefined : findQuorumRisk(state, change, assumedAlive);
   if (refusal === undefined) return undefined;
   // A new leader may not have heard from all nodes yet.
@@ -261,7 +272,7 @@ function stepDownAsNonVoter(draft: Draft): void {
 }
 
 /** Whether two configurations have the same members, and neither is a joint configuration. */
-function isSameConfiguration(a: Configuration, b: Configuration): boolean {
+function isSameStableConfiguration(a: Configuration, b: Configuration): boolean {
   if (!areSameMembers(a.voters, b.voters) || !areSameMembers(a.learners, b.learners)) return false;
   return a.oldVoters === null && b.oldVoters === null;
 }
@@ -291,6 +302,7 @@ function trackCatchUps(
     catchUps.set(id, catchUp);
     const status = catchUp.isDone ? 'done' : advanceCatchUp(state, catchUp, id);
     catchUp.isDone = status === 'done';
+    // A learner that has caught up counts as making progress for as long as it responds.
     if (catchUp.isDone && hasRecentContact(state, id)) catchUp.progressMs = state.nowMs;
     if (status === 'failed') behind.push(id);
     if (status === 'under-way') isUnderWay = true;

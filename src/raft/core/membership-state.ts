@@ -23,15 +23,18 @@ export interface MembershipChange {
 }
 
 /**
- * The catch-up progress of a new voter. It receives the log in rounds: a round ends when the learner has every entry
- * that the leader had at the start of the round (dissertation 4.2.1).
+ * The catch-up progress of a new voter, which is a learner until then. It receives the log in rounds: a round ends
+ * when it has every entry that the leader had at the start of the round (dissertation 4.2.1).
  */
 export interface CatchUp {
   round: number;
   roundBeganMs: number;
   /** The round ends when the learner has the entries up to this index. */
   throughIndex: LogIndex;
-  /** When `matchIndex` last increased or, once the learner has caught up, when it was last in contact. */
+  /**
+   * When the learner last received entries or part of a snapshot or, once it has caught up, when it was last in
+   * contact.
+   */
   progressMs: number;
   matchIndex: LogIndex;
   /**

@@ -11,8 +11,8 @@ export interface RequestVote {
   readonly lastLogIndex: LogIndex;
   readonly lastLogTerm: Term;
   /**
-   * Whether the leader requested this election (dissertation 3.10). If so, voters grant their vote even though they
-   * hear from a leader.
+   * Whether the leader requested this election, to transfer leadership (dissertation 3.10). If so, voters consider
+   * the request even though they have recently heard from a leader.
    */
   readonly isTransfer: boolean;
 }
@@ -38,7 +38,10 @@ export interface PreVoteResponse {
   /** The responder's current term. */
   readonly term: Term;
   readonly voteGranted: boolean;
-  /** If the candidate was removed, which it may not know: the index of the committed configuration that excludes it. */
+  /**
+   * Set if the candidate was removed from the cluster, which it may not know: the index of the committed
+   * configuration that excludes it.
+   */
   readonly removedAt?: LogIndex;
 }
 

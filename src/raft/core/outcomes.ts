@@ -5,16 +5,16 @@ import type { Draft } from './draft.ts';
 import { getTermAt } from './log.ts';
 
 /**
- * Settles the proposals that a commit decides: those up to `commitIndex`, and those of terms before the term at
- * `commitIndex`. Terms never decrease along the log, so an entry of an earlier term can no longer be committed after
- * that index. For the same reason, the undecided proposals are at the end of the list.
+ * Settles the proposals that a commit decides. A proposal up to `commitIndex` is committed, unless another entry took
+ * its place. A later one is lost if its term is older than the term at `commitIndex`, because terms never decrease
+ * along the log. The undecided proposals are always at the end of the list.
  */
 export function settleProposals(draft: Draft, commitIndex: LogIndex): void {
   const { log, proposals } = draft.state;
-  const committedTerm = getTermAt(log, commitIndex) ?? 0;
+  const termAtCommitIndex = getTermAt(log, commitIndex) ?? 0;
   let settledCount = 0;
   for (const { proposalId, index, term, bytes } of proposals) {
-    if (index > commitIndex && term >= committedTerm) break;
+    if (index > commitIndex && term >= termAtCommitIndex) break;
     settledCount++;
     draft.state.pendingProposalBytes -= bytes;
     const isCommitted = index <= commitIndex && getTermAt(log, index) === term;
@@ -50,7 +50,7 @@ export function rejectReads(draft: Draft): void {
 /**
  * Settles a membership change as unknown when this node loses leadership. The outcome depends on the next leader's log.
  */
-export function abandonChange(draft: Draft): void {
+export function abandonMembershipChange(draft: Draft): void {
   const { state } = draft;
   if (state.change === null) return;
   draft.outcomes.push({ type: 'changeUnknown', changeId: state.change.changeId });

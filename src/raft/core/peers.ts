@@ -5,13 +5,13 @@ import { INDEX_ZERO, type LogIndex, logIndex, type NodeId } from '../model/brand
 import { createFlowControl } from './flow-control.ts';
 import { type CoreState, listOtherMemberIds, type PeerProgress } from './state.ts';
 
-/** How long the leader tries to inform a removed peer that does not respond, in election timeouts. */
+/** How long the leader tries to inform a peer of its removal, in election timeouts. */
 const REMOVAL_NOTICE_TIMEOUTS = 5;
 
 /** Resets the progress of all other members. A new leader knows nothing about their logs. */
 export function resetPeers(state: CoreState): void {
   state.peers.clear();
-  for (const peer of listOtherMemberIds(state)) state.peers.set(peer, createPeerProgress(state));
+  for (const peerId of listOtherMemberIds(state)) state.peers.set(peerId, createPeerProgress(state));
 }
 
 /**
@@ -37,17 +37,20 @@ export function hasRecentContact(
   withinMs: number = state.options.electionTimeoutMsMax,
 ): boolean {
   if (id === state.options.id) return true;
-  const contactMs = state.peers.get(id)?.contactMs ?? null;
-  return contactMs !== null && state.nowMs - contactMs <= withinMs;
+  const lastContactAtMs = state.peers.get(id)?.contactMs ?? null;
+  return lastContactAtMs !== null && state.nowMs - lastContactAtMs <= withinMs;
 }
 
 /** Stops sending to a removed peer once it knows that its removal is committed. */
-export function dropRemovedPeerIfInformed(state: CoreState, peer: NodeId, progress: PeerProgress): void {
+export function dropRemovedPeerIfInformed(state: CoreState, peerId: NodeId, progress: PeerProgress): void {
   if (progress.leaving !== null && progress.knownCommitIndex >= progress.leaving.index)
-    state.peers.delete(peer);
+    state.peers.delete(peerId);
 }
 
-/** Stops sending to removed peers that do not respond. They learn of their removal when they request votes. */
+/**
+ * Stops sending to removed peers that have not confirmed their removal in time. They learn of it when they request
+ * pre-votes.
+ */
 export function dropUnresponsiveRemovedPeers(state: CoreState): void {
   const timeoutMs = REMOVAL_NOTICE_TIMEOUTS * state.options.electionTimeoutMsMax;
   for (const [id, { leaving }] of state.peers) {

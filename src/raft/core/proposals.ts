@@ -14,18 +14,18 @@ import type { CoreState } from './state.ts';
 
 /** Appends client commands to the leader's log (§5.3). During a leadership transfer, buffers them instead. */
 export function receiveProposals(draft: Draft, proposals: readonly Proposal[]): void {
-  if (draft.state.role === 'leader' && draft.state.transfer !== null) holdProposals(draft, proposals);
+  if (draft.state.role === 'leader' && draft.state.transfer !== null) bufferProposals(draft, proposals);
   else appendProposals(draft, proposals);
 }
 
 /**
  * Buffers proposals until the transfer ends (dissertation 3.10). They count towards the limits on pending proposals.
  */
-function holdProposals(draft: Draft, proposals: readonly Proposal[]): void {
+function bufferProposals(draft: Draft, proposals: readonly Proposal[]): void {
   const { state } = draft;
-  let refusal: Refusal | null = null;
+  let refusal: ProposalRefusal | null = null;
   for (const proposal of proposals) {
-    refusal = findChainedRefusal(refusal, state, proposal);
+    refusal = findRefusalInBatch(refusal, state, proposal);
     if (refusal === null) {
       state.heldProposals.push(proposal);
       state.heldProposalBytes += proposal.command.length;
@@ -38,9 +38,9 @@ function holdProposals(draft: Draft, proposals: readonly Proposal[]): void {
 export function appendProposals(draft: Draft, proposals: readonly Proposal[]): void {
   const { state } = draft;
   const entries: Entry[] = [];
-  let refusal: Refusal | null = null;
+  let refusal: ProposalRefusal | null = null;
   for (const proposal of proposals) {
-    refusal = findChainedRefusal(refusal, state, proposal);
+    refusal = findRefusalInBatch(refusal, state, proposal);
     if (refusal !== null) {
       draft.outcomes.push({ type: 'rejected', proposalId: proposal.proposalId, ...refusal });
       continue;
@@ -57,8 +57,8 @@ export function appendProposals(draft: Draft, proposals: readonly Proposal[]): v
 }
 
 /**
- * Whether the free disk space, `spareBytes`, may be too little for the largest allowed backlog of commands. Each
- * command is written twice: to the log, and to the next snapshot.
+ * Whether the free disk space, `spareBytes`, may be too little for the largest allowed backlog of commands. The
+ * factor is 2 because each command is written to the log, and again to the next snapshot.
  */
 export function isLowOnSpace({ options }: CoreState, spareBytes: number): boolean {
   return spareBytes < 2 * options.limits.pendingProposalBytesMax;
@@ -73,8 +73,8 @@ export function isAnyNodeLowOnSpace(state: CoreState): boolean {
 
 /**
  * Whether a quorum has disk space for a command, on top of the pending ones. A command without `needsSpace` may use
- * the space that each node holds in reserve. An unresponsive node does not count, because the others must then store
- * everything.
+ * the space that each node holds in reserve. Unresponsive nodes do not count, because the entry would have to be
+ * committed without them.
  */
 function hasQuorumWithSpace(state: CoreState, { command, needsSpace = false }: Proposal): boolean {
   // Each command is written twice: to the log, and to the next snapshot.
@@ -92,7 +92,7 @@ function hasQuorumWithSpace(state: CoreState, { command, needsSpace = false }: P
   });
 }
 
-interface Refusal {
+interface ProposalRefusal {
   readonly reason: RejectReason;
 }
 
@@ -100,23 +100,23 @@ interface Refusal {
  * Returns why a proposal is rejected, or null. A proposal with `isChained` depends on the one before it in the batch,
  * and is rejected whenever that one was.
  */
-function findChainedRefusal(
-  previousRefusal: Refusal | null,
+function findRefusalInBatch(
+  previousRefusal: ProposalRefusal | null,
   state: CoreState,
   proposal: Proposal,
-): Refusal | null {
+): ProposalRefusal | null {
   return previousRefusal !== null && proposal.isChained === true
     ? previousRefusal
     : findProposalRefusal(state, proposal);
 }
 
-function findProposalRefusal(state: CoreState, proposal: Proposal): Refusal | null {
+function findProposalRefusal(state: CoreState, proposal: Proposal): ProposalRefusal | null {
   assert(proposal.command.length > 0, 'An empty command was proposed');
   const { pendingProposalsMax, pendingProposalBytesMax } = state.options.limits;
   if (state.role !== 'leader') return { reason: 'not-leader' };
-  const isFull = state.proposals.length + state.heldProposals.length >= pendingProposalsMax;
+  const isAtCountLimit = state.proposals.length + state.heldProposals.length >= pendingProposalsMax;
   const backlogBytes = state.pendingProposalBytes + state.heldProposalBytes;
-  if (isFull || backlogBytes + proposal.command.length > pendingProposalBytesMax)
+  if (isAtCountLimit || backlogBytes + proposal.command.length > pendingProposalBytesMax)
     return { reason: 'too-many' };
   if (isAnyNodeLowOnSpace(state) && !hasQuorumWithSpace(state, proposal)) return { reason: 'disk-full' };
   return null;

@@ -19,8 +19,8 @@ export function isQuorum({ voters, oldVoters }: Configuration, isCounted: (id: N
 
 /**
  * Returns the highest value that a quorum has reached; 0 if there are no voters. For matchIndex, this is the highest
- * index that may be committed (§5.3). For confirmed request ids, it is the last request at which a quorum still
- * followed the leader (dissertation 6.4).
+ * index that may be committed (§5.3). For acknowledged request ids, it shows how recently a quorum still followed the
+ * leader (dissertation 6.4).
  */
 export function computeQuorumValue(
   { voters, oldVoters }: Configuration,
@@ -54,7 +54,7 @@ export function areSameMembers(a: readonly Member[], b: readonly Member[]): bool
   return a.length === b.length && a.every((member, position) => isSameMember(member, b[position]));
 }
 
-export function areSameIds(a: readonly Member[], b: readonly Member[]): boolean {
+export function haveSameIds(a: readonly Member[], b: readonly Member[]): boolean {
   return a.length === b.length && a.every(({ id }) => containsId(b, id));
 }
 

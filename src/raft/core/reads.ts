@@ -4,8 +4,8 @@
 
 import type { Draft } from './draft.ts';
 import { computeQuorumValue } from './quorum.ts';
-import { confirmLeadership } from './replication.ts';
-import { hasCommittedInTerm } from './state.ts';
+import { sendReadHeartbeats } from './replication.ts';
+import { hasCommittedInOwnTerm } from './state.ts';
 
 /** Queues client reads. Only a leader can confirm them. */
 export function receiveReads(draft: Draft, readIds: readonly number[]): void {
@@ -29,18 +29,18 @@ export function receiveReads(draft: Draft, readIds: readonly number[]): void {
  */
 export function advanceReads(draft: Draft): void {
   if (draft.state.role !== 'leader') return;
-  finishReadRound(draft);
-  startReadRound(draft);
+  finishRoundIfConfirmed(draft);
+  startRoundIfPossible(draft);
   // A sole voter is a majority by itself, so its round ends at once.
-  finishReadRound(draft);
+  finishRoundIfConfirmed(draft);
 }
 
-function finishReadRound(draft: Draft): void {
+function finishRoundIfConfirmed(draft: Draft): void {
   const { state } = draft;
   const round = state.readRound;
   if (round === null) return;
-  // Request ids increase, so a response to a request after `sentAfterRequestId` shows that the peer still followed
-  // this leader when the reads arrived.
+  // Request ids increase, so a response to a request with an id above `sentAfterRequestId` shows that the peer still
+  // followed this leader after the reads arrived.
   const quorumRequestId = computeQuorumValue(state.configuration, (id) =>
     id === state.options.id ? Number.POSITIVE_INFINITY : (state.peers.get(id)?.confirmedRequestId ?? 0),
   );
@@ -51,16 +51,16 @@ function finishReadRound(draft: Draft): void {
   }
 }
 
-function startReadRound(draft: Draft): void {
+function startRoundIfPossible(draft: Draft): void {
   const { state } = draft;
   if (state.readRound !== null || state.waitingReads.length === 0) return;
   // Until an entry of its own term is committed, the leader's commit index may be behind acknowledged commands.
-  if (!hasCommittedInTerm(state)) return;
+  if (!hasCommittedInOwnTerm(state)) return;
   state.readRound = {
     readIds: state.waitingReads,
     readIndex: state.commitIndex,
     sentAfterRequestId: state.nextRequestId - 1,
   };
   state.waitingReads = [];
-  confirmLeadership(draft);
+  sendReadHeartbeats(draft);
 }

@@ -1,12 +1,12 @@
-// The receiving half of the leader's log replication (§5.3): updates a peer's progress from its responses.
-// `progress.flights` holds the peer's in-flight requests, by request id.
+// The leader's handling of replication responses (§5.3): updates a peer's progress from them. `progress.flights`
+// holds the peer's in-flight requests, by request id.
 
 import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import { advanceCommitIndex } from './commit.ts';
 import type { Draft } from './draft.ts';
 import { updateFlowControl } from './flow-control.ts';
 import { findLastIndexOfTerm } from './log.ts';
-import { advanceChange } from './membership-change.ts';
+import { advanceMembershipChange } from './membership-change.ts';
 import type { AppendEntriesResponse, Conflict, InstallSnapshotResponse } from './messages.ts';
 import { dropRemovedPeerIfInformed } from './peers.ts';
 import { advanceReads } from './reads.ts';
@@ -34,6 +34,8 @@ export function receiveFollowerResponse(
   const request = progress?.flights.get(requestId);
   if (progress === undefined || request === undefined || response.term !== state.currentTerm) return;
   progress.flights.delete(requestId);
+  // Date the contact at the time of sending: the peer is only known to have followed this leader at some point after
+  // that.
   progress.contactMs = Math.max(progress.contactMs ?? request.sentAtMs, request.sentAtMs);
   updateFlowControl(
     progress.flow,
@@ -45,12 +47,12 @@ export function receiveFollowerResponse(
     progress.unapplied = response.unapplied ?? 0;
     progress.spareBytes = response.spareBytes ?? Number.POSITIVE_INFINITY;
   }
-  if (response.success) handleSuccess(state, progress, request);
+  if (response.success) recordAcknowledgement(state, progress, request);
   else if (response.type === 'installSnapshotResponse')
-    continueSnapshot(state, progress, response.receivedBytes);
+    advanceSnapshotTransfer(state, progress, response.receivedBytes);
   else handleAppendRejection(state, progress, request, response.conflict);
   advanceCommitIndex(draft);
-  advanceChange(draft);
+  advanceMembershipChange(draft);
   advanceTransfer(draft);
   // One of these calls may have ended this node's leadership.
   if (state.role !== 'leader') return;
@@ -60,8 +62,8 @@ export function receiveFollowerResponse(
 }
 
 /**
- * Returns how many bytes of a request the peer has received. The last chunk of a snapshot is shorter than the size
- * reserved for it.
+ * Returns how many bytes of a request the peer has received. For a snapshot chunk, `bytes` is only an upper bound
+ * (the last chunk is shorter), so the peer's own count is used.
  */
 function countDeliveredBytes(
   response: AppendEntriesResponse | InstallSnapshotResponse,
@@ -76,7 +78,7 @@ function countDeliveredBytes(
  * Records that the entries up to `request.lastIndex` are durable on the peer (§5.3). A late response never lowers
  * matchIndex.
  */
-function handleSuccess(state: CoreState, progress: PeerProgress, request: InFlightRequest): void {
+function recordAcknowledgement(state: CoreState, progress: PeerProgress, request: InFlightRequest): void {
   if (request.lastIndex > progress.matchIndex) {
     progress.matchIndex = request.lastIndex;
     if (progress.snapshot !== null) progress.snapshot.progressMs = state.nowMs;
@@ -93,7 +95,7 @@ function handleSuccess(state: CoreState, progress: PeerProgress, request: InFlig
  * Advances a snapshot transfer to the offset that the peer reports. Pauses for a heartbeat interval if there was no
  * progress.
  */
-function continueSnapshot(state: CoreState, progress: PeerProgress, receivedBytes: number): void {
+function advanceSnapshotTransfer(state: CoreState, progress: PeerProgress, receivedBytes: number): void {
   const { snapshot } = progress;
   if (snapshot === null || receivedBytes === snapshot.receivedBytes) {
     progress.pausedUntilMs = state.nowMs + state.options.heartbeatMs;
@@ -113,6 +115,7 @@ function handleAppendRejection(
   request: InFlightRequest,
   conflict: Conflict | undefined,
 ): void {
+  // The peer had already acknowledged the entry at prevLogIndex when this request was sent.
   if (request.isPrevAcknowledged) {
     if (conflict === undefined || request.prevLogIndex === 0) {
       // The logs match at prevLogIndex, so the rejection has another cause. An immediate retry would be rejected again.
@@ -138,9 +141,9 @@ function handleAppendRejection(
  * follower's entries of that term start.
  */
 function computeNextIndexAfterConflict(state: CoreState, conflict: Conflict): LogIndex {
-  const leaderLastIndex =
+  const lastIndexOfConflictTerm =
     conflict.term === undefined ? undefined : findLastIndexOfTerm(state.log, conflict.term);
-  return leaderLastIndex === undefined ? conflict.index : logIndex(leaderLastIndex + 1);
+  return lastIndexOfConflictTerm === undefined ? conflict.index : logIndex(lastIndexOfConflictTerm + 1);
 }
 
 /** Drops the other in-flight requests with entries. The peer will reject them too, which adds no information. */

@@ -13,8 +13,8 @@ import { hasRecentContact } from './peers.ts';
 import { allocateRequestId, type CoreState, type InFlightRequest, type PeerProgress } from './state.ts';
 
 /**
- * The maximum number of unanswered heartbeats to a peer, in addition to requests with entries. It keeps them from
- * accumulating if a peer hangs.
+ * The maximum number of unanswered heartbeats to a peer, so that they do not accumulate if it hangs. Requests with
+ * entries are limited separately.
  */
 const HEARTBEATS_IN_FLIGHT_MAX = 2;
 
@@ -28,7 +28,7 @@ export function replicateToAll(draft: Draft): void {
 /** Sends a peer the entries from nextIndex on, if there are any and another request is allowed. */
 export function replicateTo(draft: Draft, peer: NodeId, progress: PeerProgress): void {
   const { state } = draft;
-  while (progress.nextIndex <= state.log.lastIndex && mayAppend(state, progress)) {
+  while (progress.nextIndex <= state.log.lastIndex && maySendAppend(state, progress)) {
     if (progress.nextIndex <= state.log.baseIndex) {
       sendSnapshotChunk(draft, peer, progress);
       return;
@@ -54,7 +54,7 @@ export function receiveLogRead(draft: Draft, peer: NodeId, entries: readonly Ent
   if (progress === undefined) return;
   progress.readingSinceMs = null;
   const startsAtNextIndex = entries[0]?.index === progress.nextIndex;
-  if (startsAtNextIndex && mayAppend(draft.state, progress) && areStillInLog(draft.state, entries)) {
+  if (startsAtNextIndex && maySendAppend(draft.state, progress) && areStillInLog(draft.state, entries)) {
     sendNextEntries(draft, peer, progress, entries);
   }
   replicateTo(draft, peer, progress);
@@ -70,10 +70,10 @@ function areStillInLog({ log }: CoreState, entries: readonly Entry[]): boolean {
 }
 
 /**
- * Sends a heartbeat to every peer. Any response to a request from now on confirms that this node still leads
- * (dissertation 6.4).
+ * Sends a heartbeat to every peer, for a read round. A response to any request sent from now on confirms that this
+ * node still leads (dissertation 6.4).
  */
-export function confirmLeadership(draft: Draft): void {
+export function sendReadHeartbeats(draft: Draft): void {
   for (const [peer, progress] of draft.state.peers) sendHeartbeat(draft, peer, progress);
 }
 
@@ -104,7 +104,7 @@ export function expireInFlightRequests(draft: Draft): void {
   }
 }
 
-/** Handles a lost request. After one heartbeat interval, the leader probes again for the point where the logs match. */
+/** Handles a request that the transport could not deliver, or that got no response. */
 export function receiveLostRequest(draft: Draft, peer: NodeId, requestId: number): void {
   const progress = draft.state.peers.get(peer);
   const request = progress?.flights.get(requestId);
@@ -130,23 +130,25 @@ function rewindProgress(state: CoreState, progress: PeerProgress, request: InFli
   assert(progress.nextIndex <= state.log.lastIndex + 1, 'A peer was sent entries beyond the end of the log');
 }
 
+/** Sends the next entries if an append is allowed, or else an empty AppendEntries. Either serves as a heartbeat. */
 function sendHeartbeat(draft: Draft, peer: NodeId, progress: PeerProgress): void {
   const { state } = draft;
   if (state.nowMs < progress.pausedUntilMs) return;
-  if (mayAppend(state, progress)) {
+  if (maySendAppend(state, progress)) {
     if (progress.nextIndex <= state.log.lastIndex) replicateTo(draft, peer, progress);
     else sendNextEntries(draft, peer, progress, []);
     return;
   }
   if (countInFlight(progress, 'heartbeat') >= HEARTBEATS_IN_FLIGHT_MAX) return;
-  // matchIndex is a safe prevLogIndex, whatever happens to the entries in flight.
+  // No append may be sent now, so send a bare heartbeat. It uses matchIndex as prevLogIndex, which matches whatever
+  // happens to the entries in flight, or 0 if that entry was compacted.
   const prevLogIndex = progress.matchIndex < state.log.baseIndex ? INDEX_ZERO : progress.matchIndex;
   sendAppendEntries(draft, peer, progress, prevLogIndex, [], 'heartbeat');
 }
 
 /**
- * Sends the next chunk of a snapshot (§7). A transfer starts with the newest snapshot and keeps to it even if a newer
- * one is taken: otherwise a slow peer would restart forever.
+ * Sends the next chunk of a snapshot (§7). A transfer starts with the newest snapshot, and continues with it even if
+ * a newer one is taken: otherwise a slow peer would restart forever.
  */
 function sendSnapshotChunk(draft: Draft, peer: NodeId, progress: PeerProgress): void {
   const { state } = draft;
@@ -242,7 +244,7 @@ function sendAppendEntries(
  * Whether another request may be sent: no log read is pending, no retry delay is running, and the in-flight limits
  * allow it.
  */
-function mayAppend(state: CoreState, progress: PeerProgress): boolean {
+function maySendAppend(state: CoreState, progress: PeerProgress): boolean {
   if (progress.readingSinceMs !== null || state.nowMs < progress.pausedUntilMs) return false;
   const inFlightMax = progress.mode === 'probe' ? 1 : state.options.appendsInFlightMax;
   return countInFlight(progress, 'append') < inFlightMax && computeRequestBytesMax(state, progress) > 0;

@@ -5,10 +5,10 @@ import { encodePayload } from '../model/entry.ts';
 import { advanceCommitIndex } from './commit.ts';
 import { appendEntries, type Draft, getNextPersistSequence } from './draft.ts';
 import type { Role } from './effects.ts';
-import { abandonChange, abandonProposals, rejectReads } from './outcomes.ts';
+import { abandonMembershipChange, abandonProposals, rejectReads } from './outcomes.ts';
 import { resetPeers } from './peers.ts';
 import { replicateToAll } from './replication.ts';
-import { isMember, resetElectionTimer, resetPreVoteTimer } from './state.ts';
+import { isSelfMember, resetElectionTimer, resetPreVoteTimer } from './state.ts';
 import { abortTransfer, completeTransfer, rejectHeldProposals } from './transfer.ts';
 
 /** Why a node became a follower. It determines what happens to pending proposals. */
@@ -52,11 +52,11 @@ export function becomeFollower(
   resetElectionTimer(state);
   rejectReads(draft);
   rejectHeldProposals(draft);
-  abandonChange(draft);
-  // Proposals normally stay pending, because this node learns their outcome from the new leader. It cannot count on
-  // that if it has lost its quorum, or if it was removed and so never hears from a leader again.
-  const isNonMember = reason === 'removed' && !isMember(state, state.configuration);
-  if (reason === 'quorum-lost' || isNonMember) abandonProposals(draft);
+  abandonMembershipChange(draft);
+  // Proposals normally stay pending, because this node learns their outcome from the new leader. That may never
+  // happen if it has lost its quorum or was removed from the cluster.
+  const wasRemoved = reason === 'removed' && !isSelfMember(state, state.configuration);
+  if (reason === 'quorum-lost' || wasRemoved) abandonProposals(draft);
 }
 
 /** Starts a pre-vote, which does not change any term (dissertation 9.6). */
@@ -86,7 +86,7 @@ export function becomePreCandidate(draft: Draft): void {
 /** Why a node starts an election: it won the pre-vote, or the leader transfers leadership to it. */
 export type CampaignReason = 'pre-vote-won' | 'transfer';
 
-/** Increments the term and votes for itself (§5.2). The vote counts when it is durable. */
+/** Increments the term and votes for this node (§5.2). That vote counts only once it is durable. */
 export function becomeCandidate(draft: Draft, reason: CampaignReason): void {
   const { state } = draft;
   state.currentTerm = term(state.currentTerm + 1);
@@ -110,8 +110,8 @@ export function becomeCandidate(draft: Draft, reason: CampaignReason): void {
 }
 
 /**
- * Becomes the leader after a majority voted for it (§5.2). It starts with a no-op entry, because only a committed entry
- * of its own term shows what is committed (§8).
+ * Becomes the leader after winning an election (§5.2). Appends a no-op entry, because a leader knows the commit index
+ * only after it has committed an entry of its own term (§8).
  */
 export function becomeLeader(draft: Draft): void {
   const { state } = draft;

@@ -3,7 +3,7 @@
 import { type LogIndex, logIndex, type Term } from '../model/brands.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
 import { type Draft, onConfigurationChanged, truncateLog } from './draft.ts';
-import { dropThrough, getTermAt, resetLogToSnapshot } from './log.ts';
+import { compactLogThrough, getTermAt, resetLogToSnapshot } from './log.ts';
 import { abandonProposals } from './outcomes.ts';
 import { hasRecentContact } from './peers.ts';
 import type { CoreState } from './state.ts';
@@ -14,8 +14,8 @@ import type { CoreState } from './state.ts';
  */
 const SNAPSHOT_STALL_MS = 60_000;
 
-/** Whether this node already has the committed entry with this index and term, in its log or in a snapshot. */
-export function containsEntry({ log, commitIndex }: CoreState, index: LogIndex, term: Term): boolean {
+/** Whether this node already has an entry that is known to be committed, in its log or in a snapshot. */
+export function hasCommittedEntry({ log, commitIndex }: CoreState, index: LogIndex, term: Term): boolean {
   return index <= commitIndex || getTermAt(log, index) === term;
 }
 
@@ -26,7 +26,7 @@ export function containsEntry({ log, commitIndex }: CoreState, index: LogIndex, 
 export function installSnapshot(draft: Draft, snapshot: SnapshotInfo): void {
   const { state } = draft;
   const { index, term, configuration: loggedConfiguration } = snapshot;
-  if (containsEntry(state, index, term)) return;
+  if (hasCommittedEntry(state, index, term)) return;
   // Truncate in memory so that pending writes of uncommitted entries no longer count. The disk needs no truncation,
   // because the entire log is replaced.
   if (state.log.lastIndex > state.commitIndex) truncateLog(draft, logIndex(state.commitIndex + 1));
@@ -42,27 +42,27 @@ export function installSnapshot(draft: Draft, snapshot: SnapshotInfo): void {
 }
 
 /**
- * Records a snapshot of this node's own state machine, and compacts the log: at most through `coveredThrough`, the
- * last index that a restart does not need, and less if a peer still needs the entries.
+ * Records a snapshot of this node's own state machine, and compacts the log through `coveredThrough`, or less far if
+ * a peer still needs the entries. A restart needs no entry up to `coveredThrough`.
  */
 export function receiveSnapshotSaved(draft: Draft, snapshot: SnapshotInfo, coveredThrough: LogIndex): void {
   const { state } = draft;
   // A newer snapshot from a leader may have been installed while this one was being saved.
   if (snapshot.index > (state.snapshot?.index ?? 0)) state.snapshot = snapshot;
   const compactThrough = logIndex(
-    Math.min(coveredThrough, findLowestSnapshotInTransfer(state), findLowestLiveMatchIndex(state)),
+    Math.min(coveredThrough, findLowestSentSnapshotIndex(state), findLowestLiveMatchIndex(state)),
   );
   if (compactThrough <= state.log.baseIndex) return;
-  dropThrough(state.log, compactThrough);
+  compactLogThrough(state.log, compactThrough);
   draft.compactThrough = compactThrough;
 }
 
 /**
  * Whether a peer is catching up from a snapshot. Taking a newer snapshot is pointless meanwhile, because the log
- * cannot be compacted.
+ * cannot be compacted beyond the one being sent.
  */
 export function isSendingSnapshot(state: CoreState): boolean {
-  return findLowestSnapshotInTransfer(state) < Number.POSITIVE_INFINITY;
+  return findLowestSentSnapshotIndex(state) < Number.POSITIVE_INFINITY;
 }
 
 /**
@@ -81,7 +81,7 @@ function findLowestLiveMatchIndex(state: CoreState): number {
  * Returns the lowest index of any snapshot that a peer is catching up from; infinite if there is none. That peer
  * still needs the entries after it.
  */
-function findLowestSnapshotInTransfer({ peers, nowMs }: CoreState): number {
+function findLowestSentSnapshotIndex({ peers, nowMs }: CoreState): number {
   let lowestIndex = Number.POSITIVE_INFINITY;
   for (const { snapshot } of peers.values())
     if (snapshot !== null && nowMs - snapshot.progressMs < SNAPSHOT_STALL_MS)

@@ -39,7 +39,7 @@ export interface CoreOptions {
 }
 
 export interface CoreLimits {
-  /** The most data in one AppendEntries or InstallSnapshot request. */
+  /** The maximum bytes of entries or snapshot data in one AppendEntries or InstallSnapshot request. */
   readonly appendBytesMax: number;
   readonly appendEntriesMax: number;
   /** The size to which the window of recent entries in memory is trimmed. */
@@ -100,16 +100,19 @@ export interface PeerProgress {
    * request was sent.
    */
   confirmedRequestId: number;
-  /** When the latest request that got a response was sent; null if not known. */
+  /**
+   * When the leader sent the latest request that the peer has responded to; null if there is none, or after a pause
+   * of this process.
+   */
   contactMs: number | null;
   lastSentMs: number;
-  /** Nothing is sent before this time, because the last request was lost. */
+  /** Nothing is sent to the peer before this time, because a request was lost or made no progress. */
   pausedUntilMs: number;
   /** When the pending read from the log store for this peer was requested; null if there is none. */
   readingSinceMs: number | null;
   /**
-   * The snapshot that the peer is receiving because it needs compacted entries. Reset to null when the peer has
-   * almost caught up.
+   * The snapshot that the peer is catching up from, because it needs compacted entries. Reset to null once the peer
+   * has reached the entries in memory.
    */
   snapshot: SnapshotProgress | null;
   /** Set if the peer was removed. The leader informs it of the removal, and then stops contacting it. */
@@ -134,7 +137,7 @@ export interface PeerRemoval {
 
 /** The votes of one election or pre-vote round. */
 export interface Ballot {
-  /** The voter that each unanswered request went to, by request id. */
+  /** Maps the id of each unanswered request to the voter that it was sent to. */
   readonly requests: Map<number, NodeId>;
   readonly granted: Set<NodeId>;
   readonly beganMs: number;
@@ -166,7 +169,7 @@ export interface Transfer {
   readonly target: NodeId;
   /** The transfer fails at this time. */
   readonly deadlineMs: number;
-  /** When TimeoutNow was last sent; null while the target lacks entries. */
+  /** When TimeoutNow was last sent; null until the target has caught up. */
   sentMs: number | null;
 }
 
@@ -193,9 +196,9 @@ export interface CoreState {
   /** The latest committed configuration and all later ones: those that a truncation can restore. */
   readonly configurations: [LoggedConfiguration, ...LoggedConfiguration[]];
   /**
-   * Whether this node has ever been a member with its current data. Only then can it be removed, and only then may it
-   * vote: before that, a request for its vote is meant for an earlier node with its id, whose votes are lost. A new
-   * voter always has the entry that made it a learner before its vote is needed.
+   * Whether this node has ever been a member with its current data directory. Until then it cannot be removed, and it
+   * must not vote: a vote request would be meant for an earlier node with the same id, whose votes are lost. This
+   * never blocks a new voter, which receives the entry that made it a learner before its vote is needed.
    */
   hasBeenMember: boolean;
   /**
@@ -204,8 +207,8 @@ export interface CoreState {
    */
   removalReportedMs: number | null;
   /**
-   * Whether this learner has rejected a candidate with an older log after a long time without a leader. If so, it may
-   * campaign itself: see `mayCampaign`. Reset once there is a leader.
+   * Whether this learner may be blocking an election: after a long time without a leader, it denied a candidate whose
+   * log is older. If so, it may campaign itself: see `mayCampaign`. Reset once there is a leader.
    */
   blocksCandidate: boolean;
 
@@ -245,7 +248,7 @@ export interface CoreState {
   commitIndex: LogIndex;
   /** The highest commit index received from a leader, which may be beyond the end of this node's log. */
   leaderCommit: LogIndex;
-  /** The last index that the runtime was told to apply: the lower of commitIndex and durableIndex. */
+  /** The last index that the runtime was told to apply. It follows the lower of commitIndex and durableIndex. */
   reportedCommitIndex: LogIndex;
   /** The number of committed entries that the state machine had not applied at the last tick. */
   unapplied: number;
@@ -255,11 +258,15 @@ export interface CoreState {
   wallMs: number;
   /** The newest snapshot of this node. */
   snapshot: SnapshotInfo | null;
+  /** The core's monotonic clock: the sum of all ticks. All other times except `wallMs` are points on it. */
   nowMs: number;
   electionDeadlineMs: number;
   /** When this node last heard from the current leader; null if not known. */
   leaderContactMs: number | null;
-  /** When this node last heard from any leader, stepped down as a non-voter, or started. */
+  /**
+   * The start of the current time without a leader: when this node last heard from any leader, stepped down as a
+   * non-voter, started, or resumed after a pause.
+   */
   lastLeaderMs: number;
   nextRequestId: number;
 
@@ -300,7 +307,7 @@ export function listOtherMemberIds(state: CoreState): readonly NodeId[] {
 }
 
 /** Whether this node, with its current data, is a member of a configuration. */
-export function isMember(state: CoreState, configuration: Configuration): boolean {
+export function isSelfMember(state: CoreState, configuration: Configuration): boolean {
   return listAllMembers(configuration).some((member) => isSelf(state, member));
 }
 
@@ -315,17 +322,17 @@ export function listsSelfIncarnation({ options }: CoreState, configuration: Conf
 }
 
 /** Whether this node is a voter in the current configuration. */
-export function isVotingMember(state: CoreState): boolean {
+export function isSelfCurrentVoter(state: CoreState): boolean {
   return isSelfVoter(state, state.configuration);
 }
 
 /**
- * Whether this node may start an election. It may even if an uncommitted configuration removes it, because its log
- * may be the only one that can win and commit that configuration (dissertation 4.2.2). For the same reason, a learner
- * may campaign if it blocks a candidate that still counts it as a voter (docs/decisions/0012-membership.md).
+ * Whether this node may start an election. A voter may even if an uncommitted configuration removes it, because it
+ * may be the only node whose log can win and commit that configuration (dissertation 4.2.2). For the same reason, a
+ * learner may campaign if it blocks a candidate that still counts it as a voter (docs/decisions/0012-membership.md).
  */
 export function mayCampaign(state: CoreState): boolean {
-  const isEligible = state.blocksCandidate ? isMember : isSelfVoter;
+  const isEligible = state.blocksCandidate ? isSelfMember : isSelfVoter;
   return state.configurations.some(({ configuration }) => isEligible(state, configuration));
 }
 
@@ -334,8 +341,8 @@ function isSelfVoter(state: CoreState, { voters, oldVoters }: Configuration): bo
 }
 
 /**
- * Whether a member is this node, and not an earlier node with the same id whose data is lost. Members without an
- * incarnation are from the initial configuration, so they match only a node that was created with it.
+ * Whether a member is this node, and not an earlier node with the same id whose data is lost. A member without an
+ * incarnation comes from the initial configuration, so it matches only if this node is an initial voter.
  */
 function isSelf({ options }: CoreState, { id, incarnation }: Member): boolean {
   if (id !== options.id) return false;
@@ -357,7 +364,7 @@ const PRE_VOTE_HEARTBEATS_MAX = 6;
 
 /**
  * Schedules the next pre-vote. It comes sooner than an election timeout, because a pre-vote is not disruptive, and
- * nodes that refused because they had recently heard from the leader will soon grant it.
+ * nodes that denied the last one because they had recently heard from the leader will soon grant it.
  */
 export function resetPreVoteTimer(state: CoreState): void {
   const { heartbeatMs } = state.options;
@@ -391,6 +398,6 @@ export function getApplicableIndex(state: CoreState): LogIndex {
 }
 
 /** Whether this leader has committed an entry of its own term. Before that, it does not know what is committed (§8). */
-export function hasCommittedInTerm(state: CoreState): boolean {
+export function hasCommittedInOwnTerm(state: CoreState): boolean {
   return state.role === 'leader' && state.commitIndex >= state.termStartIndex;
 }

@@ -3,7 +3,7 @@
 
 import { assertNever } from '../../lib/assert.ts';
 import { logIndex, type NodeId } from '../model/brands.ts';
-import { receiveComparison } from './abstention.ts';
+import { receiveDataVerdict } from './abstention.ts';
 import { advanceCommitIndex } from './commit.ts';
 import { buildEffects, createDraft, type Draft, reply } from './draft.ts';
 import type { Effects } from './effects.ts';
@@ -17,7 +17,7 @@ import {
 import { receiveAppendEntries, receiveInstallSnapshot } from './follower.ts';
 import type { Input } from './inputs.ts';
 import { trimWindow } from './log.ts';
-import { advanceChange, receiveChange } from './membership-change.ts';
+import { advanceMembershipChange, receiveMembershipChange } from './membership-change.ts';
 import { isRequest, type Message, type Request, type TimeoutNowResponse } from './messages.ts';
 import { receiveProposals } from './proposals.ts';
 import { receiveReads } from './reads.ts';
@@ -27,7 +27,7 @@ import { becomeFollower } from './roles.ts';
 import { installSnapshot, receiveSnapshotSaved } from './snapshots.ts';
 import type { CoreState } from './state.ts';
 import { receiveTick } from './tick.ts';
-import { receiveTransfer } from './transfer.ts';
+import { receiveTransferRequest } from './transfer.ts';
 
 /**
  * Processes one input: changes the state and returns what the runtime must do. It is deterministic, never waits, and is
@@ -51,7 +51,7 @@ function dispatch(draft: Draft, input: Input): void {
     case 'receive':
       return receiveMessage(draft, input);
     case 'compared':
-      return receiveComparison(draft, input);
+      return receiveDataVerdict(draft, input);
     case 'propose':
       return receiveProposals(draft, input.proposals);
     case 'readIndex':
@@ -65,9 +65,9 @@ function dispatch(draft: Draft, input: Input): void {
     case 'logRead':
       return receiveLogRead(draft, input.to, input.entries);
     case 'changeConfiguration':
-      return receiveChange(draft, input.request);
+      return receiveMembershipChange(draft, input.request);
     case 'transferLeadership':
-      return receiveTransfer(draft, input.transferId, input.target);
+      return receiveTransferRequest(draft, input.transferId, input.target);
     case 'lost':
       return receiveLostRequest(draft, input.to, input.requestId);
     default:
@@ -77,7 +77,7 @@ function dispatch(draft: Draft, input: Input): void {
 
 function receiveMessage(draft: Draft, input: Extract<Input, { type: 'receive' }>): void {
   const { from, requestId, message, isReachable = true } = input;
-  if (exceedsTermJump(draft.state, message)) {
+  if (isTermJumpTooLarge(draft.state, message)) {
     if (isRequest(message)) rejectRequest(draft, from, requestId, message);
     return;
   }
@@ -115,7 +115,7 @@ const HIGH_TERM_MIN = 2 ** 52;
 const HIGH_TERM_JUMP_MAX = 1024;
 
 /** Whether a message raises the term by so much that terms could run out. */
-function exceedsTermJump(state: CoreState, message: Message): boolean {
+function isTermJumpTooLarge(state: CoreState, message: Message): boolean {
   const term = message.type === 'preVote' ? message.nextTerm : message.term;
   const { termJumpMax } = state.options.limits;
   const jumpMax = state.currentTerm < HIGH_TERM_MIN ? termJumpMax : Math.min(termJumpMax, HIGH_TERM_JUMP_MAX);
@@ -145,19 +145,23 @@ function rejectRequest(draft: Draft, to: NodeId, requestId: number, request: Req
   }
 }
 
-/** Handles the completion of all disk writes up to number `sequence`: their entries and votes count from now on. */
+/**
+ * Handles the completion of all disk writes up to number `sequence`. Their entries now count towards commitment, and
+ * this node's own vote towards its election.
+ */
 function receivePersisted(draft: Draft, sequence: number): void {
   const { state } = draft;
   for (;;) {
-    const pending = state.pendingPersists[0];
-    if (pending === undefined || pending.sequence > sequence) break;
+    const pendingPersist = state.pendingPersists[0];
+    if (pendingPersist === undefined || pendingPersist.sequence > sequence) break;
     state.pendingPersists.shift();
-    if (pending.lastIndex > state.durableIndex) state.durableIndex = logIndex(pending.lastIndex);
-    state.durableTerm = pending.term;
+    if (pendingPersist.lastIndex > state.durableIndex)
+      state.durableIndex = logIndex(pendingPersist.lastIndex);
+    state.durableTerm = pendingPersist.term;
   }
   countSelfVote(draft, sequence);
   advanceCommitIndex(draft);
-  advanceChange(draft);
+  advanceMembershipChange(draft);
 }
 
 /**

@@ -3,7 +3,7 @@
 
 import type { Draft } from './draft.ts';
 import { campaign } from './election.ts';
-import { advanceChange } from './membership-change.ts';
+import { advanceMembershipChange } from './membership-change.ts';
 import { dropUnresponsiveRemovedPeers, hasRecentContact } from './peers.ts';
 import { isQuorum } from './quorum.ts';
 import { expireInFlightRequests, sendDueHeartbeats } from './replication.ts';
@@ -33,7 +33,7 @@ export function receiveTick(draft: Draft, elapsedMs: number): void {
 function resumeAfterPause(state: CoreState): void {
   resetElectionTimer(state);
   for (const progress of state.peers.values()) progress.contactMs = null;
-  for (const pending of state.pendingPersists) pending.sinceMs = state.nowMs;
+  for (const pendingPersist of state.pendingPersists) pendingPersist.sinceMs = state.nowMs;
   for (const catchUp of state.change?.catchUps.values() ?? []) catchUp.progressMs = state.nowMs;
   state.removalReportedMs = null;
   state.lastLeaderMs = state.nowMs;
@@ -56,7 +56,7 @@ function tickLeader(draft: Draft): void {
   tickTransfer(draft);
   expireInFlightRequests(draft);
   dropUnresponsiveRemovedPeers(state);
-  advanceChange(draft);
+  advanceMembershipChange(draft);
   if (state.role === 'leader') sendDueHeartbeats(draft);
 }
 
@@ -64,8 +64,9 @@ function tickLeader(draft: Draft): void {
 const WRITE_STALL_TIMEOUTS = 2;
 
 /**
- * How long a leader waits for a disk read, in election timeouts. A slow read delays only one peer. But a leader with
- * a full proposal queue writes nothing, so only reads can reveal a hung disk.
+ * How long a leader waits for a disk read, in election timeouts. This is longer than for a write, because a slow read
+ * delays only one peer. Reads are still checked: a leader with a full proposal queue writes nothing, so only they can
+ * reveal a hung disk.
  */
 const READ_STALL_TIMEOUTS = 10;
 

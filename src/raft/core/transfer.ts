@@ -1,6 +1,6 @@
 import type { LogIndex, NodeId } from '../model/brands.ts';
 import type { Draft } from './draft.ts';
-import type { TransferRefusal } from './effects.ts';
+import type { TransferRejectReason } from './effects.ts';
 import { hasRecentContact } from './peers.ts';
 import { appendProposals } from './proposals.ts';
 import { getVoterIds, isVoter } from './quorum.ts';
@@ -12,7 +12,11 @@ import { allocateRequestId, type CoreState, type PeerProgress, type Transfer } f
  * Proposals are buffered meanwhile. If the transfer does not succeed within an election timeout, this node continues
  * as the leader.
  */
-export function receiveTransfer(draft: Draft, transferId: number, requestedTarget: NodeId | null): void {
+export function receiveTransferRequest(
+  draft: Draft,
+  transferId: number,
+  requestedTarget: NodeId | null,
+): void {
   const { state } = draft;
   if (state.role !== 'leader') return rejectTransfer(draft, transferId, 'not-leader');
   if (state.transfer !== null) return rejectTransfer(draft, transferId, 'transfer-in-progress');
@@ -20,8 +24,8 @@ export function receiveTransfer(draft: Draft, transferId: number, requestedTarge
     draft.outcomes.push({ type: 'transferred', transferId, leaderId: requestedTarget });
     return;
   }
-  // A target that has reached the commit index is good enough: it still receives the rest of the log, and no new
-  // proposals are appended.
+  // A target only needs to have reached the commit index: it receives the rest of the log during the transfer, while
+  // no new proposals are appended.
   const target = requestedTarget ?? findBestTransferTarget(state, state.commitIndex);
   if (target === null || !isVoter(state.configuration, target))
     return rejectTransfer(draft, transferId, 'no-such-voter');
@@ -103,24 +107,24 @@ export function handOverLeadership(draft: Draft): void {
 }
 
 /**
- * Returns the best successor among the voters with recent contact. Among those that have the log up to
- * `caughtUpIndex`, it is the one with the fewest unapplied entries, which can serve reads soonest. Otherwise it is
- * the one with the longest log.
+ * Returns the best successor among the voters with recent contact. Of those that have the log up to `requiredIndex`,
+ * picks the one with the fewest unapplied entries, which can serve reads soonest. If none has it, picks the one with
+ * the longest log.
  */
-function findBestTransferTarget(state: CoreState, caughtUpIndex: LogIndex): NodeId | null {
+function findBestTransferTarget(state: CoreState, requiredIndex: LogIndex): NodeId | null {
   let best: { readonly id: NodeId; readonly progress: PeerProgress } | null = null;
   for (const id of getVoterIds(state.configuration)) {
     const progress = state.peers.get(id);
     if (progress === undefined || !hasRecentContact(state, id, state.options.electionTimeoutMsMin)) continue;
-    if (best === null || isBetterTarget(progress, best.progress, caughtUpIndex)) best = { id, progress };
+    if (best === null || isBetterTarget(progress, best.progress, requiredIndex)) best = { id, progress };
   }
   return best?.id ?? null;
 }
 
-function isBetterTarget(one: PeerProgress, other: PeerProgress, caughtUpIndex: LogIndex): boolean {
-  const areCaughtUp = one.matchIndex >= caughtUpIndex && other.matchIndex >= caughtUpIndex;
-  if (areCaughtUp && one.unapplied !== other.unapplied) return one.unapplied < other.unapplied;
-  return one.matchIndex > other.matchIndex;
+function isBetterTarget(progress: PeerProgress, other: PeerProgress, requiredIndex: LogIndex): boolean {
+  const areCaughtUp = progress.matchIndex >= requiredIndex && other.matchIndex >= requiredIndex;
+  if (areCaughtUp && progress.unapplied !== other.unapplied) return progress.unapplied < other.unapplied;
+  return progress.matchIndex > other.matchIndex;
 }
 
 function sendTimeoutNow(draft: Draft, to: NodeId): void {
@@ -136,6 +140,10 @@ function takeHeldProposals(state: CoreState): CoreState['heldProposals'] {
   return held;
 }
 
-function rejectTransfer(draft: Draft, transferId: Transfer['transferId'], reason: TransferRefusal): void {
+function rejectTransfer(
+  draft: Draft,
+  transferId: Transfer['transferId'],
+  reason: TransferRejectReason,
+): void {
   draft.outcomes.push({ type: 'transferRejected', transferId, reason });
 }

@@ -2,7 +2,7 @@
 
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import { KEY_BYTES_MAX } from '../../lib/limits.ts';
-import type { KvProblem, KvRefusal } from './protocol.ts';
+import type { KvErrorResponse, KvProblem } from './protocol.ts';
 
 /** The unvalidated fields of a JSON command. */
 export type CommandFields = Readonly<Record<string, unknown>>;
@@ -17,7 +17,7 @@ export function rejectCommand(message: string): ParseResult<never> {
 }
 
 /** Builds the response to a rejected command, which changes nothing. */
-export function toRejectionResponse(error: KvProblem): KvRefusal {
+export function toRejectionResponse(error: KvProblem): KvErrorResponse {
   return { ok: false, error };
 }
 
@@ -35,7 +35,7 @@ export function isIntegerInRange(value: unknown, min = 1, max = Number.MAX_SAFE_
 }
 
 /** Returns a failed parse result if the key is empty or too long, otherwise undefined. */
-export function rejectInvalidKey(key: string): ParseResult<never> | undefined {
+export function checkKeyLength(key: string): ParseResult<never> | undefined {
   // A UTF-16 code unit takes at most three bytes in UTF-8, so most keys need not be encoded to check their length.
   if (key.length >= 1 && 3 * key.length <= KEY_BYTES_MAX) return undefined;
   const { length } = encodeUtf8(key);

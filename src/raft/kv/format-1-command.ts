@@ -1,5 +1,5 @@
-// Parses key-value commands that the first release (data format 1) logged. Replaying them must give the same results
-// as it did then. Their entries have the feature level `FORMAT_1_LEVEL`.
+// Parses key-value commands that were logged in data format 1. Replaying them must give the same results as it did
+// originally. Their entries have the feature level `FORMAT_1_LEVEL`.
 
 import { concatBytes, encodeUtf8 } from '../../lib/bytes.ts';
 import { toFormat1Message } from '../../lib/text/legacy-messages.ts';
@@ -16,8 +16,11 @@ export function parseKvCommandAtLevel(bytes: Uint8Array, level: number): ParsedK
 
 /** Parses a command by the rules of data format 1, in which a lone CR also ended the line. */
 function parseFormat1(bytes: Uint8Array): ParsedKvCommand {
-  const endsWithReturn = bytes.at(-1) === CARRIAGE_RETURN;
-  const parsed = parseKvCommand(endsWithReturn ? concatBytes([bytes, LINE_FEED]) : bytes, FORMAT_1_LEVEL);
+  const endsWithCarriageReturn = bytes.at(-1) === CARRIAGE_RETURN;
+  const parsed = parseKvCommand(
+    endsWithCarriageReturn ? concatBytes([bytes, LINE_FEED]) : bytes,
+    FORMAT_1_LEVEL,
+  );
   if (parsed.ok) return parsed;
   const { code, message } = parsed.problem;
   return { ok: false, problem: { code, message: toFormat1Message(message) } };

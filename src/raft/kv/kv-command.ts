@@ -6,10 +6,10 @@ import { LIST_ITEMS_MAX } from '../../lib/limits.ts';
 import { LEASE_LEVEL, LEVEL_MAX } from '../model/level.ts';
 import {
   type CommandFields,
+  checkKeyLength,
   hasOnlyFields,
   type ParseResult,
   rejectCommand,
-  rejectInvalidKey,
 } from './command-fields.ts';
 import { parseLeaseCommand, parseLeaseQuery } from './lease-command.ts';
 import type { KvCommand, LeaseQuery } from './protocol.ts';
@@ -54,10 +54,10 @@ export function getRequiredLevel(bytes: Uint8Array): number {
 const TEXT_PUT_PREFIX = encodeUtf8('put ');
 
 /**
- * Whether a command begins like a put, and so is either a put or invalid. A duplicate "op" field cannot turn it into
- * a lease operation, because none of those takes a "key".
+ * Whether a command begins like a put. Such a command is never a lease operation, even with a duplicate "op" field,
+ * because none of those takes a "key".
  */
-export function isPut(bytes: Uint8Array): boolean {
+export function startsLikePut(bytes: Uint8Array): boolean {
   return startsWith(bytes, JSON_PUT_PREFIX) || startsWith(bytes, TEXT_PUT_PREFIX);
 }
 
@@ -69,7 +69,7 @@ const JSON_GET_PREFIX = encodeUtf8('{"op":"get",');
  */
 export function tryParseLeaseQuery(bytes: Uint8Array): ParseResult<LeaseQuery> | undefined {
   const text = startsWith(bytes, JSON_GET_PREFIX) ? undefined : tryDecodeUtf8(bytes);
-  if (text === undefined || !JSON_START.test(text)) return undefined;
+  if (text === undefined || !JSON_START_PATTERN.test(text)) return undefined;
   const fields = parseJsonFields(text);
   return fields && parseLeaseQuery(fields);
 }
@@ -83,14 +83,14 @@ export function parseKvCommand(bytes: Uint8Array, level = LEVEL_MAX): ParsedKvCo
   if (put !== undefined) return validateKey(put);
   const text = tryDecodeUtf8(bytes);
   if (text === undefined) return rejectCommand('the command is not UTF-8');
-  if (!JSON_START.test(text)) return parseTextCommand(text, level);
+  if (!JSON_START_PATTERN.test(text)) return parseTextCommand(text, level);
   const fields = parseJsonFields(text);
   return fields === undefined
     ? rejectCommand('the command begins with { but is not valid JSON')
-    : parseFields(fields, level);
+    : parseJsonCommand(fields, level);
 }
 
-const JSON_START = /^\s*\{/;
+const JSON_START_PATTERN = /^\s*\{/;
 
 /** Above this size, `JSON.parse` is faster than `tryParsePlainPut`. */
 const FAST_PUT_BYTES_MAX = 512;
@@ -135,7 +135,7 @@ function findPlainTextEnd(bytes: Uint8Array, start: number): number {
  */
 const KEY_COPY_THRESHOLD_LENGTH = 256;
 
-function copyText(text: string): string {
+function copyString(text: string): string {
   return Buffer.from(text).toString();
 }
 
@@ -150,7 +150,7 @@ function parseTextCommand(text: string, level: number): ParsedKvCommand {
   if (op === 'put' && rest.startsWith(' '))
     return validateKey({
       op,
-      key: text.length > KEY_COPY_THRESHOLD_LENGTH ? copyText(key) : key,
+      key: text.length > KEY_COPY_THRESHOLD_LENGTH ? copyString(key) : key,
       value: rest.slice(1),
     });
   if ((op === 'get' || op === 'delete') && rest === '') return validateKey({ op, key });
@@ -167,12 +167,12 @@ function parseJsonFields(text: string): CommandFields | undefined {
   try {
     return JSON.parse(text);
   } catch {
-    // Invalid JSON is an ordinary result here.
+    // The caller handles invalid JSON.
     return undefined;
   }
 }
 
-function parseFields(fields: CommandFields, level: number): ParsedKvCommand {
+function parseJsonCommand(fields: CommandFields, level: number): ParsedKvCommand {
   const op = fields.op;
   const key = fields.key;
   const value = fields.value;
@@ -252,5 +252,5 @@ function parseList(fields: CommandFields): ParsedKvCommand {
 }
 
 function validateKey(command: Extract<KvCommand, { key: string }>): ParsedKvCommand {
-  return rejectInvalidKey(command.key) ?? { ok: true, command };
+  return checkKeyLength(command.key) ?? { ok: true, command };
 }

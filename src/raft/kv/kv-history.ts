@@ -30,12 +30,12 @@ const DEFAULT_LIMITS: HistoryLimits = {
 export class KvHistory implements ChangeHistory {
   readonly #limits: HistoryLimits;
   /** The ring buffer. It grows to `changesMax` items, then wraps around. */
-  readonly #slots: (Change | undefined)[] = [];
+  readonly #changes: (Change | undefined)[] = [];
   /**
-   * The estimated size of each slot's change. Stored separately, because the oldest changes have left the CPU cache
-   * and are slow to read.
+   * The estimated size of each slot's change. It is stored instead of recomputed on eviction, because the oldest
+   * changes have left the CPU cache and are slow to read.
    */
-  readonly #sizes: number[] = [];
+  readonly #changeSizes: number[] = [];
   /** The slot of the oldest change. */
   #head = 0;
   #count = 0;
@@ -62,8 +62,8 @@ export class KvHistory implements ChangeHistory {
     if (this.#count === this.#limits.changesMax) this.#evictOldest();
     const slot = (this.#head + this.#count) % this.#limits.changesMax;
     const bytes = estimateChangeBytes(change);
-    this.#slots[slot] = change;
-    this.#sizes[slot] = bytes;
+    this.#changes[slot] = change;
+    this.#changeSizes[slot] = bytes;
     this.#count++;
     this.#bytes += bytes;
     // This evicts even the new change if it alone exceeds the limit.
@@ -72,7 +72,7 @@ export class KvHistory implements ChangeHistory {
 
   /** Clears the history after a restore from a snapshot taken at `index`. A snapshot contains no past changes. */
   resetAfter(index: LogIndex): void {
-    this.#slots.length = 0;
+    this.#changes.length = 0;
     this.#head = 0;
     this.#count = 0;
     this.#bytes = 0;
@@ -80,19 +80,19 @@ export class KvHistory implements ChangeHistory {
   }
 
   /**
-   * Returns one page of the selected changes from log index `from` on; `next` is the index at which the next page
-   * starts. The changes of one entry are never split across pages.
+   * Returns one page of the selected changes from log index `fromIndex` on; `next` is the index at which the next
+   * page starts. The changes of one entry are never split across pages.
    */
-  read(from: LogIndex, selector: ChangeSelector): ChangePage {
+  read(fromIndex: LogIndex, selector: ChangeSelector): ChangePage {
     const { pageChangesMax, pageBytesMax } = this.#limits;
     const changes: Change[] = [];
-    const start = this.#findPosition(from);
+    const start = this.#findPosition(fromIndex);
     let bytes = 0;
     for (let position = start; position < this.#count; position++) {
       const change = this.#getChange(position);
       if (change === undefined) break;
-      const isFull = position - start >= pageChangesMax || bytes >= pageBytesMax;
-      if (isFull && change.index !== this.#getChange(position - 1)?.index)
+      const isPageFull = position - start >= pageChangesMax || bytes >= pageBytesMax;
+      if (isPageFull && change.index !== this.#getChange(position - 1)?.index)
         return { changes, next: change.index };
       if (!isSelected(change, selector)) continue;
       changes.push(change);
@@ -102,7 +102,7 @@ export class KvHistory implements ChangeHistory {
   }
 
   #getChange(position: number): Change | undefined {
-    return position < 0 ? undefined : this.#slots[(this.#head + position) % this.#limits.changesMax];
+    return position < 0 ? undefined : this.#changes[(this.#head + position) % this.#limits.changesMax];
   }
 
   #evictOldest(): void {
@@ -110,19 +110,19 @@ export class KvHistory implements ChangeHistory {
     assert(oldest !== undefined && this.#count > 0, 'The history has nothing to drop');
     this.#lastEvicted = oldest;
     // Clear the slot, or the value would stay in memory until the buffer wraps around.
-    this.#slots[this.#head] = undefined;
-    this.#bytes -= this.#sizes[this.#head] ?? 0;
+    this.#changes[this.#head] = undefined;
+    this.#bytes -= this.#changeSizes[this.#head] ?? 0;
     this.#head = (this.#head + 1) % this.#limits.changesMax;
     this.#count--;
   }
 
-  /** Returns the position of the first change at or after `from`, counted from the oldest change. */
-  #findPosition(from: LogIndex): number {
+  /** Returns the position of the first change at or after `fromIndex`, counted from the oldest change. */
+  #findPosition(fromIndex: LogIndex): number {
     let low = 0;
     let high = this.#count;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if ((this.#getChange(middle)?.index ?? 0) < from) low = middle + 1;
+      if ((this.#getChange(middle)?.index ?? 0) < fromIndex) low = middle + 1;
       else high = middle;
     }
     return low;

@@ -19,9 +19,9 @@ import { type AppliedEntry, LeaseTable } from './lease-table.ts';
 import { type CommandInputProblem, normalizeCommand } from './normalize-command.ts';
 import type {
   KvCommand,
+  KvErrorResponse,
   KvListItem,
   KvProblem,
-  KvRefusal,
   KvResponse,
   LeaseCommand,
   LeaseQuery,
@@ -29,12 +29,12 @@ import type {
   TxnCommand,
 } from './protocol.ts';
 
-/** The memory for an item apart from its key and value, as measured with a million items. */
+/** The estimated memory of an item, excluding its key and value, as measured with a million items. */
 const ITEM_OVERHEAD_BYTES = 146;
 
 /**
- * An item with its precomputed size and hash: by the time it is replaced, its text has left the CPU cache. Watches
- * receive the same object, so these two fields are private.
+ * An item with its size and hash precomputed: recomputing them when it is replaced would be slow, because its strings
+ * have left the CPU cache by then. Watches receive this same object, so the two fields are private.
  */
 class StoredItem implements KvItem {
   readonly index: LogIndex;
@@ -79,9 +79,9 @@ export class KvMachine implements BuiltInMachine {
   #items = new Map<string, StoredItem>();
   #sortedKeys = new SortedKeys();
   #leaseTable = new LeaseTable();
-  #stateBytes = 0;
+  #itemBytes = 0;
   /** The sum of the hashes of all items, so that their order does not matter. */
-  #hash = 0;
+  #itemsHash = 0;
   readonly #history: KvHistory;
 
   /** Pass a `history` to change its limits. */
@@ -99,11 +99,11 @@ export class KvMachine implements BuiltInMachine {
   }
 
   get stateBytes(): number {
-    return this.#stateBytes + this.#leaseTable.bytes;
+    return this.#itemBytes + this.#leaseTable.bytes;
   }
 
   hash(): number {
-    return (this.#hash + this.#leaseTable.hash) >>> 0;
+    return (this.#itemsHash + this.#leaseTable.hash) >>> 0;
   }
 
   get changes(): ChangeHistory {
@@ -154,12 +154,12 @@ export class KvMachine implements BuiltInMachine {
 
   canGrow(command: Uint8Array): boolean {
     const parsed = parseKvCommand(command);
-    return parsed.ok && addsToState(parsed.command);
+    return parsed.ok && mayGrowState(parsed.command);
   }
 
   /**
-   * Takes a snapshot. Items are immutable, so only the list of them is copied up front: 30 ms for a million. Their
-   * order depends only on the commands applied, even after a restore.
+   * Takes a snapshot. Items are immutable, so only the list of them is copied up front, which takes 30 ms for a
+   * million. Their order depends only on the commands applied, even after a restore.
    */
   snapshot(): Iterable<Uint8Array> {
     return encodeKvSnapshot([...this.#items.values()], this.#leaseTable.save());
@@ -168,22 +168,22 @@ export class KvMachine implements BuiltInMachine {
   /** Throws a `RaftError` (`damaged`) if the snapshot is invalid. The state is then unchanged. */
   restore(snapshot: Uint8Array, index: LogIndex): void {
     const items = new Map<string, StoredItem>();
-    const keys = new SortedKeys();
-    let stateBytes = 0;
+    const sortedKeys = new SortedKeys();
+    let itemBytes = 0;
     let hash = 0;
     const decoded = decodeKvSnapshot(snapshot);
     for (const { index, key, value } of decoded.items) {
       const item = new StoredItem(index, key, value);
       hash = (hash + item.hash) >>> 0;
-      stateBytes += item.bytes;
+      itemBytes += item.bytes;
       items.set(key, item);
-      keys.add(key);
+      sortedKeys.add(key);
     }
     this.#leaseTable = new LeaseTable(decoded.leases);
     this.#items = items;
-    this.#sortedKeys = keys;
-    this.#stateBytes = stateBytes;
-    this.#hash = hash;
+    this.#sortedKeys = sortedKeys;
+    this.#itemBytes = itemBytes;
+    this.#itemsHash = hash;
     this.#history.resetAfter(index);
   }
 
@@ -191,7 +191,7 @@ export class KvMachine implements BuiltInMachine {
     index: LogIndex,
     command: Exclude<KvCommand, { op: 'put' }>,
     timeMs: number,
-  ): KvResponse | KvRefusal {
+  ): KvResponse | KvErrorResponse {
     switch (command.op) {
       case 'get':
       case 'list':
@@ -234,8 +234,8 @@ export class KvMachine implements BuiltInMachine {
     else this.#subtractFromTotals(previous);
     // Reuse the existing key string, which the garbage collector has already promoted to the old generation.
     const item = new StoredItem(index, previous?.key ?? key, value);
-    this.#stateBytes += item.bytes;
-    this.#hash = (this.#hash + item.hash) >>> 0;
+    this.#itemBytes += item.bytes;
+    this.#itemsHash = (this.#itemsHash + item.hash) >>> 0;
     this.#items.set(key, item);
     this.#history.add(item);
   }
@@ -253,8 +253,8 @@ export class KvMachine implements BuiltInMachine {
 
   /** Subtracts an item from the store's total size and hash. */
   #subtractFromTotals({ bytes, hash }: StoredItem): void {
-    this.#stateBytes -= bytes;
-    this.#hash = (this.#hash - hash) >>> 0;
+    this.#itemBytes -= bytes;
+    this.#itemsHash = (this.#itemsHash - hash) >>> 0;
   }
 
   #compareAndSet(index: LogIndex, command: Extract<KvCommand, { op: 'cas' }>): KvResponse<'cas'> {
@@ -284,14 +284,14 @@ export class KvMachine implements BuiltInMachine {
     index: LogIndex,
     { conditions, changes, ttlMs, lease }: TxnCommand,
     timeMs: number,
-  ): KvResponse<'txn'> | KvRefusal {
-    const putKeys = changes.filter(addsToState).map(({ key }) => key);
+  ): KvResponse<'txn'> | KvErrorResponse {
+    const putKeys = changes.filter(mayGrowState).map(({ key }) => key);
     const leaseProblem = lease === undefined ? undefined : this.#leaseTable.whyNotAttach(putKeys, lease);
     if (leaseProblem !== undefined) return toRejectionResponse(leaseProblem);
-    const failed = conditions.flatMap((condition, position) =>
+    const failedPositions = conditions.flatMap((condition, position) =>
       this.#isConditionMet(condition) ? [] : position,
     );
-    if (failed.length > 0) return { ok: true, applied: false, failed };
+    if (failedPositions.length > 0) return { ok: true, applied: false, failed: failedPositions };
     const createsLease = ttlMs !== undefined && putKeys.length > 0;
     // The new lease exists only to give these keys a TTL. Its id is `index`.
     if (createsLease) this.#leaseTable.begin({ ttlMs, isForKeys: true }, { index, timeMs });
@@ -327,8 +327,8 @@ export class KvMachine implements BuiltInMachine {
 }
 
 /** Whether a command can make the store larger: it writes a value or creates a lease. */
-function addsToState(command: KvCommand): boolean {
-  if (command.op === 'txn') return command.changes.some(addsToState);
+function mayGrowState(command: KvCommand): boolean {
+  if (command.op === 'txn') return command.changes.some(mayGrowState);
   return 'ttlMs' in command || ('value' in command && command.value !== null);
 }
 
@@ -351,7 +351,7 @@ function encodePutResponse(index: LogIndex): Uint8Array {
   return bytes;
 }
 
-function encodeJson(value: KvResponse | KvRefusal): Uint8Array {
+function encodeJson(value: KvResponse | KvErrorResponse): Uint8Array {
   return encodeUtf8(JSON.stringify(value));
 }
 
@@ -361,7 +361,7 @@ function applyLeaseCommand(
   command: LeaseCommand,
   entry: AppliedEntry,
   deleteKey: (key: string) => void,
-): KvResponse<LeaseCommand['op']> | KvRefusal {
+): KvResponse<LeaseCommand['op']> | KvErrorResponse {
   if (command.op === 'lock') return applyLockCommand(table, command, entry);
   if (command.op === 'grant') {
     table.begin({ ttlMs: command.ttlMs }, entry);
@@ -404,9 +404,10 @@ function applyLockCommand(
   table: LeaseTable,
   { lock, owner, slots, ttlMs, wait }: LockCommand,
   entry: AppliedEntry,
-): KvResponse<'lock'> | KvRefusal {
+): KvResponse<'lock'> | KvErrorResponse {
   const existingLock = table.lock(lock);
-  // Reject a different number of slots (concurrent holders), because the current holders rely on theirs.
+  // Reject a different number of slots (concurrent holders), because the current holders rely on the limit that they
+  // asked for.
   if (existingLock !== undefined && existingLock.slots !== slots) {
     const message = `the lock ${JSON.stringify(lock)} is held with ${pluralize(existingLock.slots, 'slot')}, not ${slots}`;
     return toRejectionResponse({ code: 'other-slots', message });

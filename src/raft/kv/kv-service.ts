@@ -1,16 +1,16 @@
 import { STATS_LOCKS_MAX } from '../../lib/limits.ts';
 import type { MachineHost, MachineService } from '../built-in-machine.ts';
 import type { StateMachine } from '../state-machine.ts';
-import { isPut } from './kv-command.ts';
+import { startsLikePut } from './kv-command.ts';
 import { LeaseExpiry } from './lease-expiry.ts';
 import type { LeaseStore } from './lease-table.ts';
-import { LockWaits } from './lock-waits.ts';
+import { LockWaiters } from './lock-waits.ts';
 import { executeQuery } from './queries.ts';
-import { ReservationGuard, Reservations } from './reservations.ts';
+import { ReservationGuard, StopReservations } from './reservations.ts';
 
 /**
- * Creates the parts of the key-value store that are not replicated: lease expiry, waits for locks, and stop
- * reservations (locks that permit the planned stop of a node).
+ * Creates the parts of the key-value store that are not replicated: lease expiry, requests that wait for a lock, and
+ * the granting of stop reservations (locks that permit the planned stop of a node).
  */
 export function createKvService(
   machine: LeaseStore & Pick<StateMachine, 'query'>,
@@ -18,22 +18,24 @@ export function createKvService(
 ): MachineService {
   const deps = { ...host, machine };
   const leaseExpiry = new LeaseExpiry(deps);
-  const lockWaits = new LockWaits(deps);
-  const reservations = new Reservations(deps);
+  const lockWaits = new LockWaiters(deps);
+  const reservations = new StopReservations(deps);
   const reservationGuard = new ReservationGuard(deps);
   const queryDeps = { ...deps, leaseExpiry, lockWaits, reservationGuard };
   return {
     applied: (index) => leaseExpiry.onEntryApplied(index),
     progressed: () => {
-      lockWaits.wake();
+      lockWaits.wakeDequeued();
       leaseExpiry.syncWithLeadership();
     },
-    // A snapshot has replaced the leases. On a leader, the next call of `progressed` starts tracking their TTLs.
+    // A snapshot has replaced the leases, so drop their timers. On a leader, the next call of `progressed` starts new
+    // ones.
     replaced: () => leaseExpiry.stop(),
     maintain: () => reservations.releaseFulfilled(),
     query: (query, consistency, options) => executeQuery(queryDeps, query, consistency, options),
-    // Screening protects reservations from clients without the `admin` role. A put cannot touch one, so skip it.
-    needsScreening: (command) => !isPut(command),
+    // `screen` keeps clients without the `admin` role from changing reservations. A put cannot change one, so it
+    // needs no check.
+    needsScreening: (command) => !startsLikePut(command),
     screen: (command, options) => reservationGuard.screen(command, options),
     reserveStop: (request, options) => reservations.reserve(request, options),
     listReservedIds: () => reservations.listReservedIds(),

@@ -14,8 +14,8 @@ export type KvItem = Extract<Change, { readonly type: 'put' }>;
 const FORMAT_NAME = 'raft-kv';
 const VERSION_WITHOUT_LEASES = 1;
 /**
- * Written only if the store has leases. A release that cannot read this version cannot join a cluster with leases
- * anyway, and it can still read the snapshots of all other clusters.
+ * Written only if the store has leases, so that older releases can still read all other snapshots. They cannot join a
+ * cluster with leases anyway.
  */
 const VERSION_WITH_LEASES = 2;
 const LINE_FEED = 0x0a;
@@ -69,7 +69,7 @@ export function decodeKvSnapshot(snapshot: Uint8Array): {
   const leases: SavedLease[] = [];
   while (leases.length < Number(leaseCount)) {
     const [lease] = parseRow(lines.next().value);
-    if (!isLease(lease)) throw createDamagedError(`lease ${leases.length + 1} is incomplete`);
+    if (!isSavedLease(lease)) throw createDamagedError(`lease ${leases.length + 1} is incomplete`);
     leases.push(lease);
   }
   return { leases, items: decodeItems(lines, itemCount) };
@@ -81,21 +81,21 @@ export function isKvSnapshot(snapshot: Uint8Array): boolean {
 
 /**
  * Converts a snapshot's state (client sessions, then the state machine) for a new cluster whose log continues after
- * `index`, far beyond the old cluster's last index. Invalidates everything that clients held in the old cluster:
- * sessions, leases and locks.
+ * `restoredIndex`, far beyond the old cluster's last index. Invalidates everything that clients held in the old
+ * cluster: sessions, leases and locks.
  */
-export function buildRestoredState(snapshot: Uint8Array, index: LogIndex): Uint8Array {
+export function buildRestoredState(snapshot: Uint8Array, restoredIndex: LogIndex): Uint8Array {
   const { machineSnapshot } = decodeSessionSnapshot(snapshot);
-  const emptySessions = encodeSessions({ evictedThroughIndex: index, sessions: [] });
+  const emptySessions = encodeSessions({ evictedThroughIndex: restoredIndex, sessions: [] });
   if (!isSnapshotWithLeases(machineSnapshot)) return concatBytes([emptySessions, machineSnapshot]);
   const { leases, items } = decodeKvSnapshot(machineSnapshot);
-  // Leased keys must not become permanent. Restart their TTL, under new lease ids just below `index`, which no client
-  // knows.
+  // Leased keys must not become permanent. Restart their TTL under new lease ids, just below `restoredIndex`, which
+  // no client knows.
   const keyLeases = leases
     .filter(({ keys }) => keys.length > 0)
     .map(
       ({ ttlMs, keys }, position): SavedLease => ({
-        id: index - leases.length + position,
+        id: restoredIndex - leases.length + position,
         ttlMs,
         isForKeys: true,
         keys,
@@ -109,7 +109,7 @@ function isSnapshotWithLeases(snapshot: Uint8Array): boolean {
   return startsWith(snapshot, encodeUtf8(`["${FORMAT_NAME}",${VERSION_WITH_LEASES},`));
 }
 
-function isLease(value: unknown): value is SavedLease {
+function isSavedLease(value: unknown): value is SavedLease {
   const { id, ttlMs, keys }: Partial<SavedLease> = Object(value);
   return Number.isSafeInteger(id) && Number.isSafeInteger(ttlMs) && Array.isArray(keys);
 }

@@ -15,9 +15,10 @@ import {
 } from './command-fields.ts';
 import type { LeaseCommand, LeaseQuery, LockCommand } from './protocol.ts';
 
+/** The valid range of a TTL, as a phrase for error messages. */
 export const TTL_DESCRIPTION = `"ttlMs" from ${LEASE_TTL_MS_MIN} to ${LEASE_TTL_MS_MAX}`;
 
-export function isTtl(value: unknown): value is number {
+export function isValidTtl(value: unknown): value is number {
   return isIntegerInRange(value, LEASE_TTL_MS_MIN, LEASE_TTL_MS_MAX);
 }
 
@@ -26,11 +27,11 @@ export function parseLeaseCommand(fields: CommandFields): ParseResult<LeaseComma
   const { op, ttlMs, lease, lock } = fields;
   switch (op) {
     case 'grant':
-      return hasOnlyFields(fields, ['op', 'ttlMs']) && isTtl(ttlMs)
+      return hasOnlyFields(fields, ['op', 'ttlMs']) && isValidTtl(ttlMs)
         ? { ok: true, command: { op, ttlMs } }
         : rejectCommand(`grant takes ${TTL_DESCRIPTION}, and nothing else`);
     case 'lock':
-      return parseLock(fields);
+      return parseLockCommand(fields);
     case 'release':
     case 'expire':
       return hasOnlyFields(fields, ['op', 'lease', 'lock']) &&
@@ -70,7 +71,7 @@ export function parseLeaseQuery(fields: CommandFields): ParseResult<LeaseQuery> 
   }
 }
 
-function parseLock(fields: CommandFields): ParseResult<LockCommand> {
+function parseLockCommand(fields: CommandFields): ParseResult<LockCommand> {
   const { lock, owner, ttlMs, slots = 1, wait = false } = fields;
   if (!hasOnlyFields(fields, ['op', 'lock', 'owner', 'ttlMs', 'slots', 'wait']) || typeof wait !== 'boolean')
     return rejectCommand(
@@ -80,7 +81,7 @@ function parseLock(fields: CommandFields): ParseResult<LockCommand> {
     return rejectCommand(
       `the names of a "lock" and of its "owner" must have 1 to ${LOCK_NAME_BYTES_MAX} bytes`,
     );
-  if (!isTtl(ttlMs)) return rejectCommand(`lock takes ${TTL_DESCRIPTION}`);
+  if (!isValidTtl(ttlMs)) return rejectCommand(`lock takes ${TTL_DESCRIPTION}`);
   if (!isIntegerInRange(slots, 1, LOCK_SLOTS_MAX))
     return rejectCommand(`a lock has 1 to ${LOCK_SLOTS_MAX} "slots"`);
   return { ok: true, command: { op: 'lock', lock, owner, ttlMs, slots, wait } };

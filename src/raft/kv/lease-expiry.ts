@@ -9,7 +9,7 @@ import { encodeKvRequest } from './protocol.ts';
 const TICK_MS = 50;
 
 /**
- * At most this much of the gap between two ticks counts against leases. A longer gap means that the process was
+ * At most this much of the time between two ticks is deducted from TTLs. A longer gap means that the process was
  * paused, so clients could not renew.
  */
 const TICK_GAP_MS_MAX = 500;
@@ -20,7 +20,7 @@ const TICK_GAP_MS_MAX = 500;
  */
 const CHECK_DELAY_TICKS_MAX = 60_000 / TICK_MS;
 
-/** Released leases are swept from memory when they outnumber the live leases by more than this. */
+/** Ended leases are dropped from memory when they outnumber the live leases by more than this. */
 const SWEEP_THRESHOLD = 1_000;
 
 /**
@@ -49,7 +49,7 @@ export class LeaseExpiry {
 
   /** Starts or stops tracking TTLs if this node has won or lost leadership. */
   syncWithLeadership(): void {
-    if (this.#timerWheel?.isCurrent === true) return;
+    if (this.#timerWheel?.isActive === true) return;
     this.stop();
     if (this.#deps.core.role === 'leader') this.#timerWheel = new LeaseTimerWheel(this.#deps);
   }
@@ -63,11 +63,13 @@ export class LeaseExpiry {
 
   /**
    * Resets leases to their full TTL. Call it after a majority has confirmed this leader in `term`. Afterward, each
-   * lease is either renewed or gone from the state machine. Errors: `not-leader`, and those of a command.
+   * lease is either renewed or gone from the state machine. Throws `not-leader`, or the error of a pending expiry
+   * command.
    */
   async renew(ids: readonly number[], term: Term): Promise<void> {
     this.syncWithLeadership();
-    // Only the wheel of `term` knows the expiries that this node proposed in it, and these may still be committed.
+    // Require the wheel of `term`: an expiry that this node proposed in that term may still be committed, and a later
+    // wheel does not know about it.
     if (this.#timerWheel?.term !== term) throw createRejectionError('not-leader');
     await this.#timerWheel.renew(ids);
   }
@@ -78,17 +80,19 @@ export class LeaseExpiry {
   }
 }
 
-/** Tracks the remaining TTL of each lease during one term. In a timing wheel, a lease costs nothing until it is due. */
+/**
+ * Tracks the remaining TTL of each lease during one term, in a timing wheel: leases are grouped by the tick at which
+ * they are due, so each tick looks only at its own group.
+ */
 class LeaseTimerWheel {
   readonly term: Term;
   readonly #deps: LeaseExpiryDeps;
-  /** The tick at which each lease expires, by lease id. */
-  readonly #expiryTicks = new Map<number, number>();
+  readonly #expiryTickByLease = new Map<number, number>();
   /**
-   * The ids of the leases to check, by tick. A lease that was renewed meanwhile moves to a later slot when it is
-   * checked.
+   * The ids of the leases to check at each tick. A renewal does not move a lease: it is rescheduled when its check
+   * finds that it is not due.
    */
-  readonly #slots = new Map<number, number[]>();
+  readonly #leaseIdsByTick = new Map<number, number[]>();
   /**
    * The last attempt to expire each lease, by lease id. A failed attempt is retained, because its entry may be
    * committed later.
@@ -97,19 +101,19 @@ class LeaseTimerWheel {
   #pendingExpiryCount = 0;
   #nextTick = 0;
   #elapsedMs = 0;
-  #lastClockReadMs: number;
+  #lastClockReadAtMs: number;
   #cancelTimer: (() => void) | undefined;
   #isStopped = false;
 
   constructor(deps: LeaseExpiryDeps) {
     this.#deps = deps;
     this.term = deps.core.currentTerm;
-    this.#lastClockReadMs = deps.clock.nowMs();
+    this.#lastClockReadAtMs = deps.clock.nowMs();
     for (const id of deps.machine.leaseTable.leases.keys()) this.track(id);
   }
 
   /** Whether the wheel is running and this node still leads in its term. */
-  get isCurrent(): boolean {
+  get isActive(): boolean {
     const { role, currentTerm } = this.#deps.core;
     return role === 'leader' && currentTerm === this.term && !this.#isStopped;
   }
@@ -137,66 +141,73 @@ class LeaseTimerWheel {
 
   /** Gives a lease its full TTL from now, and returns the tick at which it expires. */
   #resetExpiry({ id, ttlMs }: LeaseRecord): number {
-    const expiryTick = Math.ceil((this.#advanceTime() + ttlMs) / TICK_MS);
-    this.#expiryTicks.set(id, expiryTick);
+    const expiryTick = Math.ceil((this.#updateElapsedMs() + ttlMs) / TICK_MS);
+    this.#expiryTickByLease.set(id, expiryTick);
     return expiryTick;
   }
 
-  /** Returns the elapsed time without long pauses. It never runs faster than the clock, so no lease expires early. */
-  #advanceTime(): number {
+  /**
+   * Updates and returns the wheel's elapsed time, which excludes long pauses. It never runs faster than the clock, so
+   * no lease expires early.
+   */
+  #updateElapsedMs(): number {
     const nowMs = this.#deps.clock.nowMs();
-    this.#elapsedMs += Math.min(nowMs - this.#lastClockReadMs, TICK_GAP_MS_MAX);
-    this.#lastClockReadMs = nowMs;
+    this.#elapsedMs += Math.min(nowMs - this.#lastClockReadAtMs, TICK_GAP_MS_MAX);
+    this.#lastClockReadAtMs = nowMs;
     return this.#elapsedMs;
   }
 
   #scheduleCheck(id: number, targetTick: number): void {
     const tick = Math.min(targetTick, this.#nextTick + CHECK_DELAY_TICKS_MAX);
-    const dueIds = this.#slots.get(tick);
-    if (dueIds === undefined) this.#slots.set(tick, [id]);
-    else dueIds.push(id);
+    const idsAtTick = this.#leaseIdsByTick.get(tick);
+    if (idsAtTick === undefined) this.#leaseIdsByTick.set(tick, [id]);
+    else idsAtTick.push(id);
     this.#scheduleTick();
   }
 
   #scheduleTick(): void {
-    if (this.isCurrent) this.#cancelTimer ??= this.#deps.clock.after(TICK_MS, () => this.#tick());
+    if (this.isActive) this.#cancelTimer ??= this.#deps.clock.after(TICK_MS, () => this.#tick());
   }
 
   #tick(): void {
     this.#cancelTimer = undefined;
-    if (!this.isCurrent) return;
-    if (this.#expiryTicks.size > 2 * this.#deps.machine.leaseTable.leases.size + SWEEP_THRESHOLD)
-      this.#sweep();
-    for (const currentTick = this.#advanceTime() / TICK_MS; this.#nextTick <= currentTick; this.#nextTick++) {
-      const dueIds = this.#slots.get(this.#nextTick) ?? [];
+    if (!this.isActive) return;
+    if (this.#expiryTickByLease.size > 2 * this.#deps.machine.leaseTable.leases.size + SWEEP_THRESHOLD)
+      this.#dropEndedLeases();
+    for (
+      const currentTick = this.#updateElapsedMs() / TICK_MS;
+      this.#nextTick <= currentTick;
+      this.#nextTick++
+    ) {
+      const dueIds = this.#leaseIdsByTick.get(this.#nextTick) ?? [];
       while (dueIds.length > 0 && this.#pendingExpiryCount < PENDING_EXPIRIES_MAX)
         this.#expireIfDue(dueIds.pop() ?? 0);
       if (dueIds.length > 0) break;
-      this.#slots.delete(this.#nextTick);
+      this.#leaseIdsByTick.delete(this.#nextTick);
     }
-    if (this.#slots.size > 0) this.#scheduleTick();
+    if (this.#leaseIdsByTick.size > 0) this.#scheduleTick();
   }
 
   /**
    * Drops leases that no longer exist. They do not count toward the state size limit, so they must not pile up here.
    */
-  #sweep(): void {
-    for (const id of this.#expiryTicks.keys()) if (this.#findLease(id) === undefined) this.#untrack(id);
-    for (const [tick, ids] of this.#slots) {
-      const liveIds = ids.filter((id) => this.#expiryTicks.has(id));
-      if (liveIds.length === 0) this.#slots.delete(tick);
-      else this.#slots.set(tick, liveIds);
+  #dropEndedLeases(): void {
+    for (const id of this.#expiryTickByLease.keys()) if (this.#findLease(id) === undefined) this.#untrack(id);
+    for (const [tick, ids] of this.#leaseIdsByTick) {
+      const liveIds = ids.filter((id) => this.#expiryTickByLease.has(id));
+      if (liveIds.length === 0) this.#leaseIdsByTick.delete(tick);
+      else this.#leaseIdsByTick.set(tick, liveIds);
     }
   }
 
   #untrack(id: number): void {
-    this.#expiryTicks.delete(id);
+    this.#expiryTickByLease.delete(id);
     this.#expiryAttempts.delete(id);
   }
 
   #expireIfDue(id: number): void {
     const lease = this.#findLease(id);
-    const expiryTick = this.#expiryTicks.get(id) ?? 0;
+    const expiryTick = this.#expiryTickByLease.get(id) ?? 0;
     if (lease === undefined) this.#untrack(id);
     else if (expiryTick > this.#nextTick) this.#scheduleCheck(id, expiryTick);
     else void this.#proposeExpiry(lease);

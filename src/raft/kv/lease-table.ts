@@ -23,7 +23,7 @@ export interface LeaseRecord {
   readonly isForKeys?: true;
   /** The lock that the lease holds or waits for. */
   readonly claim?: Claim;
-  /** Set once the lease holds the lock that it claims: its slot, its fencing token, and since when. */
+  /** Set once the lease holds the lock that it claims: its slot, its fencing token, and the time of the grant. */
   readonly grant?: Pick<LockHolder, 'slot' | 'token' | 'sinceMs'>;
 }
 
@@ -39,7 +39,7 @@ export interface SavedLease extends LeaseRecord {
   readonly keys: readonly string[];
 }
 
-/** The owner of a lease table. A restore replaces the table, so read it from here each time. */
+/** An object that owns a lease table. A restore replaces the table, so do not keep a reference to it. */
 export interface LeaseStore {
   readonly leaseTable: LeaseTable;
 }
@@ -50,31 +50,30 @@ export interface AppliedEntry {
   readonly timeMs: number;
 }
 
-interface Lock {
+interface LockRecord {
   readonly slots: number;
   /** The id of the lease that holds each taken slot, by slot number (from 1). */
-  readonly holders: Map<number, number>;
+  readonly leaseIdBySlot: Map<number, number>;
   /** The ids of the waiting leases, in order of arrival. */
-  readonly queue: Set<number>;
+  readonly waitingLeaseIds: Set<number>;
 }
 
 /**
  * The leases of the key-value store, with their keys and locks. A fencing token is the index of the entry that
- * granted the lock. An entry creates or removes at most one lease with a lock, so no two holders get the same token.
+ * granted the lock. Each entry grants at most one lock, so no two holders get the same token.
  */
 export class LeaseTable {
   readonly #leases = new Map<number, LeaseRecord>();
   readonly #keysByLease = new Map<number, Set<string>>();
   readonly #leaseByKey = new Map<string, number>();
-  readonly #locks = new Map<string, Lock>();
-  readonly #lockNames = new SortedKeys();
-  /** The lock name for each valid fencing token. */
-  readonly #lockByToken = new Map<number, string>();
+  readonly #locks = new Map<string, LockRecord>();
+  readonly #sortedLockNames = new SortedKeys();
+  readonly #lockNameByToken = new Map<number, string>();
   /**
    * The creation time of each lease, by id. Snapshots and the state hash omit these times, and cannot include them
    * without a new cluster feature level, so no command may depend on them.
    */
-  readonly #createdMsByLease = new Map<number, number>();
+  readonly #createdAtMsByLease = new Map<number, number>();
   #hash = 0;
   #bytes = 0;
 
@@ -110,7 +109,7 @@ export class LeaseTable {
   /** Creates a lease. If it claims a lock with a free slot, it acquires the lock immediately. */
   begin(properties: Pick<LeaseRecord, 'ttlMs' | 'isForKeys' | 'claim'>, entry: AppliedEntry): void {
     this.#add({ id: entry.index, ...properties });
-    this.#createdMsByLease.set(entry.index, entry.timeMs);
+    this.#createdAtMsByLease.set(entry.index, entry.timeMs);
     if (properties.claim !== undefined) this.#grantNextWaiter(properties.claim.lock, entry);
   }
 
@@ -131,7 +130,8 @@ export class LeaseTable {
   /** Returns why a client cannot attach these keys to a lease, or undefined if it can. */
   whyNotAttach(keys: readonly string[], id: number): KvProblem | undefined {
     const lease = this.#leases.get(id);
-    // A lease with `isForKeys` could be removed in the middle of a transaction.
+    // Reject a lease with `isForKeys`: it is removed with its last key, which could happen in the middle of a
+    // transaction.
     if (lease === undefined || lease.isForKeys)
       return { code: 'no-lease', message: `lease ${id} has ended, or was not granted to a client` };
     const keyCount =
@@ -165,7 +165,7 @@ export class LeaseTable {
     if (lease?.isForKeys) this.#remove(lease);
   }
 
-  /** Returns a lease as a lock holder, or undefined if it holds no lock. */
+  /** Returns the holder details (owner, slot, fencing token) of a lease, or undefined if it holds no lock. */
   holder(id: number): LockHolder | undefined {
     const { claim, grant } = this.#leases.get(id) ?? {};
     return claim && grant && { owner: claim.owner, lease: id, ...grant };
@@ -177,12 +177,12 @@ export class LeaseTable {
   times(id: number): LeaseTimes {
     const grant = this.#leases.get(id)?.grant;
     // If the lock was free, the entry that created the lease also granted the lock, so the two times are equal.
-    const beganMs = grant?.token === id ? grant.sinceMs : this.#createdMsByLease.get(id);
+    const beganMs = grant?.token === id ? grant.sinceMs : this.#createdAtMsByLease.get(id);
     return { beganMs, sinceMs: grant?.sinceMs };
   }
 
   isHeld(lock: string, token: number): boolean {
-    return this.#lockByToken.get(token) === lock;
+    return this.#lockNameByToken.get(token) === lock;
   }
 
   isWaiting(id: number): boolean {
@@ -194,19 +194,19 @@ export class LeaseTable {
   lock(name: string): LockState | undefined {
     const lock = this.#locks.get(name);
     if (lock === undefined) return undefined;
-    const holders = [...lock.holders.values()].flatMap((id) => this.holder(id) ?? []);
+    const holders = [...lock.leaseIdBySlot.values()].flatMap((id) => this.holder(id) ?? []);
     return {
       name,
       slots: lock.slots,
       holders: holders.sort((a, b) => a.slot - b.slot),
-      waiting: lock.queue.size,
+      waiting: lock.waitingLeaseIds.size,
     };
   }
 
   /** Returns up to `limit` locks whose names begin with `prefix` and sort after `after`, in name order. */
   locks(limit: number, prefix = '', after = ''): readonly LockState[] {
     const locks: LockState[] = [];
-    for (const name of this.#lockNames.iterateFrom(after > prefix ? after : prefix)) {
+    for (const name of this.#sortedLockNames.iterateFrom(after > prefix ? after : prefix)) {
       if (locks.length === limit || !name.startsWith(prefix)) break;
       if (name !== after) locks.push(requirePresent(this.lock(name), 'a listed lock'));
     }
@@ -228,49 +228,49 @@ export class LeaseTable {
     this.#bytes += estimateLeaseBytes(lease);
     if (claim === undefined) return;
     const lock = this.#locks.get(claim.lock) ?? this.#createLock(claim);
-    if (grant === undefined) lock.queue.add(id);
+    if (grant === undefined) lock.waitingLeaseIds.add(id);
     else {
-      lock.holders.set(grant.slot, id);
-      this.#lockByToken.set(grant.token, claim.lock);
+      lock.leaseIdBySlot.set(grant.slot, id);
+      this.#lockNameByToken.set(grant.token, claim.lock);
     }
   }
 
   #remove(lease: LeaseRecord): void {
     const { id, claim, grant } = lease;
     this.#leases.delete(id);
-    this.#createdMsByLease.delete(id);
+    this.#createdAtMsByLease.delete(id);
     this.#addToHash(-hashLease(lease));
     this.#bytes -= estimateLeaseBytes(lease);
     const lock = claim && this.#locks.get(claim.lock);
-    if (grant === undefined) lock?.queue.delete(id);
+    if (grant === undefined) lock?.waitingLeaseIds.delete(id);
     else {
-      lock?.holders.delete(grant.slot);
-      this.#lockByToken.delete(grant.token);
+      lock?.leaseIdBySlot.delete(grant.slot);
+      this.#lockNameByToken.delete(grant.token);
     }
   }
 
-  #createLock({ lock: name, slots }: Claim): Lock {
-    const lock: Lock = { slots, holders: new Map(), queue: new Set() };
+  #createLock({ lock: name, slots }: Claim): LockRecord {
+    const lock: LockRecord = { slots, leaseIdBySlot: new Map(), waitingLeaseIds: new Set() };
     this.#locks.set(name, lock);
-    this.#lockNames.add(name);
+    this.#sortedLockNames.add(name);
     this.#bytes += LOCK_OVERHEAD_BYTES;
     return lock;
   }
 
   /** Grants a free slot to the first waiter. Deletes the lock if it has neither holders nor waiters. */
   #grantNextWaiter(name: string, { index, timeMs }: AppliedEntry): void {
-    const { slots, holders, queue } = requirePresent(this.#locks.get(name), 'a claimed lock');
-    const [nextLeaseId] = queue;
-    if (nextLeaseId === undefined && holders.size === 0) {
+    const { slots, leaseIdBySlot, waitingLeaseIds } = requirePresent(this.#locks.get(name), 'a claimed lock');
+    const [nextLeaseId] = waitingLeaseIds;
+    if (nextLeaseId === undefined && leaseIdBySlot.size === 0) {
       this.#locks.delete(name);
-      this.#lockNames.remove(name);
+      this.#sortedLockNames.remove(name);
       this.#bytes -= LOCK_OVERHEAD_BYTES;
     }
-    if (nextLeaseId === undefined || holders.size === slots) return;
+    if (nextLeaseId === undefined || leaseIdBySlot.size === slots) return;
     let slot = 1;
-    while (holders.has(slot)) slot++;
+    while (leaseIdBySlot.has(slot)) slot++;
     const waitingLease = requirePresent(this.#leases.get(nextLeaseId), 'a waiting lease');
-    queue.delete(nextLeaseId);
+    waitingLeaseIds.delete(nextLeaseId);
     this.#addToHash(-hashLease(waitingLease));
     this.#bytes -= estimateLeaseBytes(waitingLease);
     this.#add({ ...waitingLease, grant: { slot, token: index, sinceMs: timeMs } });

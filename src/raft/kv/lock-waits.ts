@@ -3,25 +3,28 @@ import { LOCK_WAITS_MAX } from '../../lib/limits.ts';
 import type { MachineHost } from '../built-in-machine.ts';
 import type { LeaseStore } from './lease-table.ts';
 
-export interface LockWaitsDeps extends Pick<MachineHost, 'clock' | 'getLastApplied'> {
+export interface LockWaitersDeps extends Pick<MachineHost, 'clock' | 'getLastApplied'> {
   readonly machine: LeaseStore;
 }
 
 /**
- * Holds the requests of clients that wait on this node for a lock. Any node can notify them, so waiting needs no
- * connection to the leader.
+ * Delays the responses to clients that wait on this node for a lock (long polling). Every node applies the grants, so
+ * waiting needs no connection to the leader.
  */
-export class LockWaits {
-  readonly #deps: LockWaitsDeps;
+export class LockWaiters {
+  readonly #deps: LockWaitersDeps;
   readonly #waits = new Set<{ readonly lease: number; end(): void }>();
 
-  constructor(deps: LockWaitsDeps) {
+  constructor(deps: LockWaitersDeps) {
     this.#deps = deps;
   }
 
-  /** Resolves when the lease has left the queue of its lock, or after `waitMs`. Errors: `too-many`. */
-  async waitWhileQueued(lease: number, waitMs: number): Promise<void> {
-    if (waitMs === 0 || !this.#isQueued(lease)) return;
+  /**
+   * Resolves when the lease has left the queue of its lock, or after `waitMs`. Throws `too-many` if too many requests
+   * are waiting.
+   */
+  async waitWhileQueued(leaseId: number, waitMs: number): Promise<void> {
+    if (waitMs === 0 || !this.#isQueued(leaseId)) return;
     if (this.#waits.size >= LOCK_WAITS_MAX)
       throw new RaftError(
         'too-many',
@@ -37,13 +40,13 @@ export class LockWaits {
         resolve();
       };
       const cancelTimer = this.#deps.clock.after(waitMs, end);
-      const wait = { lease, end };
+      const wait = { lease: leaseId, end };
       this.#waits.add(wait);
     });
   }
 
   /** Resolves the waits whose lease has left its queue. Call it after entries are applied. */
-  wake(): void {
+  wakeDequeued(): void {
     for (const { lease, end } of this.#waits) if (!this.#isQueued(lease)) end();
   }
 
@@ -51,9 +54,9 @@ export class LockWaits {
     for (const { end } of this.#waits) end();
   }
 
-  #isQueued(lease: number): boolean {
+  #isQueued(leaseId: number): boolean {
     const { getLastApplied, machine } = this.#deps;
     // A lease's id is the index of its entry. Until this node has applied that entry, the lease counts as queued.
-    return getLastApplied() < lease || machine.leaseTable.isWaiting(lease);
+    return getLastApplied() < leaseId || machine.leaseTable.isWaiting(leaseId);
   }
 }

@@ -23,31 +23,32 @@ export interface CommandInputProblem {
   readonly suggestions: readonly string[];
 }
 
-const KEY_STARTS_WITH_QUOTE = /^(put|get|delete) ["'`“”„‘’«]/;
-const QUOTED_COMMAND = /^(put|get|delete) (["'])(.*?)\2(?: (["']?)(.*)\4)?$/s;
+const QUOTED_KEY_PATTERN = /^(put|get|delete) ["'`“”„‘’«]/;
+const QUOTED_COMMAND_PATTERN = /^(put|get|delete) (["'])(.*?)\2(?: (["']?)(.*)\4)?$/s;
 /** Longer commands are not repeated in a suggestion. */
 const SUGGESTED_COMMAND_LENGTH_MAX = 200;
 
 /** Matches a text-form put whose key is not quoted. */
-const PLAIN_PUT = /^put (?!["'`])[!-~]+ /;
+const PLAIN_PUT_PATTERN = /^put (?!["'`])[!-~]+ /;
 const EXAMINED_PREFIX_BYTES = 128;
 /**
- * Matches a quoted key without spaces. It is left alone: a program that writes such keys also reads them with the
- * quotes.
+ * Matches a quoted key without spaces. `normalizeCommand` accepts it unchanged: a program that writes such keys also
+ * reads them with the quotes.
  */
-const QUOTED_SINGLE_WORD_KEY = /^(put|get|delete) (["'`])\S*\2(?:\s|$)/;
+const QUOTED_WORD_KEY_PATTERN = /^(put|get|delete) (["'`])\S*\2(?:\s|$)/;
 const OPENING_BRACE = 0x7b;
 const CARRIAGE_RETURN = 0x0d;
 
 /**
- * Returns the command that the sender probably meant, or a problem if the store would misread it. A node calls this
- * before it logs a command. Commands that the store rejects are left unchanged, because programs rely on its
- * responses. A trailing CR is removed only if the command was a line of text (`isLine`).
+ * Returns the command that the sender probably meant, or a problem if the store would accept but misread it. A node
+ * calls this before it logs a command. A command that is invalid even after correction is returned unchanged, because
+ * programs rely on the store's error response. A trailing CR is removed only if the command was a line of text
+ * (`isLine`).
  */
 export function normalizeCommand(bytes: Uint8Array, isLine: boolean): Uint8Array | CommandInputProblem {
   if (needsNoCorrection(bytes)) return bytes;
   const prefix = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, EXAMINED_PREFIX_BYTES));
-  if (QUOTED_SINGLE_WORD_KEY.test(prefix.toString('latin1'))) return bytes;
+  if (QUOTED_WORD_KEY_PATTERN.test(prefix.toString('latin1'))) return bytes;
   const input = parseCommandInput(bytes);
   if (input.type === 'command') return !isLine && bytes.at(-1) === CARRIAGE_RETURN ? bytes : input.bytes;
   return input.type === 'problem' && parseKvCommand(bytes).ok ? input : bytes;
@@ -57,13 +58,13 @@ export function normalizeCommand(bytes: Uint8Array, isLine: boolean): Uint8Array
 function needsNoCorrection(bytes: Uint8Array): boolean {
   if (bytes[0] === OPENING_BRACE) return true;
   const prefix = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, EXAMINED_PREFIX_BYTES));
-  return PLAIN_PUT.test(prefix.toString('latin1')) && !bytes.includes(CARRIAGE_RETURN);
+  return PLAIN_PUT_PATTERN.test(prefix.toString('latin1')) && !bytes.includes(CARRIAGE_RETURN);
 }
 
 /**
- * Parses a command more leniently than the store, whose rules must stay the same on all nodes and for stored entries.
- * Removes a byte-order mark, insignificant whitespace and the CR of a Windows line ending, and accepts tabs between
- * words. Rejects what the store would misread.
+ * Parses a command more leniently than the store, whose rules can never change because stored entries are replayed by
+ * them. Removes a byte-order mark, insignificant whitespace and the CR of a Windows line ending, and accepts tabs
+ * between words. Rejects what the store would misread.
  */
 export function parseCommandInput(bytes: Uint8Array): CommandInput {
   const text = decodeTextFile(bytes);
@@ -71,7 +72,7 @@ export function parseCommandInput(bytes: Uint8Array): CommandInput {
     return toInputProblem('it is not UTF-8', ['Convert it: iconv -f LATIN1 -t UTF-8 FILE']);
   const normalized = normalizeWhitespace(text);
   if (normalized === '') return { type: 'blank' };
-  if (KEY_STARTS_WITH_QUOTE.test(normalized))
+  if (QUOTED_KEY_PATTERN.test(normalized))
     return toInputProblem('the store takes quotes as a part of the key', [suggestJsonForm(normalized)]);
   if (/^put [^\n]*\r(put|get|delete) /.test(normalized))
     return toInputProblem('its lines end with CR alone', [
@@ -81,22 +82,22 @@ export function parseCommandInput(bytes: Uint8Array): CommandInput {
   const command = areBytesEqual(normalizedBytes, bytes) ? bytes : normalizedBytes;
   const parsed = parseKvCommand(command);
   if (!parsed.ok) return toInputProblem(parsed.problem.message, []);
-  const value = !normalized.startsWith('{') && parsed.command.op === 'put' ? parsed.command.value : '';
-  const warning = /^(["']).*\1$/s.test(value)
+  const textPutValue = !normalized.startsWith('{') && parsed.command.op === 'put' ? parsed.command.value : '';
+  const warning = /^(["']).*\1$/s.test(textPutValue)
     ? 'The quotes are part of the value.'
-    : /\S[ \t]+$/.test(value)
+    : /\S[ \t]+$/.test(textPutValue)
       ? 'The blanks at the end are part of the value.'
-      : value.endsWith('\0')
+      : textPutValue.endsWith('\0')
         ? 'The NUL at the end is part of the value.'
         : undefined;
   return { type: 'command', bytes: command, ...(warning === undefined ? {} : { warning }) };
 }
 
-export const SAVE_AS_UTF8 = 'Save it as UTF-8, or convert it: iconv -f UTF-16 -t UTF-8 FILE';
+export const SAVE_AS_UTF8_SUGGESTION = 'Save it as UTF-8, or convert it: iconv -f UTF-16 -t UTF-8 FILE';
 
 function normalizeWhitespace(text: string): string {
   // `trimStart` also removes a byte-order mark, which JavaScript treats as whitespace.
-  const trimmed = stripTrailingReturns(text.trimStart());
+  const trimmed = stripTrailingCrs(text.trimStart());
   const [opAndKey, op, key, separator] = /^(put|get|delete)[^\S\r\n]+(\S+)([^\S\r\n]?)/.exec(trimmed) ?? [];
   if (opAndKey === undefined) return trimmed;
   if (op !== 'put') return trimmed.trimEnd();
@@ -106,7 +107,7 @@ function normalizeWhitespace(text: string): string {
 }
 
 /** Removes trailing CRs. A regular expression would try to match at every CR of a long value. */
-function stripTrailingReturns(text: string): string {
+function stripTrailingCrs(text: string): string {
   let end = text.length;
   while (text[end - 1] === '\r') end--;
   return text.slice(0, end);
@@ -115,7 +116,7 @@ function stripTrailingReturns(text: string): string {
 /** Suggests the JSON command that the user probably meant by a command with quotes. */
 function suggestJsonForm(text: string): string {
   const [, op = 'put', , key = 'my key', , value = op === 'put' ? 'v' : undefined] =
-    text.length > SUGGESTED_COMMAND_LENGTH_MAX ? [] : (QUOTED_COMMAND.exec(text) ?? []);
+    text.length > SUGGESTED_COMMAND_LENGTH_MAX ? [] : (QUOTED_COMMAND_PATTERN.exec(text) ?? []);
   return `Use JSON: ${JSON.stringify({ op, key, value })}`;
 }
 

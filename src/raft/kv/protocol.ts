@@ -1,6 +1,6 @@
 /**
- * The JSON protocol of the key-value store: its commands, queries and responses. Commands are stored in the log, and sessions
- * store responses in snapshots, so both are stored formats.
+ * The JSON protocol of the key-value store: its commands, queries and responses. Commands are persisted in the log,
+ * and responses in the sessions of a snapshot, so both formats must stay compatible.
  */
 
 import { encodeUtf8 } from '../../lib/bytes.ts';
@@ -39,8 +39,8 @@ export type LeaseCommand =
   | { readonly op: 'grant'; readonly ttlMs: number }
   | LockCommand
   /**
-   * A client sends `release`; the leader sends `expire`. `lock` shows readers of the log which lock the lease was
-   * for.
+   * Ends a lease. A client sends `release`; the leader sends `expire`. `lock` shows readers of the log which lock the
+   * lease was for; if the lease has a different lock or none, the command does nothing.
    */
   | { readonly op: 'release' | 'expire'; readonly lease: number; readonly lock?: string | undefined };
 
@@ -134,8 +134,8 @@ export interface KvListItem {
   readonly lease?: number | undefined;
 }
 
-/** The store's response to a command that it refuses. Such a command changes nothing. */
-export interface KvRefusal {
+/** The store's response to a command that it rejects. Such a command changes nothing. */
+export interface KvErrorResponse {
   readonly ok: false;
   readonly error: KvProblem;
 }

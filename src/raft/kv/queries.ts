@@ -4,19 +4,19 @@ import type { Consistency, QueryOptions } from '../service.ts';
 import type { StateMachine } from '../state-machine.ts';
 import { tryParseLeaseQuery } from './kv-command.ts';
 import type { LeaseExpiry } from './lease-expiry.ts';
-import type { LockWaits } from './lock-waits.ts';
+import type { LockWaiters } from './lock-waits.ts';
 import type { ReservationGuard } from './reservations.ts';
 
 export interface QueryDeps extends Pick<MachineHost, 'read'> {
   readonly machine: Pick<StateMachine, 'query'>;
   readonly leaseExpiry: Pick<LeaseExpiry, 'renew'>;
-  readonly lockWaits: Pick<LockWaits, 'waitWhileQueued'>;
+  readonly lockWaits: Pick<LockWaiters, 'waitWhileQueued'>;
   readonly reservationGuard: Pick<ReservationGuard, 'checkLeaseAccess'>;
 }
 
 /**
- * Implements `RaftService.query`. Two queries of the key-value store, renewing a lease and waiting for a lock, are
- * handled here because they need a clock, which a state machine must not have.
+ * Implements `RaftService.query`. Two queries of the key-value store, renewing a lease and waiting for a lock, need
+ * extra work here because they depend on a clock, which a state machine must not use.
  */
 export async function executeQuery(
   { machine, read, leaseExpiry, lockWaits, reservationGuard }: QueryDeps,

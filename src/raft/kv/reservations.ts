@@ -24,8 +24,8 @@ import type { LeaseStore } from './lease-table.ts';
 import { encodeKvRequest } from './protocol.ts';
 
 /**
- * A lock name that no reservation has. A release that names a lock affects only a lease of that lock, so this name
- * makes it miss every reservation.
+ * A lock name that no reservation has. A release that names a lock affects only a lease of that lock, so a release
+ * with this name cannot end a reservation.
  */
 const NON_RESERVATION_LOCK_NAME = 'raft/none';
 
@@ -39,16 +39,16 @@ type Reservation = ReservedNode & LockHolder;
  * When this node first saw a reservation, on its monotonic clock, and the reserved node's start count as known at
  * that time.
  */
-interface FirstSeen {
+interface ReservationSighting {
   readonly seenAtMs: number;
   readonly startCount: number;
 }
 
 /**
- * Grants stop reservations on the leader. It decides one request at a time, so that two operators cannot both stop
- * the last node that the quorum can spare.
+ * Grants stop reservations on the leader. It decides one request at a time, so that two concurrent requests cannot
+ * together cost the quorum.
  */
-export class Reservations {
+export class StopReservations {
   readonly #deps: ReservationsDeps;
   #decisionQueue: Promise<unknown> = Promise.resolve();
   /**
@@ -58,8 +58,8 @@ export class Reservations {
   #previousCommitIndex = Number.POSITIVE_INFINITY;
   /** The node whose reservation is proposed, but not yet applied. */
   #proposedNodeId: NodeId | undefined;
-  /** When each reservation was first seen, by lease id. */
-  readonly #firstSeen = new Map<number, FirstSeen>();
+  /** When this node first saw each reservation, by lease id. */
+  readonly #firstSightingByLease = new Map<number, ReservationSighting>();
 
   constructor(deps: ReservationsDeps) {
     this.#deps = deps;
@@ -101,8 +101,8 @@ export class Reservations {
     const { core, propose } = this.#deps;
     const catchUpIndex = this.#previousCommitIndex;
     this.#previousCommitIndex = core.commitIndex;
-    // Followers record this too, because they may be the leader by the time the node is back.
-    this.#recordFirstSeen();
+    // Followers record reservations too, because they may be the leader by the time the reserved node has restarted.
+    this.#recordNewSightings();
     if (core.role !== 'leader') return;
     for (const reservation of this.#listReservations()) {
       const id = this.#findMemberId(reservation);
@@ -127,7 +127,8 @@ export class Reservations {
     const { core, getStartCount, propose, waitUntilApplied } = this.#deps;
     const term = core.currentTerm;
     if (core.role !== 'leader') throw createRejectionError('not-leader');
-    // Apply the entire log first, to include reservations from earlier leaders and from clients that have given up.
+    // Wait until the entire log is applied, to see reservations that earlier leaders granted, or whose requests have
+    // timed out.
     await waitUntilApplied(core.log.lastIndex, options);
     if (core.role !== 'leader' || core.currentTerm !== term) throw createRejectionError('not-leader');
     const reservations = this.#listReservations();
@@ -136,28 +137,29 @@ export class Reservations {
     const isReservedAlready = reserved.includes(request.id) && request.isShared !== true;
     // A membership change in progress only knows the reservations that existed when it started, so check its target
     // configuration too.
-    const isSafe = () =>
+    const keepsQuorum = () =>
       isQuorum(core.configuration, isRemainingVoter) &&
       (core.change === null || isQuorum(core.change.target, isRemainingVoter));
-    const ownersReservation = reservations.find(
+    const sameOwnerReservation = reservations.find(
       ({ id, owner }) => id === request.id && owner === request.owner,
     );
-    // A reservation that a restart may have fulfilled is about to be released, so it cannot cover another stop.
-    const isUnused = (reservation: Reservation) =>
+    // A repeated request reuses its owner's reservation, unless the node may have restarted since: that reservation
+    // is about to be released.
+    const isReusable = (reservation: Reservation) =>
       (isReady(request.id) || reservation.startCount === UNKNOWN_START_COUNT) &&
       !this.#hasHigherStartCount(request.id, reservation);
-    if (ownersReservation !== undefined && isUnused(ownersReservation) && isSafe())
-      return { index: ownersReservation.lease, reserved: [], unready: [] };
-    if (!isReservedAlready && isSafe()) {
-      // An unresponsive node may have restarted without the leader's knowledge.
+    if (sameOwnerReservation !== undefined && isReusable(sameOwnerReservation) && keepsQuorum())
+      return { index: sameOwnerReservation.lease, reserved: [], unready: [] };
+    if (!isReservedAlready && keepsQuorum()) {
+      // The start count of an unresponsive node is unknown: it may have restarted without the leader noticing.
       const startCount = isReady(request.id) ? getStartCount(request.id) : UNKNOWN_START_COUNT;
       this.#proposedNodeId = request.id;
       const { index } = await propose(this.#buildLockCommand(request, startCount)).finally(() => {
         this.#proposedNodeId = undefined;
       });
-      this.#recordFirstSeen();
+      this.#recordNewSightings();
       // Check again: a membership change may have been queued for the core in the meantime.
-      if (isSafe()) return { index, reserved: [], unready: [] };
+      if (keepsQuorum()) return { index, reserved: [], unready: [] };
       await propose(encodeKvRequest({ op: 'release', lease: index }));
     }
     return {
@@ -169,8 +171,8 @@ export class Reservations {
 
   #buildLockCommand({ id, ttlMs, owner }: ReservationRequest, startCount: number): Uint8Array {
     const lock = formatReservationName({ id, startCount });
-    // A shared reservation waits in the lock's queue, so there is no gap if the first reservation expires during the
-    // stop.
+    // With `wait`, a shared reservation joins the lock's queue, and takes over without a gap if the first one expires
+    // during the stop.
     const command = encodeKvRequest({ op: 'lock', lock, owner, ttlMs, wait: true });
     const parsed = parseKvCommand(command);
     if (parsed.ok) return command;
@@ -185,14 +187,17 @@ export class Reservations {
     });
   }
 
-  #recordFirstSeen(): void {
+  #recordNewSightings(): void {
     const { machine, clock, getStartCount } = this.#deps;
-    for (const lease of this.#firstSeen.keys())
-      if (!machine.leaseTable.leases.has(lease)) this.#firstSeen.delete(lease);
+    for (const lease of this.#firstSightingByLease.keys())
+      if (!machine.leaseTable.leases.has(lease)) this.#firstSightingByLease.delete(lease);
     for (const reservation of this.#listReservations()) {
       const id = this.#findMemberId(reservation);
-      if (id !== undefined && !this.#firstSeen.has(reservation.lease))
-        this.#firstSeen.set(reservation.lease, { seenAtMs: clock.nowMs(), startCount: getStartCount(id) });
+      if (id !== undefined && !this.#firstSightingByLease.has(reservation.lease))
+        this.#firstSightingByLease.set(reservation.lease, {
+          seenAtMs: clock.nowMs(),
+          startCount: getStartCount(id),
+        });
     }
   }
 
@@ -201,16 +206,18 @@ export class Reservations {
     const { clock, fetchUptimeMs } = this.#deps;
     if (!this.#hasHigherStartCount(id, reservation)) return false;
     if (reservation.startCount !== UNKNOWN_START_COUNT) return true;
-    // Both values are durations, so the clocks of the two nodes need not agree.
+    // Compare two durations, the node's uptime and the reservation's age, so that the clocks of the two nodes need
+    // not agree.
     const reservedForMs =
-      clock.nowMs() - (this.#firstSeen.get(reservation.lease)?.seenAtMs ?? Number.POSITIVE_INFINITY);
+      clock.nowMs() -
+      (this.#firstSightingByLease.get(reservation.lease)?.seenAtMs ?? Number.POSITIVE_INFINITY);
     const uptimeMs = await fetchUptimeMs(id);
     return uptimeMs !== undefined && uptimeMs < reservedForMs;
   }
 
   #hasHigherStartCount(id: NodeId, { lease, startCount }: Reservation): boolean {
     const firstSeenStartCount =
-      startCount === UNKNOWN_START_COUNT ? this.#firstSeen.get(lease)?.startCount : undefined;
+      startCount === UNKNOWN_START_COUNT ? this.#firstSightingByLease.get(lease)?.startCount : undefined;
     return this.#deps.getStartCount(id) > (firstSeenStartCount ?? startCount);
   }
 
@@ -235,7 +242,7 @@ export class Reservations {
 /**
  * Prevents clients without the admin role from modifying stop reservations, which the key-value store treats as
  * ordinary locks. The node that receives a request checks it before forwarding, because only that node knows the
- * client's role. Errors: `not-permitted`, and those of a read.
+ * client's role. Its methods throw `not-permitted`, or the errors of a linearizable read.
  */
 export class ReservationGuard {
   readonly #deps: ReservationsDeps;
@@ -245,8 +252,8 @@ export class ReservationGuard {
   }
 
   /**
-   * Throws if a normalized command refers to a reservation. Otherwise returns the command to append, which may be
-   * rewritten.
+   * Throws if a normalized command refers to a reservation. Otherwise returns the command to append. A release of a
+   * lease that does not exist yet is rewritten, so that it cannot end a reservation.
    */
   async screen(bytes: Uint8Array, options: RequestOptions): Promise<Uint8Array> {
     const parsed = parseKvCommand(bytes);
@@ -254,10 +261,10 @@ export class ReservationGuard {
     const { command } = parsed;
     if ('lock' in command && command.lock !== undefined) throwIfReservation(command.lock);
     else if ('lease' in command && command.lease !== undefined) {
-      const areApplied = await this.checkLeaseAccess([command.lease], options);
+      const wasLeaseChecked = await this.checkLeaseAccess([command.lease], options);
       // The lease does not exist yet, and a reservation could get its id before this release is applied. Naming
       // another lock keeps the release from affecting that reservation.
-      if (!areApplied && command.op !== 'txn')
+      if (!wasLeaseChecked && command.op !== 'txn')
         return encodeKvRequest({ ...command, lock: NON_RESERVATION_LOCK_NAME });
     }
     return bytes;
@@ -267,11 +274,11 @@ export class ReservationGuard {
    * Throws if one of the leases is a reservation. A lease's id is the index of its entry; returns false if one of
    * these entries is not applied yet, so that its lease could not be checked.
    */
-  async checkLeaseAccess(ids: readonly number[], options: RequestOptions): Promise<boolean> {
+  async checkLeaseAccess(leaseIds: readonly number[], options: RequestOptions): Promise<boolean> {
     const { machine, getLastApplied, readIndex, waitUntilApplied } = this.#deps;
-    const areApplied = () => ids.every((id) => id <= getLastApplied());
+    const areApplied = () => leaseIds.every((id) => id <= getLastApplied());
     if (!areApplied()) await waitUntilApplied(await readIndex(options), options);
-    for (const id of ids) throwIfReservation(machine.leaseTable.leases.get(id)?.claim?.lock);
+    for (const id of leaseIds) throwIfReservation(machine.leaseTable.leases.get(id)?.claim?.lock);
     return areApplied();
   }
 }

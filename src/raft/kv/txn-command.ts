@@ -2,13 +2,13 @@ import { TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
 import type { Condition, Write } from '../model/transaction.ts';
 import {
   type CommandFields,
+  checkKeyLength,
   hasOnlyFields,
   isIntegerInRange,
   type ParseResult,
   rejectCommand,
-  rejectInvalidKey,
 } from './command-fields.ts';
-import { isTtl, TTL_DESCRIPTION } from './lease-command.ts';
+import { isValidTtl, TTL_DESCRIPTION } from './lease-command.ts';
 import type { TxnCommand } from './protocol.ts';
 
 export function parseTxn(fields: CommandFields): ParseResult<TxnCommand> {
@@ -26,7 +26,7 @@ export function parseTxn(fields: CommandFields): ParseResult<TxnCommand> {
     );
   if (!changes.every(isWrite))
     return rejectCommand('a change is {"op":"put","key","value"} or {"op":"delete","key"}, with texts');
-  if (ttlMs !== undefined && !isTtl(ttlMs)) return rejectCommand(`txn takes ${TTL_DESCRIPTION}`);
+  if (ttlMs !== undefined && !isValidTtl(ttlMs)) return rejectCommand(`txn takes ${TTL_DESCRIPTION}`);
   if (lease !== undefined && (!isIntegerInRange(lease) || ttlMs !== undefined))
     return rejectCommand('txn takes either the id of a "lease" or "ttlMs"');
   return (
@@ -34,13 +34,14 @@ export function parseTxn(fields: CommandFields): ParseResult<TxnCommand> {
   );
 }
 
+/** Returns a rejection if a key is invalid or is changed twice; undefined if the changes are valid. */
 function rejectInvalidChanges(changes: readonly Write[]): ParseResult<never> | undefined {
   const seenKeys = new Set<string>();
   for (const { key } of changes) {
-    const refusal = seenKeys.has(key)
+    const rejection = seenKeys.has(key)
       ? rejectCommand(`the key ${JSON.stringify(key)} is changed twice`)
-      : rejectInvalidKey(key);
-    if (refusal !== undefined) return refusal;
+      : checkKeyLength(key);
+    if (rejection !== undefined) return rejection;
     seenKeys.add(key);
   }
   return undefined;

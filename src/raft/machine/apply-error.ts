@@ -11,7 +11,7 @@ interface ApplyFault {
 
 /**
  * Thrown if a state machine's `apply` fails. The node stops, because the state after this command is unknown. The
- * command is committed, so the node stops at it again on every restart until `apply` is fixed.
+ * command is committed, so it fails again on every restart until `apply` is fixed.
  */
 export class ApplyError extends RaftError {
   readonly index: LogIndex;

@@ -1,5 +1,6 @@
-// The client sessions of the first release (data format 1), needed to replay its entries. A `place` is a command's
-// position in its session: the session id and a sequence number.
+// The client sessions of data format 1 (the first release), needed to replay its entries. They run on "log time": the
+// sum of the milliseconds that successive leaders have counted, stored in each session entry. A `place` is a
+// command's session id and sequence number.
 
 import { INDEX_MAX } from '../../lib/limits.ts';
 import type { LogIndex, SessionId } from '../model/brands.ts';
@@ -7,8 +8,8 @@ import type { Format1Place } from '../model/format-1.ts';
 import type { SessionDecision, SessionLimits, SessionTable, SessionTableState } from './session-table.ts';
 
 /**
- * A client reads the log time (the clock in the entries) to open a session. Its first command must follow within this
- * time.
+ * To open a session, a client reads the log time. Its first command must follow within this window, or the session is
+ * rejected.
  */
 const OPEN_WINDOW_MS = 2 * 60_000;
 
@@ -16,21 +17,24 @@ const OPEN_WINDOW_MS = 2 * 60_000;
 const EXPIRY_MS = 60 * 60_000;
 
 /**
- * Applies the session rules of data format 1, in which sessions open and expire by log time (the timestamps in the
- * entries). All other decisions are left to a `SessionTable`, which starts empty.
+ * Opens and expires sessions by log time, as data format 1 requires. Duplicate detection is left to a `SessionTable`,
+ * which must start empty.
  */
 export class Format1Sessions {
   readonly #table: SessionTable;
   readonly #sessionsMax: number;
   #logTimeMs = 0;
   /** The log time at which each session was last used, least recently used first, as in the table. */
-  readonly #lastUsedMs = new Map<SessionId, number>();
+  readonly #lastUsedAtMs = new Map<SessionId, number>();
   /**
-   * A lower bound of the times in `#lastUsedMs`. Cached, because finding the first item of a `Map` is slow after many
-   * deletions.
+   * A lower bound of the times in `#lastUsedAtMs`. Cached, because finding the first item of a `Map` is slow after
+   * many deletions.
    */
-  #oldestUsedMs = 0;
-  /** Sessions that must not reopen, oldest first. */
+  #oldestUsedAtMs = 0;
+  /**
+   * Sessions that expired, were evicted or failed to open, oldest first. `toTableState` uses them to reject late
+   * retries.
+   */
   readonly #closedSessions = new Set<SessionId>();
 
   constructor(table: SessionTable, { sessionsMax }: Pick<SessionLimits, 'sessionsMax'>) {
@@ -38,31 +42,33 @@ export class Format1Sessions {
     this.#sessionsMax = sessionsMax;
   }
 
-  /** See `SessionTable.decide`. */
+  /** Decides whether to apply the command at `index`. Checks the time limits, then calls `SessionTable.decide`. */
   decide(place: Format1Place, index: LogIndex): SessionDecision {
     const { session, logTimeMs } = place;
     this.#logTimeMs = Math.max(this.#logTimeMs, logTimeMs);
-    if (this.#hasElapsed(EXPIRY_MS, this.#oldestUsedMs)) this.#closeExpired();
-    const refusal = this.#lastUsedMs.has(session) ? undefined : this.#tryOpen(place);
+    if (this.#hasElapsed(EXPIRY_MS, this.#oldestUsedAtMs)) this.#closeExpired();
+    const refusal = this.#lastUsedAtMs.has(session) ? undefined : this.#admitNewSession(place);
     if (refusal !== undefined) return { type: 'refused', refusal: { reason: refusal } };
-    this.#lastUsedMs.delete(session);
-    this.#lastUsedMs.set(session, this.#logTimeMs);
+    this.#lastUsedAtMs.delete(session);
+    this.#lastUsedAtMs.set(session, this.#logTimeMs);
     // The time rules have admitted this session, so give it an `openedAt` (a log index) that the table always accepts.
     return this.#table.decide({ ...place, openedAt: index - 1 }, index);
   }
 
   /**
-   * Returns the table state to continue with at `index`, the first entry after those of data format 1. The current
-   * rules compare indexes, but a format 1 client that retries an old command sends a log time, which may look like a
-   * recent index. So the state also includes the closed sessions, as if their clients had acknowledged every command.
+   * Converts the sessions to the current format. `index` is the first entry after those of data format 1.
+   *
+   * A format 1 client that retries an old command sends a log time as `openedAt`, which the current rules could
+   * mistake for a recent log index. To reject such a retry, closed sessions are included with all their commands
+   * marked as acknowledged.
    */
   toTableState(index: LogIndex): SessionTableState {
     const sessions = this.#table
       .exportState()
       .sessions.map((session) => ({ ...session, lastUsedIndex: index }));
-    const freeCount = Math.max(0, this.#sessionsMax - sessions.length);
+    const freeSlotCount = Math.max(0, this.#sessionsMax - sessions.length);
     const recentlyClosedIds = [...this.#closedSessions].slice(
-      Math.max(0, this.#closedSessions.size - freeCount),
+      Math.max(0, this.#closedSessions.size - freeSlotCount),
     );
     const closedRecords = recentlyClosedIds.map((id) => ({
       id,
@@ -74,16 +80,16 @@ export class Format1Sessions {
   }
 
   /** Makes room for a new session, or returns why it cannot open. */
-  #tryOpen({ session, openedAtMs }: Format1Place): 'no-session' | 'sessions-full' | undefined {
+  #admitNewSession({ session, openedAtMs }: Format1Place): 'no-session' | 'sessions-full' | undefined {
     // A client cannot have read a log time that is still in the future.
     if (openedAtMs > this.#logTimeMs || this.#hasElapsed(OPEN_WINDOW_MS, openedAtMs)) {
       this.#markClosed(session);
       return 'no-session';
     }
-    if (this.#lastUsedMs.size >= this.#sessionsMax) {
+    if (this.#lastUsedAtMs.size >= this.#sessionsMax) {
       // The first item of the map is the least recently used session.
-      const [[, oldestUsedMs] = ['', 0]] = this.#lastUsedMs;
-      if (!this.#hasElapsed(OPEN_WINDOW_MS, oldestUsedMs)) return 'sessions-full';
+      const [[, oldestUsedAtMs] = ['', 0]] = this.#lastUsedAtMs;
+      if (!this.#hasElapsed(OPEN_WINDOW_MS, oldestUsedAtMs)) return 'sessions-full';
       this.#closeOldest();
     }
     this.#closedSessions.delete(session);
@@ -95,18 +101,18 @@ export class Format1Sessions {
   }
 
   #closeExpired(): void {
-    for (const usedMs of this.#lastUsedMs.values()) {
-      this.#oldestUsedMs = usedMs;
-      if (!this.#hasElapsed(EXPIRY_MS, usedMs)) return;
+    for (const usedAtMs of this.#lastUsedAtMs.values()) {
+      this.#oldestUsedAtMs = usedAtMs;
+      if (!this.#hasElapsed(EXPIRY_MS, usedAtMs)) return;
       this.#closeOldest();
     }
-    this.#oldestUsedMs = this.#logTimeMs;
+    this.#oldestUsedAtMs = this.#logTimeMs;
   }
 
   #closeOldest(): void {
-    const [session] = this.#lastUsedMs.keys();
+    const [session] = this.#lastUsedAtMs.keys();
     if (session === undefined) return;
-    this.#lastUsedMs.delete(session);
+    this.#lastUsedAtMs.delete(session);
     this.#table.evictOldest();
     this.#markClosed(session);
   }

@@ -54,7 +54,7 @@ export class SessionMachine {
     this.#table = new SessionTable(limits);
   }
 
-  /** See `StateMachine.stateBytes`. */
+  /** The estimated memory usage of the state; undefined if the state machine does not report it. */
   get stateBytes(): number | undefined {
     return this.#machine.stateBytes;
   }
@@ -68,23 +68,26 @@ export class SessionMachine {
     return this.#machine.snapshot !== undefined && this.#machine.restore !== undefined;
   }
 
+  /** Whether a command can make the state larger. Assumes so if the state machine cannot tell. */
   canGrow(command: Uint8Array): boolean {
     return this.#machine.canGrow?.(command) ?? true;
   }
 
-  /** See `BuiltInMachine.correctCommand`. */
+  /**
+   * Normalizes a command before it enters the log. If `isLine`, it is a line of text, whose trailing CR is not data.
+   */
   correctCommand(command: Uint8Array, isLine: boolean): Uint8Array {
     return this.#machine.correctCommand?.(command, isLine) ?? command;
   }
 
-  /** See `BuiltInMachine.neededLevel`. */
+  /** Returns the feature level that the cluster must have before it accepts `command`. */
   neededLevel(command: Uint8Array): number {
     return this.#machine.neededLevel?.(command) ?? 0;
   }
 
   /**
-   * Switches to the session rules of a feature level. Call it for each no-op entry: every leader starts its term with
-   * one, so the first entry after those of data format 1 is a no-op.
+   * Switches between the session rules of data format 1 and the current ones, according to `level`. Call it for each
+   * no-op entry: every leader starts its term with one, so a change of format always begins with a no-op.
    */
   switchSessionRules(index: LogIndex, level: number): void {
     if (level === FORMAT_1_LEVEL) this.#format1Sessions ??= new Format1Sessions(this.#table, this.#limits);
@@ -94,10 +97,7 @@ export class SessionMachine {
     }
   }
 
-  /**
-   * Applies a command outside a session. If it was committed twice, it is applied twice. Throws an `ApplyError` if
-   * the state machine fails.
-   */
+  /** Applies a command without checking for duplicates. Throws an `ApplyError` if the state machine fails. */
   apply(index: LogIndex, command: Uint8Array, level = 0, timeMs = 0): Uint8Array {
     let response: unknown;
     try {
@@ -136,7 +136,8 @@ export class SessionMachine {
   }
 
   /**
-   * Returns a hash of the state machine's state, or undefined if it has no snapshots or hashing would take too long.
+   * Returns a hash of the state machine's state. Without a `hash` method, its snapshot is hashed instead; undefined
+   * if it cannot take snapshots or they are too large.
    */
   hash(): number | undefined {
     if (this.#machine.hash !== undefined) return this.#machine.hash();
@@ -180,7 +181,7 @@ function* concatSnapshotParts(
 ): Generator<Uint8Array> {
   yield encodedSessions;
   for (const chunk of machineChunks) {
-    // A string would be saved as the wrong bytes, and the log that the snapshot replaces would be deleted.
+    // Reject a string: it would be saved as the wrong bytes, and the log would then be compacted, losing the state.
     if (typeof chunk === 'string')
       throw new RaftError(
         'machine-error',

@@ -5,7 +5,7 @@ import { decodeSessionId, encodeSessionId } from '../model/session-command.ts';
 import type { CachedResponse, SessionRecord, SessionTableState } from './session-table.ts';
 
 /**
- * The start of a snapshot. The format, with little-endian numbers:
+ * The first bytes of a snapshot's state. The format, with little-endian numbers:
  * - Header: this magic string, version (uint32), `evictedThroughIndex` (uint64), number of sessions (uint32).
  * - Each session: id (16 bytes), `lastUsedIndex` and `acknowledgedBelow` (uint64), number of cached responses
  *   (uint32).

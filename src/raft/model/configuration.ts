@@ -44,14 +44,14 @@ export function getVoterGroups({ voters, oldVoters }: Configuration): VoterGroup
   return (oldVoters === null ? [voters] : [voters, oldVoters]).map((group) => group.map(({ id }) => id));
 }
 
-/** Whether the nodes for which `isCounted` is true are a majority of every voter group. */
-export function hasMajorities(voterGroups: VoterGroups, isCounted: (id: NodeId) => boolean): boolean {
-  return voterGroups.every((group) => group.filter(isCounted).length >= getQuorumSize(group.length));
+/** Whether the nodes selected by `isIncluded` are a quorum: a majority of every voter group. */
+export function hasMajorities(voterGroups: VoterGroups, isIncluded: (id: NodeId) => boolean): boolean {
+  return voterGroups.every((group) => group.filter(isIncluded).length >= getQuorumSize(group.length));
 }
 
 /** Whether node `id` is a quorum by itself. */
 export function isSoleVoter(voterGroups: VoterGroups, id: NodeId): boolean {
-  return hasMajorities(voterGroups, (each) => each === id);
+  return hasMajorities(voterGroups, (voterId) => voterId === id);
 }
 
 /** Creates a configuration, with its members sorted by id. */
@@ -130,11 +130,11 @@ function parseMember(json: unknown): Member | undefined {
   if (!isRecord(json) || Object.keys(json).length !== 3) return undefined;
   const { url, incarnation } = json;
   const id = typeof json.id === 'string' ? parseNodeId(json.id) : undefined;
-  if (id === undefined || !isTextOrNull(url) || !isTextOrNull(incarnation)) return undefined;
+  if (id === undefined || !isNonEmptyOrNull(url) || !isNonEmptyOrNull(incarnation)) return undefined;
   return { id, url, incarnation };
 }
 
-function isTextOrNull(value: unknown): value is string | null {
+function isNonEmptyOrNull(value: unknown): value is string | null {
   return value === null || (typeof value === 'string' && value.length > 0);
 }
 

@@ -32,8 +32,9 @@ export interface Entry {
 }
 
 /**
- * The decoded content of an entry. The protocol's own entries begin with `ENTRY_MARK` and a kind byte. A client
- * command that happens to begin with the mark is wrapped in the same way, so every byte string is a valid command.
+ * The decoded content of an entry. An encoded payload is "marked": it begins with `ENTRY_MARK` and a kind byte. Bytes
+ * without the mark are a plain client command. A command that has a time, or itself begins with the mark, is wrapped
+ * in a marked payload, so every byte string is a valid command.
  *
  * `timeMs` is the wall clock of the leader that created the entry, as Unix time in milliseconds. It is informational:
  * it may decrease from one entry to the next, and no decision of a node depends on it. Entries of data format 1 have
@@ -66,8 +67,8 @@ export type Payload =
 export type PayloadKind = Payload['kind'];
 
 /**
- * The prefix of the protocol's own entries: 0x89 'R' 'A' 'F' 'T' CR LF SUB. No UTF-8 text begins with 0x89, so text
- * and JSON are never mistaken for such an entry.
+ * The prefix of every payload that has a kind byte: 0x89 'R' 'A' 'F' 'T' CR LF SUB. No UTF-8 text begins with 0x89,
+ * so a plain text or JSON command is never mistaken for such a payload.
  */
 export const ENTRY_MARK: Uint8Array = Uint8Array.of(0x89, 0x52, 0x41, 0x46, 0x54, 0x0d, 0x0a, 0x1a);
 
@@ -103,16 +104,16 @@ export type WritablePayload = Exclude<Payload, Format1Session>;
  * or token has one.
  */
 export function encodePayload(payload: WritablePayload, caller?: string): Uint8Array {
-  const entry = encodeWithoutCaller(payload);
-  if (caller === undefined) return entry;
+  const innerPayload = encodeWithoutCaller(payload);
+  if (caller === undefined) return innerPayload;
   const name = encodeUtf8(caller);
   assert(name.length > 0 && name.length <= CALLER_NAME_BYTES_MAX, 'The name of a caller has a wrong length');
-  const bytes = allocateUnsafe(CALLER_NAME_OFFSET + name.length + entry.length);
+  const bytes = allocateUnsafe(CALLER_NAME_OFFSET + name.length + innerPayload.length);
   bytes.set(ENTRY_MARK);
   bytes[ENTRY_MARK.length] = KIND_WITH_CALLER;
   bytes[MARK_AND_KIND_BYTES] = name.length;
   bytes.set(name, CALLER_NAME_OFFSET);
-  bytes.set(entry, CALLER_NAME_OFFSET + name.length);
+  bytes.set(innerPayload, CALLER_NAME_OFFSET + name.length);
   return bytes;
 }
 
@@ -144,13 +145,14 @@ function encodeWithoutCaller(payload: WritablePayload): Uint8Array {
  * Decodes the `command` of an entry. Never throws: marked bytes with an unknown kind or an invalid body decode as
  * `unknown`, and all nodes stop at that entry.
  */
-export function decodePayload(command: Uint8Array): Payload {
-  const nameEnd = findCallerNameEnd(command);
-  if (nameEnd === 0) return decodeWithoutCaller(command);
-  const payload = decodeWithoutCaller(command.subarray(nameEnd));
+export function decodePayload(encoded: Uint8Array): Payload {
+  const nameEnd = findCallerNameEnd(encoded);
+  if (nameEnd === 0) return decodeWithoutCaller(encoded);
+  const payload = decodeWithoutCaller(encoded.subarray(nameEnd));
+  // Only a non-empty client command can have a caller.
   return 'command' in payload && payload.command.length > 0
     ? payload
-    : { kind: 'unknown', kindByte: KIND_WITH_CALLER, body: command.subarray(MARK_AND_KIND_BYTES) };
+    : { kind: 'unknown', kindByte: KIND_WITH_CALLER, body: encoded.subarray(MARK_AND_KIND_BYTES) };
 }
 
 /** Returns the name of the client that sent a command; undefined if the entry does not record it. */
@@ -165,22 +167,23 @@ function findCallerNameEnd(command: Uint8Array): number {
   return hasCaller ? CALLER_NAME_OFFSET + (command[MARK_AND_KIND_BYTES] ?? 0) : 0;
 }
 
-function decodeWithoutCaller(command: Uint8Array): Payload {
-  if (!startsWith(command, ENTRY_MARK) || command.length === ENTRY_MARK.length) {
-    return { kind: 'command', command };
+function decodeWithoutCaller(encoded: Uint8Array): Payload {
+  if (!startsWith(encoded, ENTRY_MARK) || encoded.length === ENTRY_MARK.length) {
+    return { kind: 'command', command: encoded };
   }
-  const kindByte = command[ENTRY_MARK.length] ?? 0;
+  const kindByte = encoded[ENTRY_MARK.length] ?? 0;
   if (kindByte === KIND_WRAPPED_COMMAND || kindByte === KIND_NOOP) {
-    const timeMs = getWallTime(command, MARK_AND_KIND_BYTES);
-    const hasNoContent = command.length === TIMED_CONTENT_OFFSET;
+    const timeMs = getWallTime(encoded, MARK_AND_KIND_BYTES);
+    const hasNoContent = encoded.length === TIMED_CONTENT_OFFSET;
+    // A no-op must be empty after its time, and a command must not be.
     if (timeMs !== undefined && hasNoContent === (kindByte === KIND_NOOP))
       return hasNoContent
         ? { kind: 'noop', timeMs }
-        : { kind: 'command', timeMs, command: command.subarray(TIMED_CONTENT_OFFSET) };
+        : { kind: 'command', timeMs, command: encoded.subarray(TIMED_CONTENT_OFFSET) };
   }
-  const body = command.subarray(MARK_AND_KIND_BYTES);
-  // Data format 1 has no times, and wraps only commands that begin with `ENTRY_MARK`. Those 8 bytes are not a valid
-  // time, so such an entry never matches the case above.
+  const body = encoded.subarray(MARK_AND_KIND_BYTES);
+  // Data format 1 has no times, and wraps only commands that begin with `ENTRY_MARK`. Read as a time, the mark is
+  // invalid, so such a command never matches the timed case above.
   if (kindByte === KIND_NOOP && body.length === 0) return { kind: 'noop' };
   if (kindByte === KIND_WRAPPED_COMMAND && isMarked(body)) return { kind: 'command', command: body };
   if (kindByte === KIND_CONFIGURATION) {
@@ -221,8 +224,8 @@ export function getPayloadTime(payload: Payload): number | undefined {
 }
 
 /**
- * Returns the feature level whose rules apply to an entry: `clusterLevel`, which earlier entries have set. Entries of
- * data format 1, recognized by their missing time, keep their own rules.
+ * Returns the feature level whose rules apply to an entry: `FORMAT_1_LEVEL` if it has no time, as in data format 1;
+ * otherwise `clusterLevel`, which earlier entries have set.
  */
 export function getPayloadLevel(payload: Payload, clusterLevel = 0): number {
   return getPayloadTime(payload) === undefined ? FORMAT_1_LEVEL : clusterLevel;
@@ -248,7 +251,7 @@ export function decodeLevelEntry(command: Uint8Array): number | undefined {
  */
 export function isSupportedEntry(command: Uint8Array, levelMax: number): boolean {
   const kindByte = command[ENTRY_MARK.length] ?? 0;
-  // A known kind is enough here: a damaged body is detected when the entry is applied.
+  // All kinds up to `KIND_WITH_CALLER` are supported. A damaged body is detected when the entry is applied.
   if (kindByte <= KIND_WITH_CALLER || !isMarked(command)) return true;
   const level = decodeLevelEntry(command);
   return level !== undefined && level <= levelMax;
@@ -263,7 +266,10 @@ function encodeMarked(kindByte: number, ...body: readonly Uint8Array[]): Uint8Ar
   return concatBytes([ENTRY_MARK, Uint8Array.of(kindByte), ...body]);
 }
 
-/** Like `encodeMarked`, with a time before the content. Every command is encoded here, so it must be fast. */
+/**
+ * Like `encodeMarked`, with a time before the content. Commands outside a session are encoded here, so it must be
+ * fast.
+ */
 function encodeTimed(kindByte: number, timeMs: number, content: Uint8Array): Uint8Array {
   const bytes = allocateUnsafe(TIMED_CONTENT_OFFSET + content.length);
   bytes.set(ENTRY_MARK);

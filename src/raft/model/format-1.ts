@@ -4,7 +4,7 @@
 import { getUint64 } from '../../lib/bytes.ts';
 import { decodeSessionId, type SessionPlace, validateSessionPlace } from './session-command.ts';
 
-/** Stands for the rules of data format 1 where a cluster feature level is expected. Real levels start at 0. */
+/** A pseudo feature level that selects the rules of data format 1. Real levels start at 0. */
 export const FORMAT_1_LEVEL = -1;
 
 /** A command's position in its session, in data format 1. */
@@ -23,8 +23,8 @@ export interface Format1Session {
 }
 
 /**
- * The first byte of the body. The layout is the one described in `session-command.ts`, but with two log times in
- * place of `openedAt` and the wall-clock time.
+ * The version of the body layout, stored in its first byte. The layout is the one described in `session-command.ts`,
+ * but with two log times in place of `openedAt` and the wall-clock time.
  */
 const VERSION = 1;
 const SESSION_ID_OFFSET = 1;
@@ -44,7 +44,7 @@ export function decodeFormat1Session(body: Uint8Array): Format1Session | undefin
     logTimeMs: getUint64(body, LOG_TIME_OFFSET),
     openedAtMs: getUint64(body, OPENED_AT_OFFSET),
   };
-  // Log times have the same range as log indexes, so reuse the check of the index `openedAt` for each.
+  // Log times have the same valid range as log indexes, so validate each one by passing it as `openedAt`.
   const isValid = [place.logTimeMs, place.openedAtMs].every(
     (openedAt) => validateSessionPlace({ ...place, openedAt }) === undefined,
   );

@@ -2,8 +2,8 @@
 // encoded, and how each entry is applied. A release that changes these rules supports a higher level. A log entry
 // raises the level of a cluster for all later entries.
 
-/** The highest cluster level that this version supports. docs/UPGRADE.md lists the level of each release. */
+/** The highest feature level that this version supports. docs/UPGRADE.md lists the level of each release. */
 export const LEVEL_MAX = 2;
 
-/** The cluster level from which the key-value store supports transactions, leases and locks. */
+/** The lowest feature level at which the key-value store supports transactions, leases and locks. */
 export const LEASE_LEVEL = 2;

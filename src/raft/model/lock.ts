@@ -22,8 +22,8 @@ export interface LockHolder {
 }
 
 /**
- * Distinguishes a lease from another with the same id in a cluster that was recreated or rolled back. Both fields are
- * times of log entries, as Unix time in milliseconds.
+ * Timestamps that distinguish a lease from another with the same id in a cluster that was recreated or rolled back.
+ * Both are times of log entries, as Unix time in milliseconds.
  */
 export interface LeaseTimes {
   /** When the lease was granted. Undefined if the node restored the lease from a snapshot, or runs version 0.2.0. */
@@ -43,18 +43,20 @@ export interface LockSummary {
 const LISTED_HOLDERS_MAX = 3;
 
 /**
- * The name prefix of stop reservations. A stop reservation is the right to stop a node, stored as a lock that is
- * never renewed. Its name contains the node's id and start count (how often it has started), so that any later leader
- * can tell when the node has restarted.
+ * The name prefix of stop reservations. A stop reservation is the exclusive right to stop a node, stored as a lock
+ * that is never renewed. Its name contains the node's id and start count (how often it has started), so that any
+ * later leader can tell when the node has restarted.
  */
 export const RESERVATION_PREFIX = 'raft/stop/';
 
 /**
- * The start count recorded for a node that did not respond to the leader. A leader that runs release 0.2.0 ends a
- * reservation when the node's count is higher; no real count is, so it never ends this one early.
+ * The start count in the reservation of a node that did not respond to the leader. A leader that runs release 0.2.0
+ * releases a reservation once the node's start count exceeds the recorded one. This value is so high that it never
+ * does.
  */
 export const UNKNOWN_START_COUNT = 999_999_999;
 
+/** The node that a stop reservation is for, and how often it had started when it was reserved. */
 export interface ReservedNode {
   readonly id: string;
   readonly startCount: number;

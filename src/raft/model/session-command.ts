@@ -17,7 +17,10 @@ export interface SessionPlace {
   readonly sequence: number;
   /** The client no longer needs the responses to commands below this sequence number. At most `sequence`. */
   readonly acknowledgedBelow: number;
-  /** When the client opened the session, as a log index: the highest applied index that a node had reported to it. */
+  /**
+   * When the client opened the session, as a log index: the highest applied index that the client had seen from any
+   * node.
+   */
   readonly openedAt: number;
 }
 
@@ -77,7 +80,7 @@ export function decodeSessionBody(body: Uint8Array): SessionBody | undefined {
     acknowledgedBelow: getUint64(body, ACKNOWLEDGED_BELOW_OFFSET),
     openedAt: getUint64(body, OPENED_AT_OFFSET),
   };
-  // A uint64 that is too large for a number is rounded, but stays far above the limits checked here.
+  // `getUint64` rounds values above 2^53, but they remain out of range and are rejected here.
   if (validateSessionPlace(place) !== undefined) return undefined;
   const timeMs = getWallTime(body, TIME_OFFSET);
   if (timeMs === undefined) return undefined;

@@ -14,7 +14,7 @@ export interface SnapshotInfo {
   readonly timeMs: number | null;
   /** The cluster's feature level at `index` (see `LEVEL_MAX`). Absent means 0. */
   readonly level?: number;
-  /** The latest configuration up to `index`; index 0 means the initial one. */
+  /** The latest configuration that the snapshot includes, and the index of its entry; index 0 for the initial one. */
   readonly configuration: { readonly index: LogIndex; readonly configuration: Configuration };
 }
 

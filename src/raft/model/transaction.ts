@@ -12,7 +12,7 @@ export interface Transaction {
 
 export type Condition =
   | { readonly key: string; readonly value: string }
-  /** The key was last written at this index. */
+  /** The key was last written by the entry at this log index (like `mod_revision` in etcd). */
   | { readonly key: string; readonly index: number }
   | { readonly key: string; readonly exists: boolean }
   /** The lock is still held with this fencing token. */

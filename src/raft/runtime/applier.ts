@@ -2,7 +2,7 @@ import { assert, assertNever } from '../../lib/assert.ts';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { PENDING_READS_MAX } from '../../lib/limits.ts';
-import type { Committed } from '../core/effects.ts';
+import type { CommittedRange } from '../core/effects.ts';
 import type { ApplyResult, SessionMachine } from '../machine/session-machine.ts';
 import { INDEX_ZERO, type LogIndex, logIndex, TERM_ZERO } from '../model/brands.ts';
 import type { Configuration } from '../model/configuration.ts';
@@ -25,7 +25,7 @@ export interface ApplierDeps {
   readonly machine: SessionMachine;
   readonly clock: Clock;
   readonly stateHashes: Pick<StateHashes, 'onEntryApplied'>;
-  /** The position of the state machine's initial state. */
+  /** Where applying starts: the position of the snapshot that the state machine was restored from, or index 0. */
   readonly startPosition: AppliedPosition;
 }
 
@@ -42,7 +42,10 @@ export interface ApplierHandlers {
   onFailure(reason: RaftError): void;
 }
 
-/** The index and term of the last applied entry, and the latest timestamp and configuration up to that entry. */
+/**
+ * How far the log is applied: the index and term of the last applied entry, and the latest timestamp, feature level
+ * and configuration up to that entry.
+ */
 export type AppliedPosition = Omit<SnapshotInfo, 'clusterId'>;
 
 /** Returns the position of a state machine that has applied nothing. */
@@ -63,12 +66,12 @@ export class Applier {
   readonly #stateHashes: Pick<StateHashes, 'onEntryApplied'>;
   readonly #handlers: ApplierHandlers;
   readonly #waitingReads: Waiters<void>;
-  /** The index that each waiting read needs applied, by read id. */
+  /** For each waiting read, by its id: the log index that must be applied before it can proceed. */
   readonly #awaitedIndexes = new Map<number, LogIndex>();
   #position: AppliedPosition;
   #appliedBytes = 0;
   #commitIndex: LogIndex;
-  #isRunning = false;
+  #isApplying = false;
   #isStopped = false;
 
   constructor(
@@ -105,7 +108,7 @@ export class Applier {
   }
 
   /** The number of committed entries that have not been applied. */
-  get unapplied(): number {
+  get unappliedCount(): number {
     return this.#commitIndex - this.lastApplied;
   }
 
@@ -113,10 +116,10 @@ export class Applier {
    * Advances the commit index and applies the newly committed entries. If the applier is still busy, it drops
    * `entries` to save memory and reads them from the log store later.
    */
-  advance({ through, entries }: Committed): void {
+  advance({ through, entries }: CommittedRange): void {
     assert(through >= this.#commitIndex, 'The commit index went back');
     this.#commitIndex = through;
-    if (this.#isRunning || this.#isStopped) return;
+    if (this.#isApplying || this.#isStopped) return;
     this.#applyCommitted(entries ?? []).catch((error: unknown) =>
       this.#handlers.onFailure(toRaftError(error)),
     );
@@ -139,23 +142,23 @@ export class Applier {
   }
 
   /**
-   * Applies all committed entries: first `buffered`, which follow the last applied entry, then the rest from the log
-   * store.
+   * Applies all committed entries: first `inMemoryEntries`, which follow the last applied entry, then the rest from
+   * the log store.
    */
-  async #applyCommitted(buffered: readonly Entry[]): Promise<void> {
-    this.#isRunning = true;
-    let remaining = buffered;
+  async #applyCommitted(inMemoryEntries: readonly Entry[]): Promise<void> {
+    this.#isApplying = true;
+    let remaining = inMemoryEntries;
     while (this.lastApplied < this.#commitIndex && !this.#isStopped) {
       if (remaining.length === 0) remaining = await this.#readNextBatch();
       if (this.#isStopped) return;
       // The log lacks the next entry, so a leader's snapshot has replaced it.
       if (remaining.length === 0) await this.#restoreSnapshot();
       remaining = this.#applyBatch(remaining);
-      this.#resolveWaitingReads();
+      this.#finishBatch();
       // Yield between batches: a long backlog must not delay heartbeats.
       if (this.lastApplied < this.#commitIndex) await this.#yieldToEventLoop();
     }
-    this.#isRunning = false;
+    this.#isApplying = false;
   }
 
   async #readNextBatch(): Promise<readonly Entry[]> {
@@ -235,12 +238,12 @@ export class Applier {
       default:
         assertNever(payload, 'payload');
     }
-    const timeMs =
+    const latestTimeMs =
       entryTimeMs === undefined ? this.#position.timeMs : Math.max(this.#position.timeMs ?? 0, entryTimeMs);
     this.#position = {
       index: entry.index,
       term: entry.term,
-      timeMs,
+      timeMs: latestTimeMs,
       configuration,
       ...(nextLevel === undefined ? {} : { level: nextLevel }),
     };
@@ -252,7 +255,8 @@ export class Applier {
     return { type: 'answered', index, term, response: this.#machine.apply(index, command, level, timeMs) };
   }
 
-  #resolveWaitingReads(): void {
+  /** Resolves the reads whose index has been applied, and calls `onBatchApplied`. */
+  #finishBatch(): void {
     for (const [readId, index] of this.#awaitedIndexes) {
       if (index > this.lastApplied) continue;
       this.#awaitedIndexes.delete(readId);

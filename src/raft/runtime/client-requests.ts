@@ -3,7 +3,7 @@ import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { MEMBERSHIP_CHANGE_WAIT_MS_MAX } from '../../lib/limits.ts';
 import type { MachineService } from '../built-in-machine.ts';
 import { getLatestConfiguration } from '../core/configuration-log.ts';
-import { previewChange } from '../core/membership-change.ts';
+import { previewMembershipChange } from '../core/membership-change.ts';
 import { isAnyNodeLowOnSpace } from '../core/proposals.ts';
 import { getVoterIds } from '../core/quorum.ts';
 import type { CoreState } from '../core/state.ts';
@@ -53,18 +53,21 @@ export interface ClientRequestsDeps {
 }
 
 /** While leadership changes, a request waits for the next leader for at most this many election timeouts. */
-const LEADER_CHANGE_TIMEOUTS = 2;
+const LEADER_WAIT_ELECTION_TIMEOUTS = 2;
 
 /** The state that the attempts of one request share across leader changes. */
 interface RetryState {
   /** Whether a leader change may be in progress, so that waiting for the next leader is worthwhile. */
   readonly expectsLeaderChange?: boolean;
-  /** The error of an earlier attempt that may have been applied. It is reported instead of later errors. */
+  /**
+   * The error of an earlier attempt that may have been applied. It is thrown in place of later errors, which would
+   * wrongly suggest that nothing was applied.
+   */
   outcomeUnknownError?: RaftError;
 }
 
 /** The result of validating a series: commands of one client that must be applied in order. */
-interface AcceptedSeries {
+interface ValidatedSeries {
   readonly accepted: readonly ClientCommand[];
   /** Why the first command after `accepted` was rejected; undefined if all were accepted. */
   readonly refusal?: RaftError;
@@ -116,7 +119,7 @@ export class ClientRequests {
   ): AsyncGenerator<CommandResult, void> {
     const { accepted, refusal } = await validateSeries(commands, options, this.#deps);
     let remaining = accepted;
-    // One request may consist of many series, and a leadership transfer between them must not make it fail.
+    // A client request may be split into many series, so a leadership transfer may already be under way. Wait for it.
     const retryState: RetryState = { expectsLeaderChange: true };
     while (remaining.length > 0) {
       const { results, failure } = await this.#sendToLeader(remaining, options, retryState);
@@ -165,8 +168,8 @@ export class ClientRequests {
   }
 
   /**
-   * Implements `RaftService.ready`. A follower must also have applied all committed entries, because it may become
-   * the leader at any time.
+   * Implements `RaftService.ready`. Throws if no leader is known, then waits until all committed entries are applied.
+   * A follower waits too, because it may become the leader at any time.
    */
   async waitUntilReady(options: RequestOptions): Promise<void> {
     const { core, applier } = this.#deps;
@@ -199,7 +202,7 @@ export class ClientRequests {
   async takeSnapshot(options: RequestOptions): Promise<StateSnapshot> {
     const { applier, machine, self } = this.#deps;
     await applier.waitUntilApplied(await this.readIndex(options), toWaitLimits(options));
-    // Nothing is applied between the next two lines, so the state matches the position.
+    // Take the position and the snapshot without an `await` in between, so that they match.
     const { position } = applier;
     const state = machine.snapshot();
     if (state === undefined) throw createSnapshotUnsupportedError();
@@ -258,8 +261,8 @@ export class ClientRequests {
   }
 
   /**
-   * Proposes a client's command. Throws synchronously if it is rejected before it is proposed. With `isChained`, the
-   * core rejects it if it rejects the preceding proposal.
+   * Proposes a command. Throws synchronously if it would grow a state that is already full. `isChained` ties it to
+   * the preceding proposal: if the core rejects that one, it rejects this one too.
    */
   #propose(
     { command, place, caller, isInternal }: ClientCommand & { readonly isInternal?: true },
@@ -267,10 +270,11 @@ export class ClientRequests {
     isChained = false,
   ): Promise<CommandResult> {
     const { pending, driver, clock, core, machine, stateBytesMax } = this.#deps;
-    const isStateFull = (machine.stateBytes ?? 0) > stateBytesMax;
-    // Inspect the command only if the state is full or disk space is low.
-    const needsSpace = !isInternal && (isStateFull || isAnyNodeLowOnSpace(core)) && machine.canGrow(command);
-    if (isStateFull && needsSpace) throw createStateFullError(stateBytesMax);
+    const isOverStateLimit = (machine.stateBytes ?? 0) > stateBytesMax;
+    // Call `canGrow`, which inspects the command, only if the state is full or disk space is low.
+    const needsSpace =
+      !isInternal && (isOverStateLimit || isAnyNodeLowOnSpace(core)) && machine.canGrow(command);
+    if (isOverStateLimit && needsSpace) throw createStateFullError(stateBytesMax);
     const timeMs = clock.wallMs();
     const payload = encodePayload(
       place === undefined
@@ -309,7 +313,7 @@ export class ClientRequests {
     const members = await identifyMembers(request, this.#deps);
     const change = { ...members, expectIndex, isForced, reserved: machineService.listReservedIds() };
     if (request.isDryRun === true) {
-      const refusal = previewChange(core, { changeId: 0, ...change });
+      const refusal = previewMembershipChange(core, { changeId: 0, ...change });
       if (refusal !== null) throw createChangeRejectionError(refusal);
       return { index: getLatestConfiguration(core).index };
     }
@@ -336,7 +340,7 @@ export class ClientRequests {
         (leader, signal) => {
           const send = (abortSignal: AbortSignal) =>
             this.#deps.connection.forward.commands(leader, commands, abortSignal);
-          // Outside a session, a retried command may be applied twice, so do not abort it when the leader changes.
+          // Abort on a leader change only if the commands have a session. Without one, a retry could apply them twice.
           return firstCommand.place === undefined
             ? send(signal)
             : this.#forwardUntilLeaderChanges(leader, signal, send);
@@ -393,11 +397,11 @@ export class ClientRequests {
   ): Promise<T> {
     const { clock, core } = this.#deps;
     const { timeoutMs, signal } = toWaitLimits(options);
-    const startedMs = clock.nowMs();
-    const retryWindowMs = LEADER_CHANGE_TIMEOUTS * core.options.electionTimeoutMsMax;
-    let leaderChangeSinceMs = retryState.expectsLeaderChange === true ? startedMs : undefined;
+    const startedAtMs = clock.nowMs();
+    const retryWindowMs = LEADER_WAIT_ELECTION_TIMEOUTS * core.options.electionTimeoutMsMax;
+    let retryWindowStartMs = retryState.expectsLeaderChange === true ? startedAtMs : undefined;
     for (;;) {
-      const remainingMs = Math.max(1, startedMs + timeoutMs - clock.nowMs());
+      const remainingMs = Math.max(1, startedAtMs + timeoutMs - clock.nowMs());
       try {
         return await attempt({ timeoutMs: remainingMs, signal });
       } catch (error) {
@@ -405,11 +409,12 @@ export class ClientRequests {
         const { code, cause } = failure;
         if (cause instanceof RaftError && cause.code === 'outcome-unknown')
           retryState.outcomeUnknownError = cause;
-        if (code === 'not-leader') leaderChangeSinceMs ??= clock.nowMs();
-        const isOutOfTime =
-          leaderChangeSinceMs === undefined ||
-          clock.nowMs() - leaderChangeSinceMs >= Math.min(retryWindowMs, remainingMs);
-        if (isOutOfTime || !isLeaderChangeError(failure) || options.forwarded === true)
+        if (code === 'not-leader') retryWindowStartMs ??= clock.nowMs();
+        // Retry only for a limited time after the first sign of a leader change.
+        const isOutsideRetryWindow =
+          retryWindowStartMs === undefined ||
+          clock.nowMs() - retryWindowStartMs >= Math.min(retryWindowMs, remainingMs);
+        if (isOutsideRetryWindow || !isLeaderChangeError(failure) || options.forwarded === true)
           throw retryState.outcomeUnknownError ?? error;
       }
       await this.#waitForLeaderChange(core.options.heartbeatMs);
@@ -417,7 +422,7 @@ export class ClientRequests {
   }
 
   /**
-   * Resolves when this node learns of a new leader, or else after `waitMs`: the leader may already have changed
+   * Resolves when this node learns of a new leader, or else after `waitMs`. The timeout covers a change that happened
    * before this call.
    */
   #waitForLeaderChange(waitMs: number): Promise<void> {
@@ -458,12 +463,12 @@ async function validateSeries(
     readonly clusterLevel: Pick<ClusterLevel, 'supportsCommand' | 'requireSupport'>;
     readonly machineService: Pick<MachineService, 'needsScreening' | 'screen'>;
   },
-): Promise<AcceptedSeries> {
+): Promise<ValidatedSeries> {
   const accepted: ClientCommand[] = [];
   try {
     for (const { command: rawCommand, place } of commands) {
       validateClientCommand(rawCommand, place);
-      // Treat the command as a line of text, unless the node that forwarded it has already normalized it.
+      // Client commands count as lines of text, so a trailing CR is dropped. Forwarded ones are already normalized.
       let command = machine.correctCommand(rawCommand, options.forwarded !== true);
       if (!clusterLevel.supportsCommand(command)) await clusterLevel.requireSupport(command, options);
       if (options.lacksAdmin === true && machineService.needsScreening(command))

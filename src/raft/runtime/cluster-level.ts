@@ -2,7 +2,7 @@
 
 import { createNotUpgradedError, RaftError } from '../../lib/errors.ts';
 import { isConfigurationCommitted } from '../core/configuration-log.ts';
-import { type CoreState, hasCommittedInTerm } from '../core/state.ts';
+import { type CoreState, hasCommittedInOwnTerm } from '../core/state.ts';
 import type { SessionMachine } from '../machine/session-machine.ts';
 import type { LogIndex, NodeId } from '../model/brands.ts';
 import { listAllMembers, type Member } from '../model/configuration.ts';
@@ -24,7 +24,7 @@ const NEW_CLUSTER_WAIT_MS = 1_000;
  */
 const HELLO_TIMEOUT_MS = 3_000;
 
-/** The log index at which the term of a new cluster's first leader starts. */
+/** The index of the first entry of a new cluster's first leader. */
 const FIRST_TERM_START_INDEX = 1;
 
 export interface ClusterLevelDeps {
@@ -44,7 +44,7 @@ export interface ClusterLevelDeps {
 interface PeerVersion {
   readonly levelMax: number;
   readonly name: string | undefined;
-  readonly lastHelloMs: number;
+  readonly lastHelloAtMs: number;
 }
 
 /**
@@ -74,7 +74,7 @@ export class ClusterLevel {
 
   /** Records the highest level that a member supports. Version 0.1.0 reports none, which means level 0. */
   onHello({ id, levelMax = 0, name }: Hello): void {
-    this.#peerVersions.set(id, { levelMax, name, lastHelloMs: this.#deps.clock.nowMs() });
+    this.#peerVersions.set(id, { levelMax, name, lastHelloAtMs: this.#deps.clock.nowMs() });
     if (levelMax < this.#levelMax) this.#hasSeenOlderVersion = true;
     void this.raiseIfNewCluster();
   }
@@ -120,13 +120,18 @@ export class ClusterLevel {
     const { core, clock, name } = this.#deps;
     const level = this.#levelMax;
     if (core.role !== 'leader') throw createRejectionError('not-leader');
+    // A peer runs a newer version, so this node is the one that still needs the upgrade.
     if ([...this.#peerVersions.values()].some(({ levelMax }) => levelMax > level))
       throw createNotUpgradedError([name]);
     if (this.current >= level) return { level: this.current, isRaised: false };
     // A member may have just been stopped or replaced, so wait for a fresh `Hello` from each.
-    const startedMs = clock.nowMs();
-    await pollUntil(clock, () => this.#findUpgradeBlocker(level, startedMs) === undefined, HELLO_TIMEOUT_MS);
-    const blocker = this.#findUpgradeBlocker(level, startedMs);
+    const startedAtMs = clock.nowMs();
+    await pollUntil(
+      clock,
+      () => this.#findUpgradeBlocker(level, startedAtMs) === undefined,
+      HELLO_TIMEOUT_MS,
+    );
+    const blocker = this.#findUpgradeBlocker(level, startedAtMs);
     if (blocker !== undefined) throw blocker;
     await this.#raise(level, limits);
     return { level: this.current, isRaised: true };
@@ -139,7 +144,7 @@ export class ClusterLevel {
     const { core } = this.#deps;
     const level = this.#levelMax;
     const isNewCluster = core.termStartIndex === FIRST_TERM_START_INDEX && !this.#hasSeenOlderVersion;
-    const isReady = core.role === 'leader' && hasCommittedInTerm(core) && isConfigurationCommitted(core);
+    const isReady = core.role === 'leader' && hasCommittedInOwnTerm(core) && isConfigurationCommitted(core);
     if (
       !isNewCluster ||
       !isReady ||
@@ -149,7 +154,7 @@ export class ClusterLevel {
     )
       return;
     this.#isRaising = true;
-    // After a failure, the next periodic call tries again.
+    // Errors are ignored, because the next periodic call tries again.
     const limits = { timeoutMs: core.options.electionTimeoutMsMax, signal: undefined };
     await this.#raise(level, limits).catch(() => {});
     this.#isRaising = false;
@@ -164,22 +169,22 @@ export class ClusterLevel {
 
   /**
    * Returns an error that names the members that block raising to `level`, or undefined if none does. A member not
-   * heard from since `sinceMs` counts as stopped.
+   * heard from since the time `heardSinceMs` counts as stopped.
    */
   #findUpgradeBlocker(
     level: number,
-    sinceMs = this.#deps.clock.nowMs() - HELLO_TIMEOUT_MS,
+    heardSinceMs = this.#deps.clock.nowMs() - HELLO_TIMEOUT_MS,
   ): RaftError | undefined {
     const { core } = this.#deps;
-    const others = listAllMembers(core.configuration).filter(({ id }) => id !== core.options.id);
+    const otherMembers = listAllMembers(core.configuration).filter(({ id }) => id !== core.options.id);
     const isRunning = ({ id }: Member) =>
-      (this.#peerVersions.get(id)?.lastHelloMs ?? Number.NEGATIVE_INFINITY) >= sinceMs;
+      (this.#peerVersions.get(id)?.lastHelloAtMs ?? Number.NEGATIVE_INFINITY) >= heardSinceMs;
     const supportsLevel = ({ id }: Member) => (this.#peerVersions.get(id)?.levelMax ?? 0) >= level;
     const getName = ({ id, url }: Member) => this.#peerVersions.get(id)?.name ?? url ?? id;
-    const namesToUpgrade = others
+    const namesToUpgrade = otherMembers
       .filter((member) => isRunning(member) && !supportsLevel(member))
       .map(getName);
-    const unresponsiveNames = others.filter((member) => !isRunning(member)).map(getName);
+    const unresponsiveNames = otherMembers.filter((member) => !isRunning(member)).map(getName);
     return namesToUpgrade.length + unresponsiveNames.length === 0
       ? undefined
       : createNotUpgradedError(namesToUpgrade, unresponsiveNames);

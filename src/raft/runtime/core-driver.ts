@@ -1,5 +1,5 @@
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import type { Committed, CoreEvent, Outcome, Outgoing, Persist } from '../core/effects.ts';
+import type { CommittedRange, CoreEvent, Outcome, OutgoingMessage, Persist } from '../core/effects.ts';
 import type { Input, LogRead, Proposal } from '../core/inputs.ts';
 import type { CoreState } from '../core/state.ts';
 import { step } from '../core/step.ts';
@@ -10,11 +10,9 @@ import type { StatsRecorder } from './telemetry/stats-recorder.ts';
 
 /** Callbacks for the core's effects that the driver does not handle itself. */
 export interface DriverHandlers {
-  send(outgoing: Outgoing): void;
-  /**
-   * Receives entries that may be applied. Called after `onOutcome` for the outcomes of the same pass over the inputs.
-   */
-  onCommitted(committed: Committed): void;
+  send(outgoing: OutgoingMessage): void;
+  /** Receives newly committed entries, to be applied. Within a pass, it is called after all calls of `onOutcome`. */
+  onCommitted(committed: CommittedRange): void;
   onOutcome(outcome: Outcome): void;
   /** Returns the apply backlog and the free disk space, which the core receives with each tick: see `Input`. */
   getBackpressure(): { readonly unapplied: number; readonly spareBytes: number };
@@ -28,7 +26,7 @@ export interface DriverDeps {
   readonly store: LogStore;
   readonly clock: Clock;
   readonly recorder: StatsRecorder;
-  /** How often the core gets a `tick`, in milliseconds. */
+  /** The interval of the timer that runs a pass even if there is no input. */
   readonly tickMs: number;
 }
 
@@ -37,7 +35,7 @@ export interface DriverDeps {
  */
 interface NextWrite {
   persist: Persist | null;
-  readonly sendAfterPersist: Outgoing[];
+  readonly sendAfterPersist: OutgoingMessage[];
 }
 
 /**
@@ -59,7 +57,7 @@ export class CoreDriver {
   #readIds: number[] = [];
   #isPassScheduled = false;
   #isStopped = false;
-  #lastPassMs: number;
+  #lastPassAtMs: number;
   #cancelTick: () => void = () => {};
   #nextWrite: NextWrite | null = null;
   #currentWrite: Promise<void> | null = null;
@@ -71,12 +69,12 @@ export class CoreDriver {
     this.#recorder = deps.recorder;
     this.#tickMs = deps.tickMs;
     this.#handlers = handlers;
-    this.#lastPassMs = deps.clock.nowMs();
+    this.#lastPassAtMs = deps.clock.nowMs();
     this.#rounds = new Rounds(deps.core, deps.clock, () => this.#schedulePass());
   }
 
   start(): void {
-    this.#lastPassMs = this.#clock.nowMs();
+    this.#lastPassAtMs = this.#clock.nowMs();
     this.#scheduleTick();
   }
 
@@ -92,9 +90,9 @@ export class CoreDriver {
     const timeout = new Promise<'timed out'>((resolve) => {
       cancelTimer = this.#clock.after(waitMs, () => resolve('timed out'));
     });
-    const outcome = await Promise.race([this.#currentWrite.then(() => 'ended' as const), timeout]);
+    const stopResult = await Promise.race([this.#currentWrite.then(() => 'ended' as const), timeout]);
     cancelTimer();
-    return outcome;
+    return stopResult;
   }
 
   /** Queues an input for the next pass. Does nothing after `stop`. */
@@ -104,7 +102,7 @@ export class CoreDriver {
     this.#schedulePass();
   }
 
-  /** Queues a proposal for the next round (see `Rounds`). It waits until the next tick at most. */
+  /** Queues a proposal for the next round (see `Rounds`). It enters the core with the next timer tick at the latest. */
   propose(proposal: Proposal): void {
     this.#proposals.push(proposal);
     if (this.#rounds.mayStart(this.#proposals.length)) this.#schedulePass();
@@ -116,9 +114,9 @@ export class CoreDriver {
   }
 
   #scheduleTick(): void {
-    const dueMs = this.#clock.nowMs() + this.#tickMs;
+    const dueAtMs = this.#clock.nowMs() + this.#tickMs;
     this.#cancelTick = this.#clock.after(this.#tickMs, () => {
-      this.#recorder.recordTick(this.#clock.nowMs() - dueMs, this.#core.log.lastIndex);
+      this.#recorder.recordTick(this.#clock.nowMs() - dueAtMs, this.#core.log.lastIndex);
       this.#runPass({ isTick: true });
       if (!this.#isStopped) this.#scheduleTick();
     });
@@ -144,18 +142,18 @@ export class CoreDriver {
   }
 
   /**
-   * Steps the core through all collected inputs. The tick comes first: after a pause, the core must know how much time
-   * has passed before it handles messages.
+   * Steps the core through all queued inputs. Every pass begins with a `tick`, even if the timer did not trigger it:
+   * after a pause, the core must know how much time has passed before it handles messages.
    */
-  #stepAll(isTick: boolean): void {
+  #stepAll(isTimerPass: boolean): void {
     const batch = createEffectsBatch();
     const nowMs = this.#clock.nowMs();
-    const elapsedMs = nowMs - this.#lastPassMs;
+    const elapsedMs = nowMs - this.#lastPassAtMs;
     const backpressure = this.#handlers.getBackpressure();
     const wallMs = this.#clock.wallMs();
     mergeEffects(batch, step(this.#core, { type: 'tick', elapsedMs, wallMs, ...backpressure }));
-    this.#lastPassMs = nowMs;
-    for (const input of this.#takeInputs(isTick)) {
+    this.#lastPassAtMs = nowMs;
+    for (const input of this.#takeInputs(isTimerPass)) {
       mergeEffects(batch, step(this.#core, input));
       if (batch.halt !== null) break;
     }
@@ -167,9 +165,10 @@ export class CoreDriver {
     this.#executeEffects(batch);
   }
 
-  #takeInputs(isTick: boolean): Input[] {
+  /** Empties the input queues. Proposals are held back until a round may start or the timer fires. */
+  #takeInputs(isTimerPass: boolean): Input[] {
     const inputs = this.#inputs;
-    if (this.#proposals.length > 0 && (isTick || this.#rounds.mayStart(this.#proposals.length))) {
+    if (this.#proposals.length > 0 && (isTimerPass || this.#rounds.mayStart(this.#proposals.length))) {
       this.#rounds.onRoundStarted(this.#proposals.length);
       inputs.push({ type: 'propose', proposals: this.#proposals });
       this.#proposals = [];
@@ -190,12 +189,12 @@ export class CoreDriver {
       return;
     }
     const sendNow = this.#queueWrite(batch);
-    // The disk, the peers and the state machine work in parallel. But on a busy host, a send can be slow, because the
-    // OS may run a local receiver before it returns. So only the first peer gets its message before the write starts.
-    const [first, ...others] = sendNow;
-    if (first !== undefined) this.#handlers.send(first);
+    // Start the disk write early, so that the disk and the peers work in parallel. On a busy host a send can be slow,
+    // because the OS may run a local receiver before the call returns. So only one message is sent before the write.
+    const [firstMessage, ...otherMessages] = sendNow;
+    if (firstMessage !== undefined) this.#handlers.send(firstMessage);
     this.#startNextWrite();
-    for (const outgoing of others) this.#handlers.send(outgoing);
+    for (const outgoing of otherMessages) this.#handlers.send(outgoing);
     for (const event of batch.events) this.#handlers.onEvent(event);
     for (const outcome of batch.outcomes) this.#handlers.onOutcome(outcome);
     if (batch.committed !== null) this.#handlers.onCommitted(batch.committed);
@@ -206,15 +205,15 @@ export class CoreDriver {
    * Adds a batch's data, and the messages that must wait for it, to the next write. Returns the messages to send now.
    * If the hard state changes, all messages wait until it is durable; otherwise AppendEntries are sent immediately.
    */
-  #queueWrite(batch: EffectsBatch): readonly Outgoing[] {
+  #queueWrite(batch: EffectsBatch): readonly OutgoingMessage[] {
     const mustDeferAll =
       batch.persist?.hardState !== undefined || this.#nextWrite?.persist?.hardState !== undefined;
     const sendNow = mustDeferAll ? [] : batch.sendBeforePersist;
     const deferred = mustDeferAll
       ? [...batch.sendBeforePersist, ...batch.sendAfterPersist]
       : batch.sendAfterPersist;
-    const isIdle = this.#currentWrite === null && this.#nextWrite === null;
-    if (isIdle && batch.persist === null) return [...sendNow, ...deferred];
+    const isDiskIdle = this.#currentWrite === null && this.#nextWrite === null;
+    if (isDiskIdle && batch.persist === null) return [...sendNow, ...deferred];
     if (deferred.length === 0 && batch.persist === null) return sendNow;
     this.#nextWrite ??= { persist: null, sendAfterPersist: [] };
     this.#nextWrite.sendAfterPersist.push(...deferred);
@@ -228,7 +227,7 @@ export class CoreDriver {
     const write = this.#nextWrite;
     this.#nextWrite = null;
     if (write === null) return;
-    this.#currentWrite = this.#write(write).then(
+    this.#currentWrite = this.#persistThenSend(write).then(
       () => {
         this.#currentWrite = null;
         this.#startNextWrite();
@@ -240,7 +239,7 @@ export class CoreDriver {
     );
   }
 
-  async #write(write: NextWrite): Promise<void> {
+  async #persistThenSend(write: NextWrite): Promise<void> {
     if (write.persist !== null) {
       this.#recorder.recordWriteStart();
       await this.#store.persist(write.persist);

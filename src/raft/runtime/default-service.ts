@@ -3,8 +3,8 @@ import type { MachineHost, MachineService } from '../built-in-machine.ts';
 import type { StateMachine } from '../state-machine.ts';
 
 /**
- * Creates the service (the part of a state machine that is not replicated) for a machine that supplies none. It only
- * serves queries; `MachineService` documents the other hooks.
+ * Creates the `MachineService` (the node-local, unreplicated part of a state machine) for a state machine that has
+ * none. It serves queries, rejects stop reservations, and otherwise does nothing.
  */
 export function createDefaultService(
   machine: Pick<StateMachine, 'query'>,

@@ -3,7 +3,7 @@
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { throwIfWildcardUrl } from '../../lib/node-url.ts';
-import { isReplaced } from '../core/abstention.ts';
+import { hasReplacedDataDir } from '../core/abstention.ts';
 import type { CoreState } from '../core/state.ts';
 import { listAllMembers, type Member, type PeerAddress } from '../model/configuration.ts';
 import type { Connection, LocalIdentity, PeerMemory } from '../ports.ts';
@@ -52,21 +52,22 @@ export async function identifyMembers(
   },
 ): Promise<TargetMembers> {
   const currentMembers = new Map(
-    listAllMembers(context.core.configuration).map((member) => [member.id, member]),
+    listAllMembers(context.core.configuration).map((existingMember) => [existingMember.id, existingMember]),
   );
   const identify = async (address: PeerAddress): Promise<Member> => {
     const url = address.url ?? null;
-    const member = currentMembers.get(address.id);
-    if (member !== undefined && member.url === url) return member;
-    // Check new addresses only: one that is already stored must not block other changes.
+    const existingMember = currentMembers.get(address.id);
+    if (existingMember !== undefined && existingMember.url === url) return existingMember;
+    // Reject a wildcard host only in new addresses: one that is already stored must not block other changes.
     if (url !== null) throwIfWildcardUrl(url);
     const reportedIdentity = await context.connection.identify(address);
-    const expectedIncarnation = member === undefined ? null : findKnownIncarnation(member, context);
+    const expectedIncarnation =
+      existingMember === undefined ? null : findKnownIncarnation(existingMember, context);
     verifyIdentity(address, reportedIdentity, context.self, expectedIncarnation);
     const dispute = context.connection.transport.findDispute?.(reportedIdentity);
-    // The new node remembers this node with a different data directory, so its data is from an earlier cluster. As a
-    // member, it would cause every peer that it remembers that way to stop.
-    if (dispute !== undefined && isReplaced(context.core, dispute.asOf))
+    // A dispute means that the new node remembers this node with a different data directory, so its data is from an
+    // earlier cluster. If it joined, it would make every peer that it remembers differently stop.
+    if (dispute !== undefined && hasReplacedDataDir(context.core, dispute.asOf))
       throw createEarlierClusterDataError(address);
     // The node must support the cluster's current feature level.
     if ((reportedIdentity.levelMax ?? 0) < context.clusterLevel.current)
@@ -74,7 +75,7 @@ export async function identifyMembers(
     return {
       id: address.id,
       url,
-      incarnation: member === undefined ? reportedIdentity.incarnation : member.incarnation,
+      incarnation: existingMember === undefined ? reportedIdentity.incarnation : existingMember.incarnation,
     };
   };
   return {

@@ -1,13 +1,13 @@
 // Merges the effects of consecutive steps of the Raft core, so that they share one disk write (group commit).
 
 import type {
-  Committed,
+  CommittedRange,
   CoreEvent,
   Effects,
   Halt,
   HardState,
   Outcome,
-  Outgoing,
+  OutgoingMessage,
   Persist,
 } from '../core/effects.ts';
 import type { LogRead } from '../core/inputs.ts';
@@ -15,10 +15,10 @@ import type { LogIndex } from '../model/brands.ts';
 
 /** The merged `Effects` of the core steps that the driver runs together. */
 export interface EffectsBatch {
-  readonly sendBeforePersist: Outgoing[];
+  readonly sendBeforePersist: OutgoingMessage[];
   persist: Persist | null;
-  readonly sendAfterPersist: Outgoing[];
-  committed: Committed | null;
+  readonly sendAfterPersist: OutgoingMessage[];
+  committed: CommittedRange | null;
   readonly outcomes: Outcome[];
   readonly logReads: LogRead[];
   readonly events: CoreEvent[];
@@ -50,20 +50,20 @@ export function mergeEffects(batch: EffectsBatch, effects: Effects): void {
   batch.halt ??= effects.halt;
 }
 
-function mergeCommitted(earlier: Committed | null, later: Committed | null): Committed | null {
+function mergeCommitted(earlier: CommittedRange | null, later: CommittedRange | null): CommittedRange | null {
   if (earlier === null || later === null) return later ?? earlier;
-  const areInMemory = earlier.entries !== null && later.entries !== null;
+  const areEntriesInMemory = earlier.entries !== null && later.entries !== null;
   return {
     from: earlier.from,
     through: later.through,
-    entries: areInMemory ? [...earlier.entries, ...later.entries] : null,
+    entries: areEntriesInMemory ? [...earlier.entries, ...later.entries] : null,
   };
 }
 
 /**
- * Merges two writes into one with the same result. A later snapshot replaces all log before it. A later truncation
- * drops entries that the earlier write would have appended, and reaches the disk only if it starts below those
- * entries.
+ * Merges two disk writes into one with the same result. A snapshot in `later` makes the log changes of `earlier`
+ * obsolete. A truncation in `later` first drops unwritten entries of `earlier`; it truncates the log on disk only if
+ * it starts before them.
  */
 export function mergePersist(earlier: Persist | null, later: Persist): Persist {
   if (earlier === null) return later;

@@ -1,7 +1,7 @@
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { Outgoing } from '../core/effects.ts';
+import type { OutgoingMessage } from '../core/effects.ts';
 import type { Finding, FindingBasis } from '../core/inputs.ts';
 import { isRequest, type Request, type Response } from '../core/messages.ts';
 import type { CoreState } from '../core/state.ts';
@@ -46,14 +46,14 @@ export class PeerRequests implements TransportHandlers {
   request(from: NodeId, message: Request, reply: (response: Response) => void, isReachable: boolean): void {
     const { driver, recorder, snapshotTransfer } = this.#deps;
     recorder.recordPeerMessage(from);
-    // The sender treats a dropped request as lost.
+    // Drop the request when overloaded. The sender treats it as lost.
     if (this.#pendingReplies.size >= PENDING_REPLIES_MAX) return;
     const requestId = this.#nextRequestId++;
     this.#pendingReplies.set(requestId, reply);
-    const receive = (request: Request) =>
+    const passToCore = (request: Request) =>
       driver.enqueue({ type: 'receive', from, requestId, message: request, isReachable });
-    if (message.type !== 'installSnapshot') return receive(message);
-    snapshotTransfer.storeChunk(message).then(receive, (thrown: unknown) => {
+    if (message.type !== 'installSnapshot') return passToCore(message);
+    snapshotTransfer.storeChunk(message).then(passToCore, (thrown: unknown) => {
       const error = toRaftError(thrown);
       this.#pendingReplies.delete(requestId);
       if (error.code === 'unsupported') this.#deps.onFailure(error);
@@ -66,6 +66,7 @@ export class PeerRequests implements TransportHandlers {
     this.#deps.driver.enqueue({ type: 'receive', from, requestId, message });
   }
 
+  /** Tells the core that a request was not delivered or got no response. */
   lost(to: NodeId, requestId: number): void {
     this.#deps.recorder.recordRequestLost(requestId);
     this.#deps.driver.enqueue({ type: 'lost', to, requestId });
@@ -78,9 +79,9 @@ export class PeerRequests implements TransportHandlers {
     this.#deps.stateHashes.compare(hello);
   }
 
-  /** Passes on the verdict of peer `by` on whether this node has lost data. */
-  compared(by: NodeId, finding: Finding, basis?: FindingBasis): void {
-    this.#deps.driver.enqueue({ type: 'compared', by, finding, ...basis });
+  /** Passes the core a peer's verdict on whether this node has lost data. */
+  compared(judgingPeer: NodeId, finding: Finding, basis?: FindingBasis): void {
+    this.#deps.driver.enqueue({ type: 'compared', by: judgingPeer, finding, ...basis });
   }
 
   /**
@@ -89,11 +90,11 @@ export class PeerRequests implements TransportHandlers {
    */
   mismatch(peer: NodeId, reason: string, kind: 'foreign' | 'outnumbered' | 'twin'): void {
     if (kind === 'twin') this.#deps.onFailure(createDuplicateNodeError(reason));
-    else this.#reportOtherCluster(peer, reason, kind === 'outnumbered');
+    else this.#handleOtherCluster(peer, reason, kind === 'outnumbered');
   }
 
   /** Sends a message from the core: a request to a peer, or the response to a peer's request. */
-  send({ to, requestId, message, dataBytesMax }: Outgoing): void {
+  send({ to, requestId, message, dataBytesMax }: OutgoingMessage): void {
     if (isRequest(message)) {
       const { transport, recorder, snapshotTransfer } = this.#deps;
       recorder.recordRequestSent(requestId);
@@ -116,7 +117,7 @@ export class PeerRequests implements TransportHandlers {
    * Handles a peer that belongs to another cluster. A node with an empty log stops if it is probably the
    * misconfigured one. A node with entries only warns, because an outsider must not stop a healthy cluster.
    */
-  #reportOtherCluster(peer: NodeId, reason: string, isOutnumbered: boolean): void {
+  #handleOtherCluster(peer: NodeId, reason: string, isLikelyMisconfigured: boolean): void {
     const { core, onFailure } = this.#deps;
     const error = new RaftError('configuration', `This node cannot work with node ${peer}: ${reason}.`, {
       suggestions: [
@@ -124,7 +125,7 @@ export class PeerRequests implements TransportHandlers {
         'Otherwise give every node the same --peers and the same --cluster-id.',
       ],
     });
-    if (isOutnumbered && core.log.lastIndex === 0) return onFailure(error);
+    if (isLikelyMisconfigured && core.log.lastIndex === 0) return onFailure(error);
     this.#warnOnce(error.message);
   }
 

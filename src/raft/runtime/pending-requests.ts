@@ -29,7 +29,7 @@ export class PendingRequests {
   readonly #recorder: StatsRecorder;
   readonly #commands: Waiters<CommandResult>;
   readonly #reads: Waiters<LogIndex>;
-  readonly #changes: Waiters<MembershipResult>;
+  readonly #membershipChanges: Waiters<MembershipResult>;
   readonly #transfers: Waiters<TransferResult>;
   /** Commands that are committed but not yet applied, in log order. */
   readonly #awaitingApply: CommittedCommand[] = [];
@@ -39,18 +39,18 @@ export class PendingRequests {
     this.#recorder = recorder;
     this.#commands = new Waiters(clock);
     this.#reads = new Waiters(clock);
-    this.#changes = new Waiters(clock);
+    this.#membershipChanges = new Waiters(clock);
     this.#transfers = new Waiters(clock);
   }
 
   /** Calls `propose` with a new proposal id, and resolves when the command is applied. */
   trackCommand(limits: WaitLimits, propose: (proposalId: number) => void): Promise<CommandResult> {
-    return this.#commands.wait(limits, createNotCommittedError, propose);
+    return this.#commands.wait(limits, createCommitTimeoutError, propose);
   }
 
   /**
-   * Calls `submit` with a new read id. Resolves when a majority has confirmed the read, with the index that must be
-   * applied before the state machine is queried.
+   * Calls `submit` with a new read id. Resolves with the read index once a majority has confirmed this node's
+   * leadership. That index must be applied before the state machine is queried.
    */
   trackRead(limits: WaitLimits, submit: (readId: number) => void): Promise<LogIndex> {
     const createTimeoutError = (timeoutPhrase: string): RaftError =>
@@ -61,7 +61,7 @@ export class PendingRequests {
   }
 
   trackMembershipChange(limits: WaitLimits, submit: (changeId: number) => void): Promise<MembershipResult> {
-    return this.#changes.wait(
+    return this.#membershipChanges.wait(
       limits,
       (timeoutPhrase) => createChangeOutcomeUnknownError(`was not finished ${timeoutPhrase}`),
       submit,
@@ -91,6 +91,7 @@ export class PendingRequests {
         return this.#onCommitted(outcome.proposalId, outcome.index);
       case 'rejected':
         return this.#commands.reject(outcome.proposalId, createRejectionError(outcome.reason));
+      // The command may or may not be committed.
       case 'unknown':
         return this.#commands.reject(
           outcome.proposalId,
@@ -103,11 +104,11 @@ export class PendingRequests {
       case 'readRejected':
         return this.#reads.reject(outcome.readId, createRejectionError(outcome.reason));
       case 'changed':
-        return this.#changes.resolve(outcome.changeId, { index: outcome.index });
+        return this.#membershipChanges.resolve(outcome.changeId, { index: outcome.index });
       case 'changeRejected':
-        return this.#changes.reject(outcome.changeId, createChangeRejectionError(outcome));
+        return this.#membershipChanges.reject(outcome.changeId, createChangeRejectionError(outcome));
       case 'changeUnknown':
-        return this.#changes.reject(
+        return this.#membershipChanges.reject(
           outcome.changeId,
           createChangeOutcomeUnknownError('was interrupted by a change of leader'),
         );
@@ -154,19 +155,19 @@ export class PendingRequests {
   stop(): void {
     this.#commands.stop(createCommandOutcomeUnknownError('was not applied before the node stopped'));
     this.#reads.stop(new RaftError('stopping', 'The node stopped before the read was confirmed.'));
-    this.#changes.stop(createChangeOutcomeUnknownError('was not finished before the node stopped'));
+    this.#membershipChanges.stop(createChangeOutcomeUnknownError('was not finished before the node stopped'));
     this.#transfers.stop(new RaftError('stopping', 'The node stopped before the new leader was known.'));
   }
 
   #onCommitted(proposalId: number, index: LogIndex): void {
     const nowMs = this.#clock.nowMs();
     this.#awaitingApply.push({ index, proposalId, committedAtMs: nowMs });
-    const waitingSinceMs = this.#commands.getWaitStartMs(proposalId);
-    if (waitingSinceMs !== undefined) this.#recorder.recordCommitLatency(nowMs - waitingSinceMs);
+    const submittedAtMs = this.#commands.getStartedAtMs(proposalId);
+    if (submittedAtMs !== undefined) this.#recorder.recordCommitLatency(nowMs - submittedAtMs);
   }
 }
 
-function createNotCommittedError(timeoutPhrase: string): RaftError {
+function createCommitTimeoutError(timeoutPhrase: string): RaftError {
   return createCommandOutcomeUnknownError(`was not committed ${timeoutPhrase}`);
 }
 

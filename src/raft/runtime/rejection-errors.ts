@@ -2,7 +2,7 @@
 
 import { RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
-import type { ChangeRefusal, RejectReason, TransferRefusal } from '../core/effects.ts';
+import type { ChangeRefusal, RejectReason, TransferRejectReason } from '../core/effects.ts';
 import type { LogIndex } from '../model/brands.ts';
 
 /** Creates the error for a command or read that was definitely not executed. */
@@ -51,8 +51,9 @@ export function createChangeRejectionError(refusal: ChangeRefusal): RaftError {
           suggestions: ['raft config get   # shows its progress'],
         },
       );
+    // The request named a configuration index (`expectIndex`) that is no longer the latest.
     case 'expectation-failed':
-      return createExpectationFailedError(refusal.index);
+      return createStaleConfigurationError(refusal.index);
     case 'quorum-at-risk':
       return new RaftError(
         'quorum-at-risk',
@@ -78,7 +79,7 @@ export function createChangeRejectionError(refusal: ChangeRefusal): RaftError {
   }
 }
 
-function createExpectationFailedError(index: LogIndex): RaftError {
+function createStaleConfigurationError(index: LogIndex): RaftError {
   return new RaftError(
     'answered-no',
     `The configuration has changed: its index is now ${index}. This change was not made.`,
@@ -87,7 +88,7 @@ function createExpectationFailedError(index: LogIndex): RaftError {
 }
 
 /** Creates the error for a leadership transfer that did not happen. */
-export function createTransferRejectionError(reason: TransferRefusal): RaftError {
+export function createTransferRejectionError(reason: TransferRejectReason): RaftError {
   switch (reason) {
     case 'not-leader':
       return createRejectionError('not-leader');

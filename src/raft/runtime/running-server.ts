@@ -7,7 +7,7 @@ import {
   SNAPSHOT_LOG_BYTES_MIN,
 } from '../../lib/limits.ts';
 import { ATTACH, type MachineHost, type MachineService } from '../built-in-machine.ts';
-import type { Committed, CoreEvent, Outcome, Outgoing } from '../core/effects.ts';
+import type { CommittedRange, CoreEvent, Outcome, OutgoingMessage } from '../core/effects.ts';
 import type { CoreState } from '../core/state.ts';
 import { ApplyError } from '../machine/apply-error.ts';
 import type { ApplyResult, SessionMachine } from '../machine/session-machine.ts';
@@ -44,7 +44,7 @@ import { toWaitLimits } from './waiting.ts';
 import { Watches } from './watches.ts';
 
 /** How long `stop` waits for a disk write in progress. */
-const WRITE_WAIT_MS = 2_000;
+const STOP_WRITE_TIMEOUT_MS = 2_000;
 
 /**
  * How often the node runs its periodic checks of the disk, the cluster's feature level and the state machine's
@@ -90,7 +90,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly #logMaintenance: LogMaintenance;
   readonly #diskCheck: DiskCheck;
   readonly #scrubber: Scrubber;
-  #checkCancellers: readonly (() => void)[] = [];
+  #cancelPeriodicTasks: readonly (() => void)[] = [];
 
   constructor(deps: RunningServerDeps) {
     const {
@@ -129,7 +129,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     const clusterLevel = new ClusterLevel({ ...sharedDeps, name: options.name, readIndex });
     this.core = core;
     this.clusterLevel = clusterLevel;
-    const host = this.#createHost(deps, applier);
+    const host = this.#createMachineHost(deps, applier);
     this.machineService = options.machine[ATTACH]?.(host) ?? createDefaultService(machine, host);
     this.requests = new ClientRequests({
       ...sharedDeps,
@@ -179,29 +179,32 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     const { connection, options } = this.#deps;
     connection.transport.start(this.#peerRequests);
     this.#driver.start();
-    const checks = [
+    const periodicTasks = [
       () => this.#logMaintenance.saveCommitHintIfChanged(),
       () => this.#snapshotter.checkSpace(),
       () => this.clusterLevel.raiseIfNewCluster(),
       () => this.#logMaintenance.checkFiles(),
       () => this.machineService.maintain(),
     ];
-    this.#checkCancellers = checks.map((check) => runPeriodically(options.clock, CHECK_INTERVAL_MS, check));
+    this.#cancelPeriodicTasks = periodicTasks.map((task) =>
+      runPeriodically(options.clock, CHECK_INTERVAL_MS, task),
+    );
     void this.#scrubber.start();
   }
 
   /** Rejects the waiting requests and closes the store. `reason` is null if the stop was requested. */
   async stop(reason: RaftError | null): Promise<void> {
     const { connection, options } = this.#deps;
-    for (const stop of this.#checkCancellers) stop();
+    for (const stop of this.#cancelPeriodicTasks) stop();
     this.#scrubber.stop();
     this.#pending.stop();
     this.#applier.stop();
     this.watches.stop();
     this.machineService.stop();
-    const writeOutcome = await this.#driver.stop(WRITE_WAIT_MS);
+    const writeOutcome = await this.#driver.stop(STOP_WRITE_TIMEOUT_MS);
     await connection.transport.stop();
     // If a write hangs, the files and the lock stay open until the process exits.
+    // `ended` means that no disk write is in progress anymore.
     if (writeOutcome === 'ended') await this.#closeStore(reason);
     else options.logger.warn('A disk write did not finish. The log was not closed cleanly.');
   }
@@ -230,7 +233,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     const disk = {
       logBytes: storage.store.logBytes(),
       ...this.#snapshotter.diskStats,
-      isLogLost: this.#logMaintenance.isLost,
+      isLogLost: this.#logMaintenance.isLogMissing,
       ...(failure === undefined ? {} : { failure }),
     };
     const links = connection.transport.links?.();
@@ -250,11 +253,11 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     };
   }
 
-  send(outgoing: Outgoing): void {
+  send(outgoing: OutgoingMessage): void {
     this.#peerRequests.send(outgoing);
   }
 
-  onCommitted(committed: Committed): void {
+  onCommitted(committed: CommittedRange): void {
     this.#applier.advance(committed);
   }
 
@@ -263,7 +266,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   }
 
   getBackpressure(): { readonly unapplied: number; readonly spareBytes: number } {
-    return { unapplied: this.#applier.unapplied, spareBytes: this.#snapshotter.spareBytes };
+    return { unapplied: this.#applier.unappliedCount, spareBytes: this.#snapshotter.spareBytes };
   }
 
   /** Logs and records an event of the core, and acts on it. */
@@ -320,10 +323,13 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   }
 
   /**
-   * Creates the interface through which the state machine's service (its non-replicated part) uses this node. It
-   * looks up `this.requests` only when called, because `ClientRequests` is created later and needs the service.
+   * Creates the interface through which the `MachineService` (the state machine's node-local part) uses this node.
+   * Its methods look up `this.requests` lazily, because `ClientRequests` is created later and needs the service.
    */
-  #createHost({ core, options, storage, connection }: RunningServerDeps, applier: Applier): MachineHost {
+  #createMachineHost(
+    { core, options, storage, connection }: RunningServerDeps,
+    applier: Applier,
+  ): MachineHost {
     return {
       core,
       clock: options.clock,
@@ -380,7 +386,7 @@ async function readCommittedPage(
   from: LogIndex,
 ): Promise<LogPage> {
   const { lastApplied } = applier;
-  const hash = from > lastApplied ? undefined : machine.hash();
+  const hashAtLastApplied = from > lastApplied ? undefined : machine.hash();
   const commitIndex = core.leaderId === null ? null : logIndex(Math.max(core.commitIndex, core.leaderCommit));
   const entries: Entry[] = [];
   let nextIndex: number = from;
@@ -402,5 +408,6 @@ async function readCommittedPage(
       'compacted',
       `A snapshot has replaced entry ${from}. The log begins at ${store.firstIndex()}.`,
     );
-  return { entries, commitIndex, stateHash: nextIndex > lastApplied ? hash : undefined };
+  // The hash is of the state at `lastApplied`, so only the page that ends there carries it.
+  return { entries, commitIndex, stateHash: nextIndex > lastApplied ? hashAtLastApplied : undefined };
 }

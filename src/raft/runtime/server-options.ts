@@ -24,7 +24,7 @@ export interface ServerOptions {
    * `LEVEL_MAX`.
    */
   readonly levelMax?: number;
-  /** The bytes of log between two snapshots. Default: `SNAPSHOT_LOG_BYTES_MIN`. */
+  /** The minimum bytes of log between two snapshots, unless disk space is low. Default: `SNAPSHOT_LOG_BYTES_MIN`. */
   readonly snapshotLogBytesMin?: number;
   /** The limit for `StateMachine.stateBytes`. Default: `MACHINE_STATE_BYTES_MAX`. */
   readonly stateBytesMax?: number;

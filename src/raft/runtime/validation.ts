@@ -28,8 +28,8 @@ export function validateInitialMembers(id: NodeId, members: readonly PeerAddress
 }
 
 /**
- * Validates a command and its position in a client session (`place`), if any. Throws a `RaftError`: `bad-request`,
- * `too-large`.
+ * Validates a command and, if it has a session, its session id and sequence numbers (`place`). Throws a `RaftError`:
+ * `bad-request`, `too-large`.
  */
 export function validateClientCommand(command: Uint8Array, place: SessionPlace | undefined): void {
   if (command.length === 0) {

@@ -29,10 +29,10 @@ export async function withDeadline<T>(
 
 const POLL_INTERVAL_MS = 50;
 
-/** Polls until `isMet` returns true or `timeoutMs` has passed. A timeout is not an error. */
-export async function pollUntil(clock: Clock, isMet: () => boolean, timeoutMs: number): Promise<void> {
+/** Polls until `isDone` returns true or `timeoutMs` has passed. A timeout is not an error. */
+export async function pollUntil(clock: Clock, isDone: () => boolean, timeoutMs: number): Promise<void> {
   const deadlineMs = clock.nowMs() + timeoutMs;
-  while (!isMet() && clock.nowMs() < deadlineMs) await sleepOnClock(clock, POLL_INTERVAL_MS);
+  while (!isDone() && clock.nowMs() < deadlineMs) await sleepOnClock(clock, POLL_INTERVAL_MS);
 }
 
 /** Returns the limits of a client's request, with a default for its timeout. */
@@ -47,7 +47,7 @@ export function toWaitLimits(
 const SWEEP_INTERVAL_MS = 50;
 
 interface Waiter<T> {
-  readonly startedMs: number;
+  readonly startedAtMs: number;
   readonly timeoutMs: number;
   readonly createError: (timeoutPhrase: string) => RaftError;
   readonly resolve: (value: T) => void;
@@ -91,7 +91,7 @@ export class Waiters<T> {
       const removeAbortListener =
         signal === undefined ? undefined : this.#rejectOnAbort(signal, id, createError);
       this.#waiters.set(id, {
-        startedMs: this.#clock.nowMs(),
+        startedAtMs: this.#clock.nowMs(),
         timeoutMs,
         createError,
         resolve,
@@ -104,8 +104,8 @@ export class Waiters<T> {
   }
 
   /** Returns when the wait with this id started, or undefined if it is settled. */
-  getWaitStartMs(id: number): number | undefined {
-    return this.#waiters.get(id)?.startedMs;
+  getStartedAtMs(id: number): number | undefined {
+    return this.#waiters.get(id)?.startedAtMs;
   }
 
   resolve(id: number, value: T): void {
@@ -123,6 +123,7 @@ export class Waiters<T> {
     return waiter;
   }
 
+  /** Rejects a wait when `signal` aborts. Returns a function that removes the listener. */
   #rejectOnAbort(signal: AbortSignal, id: number, createError: Waiter<T>['createError']): () => void {
     const cancel = (): void => this.reject(id, createError('before it was cancelled'));
     signal.addEventListener('abort', cancel);
@@ -134,8 +135,8 @@ export class Waiters<T> {
     if (!this.#isSweepScheduled) return;
     this.#clock.after(SWEEP_INTERVAL_MS, () => {
       const nowMs = this.#clock.nowMs();
-      for (const [id, { startedMs, timeoutMs, createError }] of [...this.#waiters])
-        if (nowMs - startedMs >= timeoutMs) this.reject(id, createError(`within ${timeoutMs} ms`));
+      for (const [id, { startedAtMs, timeoutMs, createError }] of [...this.#waiters])
+        if (nowMs - startedAtMs >= timeoutMs) this.reject(id, createError(`within ${timeoutMs} ms`));
       this.#scheduleSweep();
     });
   }

@@ -14,13 +14,14 @@ export interface WatchesDeps {
   readonly applier: Pick<Applier, 'lastApplied'>;
   /** Returns the leader, if this server knows it. */
   getLeader(): LeaderHint | undefined;
-  /** Returns an index that covers every command acknowledged before the call (dissertation 6.4). */
+  /** Returns a log index at or above that of every command acknowledged before the call (dissertation 6.4). */
   readIndex(options: OpenWatchOptions): Promise<LogIndex>;
 }
 
 /**
- * The open watches of one server. Each is a position in the state machine's change history and reads its changes on
- * demand, so a slow reader uses no memory. A reader that falls behind the retained history gets `compacted`.
+ * The open watches of one server. Each is a cursor into the state machine's change history and reads changes on
+ * demand, so nothing is buffered for a slow reader. A reader that falls behind the retained history gets the error
+ * `compacted`.
  */
 export class Watches {
   readonly #deps: WatchesDeps;
@@ -46,7 +47,7 @@ export class Watches {
     this.#openingCount++;
     try {
       // Index 0 precedes the first entry, so a watch from 0 starts at 1.
-      const from = logIndex(Math.max(1, options.from ?? (await this.#readNextIndex(options))));
+      const from = logIndex(Math.max(1, options.from ?? (await this.#fetchStartIndex(options))));
       if (this.#isStopped) throw createStoppingError();
       if (from <= applier.lastApplied && from < history.oldestIndex)
         throw createCompactedError(from, history.oldestIndex);
@@ -74,10 +75,10 @@ export class Watches {
   }
 
   /**
-   * Returns the index after the last acknowledged command. Only the leader knows it, because a follower may be
-   * behind.
+   * Returns the default start of a watch: the index after the last acknowledged command. Throws unless this node is
+   * the leader, because a follower may be behind.
    */
-  async #readNextIndex(options: OpenWatchOptions): Promise<LogIndex> {
+  async #fetchStartIndex(options: OpenWatchOptions): Promise<LogIndex> {
     if (this.#deps.core.role !== 'leader') throw createWatchNeedsLeaderError(this.#deps.getLeader());
     return logIndex((await this.#deps.readIndex(options)) + 1);
   }
@@ -91,6 +92,7 @@ class OpenWatch implements Watch {
   readonly #onClose: () => void;
   /** Changes before this index have been delivered. */
   #nextIndex: LogIndex;
+  /** `new` until the first `next`; `closed` by the reader; `stopped` because the node is stopping. */
   #phase: 'new' | 'open' | 'closed' | 'stopped' = 'new';
   #resolveWait: () => void = () => {};
 
@@ -118,14 +120,14 @@ class OpenWatch implements Watch {
    */
   async next(): Promise<WatchNews | undefined> {
     const { clock } = this.#deps;
-    const isFirst = this.#phase === 'new';
-    if (isFirst) this.#phase = 'open';
-    const heartbeatDueMs = clock.nowMs() + (isFirst ? 0 : WATCH_HEARTBEAT_MS);
+    const isFirstCall = this.#phase === 'new';
+    if (isFirstCall) this.#phase = 'open';
+    const heartbeatDueAtMs = clock.nowMs() + (isFirstCall ? 0 : WATCH_HEARTBEAT_MS);
     for (;;) {
       if (this.#phase === 'stopped') throw createStoppingError();
       if (this.#phase === 'closed') return undefined;
       const { changes, hasMore } = this.#readPage();
-      const remainingMs = heartbeatDueMs - clock.nowMs();
+      const remainingMs = heartbeatDueAtMs - clock.nowMs();
       if (changes.length > 0 || remainingMs <= 0) return this.#buildUpdate(changes);
       await this.#waitForWake(hasMore ? 0 : remainingMs);
     }
@@ -165,15 +167,15 @@ class OpenWatch implements Watch {
     return { changes, index, leader: getLeader() };
   }
 
-  /** Waits until `wake` is called, or for `ms`. With 0, only yields to the event loop. */
-  #waitForWake(ms: number): Promise<void> {
+  /** Waits until `wake` is called, or for `timeoutMs`. With 0, only yields to the event loop. */
+  #waitForWake(timeoutMs: number): Promise<void> {
     const { clock } = this.#deps;
     return new Promise((resolve) => {
-      if (ms === 0) {
+      if (timeoutMs === 0) {
         clock.soon(resolve);
         return;
       }
-      const cancelTimer = clock.after(ms, () => this.#resolveWait());
+      const cancelTimer = clock.after(timeoutMs, () => this.#resolveWait());
       this.#resolveWait = () => {
         this.#resolveWait = () => {};
         cancelTimer();

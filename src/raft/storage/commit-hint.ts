@@ -25,19 +25,19 @@ export class CommitHint {
   }
 
   /** Reads the hint, without changing the disk. */
-  static async open(disk: Disk): Promise<CommitHint> {
+  static async load(disk: Disk): Promise<CommitHint> {
     const bytes = await readSmallFile(disk, COMMIT_FILE, SMALL_BODY_BYTES_MAX);
     const decoded = bytes === undefined ? undefined : decodeCommitHint(bytes);
     return new CommitHint(disk, decoded?.type === 'value' ? decoded.value : INDEX_ZERO);
   }
 
-  /** The highest index passed to `save`, which may not be durable yet. */
+  /** The latest hint: the stored one, or a higher one passed to `save`, which may not be durable yet. */
   get index(): LogIndex {
     return this.#targetIndex;
   }
 
   /** Creates the file if it is missing, and keeps it open. Call it before `save`. */
-  async prepare(): Promise<void> {
+  async openForWriting(): Promise<void> {
     // The new file's name needs no directory sync here: nothing is committed before the node saves a new term, and
     // that save syncs the same directory.
     this.#file = requirePresent(await this.#disk.open(COMMIT_FILE, { create: true }), COMMIT_FILE);
@@ -77,7 +77,8 @@ export class CommitHint {
         this.#durableIndex = index;
       } while (this.#durableIndex < this.#targetIndex);
     } finally {
-      // Reset in the same tick as the loop's last check, so that no caller waits on a loop that has exited.
+      // Reset this synchronously after the loop's last check, so that no `save` waits on a loop that has already
+      // exited.
       this.#pendingWrite = undefined;
     }
   }

@@ -8,8 +8,8 @@ import {
 } from '../../lib/fs-errors.ts';
 
 /**
- * Wraps an operating system error from an attempt to `verb` the file at `path`. The code is `disk-full`,
- * `not-permitted`, `damaged` or `disk-failed`.
+ * Wraps an operating system error from a file operation. `verb` names the operation in the message, such as `read`.
+ * The code is `disk-full`, `not-permitted`, `damaged` or `disk-failed`.
  */
 export function createDiskError(verb: string, path: string, cause: unknown): RaftError {
   const reason = describeSystemError(cause);

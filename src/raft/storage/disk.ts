@@ -1,7 +1,8 @@
 /**
  * The file system interface of the storage layer. Paths are relative to the node's data directory and use `/`. A
  * change is durable only after the matching sync: `fdatasync` for file content, `fsyncDir` for created, renamed or
- * removed names. Errors are `RaftError`s (`disk-full`, `not-permitted`, `disk-failed`) and are never retried here.
+ * removed names. Errors are `RaftError`s (`disk-full`, `not-permitted`, `disk-failed`, or `damaged` for an unreadable
+ * sector) and are never retried here.
  */
 export interface Disk {
   /** Opens a file for reading and writing. If it is missing, `create` creates it; otherwise the result is undefined. */
@@ -28,7 +29,7 @@ export interface DiskFile {
   pwrite(position: number, bytes: Uint8Array): Promise<void>;
   /** Like `pwrite` followed by `fdatasync`, in one system call if possible. */
   pwriteDurably(position: number, bytes: Uint8Array): Promise<void>;
-  /** Makes the file's content and size durable. A failure is final, because the kernel may have dropped the data. */
+  /** Makes the file's content and size durable. Do not retry after a failure: the kernel may have dropped the data. */
   fdatasync(): Promise<void>;
   truncate(size: number): Promise<void>;
   /** Whether the path that was opened still refers to this file: it was not deleted, moved or replaced. */

@@ -16,7 +16,7 @@ import { replaceFile } from './small-file.ts';
 import type { SnapshotFiles } from './snapshots.ts';
 
 /** The changes that one `persist` call makes durable: hard state, snapshot, truncation, entries and compaction. */
-type Batch = Parameters<LogStore['persist']>[0];
+type PersistBatch = Parameters<LogStore['persist']>[0];
 
 export interface DurableStoreDeps {
   readonly disk: Disk;
@@ -37,14 +37,14 @@ export interface DurableStoreDeps {
  */
 export class DurableStore implements LogStore {
   readonly #deps: DurableStoreDeps;
-  #state: HardStateRecord & HardState;
+  #hardState: HardStateRecord & HardState;
   #pendingPersist: Promise<void> | undefined;
   #failure: RaftError | undefined;
   #isClosed = false;
 
   constructor(deps: DurableStoreDeps, state: HardStateRecord & HardState) {
     this.#deps = deps;
-    this.#state = state;
+    this.#hardState = state;
   }
 
   firstIndex(): LogIndex {
@@ -60,7 +60,7 @@ export class DurableStore implements LogStore {
     return this.#deps.log.hasAllFiles();
   }
 
-  async persist(batch: Batch): Promise<void> {
+  async persist(batch: PersistBatch): Promise<void> {
     assert(this.#pendingPersist === undefined, 'persist was called before the previous call had finished');
     this.#pendingPersist = this.#runOrMarkFailed(() => this.#persistInOrder(batch));
     try {
@@ -101,7 +101,7 @@ export class DurableStore implements LogStore {
   async #closeFiles(): Promise<void> {
     await Promise.allSettled([this.#pendingPersist]);
     try {
-      // After a failure, leave the files unchanged: trimming them could fail again or hide what happened.
+      // `cleanly` trims preallocated space. After a failure, skip that: it could fail again or hide what happened.
       await this.#deps.log.close(this.#failure === undefined ? 'cleanly' : 'as it is');
     } finally {
       await this.#deps.snapshots.close();
@@ -114,19 +114,20 @@ export class DurableStore implements LogStore {
    * Writes the parts of a batch in order, each durable before the next starts. See `Effects` for why this order is
    * safe.
    */
-  async #persistInOrder(batch: Batch): Promise<void> {
-    // Check the directory lock only if it was not verified recently: even an `await` that resolves at once would
-    // delay the write until the caller has done all its other work.
-    if (this.#deps.lock?.isTrusted === false) await this.#deps.lock.require();
+  async #persistInOrder(batch: PersistBatch): Promise<void> {
+    // Skip the lock check if the lock was verified recently. Even an `await` that resolves at once would delay the
+    // start of the write until the caller's synchronous code has finished.
+    if (this.#deps.lock?.isRecentlyVerified === false) await this.#deps.lock.requireHeld();
     if (batch.hardState !== undefined) {
-      assertValidTransition(this.#state, batch.hardState);
-      const nextState = { ...this.#state, ...batch.hardState };
-      if (nextState.outdatedBy !== undefined && this.#state.outdatedBy === undefined)
-        await this.#deps.outdatedMark.save(nextState.outdatedBy);
-      await replaceFile(this.#deps.disk, STATE_FILE, encodeHardState(nextState));
-      this.#state = nextState;
+      assertValidTransition(this.#hardState, batch.hardState);
+      const nextHardState = { ...this.#hardState, ...batch.hardState };
+      // This node has just been found to run on an older copy of its data.
+      if (nextHardState.outdatedBy !== undefined && this.#hardState.outdatedBy === undefined)
+        await this.#deps.outdatedMark.save(nextHardState.outdatedBy);
+      await replaceFile(this.#deps.disk, STATE_FILE, encodeHardState(nextHardState));
+      this.#hardState = nextHardState;
     }
-    if (batch.snapshot !== undefined) await this.#deps.log.install(batch.snapshot);
+    if (batch.snapshot !== undefined) await this.#deps.log.installSnapshot(batch.snapshot);
     if (batch.truncateFrom !== undefined) {
       assert(
         batch.truncateFrom > this.#deps.commitHint.index,
@@ -135,7 +136,7 @@ export class DurableStore implements LogStore {
       await this.#deps.log.truncateFrom(batch.truncateFrom);
     }
     const lastTerm = batch.entries.at(-1)?.term ?? 0;
-    assert(lastTerm <= this.#state.currentTerm, `Term ${lastTerm} is not durable before its entries`);
+    assert(lastTerm <= this.#hardState.currentTerm, `Term ${lastTerm} is not durable before its entries`);
     await this.#deps.log.append(batch.entries);
     if (batch.compactThrough !== undefined) await this.#deps.log.compactThrough(batch.compactThrough);
   }
@@ -152,7 +153,7 @@ export class DurableStore implements LogStore {
 
   #throwIfUnusable(): void {
     assert(!this.#isClosed, 'The store is closed');
-    if (this.#failure !== undefined) throw createStoppedError(this.#failure);
+    if (this.#failure !== undefined) throw createStoreFailedError(this.#failure);
   }
 }
 
@@ -169,7 +170,7 @@ function assertValidTransition(before: HardState, after: HardState): void {
   );
 }
 
-function createStoppedError(failure: RaftError): RaftError {
+function createStoreFailedError(failure: RaftError): RaftError {
   const message = `The storage has stopped after an earlier failure: ${failure.message}`;
   return new RaftError(failure.code, message, { cause: failure, suggestions: failure.suggestions });
 }

@@ -45,8 +45,8 @@ export interface DirectoryOptions {
   readonly directory: string;
   readonly identity: ExpectedIdentity;
   /**
-   * What to do with an empty directory. Use `refuse` if this node is known to have been a member of its cluster: its
-   * votes and entries are then lost, and it could vote and acknowledge a second time under its old id.
+   * What to do with an empty directory. Use `refuse` if this node is known to have been a member of its cluster: it
+   * has then lost its votes and entries, and could vote twice in one term.
    */
   readonly blankDirectory: 'initialize' | 'refuse';
 }
@@ -80,7 +80,7 @@ export async function loadOrCreateIdentity(disk: Disk, options: DirectoryOptions
  */
 async function initializeDirectory(disk: Disk, options: DirectoryOptions): Promise<NodeIdentity> {
   const { directory, identity: expected } = options;
-  await requireBlankDirectory(disk, options);
+  await requireInitializable(disk, options);
   const peers = expected.isJoining === true ? [] : expected.peers;
   if (expected.clusterId === undefined || peers === undefined) {
     throw new RaftError(
@@ -113,7 +113,7 @@ async function initializeDirectory(disk: Disk, options: DirectoryOptions): Promi
  * else in the directory is durable: after a crash before this point, the next start repeats the conversion. Returns a
  * message for the operator; undefined if the data was already in the current format.
  */
-export async function convertIdentity(
+export async function finishFormatConversion(
   disk: Disk,
   identity: NodeIdentity,
   directory: string,
@@ -126,7 +126,11 @@ export async function convertIdentity(
   );
 }
 
-async function requireBlankDirectory(disk: Disk, options: DirectoryOptions): Promise<void> {
+/**
+ * Throws `damaged` if a directory without `node.json` must not be initialized: it has a log, or `blankDirectory` is
+ * `refuse`.
+ */
+async function requireInitializable(disk: Disk, options: DirectoryOptions): Promise<void> {
   const { directory, identity } = options;
   if ((await disk.list(LOG_DIRECTORY)).some((name) => parseSegmentName(name) !== undefined)) {
     throw new RaftError('damaged', `${directory} contains a log, but no ${NODE_FILE} that names its node.`, {
@@ -162,8 +166,12 @@ async function requireMatchingIdentity(
     );
   }
   // A node that joined an existing cluster has no initial peers: it learns the members from its log.
-  const hasJoined = stored.peers.length === 0;
-  if (expected.peers !== undefined && !hasJoined && !haveSameAddresses(expected.peers, stored.peers)) {
+  const joinedExistingCluster = stored.peers.length === 0;
+  if (
+    expected.peers !== undefined &&
+    !joinedExistingCluster &&
+    !haveSameAddresses(expected.peers, stored.peers)
+  ) {
     const message =
       `${directory} was created with --peers ${formatPeers(stored.peers)}, ` +
       `not with --peers ${formatPeers(expected.peers)}.`;
@@ -183,7 +191,7 @@ async function requireMatchingIdentity(
   }
 }
 
-/** Whether the node may have voted or written an entry. Both require a term above 0. */
+/** Whether the node may have voted or written an entry: its term is above 0, or cannot be read. */
 async function mayHaveParticipated(disk: Disk): Promise<boolean> {
   const bytes = await readSmallFile(disk, STATE_FILE, SMALL_BODY_BYTES_MAX);
   const state = bytes && decodeHardState(bytes);

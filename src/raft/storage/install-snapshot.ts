@@ -1,5 +1,6 @@
-// Replaces the log on disk with a leader's snapshot, safely across crashes. The file's suffix records the progress:
-// `.incoming`, `.received`, `.installing`, `.snapshot`.
+// Replaces the log on disk with a leader's snapshot, safely across crashes. The snapshot file's suffix records the
+// progress: `.incoming`, `.received`, `.installing`, `.snapshot`. A snapshot that this node is taking itself ends in
+// `.new`.
 
 import { type LogIndex, logIndex } from '../model/brands.ts';
 import type { Disk } from './disk.ts';
@@ -14,11 +15,11 @@ import {
 } from './layout.ts';
 import { OpenSegment, type SegmentLimits } from './open-segment.ts';
 
-const UNFINISHED_SUFFIX = /\.(new|incoming|received)$/;
+const UNFINISHED_NAME_PATTERN = /\.(new|incoming|received)$/;
 
 /**
- * Replaces the log with a completely received snapshot. The first rename is the commit point: after a crash beyond
- * it, the next start finishes the installation. Returns the open segment of the new, empty log.
+ * Replaces the log with a completely received snapshot. The rename to `.installing` is the point of no return: if the
+ * node crashes after it, the next start finishes the installation. Returns the open segment of the new, empty log.
  */
 export async function installReceivedSnapshot(
   disk: Disk,
@@ -45,9 +46,10 @@ export async function resumeSnapshotInstall(disk: Disk, limits: SegmentLimits): 
 /** Deletes the snapshot files that were still being written or received, or whose installation had not started. */
 export async function deleteUnfinishedSnapshots(disk: Disk): Promise<void> {
   for (const name of await disk.list(SNAPSHOT_DIRECTORY))
-    if (UNFINISHED_SUFFIX.test(name)) await disk.unlink(`${SNAPSHOT_DIRECTORY}/${name}`);
+    if (UNFINISHED_NAME_PATTERN.test(name)) await disk.unlink(`${SNAPSHOT_DIRECTORY}/${name}`);
 }
 
+/** Deletes all segments, starts an empty log after `index`, and gives the snapshot its final name. */
 async function replaceLog(disk: Disk, index: LogIndex, limits: SegmentLimits): Promise<OpenSegment> {
   for (const name of await disk.list(LOG_DIRECTORY))
     if (parseSegmentName(name) !== undefined) await disk.unlink(`${LOG_DIRECTORY}/${name}`);

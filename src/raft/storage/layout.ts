@@ -8,7 +8,7 @@ export const NODE_FILE = 'node.json';
 export const STATE_FILE = 'state';
 /** The commit hint: a lower bound on the commit index. */
 export const COMMIT_FILE = 'commit';
-/** The last known progress of each peer. */
+/** The last known start count, term and commit index of each peer, used to detect a peer that has lost data. */
 export const PEERS_FILE = 'peers';
 /** Records that this node was found running on an older copy of its data. */
 export const OUTDATED_FILE = 'outdated';
@@ -17,9 +17,9 @@ export const LOG_DIRECTORY = 'log';
 export const SNAPSHOT_DIRECTORY = 'snapshots';
 
 const INDEX_DIGITS = 20;
-const SEGMENT_NAME = /^([0-9]{20})\.log$/;
-const SNAPSHOT_NAME = /^([0-9]{20})\.snapshot$/;
-const INSTALLING_NAME = /^([0-9]{20})\.installing$/;
+const SEGMENT_NAME_PATTERN = /^([0-9]{20})\.log$/;
+const SNAPSHOT_NAME_PATTERN = /^([0-9]{20})\.snapshot$/;
+const INSTALLING_NAME_PATTERN = /^([0-9]{20})\.installing$/;
 
 /** Returns the path of the segment that starts with entry `firstIndex`. */
 export function getSegmentPath(firstIndex: LogIndex): string {
@@ -55,17 +55,17 @@ export function getInstallingSnapshotPath(index: LogIndex): string {
 
 /** Parses the index from the file name of a snapshot that is being installed; undefined for other files. */
 export function parseInstallingName(name: string): LogIndex | undefined {
-  return parseMatchedIndex(INSTALLING_NAME.exec(name));
+  return parseMatchedIndex(INSTALLING_NAME_PATTERN.exec(name));
 }
 
 /** Parses the first index from the file name of a segment; undefined for other files. */
 export function parseSegmentName(name: string): LogIndex | undefined {
-  return parseMatchedIndex(SEGMENT_NAME.exec(name));
+  return parseMatchedIndex(SEGMENT_NAME_PATTERN.exec(name));
 }
 
 /** Parses the index from the file name of a snapshot; undefined for other files. */
 export function parseSnapshotName(name: string): LogIndex | undefined {
-  return parseMatchedIndex(SNAPSHOT_NAME.exec(name));
+  return parseMatchedIndex(SNAPSHOT_NAME_PATTERN.exec(name));
 }
 
 function padIndex(index: LogIndex): string {

@@ -16,7 +16,10 @@ const POLL_MS = 100;
 /** The length limit for socket paths. Some systems silently truncate longer ones. */
 const SOCKET_PATH_BYTES_MAX = 100;
 
-/** Identifies a directory, so that a lock that was copied with its directory is ignored. */
+/**
+ * The device and inode of a directory. A lock records them, so that a lock file in a copy of the directory is
+ * ignored.
+ */
 export interface DirectoryInode {
   /** The device number, in decimal. */
   readonly dev: string;
@@ -30,8 +33,8 @@ export interface LockHolder extends ProcessIdentity, DirectoryInode {
 }
 
 /**
- * Whether the holder of a lock is alive, according to this host's kernel. `unknown` for a holder on another host,
- * from before a reboot, or on a file system without sockets. In those cases, only its heartbeat can tell.
+ * Whether the holder of a lock is alive, according to this host's kernel. `unknown` if the holder is on another host,
+ * predates a reboot, or has no socket to probe. In those cases, only its heartbeat can tell.
  */
 type Liveness = 'alive' | 'dead' | 'unknown';
 
@@ -57,7 +60,8 @@ export async function listenAsHolder(directory: string, token: string): Promise<
   // Ignore accept errors: the connecting process already knows that this one is alive.
   server.on('error', () => {});
   return async () => {
-    // Closing the server deletes the socket by its path, which needs the open directory.
+    // Close the directory last: the server deletes its socket by a path that, on Linux, uses the directory's
+    // descriptor.
     server.close();
     await directoryHandle.close();
   };
@@ -78,22 +82,22 @@ export function isRunning(
   { pid, startTime, bootId }: ProcessIdentity,
   processes: Pick<ProcessTable, 'find'>,
 ): boolean {
-  const current = processes.find(pid);
-  return current !== undefined && current.startTime === startTime && current.bootId === bootId;
+  const foundProcess = processes.find(pid);
+  return foundProcess !== undefined && foundProcess.startTime === startTime && foundProcess.bootId === bootId;
 }
 
 /**
- * Waits for the holder to touch the lock file, which must still contain `content`. Returns false if that does not
- * happen within `DATA_LOCK_STALE_MS`, or if the file is changed or deleted.
+ * Waits for the holder to touch the lock file. Returns false if that does not happen within `DATA_LOCK_STALE_MS`, or
+ * if the file is deleted or no longer contains `expectedContent`.
  */
-export async function waitForHeartbeat(path: string, content: Buffer): Promise<boolean> {
+export async function waitForHeartbeat(path: string, expectedContent: Buffer): Promise<boolean> {
   const deadlineMs = performance.now() + DATA_LOCK_STALE_MS;
   try {
     const { mtimeMs } = await stat(path);
     while (performance.now() < deadlineMs) {
       await delay(POLL_MS);
       // Opening the file makes a network file system refresh its modification time.
-      if (!(await readFile(path)).equals(content)) return false;
+      if (!(await readFile(path)).equals(expectedContent)) return false;
       if ((await stat(path)).mtimeMs !== mtimeMs) return true;
     }
     return false;
@@ -112,7 +116,7 @@ async function probeSocket(directory: string, token: string): Promise<Liveness> 
   } catch (error) {
     const code = getSystemErrorCode(error);
     if (code === 'ECONNREFUSED') return 'dead';
-    // The connection queue is full, so the process exists but is paused.
+    // `EAGAIN` means that the accept queue is full, so the process exists but is paused.
     return code === 'EAGAIN' ? 'alive' : 'unknown';
   } finally {
     await directoryHandle.close();

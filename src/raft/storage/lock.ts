@@ -25,7 +25,7 @@ const ATTEMPTS_MAX = 20;
 const TOKEN_BYTES = 8;
 const CLAIM_DIGEST_LENGTH = 16;
 
-/** What the holder of a data directory records besides its process identity. */
+/** The node's details in a lock file, besides its process identity. */
 export interface LockDetails {
   /** The id of the node. */
   readonly id: string;
@@ -39,14 +39,13 @@ export interface LockDetails {
 export interface LockContent extends LockDetails, LockHolder {}
 
 /**
- * Locks an existing data directory for this process. A lock is valid only while its holder is alive
- * (`checkHolderLiveness`). Otherwise it is stale and is taken over, after a wait of `DATA_LOCK_STALE_MS` if it is from
- * another host or from before a reboot. Errors: `already-running`, `not-permitted`, `disk-full`, `disk-failed`.
+ * Locks an existing data directory for this process. A lock whose holder is dead (`checkHolderLiveness`) is stale,
+ * and is taken over. If liveness is unknown, as for another host, the lock is stale after `DATA_LOCK_STALE_MS`
+ * without a heartbeat. Errors: `already-running`, `not-permitted`, `disk-full`, `disk-failed`.
  *
- * If two processes find the same stale lock, only one may take it over. So a stale lock is never deleted by name,
- * because that name may already be the new lock of the other process. Instead, a process creates a claim file that is
- * named after the content of the stale lock, which only one process can do. It then checks that the stale lock is
- * still there, and renames its own lock over it.
+ * If two processes find the same stale lock, only one may take it over. Deleting the file would race: by then it may
+ * be the other process's new lock. Instead, a process exclusively creates a claim file, named after a hash of the
+ * stale lock. It then checks that the stale lock is still there, and renames its own lock file over it.
  */
 export async function acquireLock(
   directory: string,
@@ -123,7 +122,7 @@ export class HeldLock {
     this.lost = new Promise((resolve) => {
       this.#resolveLost = resolve;
     });
-    this.#heartbeatTimer = setInterval(() => void this.#sendHeartbeat(), DATA_LOCK_HEARTBEAT_MS).unref();
+    this.#heartbeatTimer = setInterval(() => void this.#verifyAndTouch(), DATA_LOCK_HEARTBEAT_MS).unref();
   }
 
   get content(): LockContent {
@@ -131,17 +130,17 @@ export class HeldLock {
   }
 
   /** Whether the lock was verified within the last `DATA_LOCK_RECHECK_MS`, and has not been lost since. */
-  get isTrusted(): boolean {
+  get isRecentlyVerified(): boolean {
     return !this.#isLost && Math.abs(Date.now() - this.#verifiedAtMs) < DATA_LOCK_RECHECK_MS;
   }
 
-  /** Whether this process still holds the lock. Reads the lock file unless `isTrusted` is true. */
+  /** Whether this process still holds the lock. Reads the lock file unless `isRecentlyVerified` is true. */
   async isHeld(): Promise<boolean> {
-    return this.isTrusted || (await this.#sendHeartbeat());
+    return this.isRecentlyVerified || (await this.#verifyAndTouch());
   }
 
   /** Throws `already-running` if another process may have taken the directory. */
-  async require(): Promise<void> {
+  async requireHeld(): Promise<void> {
     if (!(await this.isHeld())) throw await this.lost;
   }
 
@@ -150,7 +149,7 @@ export class HeldLock {
    * `disk-failed`.
    */
   async update(details: Partial<LockDetails>): Promise<void> {
-    await this.require();
+    await this.requireHeld();
     this.#content = { ...this.#content, ...details };
     const temporaryPath = `${this.#path}.${this.#content.token}`;
     try {
@@ -170,7 +169,7 @@ export class HeldLock {
   }
 
   /** Verifies the lock and touches its file. Returns false if the lock is lost. */
-  async #sendHeartbeat(): Promise<boolean> {
+  async #verifyAndTouch(): Promise<boolean> {
     try {
       if (!(await this.#hasOwnToken())) {
         this.#isLost = true;
@@ -190,14 +189,14 @@ export class HeldLock {
   }
 }
 
-interface LockAttempt {
+interface LockContext {
   readonly directory: string;
   readonly processes: ProcessTable;
   readonly inode: DirectoryInode;
 }
 
-async function tryAcquire(attempt: LockAttempt, content: LockContent): Promise<HeldLock | undefined> {
-  const { directory } = attempt;
+async function tryAcquire(context: LockContext, content: LockContent): Promise<HeldLock | undefined> {
+  const { directory } = context;
   const stopListening = await listenAsHolder(directory, content.token);
   // The lock is created by a link or rename of this file, so that no process ever sees it half written.
   const newLockPath = join(directory, `${LOCK_FILE}.${content.token}`);
@@ -207,7 +206,7 @@ async function tryAcquire(attempt: LockAttempt, content: LockContent): Promise<H
     await writeFile(newLockPath, serializeLock(content));
     isAcquired =
       (await tryLink(newLockPath, join(directory, LOCK_FILE))) ||
-      (await takeOverStaleLock(attempt, newLockPath));
+      (await takeOverStaleLock(context, newLockPath));
   } finally {
     await tryUnlink(newLockPath);
     if (!isAcquired) await stopListening();
@@ -221,35 +220,36 @@ async function tryAcquire(attempt: LockAttempt, content: LockContent): Promise<H
  * Replaces a stale lock with the file at `newLockPath`. Returns false if another process changed the lock in the
  * meantime; the caller then retries.
  */
-async function takeOverStaleLock(attempt: LockAttempt, newLockPath: string): Promise<boolean> {
-  const lockPath = join(attempt.directory, LOCK_FILE);
+async function takeOverStaleLock(context: LockContext, newLockPath: string): Promise<boolean> {
+  const lockPath = join(context.directory, LOCK_FILE);
   const staleLock = await readIfExists(lockPath);
   if (staleLock === undefined) return false;
-  await throwIfHolderAlive(lockPath, staleLock, attempt);
-  if (!(await claimStaleLock(staleLock, attempt, newLockPath))) return false;
-  // If the claim came too late, another process has already taken over and cleaned up, so the lock is different or
-  // missing.
+  await throwIfHolderAlive(lockPath, staleLock, context);
+  if (!(await claimStaleLock(staleLock, context, newLockPath))) return false;
+  // The claim may also succeed because another process has already taken over and deleted its own claim. The lock
+  // file is then different or missing.
   if ((await readIfExists(lockPath))?.equals(staleLock) !== true) return false;
   await rename(newLockPath, lockPath);
   return true;
 }
 
 /**
- * Creates the exclusive claim on a stale lock. Returns false if another process has already completed the takeover. A
- * claim whose process has died is stale too, and is claimed in the same way.
+ * Creates the exclusive claim file for a stale lock. Returns false if another process has already completed the
+ * takeover, and throws if a live process holds the claim. A dead process's claim is stale too, and is claimed
+ * recursively.
  */
 async function claimStaleLock(
   staleLock: Buffer,
-  attempt: LockAttempt,
+  context: LockContext,
   newLockPath: string,
 ): Promise<boolean> {
   const digest = createHash('sha256').update(staleLock).digest('hex').slice(0, CLAIM_DIGEST_LENGTH);
-  const claimPath = join(attempt.directory, `${LOCK_FILE}.after-${digest}`);
+  const claimPath = join(context.directory, `${LOCK_FILE}.after-${digest}`);
   if (await tryLink(newLockPath, claimPath)) return true;
   const otherClaim = await readIfExists(claimPath);
   if (otherClaim === undefined) return false;
-  await throwIfHolderAlive(claimPath, otherClaim, attempt);
-  return await claimStaleLock(otherClaim, attempt, newLockPath);
+  await throwIfHolderAlive(claimPath, otherClaim, context);
+  return await claimStaleLock(otherClaim, context, newLockPath);
 }
 
 /**
@@ -261,22 +261,24 @@ async function removeStaleFiles(directory: string, token: string): Promise<void>
     if (name.startsWith(`${LOCK_FILE}.`) && !name.includes(token)) await tryUnlink(join(directory, name));
 }
 
-async function throwIfHolderAlive(path: string, bytes: Buffer, attempt: LockAttempt): Promise<void> {
-  const { directory, processes } = attempt;
+async function throwIfHolderAlive(path: string, bytes: Buffer, context: LockContext): Promise<void> {
+  const { directory, processes } = context;
   const holder = parseLock(bytes);
   // An invalid lock file can only come from a power loss: a live holder's file is always complete.
   if (holder === undefined) return;
-  const liveness = await checkHolderLiveness(holder, attempt);
+  const liveness = await checkHolderLiveness(holder, context);
   if (liveness === 'dead' || (liveness === 'unknown' && !(await waitForHeartbeat(path, bytes)))) return;
-  const isLocal = isRunning(holder, processes);
+  const isVisibleProcess = isRunning(holder, processes);
   const address = holder.url === undefined ? '' : ` at ${holder.url}`;
-  const where = isLocal ? `as process ${holder.pid}` : 'in another container or on another machine';
+  const locationPhrase = isVisibleProcess
+    ? `as process ${holder.pid}`
+    : 'in another container or on another machine';
   throw new RaftError(
     'already-running',
-    `Node ${holder.id} is already running on ${directory}${address}, ${where}.`,
+    `Node ${holder.id} is already running on ${directory}${address}, ${locationPhrase}.`,
     {
       suggestions: [
-        isLocal ? `kill ${holder.pid}   # stops it cleanly` : 'Stop it there first.',
+        isVisibleProcess ? `kill ${holder.pid}   # stops it cleanly` : 'Stop it there first.',
         'Or use another data directory.',
       ],
     },
@@ -330,12 +332,12 @@ function isLockContent(value: unknown): value is LockContent {
 }
 
 /**
- * Creates a hard link to `existing`. Returns false if `path` exists, or if the new holder of the lock deleted
- * `existing`.
+ * Creates a hard link. Returns false if `linkPath` exists, or if `existingPath` is gone because a process that won
+ * the lock has cleaned it up.
  */
-async function tryLink(existing: string, path: string): Promise<boolean> {
+async function tryLink(existingPath: string, linkPath: string): Promise<boolean> {
   try {
-    await link(existing, path);
+    await link(existingPath, linkPath);
     return true;
   } catch (error) {
     if (getSystemErrorCode(error) === 'EEXIST' || getSystemErrorCode(error) === 'ENOENT') return false;

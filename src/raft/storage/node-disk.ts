@@ -28,8 +28,8 @@ export class NodeDisk implements Disk {
   /** Opens the directory `root`, and creates it durably if it is missing. Errors: `disk-full`, `disk-failed`. */
   static async create(root: string): Promise<NodeDisk> {
     const absolutePath = resolve(root);
-    const firstCreated = await createDirectories(absolutePath);
-    if (firstCreated !== undefined) await syncParents(absolutePath, firstCreated);
+    const topmostCreated = await createDirectories(absolutePath);
+    if (topmostCreated !== undefined) await syncParents(absolutePath, topmostCreated);
     return new NodeDisk(absolutePath, await needsOwnerChange(absolutePath));
   }
 
@@ -84,7 +84,7 @@ export class NodeDisk implements Disk {
 
 class NodeDiskFile implements DiskFile {
   readonly #fd: number;
-  /** A second descriptor of the file, opened with `O_DSYNC`, so that a write returns when it is durable. */
+  /** A second descriptor of the file, opened with `O_DSYNC`, so that a write returns only once it is durable. */
   #durableFd: number | undefined;
   readonly #path: string;
   #isClosed = false;
@@ -97,7 +97,7 @@ class NodeDiskFile implements DiskFile {
   }
 
   async size(): Promise<number> {
-    const stats = await this.#callFs<fs.Stats>('get the size of', (done) => fs.fstat(this.#fd, done));
+    const stats = await this.#callFsTracked<fs.Stats>('get the size of', (done) => fs.fstat(this.#fd, done));
     return stats.size;
   }
 
@@ -105,7 +105,7 @@ class NodeDiskFile implements DiskFile {
     const buffer = new Uint8Array(length);
     let bytesRead = 0;
     while (bytesRead < length) {
-      const count = await this.#callFs<number>('read', (done) =>
+      const count = await this.#callFsTracked<number>('read', (done) =>
         fs.read(this.#fd, buffer, bytesRead, length - bytesRead, position + bytesRead, done),
       );
       if (count === 0) break;
@@ -124,7 +124,7 @@ class NodeDiskFile implements DiskFile {
    */
   async pwriteDurably(position: number, bytes: Uint8Array): Promise<void> {
     const flags = fs.constants.O_WRONLY | fs.constants.O_DSYNC;
-    this.#durableFd ??= await this.#callFs<number>('open', (done) => fs.open(this.#path, flags, done));
+    this.#durableFd ??= await this.#callFsTracked<number>('open', (done) => fs.open(this.#path, flags, done));
     await this.#write(this.#durableFd, position, bytes);
   }
 
@@ -132,7 +132,7 @@ class NodeDiskFile implements DiskFile {
     let bytesWritten = 0;
     while (bytesWritten < bytes.length) {
       // The kernel may write only part of the data, so continue with the rest. No progress at all is a failure.
-      const count = await this.#callFs<number>('write', (done) =>
+      const count = await this.#callFsTracked<number>('write', (done) =>
         fs.write(fd, bytes, bytesWritten, bytes.length - bytesWritten, position + bytesWritten, done),
       );
       if (count === 0) throw createDiskError('write', this.#path, new Error('The system wrote no data.'));
@@ -166,15 +166,15 @@ class NodeDiskFile implements DiskFile {
     // Wait for running operations: the kernel may reuse the descriptor for another file, and a pending read would then
     // read that file.
     if (this.#pendingOperations > 0) {
-      await new Promise<void>((idle) => {
-        this.#onIdle = idle;
+      await new Promise<void>((onIdle) => {
+        this.#onIdle = onIdle;
       });
     }
     for (const fd of [this.#fd, this.#durableFd])
       if (fd !== undefined) await callFsVoid('close', this.#path, (done) => fs.close(fd, done));
   }
 
-  #callFs<T>(verb: string, start: (done: Callback<T>) => void): Promise<T> {
+  #callFsTracked<T>(verb: string, start: (done: Callback<T>) => void): Promise<T> {
     return this.#trackOperation(() => callFs(verb, this.#path, start));
   }
 
@@ -192,7 +192,10 @@ class NodeDiskFile implements DiskFile {
 
 type Callback<T> = (error: NodeJS.ErrnoException | null, value: T) => void;
 
-/** Calls a `node:fs` function that has a result, and converts its error to a `RaftError`: "Cannot `verb` `path`". */
+/**
+ * Calls a `node:fs` function that has a result, and converts its error to a `RaftError`. `verb` and `path` form the
+ * message, as in "Cannot read /data/state".
+ */
 function callFs<T>(verb: string, path: string, start: (done: Callback<T>) => void): Promise<T> {
   return new Promise<T>((done, fail) => {
     start((error, value) => {
@@ -217,7 +220,10 @@ async function ignoreMissing<T>(action: () => Promise<T>): Promise<T | undefined
   }
 }
 
-/** Creates a directory and its missing parents. Returns the first directory created, if any. */
+/**
+ * Calls `makeDirectories`, converting its error to a `RaftError`. Returns the topmost directory that it created, if
+ * any.
+ */
 async function createDirectories(absolutePath: string): Promise<string | undefined> {
   try {
     return await makeDirectories(absolutePath);
@@ -226,11 +232,11 @@ async function createDirectories(absolutePath: string): Promise<string | undefin
   }
 }
 
-/** Syncs the parent of each new directory, from `absolutePath` up to `firstCreated`. */
-async function syncParents(absolutePath: string, firstCreated: string): Promise<void> {
+/** Syncs the parent of each new directory, from `absolutePath` up to `topmostCreated`. */
+async function syncParents(absolutePath: string, topmostCreated: string): Promise<void> {
   for (let directory = absolutePath; ; directory = dirname(directory)) {
     await syncDirectory(dirname(directory));
-    if (directory === resolve(firstCreated)) return;
+    if (directory === resolve(topmostCreated)) return;
   }
 }
 

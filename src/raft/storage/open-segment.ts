@@ -9,13 +9,13 @@ import { Segment } from './segment.ts';
 /** The size limits of a segment: one file of the log, which holds one checksummed frame per entry. */
 export interface SegmentLimits {
   readonly segmentBytesMax: number;
-  /** The step in which the file is preallocated with zeros. */
+  /** The file is preallocated with zeros in steps of this size. */
   readonly segmentFillBytes: number;
 }
 
 /**
- * The last segment of the log, which is open for writing. It is preallocated with zeros: overwriting allocated,
- * synced space takes little more than half as long as growing a file.
+ * The last segment of the log, which is open for writing. It is preallocated with zeros, because overwriting
+ * allocated space is almost twice as fast as growing a file.
  */
 export class OpenSegment {
   readonly segment: Segment;
@@ -37,7 +37,7 @@ export class OpenSegment {
     return created;
   }
 
-  /** Opens the file of a segment whose entries are already recorded in `segment`. */
+  /** Opens the file of `segment`, which must already hold the offsets of the file's entries. */
   static async open(disk: Disk, segment: Segment, limits: SegmentLimits): Promise<OpenSegment> {
     const file = requirePresent(await disk.open(segment.path, { create: true }), segment.path);
     return new OpenSegment(segment, file, await file.size(), limits);
@@ -48,14 +48,17 @@ export class OpenSegment {
     return this.#file.isStillAtPath();
   }
 
-  /** Counts the `entries`, from position `start` on, that fit into both one write of `bytesMax` and this segment. */
+  /**
+   * Counts how many of `entries`, from array position `start` on, fit into both this segment and one write of
+   * `bytesMax`.
+   */
   countFittingEntries(entries: readonly Entry[], start: number, bytesMax: number): number {
     const freeBytes = this.#limits.segmentBytesMax - this.segment.endOffset;
     let bytes = 0;
     let position = start;
     for (let entry = entries[position]; entry !== undefined; entry = entries[++position]) {
       bytes += getFrameBytes(entry);
-      // One entry always fits into a write, and into an empty segment, however large it is.
+      // An oversized entry is allowed as the first of a write, and as the first of a segment.
       const isFirst = position === start;
       if (bytes > freeBytes && !(isFirst && this.segment.endOffset === 0)) break;
       if (bytes > bytesMax && !isFirst) break;
@@ -72,13 +75,13 @@ export class OpenSegment {
   }
 
   /**
-   * Durably removes the entries from `index` on. Otherwise, valid old frames after a shorter new entry could be
-   * mistaken for current entries. When this resolves, only zeros can follow the next entry.
+   * Durably removes the entries from `index` on. If they were only overwritten, intact old frames behind a shorter
+   * new entry could be mistaken for current entries.
    *
-   * It truncates from the end, at most `bytesMax` at a time. After a power loss, the file may have its old size, with
-   * zeros at the truncation point, because file systems clear the rest of a block before they record the new size.
-   * Near the end of the log, the next start recognizes this as a torn write. Further from the end, it would have to
-   * treat it as damage.
+   * It truncates in steps of at most `bytesMax`, from the end. A power loss during a step can leave the file at its
+   * old size with zeros at the truncation point, because file systems clear the rest of a block before they record
+   * the new size. The next start accepts such zeros as a torn write only within `bytesMax` of the end; further back
+   * they would count as damage.
    */
   async truncateFrom(index: LogIndex, bytesMax: number): Promise<void> {
     while (this.segment.lastIndex >= index) {
@@ -96,8 +99,8 @@ export class OpenSegment {
 
   /**
    * Rewrites and syncs the last `bytesMax` bytes of frames. If a sync failed in an earlier process, the page cache
-   * may hold frames that are marked clean but never reached the disk, and only a new write stores them (fsyncgate).
-   * This also makes durable what a killed process wrote without a sync.
+   * may hold frames that are marked clean but never reached the disk, and only writing them again stores them
+   * ("fsyncgate"). This also syncs data that a killed process left unsynced.
    */
   async rewriteTail(bytesMax: number): Promise<void> {
     const length = Math.min(bytesMax, this.segment.endOffset);
@@ -106,9 +109,7 @@ export class OpenSegment {
     await this.#file.fdatasync();
   }
 
-  /**
-   * Reads bytes of the file. The read has started when this returns, so closing the segment afterwards waits for it.
-   */
+  /** Reads bytes of the file. The read starts synchronously, so a later `close` waits for it. */
   pread(position: number, length: number): Promise<Uint8Array> {
     return this.#file.pread(position, length);
   }
@@ -137,12 +138,12 @@ export class OpenSegment {
     const newEndOffset = this.segment.endOffset + frames.length;
     if (newEndOffset <= this.#fileBytes) return frames;
     const { segmentBytesMax, segmentFillBytes } = this.#limits;
-    const preallocatedBytes = Math.min(
+    const newFileBytes = Math.min(
       segmentBytesMax,
       Math.ceil(newEndOffset / segmentFillBytes) * segmentFillBytes,
     );
-    if (preallocatedBytes <= newEndOffset) return frames;
-    const padded = new Uint8Array(preallocatedBytes - this.segment.endOffset);
+    if (newFileBytes <= newEndOffset) return frames;
+    const padded = new Uint8Array(newFileBytes - this.segment.endOffset);
     padded.set(frames);
     return padded;
   }

@@ -8,7 +8,7 @@ import type { OpenedStore, RecoveredState } from '../ports.ts';
 import { CommitHint } from './commit-hint.ts';
 import type { Disk } from './disk.ts';
 import { DurableStore } from './durable-store.ts';
-import { convertIdentity, type DirectoryOptions, loadOrCreateIdentity } from './identity.ts';
+import { type DirectoryOptions, finishFormatConversion, loadOrCreateIdentity } from './identity.ts';
 import { resumeSnapshotInstall } from './install-snapshot.ts';
 import type { HeldLock } from './lock.ts';
 import { OutdatedMark } from './outdated-mark.ts';
@@ -48,8 +48,8 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
   const { levelMax = LEVEL_MAX, lock } = options;
   const identity = await loadOrCreateIdentity(disk, options);
   const limits = { ...computeDefaultLimits(await disk.freeBytes()), ...options.limits };
-  const commitHint = await CommitHint.open(disk);
-  const peerMemory = await DiskPeerMemory.open(disk);
+  const commitHint = await CommitHint.load(disk);
+  const peerMemory = await DiskPeerMemory.load(disk);
   const snapshots = new SnapshotFiles(disk, lock);
   const requireSupportedLevel = (info: SnapshotInfo | undefined) => {
     if ((info?.level ?? 0) > levelMax)
@@ -70,12 +70,12 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
     levelMax,
     warnings,
   });
-  const conversionNotice = await convertIdentity(disk, identity, options.directory);
+  const conversionNotice = await finishFormatConversion(disk, identity, options.directory);
   if (conversionNotice !== undefined) warnings.push(conversionNotice);
   const outdatedMark = new OutdatedMark(disk, identity, peerMemory);
   const outdatedBy = await outdatedMark.read();
-  // The mark says that this node runs on an older copy of its data. Save it again in both the `outdated` and `peers`
-  // files: an earlier release wrote it only to `peers`, and `peers` may have been lost.
+  // This node was found to run on an older copy of its data. Save that mark again to both of its files, `outdated`
+  // and `peers`: an earlier release wrote only `peers`, and `peers` may have been lost.
   if (outdatedBy !== undefined) await outdatedMark.save(outdatedBy);
   const state = { ...recoveredLog.state, ...(outdatedBy === undefined ? {} : { outdatedBy }) };
   const { startCount, ...hardState } = state;

@@ -29,7 +29,7 @@ export class DiskPeerMemory implements PeerMemory {
     this.#records = new Map(stored);
   }
 
-  static async open(disk: Disk): Promise<DiskPeerMemory> {
+  static async load(disk: Disk): Promise<DiskPeerMemory> {
     const bytes = await readSmallFile(disk, PEERS_FILE, SMALL_BODY_BYTES_MAX);
     const decoded = bytes === undefined ? undefined : decodePeers(bytes);
     const memory = new DiskPeerMemory(disk, decoded?.type === 'value' ? decoded.value : new Map());
@@ -42,7 +42,7 @@ export class DiskPeerMemory implements PeerMemory {
     return this.#records.get(peer);
   }
 
-  /** Updates a peer's record in memory. `incarnation` identifies its data directory, and `run` its process. */
+  /** Updates a peer's record in memory. A new peer is ignored if the table is full. */
   remember(peer: NodeId, { incarnation, startCount, run, term, commitIndex }: RememberedPeer): void {
     const stored = this.#records.get(peer);
     const isUnchanged = stored?.run === run && stored.term === term && stored.commitIndex === commitIndex;

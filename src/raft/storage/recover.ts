@@ -48,7 +48,7 @@ export async function recoverLog(
   const storedState = await readStateFile(disk, directory);
   const scanned = await scanSegments(disk, directory, { batchBytesMax, levelMax }, snapshot);
   requireCommittedEntries(scanned, commitIndex, directory);
-  const state = repairState(storedState, scanned, warnings);
+  const state = buildStartupState(storedState, scanned, warnings);
   await deleteUnfinishedSnapshots(disk);
   await replaceFile(disk, STATE_FILE, encodeHardState(state));
   const openSegment = await openLastSegment(disk, scanned, limits);
@@ -60,7 +60,7 @@ export async function recoverLog(
     );
   }
   await openSegment.rewriteTail(batchBytesMax);
-  await commitHint.prepare();
+  await commitHint.openForWriting();
   await disk.fsyncDir(LOG_DIRECTORY);
   const closedSegments = scanned.segments.slice(0, -1);
   return {
@@ -78,8 +78,8 @@ function collectConfigurations(
   { configurations, firstIndex }: ScannedLog,
   snapshot: SnapshotInfo | undefined,
 ): readonly LoggedConfiguration[] {
-  const isCompacted = snapshot !== undefined && snapshot.configuration.index < firstIndex;
-  return isCompacted ? [snapshot.configuration, ...configurations] : configurations;
+  const isConfigurationCompacted = snapshot !== undefined && snapshot.configuration.index < firstIndex;
+  return isConfigurationCompacted ? [snapshot.configuration, ...configurations] : configurations;
 }
 
 async function openLastSegment(disk: Disk, scanned: ScannedLog, limits: LogLimits): Promise<OpenSegment> {
@@ -113,24 +113,28 @@ function requireCommittedEntries(scanned: ScannedLog, commitIndex: LogIndex, dir
   if (lastIndex >= commitIndex) return;
   const tornTail = scanned.lastSegmentScan?.tornTail;
   const path = scanned.segments.at(-1)?.path ?? LOG_DIRECTORY;
-  const description =
+  const whereLogEnds =
     tornTail === undefined
       ? `The log in ${directory} ends with entry ${lastIndex}`
       : `${directory}/${path} is torn at offset ${tornTail.offset} (torn-tail), after entry ${lastIndex}`;
   throw createDamagedLogError(
     directory,
-    `${description}, but entries up to ${commitIndex} are known to be committed and must not be lost.`,
+    `${whereLogEnds}, but entries up to ${commitIndex} are known to be committed and must not be lost.`,
   );
 }
 
 /**
- * Returns the state that the node starts with.
+ * Returns the hard state to start with, with the start count incremented and two repairs:
  * - A term is saved before its entries. So if the log has a later term, the state file was replaced by an older copy,
  *   and the node continues in the log's term.
  * - If the torn tail contains a complete frame, the node may have acknowledged that entry. `abstainThrough` records
  *   its index, so that the node votes as if it still had the entry.
  */
-function repairState(storedState: HardStateRecord, scanned: ScannedLog, warnings: string[]): HardStateRecord {
+function buildStartupState(
+  storedState: HardStateRecord,
+  scanned: ScannedLog,
+  warnings: string[],
+): HardStateRecord {
   let state = { ...storedState, startCount: storedState.startCount + 1 };
   const { lastTerm } = scanned.terms;
   if (lastTerm > state.currentTerm) {
@@ -142,24 +146,25 @@ function repairState(storedState: HardStateRecord, scanned: ScannedLog, warnings
   }
   const tornTail = scanned.lastSegmentScan?.tornTail;
   if (tornTail?.maybeAcknowledged === true) {
-    const lastTruncated = getLastTruncatedIndex(scanned);
+    const lastTruncatedIndex = getLastTruncatedIndex(scanned);
     warnings.push(
-      `Entry ${lastTruncated} had an invalid checksum and was removed, but may have been acknowledged. The node does not ` +
+      `Entry ${lastTruncatedIndex} had an invalid checksum and was removed, but may have been acknowledged. The node does not ` +
         'lead, and votes only for nodes that are as far, until it has received this entry again.',
     );
-    if (lastTruncated > state.abstainThrough) state = { ...state, abstainThrough: lastTruncated };
+    if (lastTruncatedIndex > state.abstainThrough) state = { ...state, abstainThrough: lastTruncatedIndex };
   }
   return state;
 }
 
 /** Returns the highest index in the torn tail or, if that is unknown, the first index after the intact log. */
 function getLastTruncatedIndex(scanned: ScannedLog): LogIndex {
-  const firstTruncated = (scanned.segments.at(-1)?.lastIndex ?? INDEX_ZERO) + 1;
-  return logIndex(Math.max(firstTruncated, Number(scanned.lastSegmentScan?.tornTail?.lastIndex ?? 0n)));
+  const firstTruncatedIndex = (scanned.segments.at(-1)?.lastIndex ?? INDEX_ZERO) + 1;
+  return logIndex(Math.max(firstTruncatedIndex, Number(scanned.lastSegmentScan?.tornTail?.lastIndex ?? 0n)));
 }
 
 const COPY_CHUNK_BYTES = 1024 * 1024;
 
+/** The file to which a torn tail was moved. */
 export interface SavedTail {
   readonly path: string;
   /** The size of the saved tail, without trailing zeros. */

@@ -32,10 +32,10 @@ export interface ScannedLog {
 }
 
 /**
- * Scans all segments and records the offsets of their entries. The log may begin anywhere before the end of
- * `snapshot`. Throws `damaged` for any damage except a torn or zero-filled tail of the last segment; the error names
- * the file, the offset, the kind of damage and the commands to run next. Throws `unsupported` for an entry that this
- * version does not support: a node must not vote with a log that it cannot apply.
+ * Scans all segments and records the offsets of their entries. The log may overlap `snapshot`, but must not leave a
+ * gap after it. Throws `damaged` for any damage except a torn or zero-filled tail of the last segment; the error
+ * names the file, the offset, the kind of damage and the commands to run next. Throws `unsupported` for an entry that
+ * this version does not support: a node must not vote with a log that it cannot apply.
  */
 export async function scanSegments(
   disk: Disk,
@@ -43,24 +43,24 @@ export async function scanSegments(
   { batchBytesMax, levelMax }: ScanOptions,
   snapshot: SnapshotInfo | undefined,
 ): Promise<ScannedLog> {
-  const firstIndexes = await listSegments(disk);
-  const firstIndex = firstIndexes[0] ?? logIndex(1);
-  const baseIndex = logIndex(firstIndex - 1);
-  if (baseIndex > (snapshot?.index ?? 0))
+  const segmentFirstIndexes = await listSegmentFirstIndexes(disk);
+  const firstIndex = segmentFirstIndexes[0] ?? logIndex(1);
+  const indexBeforeLog = logIndex(firstIndex - 1);
+  if (indexBeforeLog > (snapshot?.index ?? 0))
     throw createDamagedLogError(directory, describeMissingPrefix(directory, firstIndex));
   const segments: Segment[] = [];
-  const terms = new TermRuns(findBaseRun(baseIndex, snapshot));
+  const terms = new TermRuns(findPrecedingTermRun(indexBeforeLog, snapshot));
   const configurations: LoggedConfiguration[] = [];
   let lastSegmentScan: ScanResult | undefined;
-  for (const [position, index] of firstIndexes.entries()) {
+  for (const [segmentNumber, index] of segmentFirstIndexes.entries()) {
     const segment = new Segment(index);
-    throwIfGap(segments.at(-1)?.lastIndex ?? baseIndex, segment, directory);
-    const kind = position === firstIndexes.length - 1 ? 'last' : 'earlier';
+    throwIfGap(segments.at(-1)?.lastIndex ?? indexBeforeLog, segment, directory);
+    const segmentPosition = segmentNumber === segmentFirstIndexes.length - 1 ? 'last' : 'earlier';
     lastSegmentScan = await scanSegment(disk, {
       segment,
       terms,
       configurations,
-      kind,
+      segmentPosition,
       directory,
       batchBytesMax,
       levelMax,
@@ -70,8 +70,11 @@ export async function scanSegments(
   return { segments, firstIndex, terms, configurations, lastSegmentScan };
 }
 
-/** Returns the term run for `index`, the last index before the log; undefined if its term is not known. */
-function findBaseRun(index: LogIndex, snapshot: SnapshotInfo | undefined): TermRun | undefined {
+/**
+ * Returns a `TermRun` that starts at `index`, the last index before the log; undefined if that entry's term is not
+ * known.
+ */
+function findPrecedingTermRun(index: LogIndex, snapshot: SnapshotInfo | undefined): TermRun | undefined {
   if (index === INDEX_ZERO) return { firstIndex: INDEX_ZERO, term: TERM_ZERO };
   return snapshot?.index === index ? { firstIndex: index, term: snapshot.term } : undefined;
 }
@@ -104,31 +107,32 @@ interface SegmentScanContext extends ScanOptions {
   readonly terms: TermRuns;
   readonly configurations: LoggedConfiguration[];
   /** Whether this is the log's last segment, the only one that may end in a torn write. */
-  readonly kind: 'last' | 'earlier';
+  readonly segmentPosition: 'last' | 'earlier';
   readonly directory: string;
 }
 
 async function scanSegment(disk: Disk, context: SegmentScanContext): Promise<ScanResult> {
-  const { segment, terms, configurations, kind, batchBytesMax, levelMax, directory } = context;
+  const { segment, terms, configurations, segmentPosition, batchBytesMax, levelMax, directory } = context;
   const file = requirePresent(await disk.open(segment.path, { create: false }), segment.path);
   try {
     const options = {
       fileBytes: await file.size(),
-      segmentPosition: kind,
+      segmentPosition: segmentPosition,
       firstIndex: BigInt(segment.firstIndex),
       previousTerm: BigInt(terms.lastTerm),
       batchBytesMax,
     };
     const visitor: ScanVisitor = {
       frame: (offset, index, frameTerm, commandBytes, bytes, frameStart) => {
-        // Skip valid frames after a damaged one: either they are truncated with it, or the node does not start.
+        // Skip valid frames that follow a damaged one: either they are truncated with it as a torn tail, or the start
+        // fails.
         if (offset !== segment.endOffset || index !== segment.lastIndex + 1 || frameTerm < terms.lastTerm)
           return;
         if (index > INDEX_MAX || !Number.isSafeInteger(frameTerm)) return;
         segment.append(FRAME_HEADER_BYTES + commandBytes);
         terms.append(logIndex(index), term(frameTerm));
         const commandStart = frameStart + FRAME_HEADER_BYTES;
-        // Only protocol entries, such as configurations, need decoding. They start with `ENTRY_MARK`.
+        // Fast path: without `ENTRY_MARK`, this is a plain client command, which needs no further checks.
         if (bytes[commandStart] !== ENTRY_MARK[0]) return;
         const content = bytes.subarray(commandStart, commandStart + commandBytes);
         if (!isSupportedEntry(content, levelMax))
@@ -158,28 +162,29 @@ export async function readLastMembers(disk: Disk): Promise<readonly Member[]> {
     },
   };
   try {
-    const firstIndexes = await listSegments(disk);
+    const firstIndexes = await listSegmentFirstIndexes(disk);
     for (const index of firstIndexes) {
       const file = requirePresent(await disk.open(getSegmentPath(index), { create: false }), 'the segment');
       try {
-        const segment = index === firstIndexes.at(-1) ? 'last' : 'earlier';
-        const options = { fileBytes: await file.size(), segment, firstIndex: BigInt(index) } as const;
+        const segmentPosition = index === firstIndexes.at(-1) ? 'last' : 'earlier';
+        const options = { fileBytes: await file.size(), segmentPosition, firstIndex: BigInt(index) } as const;
         await runScan(scanLog(options, visitor), file);
       } finally {
         await file.close();
       }
     }
   } catch {
-    // The part of the log that was read before the error is enough.
+    // Return what was found before the error.
   }
   return members;
 }
 
 /** Returns the first index of each segment, in order. */
-async function listSegments(disk: Disk): Promise<readonly LogIndex[]> {
+async function listSegmentFirstIndexes(disk: Disk): Promise<readonly LogIndex[]> {
   return (await disk.list(LOG_DIRECTORY)).map(parseSegmentName).filter((index) => index !== undefined);
 }
 
+/** Runs the scanner, a generator that yields the byte ranges that it needs, by reading them from `file`. */
 async function runScan(steps: ReturnType<typeof scanLog>, file: DiskFile): Promise<ScanResult> {
   let step = steps.next();
   while (!step.done) step = steps.next(await file.pread(step.value.position, step.value.length));

@@ -5,14 +5,14 @@ import { getSegmentPath } from './layout.ts';
 const INITIAL_CAPACITY = 64;
 
 /**
- * The in-memory index of one log file (segment): the offset of each entry, in 4 bytes. A segment's size limit is far
- * below 4 GiB, so the offsets fit.
+ * The in-memory offset table of one log file (segment): where each entry starts. Offsets take 4 bytes each, which
+ * suffices because a segment's size limit is far below 4 GiB.
  */
 export class Segment {
   readonly firstIndex: LogIndex;
   readonly path: string;
   #offsets = new Uint32Array(INITIAL_CAPACITY);
-  #count = 0;
+  #entryCount = 0;
   #endOffset = 0;
 
   constructor(firstIndex: LogIndex) {
@@ -22,7 +22,7 @@ export class Segment {
 
   /** The index of the last entry; `firstIndex - 1` if the segment is empty. */
   get lastIndex(): LogIndex {
-    return logIndex(this.firstIndex + this.#count - 1);
+    return logIndex(this.firstIndex + this.#entryCount - 1);
   }
 
   /** The file offset at which the last frame (one entry with its header) ends. */
@@ -33,24 +33,24 @@ export class Segment {
   /** Records the frame of the next entry. */
   append(frameBytes: number): void {
     assert(this.#endOffset + frameBytes <= 0xffff_ffff, 'A file of the log would grow beyond 4 GiB');
-    if (this.#count === this.#offsets.length) {
+    if (this.#entryCount === this.#offsets.length) {
       const grown = new Uint32Array(this.#offsets.length * 2);
       grown.set(this.#offsets);
       this.#offsets = grown;
     }
-    this.#offsets[this.#count] = this.#endOffset;
-    this.#count++;
+    this.#offsets[this.#entryCount] = this.#endOffset;
+    this.#entryCount++;
     this.#endOffset += frameBytes;
   }
 
   truncateFrom(index: LogIndex): void {
     this.#endOffset = this.getOffset(index);
-    this.#count = index - this.firstIndex;
+    this.#entryCount = index - this.firstIndex;
   }
 
   /**
-   * Returns the first index of the longest tail that occupies at most `bytesMax`. The tail always includes the last
-   * entry.
+   * Returns the log index at which the last `bytesMax` bytes of the segment begin, counting only complete entries.
+   * The last entry is included even if it is larger.
    */
   findTailStart(bytesMax: number): LogIndex {
     let index = this.lastIndex;
@@ -63,7 +63,9 @@ export class Segment {
   /** Returns the offset of entry `index` or, for the index after the last entry, the end of the last frame. */
   getOffset(index: LogIndex): number {
     const position = index - this.firstIndex;
-    assert(position >= 0 && position <= this.#count, `Entry ${index} is not in ${this.path}`);
-    return position === this.#count ? this.#endOffset : requirePresent(this.#offsets[position], 'offset');
+    assert(position >= 0 && position <= this.#entryCount, `Entry ${index} is not in ${this.path}`);
+    return position === this.#entryCount
+      ? this.#endOffset
+      : requirePresent(this.#offsets[position], 'offset');
   }
 }

@@ -18,7 +18,7 @@ export interface LogLimits extends SegmentLimits {
   readonly batchBytesMax: number;
 }
 
-/** What a log starts with: all segments (files) in order, the last one open for writing. */
+/** The initial content of a `SegmentedLog`: its segments (files) in order, the last one open for writing. */
 export interface SegmentedLogInit {
   /** The data directory, as shown in messages. */
   readonly directory: string;
@@ -86,10 +86,10 @@ export class SegmentedLog {
   async append(entries: readonly Entry[]): Promise<void> {
     this.#assertContiguous(entries);
     let position = 0;
-    for (let next = entries[position]; next !== undefined; next = entries[position]) {
+    for (let nextEntry = entries[position]; nextEntry !== undefined; nextEntry = entries[position]) {
       const count = this.#openSegment.countFittingEntries(entries, position, this.#limits.batchBytesMax);
       if (count === 0) {
-        await this.#rollSegment(next.index);
+        await this.#rollSegment(nextEntry.index);
         continue;
       }
       const batch = entries.slice(position, position + count);
@@ -119,26 +119,26 @@ export class SegmentedLog {
 
   /**
    * Deletes the segments that have no entry after `index` (§7), oldest first and with a sync after each, so that a
-   * crash leaves no gap. If the open segment starts at or before `index`, it is closed first, so that this or the
-   * next compaction can delete it.
+   * crash leaves no gap. If the open segment starts at or before `index`, a new one is started first, so that this or
+   * a later compaction can delete the old one.
    */
   async compactThrough(index: LogIndex): Promise<void> {
     if (this.#openSegment.segment.firstIndex <= index) await this.#rollSegment(logIndex(this.lastIndex + 1));
     for (
-      let first = this.#closedSegments[0];
-      first !== undefined && first.lastIndex <= index;
-      first = this.#closedSegments[0]
+      let oldest = this.#closedSegments[0];
+      oldest !== undefined && oldest.lastIndex <= index;
+      oldest = this.#closedSegments[0]
     ) {
       this.#removalCount++;
       this.#closedSegments.shift();
-      await this.#disk.unlink(first.path);
+      await this.#disk.unlink(oldest.path);
       await this.#disk.fsyncDir(LOG_DIRECTORY);
     }
   }
 
   /** Replaces the entire log with the received snapshot that ends at `index` (§7). */
-  async install({ index, term }: SnapshotInfo): Promise<void> {
-    const replaced = this.#openSegment;
+  async installSnapshot({ index, term }: SnapshotInfo): Promise<void> {
+    const oldOpenSegment = this.#openSegment;
     this.#removalCount++;
     this.#pendingInstall = installReceivedSnapshot(this.#disk, index, this.#limits);
     this.#openSegment = await this.#pendingInstall;
@@ -146,7 +146,7 @@ export class SegmentedLog {
     this.#closedSegments = [];
     this.#terms = new TermRuns({ firstIndex: index, term });
     this.#lastIndex = index;
-    await replaced.close();
+    await oldOpenSegment.close();
   }
 
   /**
@@ -178,7 +178,8 @@ export class SegmentedLog {
         (await this.#openSegment.isStillAtPath())
       )
         return true;
-      // Check again if this log changed its own files during the check, because that is not a loss.
+      // A file is missing. That is a loss unless this log rolled or removed segments during the check; then check
+      // again.
       if (openSegment === this.#openSegment && removalCountBefore === this.#removalCount) return false;
     }
   }
@@ -213,31 +214,34 @@ export class SegmentedLog {
     await this.#disk.fsyncDir(LOG_DIRECTORY);
   }
 
+  /**
+   * Reads and verifies entries from the segment that contains `from`. Empty if entries were removed during the read.
+   */
   async #readSegment(from: LogIndex, bytesMax: number, entriesMax: number): Promise<readonly Entry[]> {
     const segment = this.#findSegment(from);
-    const start = segment.getOffset(from);
-    const available = Math.min(segment.lastIndex, this.#lastIndex) - from + 1;
+    const startOffset = segment.getOffset(from);
+    const availableCount = Math.min(segment.lastIndex, this.#lastIndex) - from + 1;
     const getByteLength = (entryCount: number): number =>
-      segment.getOffset(logIndex(from + entryCount)) - start;
+      segment.getOffset(logIndex(from + entryCount)) - startOffset;
     const fits = (entryCount: number): boolean =>
       getByteLength(entryCount) - entryCount * FRAME_HEADER_BYTES <=
       Math.min(bytesMax, this.#limits.batchBytesMax);
     let count = 1;
-    while (count < Math.min(available, entriesMax) && fits(count + 1)) count++;
+    while (count < Math.min(availableCount, entriesMax) && fits(count + 1)) count++;
     const length = getByteLength(count);
     const removalCountBefore = this.#removalCount;
-    const bytes = await this.#preadSegment(segment, start, length);
+    const bytes = await this.#preadSegment(segment, startOffset, length);
     if (removalCountBefore !== this.#removalCount) return [];
     const { entries, decodedBytes: validBytes } = decodeEntries(bytes);
     const isExpected = (entry: Entry, position: number): boolean =>
       entry.index === from + position && entry.term === this.#terms.getTermAt(entry.index);
     if (entries.length === count && entries.every(isExpected)) return entries;
-    throw createDamagedWhileRunningError(this.#directory, segment.path, start + validBytes);
+    throw createDamagedWhileRunningError(this.#directory, segment.path, startOffset + validBytes);
   }
 
   async #preadSegment(segment: Segment, position: number, length: number): Promise<Uint8Array> {
     if (segment === this.#openSegment.segment) return await this.#openSegment.pread(position, length);
-    // Earlier segments are opened for each read, so that a long log does not exhaust the file descriptors.
+    // Closed segments are opened for each read, so that a long log does not exhaust the file descriptors.
     const file = await this.#disk.open(segment.path, { create: false });
     if (file === undefined) return new Uint8Array(0);
     try {

@@ -53,7 +53,7 @@ export class SnapshotFiles implements SnapshotStore {
   /** Returns the metadata of a leader's snapshot whose installation was interrupted by a crash, if there is one. */
   async findInterruptedInstall(): Promise<SnapshotInfo | undefined> {
     const names = await this.#disk.list(SNAPSHOT_DIRECTORY);
-    const index = names.map(parseInstallingName).find((each) => each !== undefined);
+    const index = names.map(parseInstallingName).find((parsedIndex) => parsedIndex !== undefined);
     return index === undefined
       ? undefined
       : await this.#readFile(getInstallingSnapshotPath(index), checkSnapshot);
@@ -75,7 +75,7 @@ export class SnapshotFiles implements SnapshotStore {
     );
     // A missing file is not damage: a newer snapshot may have replaced it during the scrub.
     if (info !== undefined || !(await this.#listIndexes()).includes(index)) return true;
-    await this.#lock?.require();
+    await this.#lock?.requireHeld();
     await this.#disk.unlink(getSnapshotPath(index));
     return false;
   }
@@ -109,7 +109,7 @@ export class SnapshotFiles implements SnapshotStore {
 
   async receive(index: LogIndex, offset: number, data: Uint8Array): Promise<void> {
     await this.#trackWrite(async () => {
-      if (offset === 0) await this.#prepareIncoming();
+      if (offset === 0) await this.#deleteIncomingFiles();
       const file = await this.#openOrCreate(getIncomingSnapshotPath(index));
       try {
         await writeChunk(file, offset, data);
@@ -171,14 +171,15 @@ export class SnapshotFiles implements SnapshotStore {
     } finally {
       await file.close();
     }
-    // Verify the file, because log entries will be deleted in reliance on it.
+    // Verify the file, because it will replace log entries.
     if ((await this.#readFile(path, checkSnapshot)) === undefined)
       throw new RaftError('disk-failed', `${path} does not contain what was written.`);
     return size;
   }
 
+  /** Checks the directory lock and runs a write, which `close` then waits for. */
   async #trackWrite<T>(action: () => Promise<T>): Promise<T> {
-    await this.#lock?.require();
+    await this.#lock?.requireHeld();
     this.#throwIfClosed();
     const write = action();
     this.#pendingWrites.add(write);
@@ -190,8 +191,8 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   /**
-   * Calls `action` with a function that reads the file. Returns undefined if the file is missing or partly
-   * unreadable.
+   * Calls `action` with a function that reads the file. Returns undefined if the file is missing or `action` throws
+   * `damaged`, as for an unreadable sector.
    */
   async #readFile<T>(
     path: string,
@@ -209,8 +210,11 @@ export class SnapshotFiles implements SnapshotStore {
     }
   }
 
-  /** Deletes partial snapshots from earlier transfers, which may have filled the disk. */
-  async #prepareIncoming(): Promise<void> {
+  /**
+   * Creates the directory if needed, and deletes partial snapshots from earlier transfers, which may have filled the
+   * disk.
+   */
+  async #deleteIncomingFiles(): Promise<void> {
     await this.#createDirectory();
     for (const name of await this.#disk.list(SNAPSHOT_DIRECTORY))
       if (isIncomingSnapshot(name)) await this.#disk.unlink(`${SNAPSHOT_DIRECTORY}/${name}`);
@@ -235,6 +239,7 @@ export class SnapshotFiles implements SnapshotStore {
   }
 }
 
+/** Writes a chunk, and syncs the file if the chunk crosses a multiple of `SYNC_INTERVAL_BYTES`. */
 async function writeChunk(file: DiskFile, offset: number, bytes: Uint8Array): Promise<void> {
   await file.pwrite(offset, bytes);
   const end = offset + bytes.length;

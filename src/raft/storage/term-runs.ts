@@ -2,7 +2,9 @@ import { assert, requirePresent } from '../../lib/assert.ts';
 import type { TermRun } from '../core/log.ts';
 import { type LogIndex, TERM_ZERO, type Term } from '../model/brands.ts';
 
-/** The terms of all entries in a log. Consecutive entries of the same term share a run, so there are few runs. */
+/**
+ * The terms of all entries in a log, run-length encoded: one `TermRun` for each range of entries with the same term.
+ */
 export class TermRuns {
   readonly #runs: TermRun[];
 
@@ -11,7 +13,7 @@ export class TermRuns {
     this.#runs = base === undefined ? [] : [base];
   }
 
-  /** The term of the last entry; 0 if the log is empty. */
+  /** The term of the last entry. For an empty log, the term of the entry before it, or 0 if that is unknown. */
   get lastTerm(): Term {
     return this.#runs.at(-1)?.term ?? TERM_ZERO;
   }

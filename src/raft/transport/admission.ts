@@ -8,8 +8,8 @@ import type { Hello, RememberedPeer } from '../ports.ts';
 export type Admission =
   | { readonly type: 'admitted' }
   /**
-   * No decision yet: it depends on which process responds at the sender's address, or on entries that this node
-   * lacks. The sender must retry.
+   * No decision yet: this node must first probe the sender's address, or catch up with the configuration. The sender
+   * must retry.
    */
   | { readonly type: 'unclear'; readonly reason: string }
   | { readonly type: 'refused'; readonly problem: AdmissionProblem; readonly reason: string };
@@ -38,16 +38,16 @@ export interface AdmissionContext {
   readonly selfHello: Hello;
   /** The cluster's feature level as of this node's last applied entry. The sender's version must support it. */
   readonly clusterLevel: number;
-  /** The sender's entry in the current configuration; undefined if it is not a member. */
+  /** The member that has the sender's id in the current configuration; undefined if there is none. */
   readonly member: Member | undefined;
   /** What this node has recorded from the sender's earlier hellos. */
   readonly remembered: RememberedPeer | undefined;
   /**
-   * Which process responded when this node probed the sender's address: the sender (`it`), or another process of the
-   * same node. Undefined if none did. That proves nothing: the real member may be there behind a partition, while the
-   * sender runs on a copy of its data.
+   * Which process responded when this node probed the sender's address: `it` (the sender itself) or `another process`
+   * with the same node id. Undefined if none has. No response proves nothing: the real member may be behind a
+   * partition, while the sender runs on a copy of its data.
    */
-  readonly atItsAddress: 'it' | 'another process' | undefined;
+  readonly processAtAddress: 'it' | 'another process' | undefined;
   /** Whether only a leader sends this type of message. */
   readonly isFromLeader: boolean;
   /**
@@ -59,7 +59,7 @@ export interface AdmissionContext {
 
 /** Decides whether to accept messages from the sender of `hello`. Each reason is a clause without a full stop. */
 export function decideAdmission(hello: Hello, context: AdmissionContext): Admission {
-  const { selfHello, clusterLevel, member, remembered, atItsAddress } = context;
+  const { selfHello, clusterLevel, member, remembered, processAtAddress } = context;
   const senderLabel = `node ${hello.id}`;
   if (hello.clusterId !== selfHello.clusterId)
     return refuse(
@@ -87,8 +87,9 @@ export function decideAdmission(hello: Hello, context: AdmissionContext): Admiss
   if (member === undefined || hasOtherIncarnation(hello, context))
     return decideForUnknownNode(hello, context);
   if (hello.isOutdated === true) return refuse('outdated', `${senderLabel} has lost data`);
+  // This process was admitted before. A new process must first be verified at its node's address.
   if (remembered?.incarnation === hello.incarnation && !isRestarted) return { type: 'admitted' };
-  switch (atItsAddress) {
+  switch (processAtAddress) {
     case undefined:
       return { type: 'unclear', reason: `${senderLabel} was restarted` };
     case 'another process':
@@ -106,15 +107,15 @@ export function decideAdmission(hello: Hello, context: AdmissionContext): Admiss
  * of date, and it can learn the new one only by accepting requests from such nodes (§6).
  */
 function decideForUnknownNode(hello: Hello, context: AdmissionContext): Admission {
-  const { member, atItsAddress, isFromLeader, isResponse } = context;
+  const { member, processAtAddress, isFromLeader, isResponse } = context;
   const problem = member === undefined ? 'stranger' : 'replaced';
   const description =
     member === undefined ? 'is not a member' : 'does not have the data of the member with this id';
   const reason = `node ${hello.id} ${description}`;
   const isRejoinedMember = hasRejoined(hello, context);
-  const isPlausible = member === undefined || isFromLeader || isRejoinedMember;
-  if (!isPlausible || atItsAddress === 'another process') return refuse(problem, reason);
-  return atItsAddress === undefined || (isRejoinedMember && isResponse)
+  const mayBeNewMember = member === undefined || isFromLeader || isRejoinedMember;
+  if (!mayBeNewMember || processAtAddress === 'another process') return refuse(problem, reason);
+  return processAtAddress === undefined || (isRejoinedMember && isResponse)
     ? { type: 'unclear', reason }
     : { type: 'admitted' };
 }
@@ -127,7 +128,10 @@ export function hasOtherIncarnation(
   return (member?.incarnation ?? remembered?.incarnation ?? hello.incarnation) !== hello.incarnation;
 }
 
-/** Whether the sender has replaced the member with its id, in a membership change that this node has missed. */
+/**
+ * Whether the sender has rejoined under its old id with a new data directory, in a membership change that this node
+ * has not committed yet.
+ */
 export function hasRejoined(
   hello: Hello,
   context: Pick<AdmissionContext, 'selfHello' | 'member' | 'remembered'>,
@@ -136,7 +140,7 @@ export function hasRejoined(
   return hasOtherIncarnation(hello, context) && (hello.memberAt ?? 0) > context.selfHello.commitIndex;
 }
 
-/** Whether a process was started on data that is older than what the node reported before. */
+/** Whether a restarted peer's data is older than what its previous process reported. */
 function hasOlderData(hello: Hello, remembered: RememberedPeer): boolean {
   const { term, lastIndex } = hello.atStart ?? hello;
   return (

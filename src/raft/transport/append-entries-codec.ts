@@ -1,6 +1,6 @@
-// Binary encoding of AppendEntries and its success response on a stream; all fields are little-endian uint64. Each
-// batch of writes needs both messages for each follower, and as JSON they took a tenth of the CPU time of a write
-// with a single client connection.
+// Binary encoding of AppendEntries and its success response on a stream; all fields are little-endian uint64. Every
+// batch of writes needs both messages for each follower. With a single client, encoding them as JSON costs a tenth of
+// a write's CPU time.
 
 import { allocateUnsafe, getUint64, setUint64 } from '../../lib/bytes.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';

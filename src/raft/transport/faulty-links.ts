@@ -5,21 +5,21 @@ import type { Dial } from './wire.ts';
 type TimerClock = Pick<Clock, 'nowMs' | 'after'>;
 
 /**
- * Injects partitions and delays into a node's outgoing connections, for tests. Incoming connections are handled by
- * the peers that opened them.
+ * Injects partitions and delays into the connections that a node opens, for tests. Faults on incoming connections are
+ * injected by the peers that opened them.
  */
 export class FaultyLinks {
   readonly #clock: TimerClock;
-  readonly #directions = new Set<LinkDirection>();
+  readonly #oneWayLinks = new Set<OneWayLink>();
   #faults = NO_LINK_FAULTS;
 
   constructor(clock: TimerClock) {
     this.#clock = clock;
   }
 
-  set(faults: LinkFaults): void {
+  setFaults(faults: LinkFaults): void {
     this.#faults = faults;
-    for (const direction of this.#directions) direction.deliverDue();
+    for (const direction of this.#oneWayLinks) direction.deliverDue();
   }
 
   isBlocked(from: string, to: string): boolean {
@@ -29,13 +29,13 @@ export class FaultyLinks {
   /** Wraps `dial` so that its connections are subject to the faults. `getLocalUrl` returns this node's base URL. */
   wrapDial(dial: Dial, getLocalUrl: () => string): Dial {
     return (url, events) => {
-      const outbound = this.#createDirection(() => this.isBlocked(getLocalUrl(), url));
-      const inbound = this.#createDirection(() => this.isBlocked(url, getLocalUrl()));
+      const outbound = this.#createOneWayLink(() => this.isBlocked(getLocalUrl(), url));
+      const inbound = this.#createOneWayLink(() => this.isBlocked(url, getLocalUrl()));
       const stream = dial(url, {
         onData: (bytes) => inbound.send(bytes.length, () => events.onData(bytes)),
         onClose: () => {
           for (const direction of [outbound, inbound]) {
-            this.#directions.delete(direction);
+            this.#oneWayLinks.delete(direction);
             direction.close();
           }
           events.onClose();
@@ -54,12 +54,12 @@ export class FaultyLinks {
     };
   }
 
-  #createDirection(isBlockedNow: () => boolean): LinkDirection {
-    const direction = new LinkDirection(this.#clock, {
+  #createOneWayLink(isBlockedNow: () => boolean): OneWayLink {
+    const direction = new OneWayLink(this.#clock, {
       isBlocked: isBlockedNow,
       delayMs: () => this.#faults.delayMs,
     });
-    this.#directions.add(direction);
+    this.#oneWayLinks.add(direction);
     return direction;
   }
 }
@@ -71,21 +71,21 @@ interface Packet {
 }
 
 /** One direction of a connection. As with TCP, data is neither lost nor reordered while the connection lasts. */
-class LinkDirection {
+class OneWayLink {
   waitingBytes = 0;
   readonly #clock: TimerClock;
-  readonly #link: { isBlocked(): boolean; delayMs(): number };
+  readonly #conditions: { isBlocked(): boolean; delayMs(): number };
   readonly #queue: Packet[] = [];
   #stopTimer: () => void = () => {};
 
   constructor(clock: TimerClock, link: { isBlocked(): boolean; delayMs(): number }) {
     this.#clock = clock;
-    this.#link = link;
+    this.#conditions = link;
   }
 
   send(byteLength: number, deliver: () => void): void {
-    const delayMs = this.#link.delayMs();
-    if (this.#queue.length === 0 && delayMs === 0 && !this.#link.isBlocked()) return deliver();
+    const delayMs = this.#conditions.delayMs();
+    if (this.#queue.length === 0 && delayMs === 0 && !this.#conditions.isBlocked()) return deliver();
     this.#queue.push({ byteLength, deliver, deliverAtMs: this.#clock.nowMs() + delayMs });
     this.waitingBytes += byteLength;
     this.deliverDue();
@@ -96,7 +96,7 @@ class LinkDirection {
     this.#stopTimer();
     for (;;) {
       const [first] = this.#queue;
-      if (first === undefined || this.#link.isBlocked()) return;
+      if (first === undefined || this.#conditions.isBlocked()) return;
       const remainingMs = first.deliverAtMs - this.#clock.nowMs();
       if (remainingMs > 0) {
         this.#stopTimer = this.#clock.after(remainingMs, () => this.deliverDue());

@@ -10,8 +10,9 @@ import type { Comparison, Hello, TransportHandlers } from '../ports.ts';
 import { type Admission, isDataLoss } from './admission.ts';
 
 /**
- * Returns the finding to send to a peer with the next greeting; undefined if there is nothing to report. `complete`
- * is sent only to a peer that still waits for confirmation that it has lost no data (`isUnproven`).
+ * Returns the finding to send to a peer with the next greeting (the periodic probe); undefined if there is nothing to
+ * report. `complete` is sent only to a peer that still waits for confirmation that it has lost no data
+ * (`isUnproven`).
  */
 export function toDataFinding(hello: Hello, admission: Admission): Finding | undefined {
   if (admission.type === 'admitted') return hello.isUnproven === true ? 'complete' : undefined;
@@ -33,13 +34,13 @@ export interface DataFindingsOptions {
   isMember(hello: Hello): boolean;
   /** Whether this node is a majority by itself. */
   isSoleQuorum(): boolean;
-  /** Called whenever a finding is deferred. */
+  /** Called when a `replaced` finding is held back because its reporter is not known to belong to this cluster. */
   onDeferred(reporterId: NodeId): void;
 }
 
 /**
- * Reports what peers have found about this node's data (docs/decisions/0017-lost-data.md). A data loss counts no
- * matter which side opened the connection, and whether or not this node admits the peer.
+ * Passes peers' findings about this node's data to the core (docs/decisions/0017-lost-data.md). A reported data loss
+ * is accepted no matter which side opened the connection, and even from a peer that this node does not admit.
  *
  * `replaced` is the exception. It only means that the peer expects another data directory, and a leftover node of a
  * deleted cluster would report that about every node of the new one. So it is deferred until the peer proves that it
@@ -57,24 +58,25 @@ export class DataFindings {
    * Reports that an admitted peer has found this node's data complete. `voters` lists the voters in the peer's
    * configuration; it is omitted if the finding is only implied by the peer's reply to this node.
    */
-  confirm(peer: Hello, voters?: VoterGroups): void {
-    this.#deferred.delete(peer.id);
-    // If `voters` includes a node whose `replaced` finding is deferred, they are that node's cluster, in which this
-    // node's vote must not count. So do not pass them on.
+  reportComplete(peerHello: Hello, voters?: VoterGroups): void {
+    this.#deferred.delete(peerHello.id);
+    // If `voters` includes a node with a deferred `replaced` finding, they may be the voters of another cluster, in
+    // which this node's vote must not count. So do not pass them on.
     const isDisputed = voters?.flat().some((id) => this.#deferred.has(id)) === true;
-    this.#options.report(peer.id, 'complete', isDisputed ? {} : { voters });
+    this.#options.report(peerHello.id, 'complete', isDisputed ? {} : { voters });
   }
 
   /**
-   * Reports, or defers, a peer's finding that this process has lost data. `asOf` is the peer's commit index at that
-   * time.
+   * Reports, or defers, a peer's finding that this node has lost data. `asOf` is the peer's commit index when it made
+   * the finding.
    */
-  reportLoss(peer: Hello, finding: Exclude<Finding, 'complete'>, asOf: LogIndex | undefined): void {
+  reportLoss(peerHello: Hello, finding: Exclude<Finding, 'complete'>, asOf: LogIndex | undefined): void {
     const { report, isMember, isSoleQuorum, onDeferred } = this.#options;
-    if (finding === 'outdated' || isMember(peer) || isSoleQuorum()) return report(peer.id, finding, { asOf });
+    if (finding === 'outdated' || isMember(peerHello) || isSoleQuorum())
+      return report(peerHello.id, finding, { asOf });
     if (this.#deferred.size < MEMBERS_MAX)
-      this.#deferred.set(peer.id, { incarnation: peer.incarnation, asOf });
-    onDeferred(peer.id);
+      this.#deferred.set(peerHello.id, { incarnation: peerHello.incarnation, asOf });
+    onDeferred(peerHello.id);
   }
 
   findDeferred({ id, incarnation }: Pick<Member, 'id' | 'incarnation'>): FindingBasis | undefined {
@@ -92,7 +94,7 @@ export class DataFindings {
 }
 
 /** Returns the warning that an initial member logs about a deferred `replaced` finding. */
-export function describeDispute(peerId: NodeId): string {
+export function describeDeferredFinding(peerId: NodeId): string {
   return (
     `An unknown node with id ${peerId} has seen another data directory of this node. If it is left from a deleted cluster, stop it. ` +
     'Otherwise this node has lost its data: raft node rejoin --data-dir DIR'

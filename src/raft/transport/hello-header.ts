@@ -10,7 +10,7 @@ import { parseNodeId } from '../model/brands.ts';
 import type { Hello } from '../ports.ts';
 import { isDataLoss } from './admission.ts';
 
-/** The maximum length of each string in a hello. Rejection messages quote these strings. */
+/** The maximum length of each string in a hello. It is limited because rejection messages quote these strings. */
 export const HELLO_TEXT_LENGTH_MAX = 256;
 
 /** The maximum length of the member list in `Hello.group`, the summary of the sender's cluster. */
@@ -56,29 +56,29 @@ function isHello(value: { readonly [Key in keyof Hello]: unknown }): boolean {
     atStart,
   } = value;
   const stringFields = [clusterId, incarnation, run, name];
-  const isCountUpTo = (count: unknown, max: number) =>
+  const isIntegerUpTo = (count: unknown, max: number) =>
     Number.isInteger(count) && Number(count) >= 0 && Number(count) <= max;
   return (
     parseNodeId(String(id)) !== undefined &&
     stringFields.every((text) => typeof text === 'string' && text.length <= HELLO_TEXT_LENGTH_MAX) &&
     (machine === null || (typeof machine === 'string' && machine.length <= HELLO_TEXT_LENGTH_MAX)) &&
     (url === null || (typeof url === 'string' && isPeerUrl(url) && URL.canParse(url))) &&
-    [format, startCount, value.term, levelMax].every((count) =>
-      isCountUpTo(count, Number.MAX_SAFE_INTEGER),
+    [format, startCount, value.term, levelMax].every((field) =>
+      isIntegerUpTo(field, Number.MAX_SAFE_INTEGER),
     ) &&
     [value.lastIndex, value.commitIndex, value.memberAt ?? 0].every((index) =>
-      isCountUpTo(index, INDEX_MAX),
+      isIntegerUpTo(index, INDEX_MAX),
     ) &&
     (atStart === undefined ||
       ['term', 'lastIndex'].every((key) => Number.isInteger(getField(atStart, key)))) &&
-    isClusterDescription(value.group) &&
+    isOptionalClusterDescription(value.group) &&
     (value.comparison === undefined || isComparison(value.comparison)) &&
     Array.isArray(value.stateHashes) &&
     value.stateHashes.every((pair) => Array.isArray(pair) && pair.every(Number.isInteger))
   );
 }
 
-function isClusterDescription(value: unknown): boolean {
+function isOptionalClusterDescription(value: unknown): boolean {
   const [members, size] = [getField(value, 'members'), getField(value, 'size')];
   const hasValidMembers = typeof members === 'string' && members.length <= MEMBERS_TEXT_LENGTH_MAX;
   return value === undefined || (hasValidMembers && Number.isInteger(size) && Number(size) > 0);
@@ -95,9 +95,9 @@ function isComparison(value: unknown): boolean {
 
 /** Whether `value` is one list of voter ids, or two during joint consensus. */
 function areVoterGroups(value: unknown): boolean {
-  const areIds = (group: unknown) =>
+  const isIdList = (group: unknown) =>
     Array.isArray(group) &&
     group.length <= MEMBERS_MAX &&
     group.every((id) => typeof id === 'string' && parseNodeId(id) !== undefined);
-  return Array.isArray(value) && [1, 2].includes(value.length) && value.every(areIds);
+  return Array.isArray(value) && [1, 2].includes(value.length) && value.every(isIdList);
 }

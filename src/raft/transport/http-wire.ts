@@ -42,8 +42,8 @@ const LOST_REPLY: WireReply = { type: 'lost', hello: undefined };
 const REFUSAL_PREFIX = 'This node refuses messages from the sender: ';
 
 /**
- * The limit on connection pools. Nodes that are not members supply their own addresses, so there could be any number.
- * At the limit, all pools are closed.
+ * The maximum number of connection pools. Non-members name their own addresses, so the number would otherwise be
+ * unbounded. At the limit, all pools are closed.
  */
 const POOLS_MAX = 2 * MEMBERS_MAX;
 
@@ -60,7 +60,7 @@ interface PeerPool {
  */
 export class HttpWire implements Wire {
   readonly #pools = new Map<string, PeerPool>();
-  #helloHeader: { readonly hello: Hello; readonly text: string } | undefined;
+  #cachedHello: { readonly hello: Hello; readonly text: string } | undefined;
 
   send({ url }: PeerAddress, { hello, message }: WireMessage, onReply: (reply: WireReply) => void): void {
     const peerPool = url === undefined ? undefined : this.#getPool(url);
@@ -100,6 +100,7 @@ export class HttpWire implements Wire {
   #getPool(url: string): PeerPool {
     const existing = this.#pools.get(url);
     if (existing !== undefined) return existing;
+    // Retaining no addresses closes all pools.
     if (this.#pools.size >= POOLS_MAX) this.retain([]);
     const pool = openPool(url, PEER_REQUESTS_MAX, undefined);
     const peerPool = { pool, inFlightCount: 0 };
@@ -109,8 +110,8 @@ export class HttpWire implements Wire {
 
   /** Encodes a hello, with a cache: the hello is sent with every message, but changes only about once a second. */
   #encodeHelloCached(hello: Hello): string {
-    if (this.#helloHeader?.hello !== hello) this.#helloHeader = { hello, text: encodeHello(hello) };
-    return this.#helloHeader.text;
+    if (this.#cachedHello?.hello !== hello) this.#cachedHello = { hello, text: encodeHello(hello) };
+    return this.#cachedHello.text;
   }
 }
 
@@ -119,7 +120,7 @@ function parseReply(outcome: ExchangeResult, message: Request | null): WireReply
   const { status, headers, body } = outcome;
   const hello = parseHelloHeader(headers);
   if (hello === undefined) return LOST_REPLY;
-  const problem = ADMISSION_PROBLEMS.find((each) => each === headers[HEADERS.refused]);
+  const problem = ADMISSION_PROBLEMS.find((knownProblem) => knownProblem === headers[HEADERS.refused]);
   if (problem !== undefined) {
     const errorMessage = parseErrorBody(body)?.message ?? 'no reason given.';
     // Recover the reason by removing the prefix and the full stop that `buildFailureResponse` adds.
@@ -208,8 +209,8 @@ function parseSender({ headers, caller }: RouteRequest): Pick<WireMessage, 'hell
 }
 
 /**
- * Passes a message to the node and converts its reply to an HTTP response. Times out, because the node may drop the
- * request or stop; the sender then treats the request as lost.
+ * Passes a message to the node and converts its reply to an HTTP response. It responds with an error after
+ * `PEER_TIMEOUT_MS`, because the node may drop the request or stop; the sender then treats the request as lost.
  */
 function deliverAndRespond(
   wireMessage: WireMessage,

@@ -6,8 +6,8 @@ import type { Wire, WireMessage, WireReply } from './wire.ts';
 const LOST_REPLY: WireReply = { type: 'lost', hello: undefined };
 
 /**
- * Delivers a message in one direction by calling `arrive` asynchronously. A simulated network may delay, repeat or drop
- * the call.
+ * Carries one message between two addresses by calling `arrive` asynchronously. A simulated network may delay, repeat
+ * or drop the call.
  */
 export type DeliverMessage = (from: string, to: string, arrive: () => void) => void;
 
@@ -17,7 +17,7 @@ type WireMessageHandler = (wireMessage: WireMessage, reply: (reply: WireReply) =
 export class LocalNetwork {
   readonly #clock: Pick<Clock, 'after' | 'soon'>;
   readonly #deliver: DeliverMessage;
-  readonly #nodes = new Map<string, WireMessageHandler>();
+  readonly #receivers = new Map<string, WireMessageHandler>();
 
   /** By default, every message arrives promptly and in order. */
   constructor(
@@ -30,11 +30,11 @@ export class LocalNetwork {
 
   /** Delivers the messages for this address to `receive`, until `disconnect`. */
   connect(address: string, receive: WireMessageHandler): void {
-    this.#nodes.set(address, receive);
+    this.#receivers.set(address, receive);
   }
 
   disconnect(address: string): void {
-    this.#nodes.delete(address);
+    this.#receivers.delete(address);
   }
 
   /** Creates the `Wire` (message sender) of the node at address `from`. */
@@ -56,7 +56,7 @@ export class LocalNetwork {
     };
     const stopTimer = this.#clock.after(PEER_TIMEOUT_MS, () => settle(LOST_REPLY));
     this.#deliver(from, to, () => {
-      const receive = this.#nodes.get(to);
+      const receive = this.#receivers.get(to);
       if (receive === undefined) settle(LOST_REPLY);
       else receive(wireMessage, (reply) => this.#deliver(to, from, () => settle(reply)));
     });

@@ -1,6 +1,6 @@
-// Verifies which process responds at a member's address, to tell a node that has restarted or moved from a copy of
-// its data running elsewhere. Each message carries its sender's hello (identity and progress), in which `run` is the
-// id of the sending process.
+// Verifies which process responds at a member's address. This distinguishes a node that has restarted or moved from a
+// second process that runs on a copy of its data. Each message carries its sender's hello (identity and progress), in
+// which `run` is the id of the sending process.
 
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { isLoopbackUrl, isWildcardUrl } from '../../lib/node-url.ts';
@@ -11,7 +11,7 @@ import type { Hello, KnownMembers } from '../ports.ts';
 import type { AdmissionContext } from './admission.ts';
 
 /** Who responded at a sender's address: the sender (`it`), or another process of the same node. */
-type ProcessAtAddress = NonNullable<AdmissionContext['atItsAddress']>;
+type ProcessAtAddress = NonNullable<AdmissionContext['processAtAddress']>;
 
 /**
  * Sends a greeting (a message with only a hello) to an address. The callback gets the responder's hello, or undefined
@@ -31,7 +31,7 @@ export interface AddressProbeOptions {
    * Whether the operator or an election confirms that the node has moved. Otherwise, the process may be running on a
    * copy of the data.
    */
-  readonly isConfirmed: boolean;
+  readonly isMoveConfirmed: boolean;
   /** Called if the process responds at another address, but nothing confirms the move. */
   onUnconfirmedMove(move: AddressMove): void;
 }
@@ -56,7 +56,10 @@ export class MemberAddresses {
     return { id: member.id, url: this.getUrl(member) ?? undefined };
   }
 
-  /** Returns which process responded at the address of the process `runId`, or undefined if that is not known yet. */
+  /**
+   * Returns which process responded when the address of the sender `runId` was probed; undefined if that is not known
+   * yet.
+   */
   getProbeResult(runId: string): ProcessAtAddress | undefined {
     const result = this.#probeResults.get(runId);
     return result === 'asked' ? undefined : result;
@@ -67,7 +70,7 @@ export class MemberAddresses {
     this.#probeResults.set(runId, 'it');
   }
 
-  forget(runId: string): void {
+  forgetProbeResult(runId: string): void {
     this.#probeResults.delete(runId);
   }
 
@@ -82,19 +85,21 @@ export class MemberAddresses {
 
   /**
    * Probes which process responds at the address of a new sender. Until the result is known, the sender must retry
-   * its messages. The configured address is probed first, so that a member that is there wins over a copy elsewhere.
+   * its messages. The configured address is probed first, then the one in the hello, so that the real member takes
+   * precedence over a copy elsewhere.
    */
   probeSender(hello: Hello, member: Member | undefined, options: AddressProbeOptions): void {
-    const { id, run, url } = hello;
+    const { id, run, url: claimedUrl } = hello;
     if (this.#probeResults.has(run)) return;
     if (this.#probeResults.size >= MEMBERS_MAX) this.#probeResults.clear();
     this.#probeResults.set(run, 'asked');
-    const knownUrl = member?.url ?? url;
-    this.#probeUrl(knownUrl, hello, (result) => {
-      if (result !== undefined || url === null || url === knownUrl) return this.#recordResult(run, result);
-      this.#probeUrl(url, hello, (resultAtNewUrl) => {
-        const move = { from: knownUrl, to: url };
-        const hasMoved = resultAtNewUrl === 'it' && options.isConfirmed;
+    const configuredUrl = member?.url ?? claimedUrl;
+    this.#probeUrl(configuredUrl, hello, (result) => {
+      if (result !== undefined || claimedUrl === null || claimedUrl === configuredUrl)
+        return this.#recordResult(run, result);
+      this.#probeUrl(claimedUrl, hello, (resultAtNewUrl) => {
+        const move = { from: configuredUrl, to: claimedUrl };
+        const hasMoved = resultAtNewUrl === 'it' && options.isMoveConfirmed;
         if (hasMoved) this.#moves.set(id, move);
         else if (resultAtNewUrl === 'it') options.onUnconfirmedMove(move);
         this.#recordResult(run, hasMoved ? 'it' : undefined);
@@ -107,11 +112,11 @@ export class MemberAddresses {
     hello: Hello,
     onResult: (result: ProcessAtAddress | undefined) => void,
   ): void {
-    this.#greet({ id: hello.id, url: url ?? undefined }, (responder) => {
+    this.#greet({ id: hello.id, url: url ?? undefined }, (responderHello) => {
       // A configuration change in the meantime has cleared `#probeResults`, and made this result stale.
       if (!this.#probeResults.has(hello.run)) return;
-      if (responder?.run === hello.run) return onResult('it');
-      const isSameNode = responder?.id === hello.id && responder.clusterId === hello.clusterId;
+      if (responderHello?.run === hello.run) return onResult('it');
+      const isSameNode = responderHello?.id === hello.id && responderHello.clusterId === hello.clusterId;
       onResult(isSameNode ? 'another process' : undefined);
     });
   }
@@ -149,7 +154,7 @@ export interface UnreachableNode {
   /** This node's certificate files, to name in the suggested command. Undefined without TLS. */
   readonly certificate?: readonly string[] | undefined;
   /** Whether the other nodes are a majority without this one, so that a leader can change its address. */
-  readonly canBeCorrected: boolean;
+  readonly haveOthersMajority: boolean;
 }
 
 /** Returns the warning that other nodes cannot reach this node at its address, with the command that corrects it. */
@@ -159,19 +164,19 @@ export function describeUnreachableSelf({
   listensAt,
   dataDir,
   certificate,
-  canBeCorrected,
+  haveOthersMajority,
 }: UnreachableNode): string {
   const listenUrl = listensAt ?? url;
   const port = listenUrl.slice(listenUrl.lastIndexOf(':') + 1);
   const scheme = listenUrl.slice(0, listenUrl.indexOf(':'));
   const isUsableByPeers = !isWildcardUrl(listenUrl) && (!isLoopbackUrl(listenUrl) || isLoopbackUrl(url));
-  const address = isUsableByPeers ? listenUrl : `${scheme}://HOST:${port}`;
+  const suggestedUrl = isUsableByPeers ? listenUrl : `${scheme}://HOST:${port}`;
   const problem = `Other nodes cannot reach this node at ${url}`;
-  if (address === url) return `${problem}, where it listens. Check its certificate and the network.`;
-  if (!canBeCorrected && dataDir !== undefined)
-    return `${problem}, and have no majority without it. If it has moved, ${suggestRestartWithMove(dataDir, id, address)}`;
-  const server = isWildcardUrl(listenUrl) ? `${scheme}://127.0.0.1:${port}` : listenUrl;
-  return `${problem}. If it has moved, and this is no copy of it, correct its address: raft config add ${id}=${address} --server ${server}${formatTlsFlag(certificate)}`;
+  if (suggestedUrl === url) return `${problem}, where it listens. Check its certificate and the network.`;
+  if (!haveOthersMajority && dataDir !== undefined)
+    return `${problem}, and have no majority without it. If it has moved, ${suggestRestartWithMove(dataDir, id, suggestedUrl)}`;
+  const serverFlagUrl = isWildcardUrl(listenUrl) ? `${scheme}://127.0.0.1:${port}` : listenUrl;
+  return `${problem}. If it has moved, and this is no copy of it, correct its address: raft config add ${id}=${suggestedUrl} --server ${serverFlagUrl}${formatTlsFlag(certificate)}`;
 }
 
 /** Returns the warning about a member that sends from a new address although nothing confirms that it has moved. */

@@ -135,23 +135,23 @@ class MalformedMessage extends Error {
 }
 
 /**
- * Matches the sender's id. Go writes ids as JSON numbers up to 2^64-1, which `JSON.parse` would round, so they are
- * quoted first.
+ * Matches the sender's id in a request, so that it can be quoted before parsing. Go writes ids as JSON numbers up to
+ * 2^64-1, which `JSON.parse` would round.
  */
 const SENDER_ID_PATTERN = /"(candidate_id|leader_id)"\s*:\s*([0-9]+)/;
 
 /** Decodes the body of a request. Returns undefined if it is malformed. */
 export function decodeRequest(type: RequestType, body: Uint8Array): Request | undefined {
-  return decode(body, (fields) => parseRequest(type, fields));
+  return decodeJsonBody(body, (fields) => parseRequest(type, fields));
 }
 
 /** Decodes the body of the response to a request of the given type. Returns undefined if it is malformed. */
 export function decodeResponse(type: RequestType, body: Uint8Array): Response | undefined {
-  return decode(body, (fields) => parseResponse(type, fields));
+  return decodeJsonBody(body, (fields) => parseResponse(type, fields));
 }
 
-function decode<T>(body: Uint8Array, parse: (fields: Fields) => T): T | undefined {
-  // All names and values of the protocol are ASCII.
+function decodeJsonBody<T>(body: Uint8Array, parse: (fields: Fields) => T): T | undefined {
+  // `latin1` is enough, because all names and values of the protocol are ASCII.
   const text = Buffer.from(body.buffer, body.byteOffset, body.length).toString('latin1');
   try {
     return parse(requireObject(JSON.parse(text.replace(SENDER_ID_PATTERN, '"$1":"$2"'))));
@@ -235,28 +235,32 @@ function decodeBase64(value: unknown): Uint8Array {
 }
 
 function parseResponse(type: RequestType, fields: Fields): Response {
-  const common = { term: requireTerm(fields, 'term') };
+  const termField = { term: requireTerm(fields, 'term') };
   switch (type) {
     case 'requestVote':
-      return { type: 'requestVoteResponse', ...common, voteGranted: requireBoolean(fields, 'vote_granted') };
+      return {
+        type: 'requestVoteResponse',
+        ...termField,
+        voteGranted: requireBoolean(fields, 'vote_granted'),
+      };
     case 'preVote': {
       const removedAtField = 'removed_at' in fields ? { removedAt: requireIndex(fields, 'removed_at') } : {};
       return {
         type: 'preVoteResponse',
-        ...common,
+        ...termField,
         voteGranted: requireBoolean(fields, 'vote_granted'),
         ...removedAtField,
       };
     }
     case 'appendEntries':
-      return { type: 'appendEntriesResponse', ...common, ...parseAppendResult(fields) };
+      return { type: 'appendEntriesResponse', ...termField, ...parseAppendResult(fields) };
     case 'installSnapshot': {
       const receivedBytes = requireInteger(fields, 'received_bytes', Number.MAX_SAFE_INTEGER);
       const success = requireBoolean(fields, 'success');
-      return { type: 'installSnapshotResponse', ...common, success, receivedBytes };
+      return { type: 'installSnapshotResponse', ...termField, success, receivedBytes };
     }
     case 'timeoutNow':
-      return { type: 'timeoutNowResponse', ...common };
+      return { type: 'timeoutNowResponse', ...termField };
     default:
       return assertNever(type, 'request type');
   }

@@ -27,7 +27,7 @@ import {
   hasRejoined,
   isDataLoss,
 } from './admission.ts';
-import { DataFindings, describeDispute, findComparisonAboutSelf, toDataFinding } from './findings.ts';
+import { DataFindings, describeDeferredFinding, findComparisonAboutSelf, toDataFinding } from './findings.ts';
 import { MEMBERS_TEXT_LENGTH_MAX } from './hello-header.ts';
 import {
   collectOperatorMoves,
@@ -49,8 +49,8 @@ const STARTUP_GREETING_INTERVAL_MS = 100;
 const STARTUP_PERIOD_MS = 5_000;
 
 /**
- * How long a node may need after startup to learn new addresses from a leader. Until then, it does not warn about
- * unconfirmed moves.
+ * The time after startup during which unconfirmed moves are not logged, because a leader may still send the new
+ * addresses.
  */
 const NEW_ADDRESSES_GRACE_MS = 10_000;
 
@@ -81,9 +81,10 @@ export interface PeerTransportOptions extends NetworkNode {
 /** What this node knows about another member. */
 interface Peer {
   readonly member: Member;
+  /** Whether the peer has accepted a message from this node. */
   admitsThisNode: boolean;
   /** This node's finding about the peer's data, to send with the next greeting. */
-  comparison?: Omit<Comparison, 'voters'> | undefined;
+  findingToSend?: Omit<Comparison, 'voters'> | undefined;
   /** If a node of another cluster responds at the peer's address, the size of that cluster; otherwise 0. */
   otherClusterSize: number;
 }
@@ -104,7 +105,7 @@ type PeerSummaries = ReadonlyMap<NodeId, PeerSummary>;
  */
 export class PeerTransport implements Transport {
   readonly #options: PeerTransportOptions;
-  readonly #startedMs: number;
+  readonly #startedAtMs: number;
   readonly #peers = new Map<NodeId, Peer>();
   readonly #addresses: MemberAddresses;
   readonly #helloCache: SelfHelloCache;
@@ -114,12 +115,12 @@ export class PeerTransport implements Transport {
   readonly #loggedWarnings = new Set<string>();
   #selfMember: Member | undefined;
   #handlers: TransportHandlers | undefined;
-  #stopGreeting: () => void = () => {};
+  #cancelGreetingTimer: () => void = () => {};
 
   constructor(options: PeerTransportOptions) {
     const { self, run, clock, moved } = options;
     this.#options = options;
-    this.#startedMs = clock.nowMs();
+    this.#startedAtMs = clock.nowMs();
     this.#reachability = new ReachabilityTracker(clock);
     this.#helloCache = new SelfHelloCache(options);
     this.#findings = new DataFindings({
@@ -127,12 +128,12 @@ export class PeerTransport implements Transport {
       isMember: (hello) =>
         this.#peers.has(hello.id) && !hasOtherIncarnation(hello, this.#getPeerContext(hello)),
       isSoleQuorum: () => options.isQuorum((each) => each === self.id),
-      // Warn only on an initial member: the initial configuration records no `incarnation`.
+      // Warn only if this node is an initial member, which its null `incarnation` in the configuration shows.
       onDeferred: (reporterId) =>
-        this.#selfMember?.incarnation === null && this.#warnOnce(describeDispute(reporterId)),
+        this.#selfMember?.incarnation === null && this.#warnOnce(describeDeferredFinding(reporterId)),
     });
     const greet: Greet = (to, onReply) =>
-      this.#send(to, this.#buildWireMessage(null), ({ hello }) => onReply(hello));
+      this.#sendOnWire(to, this.#buildWireMessage(null), ({ hello }) => onReply(hello));
     this.#addresses = new MemberAddresses(greet, collectOperatorMoves(options.members, moved));
     this.#selfAddressChecker = new SelfAddressChecker({
       greet,
@@ -141,7 +142,13 @@ export class PeerTransport implements Transport {
       onDuplicateProcess: (reason) => this.#handlers?.mismatch(self.id, reason, 'twin'),
       onUnreachable: (url) => {
         const canBeCorrected = options.isQuorum((id) => this.#reachability.isReachable(id));
-        const node = { ...options, id: self.id, url, listensAt: options.listensAt(), canBeCorrected };
+        const node = {
+          ...options,
+          id: self.id,
+          url,
+          listensAt: options.listensAt(),
+          haveOthersMajority: canBeCorrected,
+        };
         if (options.isRefused?.(url) !== true) options.logger.warn(describeUnreachableSelf(node));
       },
     });
@@ -156,8 +163,8 @@ export class PeerTransport implements Transport {
 
   async stop(): Promise<void> {
     this.#handlers = undefined;
-    this.#selfAddressChecker.check([]);
-    this.#stopGreeting();
+    this.#selfAddressChecker.setUrls([]);
+    this.#cancelGreetingTimer();
     await this.#options.wire.stop();
   }
 
@@ -188,7 +195,10 @@ export class PeerTransport implements Transport {
     return member && this.#addresses.getUrl(member);
   }
 
-  /** Returns the deferred finding, if any, in which `node` claims that this node's data directory was replaced. */
+  /**
+   * Checks whether `node` has claimed that this node's data directory was replaced, in a finding that is still
+   * deferred.
+   */
   readonly findDispute: DataFindings['findDeferred'] = (node) => this.#findings.findDeferred(node);
 
   links(): readonly LinkStats[] {
@@ -201,9 +211,9 @@ export class PeerTransport implements Transport {
       this.#options.clock.soon(() => this.#handlers?.lost(to, requestId));
       return;
     }
-    this.#send(this.#addresses.getAddress(peer.member), this.#buildWireMessage(message), (reply) => {
-      const isCounted = this.#handleReply(peer, reply);
-      const response = reply.type === 'answered' && isCounted ? reply.response : null;
+    this.#sendOnWire(this.#addresses.getAddress(peer.member), this.#buildWireMessage(message), (reply) => {
+      const isPeerAdmitted = this.#handleReply(peer, reply);
+      const response = reply.type === 'answered' && isPeerAdmitted ? reply.response : null;
       if (response === null) this.#handlers?.lost(to, requestId);
       else this.#handlers?.response(to, requestId, response);
     });
@@ -222,7 +232,7 @@ export class PeerTransport implements Transport {
     if (hello.run === selfHello.run && message === null)
       return reply({ type: 'answered', hello: selfHello, response: null });
     const isFromLeader = message === null ? wireMessage.isFromLeader === true : 'leaderId' in message;
-    const admission = this.#admit(hello, {
+    const admission = this.#admitAndRecord(hello, {
       isFromLeader,
       isResponse: false,
       clusterLevel: this.#options.level(),
@@ -235,21 +245,21 @@ export class PeerTransport implements Transport {
         this.#probeSender(hello, isFromLeader);
         return reply({ type: 'lost', hello: selfHello });
       case 'refused':
-        this.#warnOnce(`Refused a message: ${this.#describeMemberDifference(hello) ?? admission.reason}.`);
+        this.#warnOnce(`Refused a message: ${this.#describeClusterDifference(hello) ?? admission.reason}.`);
         return reply({
           ...admission,
           hello: admission.problem === 'foreign' ? this.#buildOtherClusterHello() : selfHello,
         });
       case 'admitted':
-        // The sender may have moved before this node started, so this node may not know its address.
+        // Probe a sender whose move is confirmed but unknown here: it may have moved before this node started.
         if (this.#isMoveConfirmed(hello, isFromLeader) && this.findMemberUrl(hello.id) !== hello.url)
           this.#probeSender(hello, isFromLeader);
         break;
       default:
         return assertNever(admission, 'admission');
     }
-    if (comparison?.finding === 'complete') this.#findings.confirm(hello, comparison.voters);
-    // With an empty log, this node accepts the leader's cluster as its own, so the leader's deferred finding counts.
+    if (comparison?.finding === 'complete') this.#findings.reportComplete(hello, comparison.voters);
+    // A node with an empty log joins the leader's cluster, so a deferred finding from that leader now applies.
     if (isFromLeader && selfHello.lastIndex === 0) this.#findings.reportDeferred(hello);
     if (message === null) return reply({ type: 'answered', hello: selfHello, response: null });
     if (getSenderId(message) !== hello.id || this.#handlers === undefined)
@@ -267,7 +277,7 @@ export class PeerTransport implements Transport {
     };
   }
 
-  #admit(
+  #admitAndRecord(
     hello: Hello,
     {
       isFromLeader,
@@ -277,7 +287,15 @@ export class PeerTransport implements Transport {
   ): Admission {
     const atItsAddress = this.#addresses.getProbeResult(hello.run);
     const { selfHello, member, remembered } = this.#getPeerContext(hello);
-    const context = { isFromLeader, isResponse, clusterLevel, selfHello, member, remembered, atItsAddress };
+    const context = {
+      isFromLeader,
+      isResponse,
+      clusterLevel,
+      selfHello,
+      member,
+      remembered,
+      processAtAddress: atItsAddress,
+    };
     const admission = decideAdmission(hello, context);
     // Record the sender only if its address was verified or its data directory is known: a request may claim any id.
     const isIdentified = atItsAddress === 'it' || remembered?.incarnation === hello.incarnation;
@@ -287,24 +305,27 @@ export class PeerTransport implements Transport {
       !hasOtherIncarnation(hello, context) &&
       isIdentified
     ) {
-      this.#remember(hello);
+      this.#rememberPeer(hello);
       this.#handlers?.progressed(hello);
     }
     return admission;
   }
 
-  #remember(hello: Hello): void {
+  #rememberPeer(hello: Hello): void {
     const { memory } = this.#options;
     const remembered = memory.recall(hello.id);
     const isNewProcess = remembered?.run !== hello.run;
-    const isSameData = remembered?.incarnation === hello.incarnation;
-    // Messages may arrive out of order, and a node that has just started does not know its commit index yet.
-    const commitIndex = logIndex(Math.max(hello.commitIndex, isSameData ? remembered.commitIndex : 0));
-    const highestTerm = term(Math.max(hello.term, isSameData ? remembered.term : 0));
+    const isSameDataDirectory = remembered?.incarnation === hello.incarnation;
+    // Keep the highest values: messages may be reordered, and a node that has just started does not know its commit
+    // index yet.
+    const commitIndex = logIndex(
+      Math.max(hello.commitIndex, isSameDataDirectory ? remembered.commitIndex : 0),
+    );
+    const highestTerm = term(Math.max(hello.term, isSameDataDirectory ? remembered.term : 0));
     memory.remember(hello.id, { ...hello, commitIndex, term: highestTerm });
     if (!isNewProcess) return;
     memory.save();
-    this.#addresses.forget(hello.run);
+    this.#addresses.forgetProbeResult(hello.run);
   }
 
   #probeSender(hello: Hello, isFromLeader: boolean): void {
@@ -312,9 +333,9 @@ export class PeerTransport implements Transport {
     const context = this.#getPeerContext(hello);
     // A node that has rejoined with a new data directory may have a new address, so ignore the old member's address.
     this.#addresses.probeSender(hello, hasRejoined(hello, context) ? undefined : context.member, {
-      isConfirmed: this.#isMoveConfirmed(hello, isFromLeader),
+      isMoveConfirmed: this.#isMoveConfirmed(hello, isFromLeader),
       onUnconfirmedMove: (move) => {
-        if (clock.nowMs() - this.#startedMs > NEW_ADDRESSES_GRACE_MS)
+        if (clock.nowMs() - this.#startedAtMs > NEW_ADDRESSES_GRACE_MS)
           this.#warnOnce(describeUnconfirmedMove(hello.id, move, dataDir));
       },
     });
@@ -322,8 +343,8 @@ export class PeerTransport implements Transport {
 
   /**
    * Whether a member may be trusted at an address other than its configured one: the operator has declared the move,
-   * or other nodes have elected it. Otherwise, a copy of its data could vote while the real node is merely
-   * partitioned.
+   * or other nodes have elected the member as leader. Otherwise, a copy of its data could vote while the real node is
+   * merely partitioned.
    */
   #isMoveConfirmed(hello: Hello, isFromLeader: boolean): boolean {
     const isElected = isFromLeader && !this.#options.isQuorum((id) => id === hello.id);
@@ -334,17 +355,17 @@ export class PeerTransport implements Transport {
     const { clock, memory } = this.#options;
     memory.save();
     this.#reachability.recordGreetings();
-    for (const peer of this.#peers.values()) this.#greet(peer);
-    const isStartingUp = clock.nowMs() - this.#startedMs < STARTUP_PERIOD_MS;
+    for (const peer of this.#peers.values()) this.#greetPeer(peer);
+    const isStartingUp = clock.nowMs() - this.#startedAtMs < STARTUP_PERIOD_MS;
     const awaitsAdmission = [...this.#peers.values()].some((peer) => !peer.admitsThisNode);
     const intervalMs = isStartingUp && awaitsAdmission ? STARTUP_GREETING_INTERVAL_MS : GREETING_INTERVAL_MS;
-    this.#stopGreeting = clock.after(intervalMs, () => this.#greetAll());
+    this.#cancelGreetingTimer = clock.after(intervalMs, () => this.#greetAll());
   }
 
   /**
    * Sends a message, and checks the reply for a report of data loss, even if this node does not admit the responder.
    */
-  #send(to: PeerAddress, wireMessage: WireMessage, onReply: (reply: WireReply) => void): void {
+  #sendOnWire(to: PeerAddress, wireMessage: WireMessage, onReply: (reply: WireReply) => void): void {
     this.#options.wire.send(to, wireMessage, (reply) => {
       if (reply.type === 'refused' && isDataLoss(reply.problem))
         this.#findings.reportLoss(reply.hello, reply.problem, reply.hello.commitIndex);
@@ -352,12 +373,17 @@ export class PeerTransport implements Transport {
     });
   }
 
-  #greet(peer: Peer): void {
+  #greetPeer(peer: Peer): void {
     const greeting = { hello: this.#buildGreetingHello(peer), message: null };
-    this.#send(this.#addresses.getAddress(peer.member), greeting, (reply) => this.#handleReply(peer, reply));
+    this.#sendOnWire(this.#addresses.getAddress(peer.member), greeting, (reply) =>
+      this.#handleReply(peer, reply),
+    );
   }
 
-  /** Handles a reply from a peer's address. Returns whether the peer's votes and acknowledgements count. */
+  /**
+   * Handles a reply from a peer's address. Returns whether the peer is admitted, so that its vote or acknowledgement
+   * counts.
+   */
   #handleReply(peer: Peer, reply: WireReply): boolean {
     const { id } = peer.member;
     const { hello } = reply;
@@ -370,10 +396,11 @@ export class PeerTransport implements Transport {
       );
       return false;
     }
+    // A new process has replied at the member's address, so it needs no separate probe.
     if (this.#options.memory.recall(id)?.run !== hello.run) this.#addresses.markVerified(hello.run);
-    // Feature level 0 skips the version check. Responses from a version that is too old must count, so that the
-    // leader learns where that node's log ends and can send it the entry that stops it.
-    const admission = this.#admit(hello, { isFromLeader: false, isResponse: true, clusterLevel: 0 });
+    // `clusterLevel: 0` skips the version check. Responses from a version that is too old must be accepted, so that
+    // the leader learns where that node's log ends and can send it the level entry that makes it stop.
+    const admission = this.#admitAndRecord(hello, { isFromLeader: false, isResponse: true, clusterLevel: 0 });
     this.#recordFinding(peer, hello, admission);
     if (admission.type === 'refused' && admission.problem === 'foreign')
       this.#reportOtherCluster(peer, hello, admission.reason);
@@ -382,38 +409,41 @@ export class PeerTransport implements Transport {
     if (admission.type !== 'admitted') return false;
     this.#reachability.recordReached(id);
     peer.otherClusterSize = 0;
-    this.#handleAdmission(peer, reply);
+    this.#recordPeerVerdict(peer, reply);
     return true;
   }
 
   /**
-   * Stores this node's finding about a peer's data for the next greeting. A new data loss is sent immediately,
-   * because the peer might otherwise vote.
+   * Stores this node's finding about a peer's data for the next greeting. A newly found data loss is reported at
+   * once, because the peer might otherwise vote.
    */
   #recordFinding(peer: Peer, hello: Hello, admission: Admission): void {
     const finding = toDataFinding(hello, admission);
-    const isNewLoss = isDataLoss(finding) && peer.comparison?.run !== hello.run;
-    peer.comparison = finding && { run: hello.run, finding, asOf: this.#getSelfHello().commitIndex };
-    if (isNewLoss) this.#greet(peer);
+    const isNewLoss = isDataLoss(finding) && peer.findingToSend?.run !== hello.run;
+    peer.findingToSend = finding && { run: hello.run, finding, asOf: this.#getSelfHello().commitIndex };
+    if (isNewLoss) this.#greetPeer(peer);
   }
 
   /** Reports that the node at a peer's address belongs to another cluster or is otherwise incompatible. */
   #reportOtherCluster(peer: Peer, hello: Hello, reason: string): void {
     peer.otherClusterSize = hello.group?.size ?? 1;
     const kind = isOutnumbered(this.#peers, this.#options.isQuorum) ? 'outnumbered' : 'foreign';
-    this.#handlers?.mismatch(peer.member.id, this.#describeMemberDifference(hello) ?? reason, kind);
+    this.#handlers?.mismatch(peer.member.id, this.#describeClusterDifference(hello) ?? reason, kind);
   }
 
-  #describeMemberDifference({ id, group }: Hello): string | undefined {
+  #describeClusterDifference({ id, group }: Hello): string | undefined {
     return group && describeMemberDifference(summarizeLocalCluster(this.#selfMember, this.#peers), id, group);
   }
 
-  /** Handles the peer's decision whether it admits this node. */
-  #handleAdmission(peer: Peer, reply: WireReply): void {
+  /**
+   * Records whether the peer has accepted this node's message. The first acceptance also confirms that this node's
+   * data is complete.
+   */
+  #recordPeerVerdict(peer: Peer, reply: WireReply): void {
     const { id } = peer.member;
     if (reply.type === 'answered') {
       this.#reachability.recordAccepted(id);
-      if (!peer.admitsThisNode) this.#findings.confirm(reply.hello);
+      if (!peer.admitsThisNode) this.#findings.reportComplete(reply.hello);
       peer.admitsThisNode = true;
     }
     if (reply.type === 'refused' && reply.problem === 'foreign')
@@ -426,7 +456,7 @@ export class PeerTransport implements Transport {
    */
   #checkSelfAddresses(): void {
     const isStarted = this.#handlers !== undefined;
-    this.#selfAddressChecker.check(
+    this.#selfAddressChecker.setUrls(
       isStarted && this.#selfMember !== undefined ? [this.#getSelfUrl(), this.#selfMember.url] : [],
     );
   }
@@ -445,12 +475,12 @@ export class PeerTransport implements Transport {
     return this.#helloCache.get(url, url !== null && moved?.get(self.id) === url);
   }
 
-  #buildGreetingHello({ otherClusterSize, comparison }: Peer): Hello {
+  #buildGreetingHello({ otherClusterSize, findingToSend }: Peer): Hello {
     if (otherClusterSize > 0) return this.#buildOtherClusterHello();
     const hello = this.#getSelfHello();
-    return comparison === undefined
+    return findingToSend === undefined
       ? hello
-      : { ...hello, comparison: { ...comparison, voters: this.#options.voters() } };
+      : { ...hello, comparison: { ...findingToSend, voters: this.#options.voters() } };
   }
 
   /** Builds the hello for a node of another cluster, which adds this cluster's members and size. */
@@ -466,8 +496,8 @@ export class PeerTransport implements Transport {
 }
 
 /**
- * Returns what this node reports to a node of another cluster: its member list, and how many nodes work with it,
- * including itself.
+ * Returns what this node reports to a node of another cluster: its member list, and how many members accept this
+ * node, including itself.
  */
 function summarizeLocalCluster(selfMember: Member | undefined, peers: PeerSummaries): ClusterDescription {
   const others = [...peers.values()];
@@ -485,16 +515,15 @@ function summarizeLocalCluster(selfMember: Member | undefined, peers: PeerSummar
 }
 
 /**
- * Whether a new node should stop because some members were bootstrapped as another cluster. It should if the
- * remaining members are not a majority, or do not outnumber that cluster. As a result, at most one of the two
- * continues.
+ * Whether a new node should stop because some members were bootstrapped as another cluster: the remaining members are
+ * not a majority, or do not outnumber that cluster. So at most one of the two clusters continues.
  */
 function isOutnumbered(
   peers: PeerSummaries,
   isQuorum: (includes: (id: NodeId) => boolean) => boolean,
 ): boolean {
   const otherClusterSizes = [...peers.values()].map((peer) => peer.otherClusterSize);
-  const remainingMemberCount = 1 + otherClusterSizes.filter((count) => count === 0).length;
+  const remainingMemberCount = 1 + otherClusterSizes.filter((size) => size === 0).length;
   return (
     !isQuorum((id) => !peers.get(id)?.otherClusterSize) ||
     Math.max(...otherClusterSizes) >= remainingMemberCount
@@ -507,7 +536,7 @@ function isOutnumbered(
  */
 function describeMemberDifference(
   localCluster: ClusterDescription,
-  id: NodeId,
+  otherNodeId: NodeId,
   otherCluster: ClusterDescription,
 ): string | undefined {
   if (localCluster.members === '' || otherCluster.members === '') return undefined;
@@ -516,7 +545,7 @@ function describeMemberDifference(
   const onlyRemote = remoteMembers.filter((member) => !localMembers.includes(member));
   const clauses = [
     ...(onlyLocal.length === 0 ? [] : [`only this node has ${onlyLocal.join(' and ')}`]),
-    ...(onlyRemote.length === 0 ? [] : [`only node ${id} has ${onlyRemote.join(' and ')}`]),
+    ...(onlyRemote.length === 0 ? [] : [`only node ${otherNodeId} has ${onlyRemote.join(' and ')}`]),
   ];
   return clauses.length === 0 ? undefined : `the members differ: ${clauses.join(', ')}`;
 }

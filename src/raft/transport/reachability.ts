@@ -4,8 +4,8 @@ import type { Clock } from '../ports.ts';
 import type { LinkStats } from '../stats.ts';
 
 /**
- * Nodes send each other a greeting (a probe) every second. A longer gap than this means that this process was paused,
- * and could not receive replies.
+ * Greetings (probes) are sent every second. If none was sent for this long, this process was paused, and missing
+ * replies say nothing about the peers.
  */
 const PAUSE_THRESHOLD_MS = 2_000;
 
@@ -29,14 +29,14 @@ export class ReachabilityTracker {
   readonly #clock: Clock;
   readonly #links = new Map<NodeId, Link>();
   /** When this node last greeted all members. */
-  #lastGreetingMs: number;
+  #lastGreetedAtMs: number;
   /** When this node first greeted the members after its start or its last pause. */
-  #greetingSinceMs: number;
+  #uninterruptedSinceMs: number;
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#lastGreetingMs = clock.nowMs();
-    this.#greetingSinceMs = this.#lastGreetingMs;
+    this.#lastGreetedAtMs = clock.nowMs();
+    this.#uninterruptedSinceMs = this.#lastGreetedAtMs;
   }
 
   /** Updates the tracked members. Discards the measurements of a member whose address has changed. */
@@ -54,8 +54,8 @@ export class ReachabilityTracker {
 
   /** Records that this node is greeting all members now. */
   recordGreetings(): void {
-    this.#greetingSinceMs = this.#getUninterruptedSinceMs();
-    this.#lastGreetingMs = this.#clock.nowMs();
+    this.#uninterruptedSinceMs = this.#getUninterruptedSinceMs();
+    this.#lastGreetedAtMs = this.#clock.nowMs();
   }
 
   recordReached(id: NodeId): void {
@@ -84,8 +84,9 @@ export class ReachabilityTracker {
     }));
   }
 
+  /** Returns since when this node has been greeting without a pause; the current time if it was just paused. */
   #getUninterruptedSinceMs(): number {
     const nowMs = this.#clock.nowMs();
-    return nowMs - this.#lastGreetingMs > PAUSE_THRESHOLD_MS ? nowMs : this.#greetingSinceMs;
+    return nowMs - this.#lastGreetedAtMs > PAUSE_THRESHOLD_MS ? nowMs : this.#uninterruptedSinceMs;
   }
 }

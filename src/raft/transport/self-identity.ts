@@ -16,8 +16,8 @@ interface SelfHelloOptions
 }
 
 /**
- * Builds and caches the hello of this process. Peers save it to disk, so it changes at most once a second, except for
- * a new term, a new address or a data loss.
+ * Builds and caches the hello of this process. Peers save what it reports to disk, so it is rebuilt only once a
+ * second, or at once after a new term, a new address or a data loss.
  */
 export class SelfHelloCache {
   readonly #options: SelfHelloOptions;
@@ -77,8 +77,11 @@ export class SelfAddressChecker {
     this.#options = options;
   }
 
-  /** Starts checking these addresses and stops checking all others. The first is the node's current address. */
-  check(urls: readonly (string | null)[]): void {
+  /**
+   * Starts checking these addresses and stops checking all others. The first is the node's current address. An empty
+   * list stops all checks.
+   */
+  setUrls(urls: readonly (string | null)[]): void {
     const urlSet = new Set(urls);
     this.#urls = urlSet;
     for (const url of urlSet) if (url !== null) this.#probe(url, 1, urlSet);
@@ -86,7 +89,7 @@ export class SelfAddressChecker {
 
   #probe(url: string, attempt: number, urlSet: ReadonlySet<string | null>): void {
     const { greet, clock, self, onDuplicateProcess, onUnreachable } = this.#options;
-    // Stop if a later call to `check` has replaced the set of addresses.
+    // Stop if a later call to `setUrls` has replaced the set of addresses.
     if (urlSet !== this.#urls) return;
     const [currentUrl] = urlSet;
     greet({ id: self.id, url }, (hello) => {

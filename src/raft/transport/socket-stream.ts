@@ -9,12 +9,16 @@ import { classifyTlsError, describeTlsError, type TlsFailureCause } from '../../
 import { parseCertificateSubject } from '../../net/tls/roles.ts';
 import type { Accept, Dial, Stream, StreamEvents } from './wire.ts';
 
-/** The TCP keep-alive delay. A peer whose host has lost power does not close its connections. */
+/**
+ * The TCP keep-alive delay. Keep-alive is needed because a peer whose host has lost power never closes its
+ * connections.
+ */
 const KEEP_ALIVE_MS = 10_000;
 
 /**
- * Creates a `Dial` that connects to a node's HTTP server and switches to a raw stream. It uses CONNECT, because with
- * `Upgrade`, `node:http` would also hand over the connections of clients that merely offer HTTP/2.
+ * Creates a `Dial` that connects to a node's HTTP server and switches to a raw stream. It uses CONNECT and not
+ * `Upgrade`: a `node:http` server that listens for upgrades also loses the requests of clients that merely offer
+ * HTTP/2.
  *
  * `onTlsFailure` is called if a TLS problem prevents the connection. `problem` is a clause about the peer.
  */
@@ -34,7 +38,7 @@ export function createSocketDialer(
         isPlaintext ? 'this address is not encrypted' : 'it needs TLS, and this node has no certificate',
       );
       setImmediate(() => events.onClose());
-      return FAILED_STREAM;
+      return CLOSED_STREAM;
     }
     const connectRequest = request(new URL(url), { method: 'CONNECT', path: STREAM_TARGET, agent });
     connectRequest.setTimeout(PEER_TIMEOUT_MS, () => connectRequest.destroy());
@@ -64,7 +68,7 @@ export function createSocketDialer(
 }
 
 /** Stands in for a connection that could not be established. */
-const FAILED_STREAM: Stream = { waitingBytes: 0, certifiedId: undefined, write: () => {}, close: () => {} };
+const CLOSED_STREAM: Stream = { waitingBytes: 0, certifiedId: undefined, write: () => {}, close: () => {} };
 
 /** Returns the node id in the server's certificate; undefined without TLS, and null if it is not a node certificate. */
 function getCertifiedNodeId(socket: Socket): string | null | undefined {
@@ -73,7 +77,10 @@ function getCertifiedNodeId(socket: Socket): string | null | undefined {
   return subject?.role === 'peer' ? subject.name : null;
 }
 
-/** Adapts a connected socket to a `Stream`. `head` contains the bytes that were already read from it. */
+/**
+ * Returns a function that attaches event handlers to a connected socket and adapts it to a `Stream`. `head` contains
+ * the bytes that were already read from the socket.
+ */
 export function wrapSocket(socket: Socket, head: Uint8Array, certifiedId: string | undefined): Accept {
   return (events: StreamEvents) => {
     socket.setTimeout(0).setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS);

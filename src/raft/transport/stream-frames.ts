@@ -2,15 +2,18 @@ import { allocateUnsafe, concatBytes, EMPTY_BYTES, getUint32, setUint32 } from '
 
 /**
  * One message on a stream between nodes. Its layout, little-endian, with sizes in bytes: length of the rest (4), kind
- * (1), request id (4), text length (4), text, data.
+ * (1), request id (4), length of `fields` (4), `fields`, `data`.
  */
 export interface StreamFrame {
   /** The type of the message: an index into `FRAME_KINDS` in `stream-wire.ts`. */
   readonly kind: number;
-  /** The request id, which the response repeats. */
-  readonly id: number;
-  /** The message's fields. Despite the name, they are binary for AppendEntries and its plain success response. */
-  readonly text: Uint8Array;
+  /** Matches a response to its request. */
+  readonly requestId: number;
+  /**
+   * The encoded fields of the message: binary for AppendEntries and its plain success response, otherwise JSON or
+   * text.
+   */
+  readonly fields: Uint8Array;
   /** The bulk payload: log entries or a snapshot chunk. */
   readonly data: Uint8Array;
 }
@@ -18,17 +21,17 @@ export interface StreamFrame {
 const LENGTH_BYTES = 4;
 const KIND_OFFSET = 4;
 const ID_OFFSET = 5;
-const TEXT_LENGTH_OFFSET = 9;
-const TEXT_OFFSET = 13;
+const FIELDS_LENGTH_OFFSET = 9;
+const FIELDS_OFFSET = 13;
 
-export function encodeStreamFrame({ kind, id, text, data }: StreamFrame): Uint8Array {
-  const bytes = allocateUnsafe(TEXT_OFFSET + text.length + data.length);
+export function encodeStreamFrame({ kind, requestId, fields, data }: StreamFrame): Uint8Array {
+  const bytes = allocateUnsafe(FIELDS_OFFSET + fields.length + data.length);
   setUint32(bytes, 0, bytes.length - LENGTH_BYTES);
   bytes[KIND_OFFSET] = kind;
-  setUint32(bytes, ID_OFFSET, id);
-  setUint32(bytes, TEXT_LENGTH_OFFSET, text.length);
-  bytes.set(text, TEXT_OFFSET);
-  bytes.set(data, TEXT_OFFSET + text.length);
+  setUint32(bytes, ID_OFFSET, requestId);
+  setUint32(bytes, FIELDS_LENGTH_OFFSET, fields.length);
+  bytes.set(fields, FIELDS_OFFSET);
+  bytes.set(data, FIELDS_OFFSET + fields.length);
   return bytes;
 }
 
@@ -78,14 +81,14 @@ export class StreamFrameReader {
 }
 
 function decodeStreamFrame(bytes: Uint8Array, frameStart: number, frameEnd: number): StreamFrame | undefined {
-  const textStart = frameStart + TEXT_OFFSET;
-  if (textStart > frameEnd) return undefined;
-  const textEnd = textStart + getUint32(bytes, frameStart + TEXT_LENGTH_OFFSET);
-  if (textEnd > frameEnd) return undefined;
+  const fieldsStart = frameStart + FIELDS_OFFSET;
+  if (fieldsStart > frameEnd) return undefined;
+  const fieldsEnd = fieldsStart + getUint32(bytes, frameStart + FIELDS_LENGTH_OFFSET);
+  if (fieldsEnd > frameEnd) return undefined;
   return {
     kind: bytes[frameStart + KIND_OFFSET] ?? 0,
-    id: getUint32(bytes, frameStart + ID_OFFSET),
-    text: bytes.subarray(textStart, textEnd),
-    data: textEnd === frameEnd ? EMPTY_BYTES : bytes.subarray(textEnd, frameEnd),
+    requestId: getUint32(bytes, frameStart + ID_OFFSET),
+    fields: bytes.subarray(fieldsStart, fieldsEnd),
+    data: fieldsEnd === frameEnd ? EMPTY_BYTES : bytes.subarray(fieldsEnd, frameEnd),
   };
 }

@@ -51,8 +51,8 @@ const SWEEP_INTERVAL_MS = PEER_TIMEOUT_MS / 4;
 const WAITING_BYTES_MAX = 2 * STREAM_FRAME_BYTES_MAX;
 
 /**
- * Two streams for each member, and as many again for senders that are not members yet. At the limit, all streams are
- * closed.
+ * The maximum number of streams: two for each member, and as many again for nodes that are not members yet. At the
+ * limit, all streams are closed.
  */
 const STREAMS_MAX = 4 * MEMBERS_MAX;
 
@@ -60,13 +60,13 @@ const LOST_REPLY: WireReply = { type: 'lost', hello: undefined };
 
 /**
  * Sends pipelined messages over persistent connections. Each peer has two: `bulk` for entries and snapshots, and
- * `prompt` for everything else, so that heartbeats do not wait behind bulk data.
+ * `prompt` for small, urgent messages, so that heartbeats do not wait behind bulk data.
  */
 export class StreamWire implements Wire {
   readonly #dial: Dial;
   readonly #clock: Clock;
   readonly #streams = new Map<string, PeerStream>();
-  #stopSweeping: (() => void) | undefined;
+  #cancelSweepTimer: (() => void) | undefined;
   #isStopped = false;
 
   constructor({ dial, clock }: { readonly dial: Dial; readonly clock: Clock }) {
@@ -84,7 +84,7 @@ export class StreamWire implements Wire {
       return;
     }
     stream.send(wireMessage, { onReply, sentMs: this.#clock.nowMs() });
-    this.#stopSweeping ??= this.#clock.after(SWEEP_INTERVAL_MS, () => this.#sweep());
+    this.#cancelSweepTimer ??= this.#clock.after(SWEEP_INTERVAL_MS, () => this.#sweep());
   }
 
   retain(addresses: readonly PeerAddress[]): void {
@@ -98,7 +98,7 @@ export class StreamWire implements Wire {
 
   async stop(): Promise<void> {
     this.#isStopped = true;
-    this.#stopSweeping?.();
+    this.#cancelSweepTimer?.();
     this.retain([]);
   }
 
@@ -117,7 +117,7 @@ export class StreamWire implements Wire {
     const nowMs = this.#clock.nowMs();
     const hasPendingRequests =
       [...this.#streams.values()].filter((stream) => stream.closeIfTimedOut(nowMs)).length > 0;
-    this.#stopSweeping = hasPendingRequests
+    this.#cancelSweepTimer = hasPendingRequests
       ? this.#clock.after(SWEEP_INTERVAL_MS, () => this.#sweep())
       : undefined;
   }
@@ -131,7 +131,7 @@ interface SendContext {
 interface PendingReply extends Pick<SendContext, 'onReply'> {
   /** Undefined for a greeting. */
   readonly requestType: RequestType | undefined;
-  readonly bytes: number;
+  readonly dataBytes: number;
   readonly deadlineMs: number;
 }
 
@@ -146,7 +146,7 @@ class PeerStream {
   #pendingBytes = 0;
   readonly #writer: FrameWriter;
   #peerHello: Hello | undefined;
-  #nextId = 1;
+  #nextRequestId = 1;
 
   constructor(url: string, dial: Dial) {
     this.url = url;
@@ -162,21 +162,22 @@ class PeerStream {
     // Open the connection with a greeting, because a peer accepts long frames only after it has admitted the sender.
     // Only leaders send bulk data, so in that case the greeting says that it is from a leader.
     const greetingKind = isBulk(message) ? 'leaderGreeting' : 'greeting';
-    if (this.#nextId === 1 && message !== null) this.#writer.write(hello, createFrame(greetingKind, 0));
-    const id = this.#nextId;
-    this.#nextId = (id % 0xffff_ffff) + 1;
+    if (this.#nextRequestId === 1 && message !== null)
+      this.#writer.write(hello, createFrame(greetingKind, 0));
+    const id = this.#nextRequestId;
+    this.#nextRequestId = (id % 0xffff_ffff) + 1;
     const frame = message === null ? createFrame('greeting', id) : toRequestFrame(id, message);
-    const bytes = frame.data.length;
+    const dataBytes = frame.data.length;
     // The request queues behind earlier ones, so its timeout grows with all pending bytes.
-    this.#pendingBytes += bytes;
+    this.#pendingBytes += dataBytes;
     const deadlineMs = sentMs + computeTransferTimeoutMs(PEER_TIMEOUT_MS, this.#pendingBytes);
-    this.#pending.set(id, { onReply, deadlineMs, requestType: message?.type, bytes });
+    this.#pending.set(id, { onReply, deadlineMs, requestType: message?.type, dataBytes });
     this.#writer.write(hello, frame);
   }
 
   /**
-   * Closes the connection if its oldest request has timed out: after a long partition, TCP would wait for minutes.
-   * Returns whether any requests are pending.
+   * Closes the connection if its oldest request has timed out, because TCP could take minutes to recover from a long
+   * partition. Returns whether any requests are pending, not whether it closed.
    */
   closeIfTimedOut(nowMs: number): boolean {
     for (const { deadlineMs } of this.#pending.values()) {
@@ -191,19 +192,23 @@ class PeerStream {
   }
 
   #receive(bytes: Uint8Array): void {
-    if (!this.#reader.push(bytes, (each) => this.#handleFrame(each))) this.close();
+    if (!this.#reader.push(bytes, (frame) => this.#handleFrame(frame))) this.close();
   }
 
+  /**
+   * Handles a frame from the peer. Returns false if the connection must be closed: its hello is invalid or does not
+   * match the certificate.
+   */
   #handleFrame(frame: StreamFrame): boolean {
     const kind = FRAME_KINDS[frame.kind];
     if (kind === 'hello') {
-      this.#peerHello = parseHello(decodeUtf8(frame.text));
+      this.#peerHello = parseHello(decodeUtf8(frame.fields));
       const { certifiedId = this.#peerHello?.id } = this.#stream;
       return this.#peerHello !== undefined && this.#peerHello.id === certifiedId;
     }
-    const pending = this.#pending.get(frame.id);
-    this.#pending.delete(frame.id);
-    this.#pendingBytes -= pending?.bytes ?? 0;
+    const pending = this.#pending.get(frame.requestId);
+    this.#pending.delete(frame.requestId);
+    this.#pendingBytes -= pending?.dataBytes ?? 0;
     pending?.onReply(decodeReplyFrame(kind, frame, pending.requestType, this.#peerHello));
     return true;
   }
@@ -246,14 +251,14 @@ export function serveStream(
   const handleFrame = (frame: StreamFrame): boolean => {
     const kind = FRAME_KINDS[frame.kind];
     if (kind === 'hello') {
-      peerHello = parseHello(decodeUtf8(frame.text));
+      peerHello = parseHello(decodeUtf8(frame.fields));
       return peerHello !== undefined;
     }
     const message = peerHello === undefined ? undefined : decodeRequestFrame(kind, frame, peerHello.id);
     if (peerHello === undefined || message === undefined) return false;
     const isFromLeader = kind === 'leaderGreeting';
     receive({ hello: peerHello, message, isFromLeader, certifiedId: stream.certifiedId }, (reply) =>
-      sendReply(frame.id, reply),
+      sendReply(frame.requestId, reply),
     );
     return true;
   };
@@ -264,7 +269,7 @@ export function serveStream(
         const waitingBytesMax = isAdmitted ? WAITING_BYTES_MAX : SMALL_BODY_BYTES_MAX;
         if (stream.waitingBytes > waitingBytesMax || !reader.push(bytes, handleFrame)) stream.close();
       } catch (error) {
-        // No client may crash the process.
+        // Close only this connection: a bad client must not crash the process.
         events.onError?.(error);
         stream.close();
       }
@@ -303,8 +308,13 @@ function isBulk(message: Request | null): boolean {
   );
 }
 
-function createFrame(kind: FrameKind, id: number, text = EMPTY_BYTES, data = EMPTY_BYTES): StreamFrame {
-  return { kind: FRAME_KINDS.indexOf(kind), id, text, data };
+function createFrame(
+  kind: FrameKind,
+  requestId: number,
+  fields = EMPTY_BYTES,
+  data = EMPTY_BYTES,
+): StreamFrame {
+  return { kind: FRAME_KINDS.indexOf(kind), requestId, fields, data };
 }
 
 /**
@@ -325,7 +335,7 @@ function toRequestFrame(id: number, message: Request): StreamFrame {
 /** Decodes the request in a frame. Returns null for a greeting, and undefined if the frame is malformed. */
 function decodeRequestFrame(
   kind: FrameKind | undefined,
-  { text, data }: StreamFrame,
+  { fields, data }: StreamFrame,
   sender: NodeId,
 ): Request | null | undefined {
   switch (kind) {
@@ -335,16 +345,16 @@ function decodeRequestFrame(
     case 'requestVote':
     case 'preVote':
     case 'timeoutNow':
-      return decodeRequest(kind, text);
+      return decodeRequest(kind, fields);
     case 'installSnapshot': {
-      const message = decodeRequest(kind, text);
+      const message = decodeRequest(kind, fields);
       return message?.type === kind ? { ...message, data } : undefined;
     }
     case 'appendEntries': {
       const { entries, stopReason } = decodeEntries(data);
       if (stopReason !== 'complete') return undefined;
       cacheFrames(entries, data);
-      return decodeAppendHeader(text, sender, entries);
+      return decodeAppendHeader(fields, sender, entries);
     }
     default:
       return undefined;
@@ -370,19 +380,19 @@ function toReplyFrame(id: number, reply: WireReply): StreamFrame {
 
 function decodeReplyFrame(
   kind: FrameKind | undefined,
-  { text }: StreamFrame,
+  { fields }: StreamFrame,
   requestType: RequestType | undefined,
   hello: Hello | undefined,
 ): WireReply {
   if (hello === undefined) return LOST_REPLY;
   if (kind === 'refused') {
-    const [problemName = '', ...reasonWords] = decodeUtf8(text).split(' ');
-    const problem = ADMISSION_PROBLEMS.find((each) => each === problemName);
+    const [problemName = '', ...reasonWords] = decodeUtf8(fields).split(' ');
+    const problem = ADMISSION_PROBLEMS.find((knownProblem) => knownProblem === problemName);
     return problem === undefined
       ? { type: 'lost', hello }
       : { type: 'refused', hello, problem, reason: reasonWords.join(' ') };
   }
-  const response = decodeResponseText(kind, text, requestType);
+  const response = decodeResponseFields(kind, fields, requestType);
   return response === undefined ? { type: 'lost', hello } : { type: 'answered', hello, response };
 }
 
@@ -390,12 +400,12 @@ function decodeReplyFrame(
  * Decodes the response to a request of this type. Returns null for the response to a greeting, and undefined if it is
  * malformed.
  */
-function decodeResponseText(
+function decodeResponseFields(
   kind: FrameKind | undefined,
-  text: Uint8Array,
+  fields: Uint8Array,
   requestType: RequestType | undefined,
 ): Response | null | undefined {
-  if (kind === 'succeeded' && requestType === 'appendEntries') return decodeAppendSuccess(text);
+  if (kind === 'succeeded' && requestType === 'appendEntries') return decodeAppendSuccess(fields);
   if (kind !== 'answered') return undefined;
-  return requestType === undefined ? null : decodeResponse(requestType, text);
+  return requestType === undefined ? null : decodeResponse(requestType, fields);
 }

@@ -69,5 +69,5 @@ export interface StreamEvents {
 /** Connects to the node at a base URL. Writes are buffered until the connection is established. */
 export type Dial = (url: string, events: StreamEvents) => Stream;
 
-/** Takes over an incoming connection from a peer. */
+/** Attaches event handlers to an incoming connection, and returns it as a `Stream`. */
 export type Accept = (events: StreamEvents) => Stream;

@@ -1,10 +1,10 @@
 import { areBytesEqual } from '../../../src/lib/bytes.ts';
 import type {
-  Committed,
+  CommittedRange,
   Effects,
   HardState,
   Outcome,
-  Outgoing,
+  OutgoingMessage,
   Persist,
 } from '../../../src/raft/core/effects.ts';
 import { getTermAt } from '../../../src/raft/core/log.ts';
@@ -135,7 +135,7 @@ export class Invariants implements SandboxObserver {
   }
 
   /** A vote that leaves a node is on its disk (figure 2: "updated on stable storage before responding"). */
-  sent(node: SandboxNode, { to, message }: Outgoing): void {
+  sent(node: SandboxNode, { to, message }: OutgoingMessage): void {
     if (message.type !== 'requestVoteResponse' || !message.voteGranted) return;
     const { currentTerm, votedFor } = node.durable.hardState;
     const isDurable = currentTerm > message.term || (currentTerm === message.term && votedFor === to);
@@ -305,7 +305,7 @@ export class Invariants implements SandboxObserver {
   }
 
   /** What may be applied is on the own disk. */
-  #checkApplicable(node: SandboxNode, { from, through, entries }: Committed): void {
+  #checkApplicable(node: SandboxNode, { from, through, entries }: CommittedRange): void {
     const own = node.durable.entries[through - 1];
     const agreed = this.committed.get(through)?.entry;
     check(

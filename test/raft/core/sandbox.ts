@@ -1,7 +1,7 @@
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { concatBytes, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { createCore } from '../../../src/raft/core/create-core.ts';
-import type { Effects, Outgoing, Persist } from '../../../src/raft/core/effects.ts';
+import type { Effects, OutgoingMessage, Persist } from '../../../src/raft/core/effects.ts';
 import type { Input } from '../../../src/raft/core/inputs.ts';
 import type { InstallSnapshot } from '../../../src/raft/core/messages.ts';
 import type { CoreLimits, CoreState } from '../../../src/raft/core/state.ts';
@@ -24,7 +24,7 @@ import {
 /** A write that the disk has been given and has not finished, and the messages that wait for it. */
 export interface PendingWrite {
   readonly persist: Persist | null;
-  readonly afterPersist: readonly Outgoing[];
+  readonly afterPersist: readonly OutgoingMessage[];
 }
 
 /** What the disk has found for a peer, and not told the core yet. */
@@ -60,7 +60,7 @@ export interface SandboxNode {
   commitHint: LogIndex;
 }
 
-export interface InTransit extends Outgoing {
+export interface InTransit extends OutgoingMessage {
   readonly from: NodeId;
 }
 
@@ -85,7 +85,7 @@ export interface SandboxObserver {
   /** A write has reached the disk. */
   written(node: SandboxNode, write: PendingWrite): void;
   /** A message leaves a node. */
-  sent(node: SandboxNode, outgoing: Outgoing): void;
+  sent(node: SandboxNode, outgoing: OutgoingMessage): void;
 }
 
 const LIMITS: Omit<CoreLimits, 'windowBytesMax' | 'appendEntriesMax'> = {
@@ -419,7 +419,7 @@ export class Sandbox {
     if (persist !== null) this.input(node.id, { type: 'persisted', sequence: persist.sequence });
   }
 
-  #send(node: SandboxNode, messages: readonly Outgoing[]): void {
+  #send(node: SandboxNode, messages: readonly OutgoingMessage[]): void {
     for (const message of messages) {
       this.#options.observer.sent(node, message);
       if (this.isConnected(node.id, message.to)) this.wire.push({ ...message, from: node.id });

@@ -3,7 +3,7 @@ import { requirePresent } from '../../../src/lib/assert.ts';
 import { LOCK_WAITS_MAX } from '../../../src/lib/limits.ts';
 import { LeaseExpiry } from '../../../src/raft/kv/lease-expiry.ts';
 import { LeaseTable } from '../../../src/raft/kv/lease-table.ts';
-import { LockWaits } from '../../../src/raft/kv/lock-waits.ts';
+import { LockWaiters } from '../../../src/raft/kv/lock-waits.ts';
 import { logIndex, term } from '../../../src/raft/model/brands.ts';
 import { SimClock } from '../../../src/testing/sim/world/clock.ts';
 import { measureHeap } from '../../support/heap.ts';
@@ -33,7 +33,7 @@ it('a node lets only so many requests wait for a lock, but still answers its hol
   const claim = { lock: 'job', owner: 'ann', slots: 1 };
   for (const index of [1, 2]) leaseTable.begin({ ttlMs: 60_000, claim }, { index, timeMs: 0 });
   const getLastApplied = () => logIndex(2);
-  const waits = new LockWaits({ clock: new SimClock(), machine: { leaseTable }, getLastApplied });
+  const waits = new LockWaiters({ clock: new SimClock(), machine: { leaseTable }, getLastApplied });
   for (let count = 0; count < LOCK_WAITS_MAX; count++) void waits.waitWhileQueued(2, 1_000);
 
   const [waiter, holder] = [waits.waitWhileQueued(2, 1_000), waits.waitWhileQueued(1, 1_000)];

@@ -1,27 +1,27 @@
 import { describe, expect, it } from 'vitest';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
-import { createMachine, MACHINE_NAMES } from '../../../src/raft/create-machine.ts';
+import { createBuiltInMachine, MACHINE_NAMES } from '../../../src/raft/create-machine.ts';
 import { logIndex } from '../../../src/raft/model/brands.ts';
 import { stateOf } from '../../support/state-of.ts';
 
 describe('the machines that are built in', () => {
   it('are made by name, each new one in its first state', () => {
     for (const name of MACHINE_NAMES) {
-      const machine = createMachine(name);
+      const machine = createBuiltInMachine(name);
       const first = stateOf(machine);
       machine.apply(logIndex(1), encodeUtf8('put a 1'));
-      expect(stateOf(createMachine(name))).toEqual(first);
+      expect(stateOf(createBuiltInMachine(name))).toEqual(first);
     }
   });
 
   it('are the only ones: another name is refused with the names that there are', () => {
-    expect(() => createMachine('vk')).toThrow(
+    expect(() => createBuiltInMachine('vk')).toThrow(
       expect.objectContaining({ code: 'usage', suggestions: ['--machine kv', '--machine echo'] }),
     );
   });
 
   it('echo answers each command and each query with itself', () => {
-    const machine = createMachine('echo');
+    const machine = createBuiltInMachine('echo');
     const bytes = Uint8Array.of(0, 255, 7);
     expect(machine.apply(logIndex(1), bytes)).toEqual(bytes);
     expect(machine.query(bytes)).toEqual(bytes);

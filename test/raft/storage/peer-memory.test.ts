@@ -18,7 +18,7 @@ const FIRST = {
 const SECOND = { ...FIRST, incarnation: 'second' };
 
 async function memoryOn(disk: FakeDisk): Promise<DiskPeerMemory> {
-  return await DiskPeerMemory.open(disk.mount());
+  return await DiskPeerMemory.load(disk.mount());
 }
 
 describe('what a node remembers of its peers', () => {
@@ -51,7 +51,7 @@ describe('what a node remembers of its peers', () => {
     const mounted = disk.mount();
     const file = await mounted.open('peers', { create: true });
     await file?.pwrite(0, encodeUtf8('{"peers":{"1":"forged"},"checksum":"00000000"}'));
-    const memory = await DiskPeerMemory.open(mounted);
+    const memory = await DiskPeerMemory.load(mounted);
     expect(memory.recall(ONE)).toBeUndefined();
     expect(memory.warning).toContain('its checksum does not match');
   });

@@ -12,7 +12,7 @@ function verdict(change: Parameters<typeof helloOf>[1], view: Partial<AdmissionC
     clusterLevel: 0,
     member: { id: nodeId('2'), url: 'http://two', incarnation: null },
     remembered: helloOf('2'),
-    atItsAddress: undefined,
+    processAtAddress: undefined,
     isFromLeader: false,
     isResponse: false,
     ...view,
@@ -35,12 +35,12 @@ it('a program that does not know the level of the cluster is refused, and one th
 it('a process that was started on newer data is admitted, unless another one answers at its address', () => {
   const restarted = { startCount: 2, run: 'new' };
   expect(verdict(restarted)).toBe('unclear');
-  expect(verdict(restarted, { atItsAddress: 'it' })).toBe('admitted');
-  expect(verdict(restarted, { atItsAddress: 'another process' })).toBe('outdated');
+  expect(verdict(restarted, { processAtAddress: 'it' })).toBe('admitted');
+  expect(verdict(restarted, { processAtAddress: 'another process' })).toBe('outdated');
 });
 
 it('a process that was started on an older copy of its data is not admitted', () => {
-  const view = { atItsAddress: 'it' } as const;
+  const view = { processAtAddress: 'it' } as const;
   expect(verdict({ startCount: 1, run: 'new' }, view)).toBe('outdated');
   expect(verdict({ startCount: 2, run: 'new', term: term(0) }, view)).toBe('outdated');
   expect(verdict({ startCount: 2, run: 'new', lastIndex: logIndex(9) }, view)).toBe('outdated');
@@ -49,29 +49,29 @@ it('a process that was started on an older copy of its data is not admitted', ()
 it('a member with another data directory is not admitted, unless it leads and answers at its address', () => {
   const wiped = { incarnation: 'new', run: 'new' };
   expect(verdict(wiped)).toBe('replaced');
-  expect(verdict(wiped, { atItsAddress: 'it' })).toBe('replaced');
+  expect(verdict(wiped, { processAtAddress: 'it' })).toBe('replaced');
   expect(verdict(wiped, { isFromLeader: true })).toBe('unclear');
-  expect(verdict(wiped, { isFromLeader: true, atItsAddress: 'it' })).toBe('admitted');
-  expect(verdict(wiped, { isFromLeader: true, atItsAddress: 'another process' })).toBe('replaced');
+  expect(verdict(wiped, { isFromLeader: true, processAtAddress: 'it' })).toBe('admitted');
+  expect(verdict(wiped, { isFromLeader: true, processAtAddress: 'another process' })).toBe('replaced');
 });
 
 it('a node that has rejoined in a change that was missed may ask, but its answers are not those of the old member', () => {
   const rejoined = { incarnation: 'new', run: 'new', memberAt: logIndex(OWN.commitIndex + 1) };
   expect(verdict(rejoined)).toBe('unclear');
-  expect(verdict(rejoined, { atItsAddress: 'it' })).toBe('admitted');
-  expect(verdict(rejoined, { atItsAddress: 'it', isResponse: true })).toBe('unclear');
-  expect(verdict(rejoined, { atItsAddress: 'another process' })).toBe('replaced');
+  expect(verdict(rejoined, { processAtAddress: 'it' })).toBe('admitted');
+  expect(verdict(rejoined, { processAtAddress: 'it', isResponse: true })).toBe('unclear');
+  expect(verdict(rejoined, { processAtAddress: 'another process' })).toBe('replaced');
 });
 
 it('a node that was a member before the present one is refused', () => {
   const former = { incarnation: 'old', run: 'new', memberAt: OWN.commitIndex };
-  expect(verdict(former, { atItsAddress: 'it' })).toBe('replaced');
+  expect(verdict(former, { processAtAddress: 'it' })).toBe('replaced');
 });
 
 it('the configuration counts for more than what was remembered', () => {
   const member = { id: nodeId('2'), url: 'http://two', incarnation: 'new' };
   expect(
-    verdict({ incarnation: 'new', run: 'new', lastIndex: logIndex(0) }, { member, atItsAddress: 'it' }),
+    verdict({ incarnation: 'new', run: 'new', lastIndex: logIndex(0) }, { member, processAtAddress: 'it' }),
   ).toBe('admitted');
   expect(verdict({}, { member })).toBe('replaced');
 });
@@ -79,8 +79,8 @@ it('the configuration counts for more than what was remembered', () => {
 it('a node that is not a member is admitted if it answers at its address: this configuration may be old', () => {
   const view = { member: undefined, remembered: undefined };
   expect(verdict({}, view)).toBe('unclear');
-  expect(verdict({}, { ...view, atItsAddress: 'it' })).toBe('admitted');
-  expect(verdict({}, { ...view, atItsAddress: 'another process' })).toBe('stranger');
+  expect(verdict({}, { ...view, processAtAddress: 'it' })).toBe('admitted');
+  expect(verdict({}, { ...view, processAtAddress: 'another process' })).toBe('stranger');
 });
 
 it('nodes that cannot work together are told apart', () => {

@@ -26,7 +26,7 @@ async function openStream(options: Partial<TestNodeOptions> = {}) {
   socket.write(`CONNECT ${STREAM_TARGET} HTTP/1.1\r\nHost: a\r\n\r\n`);
   await connected;
   const send = (kind: number, text: string, data = EMPTY_BYTES) =>
-    socket.write(encodeStreamFrame({ kind, id: 1, text: encodeUtf8(text), data }));
+    socket.write(encodeStreamFrame({ kind, requestId: 1, fields: encodeUtf8(text), data }));
   return { node, socket, closed, send };
 }
 

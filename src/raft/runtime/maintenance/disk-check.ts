@@ -4,9 +4,7 @@ import type { Clock, LogStore } from '../../ports.ts';
 /** A disk that has completed a write within this time is not tested. */
 const RECENT_WRITE_MS = 3_000;
 
-/**
- * How long `run` waits for a test write. It is longer than the time after which the health rules report a stuck disk.
- */
+/** How long `run` waits for a test write. It exceeds the threshold at which the health rules report a stuck disk. */
 const TEST_WAIT_MS = 1_100;
 
 /**
@@ -16,8 +14,8 @@ const TEST_WAIT_MS = 1_100;
 export class DiskCheck {
   readonly #store: Pick<LogStore, 'writeAgain'>;
   readonly #clock: Clock;
-  #testStartedMs: number | null = null;
-  #lastTestFinishedMs = Number.NEGATIVE_INFINITY;
+  #testStartedAtMs: number | null = null;
+  #lastTestFinishedAtMs = Number.NEGATIVE_INFINITY;
   #failure: string | undefined;
 
   constructor({ store, clock }: { readonly store: Pick<LogStore, 'writeAgain'>; readonly clock: Clock }) {
@@ -27,7 +25,7 @@ export class DiskCheck {
 
   /** How long the running test has taken so far; 0 if none is running. */
   get elapsedMs(): number {
-    return this.#testStartedMs === null ? 0 : this.#clock.nowMs() - this.#testStartedMs;
+    return this.#testStartedAtMs === null ? 0 : this.#clock.nowMs() - this.#testStartedAtMs;
   }
 
   /** Why the last test failed, as a sentence without its full stop. */
@@ -36,36 +34,36 @@ export class DiskCheck {
   }
 
   /**
-   * Tests the disk unless it has written recently. Resolves when the test finishes, or after `TEST_WAIT_MS`.
-   * `idleForMs` is the time since the disk's last write.
+   * Tests the disk unless it has completed a write or a test recently. Resolves when the test finishes, or after
+   * `TEST_WAIT_MS`.
    */
-  async run(idleForMs: number): Promise<void> {
+  async run(lastWriteAgeMs: number): Promise<void> {
     const nowMs = this.#clock.nowMs();
     // A successful write since the last test clears that test's failure.
-    if (idleForMs < nowMs - this.#lastTestFinishedMs) this.#failure = undefined;
+    if (lastWriteAgeMs < nowMs - this.#lastTestFinishedAtMs) this.#failure = undefined;
     if (
-      this.#testStartedMs !== null ||
-      Math.min(idleForMs, nowMs - this.#lastTestFinishedMs) < RECENT_WRITE_MS
+      this.#testStartedAtMs !== null ||
+      Math.min(lastWriteAgeMs, nowMs - this.#lastTestFinishedAtMs) < RECENT_WRITE_MS
     )
       return;
-    this.#testStartedMs = nowMs;
+    this.#testStartedAtMs = nowMs;
     await new Promise<void>((resolve) => {
       const cancelTimer = this.#clock.after(TEST_WAIT_MS, resolve);
-      void this.#writeTestData().finally(() => {
+      void this.#runTestWrite().finally(() => {
         cancelTimer();
         resolve();
       });
     });
   }
 
-  async #writeTestData(): Promise<void> {
+  async #runTestWrite(): Promise<void> {
     try {
       await this.#store.writeAgain?.();
       this.#failure = undefined;
     } catch (error) {
       this.#failure = toRaftError(error).message.replace(/\.$/, '');
     }
-    this.#testStartedMs = null;
-    this.#lastTestFinishedMs = this.#clock.nowMs();
+    this.#testStartedAtMs = null;
+    this.#lastTestFinishedAtMs = this.#clock.nowMs();
   }
 }

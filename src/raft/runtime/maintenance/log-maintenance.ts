@@ -13,7 +13,7 @@ export class LogMaintenance {
   readonly #store: Pick<LogStore, 'saveCommitHint' | 'isFindable'>;
   readonly #logger: Logger;
   #savedCommitIndex: LogIndex = INDEX_ZERO;
-  #isLost = false;
+  #isLogMissing = false;
 
   constructor(
     core: Pick<CoreState, 'reportedCommitIndex'>,
@@ -26,8 +26,8 @@ export class LogMaintenance {
   }
 
   /** Whether the log files were deleted or replaced while the node was running. */
-  get isLost(): boolean {
-    return this.#isLost;
+  get isLogMissing(): boolean {
+    return this.#isLogMissing;
   }
 
   async saveCommitHintIfChanged(): Promise<void> {
@@ -52,13 +52,13 @@ export class LogMaintenance {
    * last copy of the state.
    */
   async checkFiles(): Promise<void> {
-    const wasLost = this.#isLost;
+    const wasLogMissing = this.#isLogMissing;
     try {
-      this.#isLost = (await this.#store.isFindable?.()) === false;
+      this.#isLogMissing = (await this.#store.isFindable?.()) === false;
     } catch {
       // The check is inconclusive, for example because too many files are open.
     }
-    if (this.#isLost && !wasLost)
+    if (this.#isLogMissing && !wasLogMissing)
       this.#logger.warn(
         'The log of this node was deleted or replaced while it runs. What it knows is gone when it stops.',
       );

@@ -42,6 +42,7 @@ export class Scrubber {
       for (;;) {
         await this.#pause(PASS_PAUSE_MS);
         await this.#scrubLog();
+        // `scrub` returns false if the snapshot was damaged.
         if (await snapshots.scrub(() => this.#pause(CHUNK_PAUSE_MS))) continue;
         logger.warn('The newest snapshot is damaged. The node saves another one.');
         snapshotter.replaceDamaged();
@@ -73,12 +74,12 @@ export class Scrubber {
 
   #pause(durationMs: number): Promise<void> {
     return new Promise((resolve, reject) => {
-      const rejectAsStopped = (): void => reject(new RaftError('stopping', 'The node has stopped.'));
-      if (this.#isStopped) return rejectAsStopped();
+      const rejectWithStopping = (): void => reject(new RaftError('stopping', 'The node has stopped.'));
+      if (this.#isStopped) return rejectWithStopping();
       const cancelTimer = this.#deps.clock.after(durationMs, resolve);
       this.#abortPause = () => {
         cancelTimer();
-        rejectAsStopped();
+        rejectWithStopping();
       };
     });
   }

@@ -2,7 +2,7 @@ import { createOtherVersionError, RaftError } from '../../../lib/errors.ts';
 import { SNAPSHOT_CHUNK_BYTES } from '../../../lib/limits.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import type { InstallSnapshot } from '../../core/messages.ts';
-import { containsEntry } from '../../core/snapshots.ts';
+import { hasCommittedEntry } from '../../core/snapshots.ts';
 import type { CoreState } from '../../core/state.ts';
 import type { SnapshotStore } from '../../ports.ts';
 import type { CoreDriver } from '../core-driver.ts';
@@ -41,24 +41,24 @@ export class SnapshotTransfer {
   }
 
   /**
-   * Writes the chunk of an incoming InstallSnapshot. Returns the message without its data, with `offset` set to where
-   * the next chunk must start.
+   * Writes the chunk of an incoming InstallSnapshot. Returns the message for the core: without its data, and with
+   * `offset` set to where the next chunk must start. A chunk of a stale term or an unneeded snapshot is ignored.
    */
   async storeChunk(message: InstallSnapshot): Promise<InstallSnapshot> {
     const { core } = this.#deps;
     const { term, leaderId, lastIncludedIndex: index, lastIncludedTerm, offset } = message;
-    if (term < core.currentTerm || containsEntry(core, index, lastIncludedTerm))
+    if (term < core.currentTerm || hasCommittedEntry(core, index, lastIncludedTerm))
       return { ...message, data: NO_DATA };
     // Drop the chunk while another is being written. The leader will resend it.
     if (this.#isWriting) return { ...message, data: NO_DATA };
     const transferKey = `${leaderId}/${term}/${index}`;
     if (this.#transferKey !== transferKey) this.#receivedBytes = 0;
     this.#transferKey = transferKey;
-    // A message may arrive twice, or late.
+    // Write only the expected chunk: a message may be duplicated or reordered.
     if (offset === this.#receivedBytes) {
       this.#isWriting = true;
-      // If the write throws, the count stays 0 and the file is sent again from its start. Continuing is unsafe: a
-      // second fsync can succeed even though the first one dropped the data.
+      // Reset the count first, so that a failed write restarts the transfer. Resuming would be unsafe: a second fsync
+      // can succeed even though the first one dropped the data.
       this.#receivedBytes = 0;
       try {
         this.#receivedBytes = await this.#writeChunk(message);
@@ -69,7 +69,10 @@ export class SnapshotTransfer {
     return { ...message, offset: this.#receivedBytes, data: NO_DATA };
   }
 
-  /** Writes a chunk, or completes the file if the chunk is empty. Returns the number of bytes received so far. */
+  /**
+   * Writes a chunk, or completes the file if the chunk is empty. Returns the number of bytes received so far, or 0 to
+   * restart the transfer of a damaged file.
+   */
   async #writeChunk({ lastIncludedIndex: index, offset, data }: InstallSnapshot): Promise<number> {
     const { core, snapshots, clusterId, logger, driver } = this.#deps;
     if (data.length > 0) {

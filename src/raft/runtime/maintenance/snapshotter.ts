@@ -28,7 +28,10 @@ export interface SnapshotterDeps {
   readonly clusterId: string;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The minimum bytes of log between two snapshots. A large state needs more: see `computeSnapshotIntervalBytes`. */
+  /**
+   * The usual minimum of log bytes between two snapshots. A large state raises it (see
+   * `computeSnapshotIntervalBytes`), and low disk space lowers it.
+   */
   readonly logBytesMin: number;
   readonly lastSnapshotBytes: number;
 }
@@ -36,15 +39,15 @@ export interface SnapshotterDeps {
 /**
  * Takes periodic snapshots of the state machine, so that old log entries can be deleted and a restart is fast (§7).
  *
- * On a small or almost full disk, it takes snapshots more often and retains only one. Space for the next snapshot and
- * some log is reserved, because without a snapshot no disk space could ever be freed.
+ * On a small or almost full disk, it takes snapshots more often and retains only one. It keeps a reserve of disk
+ * space for the next snapshot and some log growth, because only a snapshot allows log space to be freed.
  */
 export class Snapshotter {
   readonly #deps: SnapshotterDeps;
   #lastSnapshotBytes: number;
   #appliedBytesAtSnapshot = 0;
   #isSaving = false;
-  /** Whether the last attempt failed. The next measurement of the free space allows a retry. */
+  /** Whether the last attempt failed. It blocks further attempts until the next `checkSpace`. */
   #hasFailed = false;
 
   constructor(deps: SnapshotterDeps) {
@@ -53,8 +56,8 @@ export class Snapshotter {
   }
 
   /**
-   * The free disk space beyond the reserve; infinite if unknown. Negative while the reserve is in use, and negative
-   * infinity if the reserve is nearly exhausted.
+   * The free disk space minus the estimated size of the next snapshot and `DISK_RESERVE_BYTES`; infinite if unknown.
+   * Negative infinity if less than a quarter of `DISK_RESERVE_BYTES` is free.
    */
   get spareBytes(): number {
     if (this.#deps.freeSpace.bytes < DISK_RESERVE_BYTES / 4) return Number.NEGATIVE_INFINITY;
@@ -87,17 +90,18 @@ export class Snapshotter {
     this.takeIfDue();
   }
 
-  /** Takes a snapshot if one is due. Call it only between two commands. */
+  /** Takes a snapshot if one is due. Must not be called while an entry is being applied. */
   takeIfDue(): void {
     const { core, applier, machine, logBytesMin } = this.#deps;
-    const logBytes = this.#getLogBytesSinceSnapshot();
-    if (this.#isSaving || this.#hasFailed || logBytes === 0 || !machine.canSnapshot) return;
+    const newLogBytes = this.#getLogBytesSinceSnapshot();
+    if (this.#isSaving || this.#hasFailed || newLogBytes === 0 || !machine.canSnapshot) return;
     const intervalBytes = computeSnapshotIntervalBytes(
       machine.stateBytes ?? this.#lastSnapshotBytes,
       logBytesMin,
     );
+    // On a tight disk, take the snapshot early: once the new log reaches half of the spare space.
     const halfSpareBytes = this.spareBytes / 2;
-    if (logBytes < Math.min(intervalBytes, halfSpareBytes)) return;
+    if (newLogBytes < Math.min(intervalBytes, halfSpareBytes)) return;
     // A joining node does not know the members until it has applied a configuration.
     const hasMembers = applier.position.configuration.configuration.voters.length > 0;
     if (!hasMembers || isSendingSnapshot(core)) return;
@@ -123,7 +127,8 @@ export class Snapshotter {
       if (chunks === undefined) return;
       const snapshot = { clusterId, ...position };
       const { bytes, coveredThrough } = await snapshots.save(snapshot, chunks, {
-        // How many snapshots to retain. Decided late, because a peer may have started to receive the previous one.
+        // The number of snapshots to retain. It is a callback, because a transfer of the previous one may start
+        // during the save.
         kept: () => (isLowOnSpace && !isSendingSnapshot(core) ? 1 : RETAINED_SNAPSHOTS),
         pause: createPacer(clock),
       });
@@ -145,9 +150,9 @@ export class Snapshotter {
 }
 
 /**
- * Returns the bytes of log between two snapshots. A snapshot of a large state is slow, so the interval aims at four
- * times the state's size. It is capped at `4 * logBytesMin`, so that the next start does not replay too much, but is
- * never less than the state's size or `logBytesMin`.
+ * Returns the bytes of log between two snapshots: four times the state's size, because a large snapshot is slow, but
+ * at most `4 * logBytesMin`, to keep replay at startup short. In any case at least the state's size and
+ * `logBytesMin`.
  */
 function computeSnapshotIntervalBytes(stateBytes: number, logBytesMin: number): number {
   return Math.max(logBytesMin, stateBytes, Math.min(4 * stateBytes, 4 * logBytesMin));
@@ -158,10 +163,10 @@ function computeSnapshotIntervalBytes(stateBytes: number, logBytesMin: number): 
  * at about the same time, so without pauses they would delay every write.
  */
 function createPacer(clock: Clock): () => Promise<void> {
-  let resumedMs = clock.nowMs();
+  let resumedAtMs = clock.nowMs();
   return async () => {
-    const pauseMs = Math.min(PAUSE_RATIO * (clock.nowMs() - resumedMs), PAUSE_MS_MAX);
+    const pauseMs = Math.min(PAUSE_RATIO * (clock.nowMs() - resumedAtMs), PAUSE_MS_MAX);
     await sleepOnClock(clock, pauseMs);
-    resumedMs = clock.nowMs();
+    resumedAtMs = clock.nowMs();
   };
 }

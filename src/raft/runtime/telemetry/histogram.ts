@@ -5,7 +5,7 @@ import { LATENCY_BOUNDS_MS, type Latency, type RecentLatency } from '../../stats
 export const RECENT_SECONDS = 5;
 export const HISTORY_SECONDS = 60;
 
-/** The count of each bucket since the start, as of the end of one second. */
+/** The cumulative count of each bucket, captured at the end of one second. */
 interface BucketTotals {
   readonly counts: Float64Array;
   /** The longest duration recorded in that second. */
@@ -42,10 +42,10 @@ export class Histogram {
   }
 
   getRecentLatency(): RecentLatency {
-    const maxima = this.#totalsBySecond.slice(-RECENT_SECONDS).map(({ maxMs }) => maxMs);
+    const perSecondMaxMs = this.#totalsBySecond.slice(-RECENT_SECONDS).map(({ maxMs }) => maxMs);
     return summarizeInterval(this.#totalsBySecond.at(-RECENT_SECONDS - 1), {
       counts: this.#counts,
-      maxMs: Math.max(this.#currentSecondMaxMs, ...maxima),
+      maxMs: Math.max(this.#currentSecondMaxMs, ...perSecondMaxMs),
     });
   }
 
@@ -53,7 +53,7 @@ export class Histogram {
   listP99PerSecond(): readonly (number | null)[] {
     return this.#totalsBySecond
       .slice(1)
-      .map((second, i) => summarizeInterval(this.#totalsBySecond[i], second).p99Ms);
+      .map((totals, i) => summarizeInterval(this.#totalsBySecond[i], totals).p99Ms);
   }
 }
 
@@ -68,14 +68,14 @@ function summarizeInterval(before: BucketTotals | undefined, { counts, maxMs }: 
 
 /** Estimates the duration at position `rank` in ascending order, by interpolating within its bucket. */
 function interpolateAtRank(rank: number, counts: Float64Array, maxMs: number): number {
-  let countBelow = 0;
+  let samplesBelow = 0;
   for (const [bucket, count] of counts.entries()) {
-    if (count > 0 && countBelow + count >= rank) {
+    if (count > 0 && samplesBelow + count >= rank) {
       const lowerMs = LATENCY_BOUNDS_MS[bucket - 1] ?? 0;
       const upperMs = LATENCY_BOUNDS_MS[bucket] ?? maxMs;
-      return Math.min(maxMs, lowerMs + ((upperMs - lowerMs) * (rank - countBelow)) / count);
+      return Math.min(maxMs, lowerMs + ((upperMs - lowerMs) * (rank - samplesBelow)) / count);
     }
-    countBelow += count;
+    samplesBelow += count;
   }
   return maxMs;
 }

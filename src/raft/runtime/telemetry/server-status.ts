@@ -2,7 +2,7 @@
 // events.
 
 import type { LeaderHint } from '../../../lib/errors.ts';
-import { findMembershipIndex, isProven } from '../../core/abstention.ts';
+import { findMembershipIndex, isDataConfirmed } from '../../core/abstention.ts';
 import {
   getLatestConfiguration,
   isConfigurationCommitted,
@@ -51,9 +51,10 @@ export function buildServerStatus(server: {
     lastIndex: core.log.lastIndex,
     commitIndex: core.commitIndex,
     lastApplied: applier.lastApplied,
-    // An index, despite its name: clients of the first release use it as an opaque value to open a session.
+    // A log index, despite its name: clients of the first release only pass the value back to open a session.
     logTimeMs: applier.lastApplied,
     isOutdated: outdatedBy !== undefined,
+    // `outdatedBy` is the node that detected this node's data loss. It is reported only if it is a peer.
     ...(outdatedBy === undefined || outdatedBy === core.options.id ? {} : { outdatedBy }),
     level: applier.level,
     levelMax: core.options.levelMax,
@@ -112,7 +113,8 @@ function getConfigurationPhase(core: CoreState): ConfigurationPhase {
   if (configuration.oldVoters !== null) return 'joint';
   if (isConfigurationCommitted(core)) return change === null ? 'stable' : 'catching-up';
   const previous = configurations.at(-2)?.configuration;
-  // Not committed yet: a change of learners or addresses (`adjusting`), or C_new after a joint configuration (`new`).
+  // The latest configuration is uncommitted. After a joint configuration it is C_new (`new`); otherwise it changes
+  // only learners or addresses (`adjusting`).
   return previous?.oldVoters === null ? 'adjusting' : 'new';
 }
 
@@ -124,13 +126,13 @@ export function buildNodeProgress(core: CoreState, stateHashes: NodeProgress['st
   const { durableTerm, durableIndex, abstainThrough, snapshot } = core;
   return {
     term: durableTerm,
-    // Include the snapshot: while a leader's snapshot replaces the log, `durableIndex` drops to the commit index,
-    // which can be stale after a start.
+    // Include the snapshot's index: while a leader's snapshot replaces the log, `durableIndex` drops to the commit
+    // index, which can be far behind just after a restart.
     lastIndex: logIndex(Math.max(durableIndex, abstainThrough, snapshot?.index ?? 0)),
     commitIndex: getApplicableIndex(core),
     stateHashes,
     memberAt: findMembershipIndex(core),
-    isUnproven: isProven(core) ? undefined : true,
+    isUnproven: isDataConfirmed(core) ? undefined : true,
     isOutdated: core.outdatedBy === undefined ? undefined : true,
   };
 }
@@ -159,12 +161,12 @@ export function describeCoreEvent(event: CoreEvent): string {
 }
 
 function formatConfiguration({ voters, oldVoters, learners }: Configuration): string {
-  const parts = [
+  const phrases = [
     oldVoters === null ? '' : `voters ${formatIds(oldVoters)} and`,
     `voters ${formatIds(voters)}`,
   ];
-  if (learners.length > 0) parts.push(`and learners ${formatIds(learners)}`);
-  return parts.filter((part) => part !== '').join(' ');
+  if (learners.length > 0) phrases.push(`and learners ${formatIds(learners)}`);
+  return phrases.filter((phrase) => phrase !== '').join(' ');
 }
 
 function formatIds(members: readonly Member[]): string {

@@ -55,7 +55,7 @@ export class StateHashes {
 
   /**
    * Compares the hashes in a peer's `Hello` header with this node's. The first difference is retained until a later
-   * hash matches or the peer restarts, which changes `run`, the id of its process.
+   * hash matches or the peer restarts (its `run` id changes).
    */
   compare(hello: Hello): void {
     const { id, run, stateHashes } = hello;
@@ -63,25 +63,25 @@ export class StateHashes {
     if (hello === lastHello) return;
     this.#lastHellos.set(id, hello);
     if (run !== lastHello?.run) this.#differences.delete(id);
-    const comparable = stateHashes.filter(([index]) => this.#localHashes.has(index));
-    const mismatches = comparable.filter(([index, hash]) => this.#localHashes.get(index) !== hash);
+    const comparableHashes = stateHashes.filter(([index]) => this.#localHashes.has(index));
+    const mismatches = comparableHashes.filter(([index, hash]) => this.#localHashes.get(index) !== hash);
     const [firstMismatch] = mismatches;
-    const lastMatch = comparable.findLast(
-      (each) => firstMismatch === undefined || each[0] < firstMismatch[0],
+    const lastMatchBeforeMismatch = comparableHashes.findLast(
+      (stateHash) => firstMismatch === undefined || stateHash[0] < firstMismatch[0],
     );
-    if (lastMatch !== undefined) this.#lastMatchingIndexes.set(id, lastMatch[0]);
+    if (lastMatchBeforeMismatch !== undefined) this.#lastMatchingIndexes.set(id, lastMatchBeforeMismatch[0]);
     // If the newest comparable hash matches, a later command has made the states equal again.
-    if (mismatches.at(-1) !== comparable.at(-1)) this.#differences.delete(id);
+    if (mismatches.at(-1) !== comparableHashes.at(-1)) this.#differences.delete(id);
     else if (firstMismatch !== undefined && !this.#differences.has(id))
       this.#reportDifference(id, firstMismatch[0]);
   }
 
-  /** Records that the states were last equal at index `after`, and differ at index `through`. */
-  #reportDifference(id: NodeId, through: LogIndex): void {
-    const after = this.#lastMatchingIndexes.get(id) ?? INDEX_ZERO;
-    this.#differences.set(id, { id, after, through });
+  /** Records and logs that a peer's state has diverged between the last matching hash and `firstMismatchIndex`. */
+  #reportDifference(peerId: NodeId, firstMismatchIndex: LogIndex): void {
+    const lastMatchIndex = this.#lastMatchingIndexes.get(peerId) ?? INDEX_ZERO;
+    this.#differences.set(peerId, { id: peerId, after: lastMatchIndex, through: firstMismatchIndex });
     this.#logger.warn(
-      `The state of node ${id} differs from the state here: a command from ${after + 1} to ${through} behaved differently.`,
+      `The state of node ${peerId} differs from the state here: a command from ${lastMatchIndex + 1} to ${firstMismatchIndex} behaved differently.`,
     );
   }
 }

@@ -26,13 +26,13 @@ const LOG_SAMPLES_MAX = 3_600;
 const TIMED_REQUESTS_MAX = 1_024;
 
 /**
- * Writing the hard state takes three fsyncs, so a third of its duration is recorded as the disk latency. These writes
- * must be counted, because a node without a leader writes nothing else.
+ * Writing the hard state takes three fsyncs, so a third of its duration is recorded as the disk latency. Such writes
+ * are not skipped, because they are the only samples on a node without a leader.
  */
 const HARD_STATE_SYNCS = 3;
 
 /** The cumulative counters at the end of one second. */
-interface SecondTotals {
+interface CounterSample {
   readonly commands: number;
   readonly refused: number;
   readonly cpuMs: number;
@@ -41,7 +41,7 @@ interface SecondTotals {
 
 interface PeerContact {
   readonly roundTrips: Histogram;
-  lastMessageMs: number;
+  lastMessageAtMs: number;
 }
 
 const EVENTS_MAX = 300;
@@ -62,7 +62,7 @@ type WithoutTimestamp<E> = E extends unknown ? Omit<E, 'atMs'> : never;
 export class StatsRecorder {
   readonly #clock: Clock;
   readonly #readUsage: () => ProcessUsage | null;
-  readonly #startedMs: number;
+  readonly #startedAtMs: number;
   readonly #events: EventHistory;
   readonly #latencies = {
     disk: new Histogram(),
@@ -83,21 +83,21 @@ export class StatsRecorder {
   readonly #contacts = new Map<NodeId, PeerContact>();
   readonly #peerRestarts = new Map<NodeId, PeerRestarts>();
   /** The send time of each request that awaits its response, by request id. */
-  readonly #sentMsByRequestId = new Map<number, number>();
+  readonly #requestSendTimes = new Map<number, number>();
   /** The counters at the end of each recent second, oldest first. */
-  readonly #totalsBySecond: SecondTotals[] = [];
+  readonly #totalsBySecond: CounterSample[] = [];
   /** The last index of the log, for each second in which it changed. */
   readonly #logSamples: { readonly atMs: number; readonly lastIndex: LogIndex }[] = [];
-  #secondStartMs: number;
+  #secondStartedAtMs: number;
   #leaderSinceMs: number | null = null;
   #writingSinceMs: number | null = null;
-  #lastWriteMs = Number.NEGATIVE_INFINITY;
+  #lastWriteEndedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock, usage: () => ProcessUsage | null) {
     this.#clock = clock;
     this.#readUsage = usage;
-    this.#startedMs = clock.nowMs();
-    this.#secondStartMs = this.#startedMs;
+    this.#startedAtMs = clock.nowMs();
+    this.#secondStartedAtMs = this.#startedAtMs;
     this.#events = new EventHistory(clock);
   }
 
@@ -105,10 +105,10 @@ export class StatsRecorder {
   recordTick(lateMs: number, lastIndex: LogIndex): void {
     this.#latencies.loopDelay.record(Math.max(0, lateMs));
     this.#events.recordIfSlow('process', lateMs);
-    const elapsedSeconds = Math.floor((this.#clock.nowMs() - this.#secondStartMs) / SECOND_MS);
+    const elapsedSeconds = Math.floor((this.#clock.nowMs() - this.#secondStartedAtMs) / SECOND_MS);
     if (elapsedSeconds === 0) return;
-    this.#secondStartMs += elapsedSeconds * SECOND_MS;
-    // After a pause of the process, add the seconds that were missed.
+    this.#secondStartedAtMs += elapsedSeconds * SECOND_MS;
+    // Close every elapsed second: there are several if the process was paused.
     for (let i = Math.min(elapsedSeconds, HISTORY_SECONDS + 1); i > 0; i--) this.#finishSecond();
     if (this.#logSamples.at(-1)?.lastIndex === lastIndex) return;
     this.#logSamples.push({ atMs: this.#clock.nowMs(), lastIndex });
@@ -117,7 +117,7 @@ export class StatsRecorder {
 
   /** The time since the last disk write finished; 0 while a write is in progress. */
   get diskIdleForMs(): number {
-    return this.#writingSinceMs === null ? this.#clock.nowMs() - this.#lastWriteMs : 0;
+    return this.#writingSinceMs === null ? this.#clock.nowMs() - this.#lastWriteEndedAtMs : 0;
   }
 
   recordWriteStart(): void {
@@ -127,7 +127,7 @@ export class StatsRecorder {
   recordWriteEnd({ hardState, entries }: Pick<Persist, 'hardState' | 'entries'>): void {
     const tookMs = this.#getCurrentWriteDurationMs();
     this.#writingSinceMs = null;
-    this.#lastWriteMs = this.#clock.nowMs();
+    this.#lastWriteEndedAtMs = this.#clock.nowMs();
     this.#latencies.disk.record(hardState === undefined ? tookMs : tookMs / HARD_STATE_SYNCS);
     if (entries.length > 0) {
       this.#writeTotals.count++;
@@ -142,7 +142,7 @@ export class StatsRecorder {
     this.#latencies.commit.record(tookMs);
   }
 
-  /** Records that a client's command was applied `tookMs` after it was committed. */
+  /** Records that a client's command was applied `tookMs` after it was committed, and counts the command. */
   recordApplyLatency(tookMs: number): void {
     this.#latencies.apply.record(tookMs);
     this.#totals.commands++;
@@ -160,24 +160,24 @@ export class StatsRecorder {
 
   recordRequestSent(requestId: number): void {
     // Requests that never get a response must not accumulate.
-    if (this.#sentMsByRequestId.size >= TIMED_REQUESTS_MAX) this.#sentMsByRequestId.clear();
-    this.#sentMsByRequestId.set(requestId, this.#clock.nowMs());
+    if (this.#requestSendTimes.size >= TIMED_REQUESTS_MAX) this.#requestSendTimes.clear();
+    this.#requestSendTimes.set(requestId, this.#clock.nowMs());
   }
 
   recordRequestLost(requestId: number): void {
-    this.#sentMsByRequestId.delete(requestId);
+    this.#requestSendTimes.delete(requestId);
   }
 
   /** Records a message from a peer: a request, or the response to `requestId`. */
   recordPeerMessage(peer: NodeId, requestId?: number): void {
     const nowMs = this.#clock.nowMs();
-    const contact = this.#contacts.get(peer) ?? { roundTrips: new Histogram(), lastMessageMs: nowMs };
+    const contact = this.#contacts.get(peer) ?? { roundTrips: new Histogram(), lastMessageAtMs: nowMs };
     this.#contacts.set(peer, contact);
-    contact.lastMessageMs = nowMs;
-    const sentMs = requestId === undefined ? undefined : this.#sentMsByRequestId.get(requestId);
-    if (requestId === undefined || sentMs === undefined) return;
-    this.#sentMsByRequestId.delete(requestId);
-    contact.roundTrips.record(nowMs - sentMs);
+    contact.lastMessageAtMs = nowMs;
+    const sentAtMs = requestId === undefined ? undefined : this.#requestSendTimes.get(requestId);
+    if (requestId === undefined || sentAtMs === undefined) return;
+    this.#requestSendTimes.delete(requestId);
+    contact.roundTrips.record(nowMs - sentAtMs);
   }
 
   /** Records the `Hello` header that a peer sends with each message, to count the peer's restarts. */
@@ -197,8 +197,8 @@ export class StatsRecorder {
     }
     if (event.type === 'configuration') {
       const members = new Set(event.members.map(({ id }) => id));
-      for (const peers of [this.#contacts, this.#peerRestarts])
-        for (const peer of peers.keys()) if (!members.has(peer)) peers.delete(peer);
+      for (const peerMap of [this.#contacts, this.#peerRestarts])
+        for (const peer of peerMap.keys()) if (!members.has(peer)) peerMap.delete(peer);
     }
   }
 
@@ -212,7 +212,7 @@ export class StatsRecorder {
     const hasLeader = core.leaderId !== null && this.#leaderSinceMs !== null;
     return {
       atMs: this.#clock.wallMs(),
-      uptimeMs: nowMs - this.#startedMs,
+      uptimeMs: nowMs - this.#startedAtMs,
       leaderForMs: hasLeader ? nowMs - (this.#leaderSinceMs ?? nowMs) : null,
       totals: { ...this.#totals },
       latencies: {
@@ -261,11 +261,11 @@ export class StatsRecorder {
 
   #buildPeerStats(core: CoreState): readonly PeerStats[] {
     const nowMs = this.#clock.nowMs();
-    return [...this.#contacts].map(([id, { lastMessageMs, roundTrips }]) => {
+    return [...this.#contacts].map(([id, { lastMessageAtMs, roundTrips }]) => {
       const restarts = this.#peerRestarts.get(id)?.report(nowMs);
       return {
         id,
-        lastContactMs: nowMs - lastMessageMs,
+        lastContactMs: nowMs - lastMessageAtMs,
         roundTrip: roundTrips.getRecentLatency(),
         lagMs: this.#computeLagMs(core.peers.get(id)?.matchIndex, core.log.lastIndex),
         snapshotBytes: getReceivedSnapshotBytes(core.peers.get(id)),
@@ -275,15 +275,15 @@ export class StatsRecorder {
   }
 
   /**
-   * Returns the age of the first entry that a peer lacks: 0 if that entry is less than a second old or the peer lacks
-   * none, and null if the age is unknown.
+   * Returns the approximate age of the first entry that a peer lacks: 0 if that entry is less than a second old or
+   * the peer lacks none, and null if the age is unknown.
    */
   #computeLagMs(matchIndex: LogIndex | undefined, lastIndex: LogIndex): number | null {
     // A new leader does not know yet which entries its peers have.
     if (matchIndex === undefined || matchIndex === 0) return null;
-    const firstLackingSample =
+    const firstSampleAfterMatch =
       matchIndex === lastIndex ? undefined : this.#logSamples.find((sample) => sample.lastIndex > matchIndex);
-    return firstLackingSample === undefined ? 0 : this.#clock.nowMs() - firstLackingSample.atMs;
+    return firstSampleAfterMatch === undefined ? 0 : this.#clock.nowMs() - firstSampleAfterMatch.atMs;
   }
 
   #countRecentWrites(): RecentWrites {
@@ -304,7 +304,7 @@ export class StatsRecorder {
    * Returns the totals at the start of the recent window (`RECENT_SECONDS`), or the oldest ones if it is not full
    * yet.
    */
-  #getRecentBaseline(): SecondTotals | undefined {
+  #getRecentBaseline(): CounterSample | undefined {
     return this.#totalsBySecond.slice(-RECENT_SECONDS - 1)[0];
   }
 
@@ -312,13 +312,14 @@ export class StatsRecorder {
     const usage = this.#readUsage();
     if (usage === null) return null;
     const baseline = this.#getRecentBaseline();
-    const seconds = Math.min(RECENT_SECONDS, this.#totalsBySecond.length - 1);
-    const elapsedMs = seconds * SECOND_MS + (this.#clock.nowMs() - this.#secondStartMs);
-    const cpu = baseline === undefined ? 0 : (usage.cpuMs - baseline.cpuMs) / elapsedMs;
-    return { ...usage, cpu };
+    const fullSeconds = Math.min(RECENT_SECONDS, this.#totalsBySecond.length - 1);
+    const elapsedMs = fullSeconds * SECOND_MS + (this.#clock.nowMs() - this.#secondStartedAtMs);
+    const cpuFraction = baseline === undefined ? 0 : (usage.cpuMs - baseline.cpuMs) / elapsedMs;
+    return { ...usage, cpu: cpuFraction };
   }
 }
 
+/** Returns how many bytes of a snapshot a peer has received; null if no transfer is in progress. */
 function getReceivedSnapshotBytes(progress: PeerProgress | undefined): number | null {
   const snapshot = progress?.snapshot ?? null;
   return snapshot === null || (progress?.matchIndex ?? 0) >= snapshot.index ? null : snapshot.receivedBytes;
@@ -328,7 +329,7 @@ function getReceivedSnapshotBytes(progress: PeerProgress | undefined): number | 
 class EventHistory {
   readonly #clock: Clock;
   readonly #events: ServiceEvent[] = [];
-  readonly #lastSlowEventMs = { disk: Number.NEGATIVE_INFINITY, process: Number.NEGATIVE_INFINITY };
+  readonly #lastSlowEventAtMs = { disk: Number.NEGATIVE_INFINITY, process: Number.NEGATIVE_INFINITY };
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -357,8 +358,8 @@ class EventHistory {
 
   recordIfSlow(what: 'disk' | 'process', tookMs: number): void {
     const nowMs = this.#clock.nowMs();
-    if (tookMs < SLOW_EVENT_MS || nowMs - this.#lastSlowEventMs[what] < SLOW_EVENT_INTERVAL_MS) return;
-    this.#lastSlowEventMs[what] = nowMs;
+    if (tookMs < SLOW_EVENT_MS || nowMs - this.#lastSlowEventAtMs[what] < SLOW_EVENT_INTERVAL_MS) return;
+    this.#lastSlowEventAtMs[what] = nowMs;
     this.#add({ type: 'slow', what, tookMs });
   }
 

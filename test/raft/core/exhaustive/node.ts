@@ -1,7 +1,7 @@
 import { requirePresent } from '../../../../src/lib/assert.ts';
 import { encodeUtf8 } from '../../../../src/lib/bytes.ts';
 import { createCore } from '../../../../src/raft/core/create-core.ts';
-import type { Outgoing, Persist } from '../../../../src/raft/core/effects.ts';
+import type { OutgoingMessage, Persist } from '../../../../src/raft/core/effects.ts';
 import type { Input } from '../../../../src/raft/core/inputs.ts';
 import { isRequest } from '../../../../src/raft/core/messages.ts';
 import type { CoreState } from '../../../../src/raft/core/state.ts';
@@ -146,7 +146,7 @@ export class Transition {
       this.#step({ type: 'logRead', to, entries: disk.entries.slice(from - 1, from - 1 + entriesMax) });
   }
 
-  #send({ to, requestId, message }: Outgoing, waitsForDisk: boolean): void {
+  #send({ to, requestId, message }: OutgoingMessage, waitsForDisk: boolean): void {
     const { core, writes } = this.node;
     if (message.type === 'preVote') {
       // Pre-votes only prevent elections, so granting them all at once is the worst case.
