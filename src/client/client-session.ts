@@ -18,8 +18,8 @@ const SESSION_ID_BYTES = 16;
  */
 export interface SequenceReservation {
   /**
-   * Returns the position of the first command: its session id and sequence number. Between attempts, only
-   * `acknowledgedBelow` changes; the cluster may drop the responses below that number.
+   * Returns the session id and sequence number of the first command, with the session's current `acknowledgedBelow`:
+   * the cluster may drop the responses below that number. Only `acknowledgedBelow` changes between attempts.
    */
   getPlace(): SessionPlace;
   /** Marks the responses as received or no longer wanted, so that the cluster may drop them. */
@@ -39,7 +39,10 @@ export class ClientSession {
   readonly #waiters = new Set<() => void>();
   #nextSequence = 1;
 
-  /** `openedAtIndex` is the highest applied log index that a node has reported. */
+  /**
+   * `openedAtIndex` is the log index at which the session counts as opened: the highest applied index that a node has
+   * reported.
+   */
   constructor(openedAtIndex: number) {
     this.#openedAtIndex = openedAtIndex;
   }
@@ -50,14 +53,14 @@ export class ClientSession {
    */
   async reserve(deadline: Deadline, count = 1): Promise<SequenceReservation> {
     try {
-      while (this.#nextSequence + count - this.#getLowestPending() > SESSION_COMMANDS_MAX) {
+      while (this.#nextSequence + count - this.#getLowestPendingSequence() > SESSION_COMMANDS_MAX) {
         if (deadline.isCancelled) throw createCancelledCallError('command');
         if (deadline.isExpired) throw createTooManyCommandsError();
         await this.#waitForRelease(deadline);
       }
     } finally {
       // There may be room for another caller, even if this one gave up.
-      this.#wakeNext();
+      this.#wakeNextWaiter();
     }
     return this.#allocate(count);
   }
@@ -70,17 +73,18 @@ export class ClientSession {
       getPlace: () => ({
         session: this.#id,
         sequence,
-        acknowledgedBelow: this.#getLowestPending(),
+        acknowledgedBelow: this.#getLowestPendingSequence(),
         openedAt: this.#openedAtIndex,
       }),
       release: () => {
         this.#pendingSequences.delete(sequence);
-        this.#wakeNext();
+        this.#wakeNextWaiter();
       },
     };
   }
 
-  #getLowestPending(): number {
+  #getLowestPendingSequence(): number {
+    // A set iterates in insertion order, so its first element is the lowest.
     for (const sequence of this.#pendingSequences) return sequence;
     return this.#nextSequence;
   }
@@ -98,7 +102,7 @@ export class ClientSession {
     }
   }
 
-  #wakeNext(): void {
+  #wakeNextWaiter(): void {
     for (const wake of this.#waiters) {
       this.#waiters.delete(wake);
       wake();
@@ -124,16 +128,15 @@ function createTooManyCommandsError(): RaftError {
  * applied at most once.
  */
 export class CommandAttempts {
-  readonly #firstTimeoutMs: number;
+  readonly #firstAttemptTimeoutMs: number;
   #session: ClientSession | undefined;
   #reservation: SequenceReservation | undefined;
   #attemptCount = 0;
   /** The error of the first attempt whose outcome is unknown: it may have been applied, or may be applied later. */
   #uncertainAttemptError: RaftError | undefined;
 
-  /** `firstTimeoutMs` is the timeout of the first attempt. */
-  constructor(firstTimeoutMs: number) {
-    this.#firstTimeoutMs = firstTimeoutMs;
+  constructor(firstAttemptTimeoutMs: number) {
+    this.#firstAttemptTimeoutMs = firstAttemptTimeoutMs;
   }
 
   /**
@@ -162,11 +165,11 @@ export class CommandAttempts {
   }
 
   /**
-   * Counts an attempt and returns its timeout. The timeout doubles each time, so that even a slow response arrives
-   * eventually.
+   * Counts a new attempt and returns its timeout in milliseconds. The timeout doubles with each attempt, so that even
+   * a slow response arrives eventually.
    */
-  takeNextTimeoutMs(deadline: Deadline): number {
-    return Math.min(deadline.getRemainingMs(), this.#firstTimeoutMs * 2 ** this.#attemptCount++);
+  startAttempt(deadline: Deadline): number {
+    return Math.min(deadline.getRemainingMs(), this.#firstAttemptTimeoutMs * 2 ** this.#attemptCount++);
   }
 
   /**
@@ -181,7 +184,7 @@ export class CommandAttempts {
       case 'done':
       case 'again':
         return outcome;
-      // This attempt may have been applied, or may be applied later.
+      // The outcome is unknown: this attempt may have been applied, or may be applied later.
       case 'doubtful':
         this.#uncertainAttemptError ??= outcome.error;
         return { type: 'again', error: outcome.error };

@@ -36,7 +36,7 @@ export interface ClientOptions {
    * for a command. Increase it for slow networks.
    */
   readonly serverTimeoutMs?: number;
-  /** Has no effect: all commands are sent in sessions, and applied at most once. */
+  /** Ignored: commands are always sent in sessions, and applied at most once. */
   readonly session?: boolean;
 }
 
@@ -101,7 +101,7 @@ export interface RaftClient extends Coordination {
   /** Enables the features of a new release once all nodes run it. Errors: those of `RaftService.finishUpgrade`. */
   finishUpgrade(options?: CallOptions): Promise<UpgradeResult>;
   /**
-   * Reserves the right to stop a node, so that concurrent restarts do not cost the quorum: see
+   * Acquires the exclusive permission to stop a node, so that concurrent restarts cannot cause a loss of quorum: see
    * `RaftService.reserveStop`. The leader must be in `servers`.
    */
   reserveStop(request: ReservationRequest, options?: CallOptions): Promise<ReservationResult>;
@@ -120,8 +120,8 @@ export interface RaftClient extends Coordination {
    */
   watch(options: WatchOptions): AsyncIterable<WatchEvent>;
   /**
-   * Like `watch`, but yields all changes of one log entry as a list. Use it if transactions or leases change several
-   * of the watched keys.
+   * Like `watch`, but yields all changes of one log entry as a list. Use it if a transaction or the expiry of a lease
+   * can change several of the watched keys at once.
    */
   watchBatches(options: WatchOptions): AsyncIterable<readonly WatchEvent[]>;
   /** Closes all connections and stops all watches. Leases and locks that were not released expire. */

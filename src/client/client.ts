@@ -1,5 +1,5 @@
-// The HTTP implementation of `RaftClient`. It finds the leader with a survey, which requests the status of all
-// servers, and retries each call until its deadline.
+// The HTTP implementation of `RaftClient`. It finds the leader by a "survey" (a status request to every server), and
+// retries each call until its deadline.
 
 import { hostname } from 'node:os';
 import { encodeUtf8, toBytes } from '../lib/bytes.ts';
@@ -29,7 +29,7 @@ import type {
 } from '../raft/service.ts';
 import { ClientSession, CommandAttempts, type SequenceReservation } from './client-session.ts';
 import type { CallOptions, ClientOptions, Leader, QueryOptions, RaftClient } from './client-types.ts';
-import { batchCommands, type CommandBatch, type Commands, checkCommandLength } from './command-batches.ts';
+import { batchCommands, type CommandBatch, type Commands, validateCommandLength } from './command-batches.ts';
 import { Coordinator } from './coordination/coordinator.ts';
 import type { KvCallOptions } from './coordination/store.ts';
 import { type CallKind, Deadline, retryUntilDone } from './deadline.ts';
@@ -77,8 +77,8 @@ const READ_ATTEMPT_TIMEOUT_MS = 1_500;
 /** A leader that does not return its status within this time may have been replaced. */
 const LEADER_PROBE_TIMEOUT_MS = 250;
 
-/** One command, or several in one body. */
-interface CommandRequest extends CommandBatch {
+/** A request with one command, or with several in one body. */
+interface CommandPostRequest extends CommandBatch {
   readonly path: string;
 }
 
@@ -112,7 +112,7 @@ class HttpClient extends Coordinator implements RaftClient {
   #memberUrls: readonly string[] = [];
   readonly #timeoutMs: number;
   readonly #statusTimeoutMs: number;
-  readonly #attemptTimeoutMs: number;
+  readonly #commandAttemptTimeoutMs: number;
   /**
    * The connection pools. They close idle connections before the server does, because a command that is sent while
    * the server closes the connection could be lost.
@@ -123,36 +123,36 @@ class HttpClient extends Coordinator implements RaftClient {
   readonly #leaderWatchdog = new LeaderWatchdog((server) => this.#isLeaderReplaced(server));
   #session: ClientSession | undefined;
   /**
-   * The highest applied index in the last survey, at which a new session opens. It is cleared with an expired
-   * session, because the next one must open at an index after that expiry.
+   * The highest applied index in the last survey. A new session opens at this index. Cleared when the session
+   * expires, because the next session must open at an index after that expiry.
    */
-  #lastAppliedIndex: number | undefined;
-  /** The server that responded to the last command or linearizable read. The next one goes there too. */
-  #writeServer: string | undefined;
+  #highestAppliedIndex: number | undefined;
+  /** The server that responded to the last command, admin request or linearizable read. The next one goes there too. */
+  #cachedWriteServer: string | undefined;
 
   constructor(servers: readonly string[], options: ClientOptions) {
     super(systemClock, `${hostname()}:${process.pid}`);
     this.#servers = servers;
-    const connections = {
+    const poolOptions = {
       keepAlive: true,
       maxSockets: CLIENT_CONNECTIONS_MAX,
       timeout: IDLE_CONNECTION_TIMEOUT_MS / 2,
     };
-    this.#agents = new HttpAgents(connections, options.credentials, new ExpectedCluster(options.clusterId));
+    this.#agents = new HttpAgents(poolOptions, options.credentials, new ExpectedCluster(options.clusterId));
     this.#longPollAgents = new HttpAgents(
-      { ...connections, maxSockets: Number.POSITIVE_INFINITY },
+      { ...poolOptions, maxSockets: Number.POSITIVE_INFINITY },
       options.credentials,
       this.#agents.expectedCluster,
     );
     this.#timeoutMs = options.timeoutMs ?? CLIENT_TIMEOUT_MS;
     this.#statusTimeoutMs = options.serverTimeoutMs ?? STATUS_TIMEOUT_MS;
-    this.#attemptTimeoutMs = options.serverTimeoutMs ?? SESSION_ATTEMPT_TIMEOUT_MS;
+    this.#commandAttemptTimeoutMs = options.serverTimeoutMs ?? SESSION_ATTEMPT_TIMEOUT_MS;
   }
 
   async command(bytesOrText: Uint8Array | string, options: CallOptions = {}): Promise<CommandResult> {
     const body = toBytes(bytesOrText);
-    checkCommandLength(body);
-    const attempts = new CommandAttempts(this.#attemptTimeoutMs);
+    validateCommandLength(body);
+    const attempts = new CommandAttempts(this.#commandAttemptTimeoutMs);
     return this.#sendCommands(
       { path: PATHS.sessionCommand, body, count: 1 },
       classifyCommandResult,
@@ -164,7 +164,7 @@ class HttpClient extends Coordinator implements RaftClient {
   async *commands(commands: Commands, options: CallOptions = {}): AsyncGenerator<CommandResult, void> {
     for await (const batch of batchCommands(commands)) {
       const request = { path: PATHS.commands, ...batch };
-      const attempts = new CommandAttempts(this.#attemptTimeoutMs);
+      const attempts = new CommandAttempts(this.#commandAttemptTimeoutMs);
       const { results, failure } = await this.#sendCommands(request, classifyBatchResult, attempts, options);
       yield* results;
       if (failure !== undefined) throw attempts.toCallerError(failure);
@@ -233,8 +233,8 @@ class HttpClient extends Coordinator implements RaftClient {
       optionsWithTimeout,
       parseIndexResponse,
     );
-    // Remember the new members now: removed nodes stop, possibly before the next survey can learn the members from
-    // them.
+    // Add the new members to the fallback list now. The removed nodes will stop, possibly before they can report the
+    // new members in a survey.
     const newMemberUrls = [...change.voters, ...change.learners].flatMap(({ url }) => url ?? []);
     this.#memberUrls = [...new Set([...this.#memberUrls, ...newMemberUrls])];
     return result;
@@ -277,7 +277,10 @@ class HttpClient extends Coordinator implements RaftClient {
     return watchChanges({ ...client, allowsBatches: allowsBatches, closed: this.closed }, options);
   }
 
-  /** Sends a request that changes the members or the leader. Retries it only if it certainly had no effect. */
+  /**
+   * Sends an admin request (membership, leadership transfer, upgrade, stop reservation). Retries it only if it
+   * certainly had no effect.
+   */
   async #sendAdminRequest<T>(
     callKind: CallKind,
     path: string,
@@ -304,7 +307,7 @@ class HttpClient extends Coordinator implements RaftClient {
 
   /** Sends commands in the client's session, and retries until they are answered or the deadline passes. */
   async #sendCommands<T>(
-    commands: CommandRequest,
+    commands: CommandPostRequest,
     classify: (server: string, exchange: ExchangeResult, count: number) => CommandOutcome<T>,
     attempts: CommandAttempts,
     options: CallOptions,
@@ -312,9 +315,9 @@ class HttpClient extends Coordinator implements RaftClient {
     const deadline = this.#createDeadline(options);
     try {
       return await retryUntilDone('command', deadline, async () => {
-        const sent = await this.#attemptCommands(commands, attempts, deadline);
-        if (sent === undefined) return undefined;
-        return this.#classifyAndCacheServer(sent.server, sent.exchange, (server, exchange) =>
+        const attempt = await this.#attemptCommands(commands, attempts, deadline);
+        if (attempt === undefined) return undefined;
+        return this.#classifyAndCacheServer(attempt.server, attempt.exchange, (server, exchange) =>
           attempts.recordOutcome(classify(server, exchange, commands.count), (session) =>
             this.#discardSession(session),
           ),
@@ -329,7 +332,7 @@ class HttpClient extends Coordinator implements RaftClient {
 
   /** Sends the commands once. Returns undefined if nothing was sent, because no server or no time is left. */
   async #attemptCommands(
-    { path, body, count }: CommandRequest,
+    { path, body, count }: CommandPostRequest,
     attempts: CommandAttempts,
     deadline: Deadline,
   ): Promise<{ readonly server: string; readonly exchange: ExchangeResult } | undefined> {
@@ -345,7 +348,7 @@ class HttpClient extends Coordinator implements RaftClient {
     const request = {
       path,
       body,
-      timeoutMs: attempts.takeNextTimeoutMs(deadline),
+      timeoutMs: attempts.startAttempt(deadline),
       headers: buildSessionHeaders(reservation.getPlace()),
     };
     return { server, exchange: await this.#postIdempotent(server, request, deadline) };
@@ -358,16 +361,16 @@ class HttpClient extends Coordinator implements RaftClient {
     count: number,
   ): Promise<SequenceReservation> {
     if (attempts.session !== undefined) return attempts.reserveSequences(attempts.session, deadline, count);
-    if (this.#session === undefined && this.#lastAppliedIndex === undefined)
+    if (this.#session === undefined && this.#highestAppliedIndex === undefined)
       await this.#surveyCluster(deadline);
-    this.#session ??= new ClientSession(this.#lastAppliedIndex ?? 0);
+    this.#session ??= new ClientSession(this.#highestAppliedIndex ?? 0);
     return attempts.reserveSequences(this.#session, deadline, count);
   }
 
   #discardSession(session: ClientSession): void {
     if (this.#session !== session) return;
     this.#session = undefined;
-    this.#lastAppliedIndex = undefined;
+    this.#highestAppliedIndex = undefined;
   }
 
   #createDeadline(options: CallOptions): Deadline {
@@ -383,14 +386,14 @@ class HttpClient extends Coordinator implements RaftClient {
     exchange: ExchangeResult,
     classify: (server: string, exchange: ExchangeResult) => AttemptOutcome<T>,
   ): AttemptOutcome<T> {
-    this.#writeServer = undefined;
+    this.#cachedWriteServer = undefined;
     const outcome = classify(server, exchange);
-    if (outcome.type === 'done') this.#writeServer = server;
+    if (outcome.type === 'done') this.#cachedWriteServer = server;
     return outcome;
   }
 
   async #findWriteServer(deadline: Deadline): Promise<string | undefined> {
-    return this.#writeServer ?? chooseWriteServer(await this.#surveyCluster(deadline));
+    return this.#cachedWriteServer ?? chooseWriteServer(await this.#surveyCluster(deadline));
   }
 
   /**
@@ -399,8 +402,9 @@ class HttpClient extends Coordinator implements RaftClient {
    */
   async #surveyCluster(deadline: Deadline): Promise<readonly ServerReport[]> {
     const timeoutMs = Math.min(this.#statusTimeoutMs, deadline.getRemainingMs());
-    // Until the first survey succeeds, the client may not know its cluster id.
-    const isFirst = this.#agents.expectedCluster?.isKnown === false;
+    // Whether this is the first contact: the client learns its cluster id from the first response, unless the caller
+    // gave one.
+    const isFirstContact = this.#agents.expectedCluster?.isKnown === false;
     const fetchReport = (server: string) => this.#fetchReport(server, timeoutMs, deadline.signal);
     const configuredReports = await surveyServers(this.#servers, fetchReport);
     // The other members are only a fallback: their addresses may not be reachable from this host.
@@ -412,8 +416,8 @@ class HttpClient extends Coordinator implements RaftClient {
     const counts = computeResponseCounts(reports, { servers: this.#servers, members: this.#memberUrls });
     deadline.recordResponseCounts(counts);
     this.#memberUrls = findReportedMemberUrls(reports) ?? this.#memberUrls;
-    this.#lastAppliedIndex = getHighestAppliedIndex(reports);
-    throwIfNotRetryable(reports, { asked: counts.asked, isFirst });
+    this.#highestAppliedIndex = getHighestAppliedIndex(reports);
+    throwIfNotRetryable(reports, { asked: counts.asked, isFirstContact });
     return reports;
   }
 
@@ -449,12 +453,12 @@ class HttpClient extends Coordinator implements RaftClient {
 
   /** Whether `server` is unresponsive while another node is the leader. */
   async #isLeaderReplaced(server: string): Promise<boolean> {
-    const others = new Set([...this.#servers, ...this.#memberUrls]);
-    others.delete(server);
-    if (others.size === 0) return false;
+    const otherServers = new Set([...this.#servers, ...this.#memberUrls]);
+    otherServers.delete(server);
+    if (otherServers.size === 0) return false;
     const fetchReport = (each: string) => this.#fetchReport(each, LEADER_PROBE_TIMEOUT_MS);
     const [reports, serverReport] = await Promise.all([
-      surveyServers([...others], fetchReport),
+      surveyServers([...otherServers], fetchReport),
       fetchReport(server),
     ]);
     return serverReport.type === 'silent' && findLeaderReport(reports) !== undefined;

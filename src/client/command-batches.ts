@@ -16,42 +16,43 @@ export interface CommandBatch {
  * commands before the error are yielded first.
  */
 export async function* batchCommands(commands: Commands): AsyncGenerator<CommandBatch, void> {
-  const iterator = encodeAndValidate(commands);
+  const lineIterator = encodeAndValidate(commands);
   /**
-   * Requests the next line. The empty `catch` prevents an unhandled rejection: the error is thrown when the next
-   * batch starts.
+   * Starts reading the next command. The empty `catch` only prevents an unhandled rejection: an error is still thrown
+   * when the next batch awaits this promise.
    */
   const requestNextLine = () => {
-    const line = iterator.next();
+    const line = lineIterator.next();
     line.catch(() => {});
     return line;
   };
   try {
-    let next = requestNextLine();
-    while ((await next).done !== true) {
+    let pendingLine = requestNextLine();
+    while ((await pendingLine).done !== true) {
       const lines: Uint8Array[] = [];
       let batchBytes = 0;
       const nextEventLoopTurn = new Promise<undefined>((resolve) => setImmediate(resolve, undefined));
       while (lines.length < SESSION_COMMANDS_MAX) {
-        const line = await Promise.race([next, nextEventLoopTurn]).catch(() => undefined);
+        // End the batch if the next command is not ready within this turn of the event loop, or if reading it failed.
+        const line = await Promise.race([pendingLine, nextEventLoopTurn]).catch(() => undefined);
         if (line === undefined || line.done === true) break;
         batchBytes += line.value.length;
         if (batchBytes > COMMAND_BYTES_MAX && lines.length > 0) break;
         lines.push(line.value);
-        next = requestNextLine();
+        pendingLine = requestNextLine();
       }
       yield { count: lines.length, body: encodeCommandLines(lines) };
     }
   } finally {
-    // Not awaited: it would wait for the next command, which may never come.
-    iterator.return().catch(() => {});
+    // Not awaited, because `return` waits for the pending read of the next command, which may never finish.
+    lineIterator.return().catch(() => {});
   }
 }
 
 async function* encodeAndValidate(commands: Commands): AsyncGenerator<Uint8Array, void> {
   for await (const command of commands) {
     const line = toBytes(command);
-    checkCommandLength(line);
+    validateCommandLength(line);
     if (!fitsOnOneLine(line)) {
       throw new RaftError('bad-request', 'A command in a series cannot contain a line feed.', {
         suggestions: ['Send it alone, with command().'],
@@ -62,7 +63,7 @@ async function* encodeAndValidate(commands: Commands): AsyncGenerator<Uint8Array
 }
 
 /** Throws `bad-request` for an empty command, and `too-large` for one longer than `COMMAND_BYTES_MAX`. */
-export function checkCommandLength({ length }: Uint8Array): void {
+export function validateCommandLength({ length }: Uint8Array): void {
   if (length === 0) throw new RaftError('bad-request', 'A command must have at least one byte.');
   if (length > COMMAND_BYTES_MAX)
     throw new RaftError('too-large', `A command has at most ${COMMAND_BYTES_MAX} bytes, not ${length}.`);

@@ -5,13 +5,13 @@ import type { AttemptOutcome } from './response-outcome.ts';
 /** Node's timers count whole milliseconds, so they may fire this much early. */
 const TIMER_TOLERANCE_MS = 2;
 
-/** How many nodes were asked for their status, and how many responded. */
+/** How many nodes were sent a status request (`asked`), and how many responded (`answered`). */
 export interface ResponseCounts {
   readonly answered: number;
   readonly asked: number;
   /** How many of the nodes are learners. Absent if there are none, or if that is unknown. */
   readonly learners?: number;
-  /** Set if a node and this client rejected each other's credentials. That node may be the leader. */
+  /** Set if authentication failed between this client and a node. That node may be the leader. */
   readonly authError?: RaftError;
 }
 
@@ -20,7 +20,7 @@ export class Deadline {
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
   readonly #expiresAtMs: number;
-  #highestResponseCounts: ResponseCounts | undefined;
+  #bestResponseCounts: ResponseCounts | undefined;
 
   constructor(timeoutMs: number, signal: AbortSignal | undefined) {
     this.timeoutMs = timeoutMs;
@@ -34,13 +34,13 @@ export class Deadline {
   }
 
   recordResponseCounts(counts: ResponseCounts): void {
-    if (this.#highestResponseCounts === undefined || counts.answered >= this.#highestResponseCounts.answered)
-      this.#highestResponseCounts = counts;
+    if (this.#bestResponseCounts === undefined || counts.answered >= this.#bestResponseCounts.answered)
+      this.#bestResponseCounts = counts;
   }
 
   /** The counts from the status poll with the most responses. The last poll may have had too little time to get any. */
   get responseCounts(): ResponseCounts | undefined {
-    return this.#highestResponseCounts;
+    return this.#bestResponseCounts;
   }
 
   /** Whether it is too late to send anything. */
@@ -89,7 +89,7 @@ export function createDeadlineError(
   const { timeoutMs, responseCounts } = deadline;
   const isStaleRead = callKind === 'stale read';
   const authError = responseCounts?.authError;
-  const quorum =
+  const quorumSize =
     responseCounts === undefined
       ? 0
       : Math.floor((responseCounts.asked - (responseCounts.learners ?? 0)) / 2) + 1;
@@ -99,10 +99,11 @@ export function createDeadlineError(
       ? []
       : [`${responseCounts.answered} of ${responseCounts.asked} nodes answered`]),
   ].join(': ');
-  const isMajorityMissing = !isStaleRead && responseCounts !== undefined && responseCounts.answered < quorum;
+  const isMajorityMissing =
+    !isStaleRead && responseCounts !== undefined && responseCounts.answered < quorumSize;
   return new RaftError(
     isStaleRead ? 'unreachable' : 'no-leader',
-    `${summary}${isMajorityMissing ? `, ${quorum} are needed` : ''}.${authError === undefined ? '' : ` ${authError.message}`}${describeNoEffect(callKind)}`,
+    `${summary}${isMajorityMissing ? `, ${quorumSize} are needed` : ''}.${authError === undefined ? '' : ` ${authError.message}`}${formatNoEffectSuffix(callKind)}`,
     {
       suggestions: ['raft status   # shows which nodes are down'],
       cause: lastError,
@@ -112,10 +113,10 @@ export function createDeadlineError(
 
 /** Creates the error for a call that was cancelled between two attempts. */
 export function createCancelledCallError(callKind: CallKind): RaftError {
-  return new RaftError('stopping', `The request was cancelled.${describeNoEffect(callKind)}`);
+  return new RaftError('stopping', `The request was cancelled.${formatNoEffectSuffix(callKind)}`);
 }
 
-function describeNoEffect(callKind: CallKind): string {
+function formatNoEffectSuffix(callKind: CallKind): string {
   switch (callKind) {
     case 'command':
       return ' Nothing was written.';
@@ -132,12 +133,12 @@ function describeNoEffect(callKind: CallKind): string {
   }
 }
 
-/** Pauses between attempts. The last one repeats. */
+/** The pauses between successive attempts. The last value applies to all further attempts. */
 const RETRY_BACKOFF_MS: readonly number[] = [20, 50, 100, 200];
 
 /**
- * Repeats `attempt` until it succeeds or the deadline passes. `attempt` returns undefined if no server knows a
- * leader.
+ * Repeats `attempt` until it succeeds or the deadline passes. `attempt` returns undefined if it sent nothing, for
+ * example because there is no leader.
  */
 export async function retryUntilDone<T>(
   callKind: CallKind,

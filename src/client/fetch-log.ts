@@ -9,6 +9,7 @@ import type { LogPage } from '../raft/service.ts';
 import { openStream, type StreamResponse } from './http-stream.ts';
 import { createUnexpectedStatusError, createUnreachableError } from './response-outcome.ts';
 
+/** A page of committed entries, as received from a node. */
 export interface FetchedLog extends LogPage {
   /** The encoded entries, exactly as received. */
   readonly frames: Uint8Array;
@@ -20,7 +21,7 @@ export interface LogRequest {
   readonly server: string;
   /** The index of the first entry to fetch. */
   readonly from: number;
-  /** How long the node may send nothing, in milliseconds. */
+  /** The request fails if the node sends nothing for this long, in milliseconds. */
   readonly idleTimeoutMs: number;
 }
 

@@ -20,13 +20,13 @@ import {
   throwIfNotRetryable,
 } from './survey.ts';
 
-/** Timeout of a status request. A node that hangs delays the search for another one by this much. */
+/** Timeout of a status request. A hung node delays the choice of a server by at most this much. */
 const STATUS_TIMEOUT_MS = 1_000;
 
 /**
- * Streams a snapshot file that includes every command acknowledged before the call. Chooses a node as a write does:
- * it also tries the members that `servers` report, and waits for a leader. Errors: `unsupported` if the state machine
- * has no snapshots, `no-leader`, `unreachable`.
+ * Streams a snapshot file that includes every command acknowledged before the call. Like a write, it waits for a
+ * leader, and may use members that are not in `servers`. Errors: `unsupported` if the state machine has no snapshots,
+ * `no-leader`, `unreachable`.
  */
 export async function* fetchClusterSnapshot(
   servers: readonly string[],
@@ -48,7 +48,7 @@ export async function* fetchClusterSnapshot(
       const counts = computeResponseCounts(reports, { servers, members: memberUrls });
       deadline.recordResponseCounts(counts);
       memberUrls = findReportedMemberUrls(reports) ?? memberUrls;
-      throwIfNotRetryable(reports, { asked: counts.asked, isFirst: isFirstContact });
+      throwIfNotRetryable(reports, { asked: counts.asked, isFirstContact: isFirstContact });
       const server = chooseWriteServer(reports);
       if (server === undefined) return undefined;
       // Allow at most half of the timeout: if this node hangs, there must be time left for another one.
@@ -65,7 +65,7 @@ export async function* fetchClusterSnapshot(
 }
 
 /** Like `fetchClusterSnapshot`, but tries only `servers`, each once and in order. */
-export async function* fetchSnapshot(
+export async function* fetchSnapshotFromServers(
   servers: readonly string[],
   { credentials, clusterId }: ClusterAccess,
   timeoutMs: number,
@@ -90,14 +90,14 @@ export async function* fetchSnapshot(
 async function requestSnapshot(
   agents: HttpAgents,
   server: string,
-  responseTimeoutMs: number,
+  headersTimeoutMs: number,
 ): Promise<AsyncIterable<Uint8Array> | RaftError> {
   try {
     const streamOptions = {
       server,
       path: PATHS.snapshot,
       headers: {},
-      headersTimeoutMs: responseTimeoutMs,
+      headersTimeoutMs: headersTimeoutMs,
       idleTimeoutMs: WATCH_IDLE_TIMEOUT_MS,
     };
     const response = await openStream(agents, streamOptions);
@@ -114,6 +114,7 @@ async function requestSnapshot(
   }
 }
 
+/** Passes the chunks through, and converts any error of the stream to `unreachable`. */
 async function* wrapStreamErrors(
   chunks: AsyncIterable<Uint8Array>,
   server: string,

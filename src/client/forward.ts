@@ -39,13 +39,13 @@ import {
 } from './protocol/command-lines.ts';
 import { parseIndexResponse, parseTransferResponse, toMembershipJson } from './protocol/membership-json.ts';
 
-export interface HttpForwardOptions {
+export interface HttpForwarderOptions {
   /** Returns the base URL of a member, if known. */
   findMemberUrl(id: NodeId): string | undefined;
   /** Sent with each request, so that a node of another cluster rejects it. */
   readonly clusterId: string;
   readonly credentials: Credentials | undefined;
-  /** Replaces real HTTP connections, for the simulator. */
+  /** Sends a request in place of a real HTTP connection. The simulator sets it. */
   readonly exchange?: (url: string, request: ExchangeRequest) => Promise<ExchangeResult>;
 }
 
@@ -63,12 +63,15 @@ interface ForwardRequest {
 
 type ReceivedResponse = Extract<ExchangeResult, { readonly type: 'answered' }>;
 
-/** Forwards requests to the leader over HTTP. A header marks them, so that they are forwarded only once. */
-export class HttpForward implements Forwarder {
-  readonly #options: HttpForwardOptions;
+/**
+ * Forwards a follower's client requests to the leader over HTTP. A header marks each one, so that the receiver does
+ * not forward it again.
+ */
+export class HttpForwarder implements Forwarder {
+  readonly #options: HttpForwarderOptions;
   readonly #pools = new Map<string, Pool>();
 
-  constructor(options: HttpForwardOptions) {
+  constructor(options: HttpForwarderOptions) {
     this.#options = options;
   }
 
@@ -82,9 +85,9 @@ export class HttpForward implements Forwarder {
     signal: AbortSignal,
   ): Promise<SeriesResult> {
     const lines = takeBatchableCommands(commands);
-    const first = requirePresent(commands[0], 'first command');
-    if (lines.length <= 1) return { results: [await this.#forwardCommand(leader, first, signal)] };
-    const headers = buildCommandHeaders(first);
+    const firstCommand = requirePresent(commands[0], 'first command');
+    if (lines.length <= 1) return { results: [await this.#forwardCommand(leader, firstCommand, signal)] };
+    const headers = buildCommandHeaders(firstCommand);
     const request = {
       path: PATHS.commands,
       headers,
@@ -106,7 +109,7 @@ export class HttpForward implements Forwarder {
   }
 
   async #forwardCommand(leader: NodeId, request: ClientCommand, signal: AbortSignal): Promise<CommandResult> {
-    // `place` is the command's session id and sequence number, if it belongs to a client session.
+    // `place` is the session id and sequence number; it is undefined for a command without a session.
     const path = request.place === undefined ? PATHS.command : PATHS.sessionCommand;
     const headers = buildCommandHeaders(request);
     const response = await this.#postCommands(leader, { path, headers, body: request.command, signal });
@@ -262,13 +265,15 @@ function buildCommandHeaders({ place, caller }: ClientCommand): Readonly<Record<
 }
 
 /**
- * Returns the leading commands that can share one request. Stops at a command that contains a line feed, the
- * separator.
+ * Returns the leading commands that can share one request. Stops before a command that contains a line feed, because
+ * line feeds separate the commands.
  */
 function takeBatchableCommands(commands: readonly ClientCommand[]): readonly Uint8Array[] {
   const candidates = commands.slice(0, FORWARD_COMMANDS_MAX);
-  const end = candidates.findIndex(({ command }) => !fitsOnOneLine(command));
-  return (end === -1 ? candidates : candidates.slice(0, end)).map(({ command }) => command);
+  const firstMultilinePosition = candidates.findIndex(({ command }) => !fitsOnOneLine(command));
+  return (firstMultilinePosition === -1 ? candidates : candidates.slice(0, firstMultilinePosition)).map(
+    ({ command }) => command,
+  );
 }
 
 function createLeaderUnreachableError(

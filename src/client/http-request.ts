@@ -45,8 +45,9 @@ function sendAndAwaitResponse(
   expectedCluster: ExpectedCluster | undefined,
 ): Promise<ExchangeResult> {
   return new Promise((resolve) => {
+    // Whether the server may have received the request.
     let sent = false;
-    // What the request is still waiting for. An IP address needs no DNS lookup.
+    // The step that the request is waiting for. `address` is the DNS lookup, which an IP address does not need.
     let waitingFor: 'address' | 'connection' | 'answer' = isIP(request.host) === 0 ? 'address' : 'connection';
     const { body, signal } = options;
     const settle = (outcome: ExchangeResult): void => {
@@ -69,9 +70,9 @@ function sendAndAwaitResponse(
         socket.once('lookup', () => (waitingFor = 'connection'));
         socket.once('connect', () => (waitingFor = 'answer'));
       } else waitingFor = 'answer';
-      onceConnected(socket, () => (sent = true));
+      callWhenConnected(socket, () => (sent = true));
     });
-    // Keep this listener: a destroyed request may still emit an error.
+    // `on`, not `once`: a destroyed request may emit another error, which would crash the process without a listener.
     request.on('error', (error: NodeJS.ErrnoException) => {
       // If there is no route to the host, `connect` fails before the `socket` event. The socket then looks like a
       // reused keep-alive connection, so `sent` was set by mistake.
@@ -80,7 +81,7 @@ function sendAndAwaitResponse(
       fail(
         tlsProblem === undefined ? 'connection' : 'certificate',
         tlsProblem ?? describeSocketError(error),
-        getFailureCode(error),
+        toFailureCode(error),
       );
     });
     request.once('response', (response) => {
@@ -101,7 +102,7 @@ function addContentLength(headers: Readonly<Record<string, string>>, body: Uint8
 }
 
 /** Calls `callback` when the socket is connected: immediately for a reused keep-alive connection. */
-function onceConnected(socket: Socket, callback: () => void): void {
+function callWhenConnected(socket: Socket, callback: () => void): void {
   // With TLS, the request is sent only after the handshake.
   if (socket.connecting) socket.once('encrypted' in socket ? 'secureConnect' : 'connect', callback);
   else callback();
@@ -114,10 +115,10 @@ function readResponseBody(
   fail: (cause: FailureCause, reason: string) => void,
 ): void {
   const chunks: Uint8Array[] = [];
-  let length = 0;
+  let receivedBytes = 0;
   response.on('data', (chunk: Uint8Array) => {
-    length += chunk.length;
-    if (length <= bytesMax) chunks.push(chunk);
+    receivedBytes += chunk.length;
+    if (receivedBytes <= bytesMax) chunks.push(chunk);
     else fail('too-long', `the response is longer than ${bytesMax} bytes`);
   });
   response.once('end', () => {
@@ -134,7 +135,7 @@ function readResponseBody(
 /** The failure code for a server that responds with HTTP/2 instead of HTTP/1, as a gRPC-only server does. */
 export const HTTP2_ONLY_CODE = 'HPE_HTTP2';
 
-function getFailureCode(
+function toFailureCode(
   error: NodeJS.ErrnoException & { readonly rawPacket?: Uint8Array },
 ): string | undefined {
   // An HTTP/2 server first sends a SETTINGS frame: three bytes of length, then frame type 4. Node's HTTP/1 parser

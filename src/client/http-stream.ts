@@ -50,7 +50,7 @@ export function openStream(agents: HttpAgents, options: StreamOptions): Promise<
       () => request.destroy(createIdleTimeoutError(headersTimeoutMs)),
       headersTimeoutMs,
     );
-    // Keep this listener: a destroyed request may still emit an error.
+    // `on`, not `once`: a destroyed request may emit another error, which would crash the process without a listener.
     request.on('error', (error: NodeJS.ErrnoException) => {
       clearTimeout(timer);
       const tlsProblem = describeTlsError(error);
@@ -67,8 +67,8 @@ export function openStream(agents: HttpAgents, options: StreamOptions): Promise<
         request.destroy();
         return reject(new OtherClusterError(server, `it belongs to the cluster ${otherClusterId}`));
       }
-      // The reader of the body receives its errors. Without this listener, an error while nobody reads would crash
-      // the process.
+      // Errors reach the caller through the read methods. This empty listener only prevents a crash if one occurs
+      // while nobody is reading.
       response.on('error', () => {});
       resolve({
         status: response.statusCode ?? 0,
@@ -99,13 +99,13 @@ async function* streamLines(response: IncomingMessage, idleTimeoutMs: number): A
   let lineFragments: string[] = [];
   let lineLength = 0;
   for await (const chunk of streamChunks(response, idleTimeoutMs)) {
-    const [first = '', ...rest] = decoder.decode(chunk, { stream: true }).split('\n');
-    lineFragments.push(first);
-    lineLength += first.length;
-    for (const next of rest) {
+    const [currentLinePart = '', ...laterLines] = decoder.decode(chunk, { stream: true }).split('\n');
+    lineFragments.push(currentLinePart);
+    lineLength += currentLinePart.length;
+    for (const nextLineStart of laterLines) {
       yield lineFragments.join('');
-      lineFragments = [next];
-      lineLength = next.length;
+      lineFragments = [nextLineStart];
+      lineLength = nextLineStart.length;
     }
     if (lineLength > RESPONSE_BYTES_MAX) throw createResponseTooLongError();
   }
@@ -132,8 +132,8 @@ async function* streamChunks(
   }
 }
 
-function createIdleTimeoutError(ms: number): Error {
-  return new Error(`nothing arrived for ${ms} ms`);
+function createIdleTimeoutError(timeoutMs: number): Error {
+  return new Error(`nothing arrived for ${timeoutMs} ms`);
 }
 
 function createResponseTooLongError(): Error {

@@ -4,7 +4,7 @@ import type { Consistency } from '../raft/service.ts';
 import type { RaftClient } from './client-types.ts';
 import { createNotKvStoreError, parseKvResponse } from './kv-response.ts';
 
-export interface ListedItem {
+export interface KvListItem {
   readonly key: string;
   readonly value: string;
   /** The index of the log entry that set the value. */
@@ -20,10 +20,10 @@ export interface ListOptions {
 }
 
 /** Yields the items whose keys start with `prefix`, in key order, fetching one page at a time. */
-export async function* listItems(
+export async function* listKvItems(
   client: Pick<RaftClient, 'query'>,
   { prefix, limit = Number.POSITIVE_INFINITY, ...options }: ListOptions,
-): AsyncGenerator<ListedItem, void> {
+): AsyncGenerator<KvListItem, void> {
   let lastKey: string | undefined;
   for (let remaining = limit; remaining > 0; ) {
     const query = { op: 'list', prefix, after: lastKey, limit: Math.min(remaining, LIST_ITEMS_MAX) };

@@ -38,14 +38,14 @@ export async function fetchNodeIdentity(
   });
   agents.destroy();
   if (exchange.type === 'failed') {
-    if (exchange.cause === 'too-long') throw createWrongServerError(url);
+    if (exchange.cause === 'too-long') throw createNotRaftNodeError(url);
     if (exchange.cause === 'certificate') throw createTlsConnectError(url, exchange);
     throw new RaftError('unreachable', `No node answers at ${url}: ${exchange.reason}.`, {
       suggestions: ['Check the address, and that the node is running.'],
     });
   }
   const id = exchange.status === 200 ? parseNodeId(decodeUtf8(exchange.body).trim()) : undefined;
-  if (id === undefined) throw parseErrorBody(exchange.body) ?? createWrongServerError(url);
+  if (id === undefined) throw parseErrorBody(exchange.body) ?? createNotRaftNodeError(url);
   const getHeader = (name: string): string | null => {
     const value = exchange.headers[name];
     return typeof value === 'string' ? value : null;
@@ -58,7 +58,7 @@ export async function fetchNodeIdentity(
   };
 }
 
-function createWrongServerError(url: string): RaftError {
+function createNotRaftNodeError(url: string): RaftError {
   return new RaftError('configuration', `The server at ${url} is not a Raft node.`, {
     suggestions: ['Check the address.'],
   });

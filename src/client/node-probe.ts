@@ -23,8 +23,8 @@ interface ProbeOptions {
 }
 
 /**
- * Fetches the reports (status and statistics) of nodes. Each request opens a new connection, because a kept-alive one
- * would still work when no other client can connect, for example after a certificate has expired.
+ * Fetches the reports (status and statistics) of nodes. Each request opens a new connection: a kept-alive one would
+ * hide that new connections fail, for example after a certificate has expired.
  */
 export class NodeProbe {
   readonly #agents: HttpAgents;
@@ -36,7 +36,7 @@ export class NodeProbe {
   /** Returns the report of the node at `url`, or the reason why there is none. Never rejects. */
   async fetchReport(url: string, options: ProbeOptions): Promise<NodeProbeResult> {
     const deadlineMs = performance.now() + options.timeoutMs;
-    const exchange = await this.#get(url, PATHS.stats, options);
+    const exchange = await this.#httpGet(url, PATHS.stats, options);
     if (exchange.type === 'failed') return classifyProbeFailure(url, exchange);
     const report = exchange.status === 200 ? parseNodeReport(tryParseJsonBytes(exchange.body)) : undefined;
     if (report !== undefined) return { type: 'report', report };
@@ -56,7 +56,7 @@ export class NodeProbe {
     // Any other Raft error means that the node has not finished starting.
     if (error !== undefined) return { type: 'starting', reason: 'it is reading its log' };
     const program = await identifyProgram((path) =>
-      this.#get(url, path, { ...options, timeoutMs: Math.max(1, deadlineMs - performance.now()) }),
+      this.#httpGet(url, path, { ...options, timeoutMs: Math.max(1, deadlineMs - performance.now()) }),
     );
     return { type: 'stranger', reason: `${program ?? 'another program'} answers at ${stripScheme(url)}` };
   }
@@ -66,7 +66,7 @@ export class NodeProbe {
    * node gives no result: releases up to 0.1.0 do not support this. Never rejects.
    */
   async fetchReportVia(url: string, id: string, options: ProbeOptions): Promise<NodeProbeResult | undefined> {
-    const exchange = await this.#get(url, `${PATHS.peer}?id=${id}`, options);
+    const exchange = await this.#httpGet(url, `${PATHS.peer}?id=${id}`, options);
     return exchange.type === 'answered' && exchange.status === 200
       ? parseRelayedProbeResult(tryParseJsonBytes(exchange.body))
       : undefined;
@@ -76,7 +76,7 @@ export class NodeProbe {
     this.#agents.destroy();
   }
 
-  #get(url: string, path: string, options: ProbeOptions): Promise<ExchangeResult> {
+  #httpGet(url: string, path: string, options: ProbeOptions): Promise<ExchangeResult> {
     const request = { method: 'GET', path, headers: {}, responseBytesMax: REPORT_BYTES_MAX } as const;
     return sendHttpRequest(this.#agents, url, { ...request, ...options });
   }
@@ -99,6 +99,7 @@ export function classifyProbeFailure(
   // `HPE_` codes come from Node's HTTP parser: the response is not HTTP.
   if (code?.startsWith('HPE_')) return { type: 'stranger', reason: `another program answers at ${address}` };
   const isUnresponsive = sent || (cause === 'time' && waitingFor === 'answer');
+  // `silent`: the connection was accepted, but no response came.
   if (isUnresponsive)
     return { type: 'silent', reason: `it accepts connections at ${address}, but does not answer` };
   if (cause === 'time' && waitingFor === 'address')
@@ -128,7 +129,7 @@ function parseRelayedProbeResult(json: unknown): NodeProbeResult | undefined {
 function parseNodeReport(json: unknown): NodeReport | undefined {
   const status = parseNodeStatus(getField(json, 'status'));
   const stats = getField(json, 'stats');
-  if (status === undefined || !isStats(stats)) return undefined;
+  if (status === undefined || !isServiceStats(stats)) return undefined;
   const certificate = parseCertificateValidity(getField(json, 'certificate'));
   return { status, stats, ...(certificate === undefined ? {} : { certificate }) };
 }
@@ -138,13 +139,13 @@ function parseCertificateValidity(value: unknown): Validity | undefined {
   return typeof startsMs === 'number' && typeof endsMs === 'number' ? { startsMs, endsMs } : undefined;
 }
 
-function isStats(value: unknown): value is ServiceStats {
+function isServiceStats(value: unknown): value is ServiceStats {
   return ['latencies', 'queues', 'peers', 'history', 'events'].every(
     (name) => getField(value, name) !== undefined,
   );
 }
 
-/** Sends a GET request for a path to one address. */
+/** Sends a GET request for `path` to the server that is being probed. */
 export type HttpGet = (path: string) => Promise<ExchangeResult>;
 
 /** Programs that often use the same ports. Each is identified by the response to one path. */
@@ -156,7 +157,10 @@ const KNOWN_PROGRAMS = [
   ['Consul or Nomad', '/v1/status/leader', (json: unknown) => typeof json === 'string'],
 ] as const;
 
-/** Returns the name of the program that responds instead of a Raft node, if it is in `KNOWN_PROGRAMS`. */
+/**
+ * Identifies the program at an address where a Raft node was expected. Returns undefined if it is not in
+ * `KNOWN_PROGRAMS`.
+ */
 export async function identifyProgram(get: HttpGet): Promise<(typeof KNOWN_PROGRAMS)[number][0] | undefined> {
   for (const [name, path, matches] of KNOWN_PROGRAMS) {
     const exchange = await get(path);

@@ -12,6 +12,7 @@ interface PollTarget<T> {
 }
 
 export interface PollRequest<T> {
+  /** Identifies the request from one poll to the next. */
   readonly key: string;
   /** The value to use until the first response arrives. */
   readonly initial: T;
@@ -35,21 +36,21 @@ export class Poller<T> {
    */
   async poll(requests: readonly PollRequest<T>[], { waitMs, freshSinceMs }: PollOptions): Promise<void> {
     if (requests.length === 0) return;
-    const responses = requests.map((request) => this.#sendIfDue(request, freshSinceMs));
-    const cancelTimeout = new AbortController();
-    const timeout = sleep(waitMs, cancelTimeout.signal);
+    const responses = requests.map((request) => this.#sendIfStale(request, freshSinceMs));
+    const timeoutController = new AbortController();
+    const timeout = sleep(waitMs, timeoutController.signal);
     try {
       await Promise.race([Promise.all(responses), timeout]);
     } finally {
-      cancelTimeout.abort();
+      timeoutController.abort();
     }
   }
 
-  getLast(key: string): T | undefined {
+  getLastResponse(key: string): T | undefined {
     return this.#targets.get(key)?.lastResponse;
   }
 
-  listLast(): readonly T[] {
+  listLastResponses(): readonly T[] {
     return [...this.#targets.values()].map(({ lastResponse }) => lastResponse);
   }
 
@@ -61,12 +62,12 @@ export class Poller<T> {
     }));
   }
 
-  /** Keeps only the responses for `keys`. */
-  retain(keys: readonly string[]): void {
+  /** Forgets the responses for all other keys. */
+  retainOnly(keys: readonly string[]): void {
     for (const key of this.#targets.keys()) if (!keys.includes(key)) this.#targets.delete(key);
   }
 
-  async #sendIfDue({ key, initial, send }: PollRequest<T>, freshSinceMs: number): Promise<void> {
+  async #sendIfStale({ key, initial, send }: PollRequest<T>, freshSinceMs: number): Promise<void> {
     const target = this.#targets.get(key) ?? {
       lastResponse: initial,
       respondedAtMs: Number.NEGATIVE_INFINITY,

@@ -35,7 +35,8 @@ export type CommandOutcome<T> =
   /** This attempt may have been applied, or may be applied later. */
   | { readonly type: 'doubtful'; readonly error: RaftError }
   /**
-   * This attempt was not applied: the cluster has dropped the session, or the stored response to an earlier attempt.
+   * This attempt was not applied, because the cluster has dropped the session or its stored response to an earlier
+   * attempt.
    */
   | { readonly type: 'expired'; readonly error: RaftError };
 
@@ -60,13 +61,14 @@ export function classifyBatchResult(
   if (outcome.type !== 'done') return outcome;
   const { results, failure } = outcome.value;
   const message = `${server} answered ${results.length} of ${count} commands.`;
-  const unknownOutcome = { type: 'doubtful', error: createOutcomeUnknownError(message) } as const;
-  if (failure === undefined) return results.length === count ? outcome : unknownOutcome;
+  const doubtfulOutcome = { type: 'doubtful', error: createOutcomeUnknownError(message) } as const;
+  if (failure === undefined) return results.length === count ? outcome : doubtfulOutcome;
   const errorOutcome = classifyCommandError(server, failure);
+  // Report a permanent failure with the results so far. If nothing succeeded, classify it as for a single command.
   if (errorOutcome === undefined || results.length === 0) return errorOutcome ?? outcome;
   // Some commands of the batch succeeded. If the session then expired, do not retry: a new session would apply those
-  // commands again.
-  return errorOutcome.type === 'expired' ? outcome : unknownOutcome;
+  // commands again. Otherwise, retry the batch in the same session.
+  return errorOutcome.type === 'expired' ? outcome : doubtfulOutcome;
 }
 
 function classifyWriteResult<T>(
@@ -76,7 +78,7 @@ function classifyWriteResult<T>(
 ): CommandOutcome<T> {
   if (exchange.type === 'failed') {
     if (exchange.cause === 'certificate') throw createTlsConnectError(server, exchange);
-    if (!exchange.sent) return { type: 'again', error: createNotDeliveredError(server, exchange) };
+    if (!exchange.sent) return { type: 'again', error: createExchangeError(server, exchange) };
     const error = createOutcomeUnknownError(`${server} did not answer: ${exchange.reason}.`);
     if (exchange.cause === 'too-long') throw error;
     return { type: 'doubtful', error };
@@ -116,7 +118,7 @@ function classifyCommandError(server: string, error: RaftError): CommandOutcome<
 const NOT_FORWARDED_CODES: ReadonlySet<RaftErrorCode> = new Set(['no-leader', 'not-leader', 'stopping']);
 
 /**
- * Classifies the result of a request that changes the members or the leader. Allows a retry only if the leader never
+ * Classifies the result of an admin request, such as a membership change. Allows a retry only if the leader never
  * received the request. Throws the leader's errors.
  */
 export function classifyAdminResult<T>(
@@ -126,7 +128,7 @@ export function classifyAdminResult<T>(
 ): AttemptOutcome<T> {
   if (exchange.type === 'failed') {
     if (exchange.cause === 'certificate') throw createTlsConnectError(server, exchange);
-    if (!exchange.sent) return { type: 'again', error: createNotDeliveredError(server, exchange) };
+    if (!exchange.sent) return { type: 'again', error: createExchangeError(server, exchange) };
     throw new RaftError(
       'outcome-unknown',
       `${server} did not answer: ${exchange.reason}. The request may still take effect.`,
@@ -139,7 +141,7 @@ export function classifyAdminResult<T>(
   const error = parseErrorBody(exchange.body);
   if (error === undefined) throw createUnexpectedStatusError(server, exchange.status);
   if (NOT_FORWARDED_CODES.has(error.code)) return { type: 'again', error };
-  throw error.code === 'not-found' ? createOldVersionError(server, error) : error;
+  throw error.code === 'not-found' ? createOldReleaseError(server, error) : error;
 }
 
 /** Classifies the result of a query, which is always safe to repeat. Throws if a retry would fail in the same way. */
@@ -147,7 +149,7 @@ export function classifyQueryResult(server: string, exchange: ExchangeResult): A
   if (exchange.type === 'failed') {
     if (exchange.cause === 'certificate') throw createTlsConnectError(server, exchange);
     if (exchange.cause === 'too-long') throw new RaftError('too-large', `${server}: ${exchange.reason}.`);
-    return { type: 'again', error: createNotDeliveredError(server, exchange) };
+    return { type: 'again', error: createExchangeError(server, exchange) };
   }
   const { status, body } = exchange;
   if (status === 200) return { type: 'done', value: body };
@@ -163,15 +165,18 @@ export function classifyReadError(error: RaftError): AttemptOutcome<never> {
 }
 
 /** Creates the error for a node whose release does not support a request. */
-function createOldVersionError(server: string, cause: RaftError): RaftError {
+function createOldReleaseError(server: string, cause: RaftError): RaftError {
   return new RaftError('unsupported', `${server} has an older version of raft. Nothing was changed.`, {
     suggestions: ['raft status   # shows the version of each node'],
     cause,
   });
 }
 
-/** Creates the error for a request that certainly had no effect. The error's code depends on `failure.cause`. */
-export function createNotDeliveredError(
+/**
+ * Creates the error for a request that failed without a response and had no effect. `failure.cause` selects it: TLS
+ * failure, other cluster, or else `unreachable`.
+ */
+export function createExchangeError(
   server: string,
   failure: Extract<ExchangeResult, { type: 'failed' }>,
 ): RaftError {
@@ -214,15 +219,15 @@ function explainCertificateProblem({ reason, code }: TlsFailure) {
   };
 }
 
-/** Creates the error for the case that none of `count` addresses accepts connections. */
-export function createAllDownError(count: number, cause: RaftError): RaftError {
-  if (count === 1) {
+/** Creates the error for when none of the addresses accepts connections. */
+export function createAllDownError(addressCount: number, cause: RaftError): RaftError {
+  if (addressCount === 1) {
     return new RaftError('unreachable', cause.message, {
       suggestions: ['Check the address, and that the node is running.'],
       cause,
     });
   }
-  return new RaftError('unreachable', `None of the ${count} nodes answered.`, {
+  return new RaftError('unreachable', `None of the ${addressCount} nodes answered.`, {
     suggestions: ['Start them: raft cluster start'],
     cause,
   });

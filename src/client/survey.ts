@@ -10,13 +10,9 @@ import { PATHS } from '../net/http/paths.ts';
 import type { ResponseCounts } from './deadline.ts';
 import { sendHttpRequest } from './http-request.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
-import { findNewestConfiguration, findNewestLeader } from './protocol/leadership.ts';
+import { findNewestConfigStatus, findNewestLeader } from './protocol/leadership.ts';
 import type { NodeStatus } from './protocol/schema.ts';
-import {
-  createAllDownError,
-  createNotDeliveredError,
-  createUnexpectedStatusError,
-} from './response-outcome.ts';
+import { createAllDownError, createExchangeError, createUnexpectedStatusError } from './response-outcome.ts';
 
 /** The response of one server to a status request. */
 export type ServerReport =
@@ -48,9 +44,9 @@ export function surveyServers(
     for (const server of servers) {
       void fetchReport(server).then((report) => {
         reports.push(report);
-        const isEnough =
+        const canResolveEarly =
           countResponders(reports) * 2 > servers.length && findLeaderReport(reports) !== undefined;
-        if (isEnough || reports.length === servers.length) resolve([...reports]);
+        if (canResolveEarly || reports.length === servers.length) resolve([...reports]);
       });
     }
   });
@@ -63,7 +59,7 @@ export function surveyServers(
  */
 export function throwIfNotRetryable(
   reports: readonly ServerReport[],
-  { asked, isFirst: isFirstContact }: { readonly asked: number; readonly isFirst: boolean },
+  { asked, isFirstContact: isFirstContact }: { readonly asked: number; readonly isFirstContact: boolean },
 ): void {
   const allDownError = findAllDownError(reports, asked);
   if (allDownError !== undefined) throw allDownError;
@@ -75,15 +71,15 @@ export function throwIfNotRetryable(
 }
 
 /** Returns an error if no process listens at any address. */
-function findAllDownError(reports: readonly ServerReport[], asked: number): RaftError | undefined {
+function findAllDownError(reports: readonly ServerReport[], nodeCount: number): RaftError | undefined {
   const [first] = reports;
   const areAllDown = reports.every((report) => report.type === 'silent' && report.isRefused);
-  return first?.type === 'silent' && areAllDown ? createAllDownError(asked, first.error) : undefined;
+  return first?.type === 'silent' && areAllDown ? createAllDownError(nodeCount, first.error) : undefined;
 }
 
 /**
- * Returns the reason why no server accepts this client, if there is one. It is final if all servers are down or most
- * reject the client. Otherwise, the rest may accept it later.
+ * If no server returned a status, returns the error that explains it: all are down, or some reject this client.
+ * `isFinal` is false if at most half reject it, because the others may accept it later.
  */
 export function findClientRejection(
   reports: readonly ServerReport[],
@@ -116,10 +112,10 @@ function isFromOtherCluster(report: ServerReport): report is Extract<ServerRepor
   return report.type === 'no-status' && report.error instanceof OtherClusterError;
 }
 
-function createMixedClustersError(first: string, second: string): RaftError {
+function createMixedClustersError(server: string, otherServer: string): RaftError {
   return new RaftError(
     'configuration',
-    `${first} and ${second} belong to different clusters. Nothing was changed.`,
+    `${server} and ${otherServer} belong to different clusters. Nothing was changed.`,
     { suggestions: ['Name nodes of one cluster.'] },
   );
 }
@@ -129,12 +125,12 @@ function countResponders(reports: readonly ServerReport[]): number {
 }
 
 /**
- * Counts the nodes that were asked and that responded. `servers` are the URLs that the user gave, `members` those
- * that the cluster reported.
+ * Counts the nodes that were queried and those that responded. `servers` are the URLs that the user gave, `members`
+ * those that the cluster reported.
  *
- * A node may have several addresses, such as `localhost` and `127.0.0.1`. A node that responds is identified by its
- * id and counts once. An unresponsive node may be in both lists under different addresses, so the node count is the
- * length of the longer list, not of their union.
+ * One node may have several addresses, such as `localhost` and `127.0.0.1`. If it responds, its id makes it count
+ * once. If it does not, it cannot be matched between the two lists, so the total is the length of the longer list,
+ * not of their union.
  */
 export function computeResponseCounts(
   reports: readonly ServerReport[],
@@ -142,13 +138,13 @@ export function computeResponseCounts(
 ): ResponseCounts {
   const authError = reports.flatMap((report) => (isNotPermitted(report) ? report.error : []))[0];
   const responses = reports.filter((report) => report.type !== 'silent' && !isNotPermitted(report));
-  const responsesFromServers = responses.filter(({ server }) => servers.includes(server));
-  const aliasCount = responsesFromServers.length - collectNodeKeys(responsesFromServers).size;
+  const configuredResponses = responses.filter(({ server }) => servers.includes(server));
+  const aliasCount = configuredResponses.length - collectDistinctNodes(configuredResponses).size;
   const asked = Math.max(servers.length - aliasCount, members.length);
   const learners =
-    findNewestConfiguration(collectStatuses(reports))?.members.filter(({ part }) => part === 'learner')
+    findNewestConfigStatus(collectStatuses(reports))?.members.filter(({ part }) => part === 'learner')
       .length ?? 0;
-  const answered = Math.min(collectNodeKeys(responses).size, asked);
+  const answered = Math.min(collectDistinctNodes(responses).size, asked);
   const counts = { answered, asked, ...(learners === 0 ? {} : { learners }) };
   return authError === undefined ? counts : { ...counts, authError };
 }
@@ -159,7 +155,7 @@ function isNotPermitted(report: ServerReport): report is Extract<ServerReport, {
 }
 
 /** Returns one key per responding node: its id, or its address if it sent no status. */
-function collectNodeKeys(responses: readonly ServerReport[]): ReadonlySet<string> {
+function collectDistinctNodes(responses: readonly ServerReport[]): ReadonlySet<string> {
   return new Set(responses.map((report) => (report.type === 'status' ? report.status.id : report.server)));
 }
 
@@ -205,7 +201,7 @@ export function chooseStaleReadServer(
 
 /** Returns the member URLs in the newest reported configuration, or undefined if no server reported one. */
 export function findReportedMemberUrls(reports: readonly ServerReport[]): readonly string[] | undefined {
-  return findNewestConfiguration(collectStatuses(reports))?.members.flatMap(({ url }) => url ?? []);
+  return findNewestConfigStatus(collectStatuses(reports))?.members.flatMap(({ url }) => url ?? []);
 }
 
 function collectStatuses(reports: readonly ServerReport[]): readonly NodeStatus[] {
@@ -227,7 +223,7 @@ export async function fetchServerReport(
     ...(signal === undefined ? {} : { signal }),
   });
   if (exchange.type === 'failed') {
-    const error = createNotDeliveredError(server, exchange);
+    const error = createExchangeError(server, exchange);
     if (error.code !== 'unreachable') return { server, type: 'no-status', error };
     const isRefused = !exchange.sent && exchange.cause === 'connection';
     return { server, type: 'silent', isRefused, error };
@@ -257,8 +253,8 @@ function isNodeStatus(value: unknown): value is NodeStatus {
 }
 
 /**
- * Lists the names of the nodes whose release does not support the feature level `level`, for the error after the
- * leader has rejected a command. Falls back to "the leader".
+ * Lists the names of the nodes whose release does not support the feature level `level`, for an error message.
+ * Returns `['the leader']` if the reports show none.
  */
 export function listNodesBelowLevel(level: number, reports: readonly ServerReport[]): readonly string[] {
   const statuses = reports.flatMap((report) => (report.type === 'status' ? report.status : []));

@@ -57,7 +57,10 @@ export interface WatchClientContext {
   readonly allowsBatches: boolean;
 }
 
-/** The pauses after each round (one attempt on every server) in which all failed. The last one repeats. */
+/**
+ * The pauses after each failed pass, which is one attempt on every server. The last value applies to all further
+ * passes.
+ */
 const RECONNECT_BACKOFF_MS: readonly number[] = [20, 50, 100, 200, 500];
 
 /** Error codes that every server would return, so trying another one is pointless. */
@@ -72,7 +75,10 @@ const FATAL_ERROR_CODES: ReadonlySet<RaftErrorCode> = new Set([
 interface ServerFailure {
   readonly server: string;
   readonly error: RaftError;
-  /** `node` if the server returned the error or TLS failed, `client` if this client detected the problem. */
+  /**
+   * `node` if the server returned the error, TLS failed or it belongs to another cluster; `client` for other problems
+   * that this client detected.
+   */
   readonly reportedBy: 'node' | 'client';
   /** Whether the connection was refused: no process listens at the address. */
   readonly isRefused: boolean;
@@ -105,19 +111,19 @@ class ResumableWatch {
   readonly #options: WatchOptions;
   readonly #signal: AbortSignal;
   readonly #timeoutMs: number;
-  readonly #targetQuery: URLSearchParams;
+  readonly #keyQueryParams: URLSearchParams;
   /** The next index to report; undefined until a leader has sent the current index. */
   #nextIndex: number | undefined;
   /** The highest index that any server has sent. A server is stale if it reports a lower one, or knows no leader. */
   #highestSeenIndex = 0;
   #phase: 'starting' | 'watching' | 'waiting' = 'starting';
-  #lastProgressMs = performance.now();
-  /** The servers that failed since the watch last made progress. */
-  readonly #failures: ServerFailure[] = [];
+  #lastProgressAtMs = performance.now();
+  /** The failures of the current pass over the servers. Cleared when the pass ends or the watch makes progress. */
+  readonly #passFailures: ServerFailure[] = [];
   #nextServerPosition = 0;
   /** The leader's URL from the last server's error, to be tried next. */
   #leaderHint: string | undefined;
-  #failedRounds = 0;
+  #failedPassCount = 0;
   /** The members' URLs, from the last heartbeat or a status. */
   #memberUrls: readonly string[] = [];
 
@@ -127,7 +133,7 @@ class ResumableWatch {
     this.#options = options;
     this.#signal = options.signal === undefined ? closed : AbortSignal.any([closed, options.signal]);
     this.#timeoutMs = options.timeoutMs ?? client.timeoutMs;
-    this.#targetQuery = buildWatchQuery(options);
+    this.#keyQueryParams = buildWatchQuery(options);
     this.#nextIndex = options.from;
   }
 
@@ -156,14 +162,14 @@ class ResumableWatch {
     const hint = this.#leaderHint;
     this.#leaderHint = undefined;
     if (hint !== undefined) return hint;
-    const servers = this.#listCandidates();
+    const servers = this.#listCandidateServers();
     return servers[this.#nextServerPosition++ % servers.length] ?? '';
   }
 
   /** Lists the servers to try: the configured ones, plus the other members once every configured server has failed. */
-  #listCandidates(): readonly string[] {
+  #listCandidateServers(): readonly string[] {
     const { servers } = this.#client;
-    return this.#failedRounds === 0 ? servers : [...new Set([...servers, ...this.#memberUrls])];
+    return this.#failedPassCount === 0 ? servers : [...new Set([...servers, ...this.#memberUrls])];
   }
 
   /** Yields the changes from one server until it fails, and returns the failure. */
@@ -182,8 +188,9 @@ class ResumableWatch {
   }
 
   #openWatchStream(server: string): Promise<StreamResponse> {
-    const query = new URLSearchParams(this.#targetQuery);
+    const query = new URLSearchParams(this.#keyQueryParams);
     if (this.#nextIndex !== undefined) query.set('from', String(this.#nextIndex));
+    // `together` permits several changes with the same index.
     if (this.#client.allowsBatches) query.set('together', 'true');
     const remainingMs =
       this.#phase === 'starting' ? this.#timeoutMs - this.#getMsSinceProgress() : WATCH_IDLE_TIMEOUT_MS;
@@ -198,7 +205,7 @@ class ResumableWatch {
   }
 
   async *#readEvents(server: string, response: StreamResponse): AsyncGenerator<WatchEvent, ServerFailure> {
-    let lastFreshMs = performance.now();
+    let lastFreshAtMs = performance.now();
     const entryChanges: WatchEvent[] = [];
     for await (const text of response.readLines()) {
       const line = tryParseJsonBytes(encodeUtf8(text));
@@ -218,10 +225,11 @@ class ResumableWatch {
           const knowsLeader = line.leaderId !== null;
           if (line.members.length > 0) this.#memberUrls = line.members;
           if (knowsLeader && line.index >= this.#highestSeenIndex) {
-            this.#advance(server, line.index);
+            this.#recordProgress(server, line.index);
             break;
           }
-          if (this.#shouldLeaveStaleServer(performance.now() - lastFreshMs))
+          // The server is stale: it knows no leader, or is behind an index that was already seen.
+          if (this.#shouldLeaveStaleServer(performance.now() - lastFreshAtMs))
             return createStaleServerFailure(server, knowsLeader);
           this.#notifyIfStalled(createStaleServerFailure(server, knowsLeader).error);
           continue;
@@ -232,8 +240,8 @@ class ResumableWatch {
           // Newer versions may send other types of lines.
           break;
       }
-      lastFreshMs = performance.now();
-      this.#lastProgressMs = lastFreshMs;
+      lastFreshAtMs = performance.now();
+      this.#lastProgressAtMs = lastFreshAtMs;
     }
     return toConnectionFailure(server, new Error('it ended the watch'));
   }
@@ -246,19 +254,19 @@ class ResumableWatch {
     if (this.#nextIndex !== undefined && change.index < this.#nextIndex) return [];
     entryChanges.push(change);
     if (change.more === true) return [];
-    this.#advance(server, change.index);
+    this.#recordProgress(server, change.index);
     return entryChanges.splice(0);
   }
 
   /** Records that a server has sent everything up to `index`. */
-  #advance(server: string, index: number): void {
-    // `from` is the start index for the `watching` notice. Prefer `#nextIndex`, because the line at `index` may
-    // itself be one of the requested changes.
+  #recordProgress(server: string, index: number): void {
+    // `from` is the start index for the `watching` notice. Read it before `#nextIndex` advances, because the change
+    // at `index` may be the first one reported.
     const from = this.#nextIndex ?? index + 1;
     this.#highestSeenIndex = Math.max(this.#highestSeenIndex, index);
     this.#nextIndex = Math.max(from, index + 1);
-    this.#failures.length = 0;
-    this.#failedRounds = 0;
+    this.#passFailures.length = 0;
+    this.#failedPassCount = 0;
     if (this.#phase === 'watching') return;
     this.#phase = 'watching';
     this.#options.onNotice?.({ type: 'watching', server, from });
@@ -280,25 +288,26 @@ class ResumableWatch {
   async #handleServerFailure(failure: ServerFailure): Promise<void> {
     const { error, reportedBy } = failure;
     if (reportedBy === 'node' && FATAL_ERROR_CODES.has(error.code)) throw error;
-    this.#failures.push(failure);
+    this.#passFailures.push(failure);
     this.#notifyIfStalled(error);
     this.#leaderHint = this.#findLeaderHint(error);
-    if (this.#leaderHint !== undefined || this.#failures.length < this.#listCandidates().length) return;
+    if (this.#leaderHint !== undefined || this.#passFailures.length < this.#listCandidateServers().length)
+      return;
     const pauseMs =
-      RECONNECT_BACKOFF_MS[Math.min(this.#failedRounds++, RECONNECT_BACKOFF_MS.length - 1)] ?? 0;
+      RECONNECT_BACKOFF_MS[Math.min(this.#failedPassCount++, RECONNECT_BACKOFF_MS.length - 1)] ?? 0;
     this.#throwIfFatal(pauseMs);
-    this.#failures.length = 0;
+    this.#passFailures.length = 0;
     // An abort cuts the pause short. The caller checks the signal.
     await sleep(pauseMs, this.#signal);
   }
 
   /**
    * Returns the leader's URL from the error, if the watch needs a leader to learn its start index and has not tried
-   * that URL in this round.
+   * that URL in this pass.
    */
   #findLeaderHint({ leader }: RaftError): string | undefined {
     const url = this.#nextIndex === undefined ? leader?.url : undefined;
-    return this.#failures.some(({ server }) => server === url) ? undefined : url;
+    return this.#passFailures.some(({ server }) => server === url) ? undefined : url;
   }
 
   /**
@@ -306,23 +315,23 @@ class ResumableWatch {
    * this one, or if the watch could not start in time.
    */
   #throwIfFatal(pauseMs: number): void {
-    const compacted = this.#failures.find(({ error }) => error.code === 'compacted');
-    if (compacted !== undefined) throw compacted.error;
+    const compactedFailure = this.#passFailures.find(({ error }) => error.code === 'compacted');
+    if (compactedFailure !== undefined) throw compactedFailure.error;
     // The watch cannot resume on another cluster: its log indexes are unrelated.
-    const otherClusterFailures = this.#failures.filter(({ error }) => error instanceof OtherClusterError);
-    if (otherClusterFailures[0] !== undefined && otherClusterFailures.length * 2 > this.#failures.length)
+    const otherClusterFailures = this.#passFailures.filter(({ error }) => error instanceof OtherClusterError);
+    if (otherClusterFailures[0] !== undefined && otherClusterFailures.length * 2 > this.#passFailures.length)
       throw otherClusterFailures[0].error;
     if (this.#phase !== 'starting') return;
     // A node's own error explains more than a connection that timed out.
     const { error } = requirePresent(
-      this.#failures.findLast(({ reportedBy }) => reportedBy === 'node') ?? this.#failures.at(-1),
+      this.#passFailures.findLast(({ reportedBy }) => reportedBy === 'node') ?? this.#passFailures.at(-1),
       'a server',
     );
-    const { length: failureCount } = this.#failures;
-    if (this.#failures.every(({ isRefused }) => isRefused))
+    const { length: failureCount } = this.#passFailures;
+    if (this.#passFailures.every(({ isRefused }) => isRefused))
       throw failureCount === 1 ? error : createAllDownError(failureCount, error);
     if (this.#getMsSinceProgress() + pauseMs < this.#timeoutMs) return;
-    const answered = this.#failures.filter(({ reportedBy }) => reportedBy === 'node').length;
+    const answered = this.#passFailures.filter(({ reportedBy }) => reportedBy === 'node').length;
     const responseCounts = { answered, asked: failureCount };
     if (error.code === 'no-leader')
       throw createDeadlineError('read', { timeoutMs: this.#timeoutMs, responseCounts }, error);
@@ -339,7 +348,7 @@ class ResumableWatch {
   }
 
   #getMsSinceProgress(): number {
-    return performance.now() - this.#lastProgressMs;
+    return performance.now() - this.#lastProgressAtMs;
   }
 }
 
@@ -350,17 +359,17 @@ function isWatchLine(value: unknown): value is WatchLine {
 }
 
 function buildWatchQuery({ key, prefix, from }: WatchOptions): URLSearchParams {
-  const text = key ?? prefix;
-  if (text === undefined || (key !== undefined && prefix !== undefined))
+  const keyOrPrefix = key ?? prefix;
+  if (keyOrPrefix === undefined || (key !== undefined && prefix !== undefined))
     throw new RaftError('usage', 'A watch needs one key or one prefix.');
-  // A URL cannot contain half of a surrogate pair, but a key can.
-  if (/\p{Surrogate}/u.test(text))
+  // A key may contain a lone surrogate, but a URL cannot encode one.
+  if (/\p{Surrogate}/u.test(keyOrPrefix))
     throw new RaftError('usage', 'The key or prefix is not valid Unicode.', {
       suggestions: ['Watch a shorter prefix that is valid.'],
     });
   if (from !== undefined && (!Number.isSafeInteger(from) || from < 1))
     throw new RaftError('usage', `A watch starts at an index of at least 1, not at ${from}.`);
-  return new URLSearchParams(key === undefined ? { prefix: text } : { key: text });
+  return new URLSearchParams(key === undefined ? { prefix: keyOrPrefix } : { key: keyOrPrefix });
 }
 
 function toResponseFailure(server: string, status: number, body: Uint8Array): ServerFailure {

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { HttpForward } from '../client/forward.ts';
+import { HttpForwarder } from '../client/forward.ts';
 import { fetchNodeIdentity } from '../client/node-identity.ts';
 import { NodeProbe } from '../client/node-probe.ts';
 import type { NodeProbeResult } from '../client/protocol/probe-result.ts';
@@ -68,7 +68,7 @@ export class HttpNetwork implements Network {
   #listening: Promise<string> | undefined;
   /** The base URL, once the server is listening. */
   #listenUrl: string | undefined;
-  #forwarder: HttpForward | undefined;
+  #forwarder: HttpForwarder | undefined;
   /** Fetches the status and statistics of other members. */
   #probe: NodeProbe | undefined;
   /** Returns the URL of a member: null if it has none, undefined if the id is unknown. */
@@ -130,7 +130,7 @@ export class HttpNetwork implements Network {
     });
     this.#findMemberUrl = (id) => transport.findMemberUrl(id);
     const { clusterId, incarnation } = self;
-    const forward = new HttpForward({
+    const forward = new HttpForwarder({
       clusterId,
       credentials,
       findMemberUrl: (id) => this.#filterReachableUrl(transport.findMemberUrl(id)),

@@ -2,7 +2,7 @@ import { createServer, type IncomingHttpHeaders, type RequestListener } from 'no
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterEach, describe, expect, it } from 'vitest';
-import { HttpForward } from '../../src/client/forward.ts';
+import { HttpForwarder } from '../../src/client/forward.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { RESPONSE_BYTES_MAX } from '../../src/lib/limits.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
@@ -30,7 +30,7 @@ describe('a request that a follower forwards to the leader', () => {
     };
     if (listener === undefined) await stop();
     else closing.push(stop);
-    const forward = new HttpForward({
+    const forward = new HttpForwarder({
       findMemberUrl: (id) => (id === LEADER ? `http://127.0.0.1:${port}` : undefined),
       clusterId: 'cluster-a',
       credentials: undefined,

@@ -3,9 +3,9 @@ import type { InferredFlags } from '@oclif/core/interfaces';
 import {
   changeMembers,
   listUnresponsiveVoters,
-  type MembershipChange,
-  type PlanMembers,
-  type WithProgress,
+  type MembershipChangeResult,
+  type MembershipPlanner,
+  type ProgressRunner,
 } from '../../client/admin/change-members.ts';
 import { type ClusterView, getNodeNameOrId } from '../../client/admin/cluster-view.ts';
 import type { RaftClient } from '../../client/client-types.ts';
@@ -51,7 +51,7 @@ export abstract class MembershipCommand extends BaseCommand {
    * Shows the progress of a membership change on a terminal. On a signal, tells the user that the change continues,
    * and exits.
    */
-  protected readonly withProgress: WithProgress = async (client, view, runChange) => {
+  protected readonly withProgress: ProgressRunner = async (client, view, runChange) => {
     const liveArea = new LiveArea(process.stderr);
     const progressController = new AbortController();
     this.setSignalHandler((signal) => {
@@ -88,7 +88,7 @@ export abstract class MembershipCommand extends BaseCommand {
    */
   protected async changeMembers(
     flags: InferredFlags<typeof membershipChangeFlags>,
-    plan: PlanMembers,
+    plan: MembershipPlanner,
     dependsOnCurrentMembers = true,
   ): Promise<void> {
     this.#isDryRun = flags['dry-run'];
@@ -101,7 +101,7 @@ export abstract class MembershipCommand extends BaseCommand {
       isForced: flags.force,
       timeoutMs: flags.timeout ?? MEMBERSHIP_CHANGE_TIMEOUT_MS,
     };
-    const withProgress: WithProgress = flags['dry-run']
+    const withProgress: ProgressRunner = flags['dry-run']
       ? (_client, _view, runChange) => runChange()
       : this.withProgress;
     const change = await changeMembers(request, withProgress);
@@ -119,7 +119,11 @@ export abstract class MembershipCommand extends BaseCommand {
   }
 }
 
-function renderDryRun({ members, view }: MembershipChange, quorumSize: number, aliveCount: number): string {
+function renderDryRun(
+  { members, view }: MembershipChangeResult,
+  quorumSize: number,
+  aliveCount: number,
+): string {
   const faultTolerance =
     aliveCount < quorumSize
       ? 'That is not a majority.'
@@ -131,7 +135,7 @@ function renderDryRun({ members, view }: MembershipChange, quorumSize: number, a
   ].join('\n');
 }
 
-function describeResult({ index, isChanged, members, view }: MembershipChange): string {
+function describeResult({ index, isChanged, members, view }: MembershipChangeResult): string {
   const current = `Configuration ${index}: ${formatMembers(members, view)}.`;
   return isChanged ? current : `Nothing to change. ${current}`;
 }

@@ -18,14 +18,17 @@ import {
 } from './cluster-view.ts';
 
 /** Computes the desired members from the current ones. */
-export type PlanMembers = (view: ClusterView, leader: NodeStatus) => Promise<Membership>;
+export type MembershipPlanner = (view: ClusterView, leader: NodeStatus) => Promise<Membership>;
 
 export interface ChangeMembersOptions {
   readonly targetCluster: ClusterEndpoints;
-  readonly plan: PlanMembers;
+  readonly plan: MembershipPlanner;
   /** Whether `plan` builds on the current members. If so, it is recomputed after a concurrent change. */
   readonly dependsOnCurrentMembers: boolean;
-  /** If set, the change applies only if the current configuration has this index. */
+  /**
+   * If set, the change applies only if the log index of the current configuration equals this value
+   * (compare-and-swap).
+   */
   readonly expect?: number | undefined;
   /** Whether to make the change even if the new voters have no live majority. */
   readonly isForced: boolean;
@@ -34,7 +37,7 @@ export interface ChangeMembersOptions {
   readonly timeoutMs: number;
 }
 
-export interface MembershipChange {
+export interface MembershipChangeResult {
   /** The log index of the configuration that is in effect afterwards. */
   readonly index: number;
   readonly isChanged: boolean;
@@ -43,21 +46,28 @@ export interface MembershipChange {
 }
 
 /** Runs a change and shows its progress. */
-export type WithProgress = <T>(client: RaftClient, view: ClusterView, change: () => Promise<T>) => Promise<T>;
+export type ProgressRunner = <T>(
+  client: RaftClient,
+  view: ClusterView,
+  change: () => Promise<T>,
+) => Promise<T>;
 
 /** The number of attempts if concurrent membership changes conflict with this one. */
 const CONFLICT_ATTEMPTS_MAX = 8;
-const RETRY_MS = 500;
+const CONFLICT_RETRY_DELAY_MS = 500;
 
 /** How long to wait to learn whether a change with an unknown outcome took effect. */
 const OUTCOME_WAIT_MS = 5_000;
 const OUTCOME_POLL_MS = 100;
 
-/** Changes the members and waits for the result. Errors: those of `RaftService.changeConfiguration` and of the plan. */
+/**
+ * Changes the members and waits for the result. Throws the errors of `RaftService.changeConfiguration` and of
+ * `options.plan`.
+ */
 export async function changeMembers(
   options: ChangeMembersOptions,
-  withProgress: WithProgress,
-): Promise<MembershipChange> {
+  withProgress: ProgressRunner,
+): Promise<MembershipChangeResult> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await attemptChange(options, withProgress);
@@ -68,14 +78,14 @@ export async function changeMembers(
       const mayRetry = options.dependsOnCurrentMembers && options.expect === undefined && isConflict;
       if (!mayRetry || attempt >= CONFLICT_ATTEMPTS_MAX) throw error;
     }
-    await delay(RETRY_MS);
+    await delay(CONFLICT_RETRY_DELAY_MS);
   }
 }
 
 async function attemptChange(
   options: ChangeMembersOptions,
-  withProgress: WithProgress,
-): Promise<MembershipChange> {
+  withProgress: ProgressRunner,
+): Promise<MembershipChangeResult> {
   const {
     targetCluster,
     plan,
@@ -111,8 +121,8 @@ async function attemptChange(
 }
 
 /**
- * Lists the names of the desired voters that the leader does not hear from. Omits new nodes, which the leader checks
- * itself.
+ * Lists the names of the desired voters that the leader has not heard from within an election timeout. Omits nodes
+ * that are not yet members, which the leader checks itself.
  */
 export function listUnresponsiveVoters(view: ClusterView, { voters }: Membership): readonly string[] {
   const unresponsive = view.leader?.members.filter(({ isHeard }) => isHeard === false) ?? [];
@@ -128,17 +138,17 @@ function addNodeNamesToError(error: RaftError, view: ClusterView, members: Membe
   // has reserved the right to stop.
   const lacksLiveMajority = 2 * unresponsive.length >= members.voters.length;
   if (error.code !== 'quorum-at-risk' || !lacksLiveMajority) return error;
-  const count = pluralize(members.voters.length, 'new voter');
+  const newVotersText = pluralize(members.voters.length, 'new voter');
   return new RaftError(
     error.code,
-    `The ${count} would have no majority: the leader does not hear from ${unresponsive.join(', ')}. Nothing was changed.`,
+    `The ${newVotersText} would have no majority: the leader does not hear from ${unresponsive.join(', ')}. Nothing was changed.`,
     { suggestions: error.suggestions, cause: error },
   );
 }
 
 /**
- * Returns the configuration index if `members` are in effect after all: a new leader may have finished the change
- * that the old one started.
+ * After an unknown outcome, waits for a stable configuration and returns its index if it consists of `members`. A new
+ * leader may have finished the change that the old one started.
  */
 async function findCompletedChangeIndex(
   targetCluster: ClusterEndpoints,
@@ -154,13 +164,13 @@ async function findCompletedChangeIndex(
   return undefined;
 }
 
-/** Whether exactly these members are in effect, with the same addresses and roles, and no change is in progress. */
+/** Whether exactly these voters and learners are in effect, with the same addresses, and no change is in progress. */
 export function hasExactMembers(
   { configuration, members }: NodeStatus,
   { voters, learners }: Membership,
 ): boolean {
-  const toKey = (membership: MemberStatus['part'], id: string, url: string | null | undefined): string =>
-    `${membership} ${id} ${url ?? ''}`;
+  const toKey = (suffrage: MemberStatus['part'], id: string, url: string | null | undefined): string =>
+    `${suffrage} ${id} ${url ?? ''}`;
   const expected = [
     ...voters.map(({ id, url }) => toKey('voter', id, url)),
     ...learners.map(({ id, url }) => toKey('learner', id, url)),

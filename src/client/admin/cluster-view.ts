@@ -12,7 +12,7 @@ import { compareNodes } from '../protocol/compare-nodes.ts';
 import {
   findLeaderNamedByQuorum,
   findLeaderWithQuorum,
-  findNewestConfiguration,
+  findNewestConfigStatus,
 } from '../protocol/leadership.ts';
 import type { NodeStatus } from '../protocol/schema.ts';
 import { assertOneCluster, findClientRejection, type ServerReport } from '../survey.ts';
@@ -21,9 +21,9 @@ import { assertOneCluster, findClientRejection, type ServerReport } from '../sur
 export interface ClusterEndpoints {
   /** Base URLs, at least one. */
   readonly servers: readonly string[];
-  /** The nodes that the cluster directory lists; undefined if the cluster was found by its addresses. */
+  /** The nodes that the directory of a local cluster lists; undefined if the cluster was given by its addresses. */
   readonly cluster: { readonly nodes: readonly KnownNode[] } | undefined;
-  /** Default: the cluster of the first node that responds. */
+  /** The expected cluster id. Default: that of the first node that responds. */
   readonly clusterId?: string | undefined;
   /** Undefined without TLS. */
   readonly credentials: Credentials | undefined;
@@ -35,13 +35,13 @@ export interface StatusResponse {
   readonly status: NodeStatus | undefined;
 }
 
-/** The status responses of all nodes, and what follows from them. */
+/** The status responses of all nodes, and the leader and members derived from them. */
 export interface ClusterView {
   /** One response for each address that was queried. */
   readonly answers: readonly StatusResponse[];
   /** The error with which the nodes reject this client; set only if no node accepts it. */
   readonly refusal?: RaftError | undefined;
-  /** The leader that a majority follows. */
+  /** The status of the leader that a majority follows; undefined if there is none or it did not respond. */
   readonly leader: NodeStatus | undefined;
   /** The id of a leader that a majority follows, but that does not respond to this client. */
   readonly silentLeader: string | undefined;
@@ -58,7 +58,7 @@ export interface ClusterView {
   readonly credentials?: Credentials | undefined;
 }
 
-const POLL_MS = 100;
+const LEADER_POLL_MS = 100;
 
 /** Fetches the status of all nodes, and repeats for up to `waitMs` until there is a leader. */
 export async function fetchClusterView(
@@ -74,25 +74,25 @@ export async function fetchClusterView(
       refusal: rejection?.error,
       credentials: targetCluster.credentials,
     };
-    const isDecided = view.leader !== undefined || rejection?.isFinal === true;
-    if (isDecided || performance.now() + POLL_MS > deadlineMs) return view;
-    await delay(POLL_MS);
+    const isFinal = view.leader !== undefined || rejection?.isFinal === true;
+    if (isFinal || performance.now() + LEADER_POLL_MS > deadlineMs) return view;
+    await delay(LEADER_POLL_MS);
   }
 }
 
 export function buildClusterView(
   responses: readonly StatusResponse[],
-  localNodes: readonly KnownNode[],
+  directoryNodes: readonly KnownNode[],
 ): ClusterView {
   const statuses = responses.flatMap(({ status }) => (status === undefined ? [] : [status]));
   const leader = findLeaderWithQuorum(statuses);
-  const source = leader ?? findNewestConfiguration(statuses);
+  const source = leader ?? findNewestConfigStatus(statuses);
   const members = (source?.members ?? []).map(({ id, url }) => ({ id, name: null, url: url ?? '' }));
   const respondingNodes = responses.flatMap(({ url, status }) =>
     status === undefined ? [] : [{ id: status.id, name: status.name || null, url }],
   );
   const nodesById = new Map<string, KnownNode>();
-  for (const { id, name, url } of [...members, ...respondingNodes, ...localNodes])
+  for (const { id, name, url } of [...members, ...respondingNodes, ...directoryNodes])
     nodesById.set(id, {
       id,
       name: name ?? nodesById.get(id)?.name ?? null,
@@ -111,12 +111,12 @@ export function buildClusterView(
   };
 }
 
-/** Like `findNode`, but throws `usage` if there is no such node. */
-export function requireKnownNode(view: ClusterView, text: string): KnownNode {
-  const node = findNode(view.known, text);
+/** Returns the node that the user named, as `findNode` resolves it. Throws `usage` if there is no such node. */
+export function requireKnownNode(view: ClusterView, nameOrId: string): KnownNode {
+  const node = findNode(view.known, nameOrId);
   if (node !== undefined) return node;
   const names = view.known.map(({ id, name }) => name ?? id).join(', ');
-  throw new RaftError('usage', `The cluster has no node "${text}". Its nodes are ${names}.`, {
+  throw new RaftError('usage', `The cluster has no node "${nameOrId}". Its nodes are ${names}.`, {
     suggestions: ['raft config get   # lists the members'],
   });
 }
@@ -151,24 +151,27 @@ export function describeMissingLeader(view: ClusterView): string {
     : `${getNodeNameOrId(view, silentLeader)}, the leader, does not answer`;
 }
 
-/** Returns client options for the nodes that responded. They know the leader, even if the user did not list it. */
+/** Returns options for a client of all nodes that responded, which may include nodes that the user did not list. */
 export function toClientOptions({ answers, source, credentials }: ClusterView): ClientOptions {
   const servers = answers.filter(({ status }) => status !== undefined).map(({ url }) => url);
   return { servers, credentials, clusterId: source?.clusterId };
 }
 
-/** Fetches the status of the nodes at `urls`, and then of the other members that they report. */
+/** Fetches the status of the configured servers, and then of the other members that they report. */
 async function fetchAllReports({
   servers: urls,
-  ...access
+  ...connectionOptions
 }: ClusterEndpoints): Promise<readonly ServerReport[]> {
-  const givenReports = await fetchServerReports(urls, access);
-  if (access.clusterId === undefined) assertOneCluster(givenReports);
-  const statuses = givenReports.flatMap((report) => (report.type === 'status' ? report.status : []));
+  const configuredReports = await fetchServerReports(urls, connectionOptions);
+  if (connectionOptions.clusterId === undefined) assertOneCluster(configuredReports);
+  const statuses = configuredReports.flatMap((report) => (report.type === 'status' ? report.status : []));
   const memberUrls = statuses.flatMap((status) => status.members).flatMap(({ url }) => url ?? []);
   const otherUrls = new Set(memberUrls.filter((url) => !urls.includes(url)));
   const clusterId = statuses[0]?.clusterId;
-  return [...givenReports, ...(await fetchServerReports([...otherUrls], { ...access, clusterId }))];
+  return [
+    ...configuredReports,
+    ...(await fetchServerReports([...otherUrls], { ...connectionOptions, clusterId })),
+  ];
 }
 
 function toStatusResponse(report: ServerReport): StatusResponse {

@@ -34,10 +34,10 @@ import type {
 /** The operations that are sent as queries. All others are commands, which go through the log. */
 const QUERY_OPERATIONS: ReadonlySet<keyof KvResponses> = new Set(['get', 'renew', 'lease', 'locks']);
 
-/** A fencing token that never matches: tokens are log indexes, and no entry has this one. */
+/** A fencing token that never matches: tokens are log indexes, and no log grows this long. */
 const INVALID_TOKEN = Number.MAX_SAFE_INTEGER;
 
-/** The pause before retrying a write that was rejected for a reason that an operator must fix. */
+/** The pause before writing a registered key again after an error that is not an outage. */
 const REJECTION_RETRY_MS = 5_000;
 
 /** The result of writing a key with a lease: the lease, and the log index of the write. */
@@ -52,18 +52,18 @@ interface LeasedKey {
  */
 export abstract class Coordinator implements Coordination {
   readonly #closeController = new AbortController();
-  readonly #store: KvConnection;
+  readonly #connection: KvConnection;
   readonly #leaseKeeper: LeaseKeeper;
   readonly #defaultOwner: string;
 
   /** `owner` is the default name of this client as the holder of locks. */
   constructor(clock: Clock, owner: string) {
-    this.#store = {
+    this.#connection = {
       clock,
       closed: this.closed,
       send: (op, fields, options) => this.#send(op, fields, options),
     };
-    this.#leaseKeeper = new LeaseKeeper(this.#store);
+    this.#leaseKeeper = new LeaseKeeper(this.#connection);
     this.#defaultOwner = owner;
     // Every waiting request adds a listener to this signal, so lift the limit.
     setMaxListeners(0, this.closed);
@@ -74,7 +74,7 @@ export abstract class Coordinator implements Coordination {
   /** Runs a linearizable query. */
   abstract query(query: Uint8Array, options?: KvCallOptions): Promise<Uint8Array>;
 
-  /** Creates the error to throw if the leader runs a release that lacks these operations. */
+  /** Creates the error to throw if the leader's release is too old for transactions, leases and locks. */
   protected abstract createUpgradeNeededError(): Promise<RaftError>;
 
   protected get closed(): AbortSignal {
@@ -95,13 +95,13 @@ export abstract class Coordinator implements Coordination {
   }
 
   async lease({ ttlMs = LEASE_TTL_MS }: LeaseOptions = {}): Promise<Lease> {
-    const getAgeMs = startStopwatch(this.#store.clock);
+    const getAgeMs = startStopwatch(this.#connection.clock);
     const { lease: id } = await this.#send('grant', { ttlMs });
     return await this.#leaseKeeper.keepAlive({ id, ttlMs, getAgeMs });
   }
 
   register(key: string, value: string, options: RegisterOptions = {}): Promise<Registration> {
-    return keepKeyRegistered(this.#store, key, () => this.#putWithLease(key, value, options), options);
+    return keepKeyRegistered(this.#connection, key, () => this.#putWithLease(key, value, options), options);
   }
 
   async lock(name: string, options: LockOptions = {}): Promise<Lock> {
@@ -111,7 +111,7 @@ export abstract class Coordinator implements Coordination {
       owner: options.owner ?? this.#defaultOwner,
       waitsForCluster: (options.waitMs ?? 0) > 0,
     };
-    return await new LockRequest(this.#store, this.#leaseKeeper, request).acquire();
+    return await new LockRequest(this.#connection, this.#leaseKeeper, request).acquire();
   }
 
   async elect(name: string, options: ElectOptions = {}): Promise<Lock> {
@@ -122,15 +122,15 @@ export abstract class Coordinator implements Coordination {
       slots: 1,
       waitsForCluster: true,
     };
-    return await new LockRequest(this.#store, this.#leaseKeeper, request).acquire();
+    return await new LockRequest(this.#connection, this.#leaseKeeper, request).acquire();
   }
 
   async locks(prefix = ''): Promise<readonly LockState[]> {
-    const all: LockState[] = [];
+    const allLocks: LockState[] = [];
     for (;;) {
-      const { locks, more: hasMore } = await this.#send('locks', { prefix, after: all.at(-1)?.name });
-      all.push(...locks);
-      if (!hasMore) return all;
+      const { locks, more: hasMore } = await this.#send('locks', { prefix, after: allLocks.at(-1)?.name });
+      allLocks.push(...locks);
+      if (!hasMore) return allLocks;
     }
   }
 
@@ -192,11 +192,11 @@ export abstract class Coordinator implements Coordination {
 }
 
 /**
- * Calls `write`, and calls it again whenever the key may be gone. Rejects only if the first call fails: later ones
- * are retried.
+ * Writes a key with `write`, and writes it again whenever it may be gone. Rejects only if the first write fails;
+ * later writes are retried.
  */
 async function keepKeyRegistered(
-  store: KvConnection,
+  connection: KvConnection,
   key: string,
   write: () => Promise<LeasedKey>,
   { onChange }: RegisterOptions,
@@ -204,10 +204,10 @@ async function keepKeyRegistered(
   const firstWrite = await write();
   let { lease } = firstWrite;
   const releaseController = new AbortController();
-  const stopSignal = AbortSignal.any([store.closed, releaseController.signal]);
-  const writeAgain = async (loss: RaftError): Promise<void> => {
+  const stopSignal = AbortSignal.any([connection.closed, releaseController.signal]);
+  const restoreKey = async (lossReason: RaftError): Promise<void> => {
     let reportedCode: string | undefined;
-    for (let reason = loss; !stopSignal.aborted; ) {
+    for (let reason = lossReason; !stopSignal.aborted; ) {
       if (reason.code !== reportedCode) onChange?.('lost', reason);
       reportedCode = reason.code;
       const result = await write().catch(toRaftError);
@@ -218,38 +218,42 @@ async function keepKeyRegistered(
         return onChange?.('written');
       }
       reason = result;
-      await sleepOnClock(store.clock, isOutage(result) ? OUTAGE_RETRY_MS : REJECTION_RETRY_MS, stopSignal);
+      await sleepOnClock(
+        connection.clock,
+        isOutage(result) ? OUTAGE_RETRY_MS : REJECTION_RETRY_MS,
+        stopSignal,
+      );
     }
   };
-  const keepAliveLoop = (async () => {
-    while (!stopSignal.aborted) await writeAgain(await waitForKeyLoss(store, key, lease, stopSignal));
+  const restoreLoop = (async () => {
+    while (!stopSignal.aborted) await restoreKey(await waitForKeyLoss(connection, key, lease, stopSignal));
   })();
   return {
     index: firstWrite.index,
     async release() {
       releaseController.abort();
-      await keepAliveLoop;
+      await restoreLoop;
       return await lease.release();
     },
   };
 }
 
 /**
- * Waits until the lease is lost or the key is deleted, and returns the reason. The key can vanish while the lease
- * lives, if another client overwrites it and that client's lease expires.
+ * Waits until the lease is lost or the key is deleted, and returns the reason. The key can vanish although the lease
+ * is valid: another client may overwrite it with its own lease, which then expires.
  */
 async function waitForKeyLoss(
-  store: KvConnection,
+  connection: KvConnection,
   key: string,
   lease: Lease,
   stopSignal: AbortSignal,
 ): Promise<RaftError> {
   const signal = AbortSignal.any([lease.signal, stopSignal]);
   for (;;) {
-    await sleepOnClock(store.clock, lease.ttlMs / 2, signal);
+    await sleepOnClock(connection.clock, lease.ttlMs / 2, signal);
     if (signal.aborted) return toRaftError(signal.reason);
     // Ignore errors: an outage is detected through the lease.
-    const response = await store.send('get', { key }, { signal }).catch(() => undefined);
+    const response = await connection.send('get', { key }, { signal }).catch(() => undefined);
     if (response?.found === false) return new RaftError('answered-no', 'It was deleted.');
   }
 }

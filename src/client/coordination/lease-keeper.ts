@@ -5,15 +5,15 @@ import type { KvCallOptions, KvConnection } from './store.ts';
 import type { Lease } from './types.ts';
 
 /**
- * A lease is renewed after a fifth of its TTL, and given up after two thirds. The last third lets its holder stop
- * safely.
+ * A lease is renewed after a fifth of its TTL. If no renewal succeeds, it is given up after two thirds, which leaves
+ * its holder the last third to stop safely.
  */
 const RENEW_TTL_FRACTION = 1 / 5;
 const GIVE_UP_TTL_FRACTION = 2 / 3;
 
 /**
- * Bounds for the interval between checks of the leases. Polling is needed because no timer fires when the host is
- * suspended.
+ * Bounds for the interval between checks of the leases. One long timer would not do: timers do not advance while the
+ * host is suspended.
  */
 const TICK_INTERVAL_MS = { min: 20, max: 250 } as const;
 
@@ -21,18 +21,18 @@ const TICK_INTERVAL_MS = { min: 20, max: 250 } as const;
 const BATCH_LEASES_MAX = 2_000;
 
 /**
- * Timeout of a renewal. A lease is extended from the time the request was sent, so a new request gains more than a
- * late response.
+ * Timeout of a renewal. The TTL is counted from when the request was sent, so retrying extends the lease further than
+ * waiting for a late response.
  */
 const RENEW_TIMEOUT_MS = 2_000;
 
 /**
- * A leader on release 0.2.0 reports no lease timestamps in a renewal, so verifying a lock's holder takes an extra
- * query. Batches larger than this skip these queries, which would delay the renewals.
+ * A leader on release 0.2.0 reports no `LeaseTimes` in a renewal, so each held lock needs an extra query to verify
+ * its holder. A batch with more leases than this skips those queries, which would delay the renewals.
  */
-const QUERIED_LOCKS_MAX = 100;
+const VERIFIED_BATCH_SIZE_MAX = 100;
 
-const ENDED_REASON = 'the cluster has ended it';
+const LEASE_ENDED_REASON = 'the cluster has ended it';
 const CLUSTER_RESET_REASON = 'the cluster was set up again or rolled back, and no longer has it';
 
 /**
@@ -40,8 +40,8 @@ const CLUSTER_RESET_REASON = 'the cluster was set up again or rolled back, and n
  * stops while the host sleeps, and the wall clock can jump backwards.
  */
 export function startStopwatch(clock: Clock): () => number {
-  const [nowMs, wallMs] = [clock.nowMs(), clock.wallMs()];
-  return () => Math.max(clock.nowMs() - nowMs, clock.wallMs() - wallMs);
+  const [monotonicStartMs, wallStartMs] = [clock.nowMs(), clock.wallMs()];
+  return () => Math.max(clock.nowMs() - monotonicStartMs, clock.wallMs() - wallStartMs);
 }
 
 /** A lease that the cluster has just granted. */
@@ -70,7 +70,7 @@ interface TrackedLease extends GrantedLease {
   isGone: boolean;
   isRenewing: boolean;
   /** The error of the last renewal; undefined if it succeeded. */
-  failure: RaftError | undefined;
+  renewalError: RaftError | undefined;
   readonly abortController: AbortController;
 }
 
@@ -81,14 +81,15 @@ interface TrackedLease extends GrantedLease {
  * `LeaseTimes` at every renewal, and before every command that refers to the lease.
  */
 export class LeaseKeeper {
-  readonly #store: KvConnection;
-  readonly #active = new Set<TrackedLease>();
+  readonly #connection: KvConnection;
+  /** The leases that are being kept alive. */
+  readonly #activeLeases = new Set<TrackedLease>();
   /** Leases that were not released yet, by id. Includes lost ones, because their holders may still refer to them. */
-  readonly #unreleased = new Map<number, TrackedLease>();
+  readonly #unreleasedLeases = new Map<number, TrackedLease>();
   #cancelTimer: (() => void) | undefined;
 
   constructor(store: KvConnection) {
-    this.#store = store;
+    this.#connection = store;
     store.closed.addEventListener('abort', () => this.#tick());
   }
 
@@ -103,58 +104,60 @@ export class LeaseKeeper {
       times,
       isGone: false,
       isRenewing: false,
-      failure: undefined,
+      renewalError: undefined,
       abortController: new AbortController(),
     };
-    const leaseWithSameId = this.#unreleased.get(id);
+    const leaseWithSameId = this.#unreleasedLeases.get(id);
     if (leaseWithSameId !== undefined) this.#markLost(leaseWithSameId, CLUSTER_RESET_REASON);
     // The grant includes the identifying timestamps only if it acquired a lock at once. Otherwise, fetch them.
-    if (holder === undefined) await this.#verify(tracked);
+    if (holder === undefined) await this.#verifyStillExists(tracked);
     if (tracked.getAgeMs() >= RENEW_TTL_FRACTION * ttlMs) await this.#renew([tracked]);
-    this.#checkStillValid(tracked);
+    this.#keepOrGiveUp(tracked);
     const { signal } = tracked.abortController;
     // Release the unusable lease, or its lock would stay held until it expires.
-    if (signal.aborted && !this.#store.closed.aborted) await this.#release(tracked);
+    if (signal.aborted && !this.#connection.closed.aborted) await this.#release(tracked);
     signal.throwIfAborted();
-    this.#active.add(tracked);
-    this.#unreleased.set(id, tracked);
-    this.#cancelTimer ??= this.#store.clock.after(TICK_INTERVAL_MS.min, () => this.#tick());
+    this.#activeLeases.add(tracked);
+    this.#unreleasedLeases.set(id, tracked);
+    this.#cancelTimer ??= this.#connection.clock.after(TICK_INTERVAL_MS.min, () => this.#tick());
     const remainingMs = (): number => {
-      this.#checkStillValid(tracked);
+      this.#keepOrGiveUp(tracked);
       return Math.max(0, ttlMs - tracked.getAgeMs());
     };
     return { id, ttlMs, signal, remainingMs, release: () => this.#release(tracked) };
   }
 
   /** Waits until a queued lease acquires its lock. Returns undefined after `waitMs`, or if the lease is lost. */
-  async awaitTurn(id: number, waitMs: number, signal: AbortSignal): Promise<LockHolder | undefined> {
-    const tracked = this.#unreleased.get(id);
-    return tracked && (await this.#verify(tracked, { delayMs: waitMs, signal })) ? tracked.holder : undefined;
+  async waitForLock(id: number, waitMs: number, signal: AbortSignal): Promise<LockHolder | undefined> {
+    const tracked = this.#unreleasedLeases.get(id);
+    return tracked && (await this.#verifyStillExists(tracked, { delayMs: waitMs, signal }))
+      ? tracked.holder
+      : undefined;
   }
 
   /** Whether this client has a lease with this id that the cluster no longer has. Errors: those of a query. */
   async isLeaseGone(id: number, options?: KvCallOptions): Promise<boolean> {
-    const tracked = this.#unreleased.get(id);
-    return tracked !== undefined && !(await this.#verify(tracked, options));
+    const tracked = this.#unreleasedLeases.get(id);
+    return tracked !== undefined && !(await this.#verifyStillExists(tracked, options));
   }
 
   /** Like `isLeaseGone`, for the lease that acquired the lock `name` with `token`. */
   async isLockGone(name: string, token: number, options?: KvCallOptions): Promise<boolean> {
-    for (const { id, lock, holder } of this.#unreleased.values())
+    for (const { id, lock, holder } of this.#unreleasedLeases.values())
       if (lock === name && holder?.token === token) return await this.isLeaseGone(id, options);
     return false;
   }
 
   /**
-   * Queries whether the cluster still has this lease, and not merely one with the same id. Marks it as lost
-   * otherwise.
+   * Queries whether the cluster still has this very lease, and not another one with the same id. If not, marks it as
+   * lost. Also records the holder once the lease has acquired its lock.
    */
-  async #verify(tracked: TrackedLease, options: KvCallOptions = {}): Promise<boolean> {
+  async #verifyStillExists(tracked: TrackedLease, options: KvCallOptions = {}): Promise<boolean> {
     if (tracked.isGone) return false;
     const knownTimes = tracked.times;
     const query = { lease: tracked.id, waitMs: options.delayMs };
-    const { found, holder, beganMs } = await this.#store.send('lease', query, options);
-    if (!found) this.#markLost(tracked, ENDED_REASON);
+    const { found, holder, beganMs } = await this.#connection.send('lease', query, options);
+    if (!found) this.#markLost(tracked, LEASE_ENDED_REASON);
     else if (holder !== undefined && !canBeHolder(tracked, holder))
       this.#markLost(tracked, CLUSTER_RESET_REASON);
     else this.#checkIdentity(tracked, knownTimes, { beganMs, sinceMs: holder?.sinceMs });
@@ -163,8 +166,8 @@ export class LeaseKeeper {
   }
 
   /**
-   * Marks the lease as lost if the reported timestamps differ from `knownTimes`. Capture those before the request is
-   * sent, because the lease may acquire its lock in the meantime.
+   * Marks the lease as lost if the reported timestamps differ from `knownTimes`, and otherwise records any new ones.
+   * `knownTimes` must date from before the request, because the lease may acquire its lock in the meantime.
    */
   #checkIdentity(tracked: TrackedLease, knownTimes: LeaseTimes, { beganMs, sinceMs }: LeaseTimes): void {
     const isSameLease =
@@ -180,20 +183,20 @@ export class LeaseKeeper {
 
   /** Gives up overdue leases, renews those that are due, and schedules the next tick. */
   #tick(): void {
-    let dueInMs = Number.POSITIVE_INFINITY;
+    let nextCheckInMs = Number.POSITIVE_INFINITY;
     let isAnyDue = false;
     const nearlyDue: TrackedLease[] = [];
     // Leases that were renewed together share a stopwatch. Read it once, or reading the clocks would dominate this
     // loop.
     const ageByStopwatch = new Map<TrackedLease['getAgeMs'], number>();
-    for (const tracked of this.#active) {
+    for (const tracked of this.#activeLeases) {
       const ageMs = ageByStopwatch.get(tracked.getAgeMs) ?? tracked.getAgeMs();
       ageByStopwatch.set(tracked.getAgeMs, ageMs);
-      if (!this.#checkStillValid(tracked, ageMs)) continue;
+      if (!this.#keepOrGiveUp(tracked, ageMs)) continue;
       const renewAfterMs = RENEW_TTL_FRACTION * tracked.ttlMs;
       // Wake up when the renewal is due. If it is overdue, check again soon, and no later than the time to give up.
-      dueInMs = Math.min(
-        dueInMs,
+      nextCheckInMs = Math.min(
+        nextCheckInMs,
         ageMs < renewAfterMs
           ? renewAfterMs - ageMs
           : Math.min(renewAfterMs / 4, GIVE_UP_TTL_FRACTION * tracked.ttlMs - ageMs),
@@ -205,15 +208,18 @@ export class LeaseKeeper {
     // Also renew leases that are nearly due, so that later renewals share one request.
     const due = isAnyDue ? nearlyDue : [];
     while (due.length > 0) void this.#renew(due.splice(0, BATCH_LEASES_MAX));
-    const pauseMs = Math.max(TICK_INTERVAL_MS.min, Math.min(TICK_INTERVAL_MS.max, dueInMs));
+    const pauseMs = Math.max(TICK_INTERVAL_MS.min, Math.min(TICK_INTERVAL_MS.max, nextCheckInMs));
     this.#cancelTimer?.();
     this.#cancelTimer =
-      this.#active.size === 0 ? undefined : this.#store.clock.after(pauseMs, () => this.#tick());
+      this.#activeLeases.size === 0 ? undefined : this.#connection.clock.after(pauseMs, () => this.#tick());
   }
 
-  /** Gives up the lease and returns false if the client is closed, or if renewal has failed for too long. */
-  #checkStillValid(tracked: TrackedLease, ageMs = tracked.getAgeMs()): boolean {
-    if (this.#store.closed.aborted)
+  /**
+   * Returns whether the lease is still usable. Gives it up if the client is closed, or if renewal has failed for too
+   * long.
+   */
+  #keepOrGiveUp(tracked: TrackedLease, ageMs = tracked.getAgeMs()): boolean {
+    if (this.#connection.closed.aborted)
       this.#stopRenewing(tracked, new RaftError('stopping', 'The client was closed.'));
     else if (ageMs >= GIVE_UP_TTL_FRACTION * tracked.ttlMs)
       this.#stopRenewing(
@@ -225,33 +231,36 @@ export class LeaseKeeper {
   }
 
   async #renew(batch: readonly TrackedLease[]): Promise<void> {
-    const getAgeMs = startStopwatch(this.#store.clock);
+    const getAgeMs = startStopwatch(this.#connection.clock);
     for (const tracked of batch) tracked.isRenewing = true;
     try {
       const options = { timeoutMs: RENEW_TIMEOUT_MS };
-      const sent = batch.map((tracked) => ({ tracked: tracked, knownTimes: tracked.times }));
-      const response = await this.#store.send('renew', { leases: batch.map(({ id }) => id) }, options);
+      const timesAtSend = batch.map((tracked) => ({ tracked: tracked, knownTimes: tracked.times }));
+      const response = await this.#connection.send('renew', { leases: batch.map(({ id }) => id) }, options);
       const endedIds = new Set(response.ended);
-      for (const [position, { tracked: tracked, knownTimes }] of sent.entries()) {
-        tracked.failure = undefined;
-        if (endedIds.has(tracked.id)) this.#markLost(tracked, ENDED_REASON);
+      for (const [position, { tracked: tracked, knownTimes }] of timesAtSend.entries()) {
+        tracked.renewalError = undefined;
+        if (endedIds.has(tracked.id)) this.#markLost(tracked, LEASE_ENDED_REASON);
         else this.#checkIdentity(tracked, knownTimes, response.times?.[position] ?? knownTimes);
       }
-      if (response.times === undefined && batch.length <= QUERIED_LOCKS_MAX)
-        await Promise.all(batch.map((tracked) => tracked.holder && this.#verify(tracked, options)));
+      if (response.times === undefined && batch.length <= VERIFIED_BATCH_SIZE_MAX)
+        await Promise.all(
+          batch.map((tracked) => tracked.holder && this.#verifyStillExists(tracked, options)),
+        );
       for (const tracked of batch) if (!tracked.abortController.signal.aborted) tracked.getAgeMs = getAgeMs;
     } catch (error) {
-      for (const tracked of batch) tracked.failure = toRaftError(error);
+      for (const tracked of batch) tracked.renewalError = toRaftError(error);
     }
     for (const tracked of batch) tracked.isRenewing = false;
   }
 
+  /** Releases the lease in the cluster, if it still exists there. Returns false if a request failed. */
   async #release(tracked: TrackedLease): Promise<boolean> {
     this.#markExpired(tracked, new RaftError('stopping', `${describeLease(tracked)} was released.`));
-    if (this.#unreleased.get(tracked.id) === tracked) this.#unreleased.delete(tracked.id);
+    if (this.#unreleasedLeases.get(tracked.id) === tracked) this.#unreleasedLeases.delete(tracked.id);
     try {
-      if (await this.#verify(tracked))
-        await this.#store.send('release', { lease: tracked.id, lock: tracked.lock });
+      if (await this.#verifyStillExists(tracked))
+        await this.#connection.send('release', { lease: tracked.id, lock: tracked.lock });
       return true;
     } catch {
       return false;
@@ -270,26 +279,26 @@ export class LeaseKeeper {
   }
 
   #stopRenewing(tracked: TrackedLease, reason: RaftError): void {
-    this.#active.delete(tracked);
+    this.#activeLeases.delete(tracked);
     tracked.abortController.abort(reason);
   }
 }
 
 /** Whether the reported lock holder can be this lease. This check works even if the node does not report `beganMs`. */
 function canBeHolder(tracked: TrackedLease, { owner, lease, token }: LockHolder): boolean {
-  // A token equals the lease id only if the lock was acquired without waiting. In that case, `tracked.holder` was set
-  // by the grant.
+  // The token equals the lease id only if the lock was acquired without waiting, and then the grant has set
+  // `tracked.holder`. If it has not, the holder is another lease with the same id.
   return owner === tracked.owner && (token !== lease || tracked.holder !== undefined);
 }
 
 function createLeaseLostError(tracked: TrackedLease, reason: string): RaftError {
-  const { failure } = tracked;
+  const { renewalError } = tracked;
   return new RaftError(
     'lease-lost',
-    `${describeLease(tracked)} was lost: ${reason}.${failure === undefined ? '' : ` ${failure.message}`}`,
+    `${describeLease(tracked)} was lost: ${reason}.${renewalError === undefined ? '' : ` ${renewalError.message}`}`,
     {
-      suggestions: failure?.suggestions ?? [],
-      cause: failure,
+      suggestions: renewalError?.suggestions ?? [],
+      cause: renewalError,
     },
   );
 }

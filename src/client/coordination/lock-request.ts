@@ -12,7 +12,7 @@ const LONG_POLL_MS = 2_000;
 export interface LockRequestOptions extends LockOptions {
   readonly name: string;
   readonly owner: string;
-  /** Whether to keep retrying if the cluster is unavailable from the start. */
+  /** Whether to keep retrying if the cluster is unavailable before this request has joined the queue. */
   readonly waitsForCluster: boolean;
 }
 
@@ -21,7 +21,7 @@ export interface LockRequestOptions extends LockOptions {
  * again.
  */
 export class LockRequest {
-  readonly #store: KvConnection;
+  readonly #connection: KvConnection;
   readonly #leaseKeeper: LeaseKeeper;
   readonly #options: LockRequestOptions;
   readonly #deadlineMs: number;
@@ -33,7 +33,7 @@ export class LockRequest {
   constructor(store: KvConnection, keeper: LeaseKeeper, options: LockRequestOptions) {
     const { waitMs = Number.POSITIVE_INFINITY, signal } = options;
     if (!(waitMs >= 0)) throw new RaftError('usage', `waitMs must be at least 0, not ${waitMs}.`);
-    this.#store = store;
+    this.#connection = store;
     this.#leaseKeeper = keeper;
     this.#options = options;
     this.#deadlineMs = store.clock.nowMs() + waitMs;
@@ -43,7 +43,7 @@ export class LockRequest {
   async acquire(): Promise<Lock> {
     try {
       for (this.#throwIfCancelled(); ; ) {
-        const holder = await this.#joinOrWait().catch((error: unknown) => this.#handleOutage(error));
+        const holder = await this.#joinOrWait().catch((error: unknown) => this.#pauseOrRethrow(error));
         this.#throwIfCancelled();
         const lease = this.#lease;
         if (holder !== undefined && lease !== undefined && lease.remainingMs() > 0 && !lease.signal.aborted)
@@ -51,18 +51,21 @@ export class LockRequest {
         if (this.#getRemainingMs() === 0) throw this.#createLockBusyError();
       }
     } catch (error) {
-      if (!this.#store.closed.aborted) await this.#lease?.release();
+      if (!this.#connection.closed.aborted) await this.#lease?.release();
       throw error;
     }
   }
 
-  /** Joins the queue, or waits in it for one long poll. Returns the holder once the lock is acquired. */
+  /**
+   * Joins the lock's queue, or waits in it for one long poll. Once the lock is acquired, returns this client's holder
+   * record.
+   */
   async #joinOrWait(): Promise<LockHolder | undefined> {
     const lease = this.#lease;
     if (lease === undefined) return await this.#joinQueue();
     if (!lease.signal.aborted) {
       const waitMs = Math.ceil(Math.min(LONG_POLL_MS, this.#getRemainingMs()));
-      const holder = await this.#leaseKeeper.awaitTurn(lease.id, waitMs, this.#cancelSignal);
+      const holder = await this.#leaseKeeper.waitForLock(lease.id, waitMs, this.#cancelSignal);
       if (!lease.signal.aborted) return holder;
     }
     // Release the lost lease, or it would block the queue until it expires.
@@ -72,17 +75,17 @@ export class LockRequest {
   }
 
   /**
-   * Requests the lock. Deliberately not cancellable: a lease that this client never learns of would hold the lock for
-   * its full TTL.
+   * Requests the lock. Deliberately not cancellable: if the response were dropped, the granted lease could not be
+   * released, and would hold the lock for its full TTL.
    */
   async #joinQueue(): Promise<LockHolder | undefined> {
     const { name: lock, owner, slots, ttlMs = LEASE_TTL_MS, waitMs, onWait } = this.#options;
-    const getAgeMs = startStopwatch(this.#store.clock);
+    const getAgeMs = startStopwatch(this.#connection.clock);
     const {
       lease: id,
       holder,
       taken: contendedLock,
-    } = await this.#store.send('lock', { lock, owner, ttlMs, slots, wait: waitMs !== 0 });
+    } = await this.#connection.send('lock', { lock, owner, ttlMs, slots, wait: waitMs !== 0 });
     const isFirstWait = this.#contendedLock === undefined;
     this.#contendedLock = contendedLock ?? this.#contendedLock;
     // No lease is granted if the lock is held and this request does not wait.
@@ -95,16 +98,16 @@ export class LockRequest {
   /**
    * Pauses before the next attempt if `error` is transient and this request may keep waiting. Rethrows it otherwise.
    */
-  async #handleOutage(error: unknown): Promise<undefined> {
+  async #pauseOrRethrow(error: unknown): Promise<undefined> {
     this.#throwIfCancelled();
-    const shouldWait = this.#options.waitsForCluster || this.#contendedLock !== undefined;
-    if (!shouldWait || !isOutage(error) || this.#getRemainingMs() === 0) throw error;
-    await sleepOnClock(this.#store.clock, OUTAGE_RETRY_MS, this.#cancelSignal);
+    const waitsThroughOutage = this.#options.waitsForCluster || this.#contendedLock !== undefined;
+    if (!waitsThroughOutage || !isOutage(error) || this.#getRemainingMs() === 0) throw error;
+    await sleepOnClock(this.#connection.clock, OUTAGE_RETRY_MS, this.#cancelSignal);
     if (this.#getRemainingMs() === 0) throw error;
   }
 
   #getRemainingMs(): number {
-    return Math.max(0, this.#deadlineMs - this.#store.clock.nowMs());
+    return Math.max(0, this.#deadlineMs - this.#connection.clock.nowMs());
   }
 
   #throwIfCancelled(): void {
@@ -113,7 +116,7 @@ export class LockRequest {
 
   #createLockBusyError(): RaftError {
     const { name, waitMs = 0 } = this.#options;
-    // Name the holders only if there was no wait: they may have changed since.
+    // Name the holders only if there was no wait. After a wait, the recorded ones may be out of date.
     const reason =
       waitMs === 0 && this.#contendedLock !== undefined
         ? `is ${formatLockHolders(this.#contendedLock)}`

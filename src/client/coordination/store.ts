@@ -11,8 +11,8 @@ export interface KvResponses {
   readonly get: { readonly found: boolean };
   readonly grant: { readonly lease: number };
   /**
-   * `lease` is the id of the request's lease; it is absent if the request did not join the queue. `taken` is the
-   * lock's state if others hold it.
+   * `lease` is the id of the lease granted to this request; it is absent if the lock is held and the request does not
+   * wait. `holder` is set if the lock was acquired. `taken` is the lock's state if others hold it.
    */
   readonly lock: { readonly lease?: number; readonly holder?: LockHolder; readonly taken?: LockState };
   readonly release: { readonly found: boolean };

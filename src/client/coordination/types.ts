@@ -16,9 +16,9 @@ export interface Coordination {
   /** Writes a key that lives as long as this client. If it is deleted or its lease is lost, it is written again. */
   register(key: string, value: string, options?: RegisterOptions): Promise<Registration>;
   /**
-   * Acquires a lock, in order of arrival, and holds it until it is released or lost. Once queued, or if `waitMs` is
-   * set, it also waits through outages. Errors: `answered-no` if the lock is still held by others after `waitMs`,
-   * `stopping` if `signal` is aborted.
+   * Acquires a lock, first come first served, and holds it until it is released or lost. A cluster outage does not
+   * end the wait if the request is already queued or `waitMs` is above 0. Errors: `answered-no` if others still hold
+   * the lock after `waitMs`, `stopping` if `signal` is aborted.
    */
   lock(name: string, options?: LockOptions): Promise<Lock>;
   /**
@@ -50,8 +50,8 @@ export interface Lease {
    */
   readonly signal: AbortSignal;
   /**
-   * Returns for how long the lease is guaranteed not to expire. Unlike `signal`, it is accurate even right after a
-   * blocking call.
+   * Returns the milliseconds for which the lease is guaranteed not to expire. Unlike `signal`, which depends on a
+   * timer, it is accurate even right after the event loop was blocked.
    */
   remainingMs(): number;
   /**
@@ -81,7 +81,7 @@ export interface ElectOptions extends LeaseOptions {
   readonly owner?: string | undefined;
   /** Cancels the wait. It does not release a lock that is already held. */
   readonly signal?: AbortSignal;
-  /** Called once if others hold the lock. */
+  /** Called once if this client has to wait because others hold the lock. */
   onWait?(lock: LockState): void;
 }
 

@@ -35,8 +35,8 @@ export function buildSessionHeaders(place: SessionPlace): Readonly<Record<string
  */
 export function parseSessionHeaders(headers: IncomingHttpHeaders): SessionPlace | undefined {
   if (SESSION_HEADERS.every((name) => headers[name] === undefined)) return undefined;
-  const id = headers[HEADERS.session];
-  const session = typeof id === 'string' ? parseSessionId(id) : undefined;
+  const sessionHeader = headers[HEADERS.session];
+  const session = typeof sessionHeader === 'string' ? parseSessionId(sessionHeader) : undefined;
   if (session === undefined)
     throw createSessionHeaderError(`${HEADERS.session} is not 32 lower-case hexadecimal digits`);
   const place = {
@@ -91,8 +91,8 @@ export function createOutcomeUnknownError(reason: string): RaftError {
 }
 
 /**
- * Converts the error that a node returned for a command into the error to report. After an unexpected failure, the
- * command may already be in the log. After a state machine failure, it certainly is.
+ * Converts the error that a node returned for a command into the error to report. `unexpected` and `machine-error`
+ * become `outcome-unknown`: after the first, the command may be in the log, and after the second it certainly is.
  */
 export function toCommandOutcomeError(nodeLabel: string, error: RaftError): RaftError {
   if (error.code === 'machine-error') return createApplyError(error);
@@ -102,11 +102,11 @@ export function toCommandOutcomeError(nodeLabel: string, error: RaftError): Raft
 }
 
 /**
- * Returns the error to send to a command's client. If the state machine's `apply` threw, returns that `machine-error`
- * instead of the error that wraps it: clients would retry after `outcome-unknown`, and every server would fail in the
- * same way.
+ * Returns the error that a server sends to a command's client. If `apply` threw, that is the `machine-error` itself,
+ * not the `outcome-unknown` that wraps it: a client would retry the latter, and every server would fail in the same
+ * way.
  */
-export function toCommandClientError(error: unknown): RaftError {
+export function unwrapMachineError(error: unknown): RaftError {
   const failure = toRaftError(error);
   const { cause } = failure;
   return cause instanceof RaftError && cause.code === 'machine-error' ? cause : failure;

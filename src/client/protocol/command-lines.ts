@@ -12,7 +12,7 @@ import { createOutcomeUnknownError } from './command-headers.ts';
 import type { CommandResultLine } from './schema.ts';
 
 const LINE_FEED = 0x0a;
-const LINE_END = new Uint8Array([LINE_FEED]);
+const LINE_FEED_BYTES = new Uint8Array([LINE_FEED]);
 
 /** Whether a command contains no line feed, and so can be sent as one line. */
 export function fitsOnOneLine(command: Uint8Array): boolean {
@@ -21,7 +21,7 @@ export function fitsOnOneLine(command: Uint8Array): boolean {
 
 /** Encodes the body of `POST /raft/commands`. */
 export function encodeCommandLines(commands: readonly Uint8Array[]): Uint8Array {
-  return concatBytes(commands.flatMap((command) => [command, LINE_END]));
+  return concatBytes(commands.flatMap((command) => [command, LINE_FEED_BYTES]));
 }
 
 export function formatResultLine({ index, term, response }: CommandResult): string {
@@ -37,9 +37,9 @@ export function formatCommandErrorLine(error: RaftError): string {
   return `${JSON.stringify(toErrorBody(error))}\n`;
 }
 
-/** Removes the last line of `text` if it does not end with a line feed. */
-export function dropIncompleteLine(text: Uint8Array): Uint8Array {
-  return text.subarray(0, text.lastIndexOf(LINE_FEED) + 1);
+/** Removes the last line of `body` if it does not end with a line feed, as in a truncated response. */
+export function dropIncompleteLine(body: Uint8Array): Uint8Array {
+  return body.subarray(0, body.lastIndexOf(LINE_FEED) + 1);
 }
 
 /** Parses the response to `POST /raft/commands`, up to the first failure. */

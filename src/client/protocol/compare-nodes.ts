@@ -9,7 +9,7 @@ interface SortableNode {
 /** Orders nodes by name (`node9` before `node10`). Falls back to the id, then to the URL. */
 export function compareNodes(a: SortableNode, b: SortableNode): number {
   if (a.name !== null && b.name !== null) return a.name.localeCompare(b.name, 'en', { numeric: true });
-  const [left, right] = [parseNodeId(a.id ?? ''), parseNodeId(b.id ?? '')];
-  if (left !== undefined && right !== undefined) return compareNodeIds(left, right);
+  const [idA, idB] = [parseNodeId(a.id ?? ''), parseNodeId(b.id ?? '')];
+  if (idA !== undefined && idB !== undefined) return compareNodeIds(idA, idB);
   return (a.url ?? '') < (b.url ?? '') ? -1 : 1;
 }

@@ -4,18 +4,18 @@ import { getQuorumSize } from '../../raft/model/configuration.ts';
 import type { MemberStatus, NodeStatus } from './schema.ts';
 
 /**
- * Returns the status with the newest configuration, never one older than a configuration known to be committed. A
- * higher term takes precedence over a higher index: an isolated leader of an earlier term may have uncommitted
- * configurations with high indexes.
+ * Returns the status with the newest configuration. Ignores configurations older than one that any node has
+ * committed. Among the rest, the node's term counts before the configuration's index: an isolated leader of an
+ * earlier term may have uncommitted configurations with high indexes.
  */
-export function findNewestConfiguration(statuses: readonly NodeStatus[]): NodeStatus | undefined {
+export function findNewestConfigStatus(statuses: readonly NodeStatus[]): NodeStatus | undefined {
   // A node that is not a member yet has no configuration.
-  const configured = statuses.filter(({ members }) => members.length > 0);
-  const committedIndexes = configured.map(({ configuration, commitIndex }) =>
+  const memberStatuses = statuses.filter(({ members }) => members.length > 0);
+  const committedConfigIndexes = memberStatuses.map(({ configuration, commitIndex }) =>
     configuration.index <= commitIndex ? configuration.index : 0,
   );
-  const newestCommittedIndex = Math.max(0, ...committedIndexes);
-  return configured
+  const newestCommittedIndex = Math.max(0, ...committedConfigIndexes);
+  return memberStatuses
     .filter(({ configuration }) => configuration.index >= newestCommittedIndex)
     .toSorted((a, b) => b.term - a.term || b.configuration.index - a.configuration.index)[0];
 }
@@ -50,25 +50,24 @@ export function findLeaderWithQuorum(
 ): NodeStatus | undefined {
   const leader = findNewestLeader(statuses);
   if (leader === undefined) return undefined;
-  const followers = new Set(
+  const supporterIds = new Set(
     statuses
       .filter((status) => status.leaderId === leader.id && status.term === leader.term)
       .map((status) => status.id),
   );
   for (const { id, isHeard } of leader.members)
-    if (isHeard === true && idsWithoutStatus.includes(id)) followers.add(id);
+    if (isHeard === true && idsWithoutStatus.includes(id)) supporterIds.add(id);
   const hasFollowerMajority = (voters: readonly MemberStatus[]): boolean =>
-    voters.filter(({ id }) => followers.has(id)).length >= getQuorumSize(voters.length);
+    voters.filter(({ id }) => supporterIds.has(id)).length >= getQuorumSize(voters.length);
   return getVoterSets(leader.members).every(hasFollowerMajority) ? leader : undefined;
 }
 
 /**
- * Returns the id of a node that gave us no status, but that a majority (counting that node) reports as the leader.
- * That node is the leader even though we cannot reach it, because followers forget a leader that they have not heard
- * from for an election timeout.
+ * Returns the id of a leader that gave us no status, if a majority (counting that leader) names it. Such a leader is
+ * alive although we cannot reach it, because followers forget a leader after an election timeout without contact.
  */
 export function findLeaderNamedByQuorum(statuses: readonly NodeStatus[]): string | undefined {
-  const members = findNewestConfiguration(statuses)?.members ?? [];
+  const members = findNewestConfigStatus(statuses)?.members ?? [];
   const newestFirst = statuses.toSorted((a, b) => b.term - a.term);
   return (
     newestFirst.find(({ leaderId, term }) => {

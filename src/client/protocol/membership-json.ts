@@ -91,9 +91,9 @@ export function parseUpgradeResponse(body: Uint8Array): UpgradeResult {
 }
 
 function parseBooleanField(json: unknown, fieldName: string): boolean {
-  const flag = getField(json, fieldName) ?? false;
-  if (typeof flag !== 'boolean') throw createBadRequestError(`"${fieldName}" must be true or false.`);
-  return flag;
+  const value = getField(json, fieldName) ?? false;
+  if (typeof value !== 'boolean') throw createBadRequestError(`"${fieldName}" must be true or false.`);
+  return value;
 }
 
 function parseAddresses(json: unknown, fieldName: string): readonly PeerAddress[] {

@@ -42,10 +42,10 @@ export function planSetMember(
 }
 
 /**
- * Returns the membership with `member` added, or with its address updated. A learner stays a learner: a new address
- * must not give it a vote.
+ * Returns the membership with `member` added as `suffrage`, or with its address updated. An existing learner stays a
+ * learner whatever `suffrage` says, because a new address must not give it a vote.
  */
-export function planSetAddress(
+export function planAddOrUpdateMember(
   membership: Membership,
   member: PeerAddress,
   suffrage: 'voter' | 'learner',

@@ -19,10 +19,10 @@ export interface NodeProbeFailure {
  * Why a node gave no report:
  * - `refused`: nothing listens at its address.
  * - `unresolved`: its host name does not resolve.
- * - `unreachable`: connecting timed out.
- * - `silent`: it accepted the connection, but the response timed out.
+ * - `unreachable`: connecting timed out, or failed for another reason.
+ * - `silent`: it accepted the connection, but did not respond.
  * - `paused`: its process is on this host, and was stopped by SIGSTOP.
- * - `forbidden`: one side rejects the other's certificate.
+ * - `forbidden`: one side rejects the other's certificate, or this client lacks permission.
  * - `incompatible`: it runs the release with data format 1, which cannot work with this version.
  * - `starting`: it is still starting.
  * - `stranger`: another program listens at its address.

@@ -1,4 +1,5 @@
-// The JSON bodies of `POST /raft/reserve`, with which an operator reserves the right to stop a node.
+// The JSON bodies of `POST /raft/reserve`, with which an operator acquires a reservation: the exclusive permission to
+// stop one node.
 
 import { RaftError } from '../../lib/errors.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
@@ -6,8 +7,8 @@ import { parseNodeId } from '../../raft/model/brands.ts';
 import type { ReservationRequest, ReservationResult } from '../../raft/service.ts';
 
 /**
- * Parses the body of `POST /raft/reserve`. `isShared` asks for the reservation even if the node is already reserved.
- * Throws `bad-request` if the body is invalid.
+ * Parses the body of `POST /raft/reserve`. With `isShared`, an existing reservation of the same node does not prevent
+ * this one. Throws `bad-request` if the body is invalid.
  */
 export function parseReservationRequest(body: Uint8Array): ReservationRequest {
   const json = tryParseJsonBytes(body);
@@ -20,8 +21,8 @@ export function parseReservationRequest(body: Uint8Array): ReservationRequest {
 }
 
 /**
- * Parses the response. `index` is the reservation's log index, or null if it was rejected because of the nodes in
- * `reserved` (already reserved) or `unready` (unresponsive or behind).
+ * Parses the response. `index` is the reservation's log index, or null if it was rejected. In that case, `reserved`
+ * lists the nodes that are already reserved, and `unready` those that are unresponsive or behind.
  */
 export function parseReservationResponse(body: Uint8Array): ReservationResult {
   const json = tryParseJsonBytes(body);

@@ -17,8 +17,8 @@ type Json<T> = T extends NodeId
 
 /**
  * The response to `GET /raft/status`: a node's view of itself. New fields may be added; existing ones keep their
- * meaning. Version 0.1.0 omits `level` and `levelMax` (the cluster's feature level, and the highest that the node
- * supports), and supports only level 0.
+ * meaning. Version 0.1.0 supports only feature level 0, and omits `level` (that of the cluster) and `levelMax` (the
+ * highest that the node supports).
  */
 export interface NodeStatus extends Json<ServiceStatus> {
   readonly clusterId: string;

@@ -4,7 +4,7 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { createUsageError } from '../../cli/flags/parse-values.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { requiredNodesArgument, splitNodeNames } from '../../cli/node/arguments.ts';
-import { changeMembers, type PlanMembers } from '../../client/admin/change-members.ts';
+import { changeMembers, type MembershipPlanner } from '../../client/admin/change-members.ts';
 import { getStableMembership, planRemoval } from '../../client/protocol/membership-plan.ts';
 import { MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
@@ -69,7 +69,7 @@ you add --purge, but the cluster cannot use it again.`;
 
   /** Removes `nodes` from the membership and returns the log index of the new configuration. */
   async #removeMembers(cluster: Cluster, nodes: readonly ClusterNode[], isForced: boolean): Promise<number> {
-    const plan: PlanMembers = async (_view, leader) => {
+    const plan: MembershipPlanner = async (_view, leader) => {
       const ids = nodes.map(({ id }) => id).filter((id) => leader.members.some((member) => member.id === id));
       const members = ids.map(nodeId).reduce(planRemoval, getStableMembership(leader));
       if (members.voters.length > 0) return members;

@@ -5,7 +5,7 @@ import { createUsageError } from '../../cli/flags/parse-values.ts';
 import { resolveMemberAddress, splitMemberArguments } from '../../cli/members/arguments.ts';
 import { MembershipCommand, membershipChangeFlags } from '../../cli/members/membership-command.ts';
 import { getNodeNameOrId } from '../../client/admin/cluster-view.ts';
-import { getStableMembership, planSetAddress } from '../../client/protocol/membership-plan.ts';
+import { getStableMembership, planAddOrUpdateMember } from '../../client/protocol/membership-plan.ts';
 
 export class ConfigAdd extends MembershipCommand {
   static override summary = 'Add running nodes to a cluster.';
@@ -47,7 +47,7 @@ changes the address. On a local cluster, raft cluster add also creates and start
             'To make it a learner, name all members: raft config set NODE NODE --learner NODE',
           ]);
         }
-        membership = planSetAddress(membership, member, flags.learner ? 'learner' : 'voter');
+        membership = planAddOrUpdateMember(membership, member, flags.learner ? 'learner' : 'voter');
       }
       return membership;
     });

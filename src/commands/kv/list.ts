@@ -4,7 +4,7 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { integerFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
-import { type ListedItem, listItems } from '../../client/kv-list.ts';
+import { type KvListItem, listKvItems } from '../../client/kv-list.ts';
 
 export class KvList extends BaseCommand {
   static override summary = 'List keys and their values in order.';
@@ -39,7 +39,7 @@ while it is read.`;
     const { args, flags } = await this.parse(KvList);
     const consistency = flags.stale ? 'stale' : 'linearizable';
     await withClient(flags, async (client) => {
-      for await (const item of listItems(client, {
+      for await (const item of listKvItems(client, {
         prefix: args.prefix ?? '',
         limit: flags.limit,
         consistency,
@@ -48,7 +48,7 @@ while it is read.`;
     });
   }
 
-  async #printItem(item: ListedItem): Promise<void> {
+  async #printItem(item: KvListItem): Promise<void> {
     if (this.jsonEnabled()) await this.writeJson(item);
     else await this.write(`${escapeLineIfTty(item.key)}\t${escapeLineIfTty(item.value)}\n`);
   }

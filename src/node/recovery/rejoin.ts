@@ -3,7 +3,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { changeMembers, type WithProgress } from '../../client/admin/change-members.ts';
+import { changeMembers, type ProgressRunner } from '../../client/admin/change-members.ts';
 import { type ClusterEndpoints, fetchClusterView, requireLeader } from '../../client/admin/cluster-view.ts';
 import { sendHttpRequest } from '../../client/http-request.ts';
 import { NodeProbe } from '../../client/node-probe.ts';
@@ -50,7 +50,7 @@ export interface RejoinOptions {
   /** The node's own certificate; undefined without TLS. */
   readonly certificate: Credentials | undefined;
   /** Runs a membership change while showing its progress. */
-  readonly withProgress: WithProgress;
+  readonly withProgress: ProgressRunner;
   /** The directory lock, if this process already holds it. */
   readonly lock?: HeldLock;
 }
@@ -85,7 +85,7 @@ export async function prepareRejoin(
 export async function removeStoppedMember(
   targetCluster: ClusterEndpoints,
   id: string,
-  withProgress: WithProgress,
+  withProgress: ProgressRunner,
 ): Promise<JoinSuffrage | undefined> {
   const member = await waitUntilMemberDown(targetCluster, id);
   if (member === undefined) return undefined;

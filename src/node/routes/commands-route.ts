@@ -1,4 +1,4 @@
-import { parseSessionHeaders, toCommandClientError } from '../../client/protocol/command-headers.ts';
+import { parseSessionHeaders, unwrapMachineError } from '../../client/protocol/command-headers.ts';
 import { formatCommandErrorLine, formatResultLine } from '../../client/protocol/command-lines.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX } from '../../lib/limits.ts';
@@ -52,7 +52,7 @@ async function* streamResults(
       }
     }
   } catch (error) {
-    text += formatCommandErrorLine(toCommandClientError(error));
+    text += formatCommandErrorLine(unwrapMachineError(error));
   }
   if (text !== '') yield text;
 }

@@ -4,7 +4,7 @@
 import {
   parseCallerHeader,
   parseSessionHeaders,
-  toCommandClientError,
+  unwrapMachineError,
 } from '../../client/protocol/command-headers.ts';
 import type { NodeProbeResult } from '../../client/protocol/probe-result.ts';
 import type { NodeReport, NodeStatus } from '../../client/protocol/schema.ts';
@@ -167,7 +167,7 @@ function handleCommand(service: RaftService, request: RouteRequest): Promise<Rou
 }
 
 function throwCommandError(error: unknown): never {
-  throw toCommandClientError(error);
+  throw unwrapMachineError(error);
 }
 
 function buildCommandResponse({ index, term, response }: CommandResult): RouteResponse {

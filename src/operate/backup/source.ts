@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { type ClusterView, fetchClusterView } from '../../client/admin/cluster-view.ts';
 import { isOutage, OUTAGE_RETRY_MS } from '../../client/coordination/store.ts';
 import { type FetchedLog, fetchLog } from '../../client/fetch-log.ts';
-import { fetchSnapshot } from '../../client/fetch-snapshot.ts';
+import { fetchSnapshotFromServers } from '../../client/fetch-snapshot.ts';
 import { requirePresent } from '../../lib/assert.ts';
 import { areBytesEqual } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
@@ -155,7 +155,7 @@ export class BackupSource {
   }
 
   downloadSnapshot(): AsyncIterable<Uint8Array> {
-    return fetchSnapshot([...this.#servers], this.#targetCluster, CLIENT_TIMEOUT_MS);
+    return fetchSnapshotFromServers([...this.#servers], this.#targetCluster, CLIENT_TIMEOUT_MS);
   }
 
   /** Refreshes the list of servers, because the membership can change while a backup runs. */

@@ -151,7 +151,7 @@ export class EtcdWatcher {
       pollResult === undefined || !urls.includes(pollResult.url) ? clientUrls : [],
     );
     await this.#pollAddresses(advertisedUrls, { waitMs, freshSinceMs: sinceMs, metricsMaxAgeMs });
-    this.#poller.retain([...urls, ...advertisedUrls]);
+    this.#poller.retainOnly([...urls, ...advertisedUrls]);
   }
 
   /** Polls only the addresses that responded last time. The others would time out again. */
@@ -179,7 +179,7 @@ export class EtcdWatcher {
 
   /** Queries one address, and logs in if the member requires it. */
   async #queryMember(url: string, metricsMaxAgeMs: number): Promise<MemberPollResult> {
-    const previous = this.#poller.getLast(url);
+    const previous = this.#poller.getLastResponse(url);
     const pollWithToken = (token: string | undefined, maxAgeMs: number): Promise<MemberPollResult> => {
       const hashGeneration = this.#hashGeneration;
       const options = { timeoutMs: RESPONSE_TIMEOUT_MS, token, metricsMaxAgeMs: maxAgeMs, hashGeneration };
@@ -203,7 +203,7 @@ export class EtcdWatcher {
   }
 
   #listResponses(): readonly MemberPollResult[] {
-    return this.#poller.listLast().filter(({ failure }) => failure === undefined);
+    return this.#poller.listLastResponses().filter(({ failure }) => failure === undefined);
   }
 
   #observe(): EtcdObservation {
@@ -212,7 +212,7 @@ export class EtcdWatcher {
 
   /** Throws `not-permitted` if no member accepts this client, since the cluster's state is then unknown. */
   #throwIfForbidden(): void {
-    const results = this.#poller.listLast();
+    const results = this.#poller.listLastResponses();
     const hasNoData = results.every(({ status, readings }) => status === undefined && readings.length === 0);
     const rejected = results.find(
       ({ refusal, failure }) => refusal !== undefined || failure?.type === 'forbidden',

@@ -5,7 +5,7 @@ import { compareNodes } from '../../client/protocol/compare-nodes.ts';
 import {
   findLeaderNamedByQuorum,
   findLeaderWithQuorum,
-  findNewestConfiguration,
+  findNewestConfigStatus,
 } from '../../client/protocol/leadership.ts';
 import type { NodeProbeFailure, NodeProbeResult } from '../../client/protocol/probe-result.ts';
 import type { MemberStatus, NodeReport, NodeStatus } from '../../client/protocol/schema.ts';
@@ -159,7 +159,7 @@ export function buildObservation(
   ].flatMap((response) => (response.type === 'report' ? response.report.status.members : []));
   const nodes = new Map<string, ObservedNode>();
   const copies: NodeCopy[] = [];
-  const newestStatus = findNewestConfiguration(
+  const newestStatus = findNewestConfigStatus(
     directResults.flatMap(({ response }) => (response.type === 'report' ? response.report.status : [])),
   );
   const isAtConfiguredAddress = ({ url, response }: ProbeResult): boolean =>
@@ -206,7 +206,7 @@ export function buildObservation(
     .filter((node) => mayBeOnlyOutOfReach(node, peerProbes))
     .flatMap(({ id }) => id ?? []);
   const leader = findLeaderWithQuorum(statuses, outOfReachIds);
-  const membershipSource = leader ?? findNewestConfiguration(statuses) ?? null;
+  const membershipSource = leader ?? findNewestConfigStatus(statuses) ?? null;
   for (const { id, url } of membershipSource?.members ?? []) {
     // Two members may be configured with the same address. List the one that was not found there, too.
     const nodeAtUrl = [...nodes.values()].find((node) => node.url === url);

@@ -1,5 +1,5 @@
 import { rm } from 'node:fs/promises';
-import type { WithProgress } from '../../client/admin/change-members.ts';
+import type { ProgressRunner } from '../../client/admin/change-members.ts';
 import { fetchClusterView, requireLeader } from '../../client/admin/cluster-view.ts';
 import { createClient } from '../../client/client.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
@@ -17,7 +17,7 @@ const LEADER_WAIT_MS = 5_000;
 /** `joins` is the role to wait for: voter or learner. `withProgress` shows progress during the wait. */
 interface JoinOptions extends Pick<NewNode, 'joins'> {
   readonly timeoutMs: number;
-  readonly withProgress: WithProgress;
+  readonly withProgress: ProgressRunner;
 }
 
 /**

@@ -158,7 +158,7 @@ class NativeClusterPoller implements ClusterPoller {
       waitMs,
     );
     // If no node lists an address any more, its node was removed.
-    this.#responses.retain([...servers, ...memberUrls]);
+    this.#responses.retainOnly([...servers, ...memberUrls]);
     return this.#buildDirectView();
   }
 
@@ -270,9 +270,9 @@ class NativeClusterPoller implements ClusterPoller {
         return response === undefined ? undefined : { from, to, response };
       },
     }));
-    this.#peerProbes.retain(requests.map(({ key }) => key));
+    this.#peerProbes.retainOnly(requests.map(({ key }) => key));
     await this.#peerProbes.poll(requests, { waitMs, freshSinceMs: this.#pollStartedMs });
-    return this.#peerProbes.listLast().filter((probe) => probe !== undefined);
+    return this.#peerProbes.listLastResponses().filter((probe) => probe !== undefined);
   }
 
   /** Reads the last error of each local node that restarts repeatedly, by node id. */
@@ -289,7 +289,7 @@ class NativeClusterPoller implements ClusterPoller {
 
   #listMemberUrls(): readonly string[] {
     const reports = this.#responses
-      .listLast()
+      .listLastResponses()
       .flatMap(({ response }) => (response.type === 'report' ? response.report : []));
     const members = reports.flatMap(({ status }) => status.members);
     return [...new Set(members.flatMap(({ url }) => url ?? []))];

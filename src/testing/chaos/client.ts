@@ -1,6 +1,6 @@
 import { createClient } from '../../client/client.ts';
 import type { RaftClient } from '../../client/client-types.ts';
-import { listItems } from '../../client/kv-list.ts';
+import { listKvItems } from '../../client/kv-list.ts';
 import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
 import { nextInteger, type Prng } from '../../lib/prng.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
@@ -114,6 +114,6 @@ export async function readKeysWithPrefix(
   prefix: string,
 ): Promise<ReadonlyMap<string, string>> {
   const valuesByKey = new Map<string, string>();
-  for await (const { key, value } of listItems(client, { prefix })) valuesByKey.set(key, value);
+  for await (const { key, value } of listKvItems(client, { prefix })) valuesByKey.set(key, value);
   return valuesByKey;
 }

@@ -1,4 +1,4 @@
-import { changeMembers, type PlanMembers } from '../../client/admin/change-members.ts';
+import { changeMembers, type MembershipPlanner } from '../../client/admin/change-members.ts';
 import { getStableMembership, planSetMember } from '../../client/protocol/membership-plan.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { type LinkFaults, NO_LINK_FAULTS } from '../../lib/link-faults.ts';
@@ -141,7 +141,7 @@ async function setSuffrage(
   suffrage: 'voter' | 'learner',
 ): Promise<void> {
   const member = { id: nodeId(node.id), url: node.url };
-  const plan: PlanMembers = async (_view, leader) =>
+  const plan: MembershipPlanner = async (_view, leader) =>
     planSetMember(getStableMembership(leader), member, suffrage);
   const request = {
     targetCluster: toTargetCluster(cluster),

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import {
   findLeaderNamedByQuorum,
   findLeaderWithQuorum,
-  findNewestConfiguration,
+  findNewestConfigStatus,
 } from '../../../src/client/protocol/leadership.ts';
 import type { MemberStatus, NodeStatus } from '../../../src/client/protocol/schema.ts';
 import { member, statusOf } from '../../cli/statuses.ts';
@@ -112,7 +112,7 @@ describe('a configuration', () => {
       statusOf(String(index), { ...newer, configuration: { index, phase: 'stable', waitsFor: [] } }),
     );
 
-    expect(findNewestConfiguration([cutOff, ...others])?.id).toBe('5');
+    expect(findNewestConfigStatus([cutOff, ...others])?.id).toBe('5');
   });
 
   it('has a leader even if its learners are silent', () => {

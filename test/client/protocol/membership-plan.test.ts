@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import {
   buildMembershipRequest,
   getStableMembership,
+  planAddOrUpdateMember,
   planPromotion,
   planRemoval,
-  planSetAddress,
   planSetMember,
 } from '../../../src/client/protocol/membership-plan.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
@@ -55,8 +55,11 @@ describe('a plan for other members', () => {
     const moved = { id: nodeId('3'), url: 'http://elsewhere' };
     const fresh = { id: nodeId('4'), url: 'http://node-4' };
 
-    expect(planSetAddress(before, moved, 'voter')).toEqual({ voters: before.voters, learners: [moved] });
-    expect(ids(planSetAddress(before, fresh, 'voter'))).toEqual([['1', '2', '4'], ['3']]);
+    expect(planAddOrUpdateMember(before, moved, 'voter')).toEqual({
+      voters: before.voters,
+      learners: [moved],
+    });
+    expect(ids(planAddOrUpdateMember(before, fresh, 'voter'))).toEqual([['1', '2', '4'], ['3']]);
   });
 
   it('gives a vote to a learner, and leaves it to a voter', () => {

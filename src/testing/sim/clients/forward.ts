@@ -1,4 +1,4 @@
-import { HttpForward } from '../../../client/forward.ts';
+import { HttpForwarder } from '../../../client/forward.ts';
 import { requirePresent } from '../../../lib/assert.ts';
 import { concatBytes, EMPTY_BYTES, toBytes } from '../../../lib/bytes.ts';
 import { toRaftError } from '../../../lib/errors.ts';
@@ -35,7 +35,7 @@ const routesByServer = new WeakMap<Server, readonly AnyRoute[]>();
  * only the HTTP encoding is skipped.
  */
 export function createSimulatedForward(options: SimForwardOptions): Forwarder {
-  return new HttpForward({
+  return new HttpForwarder({
     ...options,
     credentials: undefined,
     exchange: (url, request) => simulateExchange(options, url, request),
