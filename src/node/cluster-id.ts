@@ -17,8 +17,8 @@ export function checkClusterId(text: string): string {
 }
 
 /**
- * Derives the default cluster id from the initial members, so that nodes that were started with different peer lists
- * reject each other with a clear error.
+ * Derives the default cluster id from the initial members. Nodes that were started with different peer lists thus get
+ * different ids, and reject each other with a clear error.
  */
 export function deriveClusterId(members: readonly PeerAddress[]): string {
   const text = [...members]

@@ -11,7 +11,7 @@ import { Server } from '../raft/server.ts';
 import type { StateMachine } from '../raft/state-machine.ts';
 import { acquireLock } from '../raft/storage/lock.ts';
 import { DEFAULT_TIMING, type Timing } from '../raft/timing.ts';
-import { createDisk, openDataDirectory } from './data-directory.ts';
+import { openDataDirectory, openDataDisk } from './data-directory.ts';
 
 /**
  * Applies one committed command and returns the response (ApplyFunc in peterbourgon/raft). Calls never overlap, and
@@ -39,6 +39,7 @@ const NOOP_LOGGER: Logger = { info: () => {}, warn: () => {} };
 
 const SEED_RANGE = 2 ** 47;
 
+/** The default size limit of the state machine's state, derived from this process's heap limit. */
 const stateBytesMax = computeStateBytesMax(getHeapStatistics().heap_size_limit);
 
 /**
@@ -69,7 +70,7 @@ export function createServer(options: CreateServerOptions): Server {
     logger: options.logger ?? NOOP_LOGGER,
     timing: options.timing ?? DEFAULT_TIMING,
     openStore: async (members) => {
-      const disk = await createDisk(directory);
+      const disk = await openDataDisk(directory);
       const lock = await acquireLock(directory, createSystemProcessTable(), { id });
       try {
         const directoryOptions = {

@@ -24,15 +24,21 @@ export interface DataDirectoryOptions {
   readonly directory: string;
   readonly id: NodeId;
   readonly name: string;
-  /** Undefined to derive the id from the initial configuration. */
+  /** The cluster id. If undefined, a new directory derives it from the initial configuration. */
   readonly clusterId: string | undefined;
-  /** What to do with an empty directory. Pass `refuse` if the node has had data before, so that empty means lost. */
+  /**
+   * What to do with an empty directory. Pass `refuse` if the node has had data before: an empty directory then means
+   * that the data is lost.
+   */
   readonly blankDirectory: 'initialize' | 'refuse';
   /**
    * The directory lock, which the store releases when it closes. Not needed if the directory is only being prepared.
    */
   readonly lock?: HeldLock | undefined;
-  /** Fetches the id of the cluster that the node joins. Called only if the data directory is empty. */
+  /**
+   * Fetches the id of the cluster that the node joins. Set only for a joining node, and called only if the directory
+   * has no `node.json`.
+   */
   readonly findCluster?: (() => Promise<string>) | undefined;
 }
 
@@ -40,7 +46,7 @@ export interface DataDirectoryOptions {
  * Returns the `Disk` for a data directory, creating the directory if it is missing. Errors: `not-permitted`,
  * `cannot-create`.
  */
-export async function createDisk(directory: string): Promise<NodeDisk> {
+export async function openDataDisk(directory: string): Promise<NodeDisk> {
   try {
     return await NodeDisk.create(directory);
   } catch (error) {
@@ -68,17 +74,17 @@ export async function openDataDirectory(
   // The cluster id is sent in a header of every message, so it must be valid there.
   if (options.clusterId !== undefined) checkClusterId(options.clusterId);
   const isNew = await isUninitialized(disk);
-  const joins = options.findCluster !== undefined && isNew;
+  const isJoining = options.findCluster !== undefined && isNew;
   const peers = members?.map((member) => ({ id: member.id, url: member.url ?? IN_PROCESS_URL }));
   // Derive the id only for a new directory. In a cluster that was recovered, the stored id differs from the derived
   // one.
-  const clusterId = joins
+  const clusterId = isJoining
     ? await options.findCluster?.()
     : (options.clusterId ?? (isNew ? deriveIdIfMembersKnown(members) : undefined));
   const { identity, ...opened } = await openStorage(disk, {
     directory,
     // The incarnation is the random id of a data directory. An existing directory keeps the one that it has.
-    identity: { id, name, incarnation: randomUUID(), isJoining: joins, clusterId, peers },
+    identity: { id, name, incarnation: randomUUID(), isJoining: isJoining, clusterId, peers },
     blankDirectory,
     lock,
   });

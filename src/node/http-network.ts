@@ -35,7 +35,7 @@ import { createClientRoutes, createLivenessRoute } from './routes/routes.ts';
 const CLOSE_GRACE_MS = 1_000;
 
 /** Timeout for probing a peer on behalf of a client. Shorter than the client's own timeout. */
-const PEER_REPORT_TIMEOUT_MS = 1_500;
+const PEER_PROBE_TIMEOUT_MS = 1_500;
 
 export interface HttpNetworkOptions
   extends Pick<PeerTransportOptions, 'machine' | 'logger' | 'moved' | 'dataDir'> {
@@ -43,6 +43,7 @@ export interface HttpNetworkOptions
   readonly host?: string | undefined;
   /** 0 selects a free port. */
   readonly port: number;
+  /** The release version that the node reports to clients. */
   readonly version: string;
   /**
    * How this node sends messages to its peers. With `http`, each message is a JSON request, for proxies that allow
@@ -58,14 +59,14 @@ export interface HttpNetworkOptions
 }
 
 /**
- * A node's HTTP server, for peers and clients. Until the node has read its identity from disk, it serves only the
- * node id, as peterbourgon/raft does, and the liveness probe.
+ * A node's network layer: its HTTP server for peers and clients, and its connections to peers. Until the node has
+ * read its identity from disk, it serves only the node id, as peterbourgon/raft does, and the liveness probe.
  */
 export class HttpNetwork implements Network {
-  readonly #server: Server;
+  readonly #raftServer: Server;
   readonly #options: HttpNetworkOptions;
-  readonly #http: HttpServer;
-  #listening: Promise<string> | undefined;
+  readonly #httpServer: HttpServer;
+  #listenPromise: Promise<string> | undefined;
   /** The base URL, once the server is listening. */
   #listenUrl: string | undefined;
   #forwarder: HttpForwarder | undefined;
@@ -75,9 +76,9 @@ export class HttpNetwork implements Network {
   #findMemberUrl: (id: NodeId) => string | null | undefined = () => undefined;
 
   constructor(server: Server, options: HttpNetworkOptions) {
-    this.#server = server;
+    this.#raftServer = server;
     this.#options = options;
-    this.#http = new HttpServer({
+    this.#httpServer = new HttpServer({
       routes: [createIdRoute(server.id), createLivenessRoute()],
       headers: {},
       logger: options.logger,
@@ -91,8 +92,8 @@ export class HttpNetwork implements Network {
    * `cannot-create`.
    */
   listen(): Promise<string> {
-    this.#listening ??= this.#listen();
-    return this.#listening;
+    this.#listenPromise ??= this.#listen();
+    return this.#listenPromise;
   }
 
   async open(node: NetworkNode): Promise<Connection> {
@@ -102,13 +103,13 @@ export class HttpNetwork implements Network {
     const credentials = tls?.credentials;
     if (tls !== undefined && protocol === 'http')
       throw new RaftError('unsupported', 'TLS needs streams between nodes, not the protocol "http".');
-    const warnings = new RateLimitedLogger(logger);
+    const warningLogger = new RateLimitedLogger(logger);
     const tlsRejectedUrls = new Set<string>();
     const directDial = createSocketDialer(tls, (url, problem, cause) => {
       // Bound the set: unknown peers can announce any number of addresses.
       if (tlsRejectedUrls.size >= MEMBERS_MAX) tlsRejectedUrls.clear();
       if (isCertificateProblem(cause)) tlsRejectedUrls.add(url);
-      warnings.warn(`Could not connect to ${url}: ${problem}.`);
+      warningLogger.warn(`Could not connect to ${url}: ${problem}.`);
     });
     const dial =
       faultyLinks === undefined ? directDial : faultyLinks.wrapDial(directDial, () => this.#listenUrl ?? '');
@@ -123,28 +124,28 @@ export class HttpNetwork implements Network {
       clock: systemClock,
       wire,
       format: IDENTITY_FORMAT_VERSION,
-      // Identifies this start of the process.
+      // A random id for this start of the process.
       run: randomUUID(),
       listensAt: () => this.#listenUrl,
       isRefused: (url) => tlsRejectedUrls.has(url),
     });
     this.#findMemberUrl = (id) => transport.findMemberUrl(id);
     const { clusterId, incarnation } = self;
-    const forward = new HttpForwarder({
+    const forwarder = new HttpForwarder({
       clusterId,
       credentials,
-      findMemberUrl: (id) => this.#filterReachableUrl(transport.findMemberUrl(id)),
+      findMemberUrl: (id) => this.#getUrlIfAllowed(transport.findMemberUrl(id)),
     });
-    this.#forwarder = forward;
+    this.#forwarder = forwarder;
     const receive: WireMessageHandler = (parcel, reply) => transport.receive(parcel, reply);
     // Rejects peers that run the first release (data format 1), which cannot work with this one.
     const format1PeerGuard = createFormat1PeerGuard(
       self,
       (id) => transport.findMemberUrl(id),
-      (message) => warnings.warn(message),
+      (message) => warningLogger.warn(message),
     );
     const peerRoutes = createPeerRoutes(self.id, receive, format1PeerGuard);
-    this.#http.serve(
+    this.#httpServer.serve(
       addOpenApiRoute([...peerRoutes, ...this.#buildClientRoutes(self)], this.#options.version),
       {
         [HEADERS.clusterId]: clusterId,
@@ -161,7 +162,7 @@ export class HttpNetwork implements Network {
     await this.listen();
     return {
       transport,
-      forward,
+      forward: forwarder,
       setMembers: (members) => transport.setMembers(members),
       identify: (address) => identifyPeer(address, credentials),
       askUptime: async (id) => {
@@ -173,13 +174,13 @@ export class HttpNetwork implements Network {
 
   /** Closes the server. Requests in progress get a grace period, including those forwarded to the leader. */
   async close(): Promise<void> {
-    await this.#http.close(CLOSE_GRACE_MS);
+    await this.#httpServer.close(CLOSE_GRACE_MS);
     await this.#forwarder?.close();
     this.#probe?.close();
   }
 
   /** Returns `url`, or undefined if a simulated partition or the TLS settings forbid connecting to it. */
-  #filterReachableUrl(url: string | null | undefined): string | undefined {
+  #getUrlIfAllowed(url: string | null | undefined): string | undefined {
     const { faultyLinks, tls } = this.#options;
     const isBlocked =
       faultyLinks?.isBlocked(this.#listenUrl ?? '', url ?? '') === true ||
@@ -191,28 +192,29 @@ export class HttpNetwork implements Network {
     const { machine, version, tls } = this.#options;
     const { clusterId, incarnation } = self;
     return createClientRoutes({
-      service: this.#server,
+      service: this.#raftServer,
       probePeer: (id) => this.#probePeer(id),
-      checkDisk: () => this.#server.checkDisk(),
+      checkDisk: () => this.#raftServer.checkDisk(),
       getCertificateValidity: () => tls?.credentials.validity,
       // A custom state machine has no name, and is reported as `embedded`.
       node: { clusterId, incarnation, version, pid: process.pid, machine: machine ?? 'embedded' },
     });
   }
 
+  /** Fetches another member's status and statistics. Returns undefined if `idText` is not the id of another member. */
   #probePeer(idText: string): Promise<NodeProbeResult> | undefined {
     const id = parseNodeId(idText);
-    const memberUrl = id === undefined || id === this.#server.id ? undefined : this.#findMemberUrl(id);
+    const memberUrl = id === undefined || id === this.#raftServer.id ? undefined : this.#findMemberUrl(id);
     if (memberUrl === undefined) return undefined;
-    const url = this.#filterReachableUrl(memberUrl);
+    const url = this.#getUrlIfAllowed(memberUrl);
     if (url === undefined)
       return Promise.resolve({ type: 'unreachable', reason: 'there is no connection to it' });
     this.#probe ??= new NodeProbe(this.#options.tls?.credentials);
-    return this.#probe.fetchReport(url, { timeoutMs: PEER_REPORT_TIMEOUT_MS });
+    return this.#probe.fetchReport(url, { timeoutMs: PEER_PROBE_TIMEOUT_MS });
   }
 
   async #listen(): Promise<string> {
-    const { host, port } = await this.#http.listen({
+    const { host, port } = await this.#httpServer.listen({
       port: this.#options.port,
       ...(this.#options.host === undefined ? {} : { host: this.#options.host }),
     });
@@ -221,6 +223,7 @@ export class HttpNetwork implements Network {
   }
 }
 
+/** Fetches the identity of the node at a peer address. Throws `unsupported` if it does not report its cluster. */
 async function identifyPeer(
   { id, url }: PeerAddress,
   credentials: Credentials | undefined,

@@ -39,7 +39,7 @@ export async function httpTransport(server: Server, options: HttpTransportOption
   const network = new HttpNetwork(server, {
     ...options,
     logger: options.logger ?? { info: () => {}, warn: () => {} },
-    // A library user's state machine is custom, so it has no name to compare with that of the peers.
+    // `machine` is the name that peers compare to check that they run the same state machine. A custom one has none.
     machine: null,
     version: VERSION,
   });

@@ -15,12 +15,11 @@ import type { Credentials } from '../net/tls/credentials.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import type { MembershipRequest, MembershipResult } from '../raft/service.ts';
 
-/** The pause between two attempts. */
-const RETRY_MS = 500;
+const RETRY_DELAY_MS = 500;
 
 /**
- * A leader still reports a stopped process as alive for a while. If it reports this node's id as alive elsewhere for
- * more than this many attempts, another process really runs with that id.
+ * A leader still reports a stopped process as alive for a while. Only after this many attempts in which the leader
+ * hears from another process with this node's id is that process taken to be really running.
  */
 const DUPLICATE_NODE_ATTEMPTS_MAX = 10;
 
@@ -43,8 +42,8 @@ export interface JoinContext {
   /** Whether the node has ever been a member, as far as it knows. */
   hasBeenMember(): boolean;
   /**
-   * Unlike `hasBeenMember`, this is reliable before the node requests to join: by then, the leader may already have
-   * sent it the log meant for an earlier node with the same id.
+   * Whether the node started with a log that lists it as a member. Before the node requests to join, `hasBeenMember`
+   * is unreliable: the leader may already have sent it the log meant for an earlier node with the same id.
    */
   readonly wasMemberAtStartup: boolean;
   hasStopped(): boolean;
@@ -56,22 +55,22 @@ export async function fetchClusterId(
   credentials: Credentials | undefined,
 ): Promise<string> {
   const client = createClient({ servers, credentials, serverTimeoutMs: CLIENT_TIMEOUT_MS });
-  const deadlineMs = performance.now() + CLIENT_TIMEOUT_MS;
+  const deadlineAtMs = performance.now() + CLIENT_TIMEOUT_MS;
   try {
     for (;;) {
       const reports = await client.statusAll();
       for (const report of reports) if (report.type === 'status') return report.status.clusterId;
       // A starting member responds, but does not report its cluster yet.
-      const starting = reports.find((report) => report.type === 'no-status');
+      const startingMember = reports.find((report) => report.type === 'no-status');
       // Retry until the deadline: the members may have been started at the same time as this node.
-      if (performance.now() > deadlineMs)
+      if (performance.now() > deadlineAtMs)
         throw (
-          starting?.error ??
+          startingMember?.error ??
           new RaftError('unreachable', 'None of the nodes in --join answered.', {
             suggestions: ['Check the addresses, and that the nodes are running.'],
           })
         );
-      await sleep(RETRY_MS);
+      await sleep(RETRY_DELAY_MS);
     }
   } finally {
     client.close();
@@ -79,8 +78,8 @@ export async function fetchClusterId(
 }
 
 /**
- * Adds a node to the cluster, unless it is already a member: first as a learner, then as a voter once it has caught
- * up. Until the node stops, retries while another change is in progress or no leader responds. A node that was
+ * Adds this node to the cluster, unless it is already a member: first as a learner, then as a voter once it has
+ * caught up. Retries while another change is in progress or no leader responds, until the node stops. A node that was
  * removed does not rejoin. Errors: those of `RaftService.changeConfiguration`, `removed`, `configuration` if the
  * member's data is lost, and `already-running`.
  */
@@ -95,27 +94,27 @@ export async function joinCluster(
     return;
   }
   const client = createClient({ servers, credentials: context.credentials });
-  const attempts = new JoinAttempts(client, { servers, part }, self, context);
+  const joiner = new ClusterJoiner(client, { servers, part }, self, context);
   try {
-    const result = await retryJoin(attempts, context);
-    if (result === 'left-out') attempts.throwIfNeverMember();
+    const result = await retryJoin(joiner, context);
+    if (result === 'left-out') joiner.throwIfNeverMember();
   } finally {
     client.close();
   }
 }
 
-async function retryJoin(attempts: JoinAttempts, context: JoinContext): Promise<JoinResult> {
+async function retryJoin(joiner: ClusterJoiner, context: JoinContext): Promise<JoinResult> {
   let hasWarned = false;
   for (;;) {
     try {
-      return await attempts.tryOnce();
+      return await joiner.tryOnce();
     } catch (error) {
       if (!isTransientError(error) || context.hasStopped()) throw error;
       if (error.code === 'unreachable' && !hasWarned) {
         context.logger.warn(`${error.message} This node keeps trying to join.`);
         hasWarned = true;
       }
-      await sleep(RETRY_MS);
+      await sleep(RETRY_DELAY_MS);
       // The node may have learned of its removal in the meantime, and stopped.
       if (context.hasStopped()) throw error;
     }
@@ -125,22 +124,23 @@ async function retryJoin(attempts: JoinAttempts, context: JoinContext): Promise<
 /** The result of an attempt. `left-out`: the node is not a member, and may have been removed on purpose. */
 type JoinResult = 'done' | 'left-out';
 
-/** A node's attempts to join, and what is known about the earlier ones. */
-class JoinAttempts {
+/** Makes a node's attempts to join, and remembers the outcomes of the earlier ones. */
+class ClusterJoiner {
   readonly #client: RaftClient;
   readonly #servers: readonly string[];
   readonly #suffrage: 'voter' | 'learner';
   readonly #self: PeerAddress;
   readonly #context: JoinContext;
   /** The configuration index at the time of the first attempt whose outcome is unknown. */
-  #unknownOutcomeIndex: number | undefined;
+  #unknownOutcomeConfigIndex: number | undefined;
   #hasRequestedJoin = false;
   /** Whether a leader has reported a committed configuration that includes this node. */
   #wasSeenAsMember = false;
   /**
-   * Whether the cluster gave up adding this node because it caught up too slowly. Its absence is then not a removal.
+   * Whether the last join request failed with `unreachable`, which is how the cluster gives up on a node that catches
+   * up too slowly. The node's absence from the configuration is then not a removal.
    */
-  #wasTooSlow = false;
+  #hasCatchUpFailed = false;
   /** The index of the last configuration that a leader has reported. */
   #configurationIndex = 0;
   #duplicateNodeAttempts = 0;
@@ -197,18 +197,18 @@ class JoinAttempts {
         },
       );
     }
-    const isRunning = ++this.#duplicateNodeAttempts > DUPLICATE_NODE_ATTEMPTS_MAX;
+    const isDuplicateConfirmed = ++this.#duplicateNodeAttempts > DUPLICATE_NODE_ATTEMPTS_MAX;
     throw new RaftError(
       // `answered-no` is a transient code, so the caller retries.
-      isRunning ? 'already-running' : 'answered-no',
+      isDuplicateConfirmed ? 'already-running' : 'answered-no',
       `Another process runs as node ${id} at ${url}.`,
       { suggestions: ['Start this node with an --id that is not in use, and an empty --data-dir.'] },
     );
   }
 
   /**
-   * Warns if an initial voter was first started with `--join`. The cluster expects it to know the initial
-   * configuration, so it cannot vote.
+   * Warns that this initial voter cannot vote, because it was first started with `--join` and so lacks the initial
+   * configuration.
    */
   #warnInitialMemberCannotVote({ id }: MemberStatus): void {
     this.#context.logger.warn(
@@ -221,8 +221,8 @@ class JoinAttempts {
   }
 
   /**
-   * Handles the result `left-out`. A node that knows that it was a member will learn of its removal from its peers. A
-   * node without data never would, so this throws to stop it.
+   * Throws after the result `left-out` if the node has no record of having been a member, to stop it. Only a node
+   * with such a record learns of its removal from its peers.
    */
   throwIfNeverMember(): void {
     if (this.#context.hasBeenMember()) return;
@@ -246,22 +246,22 @@ class JoinAttempts {
    * unknown outcome, a changed configuration index may mean that the node was added and then removed.
    */
   #mayHaveBeenRemoved(): boolean {
-    if (this.#wasTooSlow) return false;
+    if (this.#hasCatchUpFailed) return false;
     if (this.#wasSeenAsMember) return true;
-    if (this.#unknownOutcomeIndex !== undefined)
-      return this.#unknownOutcomeIndex !== this.#configurationIndex;
+    if (this.#unknownOutcomeConfigIndex !== undefined)
+      return this.#unknownOutcomeConfigIndex !== this.#configurationIndex;
     return this.#hasRequestedJoin ? this.#context.hasBeenMember() : this.#context.wasMemberAtStartup;
   }
 
   async #requestChange(request: MembershipRequest): Promise<MembershipResult> {
-    this.#wasTooSlow = false;
+    this.#hasCatchUpFailed = false;
     this.#hasRequestedJoin = true;
     try {
       return await this.#client.changeConfiguration(request);
     } catch (error) {
-      this.#wasTooSlow = error instanceof RaftError && error.code === 'unreachable';
+      this.#hasCatchUpFailed = error instanceof RaftError && error.code === 'unreachable';
       if (error instanceof RaftError && error.code === 'outcome-unknown')
-        this.#unknownOutcomeIndex ??= this.#configurationIndex;
+        this.#unknownOutcomeConfigIndex ??= this.#configurationIndex;
       throw error;
     }
   }

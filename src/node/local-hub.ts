@@ -37,7 +37,7 @@ export class LocalHub {
           clock: systemClock,
           wire: this.#network.createWire(id),
           format: IDENTITY_FORMAT_VERSION,
-          // A library user's state machine has no name. The random id below identifies this start of the server.
+          // A custom state machine has no name. `run` is a random id for this start of the server.
           machine: null,
           run: randomUUID(),
           logger: { info: () => {}, warn: () => {} },

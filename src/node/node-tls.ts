@@ -4,7 +4,7 @@ import type { TlsOptions } from '../net/http/tls-acceptor.ts';
 import { Credentials, type Identity } from '../net/tls/credentials.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 
-export interface NodeTls {
+export interface NodeTlsSettings {
   /** PEM files with the private key and certificate of the node, and the certificate authorities to trust. */
   readonly files: readonly string[];
   /** Whether to also accept plaintext connections, with full access, while a cluster migrates to TLS. */
@@ -16,7 +16,7 @@ export interface NodeTls {
  * certificate was not issued for this node.
  */
 export function loadNodeTls(
-  tls: NodeTls | undefined,
+  tls: NodeTlsSettings | undefined,
   { id, logger }: { readonly id: NodeId; readonly logger: Logger },
 ): TlsOptions | undefined {
   if (tls === undefined) return undefined;

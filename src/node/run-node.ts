@@ -8,7 +8,7 @@ import { type NodeOptions, type RunningNode, startNode } from './start-node.ts';
  */
 const RECOVERY_INTERVAL_MS_MIN = 600_000;
 
-export interface RunOptions {
+export interface RunNodeOptions {
   /** Abort this signal to stop the node. */
   readonly signal: AbortSignal;
   /** Whether to leave damaged data to the operator instead of replacing it. */
@@ -21,22 +21,25 @@ export interface RunOptions {
  * and copies everything from them. Returns the error that stopped the node (see `startNode`), or null if `signal`
  * did.
  */
-export async function runNode(options: NodeOptions, runOptions: RunOptions): Promise<RaftError | null> {
+export async function runNode(options: NodeOptions, runOptions: RunNodeOptions): Promise<RaftError | null> {
   let nextOptions = options;
-  let lastRecoveryMs = Number.NEGATIVE_INFINITY;
+  let lastRecoveryAtMs = Number.NEGATIVE_INFINITY;
   for (;;) {
     const stopReason = await runOnce(nextOptions, runOptions).catch(toRaftError);
-    const wasRecentlyRecovered = performance.now() - lastRecoveryMs < RECOVERY_INTERVAL_MS_MIN;
+    const wasRecentlyRecovered = performance.now() - lastRecoveryAtMs < RECOVERY_INTERVAL_MS_MIN;
     if (stopReason?.code !== 'damaged' || runOptions.keepsDamagedData || wasRecentlyRecovered)
       return stopReason;
     const rejoinOptions = await replaceDamagedData(options, stopReason, runOptions.signal).catch(toRaftError);
     if (rejoinOptions === null || rejoinOptions instanceof RaftError) return rejoinOptions;
-    lastRecoveryMs = performance.now();
+    lastRecoveryAtMs = performance.now();
     nextOptions = rejoinOptions;
   }
 }
 
-async function runOnce(options: NodeOptions, { signal, onStarted }: RunOptions): Promise<RaftError | null> {
+async function runOnce(
+  options: NodeOptions,
+  { signal, onStarted }: RunNodeOptions,
+): Promise<RaftError | null> {
   const stopRequested = new Promise<null>((resolve) => {
     if (signal.aborted) resolve(null);
     signal.addEventListener('abort', () => resolve(null), { once: true });

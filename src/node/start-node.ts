@@ -19,7 +19,7 @@ import type { Disk } from '../raft/storage/disk.ts';
 import { acquireLock, type HeldLock } from '../raft/storage/lock.ts';
 import { FaultyLinks } from '../raft/transport/faulty-links.ts';
 import { createSystemServer } from './create-server.ts';
-import { createDisk, openDataDirectory, readNodeIdentity } from './data-directory.ts';
+import { openDataDirectory, openDataDisk, readNodeIdentity } from './data-directory.ts';
 import { HttpNetwork } from './http-network.ts';
 import { fetchClusterId, joinCluster } from './join-cluster.ts';
 import { loadNodeTls } from './node-tls.ts';
@@ -27,7 +27,7 @@ import { type StartupSettings, saveStartupSettings } from './startup-settings.ts
 import { VERSION } from './version.ts';
 
 export interface NodeOptions extends StartupSettings {
-  /** Undefined to derive the id from `peers`. */
+  /** The cluster id. If undefined, a new data directory derives it from `peers`. */
   readonly clusterId: string | undefined;
   readonly dataDir: string;
   /** The initial configuration, including this node; undefined to read it from the data directory. */
@@ -35,7 +35,8 @@ export interface NodeOptions extends StartupSettings {
   /** New addresses of members that moved while the whole cluster was down. */
   readonly moved?: readonly PeerAddress[] | undefined;
   /**
-   * What to do with an empty data directory. Pass `refuse` if the node has had data before, so that empty means lost.
+   * What to do with an empty data directory. Pass `refuse` if the node has had data before: an empty directory then
+   * means that the data is lost.
    */
   readonly blankDirectory?: 'initialize' | 'refuse';
   /** Whether simple client requests use the fast path that bypasses `node:http`. Default: true. */
@@ -82,7 +83,7 @@ const NO_LEADER_WARNING_MS = 15_000;
  */
 export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const { id, dataDir } = options;
-  const disk = await createDisk(dataDir);
+  const disk = await openDataDisk(dataDir);
   const lock = await acquireLock(dataDir, createSystemProcessTable(), { id });
   try {
     return await startWithLock(options, disk, lock);
@@ -94,15 +95,15 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
 
 async function startWithLock(options: NodeOptions, disk: Disk, lock: HeldLock): Promise<RunningNode> {
   const tls = loadNodeTls(options.tls, options);
-  let hasEntries = false;
+  let hadEntriesAtStartup = false;
   const server = createNodeServer(options, disk, lock, {
     credentials: tls?.credentials,
     onStoreOpened: ({ recovered }) => {
-      hasEntries = recovered.lastIndex > 0;
+      hadEntriesAtStartup = recovered.lastIndex > 0;
     },
   });
   const { machine, logger, networkFile } = options;
-  const moved = toMovedUrlMap(options);
+  const movedUrls = toMovedUrlMap(options);
   const faultyLinks = networkFile === undefined ? undefined : new FaultyLinks(systemClock);
   const network = new HttpNetwork(server, {
     ...options.listen,
@@ -113,7 +114,7 @@ async function startWithLock(options: NodeOptions, disk: Disk, lock: HeldLock): 
     tls,
     quickHttp: options.quickHttp,
     faultyLinks,
-    moved,
+    moved: movedUrls,
   });
   if (faultyLinks !== undefined && networkFile !== undefined)
     watchLinkFaults(networkFile, faultyLinks, logger);
@@ -124,14 +125,14 @@ async function startWithLock(options: NodeOptions, disk: Disk, lock: HeldLock): 
     await lock.update({ url });
     await server.start();
     await saveStartupSettings(disk, toStartupSettings(options));
-    if (tls !== undefined) transferBeforeCertificateExpiry(server, () => tls.credentials.validity, logger);
-    if (moved.size > 0) void commitMovedAddresses(server, moved, logger);
-    const joined = joinIfNeeded(server, options, options.advertise ?? url, {
+    if (tls !== undefined) scheduleTransferBeforeExpiry(server, () => tls.credentials.validity, logger);
+    if (movedUrls.size > 0) void commitMovedAddresses(server, movedUrls, logger);
+    const joined = joinOrThrowStopReason(server, options, options.advertise ?? url, {
       credentials: tls?.credentials,
-      hasEntries,
+      hadEntriesAtStartup,
     }).then(async () => {
-      // Drop the join options from the saved settings. From now on, only the cluster decides whether the node is a
-      // voter or a learner, so a restart must not request that again.
+      // Drop the join options from the saved settings: once the node is a member, a restart must not request its
+      // original suffrage (voter or learner) again.
       if (options.join !== undefined)
         await saveStartupSettings(disk, toStartupSettings({ ...options, join: undefined }));
     });
@@ -155,24 +156,24 @@ export function toStartupSettings(options: NodeOptions): StartupSettings {
   return { id, name, machine, listen, advertise, join, tls, insecure, electionTimeoutMs, heartbeatMs };
 }
 
-interface JoinStartState {
+interface JoinStartupState {
   readonly credentials: Credentials | undefined;
   /**
    * Whether the node had log entries at startup. Checking later would mislead: before the node requests to join, the
    * leader may send it the log meant for an earlier node with the same id.
    */
-  readonly hasEntries: boolean;
+  readonly hadEntriesAtStartup: boolean;
 }
 
 /**
- * Joins the cluster if necessary. If the server stops in the meantime, throws its stop reason instead of the join
- * error.
+ * Calls `joinUnlessMember`. If that fails and the server has stopped with an error, throws that error instead of the
+ * join error.
  */
-async function joinIfNeeded(
+async function joinOrThrowStopReason(
   server: Server,
   options: NodeOptions,
   url: string,
-  startState: JoinStartState,
+  startState: JoinStartupState,
 ): Promise<void> {
   try {
     await joinUnlessMember(server, options, url, startState);
@@ -182,19 +183,20 @@ async function joinIfNeeded(
 }
 
 /**
- * Joins unless the node has already been a member: it started with a log, and that log names members. This keeps a
- * removed node from rejoining by itself. A node that is still a learner does go on, to request its promotion again.
+ * Joins the cluster, unless the node started with a log that names members. This keeps a removed node from rejoining
+ * by itself. The exception is a node that is still a learner, which may have to request its promotion again.
  */
 async function joinUnlessMember(
   server: Server,
   { join, dataDir, logger }: NodeOptions,
   url: string,
-  { credentials, hasEntries }: JoinStartState,
+  { credentials, hadEntriesAtStartup }: JoinStartupState,
 ): Promise<void> {
   if (join === undefined) return;
   const { members } = server.status();
   const selfMember = members.find(({ id }) => id === server.id);
-  if (hasEntries && (selfMember === undefined ? members.length > 0 : selfMember.part !== 'learner')) return;
+  if (hadEntriesAtStartup && (selfMember === undefined ? members.length > 0 : selfMember.part !== 'learner'))
+    return;
   const identity = requirePresent(await readNodeIdentity(dataDir), 'the identity of a running node');
   const context = {
     dataDir,
@@ -202,7 +204,7 @@ async function joinUnlessMember(
     logger,
     credentials,
     hasBeenMember: () => server.status().members.length > 0,
-    wasMemberAtStartup: hasEntries && selfMember !== undefined,
+    wasMemberAtStartup: hadEntriesAtStartup && selfMember !== undefined,
     hasStopped: () => !server.isRunning,
   };
   await joinCluster(join, { id: server.id, url }, context);
@@ -215,7 +217,7 @@ function createNodeServer(
   {
     credentials,
     onStoreOpened,
-  }: Pick<JoinStartState, 'credentials'> & { onStoreOpened(store: OpenedStore): void },
+  }: Pick<JoinStartupState, 'credentials'> & { onStoreOpened(store: OpenedStore): void },
 ): Server {
   const { id, name, clusterId, dataDir: directory, logger, blankDirectory = 'initialize' } = options;
   const { electionTimeoutMs, heartbeatMs, join } = options;
@@ -284,27 +286,28 @@ function readFileOrEmpty(file: string): string {
 }
 
 /**
- * Transfers leadership shortly before this node's certificate expires: its peers would keep their connections, but no
- * client could open a new one. Transfers only once per certificate, because those of the peers may be expiring too.
+ * Starts a timer that transfers leadership shortly before this node's certificate expires: its peers would keep their
+ * connections, but no client could open a new one. Transfers only once per certificate, because the peers'
+ * certificates may be expiring too.
  */
-function transferBeforeCertificateExpiry(
+function scheduleTransferBeforeExpiry(
   server: Server,
   getValidity: () => Validity | undefined,
   logger: Logger,
 ): void {
-  let handledExpiryMs: number | undefined;
+  let handledExpiryAtMs: number | undefined;
   const timer = setInterval(() => {
     const { endsMs } = getValidity() ?? {};
     const expiresSoon =
       endsMs !== undefined &&
       endsMs < Date.now() + CERTIFICATE_EXPIRY_MARGIN_MS &&
-      endsMs !== handledExpiryMs;
+      endsMs !== handledExpiryAtMs;
     if (!expiresSoon || !server.isRunning || server.status().role !== 'leader') return;
     logger.warn('The certificate of this node expires, so it hands over the leadership.');
     // If the transfer fails, the next check retries it.
     server.transferLeadership(null).then(
       () => {
-        handledExpiryMs = endsMs;
+        handledExpiryAtMs = endsMs;
       },
       () => {},
     );
@@ -323,24 +326,28 @@ async function commitMovedAddresses(
 ): Promise<void> {
   let leaderKnownForMs = 0;
   let lastWarning = '';
-  const startedMs = performance.now();
-  const warnOnce = (message: string) => {
+  const startedAtMs = performance.now();
+  const warnUnlessRepeated = (message: string) => {
     if (message !== lastWarning) logger.warn(message);
     lastWarning = message;
   };
   while (server.isRunning) {
     const status = server.status();
     const { role, leaderId, members, configuration } = status;
+    // Done once every moved member has its new address in the configuration.
     if (members.every(({ id, url }) => (movedUrls.get(id) ?? url) === url)) return;
     leaderKnownForMs = leaderId === null ? 0 : leaderKnownForMs + ADDRESS_POLL_MS;
     const shouldPropose = role === 'leader' || leaderKnownForMs > LEADER_HEAD_START_MS;
     if (shouldPropose && configuration.phase === 'stable') {
       await server.changeConfiguration(buildAddressChange(status, movedUrls)).then(
         ({ index }) => logger.info(`the new addresses are in the configuration (${index})`),
-        (error: unknown) => warnOnce(`The new addresses are not in the configuration yet: ${String(error)}`),
+        (error: unknown) =>
+          warnUnlessRepeated(`The new addresses are not in the configuration yet: ${String(error)}`),
       );
-    } else if (leaderId === null && performance.now() - startedMs > NO_LEADER_WARNING_MS) {
-      warnOnce('There is no leader yet. Start the other nodes; those that run 0.1.0 need the same --moved.');
+    } else if (leaderId === null && performance.now() - startedAtMs > NO_LEADER_WARNING_MS) {
+      warnUnlessRepeated(
+        'There is no leader yet. Start the other nodes; those that run 0.1.0 need the same --moved.',
+      );
     }
     await delay(ADDRESS_POLL_MS);
   }

@@ -6,7 +6,7 @@ import type { NodeId } from '../raft/model/brands.ts';
 import type { Disk } from '../raft/storage/disk.ts';
 import { replaceFile } from '../raft/storage/small-file.ts';
 import type { JoinOptions } from './join-cluster.ts';
-import type { NodeTls } from './node-tls.ts';
+import type { NodeTlsSettings } from './node-tls.ts';
 
 export const STARTUP_FILE = 'startup.json';
 
@@ -24,10 +24,10 @@ export interface StartupSettings {
   readonly listen: { readonly host: string; readonly port: number };
   /** The node's base URL for the other nodes. Default: the address that it listens on. */
   readonly advertise?: string | undefined;
-  /** How to join a running cluster; undefined for an initial member. */
+  /** How to join a running cluster; undefined for an initial member, and once the node has joined. */
   readonly join?: JoinOptions | undefined;
   /** Default: no TLS and no access control. */
-  readonly tls?: NodeTls | undefined;
+  readonly tls?: NodeTlsSettings | undefined;
   /**
    * Whether the user allows other hosts to connect without TLS (`--insecure`). Saved only so that the next start need
    * not repeat the flag.
@@ -39,8 +39,8 @@ export interface StartupSettings {
 }
 
 /**
- * Reads the saved settings from a data directory. Returns undefined if the node never ran. Errors: `configuration` if
- * the file is damaged.
+ * Reads the saved settings from a data directory. Returns undefined if the file is missing or unreadable. Errors:
+ * `configuration` if the file is damaged.
  */
 export async function readStartupSettings(directory: string): Promise<StartupSettings | undefined> {
   const path = join(directory, STARTUP_FILE);

@@ -6,7 +6,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { createSystemServer } from '../../src/node/create-server.ts';
-import { createDisk, openDataDirectory } from '../../src/node/data-directory.ts';
+import { openDataDirectory, openDataDisk } from '../../src/node/data-directory.ts';
 import { HttpNetwork } from '../../src/node/http-network.ts';
 import { KvMachine } from '../../src/raft/kv/kv-machine.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
@@ -81,7 +81,7 @@ const server = createSystemServer({
   logger,
   timing: DEFAULT_TIMING,
   openStore: async (members) => {
-    const disk = await createDisk(directory);
+    const disk = await openDataDisk(directory);
     const findCluster = async (): Promise<string> => clusterId;
     const place = { disk, directory, id: nodeId(id), name: `node${id}`, clusterId } as const;
     const opened = await openDataDirectory(

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { createDisk, openDataDirectory } from '../../src/node/data-directory.ts';
+import { openDataDirectory, openDataDisk } from '../../src/node/data-directory.ts';
 import { INDEX_ZERO, logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import type { Configuration } from '../../src/raft/model/configuration.ts';
 import { encodePayload } from '../../src/raft/model/entry.ts';
@@ -21,7 +21,7 @@ export async function createLog(
     blankDirectory: 'initialize',
   } as const;
   const peers = ['1', '2', '3', '4', '5'].map((id) => ({ id: nodeId(id), url: `http://${id}` }));
-  const { store } = await openDataDirectory({ ...place, disk: await createDisk(directory) }, peers);
+  const { store } = await openDataDirectory({ ...place, disk: await openDataDisk(directory) }, peers);
   const entries = terms.map((each, i) => {
     const [own, configuration] = typeof each === 'number' ? [each] : each;
     const command = encodePayload(

@@ -115,7 +115,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     }
     const targetCluster = { servers, cluster: undefined, credentials };
     const { withProgress } = this;
-    const { kept: oldDataDir } = await prepareRejoin({
+    const { oldDataDir: oldDataDir } = await prepareRejoin({
       dataDir,
       id: startupSettings.id,
       startup: startupSettings,

@@ -4,7 +4,7 @@ import { makeDirectory } from '../../lib/sys/owner.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
 import { LOCK_FILE, LOG_DIRECTORY, NODE_FILE } from '../../raft/storage/layout.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
-import { createDisk } from '../data-directory.ts';
+import { openDataDisk } from '../data-directory.ts';
 import { STARTUP_FILE, type StartupSettings, saveStartupSettings } from '../startup-settings.ts';
 
 export interface MoveAsideOptions {
@@ -17,15 +17,16 @@ export interface MoveAsideOptions {
 }
 
 /**
- * Empties a data directory by moving its contents into a numbered subdirectory, and returns that path. Retains the
- * last three such subdirectories. Errors: `already-running`, `not-permitted`, `disk-full`.
+ * Moves a node's data into a numbered subdirectory of its data directory, and returns that path. The startup settings
+ * and the lock stay in place. Retains the last three such subdirectories. Errors: `already-running`, `not-permitted`,
+ * `disk-full`.
  */
 export async function moveDataAside(
   directory: string,
   id: string,
   { startup, beforeMoving, lock: heldLock }: MoveAsideOptions = {},
 ): Promise<string> {
-  const disk = await createDisk(directory);
+  const disk = await openDataDisk(directory);
   const lock = heldLock ?? (await acquireLock(directory, createSystemProcessTable(), { id }));
   try {
     if (startup !== undefined) await saveStartupSettings(disk, startup);
@@ -42,9 +43,9 @@ export async function moveDataAside(
     for (const name of namesToMove.toSorted((a, b) => getMoveOrder(a) - getMoveOrder(b)))
       await rename(join(directory, name), join(oldDataDir, name));
     // Delete the oldest copies, so that repeated damage does not fill the disk.
-    for (const number of oldDirNumbers)
-      if (number <= lastNumber + 1 - OLD_DATA_DIRS_MAX)
-        await rm(join(directory, `${OLD_DATA_PREFIX}${number}`), { recursive: true });
+    for (const dirNumber of oldDirNumbers)
+      if (dirNumber <= lastNumber + 1 - OLD_DATA_DIRS_MAX)
+        await rm(join(directory, `${OLD_DATA_PREFIX}${dirNumber}`), { recursive: true });
     return oldDataDir;
   } finally {
     if (heldLock === undefined) await lock.release();

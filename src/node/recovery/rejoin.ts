@@ -61,26 +61,26 @@ export interface RejoinOptions {
  */
 export async function prepareRejoin(
   options: RejoinOptions,
-): Promise<{ readonly kept: string; readonly join: JoinOptions }> {
+): Promise<{ readonly oldDataDir: string; readonly join: JoinOptions }> {
   const { dataDir, id, startup, targetCluster, certificate, withProgress, lock } = options;
   await requireCanRejoin(targetCluster, { id, machine: startup?.machine ?? null, certificate });
   const { members } = requireLeader(await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS));
   const member = members.find((each) => each.id === id);
-  const part = (member && toJoinSuffrage(member)) ?? startup?.join?.part ?? 'voter';
-  const joinOptions = { servers: targetCluster.servers, part };
+  const suffrage = (member && toJoinSuffrage(member)) ?? startup?.join?.part ?? 'voter';
+  const joinOptions = { servers: targetCluster.servers, part: suffrage };
   // The join options are saved first, so that the next start resumes an interrupted rejoin.
   const oldDataDir = await moveDataAside(dataDir, id, {
     startup: startup && { ...startup, join: joinOptions },
     beforeMoving: () => removeStoppedMember(targetCluster, id, withProgress),
     lock,
   });
-  return { kept: oldDataDir, join: joinOptions };
+  return { oldDataDir: oldDataDir, join: joinOptions };
 }
 
 /**
  * Removes a stopped node from the members. Returns whether it was a voter or a learner, or undefined if it was not a
- * member. Throws `already-running` if the leader still hears from the node, which means that the local data is only a
- * copy.
+ * member. Throws `already-running` if the leader still hears from the node: it then runs elsewhere, and the local
+ * data is only a copy.
  */
 export async function removeStoppedMember(
   targetCluster: ClusterEndpoints,
@@ -102,25 +102,26 @@ export async function removeStoppedMember(
 
 /**
  * Waits until the leader no longer hears from a member that has just stopped, which takes up to two election
- * timeouts. Returns undefined if `id` is not a member.
+ * timeouts. Returns the member's status, or undefined if `id` is not a member. Throws `already-running` if the member
+ * runs elsewhere.
  */
 async function waitUntilMemberDown(
   targetCluster: ClusterEndpoints,
   id: string,
 ): Promise<MemberStatus | undefined> {
-  const startedMs = performance.now();
+  const startedAtMs = performance.now();
   const probe = new NodeProbe(targetCluster.credentials);
   try {
     for (;;) {
-      const leader = requireLeader(await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS));
-      const member = leader.members.find((each) => each.id === id);
+      const leaderStatus = requireLeader(await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS));
+      const member = leaderStatus.members.find((each) => each.id === id);
       if (member?.isHeard !== true) return member;
-      const elapsedMs = performance.now() - startedMs;
-      const result = await probe.fetchReport(leader.leaderUrl ?? '', { timeoutMs: CLIENT_TIMEOUT_MS });
+      const elapsedMs = performance.now() - startedAtMs;
+      const result = await probe.fetchReport(leaderStatus.leaderUrl ?? '', { timeoutMs: CLIENT_TIMEOUT_MS });
       const peers = result.type === 'report' ? result.report.stats.peers : [];
       const sinceContactMs = peers.find((peer) => peer.id === id)?.lastContactMs ?? Number.POSITIVE_INFINITY;
       // The member is running elsewhere if it is the leader, or if it has contacted the leader since this wait started.
-      if (leader.id === id || sinceContactMs + IN_FLIGHT_MARGIN_MS < elapsedMs)
+      if (leaderStatus.id === id || sinceContactMs + IN_FLIGHT_MARGIN_MS < elapsedMs)
         throw new RaftError(
           'already-running',
           `Another process runs as node ${id} at ${member.url}, so the data here is only a copy. The node stays a member.`,
@@ -146,39 +147,40 @@ function toJoinSuffrage({ part }: Pick<MemberStatus, 'part'>): JoinSuffrage {
 export async function requireCanRejoin(targetCluster: ClusterEndpoints, node: RejoiningNode): Promise<void> {
   const leader = await waitForQuorumWithout(targetCluster, node.id);
   requireQuorumWithout(leader, node.id);
-  await requireAdmission(leader, node);
+  await requireLeaderWouldAdmit(leader, node);
 }
 
 /**
- * Waits a limited time for the leader to hear from a majority without the node `id`, and returns the leader's status.
- * The wait is needed because a new leader hears from a follower only once that follower's disk has synced.
+ * Waits a limited time for the leader to hear from a majority without the node `id`, and returns the leader's status
+ * even on timeout. The wait is needed because a new leader hears from a follower only once that follower's disk has
+ * synced.
  */
 async function waitForQuorumWithout(targetCluster: ClusterEndpoints, id: string): Promise<NodeStatus> {
   const fetchLeader = async () => requireLeader(await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS));
   let leader = await fetchLeader();
-  const deadlineMs = performance.now() + CLIENT_TIMEOUT_MS;
-  while (!countOtherVoters(leader, id).isMajority && performance.now() < deadlineMs) {
+  const deadlineAtMs = performance.now() + CLIENT_TIMEOUT_MS;
+  while (!checkQuorumWithout(leader, id).hasQuorum && performance.now() < deadlineAtMs) {
     await delay(LEADER_POLL_MS);
     leader = await fetchLeader();
   }
   return leader;
 }
 
-/** How many voters a leader hears from, counting itself but not the rejoining node. */
-interface OtherVoterCount {
+/** Whether the voters that a leader hears from, counting itself but not the rejoining node, are a majority. */
+interface QuorumCheck {
   readonly reachableVoters: number;
   /** The number of all voters, including the rejoining node. */
   readonly totalVoters: number;
-  readonly isMajority: boolean;
+  readonly hasQuorum: boolean;
 }
 
-function countOtherVoters({ members }: NodeStatus, id: string): OtherVoterCount {
+function checkQuorumWithout({ members }: NodeStatus, id: string): QuorumCheck {
   const voters = members.filter(({ part }) => part === 'voter');
   const reachableVoters = voters.filter((voter) => voter.id !== id && voter.isHeard === true).length;
   return {
     reachableVoters,
     totalVoters: voters.length,
-    isMajority: reachableVoters >= getQuorumSize(voters.length),
+    hasQuorum: reachableVoters >= getQuorumSize(voters.length),
   };
 }
 
@@ -187,9 +189,9 @@ function requireQuorumWithout(leader: NodeStatus, id: string): void {
     throw new RaftError('change-in-progress', 'The members are being changed. Nothing was changed.', {
       suggestions: ['raft config get   # shows the progress'],
     });
-  const { reachableVoters, totalVoters, isMajority } = countOtherVoters(leader, id);
+  const { reachableVoters, totalVoters, hasQuorum } = checkQuorumWithout(leader, id);
   // A sole voter never passes this check, which is right: it has no peer to copy the data from.
-  if (isMajority) return;
+  if (hasQuorum) return;
   throw new RaftError(
     'no-leader',
     `Without this node, the leader hears ${reachableVoters} of ${pluralize(totalVoters, 'voter')}, and needs ${getQuorumSize(totalVoters)}. Nothing was changed.`,
@@ -222,7 +224,7 @@ const PERMANENT_REJECTION: AdmissionProblem = 'foreign';
  * (`Hello`) of an empty node. Call it before the node leaves, or the node could be locked out. Errors: `unsupported`
  * if the leader rejects it, `unreachable` if the leader does not respond.
  */
-async function requireAdmission(
+async function requireLeaderWouldAdmit(
   leader: Pick<NodeStatus, 'clusterId' | 'leaderUrl'>,
   { id, machine, certificate }: RejoiningNode,
 ): Promise<void> {

@@ -16,7 +16,7 @@ import { prepareRejoin } from './rejoin.ts';
 
 /** How long to wait for the other nodes to elect a leader: they may be starting too. */
 const LEADER_WAIT_MS = 30_000;
-const RETRY_MS = 1_000;
+const RETRY_DELAY_MS = 1_000;
 
 /** The reason that `raft status` shows for a node that cannot copy its data yet. */
 const WAITING_REASON = 'its log is damaged, so it waits for a leader to copy it from';
@@ -55,11 +55,11 @@ async function retryRejoin(
   let hasLoggedWait = false;
   const credentials = options.tls === undefined ? undefined : new Credentials(options.tls.files);
   const targetCluster = { servers, cluster: undefined, credentials };
-  const deadlineMs = performance.now() + LEADER_WAIT_MS;
+  const deadlineAtMs = performance.now() + LEADER_WAIT_MS;
   while (!signal.aborted) {
     try {
       await requireMembership(targetCluster, { id, clusterId: identity?.clusterId, join: options.join });
-      const { kept, join } = await prepareRejoin({
+      const { oldDataDir, join } = await prepareRejoin({
         dataDir,
         id,
         targetCluster,
@@ -68,11 +68,11 @@ async function retryRejoin(
         lock,
         withProgress: (_client, _view, change) => change(),
       });
-      logger.info(`the damaged data is in ${kept}`);
+      logger.info(`the damaged data is in ${oldDataDir}`);
       return { ...options, peers: undefined, clusterId: undefined, blankDirectory: 'initialize', join };
     } catch (error) {
       const { code, message } = toRaftError(error);
-      if (performance.now() > deadlineMs || code === 'unsupported')
+      if (performance.now() > deadlineAtMs || code === 'unsupported')
         throw new RaftError(
           damageError.code,
           `${damageError.message} It cannot be copied from the others: ${message}`,
@@ -84,12 +84,15 @@ async function retryRejoin(
       if (!hasLoggedWait) logger.info(`waiting for the other nodes: ${message}`);
       hasLoggedWait = true;
     }
-    await sleep(RETRY_MS, signal);
+    await sleep(RETRY_DELAY_MS, signal);
   }
   return null;
 }
 
-/** Throws if the reachable cluster has a different id, or has removed this node. */
+/**
+ * Throws if the reachable cluster has a different id, or has removed this node. A node with join options need not be
+ * a member.
+ */
 async function requireMembership(
   targetCluster: ClusterEndpoints,
   self: Pick<NodeOptions, 'id' | 'join'> & { readonly clusterId: string | undefined },
@@ -107,7 +110,7 @@ async function hasNoNodeFiles(dataDir: string): Promise<boolean> {
   return !names.some((name) => name === LOG_DIRECTORY || name === STATE_FILE || name === NODE_FILE);
 }
 
-/** Collects the URLs of the other nodes from the flags and from the readable part of the data directory. */
+/** Collects the URLs of the other nodes from the node's options and from the readable part of its data directory. */
 async function collectPeerUrls(
   options: NodeOptions,
   identity: NodeIdentity | undefined,

@@ -18,7 +18,7 @@ import type { RaftService, RequestOptions } from '../../raft/service.ts';
 
 /**
  * Creates the admin routes: membership change, leadership transfer, reserving the right to stop a node, and finishing
- * a rolling upgrade. `toRequestOptions` throws to reject a request.
+ * a rolling upgrade. `toRequestOptions` may throw to reject a request.
  */
 export function createAdministrationRoutes(
   service: RaftService,
@@ -77,6 +77,7 @@ async function handleSetConfiguration(
   }
 }
 
+/** Builds a response as peterbourgon/raft does: JSON, but with the content type of text. */
 function buildLegacyResponse(status: number, body: unknown): RouteResponse {
   return { status, contentType: TEXT_CONTENT_TYPE, body: `${JSON.stringify(body)}\n` };
 }

@@ -40,32 +40,33 @@ async function* streamResults(
   request: StreamRequest,
   options: RequestOptions,
 ): AsyncGenerator<string, void> {
-  let text = '';
+  let bufferedLines = '';
   try {
     for await (const commands of readCommandBatches(request)) {
       let resultCount = 0;
       for await (const result of service.commands(commands, options)) {
-        text += formatResultLine(result);
-        if (++resultCount < commands.length && text.length < CHUNK_CHARACTERS_MAX) continue;
-        yield text;
-        text = '';
+        bufferedLines += formatResultLine(result);
+        // Send the buffered lines at the end of the batch, or when the buffer is full.
+        if (++resultCount < commands.length && bufferedLines.length < CHUNK_CHARACTERS_MAX) continue;
+        yield bufferedLines;
+        bufferedLines = '';
       }
     }
   } catch (error) {
-    text += formatCommandErrorLine(unwrapMachineError(error));
+    bufferedLines += formatCommandErrorLine(unwrapMachineError(error));
   }
-  if (text !== '') yield text;
+  if (bufferedLines !== '') yield bufferedLines;
 }
 
 /**
  * Yields batches of commands as they arrive, skipping empty lines. In a client session, the headers give the first
- * command's place (its session and sequence number), and the others get consecutive sequence numbers.
+ * command's session id and sequence number, and the others get consecutive sequence numbers.
  */
 async function* readCommandBatches({
   headers,
   chunks,
 }: StreamRequest): AsyncGenerator<readonly ClientCommand[]> {
-  const firstPlace = parseSessionHeaders(headers);
+  const firstPosition = parseSessionHeaders(headers);
   let commandCount = 0;
   for await (const lines of readLineBatches(chunks, {
     bytesMax: COMMAND_BYTES_MAX,
@@ -73,19 +74,21 @@ async function* readCommandBatches({
   })) {
     const commands = lines
       .filter((line) => line.length > 0)
-      .map((command) => ({ command, place: advanceSequence(firstPlace, commandCount++) }));
-    for (let at = 0; at < commands.length; at += BATCH_COMMANDS_MAX)
-      yield commands.slice(at, at + BATCH_COMMANDS_MAX);
+      .map((command) => ({ command, place: advanceSequence(firstPosition, commandCount++) }));
+    for (let offset = 0; offset < commands.length; offset += BATCH_COMMANDS_MAX)
+      yield commands.slice(offset, offset + BATCH_COMMANDS_MAX);
   }
 }
 
-function advanceSequence(firstPlace: SessionPlace | undefined, count: number): SessionPlace | undefined {
-  return firstPlace === undefined ? undefined : { ...firstPlace, sequence: firstPlace.sequence + count };
+function advanceSequence(firstPosition: SessionPlace | undefined, count: number): SessionPlace | undefined {
+  return firstPosition === undefined
+    ? undefined
+    : { ...firstPosition, sequence: firstPosition.sequence + count };
 }
 
-function createLineTooLongError(line: number): RaftError {
+function createLineTooLongError(lineNumber: number): RaftError {
   return new RaftError(
     'too-large',
-    `Line ${line} is longer than ${COMMAND_BYTES_MAX} bytes, the limit for a command.`,
+    `Line ${lineNumber} is longer than ${COMMAND_BYTES_MAX} bytes, the limit for a command.`,
   );
 }

@@ -34,9 +34,9 @@ const NOT_MODIFIED = 304;
  * are rejected, because a write that ignored one would do more than its sender intended. Other parameters, such as
  * Consul's `token` and `dc`, are ignored.
  */
-const CONDITION_PARAMETER =
+const CONDITION_PARAMETER_PATTERN =
   /^(cas|acquire|release|prev(exist|value|index)|conditions|value|index|exists|lock|if(-(index|exists|absent|lock))?)$/;
-const EXPIRY_PARAMETER = /^(ttl|ttlms|lease|ignore_lease)$/;
+const EXPIRY_PARAMETER_PATTERN = /^(ttl|ttlms|lease|ignore_lease)$/;
 
 /**
  * Creates the REST routes of the key-value store. `/kv/KEY` is an item, with the index of its last write as its ETag;
@@ -116,14 +116,18 @@ async function handleWrite(
   if (condition.type === 'never') return buildPreconditionFailed(key, undefined);
   const command = buildWriteCommand(key, value, condition);
   const { index, storeResponse } = await store.sendCommand(request, command);
-  const rejection = findRejection(key, command.op, storeResponse);
+  const rejection = findRejectionResponse(key, command.op, storeResponse);
   if (rejection !== undefined) return rejection;
   const response = buildJsonResponse(200, { index });
   return value === null ? response : { ...response, headers: { etag: formatEtag(index) } };
 }
 
-/** Returns the error response if the store has not made the change. */
-function findRejection(key: string, op: KvRequest['op'], storeResponse: unknown): RouteResponse | undefined {
+/** Returns the error response for a write that the store did not make, or undefined if it made it. */
+function findRejectionResponse(
+  key: string,
+  op: KvRequest['op'],
+  storeResponse: unknown,
+): RouteResponse | undefined {
   switch (op) {
     case 'delete':
       return (storeResponse as StoreResponse<'delete'>)?.found === true
@@ -144,8 +148,8 @@ function findRejection(key: string, op: KvRequest['op'], storeResponse: unknown)
 
 function throwIfUnsupportedParameter(query: URLSearchParams): void {
   for (const name of query.keys()) {
-    const isCondition = CONDITION_PARAMETER.test(name.toLowerCase());
-    if (!isCondition && !EXPIRY_PARAMETER.test(name.toLowerCase())) continue;
+    const isCondition = CONDITION_PARAMETER_PATTERN.test(name.toLowerCase());
+    if (!isCondition && !EXPIRY_PARAMETER_PATTERN.test(name.toLowerCase())) continue;
     const advice = isCondition
       ? `For a condition, send If-Match: "INDEX" or If-None-Match: *, or a transaction to ${PATHS.command}.`
       : `For an expiry, send a transaction with "ttlMs" or "lease" to ${PATHS.command}.`;
@@ -169,6 +173,7 @@ function buildWriteCommand(key: string, value: string | null, condition: WritePr
  */
 function parseKey({ rest = '' }: RouteRequest): string {
   const hasValidEscapes = !/%(?![0-9a-f]{2})/i.test(rest);
+  // Decode each escape to one byte (a Latin-1 character), and then all bytes as UTF-8.
   const latin1Key = rest.replace(/%(..)/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
   const key = hasValidEscapes ? tryDecodeUtf8(Buffer.from(latin1Key, 'latin1')) : undefined;
   if (key === undefined)
@@ -204,8 +209,11 @@ function buildPreconditionFailed(key: string, index: number | undefined): RouteR
 }
 
 /**
- * The precondition of a write (RFC 9110, section 13.1). `absent`: the item must not exist. `never`: the condition
- * cannot hold. `index`: the item was last written at that index or, if it is null, merely exists.
+ * The precondition of a write (RFC 9110, section 13.1).
+ * - `none`: the write is unconditional.
+ * - `absent`: the item must not exist.
+ * - `never`: the condition cannot hold.
+ * - `index`: the item must have been last written at `index`; if `index` is null, it only has to exist.
  */
 export type WritePrecondition =
   | { readonly type: 'none' | 'absent' | 'never' }

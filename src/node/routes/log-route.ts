@@ -20,10 +20,10 @@ export function createLogRoute(
     role: 'read',
     bodyBytesMax: SMALL_BODY_BYTES_MAX,
     handle: async (request) => {
-      const from = checkRequest(request).query.get('from') ?? '1';
-      if (!/^[1-9]\d{0,14}$/.test(from))
-        throw new RaftError('bad-request', `"from" must be an index, not "${from}".`);
-      const { entries, commitIndex, stateHash } = await service.readLog(logIndex(Number(from)));
+      const fromText = checkRequest(request).query.get('from') ?? '1';
+      if (!/^[1-9]\d{0,14}$/.test(fromText))
+        throw new RaftError('bad-request', `"from" must be an index, not "${fromText}".`);
+      const { entries, commitIndex, stateHash } = await service.readLog(logIndex(Number(fromText)));
       const headers = {
         ...(commitIndex === null ? {} : { [HEADERS.commitIndex]: String(commitIndex) }),
         ...(stateHash === undefined ? {} : { [HEADERS.stateHash]: String(stateHash) }),

@@ -6,6 +6,7 @@ import { LATENCY_BOUNDS_MS, type Latency, type ServiceStats } from '../../raft/s
 export const METRICS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
 type Labels = Readonly<Record<string, string>>;
+/** One value of a gauge. A sample whose value is null is left out. */
 type Sample = readonly [value: number | null, labels?: Labels];
 
 /**
@@ -19,8 +20,9 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
     const url = status.members.find((member) => member.id === id)?.url;
     return { peer: url == null ? id : stripScheme(url) };
   };
-  // Empty on other nodes: only the leader knows whether it has recently heard from a member (`isHeard`).
-  const peersOnLeader = status.members.filter(({ id, isHeard }) => id !== status.id && isHeard !== null);
+  // Empty unless this node is the leader: only the leader knows whether it has recently heard from a member
+  // (`isHeard`).
+  const peersWithLiveness = status.members.filter(({ id, isHeard }) => id !== status.id && isHeard !== null);
   return [
     renderGauge('raft_is_leader', 'Whether this node is the leader.', [[status.role === 'leader' ? 1 : 0]]),
     renderGauge('raft_has_leader', 'Whether this node knows a leader.', [[status.leaderId === null ? 0 : 1]]),
@@ -72,7 +74,7 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
     renderGauge(
       'raft_peer_is_alive',
       'On the leader, whether the peer answered within the last election timeout.',
-      peersOnLeader.map(({ id, isHeard }) => [isHeard === true ? 1 : 0, getPeerLabels(id)]),
+      peersWithLiveness.map(({ id, isHeard }) => [isHeard === true ? 1 : 0, getPeerLabels(id)]),
     ),
     renderGauge(
       'raft_peer_lag_seconds',
@@ -89,6 +91,7 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
       'First index at which the state of the peer was seen to differ from that of this node; else 0.',
       status.members
         .filter(({ id }) => id !== status.id)
+        // `through` is the index at which the two state hashes were first seen to differ.
         .map(({ id }) => [differences.find((each) => each.id === id)?.through ?? 0, getPeerLabels(id)]),
     ),
     renderGauge('raft_certificate_expires_seconds', "Time until this node's certificate expires.", [
@@ -120,11 +123,11 @@ function renderProcessMetrics({ process, atMs, uptimeMs }: ServiceStats): readon
 }
 
 function renderCounter(name: string, help: string, value: number): string {
-  return renderFamily(name, 'counter', help, [formatSample(name, value)]);
+  return renderMetricFamily(name, 'counter', help, [formatSample(name, value)]);
 }
 
 function renderGauge(name: string, help: string, samples: readonly Sample[]): string {
-  return renderFamily(
+  return renderMetricFamily(
     name,
     'gauge',
     help,
@@ -138,7 +141,7 @@ function renderHistogram(name: string, help: string, { buckets, count, sumMs }: 
     cumulativeCount += buckets[i] ?? 0;
     return formatSample(`${name}_bucket`, cumulativeCount, { le: String(boundMs / 1000) });
   });
-  return renderFamily(name, 'histogram', help, [
+  return renderMetricFamily(name, 'histogram', help, [
     ...lines,
     formatSample(`${name}_bucket`, count, { le: '+Inf' }),
     formatSample(`${name}_sum`, sumMs / 1000),
@@ -146,11 +149,11 @@ function renderHistogram(name: string, help: string, { buckets, count, sumMs }: 
   ]);
 }
 
-function renderFamily(name: string, type: string, help: string, lines: readonly string[]): string {
+function renderMetricFamily(name: string, type: string, help: string, lines: readonly string[]): string {
   return lines.length === 0 ? '' : `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${lines.join('')}`;
 }
 
-/** Label values are addresses, ids and fixed words, so they need no escaping. */
+/** Formats one sample line. Label values are addresses, ids and fixed words, so they need no escaping. */
 function formatSample(name: string, value: number, labels: Labels = {}): string {
   const labelTexts = Object.entries(labels).map(([label, labelValue]) => `${label}="${labelValue}"`);
   return `${name}${labelTexts.length === 0 ? '' : `{${labelTexts.join(',')}}`} ${value}\n`;

@@ -37,7 +37,10 @@ export interface ClientRoutesOptions {
   readonly service: RaftService;
   /** Fetches another member's status and statistics. Returns undefined if no member has this id. */
   probePeer?(id: string): Promise<NodeProbeResult> | undefined;
-  /** Checks whether the disk accepts writes, so that the next report is up to date. */
+  /**
+   * Checks whether the disk accepts writes. Called before `GET /raft/stats` responds, so that its disk status is
+   * current.
+   */
   checkDisk?(): Promise<void>;
   /** The fields of the node's status that `RaftService` does not know. */
   readonly node: Pick<NodeStatus, 'clusterId' | 'incarnation' | 'version' | 'pid' | 'machine'>;
@@ -100,6 +103,7 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
   ];
 }
 
+/** Creates the adapter through which the `/kv/` routes send JSON commands and queries to `service`. */
 function createItemStore(service: RaftService, clusterId: string): ItemStore {
   return {
     sendCommand: async (request, command) => {
@@ -190,8 +194,8 @@ async function handleQuery(service: RaftService, request: RouteRequest): Promise
 }
 
 /**
- * Returns `request`, or throws if it names another cluster. A forwarded request names its cluster, because the
- * leader's address may since have been taken over by another cluster.
+ * Returns `request`, or throws if its cluster id header names another cluster. A forwarded request carries this
+ * header, because the leader's address may since have been taken over by another cluster.
  */
 function requireSameCluster<R extends Pick<RouteRequest, 'headers'>>(clusterId: string, request: R): R {
   const requestedClusterId = request.headers[HEADERS.clusterId];
@@ -222,9 +226,9 @@ function getCallerName(request: Pick<RouteRequest, 'headers' | 'caller'>): strin
 }
 
 /**
- * Whether the client lacks the `admin` role. Always false without TLS, which has no roles. A forwarding node normally
- * checks its client's role itself and says so in a header. Without that header, the client counts as having only
- * `write`.
+ * Whether the client lacks the `admin` role. Always false without TLS, which has no roles. For a forwarded request,
+ * false if the forwarding node has checked the role itself (`HEADERS.roleChecked`); otherwise the client counts as
+ * having only `write`.
  */
 function lacksAdmin(request: Pick<RouteRequest, 'headers' | 'caller'>): boolean {
   const { headers, caller } = request;
@@ -286,11 +290,11 @@ const SNIFFED_BYTES = 512;
  */
 function detectContentType(bytes: Uint8Array): string {
   const length = Math.min(bytes.length, SNIFFED_BYTES);
-  for (let i = 0; i < length; i++) if (isBinary(bytes[i] ?? 0)) return 'application/octet-stream';
+  for (let i = 0; i < length; i++) if (isBinaryByte(bytes[i] ?? 0)) return 'application/octet-stream';
   return TEXT_CONTENT_TYPE;
 }
 
 /** Whether `byte` is a "binary data byte" in the WHATWG MIME sniffing standard, which Go implements. */
-function isBinary(byte: number): boolean {
+function isBinaryByte(byte: number): boolean {
   return byte <= 0x08 || byte === 0x0b || (byte >= 0x0e && byte <= 0x1a) || (byte >= 0x1c && byte <= 0x1f);
 }

@@ -35,13 +35,13 @@ async function handleWatch(
   service: RaftService,
   { query, signal, isHeadRequest }: RouteRequest,
 ): Promise<StreamedRouteResponse> {
-  const from = parseStartIndex(query);
+  const startIndex = parseStartIndex(query);
   // Whether the client accepts several changes with the same index. All but the last of them are marked `more`.
   const together = query.get('together') === 'true';
   const watch = await service.watch(parseSelector(query), {
     signal,
     together,
-    ...(from === undefined ? {} : { from }),
+    ...(startIndex === undefined ? {} : { from: startIndex }),
   });
   if (signal.aborted || isHeadRequest) watch.close();
   else signal.addEventListener('abort', () => watch.close(), { once: true });
@@ -60,9 +60,10 @@ async function* streamWatchLines(watch: Watch, service: RaftService): AsyncGener
   }
 }
 
+/** Formats one line for each change, or a heartbeat line if the update has no changes. */
 function formatWatchUpdate({ changes, index, leader }: WatchNews, memberUrls: readonly string[]): string {
-  const lines = changes.map((change, at) =>
-    formatWatchLine(changes[at + 1]?.index === change.index ? { ...change, more: true } : change),
+  const lines = changes.map((change, i) =>
+    formatWatchLine(changes[i + 1]?.index === change.index ? { ...change, more: true } : change),
   );
   if (lines.length > 0) return lines.join('');
   return formatWatchLine({ type: 'heartbeat', index, leaderId: leader?.id ?? null, members: memberUrls });
@@ -82,15 +83,16 @@ function formatWatchLine(line: WatchLine): string {
 function parseSelector(query: URLSearchParams): ChangeSelector {
   const key = query.get('key');
   const prefix = query.get('prefix');
-  const text = key ?? prefix ?? '';
-  if ((key === null) === (prefix === null) || key === '' || encodeUtf8(text).length > KEY_BYTES_MAX) {
+  const keyOrPrefix = key ?? prefix ?? '';
+  // Exactly one of `key` and `prefix` must be given, and only a prefix may be empty.
+  if ((key === null) === (prefix === null) || key === '' || encodeUtf8(keyOrPrefix).length > KEY_BYTES_MAX) {
     throw new RaftError(
       'bad-request',
       `A watch needs one key or one prefix, with at most ${KEY_BYTES_MAX} bytes.`,
       { suggestions: ["curl -N 'URL/raft/watch?key=greeting'", "curl -N 'URL/raft/watch?prefix='"] },
     );
   }
-  return key === null ? { type: 'prefix', prefix: text } : { type: 'key', key };
+  return key === null ? { type: 'prefix', prefix: keyOrPrefix } : { type: 'key', key };
 }
 
 function parseStartIndex(query: URLSearchParams): LogIndex | undefined {

@@ -3,7 +3,7 @@ import { loadSnapshot } from '../../inspect/source/snapshot-file.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { APPEND_BYTES_MAX } from '../../lib/limits.ts';
 import { encodeSnapshot } from '../../logfmt/snapshot.ts';
-import { createDisk, openDataDirectory } from '../../node/data-directory.ts';
+import { openDataDirectory, openDataDisk } from '../../node/data-directory.ts';
 import { INDEX_ZERO, logIndex, term } from '../../raft/model/brands.ts';
 import { createConfiguration } from '../../raft/model/configuration.ts';
 import { type Entry, encodePayload } from '../../raft/model/entry.ts';
@@ -33,7 +33,7 @@ export async function bootstrapFromSurvivor({
   clusterId,
 }: BootstrapOptions): Promise<void> {
   const { id, name, peers } = survivor.identity;
-  const disk = await createDisk(targetDir);
+  const disk = await openDataDisk(targetDir);
   const directoryOptions = {
     disk,
     directory: targetDir,

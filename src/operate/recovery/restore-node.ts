@@ -1,6 +1,6 @@
 import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import { createDisk, openDataDirectory } from '../../node/data-directory.ts';
+import { openDataDirectory, openDataDisk } from '../../node/data-directory.ts';
 import { buildRestoredState } from '../../raft/kv/kv-snapshot.ts';
 import { INDEX_ZERO, logIndex } from '../../raft/model/brands.ts';
 import { createConfiguration, type PeerAddress } from '../../raft/model/configuration.ts';
@@ -31,7 +31,7 @@ export async function restoreNode({ snapshot, clusterId, members, node }: Restor
   if ((snapshot.info.level ?? 0) > LEVEL_MAX) throw createOtherVersionError('Could not use the snapshot');
   const index = logIndex(snapshot.info.index + INDEX_BUMP);
   const state = buildRestoredState(snapshot.state, index);
-  const disk = await createDisk(directory);
+  const disk = await openDataDisk(directory);
   if ((await disk.list('.')).length > 0)
     throw new RaftError('cannot-create', `${directory} is not empty.`, {
       suggestions: [`ls ${quoteShellArg(directory)}`, 'Choose a new directory.'],

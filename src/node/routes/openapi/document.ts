@@ -7,7 +7,7 @@ import { OPERATIONS } from './operations.ts';
 import { string } from './schema-builders.ts';
 import { errorBody, SCHEMAS } from './schemas.ts';
 
-const DESCRIPTION =
+const API_DESCRIPTION =
   'Send requests to any node: a follower forwards them to the leader. Messages between nodes are left out. ' +
   'docs/HTTP.md has examples.';
 
@@ -52,7 +52,7 @@ export function renderOpenApiDocument(routes: readonly AnyRoute[], version: stri
     openapi: '3.0.3',
     info: {
       title: 'raft',
-      description: DESCRIPTION,
+      description: API_DESCRIPTION,
       license: { name: 'MIT' },
       version: version.replace(/^(\d+\.\d+)\..*/, '$1.0'),
     },
@@ -81,6 +81,7 @@ function buildOperationObject(operation: Operation, { role }: AnyRoute): unknown
     ...(parameters && { parameters }),
     ...(body && { requestBody: { required: true, content: body } }),
     responses: buildResponsesObject(operation),
+    // The empty alternative makes the token optional.
     security: role === null ? [] : [{}, { token: [] }],
   };
 }
@@ -94,12 +95,12 @@ function buildResponsesObject({
 }: Operation): unknown {
   const errorContentByType = { ...toJsonContent(errorBody), ...errorContent };
   const codes: readonly RaftErrorCode[] = ['not-permitted', ...errors];
-  const codesByStatus = codes.map((code) => {
+  const codeListsByStatus = codes.map((code) => {
     const codesWithSameStatus = codes.filter((each) => getHttpStatus(each) === getHttpStatus(code));
     return [getHttpStatus(code), codesWithSameStatus.map((each) => `\`${each}\``).join(', ')] as const;
   });
   const descriptionsByStatus = {
-    ...Object.fromEntries(codesByStatus),
+    ...Object.fromEntries(codeListsByStatus),
     ...extraStatuses,
     default: 'Any other failure.',
   };
@@ -124,9 +125,12 @@ function buildHeadersObject(names: readonly string[]): unknown {
 
 /** Serializes the document, writing each named schema once and a `$ref` wherever it is used. */
 function serializeWithRefs(document: object): string {
-  const names = new Map<unknown, string>(Object.entries(SCHEMAS).map(([name, schema]) => [schema, name]));
+  const namesBySchema = new Map<unknown, string>(
+    Object.entries(SCHEMAS).map(([name, schema]) => [schema, name]),
+  );
   return JSON.stringify(document, function (this: unknown, _, value: unknown) {
-    const name = this === SCHEMAS ? undefined : names.get(value);
+    // `this` is the object that contains `value`. Within `SCHEMAS`, write the definition itself.
+    const name = this === SCHEMAS ? undefined : namesBySchema.get(value);
     return name === undefined ? value : { $ref: `#/components/schemas/${name}` };
   });
 }

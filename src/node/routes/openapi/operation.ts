@@ -10,20 +10,20 @@ export interface Operation {
   readonly tag: string;
   readonly summary: string;
   readonly isDeprecated?: true;
-  readonly parameters?: readonly Parameter[];
-  readonly body?: Content;
+  readonly parameters?: readonly OperationParameter[];
+  readonly body?: BodySchemas;
   /** The body of the 200 response. */
-  readonly response: Content;
+  readonly response: BodySchemas;
   readonly responseHeaders?: readonly string[];
   /** The error codes that a client should expect. Each code determines its HTTP status. */
   readonly errors: readonly RaftErrorCode[];
   /** Descriptions of further status codes. All except 304 have an `ErrorBody`. */
   readonly extraStatuses?: Readonly<Record<number, string>>;
-  /** The body of an error response, for a route that does not send an `ErrorBody`. */
-  readonly errorContent?: Content;
+  /** Further media types of error responses, for a route whose errors are not always an `ErrorBody`. */
+  readonly errorContent?: BodySchemas;
 }
 
-export interface Parameter {
+export interface OperationParameter {
   readonly name: string;
   readonly in: 'path' | 'query' | 'header';
   readonly required?: boolean;
@@ -32,16 +32,16 @@ export interface Parameter {
 }
 
 /** The schemas of a request or response body, by media type. */
-export type Content = Readonly<Record<string, { readonly schema: Schema<never> }>>;
+export type BodySchemas = Readonly<Record<string, { readonly schema: Schema<never> }>>;
 
-export const TEXT_CONTENT: Content = { 'text/plain': { schema: string } };
+export const TEXT_CONTENT: BodySchemas = { 'text/plain': { schema: string } };
 
-export const BYTES_CONTENT: Content = { 'application/octet-stream': { schema: bytes } };
+export const BYTES_CONTENT: BodySchemas = { 'application/octet-stream': { schema: bytes } };
 
 /** The body of a state machine command or response: text for the key-value store, otherwise arbitrary bytes. */
-export const MACHINE_CONTENT: Content = { ...TEXT_CONTENT, ...BYTES_CONTENT };
+export const MACHINE_CONTENT: BodySchemas = { ...TEXT_CONTENT, ...BYTES_CONTENT };
 
-export function toJsonContent(schema: Schema<never>): Content {
+export function toJsonContent(schema: Schema<never>): BodySchemas {
   return { 'application/json': { schema } };
 }
 
@@ -49,15 +49,15 @@ export function toJsonContent(schema: Schema<never>): Content {
  * Describes a body with one JSON document per line. OpenAPI 3.0 cannot express this, so the line's schema goes in the
  * extension `x-line`.
  */
-export function toNdjsonContent(line: Schema<never>): Content {
-  return { [NDJSON_CONTENT_TYPE]: { schema: { ...string, 'x-line': line } } };
+export function toNdjsonContent(lineSchema: Schema<never>): BodySchemas {
+  return { [NDJSON_CONTENT_TYPE]: { schema: { ...string, 'x-line': lineSchema } } };
 }
 
 export function defineQueryParameter(
   name: string,
   description: string,
   schema: Schema<never> = string,
-): Parameter {
+): OperationParameter {
   return { name, in: 'query', description, schema };
 }
 
@@ -65,7 +65,7 @@ export function defineHeaderParameter(
   name: string,
   description: string,
   schema: Schema<never> = string,
-): Parameter {
+): OperationParameter {
   return { name, in: 'header', description, schema };
 }
 
@@ -76,7 +76,7 @@ export const CONSISTENCY_PARAMETER = defineQueryParameter(
 );
 
 /** The session headers, which ensure that a command is applied only once even if it is retried. */
-export const SESSION_PARAMETERS: readonly Parameter[] = [
+export const SESSION_PARAMETERS: readonly OperationParameter[] = [
   defineHeaderParameter(
     HEADERS.session,
     'The id of a session: 32 hexadecimal digits. Send all four headers or none.',

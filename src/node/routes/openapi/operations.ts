@@ -7,7 +7,7 @@ import {
   defineQueryParameter,
   MACHINE_CONTENT,
   type Operation,
-  type Parameter,
+  type OperationParameter,
   SESSION_PARAMETERS,
   TEXT_CONTENT,
   toJsonContent,
@@ -15,13 +15,13 @@ import {
 } from './operation.ts';
 import { integer, string } from './schema-builders.ts';
 import {
-  commandLine,
+  commandResultLine,
   itemPage,
-  membership,
+  membershipRequest,
   nodeReport,
   nodeStatus,
   probeResult,
-  reservation,
+  reservationRequest,
   reservationResult,
   setConfigurationRequest,
   transferRequest,
@@ -58,7 +58,7 @@ const MEMBERSHIP_CHANGE_ERRORS: readonly RaftErrorCode[] = [
   'outcome-unknown',
 ];
 
-const KEY_PARAMETER: Parameter = {
+const KEY_PARAMETER: OperationParameter = {
   name: 'key',
   in: 'path',
   required: true,
@@ -66,12 +66,12 @@ const KEY_PARAMETER: Parameter = {
   schema: string,
 };
 
-const IF_MATCH = defineHeaderParameter(
+const IF_MATCH_PARAMETER = defineHeaderParameter(
   'If-Match',
   'Only if the item still has this `ETag`; `*`: only if there is an item.',
 );
 
-const COMMAND_OPERATION = {
+const COMMON_COMMAND_FIELDS = {
   tag: 'commands',
   body: MACHINE_CONTENT,
   response: MACHINE_CONTENT,
@@ -107,7 +107,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     parameters: [
       KEY_PARAMETER,
       CONSISTENCY_PARAMETER,
-      IF_MATCH,
+      IF_MATCH_PARAMETER,
       defineHeaderParameter('If-None-Match', 'Only if the item has another `ETag`.'),
     ],
     response: TEXT_CONTENT,
@@ -125,7 +125,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     summary: 'Write an item.',
     parameters: [
       KEY_PARAMETER,
-      IF_MATCH,
+      IF_MATCH_PARAMETER,
       defineHeaderParameter('If-None-Match', '`*`: only if there is no item.'),
       ...SESSION_PARAMETERS,
     ],
@@ -139,7 +139,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     id: 'deleteItem',
     tag: 'items',
     summary: 'Delete an item.',
-    parameters: [KEY_PARAMETER, IF_MATCH, ...SESSION_PARAMETERS],
+    parameters: [KEY_PARAMETER, IF_MATCH_PARAMETER, ...SESSION_PARAMETERS],
     response: toJsonContent(writeResult),
     errors: WRITE_ERRORS,
     extraStatuses: {
@@ -149,13 +149,13 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     },
   },
   'POST /raft/command': {
-    ...COMMAND_OPERATION,
+    ...COMMON_COMMAND_FIELDS,
     id: 'sendCommand',
     summary: 'Apply a command, and return the response of the state machine.',
     parameters: SESSION_PARAMETERS,
   },
   'POST /raft/sessioncommand': {
-    ...COMMAND_OPERATION,
+    ...COMMON_COMMAND_FIELDS,
     id: 'sendSessionCommand',
     summary: 'The same in a session, so that it is safe to repeat.',
     parameters: SESSION_PARAMETERS.map((parameter) => ({ ...parameter, required: true })),
@@ -166,7 +166,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     summary: 'Apply many commands, one per line.',
     parameters: SESSION_PARAMETERS,
     body: TEXT_CONTENT,
-    response: toNdjsonContent(commandLine),
+    response: toNdjsonContent(commandResultLine),
     errors: [],
   },
   'POST /raft/query': {
@@ -242,7 +242,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     id: 'setMembers',
     tag: 'cluster',
     summary: 'Replace the members of the cluster. The response is sent when the new members are in effect.',
-    body: toJsonContent(membership),
+    body: toJsonContent(membershipRequest),
     response: toJsonContent(writeResult),
     errors: MEMBERSHIP_CHANGE_ERRORS,
   },
@@ -282,7 +282,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     id: 'reserveStop',
     tag: 'cluster',
     summary: 'Reserve the stop of a node. Only the leader accepts this.',
-    body: toJsonContent(reservation),
+    body: toJsonContent(reservationRequest),
     response: toJsonContent(reservationResult),
     errors: [...LEADER_ERRORS, 'bad-request', 'usage', 'unsupported', 'outcome-unknown'],
   },

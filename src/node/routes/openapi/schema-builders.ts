@@ -3,7 +3,7 @@
 
 /**
  * An OpenAPI 3.0 schema that accepts every value of type `T`. The compiler checks this, so an API type cannot change
- * without its schema.
+ * without its schema. `Schema<never>` stands for any schema.
  */
 export interface Schema<in T> {
   readonly [keyword: string]: unknown;
@@ -21,6 +21,7 @@ type KeyOf<T> = T extends unknown ? keyof T : never;
 /** The type of key `K` across the variants of a union. It includes undefined if a variant lacks the key. */
 type ValueAt<T, K> = T extends unknown ? (K extends keyof T ? T[K] : undefined) : never;
 
+/** A schema for each property of `T`, wrapped in `Optional` if the property may be missing. */
 type Properties<T> = {
   readonly [K in KeyOf<T>]: undefined extends ValueAt<T, K>
     ? Optional<Exclude<ValueAt<T, K>, undefined>>
@@ -64,14 +65,14 @@ export function annotate<T>(description: string, schema: Schema<T>): Schema<T> {
  * this than from `oneOf`.
  */
 export function object<T>(properties: Properties<T>): Schema<T> {
-  const all = Object.entries<Schema<never> | Optional<never>>(properties);
-  const required = all.flatMap(([name, property]) => (isOptional(property) ? [] : [name]));
+  const entries = Object.entries<Schema<never> | Optional<never>>(properties);
+  const required = entries.flatMap(([name, property]) => (isOptional(property) ? [] : [name]));
   return {
     type: 'object',
     // OpenAPI does not allow an empty `required` list.
     ...(required.length === 0 ? {} : { required }),
     properties: Object.fromEntries(
-      all.map(([name, property]) => [name, isOptional(property) ? property.optional : property]),
+      entries.map(([name, property]) => [name, isOptional(property) ? property.optional : property]),
     ),
   };
 }

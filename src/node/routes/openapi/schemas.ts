@@ -75,7 +75,7 @@ const member = object<MemberStatus>({
   matchIndex: annotate('Null on all nodes but the leader.', nullable(integer)),
   // The random id of the member's data directory.
   incarnation: nullable(string),
-  // These two are constants, which clients of the first release read.
+  // `dialect` and `mayBeOriginal` have constant values, and are sent only for clients of the first release.
   dialect: optional(enumeration('extended')),
   mayBeOriginal: optional(boolean),
 });
@@ -219,7 +219,7 @@ export const probeResult = object<RelayedProbeResult>({
 });
 
 /** A line of the response to `POST /raft/commands`. */
-export const commandLine = object<CommandResultLine | ErrorBody>({
+export const commandResultLine = object<CommandResultLine | ErrorBody>({
   index: optional(integer),
   term: optional(integer),
   response: optional(string),
@@ -246,26 +246,26 @@ export const itemPage = object({
 
 export const writeResult = object({ index: annotate('The index of the command in the log.', integer) });
 
-const address = object({ id, url: string });
+const peerAddress = object({ id, url: string });
 
 /** The body of `POST /raft/configuration`. */
-export const membership = object({
-  voters: array(address),
-  learners: optional(array(address)),
+export const membershipRequest = object({
+  voters: array(peerAddress),
+  learners: optional(array(peerAddress)),
   expect: optional(nullable(integer)),
   force: optional(boolean),
   dryRun: optional(boolean),
 });
 
 /** The body of `POST /raft/setconfiguration`. */
-export const setConfigurationRequest = object({ peers: array(address) });
+export const setConfigurationRequest = object({ peers: array(peerAddress) });
 
 export const transferRequest = object({ target: annotate('Null for the best candidate.', nullable(id)) });
 
 export const transferResult = object<TransferResult>({ leaderId: id });
 
 /** The body of `POST /raft/reserve`, which reserves the right to stop a node. */
-export const reservation = object<ReservationRequest>({
+export const reservationRequest = object<ReservationRequest>({
   id,
   ttlMs: integer,
   owner: string,
@@ -289,9 +289,9 @@ export const SCHEMAS = {
   Member: member,
   NodeReport: nodeReport,
   PeerAnswer: probeResult,
-  CommandLine: commandLine,
+  CommandLine: commandResultLine,
   WatchLine: watchLine,
-  Membership: membership,
+  Membership: membershipRequest,
   RecentLatency: recentLatency,
   Latency: latency,
   PeerStats: peerStats,
