@@ -14,7 +14,7 @@ import { surveyLog } from '../../src/inspect/repair/survey.ts';
 import { bisectLog, compileBisectCondition } from '../../src/inspect/replay/bisect.ts';
 import { Replay, replayLog } from '../../src/inspect/replay/replay.ts';
 import { type DiffEntry, diffLogs } from '../../src/inspect/report/diff.ts';
-import { type ExportCounters, exportPeterbourgonLog, exportTable } from '../../src/inspect/report/export.ts';
+import { type ExportCounters, exportAsText, exportPeterbourgonLog } from '../../src/inspect/report/export.ts';
 import { exportParquet } from '../../src/inspect/report/export-parquet.ts';
 import { computeLogStats } from '../../src/inspect/report/stats.ts';
 import { createLogSource } from '../../src/inspect/source/create-source.ts';
@@ -114,9 +114,9 @@ async function lookAt({
 async function exportAs({ location, writer }: NamedLog, entries: number): Promise<void> {
   const counts = [noCount(), noCount(), noCount()] as const;
   const options = { writer };
-  const ndjson = (await collect(exportTable(location, 'ndjson', counts[0], options))).join('');
+  const ndjson = (await collect(exportAsText(location, 'ndjson', counts[0], options))).join('');
   for (const line of ndjson.split('\n').slice(0, -1)) JSON.parse(line);
-  await collect(exportTable(location, 'csv', counts[1], { ...options, selection: SELECTION }));
+  await collect(exportAsText(location, 'csv', counts[1], { ...options, selection: SELECTION }));
   const { buffer } = concatBytes(await collect(exportParquet(location, counts[2], options)));
   assert(buffer instanceof ArrayBuffer, 'bytes of their own');
   const { num_rows } = parquetMetadata(buffer);

@@ -3,7 +3,7 @@
 import type { InspectRow } from '../../inspect/entry/output-rows.ts';
 import { PREVIEW_CHARACTERS_MAX } from '../../inspect/entry/preview.ts';
 import type { ForeignKeyChange } from '../../inspect/source/foreign/key-history.ts';
-import type { LogSummary, StateFileReport, VerifySummary } from '../../inspect/source/log-source.ts';
+import type { ForeignLogMetadata, StateFileReport, VerifyOutcome } from '../../inspect/source/log-source.ts';
 import type { SnapshotReport } from '../../inspect/source/snapshot-file.ts';
 import type { VerifyProblem, VerifyReport } from '../../inspect/source/verify.ts';
 import { sum } from '../../lib/math.ts';
@@ -77,7 +77,7 @@ export function renderVerifyReport(report: VerifyReport): string {
 }
 
 /** Formats the metadata of a log of etcd, Consul, Nomad or Vault. */
-export function formatLogSummary({ system, facts }: LogSummary): string {
+export function formatLogSummary({ system, facts }: ForeignLogMetadata): string {
   return `${system}: ${facts.map(({ name, value }) => `${formatFactName(name)} ${value}`).join(', ')}`;
 }
 
@@ -88,8 +88,8 @@ export function formatFactName(name: string): string {
 
 /** Returns the summary and the verdict as one JSON object. The verdict's keys override facts of the same name. */
 export function toLogSummaryJson(
-  { system, facts }: LogSummary,
-  { ok, failure, advice }: VerifySummary,
+  { system, facts }: ForeignLogMetadata,
+  { ok, failure, advice }: VerifyOutcome,
 ): object {
   return {
     system,

@@ -37,11 +37,11 @@ export async function resolveSelection(
 }
 
 /** Describes the time bounds that the log gives for a range of entries without timestamps. */
-function describeDatedRange({ from, to, earlierHintMs, laterHintMs }: TimedIndexRange): string {
+function describeDatedRange({ from, to, earlierHintAtMs, laterHintAtMs }: TimedIndexRange): string {
   // Times are displayed truncated to seconds, so add 999 ms to round the upper bound up.
   const bounds = [
-    ...(earlierHintMs === undefined ? [] : [`after ${formatZonedTime(earlierHintMs)}`]),
-    ...(laterHintMs === undefined ? [] : [`before ${formatZonedTime(laterHintMs + 999)}`]),
+    ...(earlierHintAtMs === undefined ? [] : [`after ${formatZonedTime(earlierHintAtMs)}`]),
+    ...(laterHintAtMs === undefined ? [] : [`before ${formatZonedTime(laterHintAtMs + 999)}`]),
   ];
   const range = to === undefined ? `those from index ${from} on` : `index ${from} to ${to}`;
   const when = bounds.length === 0 ? 'may all be from that time' : `were written ${bounds.join(' and ')}`;

@@ -80,10 +80,13 @@ export function describeSelection(flags: SelectionRequest): SelectionLabel | und
 }
 
 /** Returns a note if the selection matched nothing, so that the log does not look empty. */
-export function describeNoMatch(flags: SelectionRequest, { read, shown }: MatchCount): string | undefined {
+export function describeNoMatch(
+  flags: SelectionRequest,
+  { readCount, selectedCount }: MatchCount,
+): string | undefined {
   const label = describeSelection(flags);
-  if (shown > 0 || label === undefined) return undefined;
-  return `0 of ${pluralize(read, 'entry', 'entries')}${label.hasIndexRange ? ' that were read' : ''} match.`;
+  if (selectedCount > 0 || label === undefined) return undefined;
+  return `0 of ${pluralize(readCount, 'entry', 'entries')}${label.hasIndexRange ? ' that were read' : ''} match.`;
 }
 
 function parseUint64(text: string, what: string): bigint {

@@ -3,7 +3,7 @@
 import { formatTextPreview, PREVIEW_CHARACTERS_MAX } from '../../inspect/entry/preview.ts';
 import type { GroupStats, KeyStats, LogStats, PrefixStats } from '../../inspect/report/stats.ts';
 import type { Tally } from '../../inspect/report/tally.ts';
-import type { SpaceReport } from '../../inspect/source/log-source.ts';
+import type { DiskUsageReport } from '../../inspect/source/log-source.ts';
 import { sum } from '../../lib/math.ts';
 import { formatBytes } from '../../lib/text/format.ts';
 import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
@@ -123,7 +123,7 @@ function renderKeyStats(
 }
 
 /** Renders what takes up the space in a file, and how to free each part. */
-export function renderSpaceReport({ file, isExact, parts }: SpaceReport): string {
+export function renderSpaceReport({ file, isExact, parts }: DiskUsageReport): string {
   const shown = parts.filter(({ bytes }) => bytes > 0);
   const width = Math.max(...shown.map(({ name }) => formatFactName(name).length));
   const lines = shown.map(({ name, bytes, freedBy = '' }) =>

@@ -8,11 +8,11 @@ import { findLog, optionalLogArgument } from '../../cli/log/find-log.ts';
 import { findMostCommittedNode } from '../../cli/log/most-committed-node.ts';
 import { createMaskerFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import { readKeyHistory } from '../../inspect/replay/blame.ts';
-import { toText } from '../../inspect/replay/key-state.ts';
+import { valueToText } from '../../inspect/replay/key-state.ts';
 import { formatLockChange } from '../../inspect/replay/lock-changes.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
-import { requireLog } from '../../inspect/source/require-log.ts';
+import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { RaftError } from '../../lib/errors.ts';
 
 export class LogBlame extends BaseCommand {
@@ -41,7 +41,7 @@ writing.`;
     const log = args.log ?? (await this.#chooseLog(flags.dir));
     // `writer` tells whether a node is writing to the log.
     const { location, writer } = await findLog(log, flags.dir, (text) => this.note(text));
-    await requireLog(location);
+    await throwIfNotALog(location);
     // Secrets are masked by default in text (`people`), but not in JSON (`exact`).
     const secrets = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     const history = await withProgressBar('Replaying', async (bar) => {
@@ -67,7 +67,7 @@ writing.`;
     this.noteIfDefined(getSecretsWarning(flags, secrets));
     if (isChanged) return;
     // No replayed entry changed the key. It may still have a value, or be a held lock, from before the replay began.
-    const currentItem = history.getCurrent();
+    const currentItem = history.getFinalState();
     const heldLocks = history.listHeldLocks();
     for (const lock of heldLocks) {
       const formatted = formatLockChange(lock);
@@ -80,7 +80,7 @@ writing.`;
       throw new RaftError('answered-no', `No entry of ${location.path} changed the key "${key}".`);
     this.printResult(currentItem, () =>
       escapeLineIfTty(
-        `"${key}" was last written at index ${currentItem.index}: ${formatKvValue(toText(currentItem.value))}`,
+        `"${key}" was last written at index ${currentItem.index}: ${formatKvValue(valueToText(currentItem.value))}`,
       ),
     );
   }

@@ -19,7 +19,7 @@ import {
 import { throwIfDifferentClusters, throwIfDifferentPrograms } from '../../inspect/source/cluster-id.ts';
 import type { NamedLog } from '../../inspect/source/log-cursor.ts';
 import { createCombinedProgress } from '../../inspect/source/progress.ts';
-import { requireLog } from '../../inspect/source/require-log.ts';
+import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { getExitCode, type RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
@@ -139,7 +139,7 @@ common. The command is read-only and works while nodes are writing.`;
     for (const name of names) {
       try {
         const foundLog = await findLog(name, dir, (text) => this.note(text));
-        await requireLog(foundLog.location);
+        await throwIfNotALog(foundLog.location);
         logs.push({ name, ...foundLog });
       } catch (error) {
         const failure = toRaftError(error);

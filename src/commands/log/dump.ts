@@ -6,7 +6,7 @@ import { createMaskerFromFlags, getSecretsWarning, maskFlag } from '../../cli/lo
 import { describeNoMatch, selectionFlags } from '../../cli/log/selection-flags.ts';
 import { dumpLog } from '../../inspect/entry/output-rows.ts';
 import { MatchCount } from '../../inspect/entry/selection.ts';
-import { requireLog } from '../../inspect/source/require-log.ts';
+import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 
 export class LogDump extends BaseCommand {
   static override summary = 'Print the entries and the damage of a log as JSON, one object per line.';
@@ -30,7 +30,7 @@ Index and term are strings, so that no reader rounds them. The command is read-o
     const { args, flags } = await this.parse(LogDump);
     // `writer` tells whether a node is writing to the log.
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
-    await requireLog(location);
+    await throwIfNotALog(location);
     const selection = await resolveSelection(location, flags, (text) => this.note(text));
     const matchCount = new MatchCount();
     // `exact` output is for programs, so secrets are masked only with `--mask`.

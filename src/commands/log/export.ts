@@ -10,13 +10,13 @@ import { findLog, findNativeLog, logArgument } from '../../cli/log/find-log.ts';
 import { resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { createMaskerFromFlags, getSecretsWarning, maskFlag } from '../../cli/log/secrets.ts';
 import { createIndexFlag, describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
-import type { RowOptions } from '../../inspect/entry/output-rows.ts';
-import { type ExportCounters, exportPeterbourgonLog, exportTable } from '../../inspect/report/export.ts';
+import type { OutputRowOptions } from '../../inspect/entry/output-rows.ts';
+import { type ExportCounters, exportAsText, exportPeterbourgonLog } from '../../inspect/report/export.ts';
 import { exportParquet } from '../../inspect/report/export-parquet.ts';
 import { readCommitHint } from '../../inspect/source/commit-hint.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
-import { requireLog } from '../../inspect/source/require-log.ts';
+import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { assertNever } from '../../lib/assert.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
@@ -82,7 +82,7 @@ directory that records it. The command is read-only and works while a node is wr
       flags.dir,
       (text) => this.note(text),
     );
-    await requireLog(location);
+    await throwIfNotALog(location);
     const selection = await resolveSelection(location, flags, (text) => this.note(text));
     // `exact` output is for programs, so secrets are masked only with `--mask`.
     const secrets = createMaskerFromFlags(flags, 'exact');
@@ -129,12 +129,12 @@ async function createExportStream(
   location: LogLocation,
   { format, committed: committedIndex }: { readonly format: Format; readonly committed: bigint | undefined },
   counters: ExportCounters,
-  options: RowOptions,
+  options: OutputRowOptions,
 ): Promise<AsyncIterable<string | Uint8Array>> {
   switch (format) {
     case 'ndjson':
     case 'csv':
-      return exportTable(location, format, counters, options);
+      return exportAsText(location, format, counters, options);
     case 'parquet':
       return exportParquet(location, counters, options);
     case 'original':

@@ -12,16 +12,16 @@ import { createMaskerFromFlags, getSecretsWarning, secretsFlags } from '../../cl
 import { describeNoMatch, describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
 import type { InspectRequest } from '../../cli/tui/inspector/run-inspector.ts';
 import {
-  applySecretMasking,
   type InspectRow,
   inspectLog,
+  maskItemSecrets,
   toInspectRow,
 } from '../../inspect/entry/output-rows.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import { MatchCount, Selector } from '../../inspect/entry/selection.ts';
-import { followLog } from '../../inspect/source/follow.ts';
+import { tailLog } from '../../inspect/source/follow.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
-import { requireLog } from '../../inspect/source/require-log.ts';
+import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 
 export class LogInspect extends BaseCommand {
   static override summary = 'Browse the entries and the damage of a log.';
@@ -59,7 +59,7 @@ and works while a node is writing: an unfinished write does not count as damage.
       ]);
     // `writer` tells whether a node is writing to the log.
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
-    await requireLog(location);
+    await throwIfNotALog(location);
     const selection = await resolveSelection(location, flags, (text) => this.note(text));
     if (canUseFullScreen() && !this.jsonEnabled()) {
       const filterDescription = describeSelection(flags);
@@ -116,7 +116,7 @@ and works while a node is writing: an unfinished write does not count as damage.
       warnIfSecretsShown,
     }: { readonly secrets: SecretMasker; readonly warnIfSecretsShown: () => void },
   ): Promise<void> {
-    for await (const event of followLog(location)) {
+    for await (const event of tailLog(location)) {
       // The node has truncated its log.
       if (event.type === 'cut') {
         this.note(
@@ -127,7 +127,7 @@ and works while a node is writing: an unfinished write does not count as damage.
       const { isShown, shouldStop } = selector.evaluate(event.item);
       const hasWarned = secrets.hasShownSecret;
       if (isShown)
-        await this.#printRow(toInspectRow(applySecretMasking(event, secrets), this.#previewLengthMax));
+        await this.#printRow(toInspectRow(maskItemSecrets(event, secrets), this.#previewLengthMax));
       if (!hasWarned) warnIfSecretsShown();
       if (shouldStop) return;
     }

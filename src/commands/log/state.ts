@@ -15,7 +15,7 @@ import { readKeyState } from '../../inspect/replay/log-replay.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { readStateFileKeys } from '../../inspect/source/foreign/state-file.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
-import { requireLog } from '../../inspect/source/require-log.ts';
+import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { toBytes, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
@@ -96,7 +96,7 @@ command is read-only and works while a node is writing.`;
   async #replay(log: string, { at, dir }: StateFlags, isRequested: (key: string) => boolean) {
     // `writer` tells whether a node is writing to the log.
     const { location, writer } = await findLog(log, dir, (text) => this.note(text));
-    await requireLog(location);
+    await throwIfNotALog(location);
     this.noteIfDefined(describeTimeFlags({ at }));
     const source = createLogSource(location);
     const commitIndex = await source.readCommitIndex();
@@ -104,7 +104,7 @@ command is read-only and works while a node is writing.`;
       readKeyState(source, {
         at,
         writer,
-        isWanted: isRequested,
+        needsValue: isRequested,
         progress: await createLogProgress(location, update),
       }),
     );
@@ -116,7 +116,7 @@ command is read-only and works while a node is writing.`;
 
   async #writeValue(key: string, item: KeyStateItem | undefined, secrets: SecretMasker): Promise<void> {
     if (item === undefined) throw new RaftError('answered-no', `There is no key "${key}" in this state.`);
-    if (item.isSecret === true && secrets.areMasked)
+    if (item.isSecret === true && secrets.isMaskingOn)
       throw createUsageError(`The value of "${key}" is a secret. To print it, add --secrets.`);
     await this.write(item.value);
   }

@@ -13,7 +13,7 @@ import { computeLogStats } from '../../inspect/report/stats.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { measureStateFile } from '../../inspect/source/foreign/disk-usage.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
-import { requireLog } from '../../inspect/source/require-log.ts';
+import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { KEY_BYTES_MAX } from '../../lib/limits.ts';
 
 export class LogStats extends BaseCommand {
@@ -66,7 +66,7 @@ writing.`;
     const prefixOptions = { separators: flags.separators, depth: flags.depth };
     // `writer` tells whether a node is writing to the log.
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
-    await requireLog(location);
+    await throwIfNotALog(location);
     const selection = await resolveSelection(location, flags, (text) => this.note(text));
     // Secrets are masked by default in text (`people`), but not in JSON (`exact`).
     const secrets = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
@@ -82,7 +82,9 @@ writing.`;
     // Also measure the database next to the log, unless the user selected entries and so wants only their statistics.
     const space =
       describeSelection(flags) === undefined
-        ? await withProgressBar('Measuring', ({ update }) => createLogSource(location).measureSpace(update))
+        ? await withProgressBar('Measuring', ({ update }) =>
+            createLogSource(location).measureDiskUsage(update),
+          )
         : undefined;
     this.printResult({ ...stats, space: space ?? null }, () => {
       const lines = renderLogStats(stats, process.stdout.columns);

@@ -15,7 +15,7 @@ import {
 } from '../../cli/log/log-lines.ts';
 import { createLogSource } from '../../inspect/source/create-source.ts';
 import { checkStateFile } from '../../inspect/source/foreign/state-file.ts';
-import type { CheckedState } from '../../inspect/source/log-source.ts';
+import type { StateFileCheck } from '../../inspect/source/log-source.ts';
 import { getExitCode } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 
@@ -65,7 +65,7 @@ The command is read-only and works while a node is writing: an unfinished write 
   }
 
   /** Verifies the argument if it is a state file, such as a snapshot or database. Returns undefined if it is a log. */
-  async #verifyStateFile(logName: string): Promise<CheckedState | undefined> {
+  async #verifyStateFile(logName: string): Promise<StateFileCheck | undefined> {
     if (logName === STDIO_PATH) requireRedirectedInput('A log');
     const path = logName === STDIO_PATH ? await getSeekableInputPath() : logName;
     const quotedPath = logName === STDIO_PATH ? 'FILE' : quoteShellArg(logName);
@@ -75,7 +75,7 @@ The command is read-only and works while a node is writing: an unfinished write 
     return stateFile && { ...stateFile, report: { ...stateFile.report, file: logName } };
   }
 
-  #printStateFileReport({ report, advice }: CheckedState): void {
+  #printStateFileReport({ report, advice }: StateFileCheck): void {
     this.printResult(toStateFileJson(report, advice), () => renderStateFileReport(report));
     for (const line of advice) this.print(line);
     if (!report.ok) this.exit(getExitCode('damaged'));

@@ -2,13 +2,13 @@
 
 import { assert, requirePresent } from '../../lib/assert.ts';
 
-/** Any typed array. */
+/** A fixed-size chunk of a column, in any typed array. */
 interface Page<T> {
   [position: number]: T;
 }
 
 /** The number of values in a page. A column grows a page at a time, so existing values are never copied. */
-const PAGE_VALUES = 65_536;
+const VALUES_PER_PAGE = 65_536;
 
 /**
  * A growable list of numbers, stored in typed arrays. Seven million offsets take 56 MB; an array of objects would
@@ -29,13 +29,13 @@ export class Column<T extends number | bigint> {
 
   at(position: number): T {
     assert(position >= 0 && position < this.#length, `No value at ${position} of ${this.#length}`);
-    const page = requirePresent(this.#pages[Math.floor(position / PAGE_VALUES)], 'a page of a column');
-    return requirePresent(page[position % PAGE_VALUES], 'a value of a column');
+    const page = requirePresent(this.#pages[Math.floor(position / VALUES_PER_PAGE)], 'a page of a column');
+    return requirePresent(page[position % VALUES_PER_PAGE], 'a value of a column');
   }
 
   push(value: T): void {
-    const positionInPage = this.#length % PAGE_VALUES;
-    if (positionInPage === 0) this.#pages.push(this.#createPage(PAGE_VALUES));
+    const positionInPage = this.#length % VALUES_PER_PAGE;
+    if (positionInPage === 0) this.#pages.push(this.#createPage(VALUES_PER_PAGE));
     const page = requirePresent(this.#pages.at(-1), 'a page of a column');
     page[positionInPage] = value;
     this.#length++;
@@ -44,7 +44,7 @@ export class Column<T extends number | bigint> {
   truncate(length: number): void {
     if (length >= this.#length) return;
     this.#length = length;
-    this.#pages.length = Math.ceil(length / PAGE_VALUES);
+    this.#pages.length = Math.ceil(length / VALUES_PER_PAGE);
   }
 }
 
@@ -53,23 +53,20 @@ export function createNumberColumn(): Column<number> {
   return new Column((length) => new Float64Array(length));
 }
 
-/**
- * A run-length encoded column, for values such as terms. A run is a series of consecutive rows with the same value.
- * `length` counts runs, not rows.
- */
+/** A run-length encoded column, for values such as terms. A run is a series of consecutive rows with the same value. */
 export class RunLengthColumn {
   readonly #firstRows = createNumberColumn();
   readonly #values = new Column<bigint>((length) => new BigUint64Array(length));
 
-  get length(): number {
+  get runCount(): number {
     return this.#firstRows.length;
   }
 
-  getFirstRow(runNumber: number): number {
+  getRunStartRow(runNumber: number): number {
     return this.#firstRows.at(runNumber);
   }
 
-  getValue(runNumber: number): bigint {
+  getRunValue(runNumber: number): bigint {
     return this.#values.at(runNumber);
   }
 

@@ -1,17 +1,17 @@
 import { createNumberColumn, findPartitionPoint } from './columns.ts';
 import { TimeLimitedPattern } from './pattern.ts';
-import type { IndexedRow, IndexMatch, RowExtent, RowIndex, RowLookup } from './row-index.ts';
+import type { IndexedRow, RaftIndexMatch, RowExtent, RowIndex, RowLookup } from './row-index.ts';
 import { findMatchingRows, SEARCH_BATCH_ROWS } from './search.ts';
 
-/** The result of one `FilteredLog.scan`. It takes effect only when it is passed to `FilteredLog.add`. */
+/** The result of one `FilteredLog.scan`. It takes effect only when it is passed to `FilteredLog.applyScan`. */
 export interface FilterScanResult {
-  /** The range of positions scanned so far: [`from`, `to`). */
+  /** The range of row numbers of the full log that has been scanned so far: [`from`, `to`). */
   readonly from: number;
   readonly to: number;
-  /** The positions of new matches before (`above`) and after (`below`) the rows already in the view, nearest first. */
-  readonly above: readonly number[];
-  readonly below: readonly number[];
-  /** The truncation count when the scan started. The result is stale if the count has changed since. */
+  /** The new matches before and after the rows already in the view, as row numbers of the full log, nearest first. */
+  readonly matchesAbove: readonly number[];
+  readonly matchesBelow: readonly number[];
+  /** How often the log had been truncated when the scan started. The result is stale after a further truncation. */
   readonly truncationCount: number;
 }
 
@@ -22,17 +22,17 @@ export interface FilterScanResult {
  */
 export class FilteredLog implements RowLookup {
   /** The position at which the scan started. */
-  readonly start: number;
-  readonly #log: RowIndex;
+  readonly startPosition: number;
+  readonly #fullLog: RowIndex;
   readonly #pattern: TimeLimitedPattern;
-  /** The positions of the matches before and after `start`, nearest first. */
-  #above = createNumberColumn();
-  readonly #below = createNumberColumn();
-  /** The range of positions that has been scanned and added: [`#from`, `#to`). */
-  #from: number;
-  #to: number;
-  /** The end of the range that the latest scan has read. It can exceed `#to` until the result is added. */
-  #pendingTo: number;
+  /** The positions of the matches before and after `startPosition`, nearest first. */
+  #matchesAbove = createNumberColumn();
+  readonly #matchesBelow = createNumberColumn();
+  /** The range of positions whose scan results are in the view: [`#scannedFrom`, `#scannedTo`). */
+  #scannedFrom: number;
+  #scannedTo: number;
+  /** The end of the range that the latest scan has read. It can exceed `#scannedTo` until `applyScan` is called. */
+  #pendingScannedTo: number;
   /** The number of log truncations that removed scanned rows. */
   #truncationCount = 0;
   readonly #damagedPositions = new Set<number>();
@@ -40,39 +40,39 @@ export class FilteredLog implements RowLookup {
 
   /** Throws `usage` if `pattern` is invalid. */
   constructor(log: RowIndex, pattern: string, start: number) {
-    this.#log = log;
+    this.#fullLog = log;
     this.#pattern = new TimeLimitedPattern(pattern);
-    this.#from = Math.min(start, log.rowCount);
-    this.#to = this.#from;
-    this.#pendingTo = this.#from;
-    this.start = this.#from;
+    this.#scannedFrom = Math.min(start, log.rowCount);
+    this.#scannedTo = this.#scannedFrom;
+    this.#pendingScannedTo = this.#scannedFrom;
+    this.startPosition = this.#scannedFrom;
     log.truncateListeners.add(this.#onTruncate);
   }
 
   /** Unsubscribes from truncations of the full log. */
   close(): void {
-    this.#log.truncateListeners.delete(this.#onTruncate);
+    this.#fullLog.truncateListeners.delete(this.#onTruncate);
   }
 
   /** The fraction of the log that has been scanned, from 0 to 1. */
   get scannedFraction(): number {
-    const { rowCount } = this.#log;
-    return rowCount === 0 ? 1 : (this.#to - this.#from) / rowCount;
+    const { rowCount } = this.#fullLog;
+    return rowCount === 0 ? 1 : (this.#scannedTo - this.#scannedFrom) / rowCount;
   }
 
   get isFullyScanned(): boolean {
-    return this.#from === 0 && this.#to === this.#log.rowCount;
+    return this.#scannedFrom === 0 && this.#scannedTo === this.#fullLog.rowCount;
   }
 
   /** Scans further rows in both directions for about `limitMs`. Throws the same errors as `findNearestMatch`. */
   async scan(limitMs: number): Promise<FilterScanResult> {
     const [deadlineMs, truncationCount] = [performance.now() + limitMs, this.#truncationCount];
-    let [from, to] = [this.#from, this.#to];
+    let [from, to] = [this.#scannedFrom, this.#scannedTo];
     const above: number[] = [];
     const below: number[] = [];
     do {
-      const nextTo = Math.min(this.#log.rowCount, to + SEARCH_BATCH_ROWS);
-      this.#pendingTo = nextTo;
+      const nextTo = Math.min(this.#fullLog.rowCount, to + SEARCH_BATCH_ROWS);
+      this.#pendingScannedTo = nextTo;
       below.push(...(await this.#scanRange(to, nextTo)));
       if (this.#truncationCount !== truncationCount) break;
       to = nextTo;
@@ -82,15 +82,15 @@ export class FilteredLog implements RowLookup {
     } while (
       this.#truncationCount === truncationCount &&
       performance.now() < deadlineMs &&
-      (from > 0 || to < this.#log.rowCount)
+      (from > 0 || to < this.#fullLog.rowCount)
     );
-    return { from, to, above, below, truncationCount: truncationCount };
+    return { from, to, matchesAbove: above, matchesBelow: below, truncationCount: truncationCount };
   }
 
   /** Returns the positions of the matching and the damaged rows in [`from`, `to`). */
   async #scanRange(from: number, to: number): Promise<readonly number[]> {
-    const matching = await findMatchingRows(this.#log, this.#pattern, { from, to });
-    if (!this.#log.hasDamage(from, to)) return matching;
+    const matching = await findMatchingRows(this.#fullLog, this.#pattern, { from, to });
+    if (!this.#fullLog.hasDamage(from, to)) return matching;
     const damaged = Array.from({ length: to - from }, (_, i) => from + i).filter((position) =>
       this.#isDamaged(position),
     );
@@ -98,44 +98,49 @@ export class FilteredLog implements RowLookup {
   }
 
   #isDamaged(position: number): boolean {
-    return this.#log.hasDamage(position, position + 1);
+    return this.#fullLog.hasDamage(position, position + 1);
   }
 
   /** Adds the rows of a scan to the view. Returns how many were inserted above the existing rows. */
-  add({ from, to, above, below, truncationCount }: FilterScanResult): number {
+  applyScan({ from, to, matchesAbove, matchesBelow, truncationCount }: FilterScanResult): number {
     // The log was truncated during the scan, so discard the result. The next scan repeats the range.
     if (truncationCount !== this.#truncationCount) return 0;
-    for (const position of above) this.#above.push(position);
-    for (const position of below) this.#below.push(position);
-    for (const position of [...above, ...below])
+    for (const position of matchesAbove) this.#matchesAbove.push(position);
+    for (const position of matchesBelow) this.#matchesBelow.push(position);
+    for (const position of [...matchesAbove, ...matchesBelow])
       if (this.#isDamaged(position)) this.#damagedPositions.add(position);
-    [this.#from, this.#to] = [from, to];
-    return above.length;
+    [this.#scannedFrom, this.#scannedTo] = [from, to];
+    return matchesAbove.length;
   }
 
   /** Discards scan results from position `rowCount` on, because the log was truncated there. */
   #handleTruncation(rowCount: number): void {
-    if (rowCount >= Math.max(this.#to, this.#pendingTo)) return;
+    if (rowCount >= Math.max(this.#scannedTo, this.#pendingScannedTo)) return;
     this.#truncationCount++;
-    this.#pendingTo = rowCount;
-    if (rowCount >= this.#to) return;
+    this.#pendingScannedTo = rowCount;
+    if (rowCount >= this.#scannedTo) return;
     for (const position of this.#damagedPositions)
       if (position >= rowCount) this.#damagedPositions.delete(position);
-    if (rowCount < this.#from || (this.#above.length > 0 && this.#above.at(0) >= rowCount)) {
-      // The truncation reached the rows before `start`, so start over from the top of the log.
-      this.#above = createNumberColumn();
-      this.#from = 0;
-      this.#to = 0;
-      this.#below.truncate(0);
+    if (
+      rowCount < this.#scannedFrom ||
+      (this.#matchesAbove.length > 0 && this.#matchesAbove.at(0) >= rowCount)
+    ) {
+      // The truncation reached the rows before `startPosition`, so start over from the top of the log.
+      this.#matchesAbove = createNumberColumn();
+      this.#scannedFrom = 0;
+      this.#scannedTo = 0;
+      this.#matchesBelow.truncate(0);
       this.#damagedPositions.clear();
       return;
     }
-    this.#below.truncate(findPartitionPoint(this.#below.length, (i) => this.#below.at(i) < rowCount));
-    this.#to = rowCount;
+    this.#matchesBelow.truncate(
+      findPartitionPoint(this.#matchesBelow.length, (i) => this.#matchesBelow.at(i) < rowCount),
+    );
+    this.#scannedTo = rowCount;
   }
 
   get rowCount(): number {
-    return this.#above.length + this.#below.length;
+    return this.#matchesAbove.length + this.#matchesBelow.length;
   }
 
   get entryCount(): number {
@@ -144,7 +149,7 @@ export class FilteredLog implements RowLookup {
 
   /** The number of entries in the full log. */
   get readCount(): number {
-    return this.#log.entryCount;
+    return this.#fullLog.entryCount;
   }
 
   get skippedCount(): number {
@@ -152,19 +157,21 @@ export class FilteredLog implements RowLookup {
   }
 
   get damageCount(): number {
-    return this.#log.damageCount;
+    return this.#fullLog.damageCount;
   }
 
   get extent(): RowExtent {
-    return this.#log.extent;
+    return this.#fullLog.extent;
   }
 
   /** Returns the position of a row in the full log: -1 before the first row, and the log's row count after the last. */
   toUnfilteredRow(row: number): number {
-    const aboveCount = this.#above.length;
+    const aboveCount = this.#matchesAbove.length;
     if (row < 0) return -1;
-    if (row >= this.rowCount) return this.#log.rowCount;
-    return row < aboveCount ? this.#above.at(aboveCount - 1 - row) : this.#below.at(row - aboveCount);
+    if (row >= this.rowCount) return this.#fullLog.rowCount;
+    return row < aboveCount
+      ? this.#matchesAbove.at(aboveCount - 1 - row)
+      : this.#matchesBelow.at(row - aboveCount);
   }
 
   /** Returns the first row at or after a position of the full log, or `rowCount` if there is none. */
@@ -173,7 +180,7 @@ export class FilteredLog implements RowLookup {
   }
 
   getRow(row: number): IndexedRow {
-    return this.#log.getRow(this.toUnfilteredRow(row));
+    return this.#fullLog.getRow(this.toUnfilteredRow(row));
   }
 
   hasDamage(from: number, to: number): boolean {
@@ -181,11 +188,11 @@ export class FilteredLog implements RowLookup {
   }
 
   getTerm(row: number): bigint | undefined {
-    return this.#log.getTerm(this.toUnfilteredRow(row));
+    return this.#fullLog.getTerm(this.toUnfilteredRow(row));
   }
 
-  findRowByIndex(index: bigint): IndexMatch | undefined {
-    const match = this.#log.findRowByIndex(index);
+  findRowByIndex(index: bigint): RaftIndexMatch | undefined {
+    const match = this.#fullLog.findRowByIndex(index);
     if (match === undefined || this.rowCount === 0) return undefined;
     const row = Math.min(this.fromUnfilteredRow(match.row), this.rowCount - 1);
     return { row, isExact: match.isExact && this.toUnfilteredRow(row) === match.row };
@@ -193,7 +200,7 @@ export class FilteredLog implements RowLookup {
 
   findRowByOffset(offset: number, nearRow: number): number | undefined {
     if (this.rowCount === 0) return undefined;
-    const position = this.#log.findRowByOffset(
+    const position = this.#fullLog.findRowByOffset(
       offset,
       this.toUnfilteredRow(Math.min(nearRow, this.rowCount - 1)),
     );
@@ -201,26 +208,27 @@ export class FilteredLog implements RowLookup {
   }
 
   findNextDamage(row: number): number | undefined {
-    return this.#findShownRow(this.#log.findNextDamage(this.toUnfilteredRow(row)));
+    return this.#findRowByPosition(this.#fullLog.findNextDamage(this.toUnfilteredRow(row)));
   }
 
   findPreviousDamage(row: number): number | undefined {
-    return this.#findShownRow(this.#log.findPreviousDamage(this.toUnfilteredRow(row)));
+    return this.#findRowByPosition(this.#fullLog.findPreviousDamage(this.toUnfilteredRow(row)));
   }
 
   findNextTermChange(row: number): number | undefined {
-    const position = this.#log.findNextTermChange(this.toUnfilteredRow(row));
+    const position = this.#fullLog.findNextTermChange(this.toUnfilteredRow(row));
     const next = position === undefined ? this.rowCount : this.fromUnfilteredRow(position);
     return next < this.rowCount ? next : undefined;
   }
 
   findPreviousTermChange(row: number): number | undefined {
     if (row <= 0) return undefined;
-    const position = this.#log.findPreviousTermChange(this.toUnfilteredRow(row - 1) + 1);
+    const position = this.#fullLog.findPreviousTermChange(this.toUnfilteredRow(row - 1) + 1);
     return position === undefined ? undefined : this.fromUnfilteredRow(position);
   }
 
-  #findShownRow(position: number | undefined): number | undefined {
+  /** Returns the view's row for a position of the full log; undefined if the view does not contain it. */
+  #findRowByPosition(position: number | undefined): number | undefined {
     const row = position === undefined ? this.rowCount : this.fromUnfilteredRow(position);
     return this.toUnfilteredRow(row) === position ? row : undefined;
   }

@@ -1,17 +1,17 @@
 import { RaftError } from '../../lib/errors.ts';
-import { decodeEntryPayload, getPayloadTime } from '../entry/payload.ts';
+import { decodeEntryPayload, getPayloadTimeMs } from '../entry/payload.ts';
 import { createLogSource } from '../source/create-source.ts';
 import type { LogLocation } from '../source/locate.ts';
 import { decodeRowEntry, readEntryExcerpts } from './row-content.ts';
 import type { RowLookup } from './row-index.ts';
 
-export interface TimeRequest {
+export interface TimeSearchRequest {
   /**
    * Returns the time to search for, in Unix milliseconds. `nearMs` is the time of the selected entry, if known; it
    * supplies the date for an input such as `14:05`.
    */
   readonly resolveTimeMs: (nearMs: number | undefined) => number;
-  /** The selected row. */
+  /** The row under the cursor. Its time is passed to `resolveTimeMs`. */
   readonly fromRow: number;
 }
 
@@ -27,26 +27,26 @@ const PROBE_ROWS_MAX = 1_000;
 
 const ESTIMATED_TIME_NOTE = 'These entries have no times. This is the first one that can be from then.';
 
-interface TimedRow {
+interface TimestampedRow {
   readonly row: number;
   readonly timeMs: number;
 }
 
 /**
- * Finds the first row written at or after a time; undefined if there is none yet. This is a binary search, so if
- * timestamps go backwards it finds any one of the rows at which they cross that time. Errors: `usage` if the log has
- * no time information; `not-permitted`, `disk-failed`.
+ * Finds the first row written at or after a time; undefined if there is none yet. This is a binary search, so it may
+ * miss the first such row if timestamps are out of order. Errors: `usage` if the log has no time information;
+ * `not-permitted`, `disk-failed`.
  */
 export async function findRowByTime(
   location: LogLocation,
   log: RowLookup,
-  { resolveTimeMs: resolveTimeMs, fromRow }: TimeRequest,
+  { resolveTimeMs: resolveTimeMs, fromRow }: TimeSearchRequest,
   signal: AbortSignal,
 ): Promise<TimeMatch | undefined> {
   const estimatedTimes = await createLogSource(location).estimateTimes();
-  // Estimates exist only for logs without timestamps, so this log's entries have their own.
+  // There are no estimates if the entries carry their own timestamps, so search those.
   if (estimatedTimes === undefined) {
-    const selectedTime = await findTimedRow(
+    const selectedTime = await findFirstTimestampedRow(
       log,
       fromRow,
       Math.min(log.rowCount, fromRow + PROBE_ROWS_MAX),
@@ -55,13 +55,16 @@ export async function findRowByTime(
     const row = await findFirstRowSince(log, resolveTimeMs(selectedTime?.timeMs), signal);
     return row === undefined ? undefined : { row };
   }
-  if (!estimatedTimes.hasHints) throw createNoTimesError();
+  if (!estimatedTimes.hasHints) throw createNoTimestampsError();
   const selectedRow = fromRow < log.rowCount ? log.getRow(fromRow) : undefined;
   const selectedTime =
     selectedRow?.type === 'entry' ? estimatedTimes.estimateTime(selectedRow.index) : undefined;
-  const { from } = estimatedTimes.findRange(resolveTimeMs(selectedTime?.timeMs), Number.POSITIVE_INFINITY);
-  const match = from > log.extent.index ? undefined : log.findRowByIndex(from);
-  return match && { row: match.row, note: ESTIMATED_TIME_NOTE };
+  const { from: firstIndex } = estimatedTimes.findIndexRange(
+    resolveTimeMs(selectedTime?.timeMs),
+    Number.POSITIVE_INFINITY,
+  );
+  const indexMatch = firstIndex > log.extent.index ? undefined : log.findRowByIndex(firstIndex);
+  return indexMatch && { row: indexMatch.row, note: ESTIMATED_TIME_NOTE };
 }
 
 async function findFirstRowSince(
@@ -70,30 +73,30 @@ async function findFirstRowSince(
   signal: AbortSignal,
 ): Promise<number | undefined> {
   let [low, high] = [0, log.rowCount];
-  let first: number | undefined;
-  let hasTimes = false;
+  let firstMatchingRow: number | undefined;
+  let hasSeenTimestamp = false;
   while (low < high && !signal.aborted) {
     const middle = Math.floor((low + high) / 2);
-    const timed = await findTimedRow(log, middle, high, signal);
-    hasTimes ||= timed !== undefined;
-    if (timed !== undefined && timed.timeMs < timeMs) {
-      low = timed.row + 1;
+    const probe = await findFirstTimestampedRow(log, middle, high, signal);
+    hasSeenTimestamp ||= probe !== undefined;
+    if (probe !== undefined && probe.timeMs < timeMs) {
+      low = probe.row + 1;
     } else {
-      first = timed?.row ?? first;
+      firstMatchingRow = probe?.row ?? firstMatchingRow;
       high = middle;
     }
   }
-  if (!hasTimes && !signal.aborted && log.rowCount > 0) throw createNoTimesError();
-  return first;
+  if (!hasSeenTimestamp && !signal.aborted && log.rowCount > 0) throw createNoTimestampsError();
+  return firstMatchingRow;
 }
 
 /** Finds the first entry with a timestamp in the rows [`from`, `to`). */
-async function findTimedRow(
+async function findFirstTimestampedRow(
   log: RowLookup,
   from: number,
   to: number,
   signal: AbortSignal,
-): Promise<TimedRow | undefined> {
+): Promise<TimestampedRow | undefined> {
   let batchRows = PROBE_ROWS_MIN;
   for (
     let nextRow = from;
@@ -105,13 +108,13 @@ async function findTimedRow(
     nextRow += rows.length;
     for await (const excerpt of readEntryExcerpts(rows)) {
       const entry = decodeRowEntry(excerpt);
-      const timeMs = entry && getPayloadTime(decodeEntryPayload(entry));
+      const timeMs = entry && getPayloadTimeMs(decodeEntryPayload(entry));
       if (timeMs !== undefined) return { row: start + rows.indexOf(excerpt.row), timeMs };
     }
   }
   return undefined;
 }
 
-function createNoTimesError(): RaftError {
+function createNoTimestampsError(): RaftError {
   return new RaftError('usage', 'Nothing in this log says when its entries were written.');
 }

@@ -8,7 +8,7 @@ import { BatchCrcChecker } from '../../logfmt/batch-crc.ts';
 import { decodeFrameUnchecked, FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import { type ScanVisitor, scanLog } from '../../logfmt/scan.ts';
 import { type Selection, Selector } from '../entry/selection.ts';
-import { applyCommitHint, findMissingCommitted } from '../source/commit-hint.ts';
+import { escalateTornTail, findMissingCommittedEntries } from '../source/commit-hint.ts';
 import { readFrameHeader } from '../source/frame-header.ts';
 import { type LogLocation, listSegmentsFrom, type SegmentFile } from '../source/locate.ts';
 import { LogFile } from '../source/log-file.ts';
@@ -19,16 +19,16 @@ import {
   type Continuity,
   isUnfinishedTail,
   type ReadOptions,
-  readSegmentHint,
+  readRequiredLastIndex,
 } from '../source/read-log.ts';
 import { RowIndex } from './row-index.ts';
 
-export interface IndexOptions extends ReadOptions {
+export interface IndexerOptions extends ReadOptions {
   /** The entries that become rows. Default: all. `Selector` decides which damage is included. */
   readonly selection?: Selection;
 }
 
-export interface IndexProgress {
+export interface IndexerProgress {
   readonly doneBytes: number;
   readonly totalBytes: number;
 }
@@ -36,18 +36,18 @@ export interface IndexProgress {
 export interface UpdateOptions {
   readonly signal?: AbortSignal;
   /** Called after each chunk. The next chunk is not read until the promise resolves. */
-  readonly onProgress?: (progress: IndexProgress) => Promise<void>;
+  readonly onProgress?: (progress: IndexerProgress) => Promise<void>;
 }
 
 /** Keeps the `RowIndex` of a log up to date. */
 export interface Indexer {
-  readonly index: RowIndex;
+  readonly rows: RowIndex;
   /** Indexes new data and returns whether there was any. Errors: `no-such-file`, `not-permitted`, `disk-failed`. */
   update(options?: UpdateOptions): Promise<boolean>;
 }
 
 /** The indexer's state after the last valid entry. When the file changes, scanning resumes from here. */
-interface Checkpoint {
+interface ScanCheckpoint {
   /** The end offset of the last valid entry; 0 if the segment has none. */
   readonly endOffset: number;
   readonly rowCount: number;
@@ -59,7 +59,7 @@ interface Checkpoint {
   readonly lastEntryOffset: number | undefined;
 }
 
-const EMPTY_CHECKPOINT: Checkpoint = {
+const EMPTY_CHECKPOINT: ScanCheckpoint = {
   endOffset: 0,
   rowCount: 0,
   skippedCount: 0,
@@ -69,8 +69,8 @@ const EMPTY_CHECKPOINT: Checkpoint = {
 
 /** Indexes a native log, and updates the rows when the log grows, gains a segment or is truncated by its node. */
 export class LogIndexer implements Indexer {
-  readonly index = new RowIndex();
-  readonly #options: IndexOptions;
+  readonly rows = new RowIndex();
+  readonly #options: IndexerOptions;
   readonly #crcChecker = BatchCrcChecker.create();
   #location: LogLocation;
   #selector: Selector | undefined;
@@ -81,33 +81,33 @@ export class LogIndexer implements Indexer {
    * The path, size and modification time of the last scanned file, and whether it was the last segment. Used to skip
    * an unchanged file.
    */
-  #scannedFileStamp = '';
-  /** Whether the scan has passed the end of the selected index range. */
-  #isPastRange = false;
+  #scannedFileFingerprint = '';
+  /** Whether the scan has passed the last Raft index that the selection includes. */
+  #isPastSelection = false;
 
-  constructor(location: LogLocation, options: IndexOptions = {}) {
+  constructor(location: LogLocation, options: IndexerOptions = {}) {
     this.#options = options;
     this.#location = options.selection?.skipEarlierSegments(location) ?? location;
     this.#reset();
   }
 
   async update({ signal, onProgress }: UpdateOptions = {}): Promise<boolean> {
-    if (this.#isPastRange) return false;
+    if (this.#isPastSelection) return false;
     await this.#refreshSegments();
     if (await this.#wasTruncated()) this.#reset();
-    const sizes: number[] = [];
-    for (const { path } of this.#location.segments) sizes.push(await readFileSize(path));
-    const onBytes = async (bytes: number) => {
-      const doneBytes = sum(sizes.slice(0, this.#segmentNumber)) + bytes;
-      await onProgress?.({ doneBytes, totalBytes: Math.max(doneBytes, sum(sizes)) });
+    const segmentSizes: number[] = [];
+    for (const { path } of this.#location.segments) segmentSizes.push(await readFileSize(path));
+    const onBytesScanned = async (bytes: number) => {
+      const doneBytes = sum(segmentSizes.slice(0, this.#segmentNumber)) + bytes;
+      await onProgress?.({ doneBytes, totalBytes: Math.max(doneBytes, sum(segmentSizes)) });
     };
     let isChanged = false;
     for (;;) {
-      if (await this.#updateSegment(onBytes, signal)) isChanged = true;
-      const isLast = this.#segmentNumber + 1 >= this.#location.segments.length;
-      if (isLast || this.#isPastRange || signal?.aborted === true) return isChanged;
+      if (await this.#scanCurrentSegment(onBytesScanned, signal)) isChanged = true;
+      const isLastSegment = this.#segmentNumber + 1 >= this.#location.segments.length;
+      if (isLastSegment || this.#isPastSelection || signal?.aborted === true) return isChanged;
       this.#segmentNumber++;
-      const { rowCount, skippedCount } = this.index;
+      const { rowCount, skippedCount } = this.rows;
       this.#checkpoint = {
         ...this.#checkpoint,
         endOffset: 0,
@@ -119,24 +119,23 @@ export class LogIndexer implements Indexer {
   }
 
   /** Scans the current segment from the checkpoint. Returns false if the file has not changed. */
-  async #updateSegment(
-    onBytes: (bytes: number) => Promise<void>,
+  async #scanCurrentSegment(
+    onBytesScanned: (bytes: number) => Promise<void>,
     signal: AbortSignal | undefined,
   ): Promise<boolean> {
-    const segment = this.#segment;
+    const segment = this.#currentSegment;
     const { endOffset: startOffset, rowCount, skippedCount, continuity } = this.#checkpoint;
-    // The commit hint is an index that the log must reach. Ignore an unreadable one: only `raft log verify` has to
-    // report it.
-    const commitHint = await readSegmentHint(this.#location, segment).catch(() => 0n);
+    // If the commit hint is unreadable, require no index: only `raft log verify` has to report that.
+    const requiredLastIndex = await readRequiredLastIndex(this.#location, segment).catch(() => 0n);
     const scanOptions = buildScanOptions(this.#location, segment, continuity);
     await using file = await LogFile.open(segment.path);
-    const { bytes, modifiedMs } = await file.readSizeAndMtime();
-    const fileStamp = `${segment.path} ${scanOptions.segmentPosition} ${bytes} ${modifiedMs}`;
-    if (fileStamp === this.#scannedFileStamp) return false;
-    this.index.truncate(rowCount, skippedCount);
-    this.index.startSegment(segment);
+    const { bytes, modifiedAtMs } = await file.readSizeAndMtime();
+    const fileFingerprint = `${segment.path} ${scanOptions.segmentPosition} ${bytes} ${modifiedAtMs}`;
+    if (fileFingerprint === this.#scannedFileFingerprint) return false;
+    this.rows.truncate(rowCount, skippedCount);
+    this.rows.startSegment(segment);
     const lastEntry = { offset: 0, end: 0, rowCount };
-    const visitor = this.#createVisitor(lastEntry, commitHint);
+    const visitor = this.#createVisitor(lastEntry, requiredLastIndex);
     const scan = scanLog(
       { ...scanOptions, batchChecker: this.#crcChecker, startOffset, fileBytes: bytes },
       visitor,
@@ -145,52 +144,57 @@ export class LogIndexer implements Indexer {
     while (!step.done) {
       const { position, length } = step.value;
       step = scan.next(await file.read(position, length));
-      await onBytes(position + Math.min(length, SCAN_CHUNK_BYTES));
-      if (this.#isPastRange || signal?.aborted === true) return true;
+      await onBytesScanned(position + Math.min(length, SCAN_CHUNK_BYTES));
+      if (this.#isPastSelection || signal?.aborted === true) return true;
     }
     if (step.value.last !== undefined)
       this.#checkpoint = {
         endOffset: lastEntry.end,
         rowCount: lastEntry.rowCount,
-        skippedCount: this.index.skippedCount,
+        skippedCount: this.rows.skippedCount,
         continuity: advanceContinuity(continuity, step.value),
         lastEntryOffset: lastEntry.offset,
       };
-    const missingEntriesProblem = findMissingCommitted(step.value, scanOptions.firstIndex, commitHint);
+    const missingEntriesProblem = findMissingCommittedEntries(
+      step.value,
+      scanOptions.firstIndex,
+      requiredLastIndex,
+    );
     if (missingEntriesProblem !== undefined) visitor.problem(missingEntriesProblem);
-    this.#scannedFileStamp = fileStamp;
+    this.#scannedFileFingerprint = fileFingerprint;
     return true;
   }
 
   /** Creates a scan visitor that adds rows and records the last valid entry in `lastEntry`. */
   #createVisitor(
     lastEntry: { offset: number; end: number; rowCount: number },
-    commitHint: bigint,
+    requiredLastIndex: bigint,
   ): Required<ScanVisitor> {
     return {
-      frame: (offset, index, term, size, bytes, frameStart) => {
-        if (this.#isPastRange) return;
+      frame: (offset, index, term, commandBytes, chunk, frameStart) => {
+        if (this.#isPastSelection) return;
         const decision = this.#selector?.evaluate({
           type: 'entry',
-          frame: decodeFrameUnchecked(bytes, frameStart, offset),
+          frame: decodeFrameUnchecked(chunk, frameStart, offset),
         });
-        this.#isPastRange = decision?.shouldStop === true;
-        if (decision?.isShown !== false) this.index.addEntry(offset, index, term, bytes, frameStart);
-        else if (!this.#isPastRange) this.index.skipEntry();
+        this.#isPastSelection = decision?.shouldStop === true;
+        if (decision?.isShown !== false) this.rows.addEntry(offset, index, term, chunk, frameStart);
+        else if (!this.#isPastSelection) this.rows.skipEntry();
         lastEntry.offset = offset;
-        lastEntry.end = offset + FRAME_HEADER_BYTES + size;
-        lastEntry.rowCount = this.index.rowCount;
+        lastEntry.end = offset + FRAME_HEADER_BYTES + commandBytes;
+        lastEntry.rowCount = this.rows.rowCount;
       },
       problem: (rawProblem) => {
-        const problem = applyCommitHint(rawProblem, commitHint);
-        if (this.#isPastRange || (this.#options.writer === 'running' && isUnfinishedTail(problem))) return;
+        const problem = escalateTornTail(rawProblem, requiredLastIndex);
+        if (this.#isPastSelection || (this.#options.writer === 'running' && isUnfinishedTail(problem)))
+          return;
         if (this.#selector?.evaluate({ type: 'problem', problem }).isShown !== false)
-          this.index.addDamage(problem);
+          this.rows.addDamage(problem);
       },
     };
   }
 
-  get #segment(): SegmentFile {
+  get #currentSegment(): SegmentFile {
     return requirePresent(this.#location.segments[this.#segmentNumber], 'the segment that is indexed');
   }
 
@@ -212,9 +216,9 @@ export class LogIndexer implements Indexer {
   }
 
   #reset(): void {
-    this.index.truncate(0, 0);
+    this.rows.truncate(0, 0);
     this.#segmentNumber = 0;
-    this.#scannedFileStamp = '';
+    this.#scannedFileFingerprint = '';
     this.#checkpoint = EMPTY_CHECKPOINT;
     const { selection } = this.#options;
     this.#selector = selection === undefined ? undefined : new Selector(selection, this.#location);
@@ -224,7 +228,7 @@ export class LogIndexer implements Indexer {
   async #wasTruncated(): Promise<boolean> {
     const { lastEntryOffset, continuity } = this.#checkpoint;
     if (lastEntryOffset === undefined || continuity.firstIndex === undefined) return false;
-    const header = await readFrameHeader(this.#segment, lastEntryOffset);
+    const header = await readFrameHeader(this.#currentSegment, lastEntryOffset);
     return header?.index !== continuity.firstIndex - 1n || header.term !== continuity.previousTerm;
   }
 }

@@ -33,14 +33,14 @@ export class TimeLimitedPattern {
     }
   }
 
-  /** Returns the positions of the items with at least one matching text. Throws `usage` after `limitMs`. */
-  findMatching(items: readonly (readonly string[])[], limitMs: number): readonly number[] {
-    return this.#run(FIND_MATCHING_SCRIPT, items, limitMs);
+  /** Returns the positions of the items with at least one matching text. Throws `usage` after `timeoutMs`. */
+  findMatchingItems(items: readonly (readonly string[])[], timeoutMs: number): readonly number[] {
+    return this.#run(FIND_MATCHING_SCRIPT, items, timeoutMs);
   }
 
-  /** Returns all matches in each text. Throws `usage` after `limitMs`. */
-  findRanges(items: readonly string[], limitMs: number): readonly (readonly MatchRange[])[] {
-    return this.#run(FIND_RANGES_SCRIPT, items, limitMs);
+  /** Returns all matches in each text. Throws `usage` after `timeoutMs`. */
+  findMatchRanges(items: readonly string[], timeoutMs: number): readonly (readonly MatchRange[])[] {
+    return this.#run(FIND_RANGES_SCRIPT, items, timeoutMs);
   }
 
   #run<Result>(script: Script, items: unknown, timeoutMs: number): Result {

@@ -7,7 +7,7 @@ import { EXCERPT_BYTES_MAX, FRAME_COMMAND_BYTES_MAX } from '../../lib/limits.ts'
 import { decodeFrame, FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import type { PayloadKind } from '../../raft/model/entry.ts';
 import { formatEntrySummary } from '../entry/entry-summary.ts';
-import { decodeEntryPayload, getPayloadKind, getPayloadTime } from '../entry/payload.ts';
+import { decodeEntryPayload, getPayloadKind, getPayloadTimeMs } from '../entry/payload.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
 import { decodeFrameHeader } from '../source/frame-header.ts';
 import type { SegmentFile } from '../source/locate.ts';
@@ -15,7 +15,7 @@ import { readBytes } from '../source/log-file.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { IndexedEntry, IndexedRow, RecordLocation } from './row-index.ts';
 
-/** The columns that the inspector's list shows for an entry, besides its position. */
+/** The data that the inspector's list shows for an entry, besides its index and term. */
 export interface EntryRowContent {
   readonly type: 'entry';
   readonly row: IndexedEntry;
@@ -37,7 +37,7 @@ export type RowContent = EntryRowContent | StaleRowContent;
 export interface RowBytes<Row extends IndexedRow = IndexedRow> {
   readonly row: Row;
   readonly bytes: Uint8Array;
-  /** For a command that spans several entries: the records of the earlier ones (`row.earlierParts`). */
+  /** For the last entry of a command that spans several entries: the records of the preceding entries. */
   readonly earlierRecords?: readonly Uint8Array[];
 }
 
@@ -51,11 +51,11 @@ export const ROW_PREVIEW_CHARACTERS_MAX = 400;
 export async function readRowContents(
   rows: readonly IndexedRow[],
   secrets: SecretMasker,
-  previewMax = ROW_PREVIEW_CHARACTERS_MAX,
+  previewCharactersMax = ROW_PREVIEW_CHARACTERS_MAX,
 ): Promise<readonly RowContent[]> {
   const contents: RowContent[] = [];
   for await (const rowBytes of readEntryExcerpts(rows))
-    contents.push(buildRowContent(rowBytes, secrets, previewMax));
+    contents.push(buildRowContent(rowBytes, secrets, previewCharactersMax));
   return contents;
 }
 
@@ -81,7 +81,7 @@ export async function* readEntryExcerpts(
     yield {
       row,
       bytes: bytes.subarray(0, getExcerptLength(row.segment, bytes)),
-      ...(await readEarlierParts(row)),
+      ...(await readEarlierRecords(row)),
     };
   }
 }
@@ -91,10 +91,10 @@ export async function readRowBytes(row: IndexedRow): Promise<RowBytes> {
   const { segment, offset } = row;
   if (row.type === 'damage')
     return { row, bytes: await readBytes(segment.path, offset, Math.min(row.length, EXCERPT_BYTES_MAX)) };
-  return { row, bytes: await readRecord(row), ...(await readEarlierParts(row)) };
+  return { row, bytes: await readRecord(row), ...(await readEarlierRecords(row)) };
 }
 
-async function readEarlierParts({ earlierParts }: IndexedEntry): Promise<Pick<RowBytes, 'earlierRecords'>> {
+async function readEarlierRecords({ earlierParts }: IndexedEntry): Promise<Pick<RowBytes, 'earlierRecords'>> {
   return earlierParts === undefined
     ? {}
     : { earlierRecords: await Promise.all(earlierParts.map(readRecord)) };
@@ -175,7 +175,7 @@ function getRecordLength({ format }: SegmentFile, bytes: Uint8Array): number {
 function buildRowContent(
   rowBytes: RowBytes<IndexedEntry>,
   secrets: SecretMasker,
-  previewMax: number,
+  previewCharactersMax: number,
 ): RowContent {
   const { row } = rowBytes;
   const entry = decodeRowEntry(rowBytes);
@@ -186,9 +186,9 @@ function buildRowContent(
     type: 'entry',
     row,
     kind: getPayloadKind(payload),
-    timeMs: getPayloadTime(payload),
+    timeMs: getPayloadTimeMs(payload),
     size,
     crc,
-    preview: formatEntrySummary(payload, previewMax),
+    preview: formatEntrySummary(payload, previewCharactersMax),
   };
 }

@@ -37,7 +37,7 @@ export interface IndexedDamage {
   readonly fatal: boolean;
 }
 
-export interface IndexMatch {
+export interface RaftIndexMatch {
   readonly row: number;
   /** False if the log does not contain the index; `row` is then the nearest row. */
   readonly isExact: boolean;
@@ -60,7 +60,7 @@ export type RowLookup = Omit<
   | 'truncateListeners'
 >;
 
-interface SegmentRows {
+interface SegmentStart {
   readonly segment: SegmentFile;
   readonly firstRow: number;
 }
@@ -77,16 +77,16 @@ interface DamagedRow {
 export class RowIndex {
   readonly #offsets = createNumberColumn();
   /** The Raft index of each row. A damaged row repeats the preceding index, so that binary search still works. */
-  readonly #indexes = new Column<bigint>((length) => new BigUint64Array(length));
+  readonly #raftIndexes = new Column<bigint>((length) => new BigUint64Array(length));
   /** Whether every index is higher than the preceding one, which allows binary search. */
   #areIndexesAscending = true;
   readonly #terms = new RunLengthColumn();
   #damages: DamagedRow[] = [];
   /** The damage that is counted and that searches find: everything except the zeros of preallocated file space. */
-  #realDamages: DamagedRow[] = [];
-  #segments: SegmentRows[] = [];
+  #reportedDamages: DamagedRow[] = [];
+  #segments: SegmentStart[] = [];
   readonly #overwrites = new OverwriteTracker();
-  #offsetMax = 0;
+  #largestOffset = 0;
   /** Whether the entries of each segment are in the order of their offsets. */
   #areOffsetsAscending = true;
   /** The offset of the last row in the current segment; 0 if the segment has no rows. */
@@ -117,13 +117,13 @@ export class RowIndex {
   }
 
   get damageCount(): number {
-    return this.#realDamages.length;
+    return this.#reportedDamages.length;
   }
 
   get extent(): RowExtent {
     const last = this.rowCount - 1;
     if (last < 0) return { offset: 0, index: 0n, term: 0n };
-    return { offset: this.#offsetMax, index: this.#indexes.at(last), term: this.getTerm(last) ?? 0n };
+    return { offset: this.#largestOffset, index: this.#raftIndexes.at(last), term: this.getTerm(last) ?? 0n };
   }
 
   /** Assigns all rows that are added from here on to `segment`. */
@@ -139,7 +139,7 @@ export class RowIndex {
    */
   addEntry(offset: number, index: number, term: number, bytes: Uint8Array, frameStart: number): void {
     const areSafeIntegers = index <= Number.MAX_SAFE_INTEGER && term <= Number.MAX_SAFE_INTEGER;
-    this.#add(
+    this.#addEntryRow(
       offset,
       areSafeIntegers
         ? { index: BigInt(index), term: BigInt(term) }
@@ -157,15 +157,15 @@ export class RowIndex {
   ): void {
     this.#overwrites.observe(this.rowCount, entry.index);
     if (isShown && earlierParts !== undefined) this.#earlierParts.set(this.rowCount, earlierParts);
-    if (isShown) this.#add(entry.offset, entry);
+    if (isShown) this.#addEntryRow(entry.offset, entry);
     else this.skipEntry();
   }
 
-  #add(offset: number, position: Position): void {
+  #addEntryRow(offset: number, position: Position): void {
     const row = this.rowCount;
-    this.#areIndexesAscending &&= row === 0 || position.index > this.#indexes.at(row - 1);
-    const runCount = this.#terms.length;
-    if (runCount === 0 || this.#terms.getValue(runCount - 1) !== position.term)
+    this.#areIndexesAscending &&= row === 0 || position.index > this.#raftIndexes.at(row - 1);
+    const runCount = this.#terms.runCount;
+    if (runCount === 0 || this.#terms.getRunValue(runCount - 1) !== position.term)
       this.#terms.startRun(row, position.term);
     this.#addRow(offset, position.index);
   }
@@ -176,12 +176,12 @@ export class RowIndex {
   }
 
   addDamage(problem: Problem): void {
-    const isDescribed = this.#damages.length < DAMAGES_DESCRIBED_MAX;
-    const detail = isDescribed ? problem.detail : 'there is too much damage to describe each place';
+    const shouldKeepDetail = this.#damages.length < DAMAGES_DESCRIBED_MAX;
+    const detail = shouldKeepDetail ? problem.detail : 'there is too much damage to describe each place';
     const damage = { row: this.rowCount, problem: { ...problem, detail } };
     this.#damages.push(damage);
-    if (!isPreallocated(problem)) this.#realDamages.push(damage);
-    this.#addRow(problem.offset, damage.row === 0 ? 0n : this.#indexes.at(damage.row - 1));
+    if (!isPreallocated(problem)) this.#reportedDamages.push(damage);
+    this.#addRow(problem.offset, damage.row === 0 ? 0n : this.#raftIndexes.at(damage.row - 1));
   }
 
   /**
@@ -190,10 +190,10 @@ export class RowIndex {
   truncate(rowCount: number, skippedCount: number): void {
     for (const listener of this.truncateListeners) listener(rowCount);
     this.#offsets.truncate(rowCount);
-    this.#indexes.truncate(rowCount);
+    this.#raftIndexes.truncate(rowCount);
     this.#terms.truncate(rowCount);
     this.#damages = this.#damages.filter(({ row }) => row < rowCount);
-    this.#realDamages = this.#realDamages.filter(({ row }) => row < rowCount);
+    this.#reportedDamages = this.#reportedDamages.filter(({ row }) => row < rowCount);
     this.#segments = this.#segments.filter(({ firstRow }) => firstRow < rowCount);
     for (const row of this.#earlierParts.keys()) if (row >= rowCount) this.#earlierParts.delete(row);
     this.#skippedCount = skippedCount;
@@ -219,7 +219,7 @@ export class RowIndex {
     }
     const term = requirePresent(this.getTerm(row), 'the term of an entry');
     const offset = this.#offsets.at(row);
-    const index = this.#indexes.at(row);
+    const index = this.#raftIndexes.at(row);
     const isOverwritten = this.#overwrites.isOverwritten(row, index);
     const earlierParts = this.#earlierParts.get(row);
     return {
@@ -241,21 +241,21 @@ export class RowIndex {
   /** Returns the term of a row. A damaged row has the term of the preceding entry, or undefined if there is none. */
   getTerm(row: number): bigint | undefined {
     const termRun = this.#terms.findRun(row);
-    return termRun < 0 ? undefined : this.#terms.getValue(termRun);
+    return termRun < 0 ? undefined : this.#terms.getRunValue(termRun);
   }
 
   /**
-   * Finds the row of a Raft index. If the index is missing, returns the damaged row where it would be, else the next
-   * higher entry, else the last row. Returns undefined if there are no rows.
+   * Finds the row of a Raft index. If the index is missing, returns the first of these that exists: the damaged row
+   * where it would be, the entry with the next higher index, the last row. Returns undefined if there are no rows.
    */
-  findRowByIndex(index: bigint): IndexMatch | undefined {
+  findRowByIndex(index: bigint): RaftIndexMatch | undefined {
     if (this.rowCount === 0) return undefined;
     const exactRow = this.#areIndexesAscending ? undefined : this.#scanForIndex(index);
     if (exactRow !== undefined) return { row: exactRow, isExact: true };
-    const row = findPartitionPoint(this.rowCount, (each) => this.#indexes.at(each) < index);
-    if (row < this.rowCount && this.#indexes.at(row) === index && !this.#isDamage(row))
+    const row = findPartitionPoint(this.rowCount, (each) => this.#raftIndexes.at(each) < index);
+    if (row < this.rowCount && this.#raftIndexes.at(row) === index && !this.#isDamagedRow(row))
       return { row, isExact: true };
-    const isInDamage = row > 0 && this.#isDamage(row - 1);
+    const isInDamage = row > 0 && this.#isDamagedRow(row - 1);
     return { row: isInDamage ? row - 1 : Math.min(row, this.rowCount - 1), isExact: false };
   }
 
@@ -264,64 +264,65 @@ export class RowIndex {
     if (this.rowCount === 0) return undefined;
     const segmentNumber = this.#findSegmentNumber(nearRow);
     if (!this.#areOffsetsAscending) return this.#scanForOffset(offset);
-    const first = this.#segments[segmentNumber]?.firstRow ?? 0;
-    const end = this.#segments[segmentNumber + 1]?.firstRow ?? this.rowCount;
-    const after = first + findPartitionPoint(end - first, (i) => this.#offsets.at(first + i) <= offset);
-    return Math.max(first, after - 1);
+    const firstRow = this.#segments[segmentNumber]?.firstRow ?? 0;
+    const endRow = this.#segments[segmentNumber + 1]?.firstRow ?? this.rowCount;
+    const rowAfterOffset =
+      firstRow + findPartitionPoint(endRow - firstRow, (i) => this.#offsets.at(firstRow + i) <= offset);
+    return Math.max(firstRow, rowAfterOffset - 1);
   }
 
   findNextDamage(row: number): number | undefined {
-    return this.#realDamages[countDamagesBefore(this.#realDamages, row + 1)]?.row;
+    return this.#reportedDamages[countDamagesBefore(this.#reportedDamages, row + 1)]?.row;
   }
 
   findPreviousDamage(row: number): number | undefined {
-    return this.#realDamages[countDamagesBefore(this.#realDamages, row) - 1]?.row;
+    return this.#reportedDamages[countDamagesBefore(this.#reportedDamages, row) - 1]?.row;
   }
 
   /** Finds the next row that starts a new term. */
   findNextTermChange(row: number): number | undefined {
     const termRun = this.#terms.findRun(row) + 1;
-    return termRun < this.#terms.length ? this.#terms.getFirstRow(termRun) : undefined;
+    return termRun < this.#terms.runCount ? this.#terms.getRunStartRow(termRun) : undefined;
   }
 
   findPreviousTermChange(row: number): number | undefined {
     const termRun = this.#terms.findRun(row - 1);
-    return termRun >= 0 ? this.#terms.getFirstRow(termRun) : undefined;
+    return termRun >= 0 ? this.#terms.getRunStartRow(termRun) : undefined;
   }
 
   #addRow(offset: number, index: bigint): void {
     this.#areOffsetsAscending &&= offset >= this.#lastOffset;
     this.#lastOffset = offset;
     this.#offsets.push(offset);
-    this.#indexes.push(index);
-    this.#offsetMax = Math.max(this.#offsetMax, offset);
+    this.#raftIndexes.push(index);
+    this.#largestOffset = Math.max(this.#largestOffset, offset);
   }
 
   /**
-   * Finds the row with the highest offset up to `offset` by linear search, for files whose entries are not in offset
-   * order.
+   * Finds the row that starts closest before or at `offset`. This linear search is for files whose entries are not in
+   * offset order.
    */
   #scanForOffset(offset: number): number {
-    let nearest = 0;
+    let nearestRow = 0;
     let nearestOffset = -1;
     for (let row = 0; row < this.rowCount; row++) {
       const rowOffset = this.#offsets.at(row);
-      if (rowOffset <= offset && rowOffset > nearestOffset) [nearest, nearestOffset] = [row, rowOffset];
+      if (rowOffset <= offset && rowOffset > nearestOffset) [nearestRow, nearestOffset] = [row, rowOffset];
     }
-    return nearest;
+    return nearestRow;
   }
 
-  #isDamage(row: number): boolean {
+  #isDamagedRow(row: number): boolean {
     return this.#damages[countDamagesBefore(this.#damages, row)]?.row === row;
   }
 
   /**
-   * Finds the entry with this index that has not been overwritten, by linear search, for logs whose indexes are not
+   * Finds the row of a Raft index, ignoring overwritten entries. This linear search is for logs whose indexes are not
    * ascending.
    */
   #scanForIndex(index: bigint): number | undefined {
     for (let row = 0; row < this.rowCount; row++) {
-      const isFound = this.#indexes.at(row) === index && !this.#isDamage(row);
+      const isFound = this.#raftIndexes.at(row) === index && !this.#isDamagedRow(row);
       if (isFound && !this.#overwrites.isOverwritten(row, index)) return row;
     }
     return undefined;

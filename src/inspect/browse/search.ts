@@ -54,16 +54,18 @@ export async function findMatchingRows(
   const rows = Array.from({ length: to - from }, (_, i) => log.getRow(from + i));
   const rowNumbers = new Map(rows.map((row, i) => [row, from + i]));
   const entryRowNumbers: number[] = [];
-  const texts: (readonly string[])[] = [];
+  const textsPerEntry: (readonly string[])[] = [];
   for await (const excerpt of readEntryExcerpts(rows)) {
     // The entry may have been replaced since the log was indexed.
     const entry = decodeRowEntry(excerpt);
     const rowNumber = rowNumbers.get(excerpt.row);
     if (entry === undefined || rowNumber === undefined) continue;
     entryRowNumbers.push(rowNumber);
-    texts.push(
+    textsPerEntry.push(
       listSearchableTexts(decodeEntryPayload(entry)).map((text) => text.slice(0, SEARCH_TEXT_CHARACTERS_MAX)),
     );
   }
-  return pattern.findMatching(texts, SEARCH_STEP_MS_MAX).flatMap((i) => entryRowNumbers[i] ?? []);
+  return pattern
+    .findMatchingItems(textsPerEntry, SEARCH_STEP_MS_MAX)
+    .flatMap((i) => entryRowNumbers[i] ?? []);
 }

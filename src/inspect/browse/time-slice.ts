@@ -3,11 +3,11 @@ const SLICE_MS = 8;
 
 /** Splits a long computation into short slices, so that key presses and other events are handled in between. */
 export class TimeSlice {
-  #startMs = performance.now();
+  #startedAtMs = performance.now();
 
   /** Whether the current slice is used up and the caller should yield. */
   get isExpired(): boolean {
-    return performance.now() - this.#startMs >= SLICE_MS;
+    return performance.now() - this.#startedAtMs >= SLICE_MS;
   }
 
   /** Lets pending events run, then starts a new slice. */
@@ -17,6 +17,6 @@ export class TimeSlice {
   }
 
   restart(): void {
-    this.#startMs = performance.now();
+    this.#startedAtMs = performance.now();
   }
 }

@@ -18,7 +18,7 @@ import { formatCommandPreview, formatTextPreview } from './preview.ts';
 export function formatEntrySummary(payload: AnyPayload, charactersMax: number): string {
   if (payload.kind === 'configuration')
     return formatTextPreview(formatConfigurationSummary(payload.configuration), charactersMax);
-  if (payload.kind === 'foreign') return formatTextPreview(payload.words, charactersMax);
+  if (payload.kind === 'foreign') return formatTextPreview(payload.description, charactersMax);
   if (payload.kind === 'level') return formatTextPreview(formatLevel(payload), charactersMax);
   const command = parseKvPayload(payload);
   if (command !== null) return formatTextPreview(formatKvCommand(command), charactersMax);
@@ -30,14 +30,14 @@ export function formatEntrySummary(payload: AnyPayload, charactersMax: number): 
  * it.
  */
 export function listSearchableTexts(payload: AnyPayload): readonly string[] {
-  return [getLossyPayloadText(payload), ...listDisplayedTexts(payload)];
+  return [getLossyPayloadText(payload), ...listSummaryTexts(payload)];
 }
 
 /**
- * Lists the texts that are shown for an entry, including its kind. The kinds `command` and `session` are omitted,
- * because they would match nearly every entry.
+ * Lists the searchable texts that an entry has besides its raw text: its kind and its summary. The kinds `command`
+ * and `session` are omitted, because they would match nearly every entry.
  */
-function listDisplayedTexts(payload: AnyPayload): readonly string[] {
+function listSummaryTexts(payload: AnyPayload): readonly string[] {
   switch (payload.kind) {
     case 'noop':
       return [payload.kind, 'no-op'];
@@ -112,6 +112,7 @@ function formatTransaction({ changes, conditions = [], ttlMs, lease }: Transacti
 
 /** Formats a configuration on one line. The counts come first, because ids are long and a list has little room. */
 export function formatConfigurationSummary({ voters, oldVoters, learners }: Configuration): string {
+  // `oldVoters` is set only during joint consensus.
   const voterGroups = oldVoters === null ? [voters] : [oldVoters, voters];
   const voterCount = `${voterGroups.map(({ length }) => length).join(' + ')} ${pluralizeNoun(voters.length, 'voter')}`;
   const learnerCount = pluralize(learners.length, 'learner');

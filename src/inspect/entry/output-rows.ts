@@ -19,7 +19,7 @@ import {
   findEntryCaller,
   getCommandSize,
   getPayloadKind,
-  getPayloadTime,
+  getPayloadTimeMs,
 } from './payload.ts';
 import { findPayloadText } from './payload-text.ts';
 import { formatCommandPreview, formatTextPreview } from './preview.ts';
@@ -41,8 +41,8 @@ interface DumpEntry {
   /** The leader's clock in UTC, for the kinds `noop` and `session`. */
   readonly time?: string;
   /**
-   * Set if `time` is an estimate: whether it is close to the entry or before it. Estimates appear only when selecting
-   * by time, for entries without a timestamp.
+   * Set if `time` is an estimate: whether the entry was written at that time (`exact`), `about` then or `after` it.
+   * Only a selection by time adds estimates, to entries without a timestamp.
    */
   readonly timeIs?: TimeHint['precision'];
   /** The client that sent the command, if its certificate or token has a name. */
@@ -109,7 +109,7 @@ interface InspectDamage {
   readonly fatal: boolean;
 }
 
-export interface RowOptions extends ReadOptions {
+export interface OutputRowOptions extends ReadOptions {
   /** The rows to include. Default: all. */
   readonly selection?: Selection;
   /** Called with every item that is read, selected or not. */
@@ -124,14 +124,14 @@ export interface RowOptions extends ReadOptions {
 
 export async function* dumpLog(
   location: LogLocation,
-  options: RowOptions = {},
+  options: OutputRowOptions = {},
 ): AsyncGenerator<DumpRow, void> {
   for await (const item of readSelectedItems(location, options)) yield toDumpRow(item, location);
 }
 
 export async function* inspectLog(
   location: LogLocation,
-  options: RowOptions = {},
+  options: OutputRowOptions = {},
 ): AsyncGenerator<InspectRow, void> {
   for await (const item of readSelectedItems(location, options)) yield toInspectRow(item, options.previewMax);
 }
@@ -139,37 +139,38 @@ export async function* inspectLog(
 /** Yields the selected items of a log in order, in bounded memory. */
 export async function* readSelectedItems(
   location: LogLocation,
-  { selection, progress, matches, secrets, ...options }: RowOptions,
+  { selection, progress: onItemRead, matches: matchCount, secrets, ...options }: OutputRowOptions,
 ): AsyncGenerator<SegmentItem, void> {
   const selector = selection === undefined ? undefined : new Selector(selection, location);
   for await (const segmentItem of createLogSource(selection?.skipEarlierSegments(location) ?? location).read(
     options,
   )) {
-    progress?.(segmentItem);
+    onItemRead?.(segmentItem);
     const decision = selector?.evaluate(segmentItem.item) ?? { isShown: true, shouldStop: false };
-    matches?.observe(segmentItem.item, decision);
+    matchCount?.observe(segmentItem.item, decision);
     if (decision.isShown) {
-      const withTimeHint = addTimeHint(segmentItem, selection);
-      yield secrets === undefined ? withTimeHint : applySecretMasking(withTimeHint, secrets);
+      const itemWithTime = addEstimatedTime(segmentItem, selection);
+      yield secrets === undefined ? itemWithTime : maskItemSecrets(itemWithTime, secrets);
     }
     if (decision.shouldStop) return;
   }
 }
 
-function addTimeHint(segmentItem: SegmentItem, selection: Selection | undefined): SegmentItem {
+function addEstimatedTime(segmentItem: SegmentItem, selection: Selection | undefined): SegmentItem {
   const { segment, item } = segmentItem;
   const time = item.type === 'entry' ? selection?.estimateTime(item.frame) : undefined;
   return time === undefined || item.type !== 'entry' ? segmentItem : { segment, item: { ...item, time } };
 }
 
 /** Returns the item with its secrets masked, if `secrets` requires it. */
-export function applySecretMasking(segmentItem: SegmentItem, secrets: SecretMasker): SegmentItem {
+export function maskItemSecrets(segmentItem: SegmentItem, secrets: SecretMasker): SegmentItem {
   const { segment, item } = segmentItem;
   if (item.type === 'problem') return segmentItem;
   return { segment, item: { ...item, frame: secrets.maskEntry(item.frame, segment) } };
 }
 
 function toDumpRow({ segment, item }: SegmentItem, location: Pick<LogLocation, 'kind'>): DumpRow {
+  // A log that is a single file has no segments to tell apart.
   const segmentField = location.kind === 'directory' ? { segment: segment.name } : {};
   if (item.type === 'problem') {
     const { offset, length, kind, detail } = item.problem;
@@ -223,7 +224,7 @@ export function toInspectRow({ segment, item }: SegmentItem, previewMax?: number
 /** Formats an entry on one line: the client's command, or a summary of a configuration. */
 export function formatPayloadPreview(payload: AnyPayload, charactersMax?: number): string {
   if (payload.kind === 'configuration') return formatConfigurationSummary(payload.configuration);
-  if (payload.kind === 'foreign') return formatTextPreview(payload.words, charactersMax);
+  if (payload.kind === 'foreign') return formatTextPreview(payload.description, charactersMax);
   return 'command' in payload ? formatCommandPreview(payload.command, charactersMax) : '';
 }
 
@@ -232,7 +233,7 @@ function encodeBase64(bytes: Uint8Array): string {
 }
 
 function buildTimeFields(payload: AnyPayload, hint?: TimeHint): Pick<DumpEntry, 'time' | 'timeIs'> {
-  const timeMs = getPayloadTime(payload);
+  const timeMs = getPayloadTimeMs(payload);
   if (timeMs !== undefined) return { time: formatUtcTime(timeMs) };
   return hint === undefined ? {} : { time: formatUtcTime(hint.timeMs), timeIs: hint.precision };
 }

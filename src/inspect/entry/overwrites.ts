@@ -6,13 +6,16 @@ import { findPartitionPoint } from '../browse/columns.ts';
  */
 export class OverwriteTracker {
   /**
-   * The rollbacks: entries whose index is not higher than that of the preceding entry. Both positions and indexes
-   * ascend, because a rollback to a lower index supersedes earlier rollbacks.
+   * The rollbacks: entries whose index is not higher than that of the preceding entry. The list is sorted by both
+   * position and index, because each rollback removes the earlier ones with the same or a higher index.
    */
   readonly #rollbacks: { readonly position: number; readonly index: bigint }[] = [];
   #lastIndex = 0n;
 
-  /** Records an entry. Call it for every entry, in order. Positions can be any ascending numbers. */
+  /**
+   * Records an entry. Call it for every entry, in file order. `position` is any ascending number that locates the
+   * entry, such as its row.
+   */
   observe(position: number, index: bigint): void {
     if (index <= this.#lastIndex) {
       while ((this.#rollbacks.at(-1)?.index ?? -1n) >= index) this.#rollbacks.pop();
@@ -26,10 +29,10 @@ export class OverwriteTracker {
    * index.
    */
   isOverwritten(position: number, index: bigint): boolean {
-    const nextRollback = findPartitionPoint(
+    const nextRollbackNumber = findPartitionPoint(
       this.#rollbacks.length,
       (i) => (this.#rollbacks[i]?.position ?? 0) <= position,
     );
-    return (this.#rollbacks[nextRollback]?.index ?? index + 1n) <= index;
+    return (this.#rollbacks[nextRollbackNumber]?.index ?? index + 1n) <= index;
   }
 }

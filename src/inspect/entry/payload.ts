@@ -19,7 +19,7 @@ export function getPayloadKind(payload: AnyPayload): PayloadKind {
 }
 
 /** Returns the leader's wall-clock time in Unix milliseconds; undefined if the entry has no timestamp. */
-export function getPayloadTime(payload: AnyPayload): number | undefined {
+export function getPayloadTimeMs(payload: AnyPayload): number | undefined {
   return 'timeMs' in payload ? payload.timeMs : undefined;
 }
 
@@ -37,7 +37,7 @@ export function getCommandSize({ command, foreign }: Pick<LogEntry, 'command' | 
 }
 
 /** Returns the size of the entry on disk in bytes, including its header. */
-export function getStoredSize({ command, foreign }: Pick<LogEntry, 'command' | 'foreign'>): number {
+export function getEntrySizeOnDisk({ command, foreign }: Pick<LogEntry, 'command' | 'foreign'>): number {
   return foreign?.recordBytes ?? FRAME_HEADER_BYTES + command.length;
 }
 

@@ -16,22 +16,22 @@ export function formatCommandPreview(
   charactersMax: number = PREVIEW_CHARACTERS_MAX,
 ): string {
   // A character has at most four bytes. With `stream`, the decoder ignores an incomplete last character.
-  const head = command.subarray(0, 4 * (charactersMax + 1));
-  const text = new TextDecoder('utf-8', { ignoreBOM: true }).decode(head, {
-    stream: head.length < command.length,
+  const leadingPart = command.subarray(0, 4 * (charactersMax + 1));
+  const text = new TextDecoder('utf-8', { ignoreBOM: true }).decode(leadingPart, {
+    stream: leadingPart.length < command.length,
   });
   const isText = !text.includes('\uFFFD');
-  return formatTextPreview(isText ? text : `0x${Buffer.from(head).toString('hex')}`, charactersMax);
+  return formatTextPreview(isText ? text : `0x${Buffer.from(leadingPart).toString('hex')}`, charactersMax);
 }
 
 /** Formats text on one line, truncated to `charactersMax`. Control characters become dots. */
 export function formatTextPreview(text: string, charactersMax: number = PREVIEW_CHARACTERS_MAX): string {
   // A character has at most two UTF-16 code units.
-  const head = text.slice(0, 2 * (charactersMax + 1));
+  const leadingPart = text.slice(0, 2 * (charactersMax + 1));
   // Fast path: printable ASCII has one code unit per character and needs no escaping.
-  if (/^[ -~]*$/.test(head))
-    return head.length > charactersMax ? `${head.slice(0, charactersMax - 1)}…` : head;
-  const characters = Array.from(escapeControlCharacters(head));
+  if (/^[ -~]*$/.test(leadingPart))
+    return leadingPart.length > charactersMax ? `${leadingPart.slice(0, charactersMax - 1)}…` : leadingPart;
+  const characters = Array.from(escapeControlCharacters(leadingPart));
   return characters.length > charactersMax
     ? `${characters.slice(0, charactersMax - 1).join('')}…`
     : characters.join('');
@@ -40,7 +40,7 @@ export function formatTextPreview(text: string, charactersMax: number = PREVIEW_
 /** Splits a value into escaped lines for the inspector. JSON is pretty-printed. */
 export function renderValueLines(text: string): readonly string[] {
   const truncated = text.slice(0, DETAIL_TEXT_CHARACTERS_MAX);
-  const json = parseJsonContainer(truncated);
+  const json = parseJsonObjectOrArray(truncated);
   return json === undefined ? truncated.split('\n').map(escapeControlCharacters) : renderIndentedJson(json);
 }
 
@@ -49,7 +49,7 @@ export function renderIndentedJson(value: unknown): readonly string[] {
 }
 
 /** Parses a JSON object or array. Returns undefined for any other text. */
-export function parseJsonContainer(text: string): object | undefined {
+export function parseJsonObjectOrArray(text: string): object | undefined {
   // Reject text with 16 digits in a row: `JSON.parse` could round such a number.
   if (!/^\s*[[{]/.test(text) || /\d{16}/.test(text)) return undefined;
   const value = tryParseJson(text);

@@ -4,37 +4,36 @@ import type { SegmentFile } from '../source/locate.ts';
 import { type EntryContent, SECRET_MASK } from '../systems/foreign-entry.ts';
 
 /**
- * Masks the secrets in entries if `areMasked` is set, and otherwise records whether any were shown. Only the logs of
- * other systems, such as etcd, can identify secrets: their segments have a `format`, whose `maskSecrets` returns the
- * same object if there are none.
+ * Masks the secrets in entries, or with masking off records whether any were shown. Secrets are recognized only in
+ * the logs of other systems, such as etcd. Their `format.maskSecrets` returns the entry itself if it has no secrets.
  */
 export class SecretMasker {
-  readonly areMasked: boolean;
+  readonly isMaskingOn: boolean;
   /** Whether any secret has been output unmasked. */
   hasShownSecret = false;
 
-  constructor(areMasked: boolean) {
-    this.areMasked = areMasked;
+  constructor(isMaskingOn: boolean) {
+    this.isMaskingOn = isMaskingOn;
   }
 
   /** Whether an entry contains secrets. If it does and masking is off, this also sets `hasShownSecret`. */
-  isSecret(entry: EntryContent, { format }: Pick<SegmentFile, 'format'>): boolean {
-    const isSecret = format !== undefined && format.maskSecrets(entry) !== entry;
-    this.hasShownSecret ||= isSecret && !this.areMasked;
-    return isSecret;
+  detectSecrets(entry: EntryContent, { format }: Pick<SegmentFile, 'format'>): boolean {
+    const hasSecrets = format !== undefined && format.maskSecrets(entry) !== entry;
+    this.hasShownSecret ||= hasSecrets && !this.isMaskingOn;
+    return hasSecrets;
   }
 
   /** Returns the value to output: a mask if the value is secret and masking is on. */
   maskValue({ value, isSecret = false }: Pick<KeyStateItem, 'value' | 'isSecret'>): Uint8Array {
-    this.hasShownSecret ||= isSecret && !this.areMasked;
-    return isSecret && this.areMasked ? SECRET_MASK : toBytes(value);
+    this.hasShownSecret ||= isSecret && !this.isMaskingOn;
+    return isSecret && this.isMaskingOn ? SECRET_MASK : toBytes(value);
   }
 
   /** Returns the entry to output: without its secrets if masking is on. */
   maskEntry<Entry extends EntryContent>(entry: Entry, { format }: Pick<SegmentFile, 'format'>): Entry {
-    if (format === undefined || (this.hasShownSecret && !this.areMasked)) return entry;
+    if (format === undefined || (this.hasShownSecret && !this.isMaskingOn)) return entry;
     const masked = format.maskSecrets(entry);
-    if (this.areMasked) return masked;
+    if (this.isMaskingOn) return masked;
     this.hasShownSecret = masked !== entry;
     return entry;
   }

@@ -7,9 +7,9 @@ import type { LogItem } from '../source/log-file.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { TimeHint } from '../systems/foreign-replay.ts';
 import { listSearchableTexts } from './entry-summary.ts';
-import { EntryValues, WHERE_SUBJECT } from './expression/entry-values.ts';
+import { EntryValues, WHERE_CONTEXT } from './expression/entry-values.ts';
 import { Expression } from './expression/expression.ts';
-import { decodeEntryPayload, getPayloadTime } from './payload.ts';
+import { decodeEntryPayload, getPayloadTimeMs } from './payload.ts';
 
 /** The filters for a log. An entry is selected if it passes all that are given. */
 export interface SelectionRequest {
@@ -18,7 +18,7 @@ export interface SelectionRequest {
   /** The last index, inclusive. */
   readonly to?: bigint | undefined;
   readonly term?: bigint | undefined;
-  /** The earliest time, inclusive. See `EntryClock` for entries without a timestamp. */
+  /** The earliest time, inclusive. See `EntryTimeTracker` for entries without a timestamp. */
   readonly since?: Date | undefined;
   /** The latest time, inclusive. */
   readonly until?: Date | undefined;
@@ -26,7 +26,7 @@ export interface SelectionRequest {
   readonly kind?: readonly string[] | undefined;
   /** A regular expression that must match one of the entry's searchable texts. */
   readonly grep?: string | undefined;
-  /** A CEL condition over the variables of `WHERE_SUBJECT`. */
+  /** A CEL condition over the variables of `WHERE_CONTEXT`. */
   readonly where?: string | undefined;
 }
 
@@ -48,26 +48,26 @@ const UINT64_MAX = 2n ** 64n - 1n;
 
 /** Counts the entries that were read and those that were selected. */
 export class MatchCount {
-  read = 0;
-  shown = 0;
+  readCount = 0;
+  selectedCount = 0;
 
   observe(item: LogItem, { isShown }: Pick<SelectorDecision, 'isShown'>): void {
     if (item.type !== 'entry') return;
-    this.read++;
-    if (isShown) this.shown++;
+    this.readCount++;
+    if (isShown) this.selectedCount++;
   }
 }
 
 /** A validated and compiled `SelectionRequest`. */
 export class Selection {
-  readonly from: bigint;
-  readonly to: bigint;
+  readonly fromIndex: bigint;
+  readonly toIndex: bigint;
   readonly #term: bigint | undefined;
   readonly #sinceMs: number;
   readonly #untilMs: number;
   readonly #kinds: readonly string[] | undefined;
-  readonly #grep: RegExp | undefined;
-  readonly #where: Expression<EntryValues> | undefined;
+  readonly #grepPattern: RegExp | undefined;
+  readonly #whereCondition: Expression<EntryValues> | undefined;
   /** The estimated times, for a log whose entries have no timestamps. */
   readonly #estimatedTimes: LogTimes | undefined;
   /** The indexes that may fall in the time range, for a log whose entries have no timestamps. */
@@ -81,16 +81,16 @@ export class Selection {
     if (from > to) throw new RaftError('usage', `The range from index ${from} to ${to} is empty.`);
     if (since !== undefined && until !== undefined && since > until)
       throw new RaftError('usage', `${since.toISOString()} is after ${until.toISOString()}.`);
-    this.from = from;
-    this.to = to;
+    this.fromIndex = from;
+    this.toIndex = to;
     this.#term = term;
     this.#sinceMs = since?.getTime() ?? Number.NEGATIVE_INFINITY;
     this.#untilMs = until?.getTime() ?? Number.POSITIVE_INFINITY;
     this.#kinds = kind;
-    this.#grep = grep === undefined ? undefined : compileGrepPattern(grep);
-    this.#where = where;
+    this.#grepPattern = grep === undefined ? undefined : compileGrepPattern(grep);
+    this.#whereCondition = where;
     this.#estimatedTimes = estimatedTimes;
-    this.indexesInTimeRange = estimatedTimes?.findRange(this.#sinceMs, this.#untilMs);
+    this.indexesInTimeRange = estimatedTimes?.findIndexRange(this.#sinceMs, this.#untilMs);
   }
 
   /**
@@ -101,7 +101,7 @@ export class Selection {
     const { where } = request;
     return new Selection(
       request,
-      where === undefined ? undefined : await Expression.compile<EntryValues>(where, WHERE_SUBJECT),
+      where === undefined ? undefined : await Expression.compile<EntryValues>(where, WHERE_CONTEXT),
       estimatedTimes,
     );
   }
@@ -116,20 +116,24 @@ export class Selection {
     return this.#sinceMs !== Number.NEGATIVE_INFINITY || this.#untilMs !== Number.POSITIVE_INFINITY;
   }
 
-  /** Whether an entry passes all filters except the index range. `timeMs` comes from `EntryClock`. */
+  /** Whether an entry passes all filters except the index range. `timeMs` comes from `EntryTimeTracker`. */
   matches(entry: LogEntry, timeMs: number | undefined): boolean {
     if (this.hasTimeRange && !this.#isInTimeRange(entry, timeMs)) return false;
     if (this.#term !== undefined && entry.term !== this.#term) return false;
     // Decoding is the expensive part, so skip it if no filter needs the payload.
-    if (this.#kinds === undefined && this.#grep === undefined && this.#where === undefined) return true;
-    const [values, ...otherValues] = EntryValues.listForEntry(entry, this.#where?.stringLiterals);
-    if (values === undefined) return false;
-    if (this.#kinds?.includes(values.kind) === false) return false;
-    const grep = this.#grep;
-    if (grep !== undefined && !listSearchableTexts(values.payload).some((text) => grep.test(text)))
+    if (this.#kinds === undefined && this.#grepPattern === undefined && this.#whereCondition === undefined)
+      return true;
+    const [firstValues, ...otherValues] = EntryValues.listPerChangedKey(
+      entry,
+      this.#whereCondition?.stringLiterals,
+    );
+    if (firstValues === undefined) return false;
+    if (this.#kinds?.includes(firstValues.kind) === false) return false;
+    const grep = this.#grepPattern;
+    if (grep !== undefined && !listSearchableTexts(firstValues.payload).some((text) => grep.test(text)))
       return false;
-    const where = this.#where;
-    return where === undefined || [values, ...otherValues].some((each) => where.evaluate(each));
+    const where = this.#whereCondition;
+    return where === undefined || [firstValues, ...otherValues].some((each) => where.evaluate(each));
   }
 
   #isInTimeRange({ index }: LogEntry, timeMs: number | undefined): boolean {
@@ -142,15 +146,15 @@ export class Selection {
   /** Returns the location without the segments that end before the index range. */
   skipEarlierSegments(location: LogLocation): LogLocation {
     const { format } = location.segments[0];
-    // Earlier segments still matter if an entry can inherit its time from them or, in an append-only log such as
-    // etcd's, overwrite their entries.
+    // Keep all segments if selecting by time, because an entry can inherit its time from an earlier segment. Also
+    // keep them in an append-only log such as etcd's, where later entries can overwrite earlier ones.
     if (this.hasTimeRange || format?.isAppendOnly === true) return location;
     const { segments } = location;
-    const start = segments.findLastIndex(
-      ({ firstIndex }, position) => position > 0 && firstIndex !== undefined && firstIndex <= this.from,
+    const firstNeededSegment = segments.findLastIndex(
+      ({ firstIndex }, position) => position > 0 && firstIndex !== undefined && firstIndex <= this.fromIndex,
     );
-    const [first, ...rest] = segments.slice(Math.max(0, start));
-    return first === undefined || start <= 0
+    const [first, ...rest] = segments.slice(Math.max(0, firstNeededSegment));
+    return first === undefined || firstNeededSegment <= 0
       ? location
       : { ...location, segments: [first, ...rest], omitsEarlierSegments: true };
   }
@@ -159,17 +163,17 @@ export class Selection {
 /**
  * Applies a selection to the items of a log, in order. All damage in the index range is selected so that it is not
  * overlooked; it counts as having the index of the preceding entry. Reading stops at the first entry after the range.
- * When following a log, it stops at the last entry of the range, because the next one may never arrive.
+ * When tailing a log, it stops at the last entry of the range, because the next one may never arrive.
  */
 export class Selector {
   readonly #selection: Selection;
-  readonly #isFollowing: boolean;
+  readonly #isTailing: boolean;
   /**
    * Whether the log is append-only, so that a new leader overwrites entries by appending others with the same
    * indexes.
    */
   readonly #canIndexesRepeat: boolean;
-  readonly #clock = new EntryClock();
+  readonly #timeTracker = new EntryTimeTracker();
   #currentIndex = 0n;
 
   constructor(
@@ -179,19 +183,19 @@ export class Selector {
   ) {
     this.#selection = selection;
     this.#canIndexesRepeat = segments[0].format?.isAppendOnly === true;
-    this.#isFollowing = isFollowing;
+    this.#isTailing = isFollowing;
   }
 
   evaluate(item: LogItem): SelectorDecision {
-    const { from, to, hasTimeRange } = this.#selection;
-    // Feed the clock even before the range: a later entry can inherit its time from these entries.
-    const timeMs = hasTimeRange && item.type === 'entry' ? this.#clock.observe(item.frame) : undefined;
+    const { fromIndex, toIndex, hasTimeRange } = this.#selection;
+    // Track times even before the index range, because an entry in the range can inherit its time from an earlier one.
+    const timeMs = hasTimeRange && item.type === 'entry' ? this.#timeTracker.observe(item.frame) : undefined;
     if (item.type === 'entry') this.#currentIndex = item.frame.index;
-    if (this.#currentIndex > to) return { isShown: false, shouldStop: !this.#canIndexesRepeat };
-    const isInRange = this.#currentIndex >= from;
-    const isLast = item.type === 'entry' && this.#currentIndex === to;
+    if (this.#currentIndex > toIndex) return { isShown: false, shouldStop: !this.#canIndexesRepeat };
+    const isInRange = this.#currentIndex >= fromIndex;
+    const isLastOfRange = item.type === 'entry' && this.#currentIndex === toIndex;
     const isShown = isInRange && (item.type === 'problem' || this.#selection.matches(item.frame, timeMs));
-    return { isShown, shouldStop: isLast && this.#isFollowing && !this.#canIndexesRepeat };
+    return { isShown, shouldStop: isLastOfRange && this.#isTailing && !this.#canIndexesRepeat };
   }
 }
 
@@ -208,15 +212,15 @@ function compileGrepPattern(pattern: string): RegExp {
 }
 
 /** Assigns times to the entries of a log. The entries must arrive in order. */
-class EntryClock {
-  #timeMs: number | undefined;
+class EntryTimeTracker {
+  #latestTimeMs: number | undefined;
 
   /**
-   * Returns the entry's own time, or else the latest time of an earlier entry. Undefined if no entry has had a time
-   * yet.
+   * Returns the entry's timestamp, or else that of the nearest earlier entry that has one. Undefined if there is
+   * none.
    */
   observe(entry: LogEntry): number | undefined {
-    this.#timeMs = getPayloadTime(decodeEntryPayload(entry)) ?? this.#timeMs;
-    return this.#timeMs;
+    this.#latestTimeMs = getPayloadTimeMs(decodeEntryPayload(entry)) ?? this.#latestTimeMs;
+    return this.#latestTimeMs;
   }
 }

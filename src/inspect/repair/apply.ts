@@ -1,5 +1,5 @@
-// Executes a repair plan. The donor is another node's log, from which missing entries are copied. A piece of type
-// `own` is a byte range of the damaged log itself.
+// Executes a repair plan. The repaired log is assembled from pieces: byte ranges retained from the damaged log (type
+// `own`), and entries copied from the donor, which is another node's log.
 
 import { link, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -47,16 +47,16 @@ export async function applyRepair(
   try {
     if (directory !== undefined && plan.abstainThrough !== undefined)
       await recordAbstention(directory, plan.abstainThrough);
-    const repaired: RepairedFile[] = [];
+    const repairedFiles: RepairedFile[] = [];
     const addProgress = createProgressReporter(plan.pieces, onProgress);
     for (const [segmentNumber, segment] of location.segments.entries()) {
       const pieces = plan.pieces.filter((piece) => piece.segment === segment);
-      if (isUnchanged(plan, segment, pieces)) addProgress(sum(pieces.map(countLocalBytes)));
+      if (isSegmentUnchanged(plan, segment, pieces)) addProgress(sum(pieces.map(countRetainedBytes)));
       else if (pieces.length > 0 || segmentNumber === 0)
-        repaired.push(await replaceSegment(segment, pieces, { donor, addProgress }));
-      else repaired.push(await removeSegment(segment));
+        repairedFiles.push(await replaceSegment(segment, pieces, { donor, addProgress }));
+      else repairedFiles.push(await removeSegment(segment));
     }
-    return repaired;
+    return repairedFiles;
   } catch (error) {
     if (error instanceof RaftError) throw error;
     throw createRepairFailedError(location, error);
@@ -81,7 +81,7 @@ function createRepairFailedError({ path, segments }: LogLocation, cause: unknown
   });
 }
 
-function isUnchanged(plan: RepairPlan, segment: SegmentFile, pieces: readonly LogPiece[]): boolean {
+function isSegmentUnchanged(plan: RepairPlan, segment: SegmentFile, pieces: readonly LogPiece[]): boolean {
   const hasAction = plan.actions.some((action) => action.segment === segment);
   return !hasAction && pieces.length === 1 && pieces[0]?.type === 'own' && pieces[0].offset === 0;
 }
@@ -96,11 +96,11 @@ async function replaceSegment(
 ): Promise<RepairedFile> {
   const { path } = segment;
   const generateChunks = async function* () {
-    await using source = await LogFile.open(path);
+    await using damagedFile = await LogFile.open(path);
     for (const piece of pieces) {
       if (piece.type === 'donor') yield* readDonorFrames(requirePresent(donor, 'the other log'), piece);
       else
-        for await (const chunk of readLocalBytes(source, piece)) {
+        for await (const chunk of readRetainedBytes(damagedFile, piece)) {
           yield chunk;
           addProgress(chunk.length);
         }
@@ -108,7 +108,7 @@ async function replaceSegment(
   };
   let backupPath = path;
   await replaceFile(path, generateChunks(), async () => {
-    backupPath = await linkBackup(path);
+    backupPath = await createBackupLink(path);
   });
   return { file: path, kept: backupPath, isRemoved: false };
 }
@@ -122,7 +122,7 @@ async function replaceFile(
   chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   beforeRename: () => Promise<void> = async () => {},
 ): Promise<void> {
-  const checkOwner = async (temporaryPath: string): Promise<void> => {
+  const checkOwnerAndPrepare = async (temporaryPath: string): Promise<void> => {
     const [oldStats, newStats] = await Promise.all([stat(path), stat(temporaryPath)]);
     if (oldStats.uid !== newStats.uid || oldStats.gid !== newStats.gid)
       throw new RaftError(
@@ -132,7 +132,7 @@ async function replaceFile(
       );
     await beforeRename();
   };
-  await writeFileAtomic(path, chunks, { overwrite: true, beforeRename: checkOwner });
+  await writeFileAtomic(path, chunks, { overwrite: true, beforeRename: checkOwnerAndPrepare });
 }
 
 /**
@@ -143,7 +143,7 @@ function createProgressReporter(
   pieces: readonly LogPiece[],
   onProgress: OnProgress,
 ): (moreBytes: number) => void {
-  const totalBytes = sum(pieces.map(countLocalBytes));
+  const totalBytes = sum(pieces.map(countRetainedBytes));
   let doneBytes = 0;
   return (moreBytes) => {
     doneBytes += moreBytes;
@@ -151,23 +151,23 @@ function createProgressReporter(
   };
 }
 
-function countLocalBytes(piece: LogPiece): number {
+function countRetainedBytes(piece: LogPiece): number {
   return piece.type === 'own' ? piece.end - piece.offset : 0;
 }
 
 async function removeSegment({ path }: SegmentFile): Promise<RepairedFile> {
-  const backupPath = await linkBackup(path);
+  const backupPath = await createBackupLink(path);
   await rm(path);
   await syncDirectory(dirname(path));
   return { file: path, kept: backupPath, isRemoved: true };
 }
 
-async function* readLocalBytes(
-  source: LogFile,
+async function* readRetainedBytes(
+  damagedFile: LogFile,
   { offset, end }: Extract<LogPiece, { type: 'own' }>,
 ): AsyncGenerator<Uint8Array, void> {
   for (let position = offset; position < end; position += SCAN_CHUNK_BYTES) {
-    yield await source.read(position, Math.min(SCAN_CHUNK_BYTES, end - position));
+    yield await damagedFile.read(position, Math.min(SCAN_CHUNK_BYTES, end - position));
   }
 }
 
@@ -186,7 +186,7 @@ async function* readDonorFrames(
 }
 
 /** Durably hard-links a file to `<file>.damaged-<n>`, and returns that path. */
-async function linkBackup(path: string): Promise<string> {
+async function createBackupLink(path: string): Promise<string> {
   for (let suffix = 1; ; suffix++) {
     const backupPath = `${path}.damaged-${suffix}`;
     try {
@@ -200,10 +200,10 @@ async function linkBackup(path: string): Promise<string> {
 }
 
 /**
- * Sets `abstainThrough` in the node's state file (see docs/FORMAT.md), where it stays until a leader has sent all
- * entries up to `index`.
+ * Records in the node's state file that it may have lost entries (`abstainThrough`, see docs/FORMAT.md). The mark
+ * stays until a leader has sent all entries up to `lastLostIndex`.
  */
-async function recordAbstention(directory: string, index: bigint): Promise<void> {
+async function recordAbstention(directory: string, lastLostIndex: bigint): Promise<void> {
   const path = join(directory, 'state');
   const state = decodeHardState(await readBytes(path, 0, SMALL_BODY_BYTES_MAX));
   if (state.type === 'unknown') throw createOtherVersionError(`Could not read ${path} (${state.detail})`);
@@ -211,7 +211,7 @@ async function recordAbstention(directory: string, index: bigint): Promise<void>
     throw new RaftError('damaged', `${path} is missing or damaged. A node does not start without it.`, {
       suggestions: [suggestNodeRejoin(directory)],
     });
-  const abstainThrough = logIndex(Math.max(Number(index), state.value.abstainThrough));
+  const abstainThrough = logIndex(Math.max(Number(lastLostIndex), state.value.abstainThrough));
   const encodedState = encodeHardState({ ...state.value, abstainThrough });
   await replaceFile(path, [encodedState]);
 }

@@ -28,7 +28,7 @@ export class Donor {
     return this.#cursor.first?.index;
   }
 
-  /** Whether the log has exactly this entry. True if `fingerprint` is undefined. */
+  /** Whether the log has an entry with this index, term and checksum. True if there is no `fingerprint` to compare. */
   async hasEntry(fingerprint: EntryFingerprint | undefined): Promise<boolean> {
     if (fingerprint === undefined) return true;
     const entry = await this.findEntry(fingerprint.index);
@@ -37,13 +37,15 @@ export class Donor {
     );
   }
 
-  async hasRange(from: bigint, to: bigint): Promise<boolean> {
+  async hasAllEntries(from: bigint, to: bigint): Promise<boolean> {
     for (let index = from; index <= to; index++)
       if ((await this.findEntry(index)) === undefined) return false;
     return true;
   }
 
-  /** Reads the log to its end and returns an index that occurs twice, which means that the log is damaged. */
+  /**
+   * Reads the rest of the log. Returns an index that occurs twice, which means that the log is damaged, or undefined.
+   */
   async findRepeatedIndex(): Promise<bigint | undefined> {
     while (this.#cursor.current !== undefined) await this.#cursor.advance();
     return this.#cursor.repeatedIndex;

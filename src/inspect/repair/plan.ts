@@ -6,7 +6,7 @@ import { maxBigInt } from '../../lib/math.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { FRAME_BYTES_MIN } from '../../logfmt/frame.ts';
 import { getDataDirectory, type SegmentFile } from '../source/locate.ts';
-import { hasSnapshotBefore } from '../source/read-log.ts';
+import { hasSnapshotBeforeLog } from '../source/read-log.ts';
 import type { Donor } from './donor.ts';
 import type { EntryFingerprint, Hole, JunkBytes, LogSurvey, ValidRange } from './survey.ts';
 
@@ -45,8 +45,8 @@ export type RepairAction =
     };
 
 /**
- * A piece of the repaired log: the bytes [`offset`, `end`) of the damaged log, which start with index `from` (`own`),
- * or the entries `from` to `to` of the donor.
+ * A piece of the repaired log. `own`: the bytes [`offset`, `end`) of the damaged log, whose first entry has index
+ * `from`. `donor`: the donor's entries `from` to `to`, inclusive.
  */
 export type LogPiece =
   | {
@@ -79,20 +79,20 @@ export interface RepairPlan {
 /**
  * Plans a repair. The caller must check that both logs belong to the same cluster.
  *
- * A hole is filled if the donor has its entries and the same entries on both sides of it, because then the entries in
- * between match too (Log Matching, §5.3). A hole at the end of the log is filled with entries that are known to be
- * committed. The log is truncated at the first hole that cannot be filled.
+ * A hole is filled if the donor has the missing indexes, and both logs agree on the entries just before and after the
+ * hole: the entries in between then match too (Log Matching, §5.3). A hole at the end of the log is filled with
+ * entries that are known to be committed. The log is truncated at the first hole that cannot be filled.
  */
 export async function planRepair(survey: LogSurvey, donor: Donor | undefined): Promise<RepairPlan> {
   const { location, repeatedIndex } = survey;
   const [{ name, firstIndex }] = location.segments;
-  const isStartMissing = firstIndex !== undefined && firstIndex > 1n && !hasSnapshotBefore(location);
+  const isStartMissing = firstIndex !== undefined && firstIndex > 1n && !hasSnapshotBeforeLog(location);
   if (location.kind === 'directory' && isStartMissing)
     return createRefusedPlan(
       survey,
       `The log begins with ${name}: the files with the entries before ${firstIndex} are gone.`,
     );
-  if (!survey.isFatal) return { ...createEmptyPlan(survey), verdict: 'whole' };
+  if (!survey.hasFatalDamage) return { ...createEmptyPlan(survey), verdict: 'whole' };
   if (survey.hasNoEntries) return createRefusedPlan(survey, 'It has no valid entries.');
   if (survey.hasStoppedEarly) return createRefusedPlan(survey, 'There are too many damaged places in it.');
   if (repeatedIndex !== undefined)
@@ -108,7 +108,7 @@ class RepairPlanner {
   readonly #donor: Donor | undefined;
   readonly #actions: RepairAction[] = [];
   readonly #pieces: LogPiece[] = [];
-  #lastPlannedIndex = 0n;
+  #repairedLastIndex = 0n;
   #abstainThrough: bigint | undefined;
 
   constructor(survey: LogSurvey, donor: Donor | undefined) {
@@ -118,7 +118,7 @@ class RepairPlanner {
 
   async plan(): Promise<RepairPlan> {
     const { commitHint: committedIndex } = this.#survey;
-    await this.#planParts();
+    await this.#planActions();
     const usesDonor = this.#actions.some(({ type }) => type === 'fill');
     const donorRepeatedIndex = usesDonor ? await this.#donor?.findRepeatedIndex() : undefined;
     if (donorRepeatedIndex !== undefined)
@@ -126,8 +126,8 @@ class RepairPlanner {
         this.#survey,
         `The other log goes back to index ${donorRepeatedIndex}, so it is damaged too.`,
       );
-    if (this.#lastPlannedIndex < committedIndex) {
-      const why = `It could only be kept up to index ${this.#lastPlannedIndex}, but entries up to ${committedIndex} are committed and must not be cut.`;
+    if (this.#repairedLastIndex < committedIndex) {
+      const why = `It could only be kept up to index ${this.#repairedLastIndex}, but entries up to ${committedIndex} are committed and must not be cut.`;
       return createRefusedPlan(
         this.#survey,
         why,
@@ -156,31 +156,32 @@ class RepairPlanner {
     };
   }
 
-  async #planParts(): Promise<void> {
+  async #planActions(): Promise<void> {
     for (const part of this.#survey.parts) {
-      if (part.type === 'keep') this.#keep(part);
+      if (part.type === 'keep') this.#keepValidRange(part);
       // `spare` bytes are junk that can be removed without losing an entry.
-      else if (part.type === 'spare') this.#drop(part);
-      else if (!(await this.#fill(part))) {
-        this.#truncate(part);
+      else if (part.type === 'spare') this.#dropJunk(part);
+      else if (!(await this.#tryFillHole(part))) {
+        this.#truncateAtHole(part);
         return;
       }
     }
   }
 
-  #keep({ segment, offset, endOffset, firstIndex, lastIndex }: ValidRange): void {
+  #keepValidRange({ segment, offset, endOffset, firstIndex, lastIndex }: ValidRange): void {
     this.#pieces.push({ type: 'own', segment, offset, end: endOffset, from: firstIndex });
-    this.#lastPlannedIndex = lastIndex;
+    this.#repairedLastIndex = lastIndex;
   }
 
-  #drop({ segment, offset, length, index }: JunkBytes): void {
-    const why = index === undefined ? 'no entry is missing here' : `index ${index} is repeated`;
+  #dropJunk({ segment, offset, length, duplicateIndex }: JunkBytes): void {
+    const why =
+      duplicateIndex === undefined ? 'no entry is missing here' : `index ${duplicateIndex} is repeated`;
     this.#actions.push({ type: 'drop', segment, offset, length, why });
   }
 
   /**
-   * Finds a piece that is out of order, or would start a segment whose name has another index. A node would not start
-   * on such a log.
+   * Finds a piece that is out of order, or whose first index differs from the one in the file name of the segment
+   * that it would start. A node would not start on such a log.
    */
   #findMisplacedPiece(): LogPiece | undefined {
     const { segments } = this.#survey.location;
@@ -196,15 +197,15 @@ class RepairPlanner {
   }
 
   /** Fills a hole from the donor. Returns false if nothing proves that the donor's entries are the missing ones. */
-  async #fill(hole: Hole): Promise<boolean> {
+  async #tryFillHole(hole: Hole): Promise<boolean> {
     const donor = this.#donor;
     if (donor === undefined || !(await donor.hasEntry(hole.entryBefore))) return false;
     const from = hole.firstIndex ?? donor.firstIndex;
     if (from === undefined) return false;
     const { entryAfter } = hole;
-    if (entryAfter === undefined) return await this.#fillEnd(donor, hole, from);
+    if (entryAfter === undefined) return await this.#tryFillTrailingHole(donor, hole, from);
     const to = entryAfter.index - 1n;
-    if (!(await donor.hasRange(from, to)) || !(await donor.hasEntry(entryAfter))) return false;
+    if (!(await donor.hasAllEntries(from, to)) || !(await donor.hasEntry(entryAfter))) return false;
     this.#copyFromDonor(hole, {
       from,
       to,
@@ -214,11 +215,11 @@ class RepairPlanner {
   }
 
   /** Fills a hole at the end of the log. Only committed entries are certain to belong there. */
-  async #fillEnd(donor: Donor, hole: Hole, from: bigint): Promise<boolean> {
+  async #tryFillTrailingHole(donor: Donor, hole: Hole, from: bigint): Promise<boolean> {
     const to = donor.committedThrough;
-    if (to < from || !(await donor.hasRange(from, to))) return false;
+    if (to < from || !(await donor.hasAllEntries(from, to))) return false;
     this.#copyFromDonor(hole, { from, to, why: 'the other log shows that they are committed' });
-    const lastLostIndex = estimateLastLostIndex(hole, from);
+    const lastLostIndex = boundLastLostIndex(hole, from);
     if (lastLostIndex > to) this.#abstainThrough = lastLostIndex;
     return true;
   }
@@ -231,37 +232,37 @@ class RepairPlanner {
     // A segment's file name gives its first index, so split the range at the segment boundaries.
     const { segments } = this.#survey.location;
     let nextIndex = from;
-    for (const [segmentNumber, target] of segments.entries()) {
+    for (const [segmentNumber, targetSegment] of segments.entries()) {
       const nextSegmentFirstIndex = segments[segmentNumber + 1]?.firstIndex;
       const lastIndex =
         nextSegmentFirstIndex === undefined || nextSegmentFirstIndex > to ? to : nextSegmentFirstIndex - 1n;
       if (lastIndex < nextIndex) continue;
-      this.#pieces.push({ type: 'donor', segment: target, from: nextIndex, to: lastIndex });
+      this.#pieces.push({ type: 'donor', segment: targetSegment, from: nextIndex, to: lastIndex });
       nextIndex = lastIndex + 1n;
       if (nextIndex > to) break;
     }
-    this.#lastPlannedIndex = to;
+    this.#repairedLastIndex = to;
   }
 
-  #truncate(hole: Hole): void {
+  #truncateAtHole(hole: Hole): void {
     const { segment, offset, firstIndex, kind, detail } = hole;
     this.#actions.push({ type: 'cut', segment, offset, from: firstIndex, why: `${kind}: ${detail}` });
     const { parts } = this.#survey;
-    let lastLostIndex = estimateLastLostIndex(hole, this.#lastPlannedIndex + 1n);
+    let lastLostIndex = boundLastLostIndex(hole, this.#repairedLastIndex + 1n);
     for (const part of parts.slice(parts.indexOf(hole) + 1)) {
       if (part.type === 'keep') lastLostIndex = maxBigInt(lastLostIndex, part.lastIndex);
       if (part.type === 'hole')
-        lastLostIndex = maxBigInt(lastLostIndex, estimateLastLostIndex(part, lastLostIndex + 1n));
+        lastLostIndex = maxBigInt(lastLostIndex, boundLastLostIndex(part, lastLostIndex + 1n));
     }
     this.#abstainThrough = lastLostIndex;
   }
 }
 
 /**
- * Returns the highest index that a hole can have contained. If it is unknown, assumes as many entries as fit into the
- * damaged bytes.
+ * Returns the highest index that a hole can have contained. If the hole's last index is unknown, assumes as many
+ * entries as fit into the damaged bytes.
  */
-function estimateLastLostIndex(
+function boundLastLostIndex(
   { firstIndex, lastIndex, damagedBytes, highestValidFrameIndex }: Hole,
   fallbackFirstIndex: bigint,
 ): bigint {
@@ -271,10 +272,10 @@ function estimateLastLostIndex(
 }
 
 function describeNeighbors(entryBefore: EntryFingerprint | undefined, entryAfter: EntryFingerprint): string {
-  const nextDescription = `index ${entryAfter.index} of term ${entryAfter.term}`;
+  const afterDescription = `index ${entryAfter.index} of term ${entryAfter.term}`;
   return entryBefore === undefined
-    ? nextDescription
-    : `index ${entryBefore.index} of term ${entryBefore.term} and ${nextDescription}`;
+    ? afterDescription
+    : `index ${entryBefore.index} of term ${entryBefore.term} and ${afterDescription}`;
 }
 
 function createEmptyPlan(survey: LogSurvey): RepairPlan {
@@ -295,8 +296,8 @@ function createRefusedPlan(
   suggestions: readonly string[] = [],
 ): RepairPlan {
   const directory = getDataDirectory(survey.location);
-  const rejoin = directory === undefined ? [] : [suggestNodeRejoin(directory)];
-  return { ...createEmptyPlan(survey), refusal, suggestions: [...suggestions, ...rejoin] };
+  const rejoinSuggestions = directory === undefined ? [] : [suggestNodeRejoin(directory)];
+  return { ...createEmptyPlan(survey), refusal, suggestions: [...suggestions, ...rejoinSuggestions] };
 }
 
 function suggestRepairFromDonor({ location }: LogSurvey): string {

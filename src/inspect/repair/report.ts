@@ -50,14 +50,14 @@ export function toPlanReport(plan: RepairPlan): PlanReport {
 
 function toActionReport(action: RepairAction): ActionReport {
   const { type, segment, offset, why } = action;
-  const common = { type, segment: segment.name, offset, why };
+  const commonFields = { type, segment: segment.name, offset, why };
   switch (action.type) {
     case 'fill':
-      return { ...common, from: String(action.from), to: String(action.to) };
+      return { ...commonFields, from: String(action.from), to: String(action.to) };
     case 'drop':
-      return { ...common, from: null, to: null };
+      return { ...commonFields, from: null, to: null };
     case 'cut':
-      return { ...common, from: action.from === undefined ? null : String(action.from), to: null };
+      return { ...commonFields, from: action.from === undefined ? null : String(action.from), to: null };
     default:
       return assertNever(action, 'action');
   }
@@ -66,11 +66,11 @@ function toActionReport(action: RepairAction): ActionReport {
 /** Yields the entries and damaged regions that a repair would lose, in order. */
 export async function* readLostRows(plan: RepairPlan): AsyncGenerator<InspectRow, void> {
   const { survey, actions } = plan;
-  // If anything is lost, it starts at the last action: either a truncation, or a fill at the end of the log that may
-  // not restore all entries.
+  // `abstainThrough` is set only if entries may be lost. The loss starts at the last action: either a truncation, or
+  // a fill at the end of the log that may not restore all entries.
   const lastAction = plan.abstainThrough === undefined ? undefined : actions.at(-1);
   if (lastAction === undefined) return;
-  const keptThrough = lastAction.type === 'fill' ? lastAction.to : 0n;
+  const lastRefilledIndex = lastAction.type === 'fill' ? lastAction.to : 0n;
   const segments = survey.location.segments.slice(survey.location.segments.indexOf(lastAction.segment));
   const [first, ...rest] = segments;
   if (first === undefined) return;
@@ -84,9 +84,9 @@ export async function* readLostRows(plan: RepairPlan): AsyncGenerator<InspectRow
     const offset = item.type === 'entry' ? item.frame.offset : item.problem.offset;
     if (segmentItem.segment.path === lastAction.segment.path && offset < lastAction.offset) continue;
     // A `zero-tail` is preallocated space, so removing it loses nothing.
-    const isKept =
-      item.type === 'entry' ? item.frame.index <= keptThrough : item.problem.kind === 'zero-tail';
-    if (!isKept) yield toInspectRow(segmentItem);
+    const isNotLost =
+      item.type === 'entry' ? item.frame.index <= lastRefilledIndex : item.problem.kind === 'zero-tail';
+    if (!isNotLost) yield toInspectRow(segmentItem);
   }
 }
 

@@ -36,7 +36,7 @@ export interface JunkBytes {
   readonly offset: number;
   readonly length: number;
   /** The index of the repeated entry; undefined if the bytes are damage. */
-  readonly index: bigint | undefined;
+  readonly duplicateIndex: bigint | undefined;
 }
 
 /** Missing or damaged entries. */
@@ -67,12 +67,15 @@ export interface LogSurvey {
   readonly location: LogLocation;
   readonly parts: readonly SurveyPart[];
   /** Whether a node would refuse to start on the log. */
-  readonly isFatal: boolean;
+  readonly hasFatalDamage: boolean;
   /** Whether the survey stopped early because of too much damage, so that `parts` is incomplete. */
   readonly hasStoppedEarly: boolean;
   /** The entries up to this index are known to be committed. */
   readonly commitHint: bigint;
-  /** The first index at which the log jumps backward, if any. Nothing shows which entries are valid from there on. */
+  /**
+   * The first index at which the log jumps backward, if any. From there on, valid and stale entries cannot be told
+   * apart.
+   */
   readonly repeatedIndex: bigint | undefined;
   /** Whether the file has no valid entry. */
   readonly hasNoEntries: boolean;
@@ -96,7 +99,7 @@ interface DamagedRegion {
   readonly offset: number;
   readonly kind: ProblemKind;
   readonly detail: string;
-  bytes: number;
+  damagedBytes: number;
   /** See `Hole.highestValidFrameIndex`. */
   highestValidFrameIndex: bigint;
 }
@@ -105,13 +108,12 @@ class Surveyor {
   readonly #location: LogLocation;
   readonly #commitHint: bigint;
   readonly #parts: SurveyPart[] = [];
-  /** The last valid entry that is kept. */
-  #lastKept: EntryFingerprint | undefined;
+  #lastValidEntry: EntryFingerprint | undefined;
   #highestSeenIndex = 0n;
   #repeatedIndex: bigint | undefined;
   /** The damage since the last valid entry, if any. */
-  #openDamage: DamagedRegion | undefined;
-  #isFatal = false;
+  #pendingDamage: DamagedRegion | undefined;
+  #hasFatalDamage = false;
   #hasStoppedEarly = false;
   #hasNoEntries = false;
 
@@ -125,11 +127,11 @@ class Surveyor {
   }
 
   addProblem(segment: SegmentFile, { kind, offset, length, index, detail, fatal }: Problem): void {
-    this.#isFatal ||= fatal;
+    this.#hasFatalDamage ||= fatal;
     this.#hasNoEntries ||= kind === 'not-a-log';
-    // A problem of length 0 is about the order of frames, which `addEntry` checks itself. The exception is entries
-    // that are missing at the end, which it cannot see.
-    const isMissingAtEnd = kind === 'index-gap' && index === this.#expectedIndex;
+    // A problem of length 0 concerns the order of frames, which `addEntry` checks itself. Only entries that are
+    // missing at the end must be recorded here, because no call of `addEntry` follows them.
+    const isMissingAtEnd = kind === 'index-gap' && index === this.#nextExpectedIndex;
     if (length === 0 && !isMissingAtEnd) return;
     // Preallocated zeros are damage only if another segment follows; the scan then marks them `fatal`.
     const isZeros = kind === 'zero-tail';
@@ -139,7 +141,7 @@ class Surveyor {
       offset,
       kind,
       detail,
-      bytes: isZeros ? 0 : length,
+      damagedBytes: isZeros ? 0 : length,
       highestValidFrameIndex: 0n,
     });
   }
@@ -148,32 +150,34 @@ class Surveyor {
     const { index, term, offset } = frame;
     const length = FRAME_HEADER_BYTES + frame.command.length;
     const fingerprint = { index, term, checksum: crc32(frame.command) };
-    const last = this.#lastKept;
+    const previousEntry = this.#lastValidEntry;
     if (index <= this.#highestSeenIndex) {
       const isDuplicate =
-        last?.index === index && last.term === term && last.checksum === fingerprint.checksum;
-      if (isDuplicate) this.#addPart({ type: 'spare', segment, offset, length, index });
+        previousEntry?.index === index &&
+        previousEntry.term === term &&
+        previousEntry.checksum === fingerprint.checksum;
+      if (isDuplicate) this.#addPart({ type: 'spare', segment, offset, length, duplicateIndex: index });
       else this.#repeatedIndex ??= index;
       return;
     }
     this.#highestSeenIndex = index;
-    if (last !== undefined && term < last.term) {
-      const detail = `index ${index} has term ${term}, lower than term ${last.term} before it`;
+    if (previousEntry !== undefined && term < previousEntry.term) {
+      const detail = `index ${index} has term ${term}, lower than term ${previousEntry.term} before it`;
       const kind = 'term-regression';
-      this.#addDamage({ segment, offset, kind, detail, bytes: length, highestValidFrameIndex: index });
+      this.#addDamage({ segment, offset, kind, detail, damagedBytes: length, highestValidFrameIndex: index });
       return;
     }
-    this.#closeDamage(segment, frame, fingerprint);
-    this.#keep(segment, { offset, end: offset + length, fingerprint });
+    this.#classifyPendingDamage(segment, frame, fingerprint);
+    this.#extendValidRange(segment, { offset, end: offset + length, fingerprint });
   }
 
   finish(): LogSurvey {
-    const damage = this.#openDamage;
+    const damage = this.#pendingDamage;
     if (damage !== undefined) this.#parts.push(this.#createHole(damage, undefined));
     return {
       location: this.#location,
       parts: this.#parts,
-      isFatal: this.#isFatal,
+      hasFatalDamage: this.#hasFatalDamage,
       hasStoppedEarly: this.#hasStoppedEarly,
       commitHint: this.#commitHint,
       repeatedIndex: this.#repeatedIndex,
@@ -181,25 +185,31 @@ class Surveyor {
     };
   }
 
-  get #expectedIndex(): bigint | undefined {
-    return this.#lastKept === undefined ? this.#location.segments[0].firstIndex : this.#lastKept.index + 1n;
+  get #nextExpectedIndex(): bigint | undefined {
+    return this.#lastValidEntry === undefined
+      ? this.#location.segments[0].firstIndex
+      : this.#lastValidEntry.index + 1n;
   }
 
-  /** Closes the damaged region that precedes a valid entry. If no index is missing, the damaged bytes are junk. */
-  #closeDamage(segment: SegmentFile, { offset, index }: LogEntry, fingerprint: EntryFingerprint): void {
-    const expectedIndex = this.#expectedIndex;
-    const damage = this.#openDamage;
-    this.#openDamage = undefined;
+  /** Records the damage before a valid entry as a hole if indexes are missing, and otherwise as junk. */
+  #classifyPendingDamage(
+    segment: SegmentFile,
+    { offset, index }: LogEntry,
+    fingerprint: EntryFingerprint,
+  ): void {
+    const expectedIndex = this.#nextExpectedIndex;
+    const damage = this.#pendingDamage;
+    this.#pendingDamage = undefined;
     if (expectedIndex === index || (expectedIndex === undefined && damage === undefined)) {
       // After repeated frames the scan reports a gap that does not exist.
-      if (damage === undefined || (damage.kind === 'index-gap' && damage.bytes === 0)) return;
-      const { bytes: length } = damage;
+      if (damage === undefined || (damage.kind === 'index-gap' && damage.damagedBytes === 0)) return;
+      const { damagedBytes: length } = damage;
       this.#addPart({
         type: 'spare',
         segment: damage.segment,
         offset: damage.offset,
         length,
-        index: undefined,
+        duplicateIndex: undefined,
       });
       return;
     }
@@ -207,7 +217,7 @@ class Surveyor {
       segment,
       offset,
       kind: 'index-gap' as const,
-      bytes: 0,
+      damagedBytes: 0,
       highestValidFrameIndex: 0n,
       detail: `index ${index} follows ${(expectedIndex ?? 1n) - 1n}`,
     };
@@ -215,7 +225,7 @@ class Surveyor {
   }
 
   #createHole(damage: DamagedRegion, entryAfter: EntryFingerprint | undefined): Hole {
-    const { segment, offset, kind, detail, bytes: damagedBytes, highestValidFrameIndex } = damage;
+    const { segment, offset, kind, detail, damagedBytes: damagedBytes, highestValidFrameIndex } = damage;
     return {
       type: 'hole',
       segment,
@@ -225,23 +235,23 @@ class Surveyor {
       damagedBytes,
       highestValidFrameIndex,
       entryAfter,
-      entryBefore: this.#lastKept,
-      firstIndex: this.#expectedIndex,
+      entryBefore: this.#lastValidEntry,
+      firstIndex: this.#nextExpectedIndex,
       lastIndex: entryAfter === undefined ? undefined : entryAfter.index - 1n,
     };
   }
 
   #addDamage(damage: DamagedRegion): void {
-    if (this.#openDamage === undefined) {
-      this.#openDamage = damage;
+    if (this.#pendingDamage === undefined) {
+      this.#pendingDamage = damage;
       return;
     }
-    this.#openDamage.bytes += damage.bytes;
-    if (damage.highestValidFrameIndex > this.#openDamage.highestValidFrameIndex)
-      this.#openDamage.highestValidFrameIndex = damage.highestValidFrameIndex;
+    this.#pendingDamage.damagedBytes += damage.damagedBytes;
+    if (damage.highestValidFrameIndex > this.#pendingDamage.highestValidFrameIndex)
+      this.#pendingDamage.highestValidFrameIndex = damage.highestValidFrameIndex;
   }
 
-  #keep(
+  #extendValidRange(
     segment: SegmentFile,
     {
       offset,
@@ -263,7 +273,7 @@ class Surveyor {
         lastIndex: fingerprint.index,
       });
     }
-    this.#lastKept = fingerprint;
+    this.#lastValidEntry = fingerprint;
   }
 
   #addPart(part: SurveyPart): void {

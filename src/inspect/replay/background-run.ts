@@ -4,20 +4,20 @@ import { TimeSlice } from '../browse/time-slice.ts';
 /** The minimum time between two calls of `onProgress`. */
 const PROGRESS_INTERVAL_MS = 100;
 
-const PERMANENT_CODES: ReadonlySet<RaftErrorCode> = new Set(['damaged', 'unsupported', 'too-large']);
+const PERMANENT_ERROR_CODES: ReadonlySet<RaftErrorCode> = new Set(['damaged', 'unsupported', 'too-large']);
 
 /**
  * Whether an error is caused by the log's contents, so that a retry cannot help. Other errors, such as a missing
  * file, may be transient.
  */
 export function isPermanentLogError({ code }: RaftError): boolean {
-  return PERMANENT_CODES.has(code);
+  return PERMANENT_ERROR_CODES.has(code);
 }
 
 /** The callbacks of `BackgroundRun.resume`. None is called after `close`. */
 export interface RunHandlers<Step> {
   /** Whether to take another step. It is called before each step, so the result may change during the run. */
-  needsMore(): boolean;
+  needsMoreSteps(): boolean;
   onStep(step: IteratorResult<Step, void>): void;
   onProgress(): void;
   /** Called when no more steps are needed, or when a step or `onStep` throws. */
@@ -52,14 +52,14 @@ export class BackgroundRun<Step> {
   async #takeSteps(handlers: RunHandlers<Step>): Promise<void> {
     const { signal } = this.#abortController;
     const slice = new TimeSlice();
-    let lastProgressMs = performance.now();
-    while (!signal.aborted && handlers.needsMore()) {
+    let lastProgressAtMs = performance.now();
+    while (!signal.aborted && handlers.needsMoreSteps()) {
       if (slice.isExpired) await slice.yieldToEventLoop();
       const step = await this.#steps.next();
       if (signal.aborted) return;
       handlers.onStep(step);
-      if (signal.aborted || performance.now() - lastProgressMs < PROGRESS_INTERVAL_MS) continue;
-      lastProgressMs = performance.now();
+      if (signal.aborted || performance.now() - lastProgressAtMs < PROGRESS_INTERVAL_MS) continue;
+      lastProgressAtMs = performance.now();
       handlers.onProgress();
     }
   }

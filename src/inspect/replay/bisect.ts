@@ -1,11 +1,11 @@
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { EntryValues } from '../entry/expression/entry-values.ts';
 import { Expression, type ExpressionContext } from '../entry/expression/expression.ts';
-import { applySecretMasking, type InspectRow, toInspectRow } from '../entry/output-rows.ts';
+import { type InspectRow, maskItemSecrets, toInspectRow } from '../entry/output-rows.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
 import { SECRET_MASK } from '../systems/foreign-entry.ts';
 import { formatAssumption } from '../systems/foreign-replay.ts';
-import { toText } from './key-state.ts';
+import { valueToText } from './key-state.ts';
 import type { ReplayedEntry, ReplayGaps, ReplayReadOptions, ReplaySource } from './log-replay.ts';
 import type { ReplayedChange } from './replay.ts';
 
@@ -55,7 +55,10 @@ export type BisectResult =
         readonly type: 'none';
         readonly lastIndex: bigint;
         readonly holdsThroughout: boolean;
-        /** Whether the condition was already true in the initial state, or in a state restored from a snapshot. */
+        /**
+         * Whether the condition was already true without any entry causing it: in the initial state, or in a state
+         * restored from a snapshot.
+         */
         readonly heldBefore: boolean;
       }
   ) & {
@@ -78,15 +81,15 @@ export async function bisectLog(
   { secrets, ...options }: BisectOptions = {},
 ): Promise<BisectResult> {
   const replay = await source.replay({ ...options, goal: 'changes', needsRestored: true });
-  // The replay runs up to a batch ahead, so the condition needs its own copy of the state. After missing entries, a
-  // key's value is unknown until its next change.
+  // The replay's own state can be a whole batch ahead of the entry under test, so the condition needs a separate
+  // copy. After missing entries, a key's value is unknown until its next change.
   const state = new Map(replay.startValues);
   const evaluateWithoutEntry = (index: bigint) =>
     condition.evaluate({ state, index, term: 0n, kind: '', op: '', key: '', value: '' });
   const evaluateAfter = ({ index, term, kind, op, key, value }: EntryValues) =>
     condition.evaluate({ state, index, term, kind, op, key, value });
   let lastIndex = 0n;
-  let wasTrue = evaluateWithoutEntry(replay.start.index);
+  let wasTrue = evaluateWithoutEntry(replay.startPosition.index);
   let holdsThroughout = wasTrue;
   let heldBefore = wasTrue;
   for await (const batch of replay.batches) {
@@ -94,52 +97,54 @@ export async function bisectLog(
       const { segmentItem, frame, effect, restored: restoredItems } = entry;
       if (restoredItems !== undefined) {
         state.clear();
-        for (const { key, value } of restoredItems) state.set(key, toText(value));
+        for (const { key, value } of restoredItems) state.set(key, valueToText(value));
         wasTrue = evaluateWithoutEntry(frame.index - 1n);
         holdsThroughout &&= wasTrue;
         heldBefore ||= wasTrue;
       }
       for (const { key, after, isOutcomeUnknown } of effect.changes) {
-        if (after !== null) state.set(key, toText(after));
+        if (after !== null) state.set(key, valueToText(after));
         // `isOutcomeUnknown` means that it is unknown whether the key still exists, so keep it.
         else if (isOutcomeUnknown !== true) state.delete(key);
       }
       lastIndex = frame.index;
-      const holds = EntryValues.listForEntry(frame).some(evaluateAfter);
-      if (holds && !wasTrue) {
-        const row = toInspectRow(
-          secrets === undefined ? segmentItem : applySecretMasking(segmentItem, secrets),
-        );
-        const changes = describeChanges(entry, secrets);
+      const isTrue = EntryValues.listPerChangedKey(frame).some(evaluateAfter);
+      if (isTrue && !wasTrue) {
+        const row = toInspectRow(secrets === undefined ? segmentItem : maskItemSecrets(segmentItem, secrets));
+        const changes = toBisectChanges(entry, secrets);
         return { type: 'found', row, changes, keys: state.size, gaps: describeGaps(replay.gaps) };
       }
-      wasTrue = holds;
-      holdsThroughout &&= holds;
+      wasTrue = isTrue;
+      holdsThroughout &&= isTrue;
     }
   }
   return { type: 'none', lastIndex, holdsThroughout, heldBefore, gaps: describeGaps(replay.gaps) };
 }
 
-function describeGaps({ startIndex, isStartUnknown, indexesAfterGaps }: ReplayGaps): readonly string[] {
+function describeGaps({
+  startIndex,
+  isInitialStateUnknown,
+  indexesAfterGaps,
+}: ReplayGaps): readonly string[] {
   const gaps: string[] = [];
-  if (isStartUnknown)
+  if (isInitialStateUnknown)
     gaps.push(`The state after index ${startIndex} is not known. Only keys that changed later count.`);
   if (indexesAfterGaps.length > 0)
     gaps.push(`Entries are missing before index ${indexesAfterGaps.at(-1)}. What they changed is not known.`);
   return gaps;
 }
 
-function describeChanges(
+function toBisectChanges(
   { segmentItem, frame, effect }: ReplayedEntry,
   secrets: SecretMasker | undefined,
 ): readonly BisectChange[] {
-  const isSecretEntry = secrets?.isSecret(frame, segmentItem.segment) === true;
+  const isSecretEntry = secrets?.detectSecrets(frame, segmentItem.segment) === true;
   return effect.changes.map((change) => {
     const hasSecret = change.isSecret === true || isSecretEntry;
-    const isMasked = hasSecret && secrets?.areMasked === true;
+    const isMasked = hasSecret && secrets?.isMaskingOn === true;
     if (secrets !== undefined) secrets.hasShownSecret ||= hasSecret && !isMasked;
     const formatValue = (value: Uint8Array | string | null) =>
-      value === null ? null : toText(isMasked ? SECRET_MASK : value);
+      value === null ? null : valueToText(isMasked ? SECRET_MASK : value);
     const values = { key: change.key, before: formatValue(change.before), after: formatValue(change.after) };
     if (change.describe === undefined) return values;
     const { text: description, suffix: details } = change.describe();

@@ -6,7 +6,10 @@ import type { ChangeSink, KeyChange, ReplayReadOptions, ReplaySource } from './l
 
 /** The changes of one key, oldest first. */
 export interface KeyHistory {
-  /** Changes by entries up to this index are no longer in the log. 0n if the log starts at index 1. */
+  /**
+   * The history covers only entries after this index, because earlier ones are no longer in the log. 0n if the log
+   * starts at index 1.
+   */
   readonly startIndex: bigint;
   /**
    * The first index after the last gap in the log; undefined without a gap. The changes made by the missing entries
@@ -18,12 +21,12 @@ export interface KeyHistory {
    * Returns the key's state after the last change, even if that change predates the log. Undefined if the key does
    * not exist or is unknown. Call it after reading `changes`.
    */
-  getCurrent(): KeyStateItem | undefined;
-  /** Lists the final holders of the lock that has the key's name. */
+  getFinalState(): KeyStateItem | undefined;
+  /** Lists the holders, at the end of the log, of the lock with the same name as the key. */
   listHeldLocks(): readonly LockChange[];
 }
 
-export interface HistoryOptions extends ReplayReadOptions {
+export interface KeyHistoryOptions extends ReplayReadOptions {
   /** Controls the masking of secrets. Default: no masking. */
   readonly secrets?: SecretMasker | undefined;
 }
@@ -35,30 +38,31 @@ export interface HistoryOptions extends ReplayReadOptions {
 export async function readKeyHistory(
   source: ReplaySource,
   key: string,
-  { secrets, ...options }: HistoryOptions = {},
+  { secrets, ...options }: KeyHistoryOptions = {},
 ): Promise<KeyHistory> {
   const replay = await source.replay({ ...options, goal: 'changes', key });
   const recorder = replay.createRecorder({ key, secrets });
-  const pending: RecordedChange<unknown>[] = [];
+  const pendingChanges: RecordedChange<unknown>[] = [];
   const sink: ChangeSink<unknown> = {
-    add: (change) => pending.push(change),
-    findLatest: () => pending.findLast(({ isRefused }) => isRefused !== true)?.item,
+    add: (change) => pendingChanges.push(change),
+    findLatest: () => pendingChanges.findLast(({ isRefused }) => isRefused !== true)?.item,
   };
-  const takeChanges = () => pending.splice(0).map(({ item }) => recorder.toKeyChange(item, key));
+  const takePendingChanges = () =>
+    pendingChanges.splice(0).map(({ item }) => recorder.toKeyChange(item, key));
   if (recorder.mayReviseEarlierChanges)
     for await (const batch of replay.batches) for (const entry of batch) recorder.record(entry, sink);
   async function* streamChanges(): AsyncGenerator<KeyChange, void> {
-    if (recorder.mayReviseEarlierChanges) return yield* takeChanges();
+    if (recorder.mayReviseEarlierChanges) return yield* takePendingChanges();
     for await (const batch of replay.batches) {
       for (const entry of batch) recorder.record(entry, sink);
-      yield* takeChanges();
+      yield* takePendingChanges();
     }
   }
   return {
     startIndex: replay.gaps.startIndex,
     indexAfterLastGap: replay.gaps.indexesAfterGaps.at(-1),
     changes: streamChanges(),
-    getCurrent: () => [...replay.listItems()].find((item) => item.key === key),
+    getFinalState: () => [...replay.listItems()].find((item) => item.key === key),
     listHeldLocks: () => replay.listHeldLocks?.() ?? [],
   };
 }

@@ -1,13 +1,13 @@
 import { RaftError } from '../../lib/errors.ts';
 
 /** The memory budget for changes on each side of the target entry. */
-const SIDE_BYTES_MAX = 48 * 1024 * 1024;
+const HALF_WINDOW_BYTES_MAX = 48 * 1024 * 1024;
 
 /**
  * The memory budget for changes outside the window: for each key, the last change before the window and the first one
  * after it.
  */
-const OUTSIDE_BYTES_MAX = 96 * 1024 * 1024;
+const OUTSIDE_WINDOW_BYTES_MAX = 96 * 1024 * 1024;
 
 /** The approximate memory of a change, without its values. */
 const CHANGE_OVERHEAD_BYTES = 400;
@@ -25,7 +25,7 @@ export interface RecordedChange<Item> {
   /** Whether the change was attempted but rejected. A rejected change never counts as a previous or next change. */
   readonly isRefused?: boolean;
   /** Whether the change affects `key`. Set only for range changes, which can affect keys that no entry has named. */
-  readonly covers?: ((key: string) => boolean) | undefined;
+  readonly coversKey?: ((key: string) => boolean) | undefined;
 }
 
 /** A node in the linked list of one key's changes, which runs from newest to oldest. */
@@ -57,7 +57,7 @@ export interface AdjacentChanges<Item> {
  * it keeps only each key's nearest change on either side.
  */
 export class ChangeWindow<Item> {
-  readonly #sideBytesMax: number;
+  readonly #halfWindowBytesMax: number;
   #targetIndex: bigint;
   #firstIndex = 0n;
   /** The last index of the window; undefined until the window is full. */
@@ -65,18 +65,18 @@ export class ChangeWindow<Item> {
   readonly #latestByKey = new Map<string, ChangeLink<Item>>();
   readonly #rangeChanges: RecordedChange<Item>[] = [];
   readonly #windowChanges: ChangeLink<Item>[] = [];
-  /** The position in `#windowChanges` of the first change that has not been dropped. */
-  #firstRetained = 0;
+  /** The number of changes at the front of `#windowChanges` that are dropped but not yet removed from the array. */
+  #droppedCount = 0;
   #windowBytes = 0;
-  #outsideBytes = 0;
+  #outsideWindowBytes = 0;
 
-  constructor(targetIndex: bigint, sideBytesMax: number = SIDE_BYTES_MAX) {
+  constructor(targetIndex: bigint, sideBytesMax: number = HALF_WINDOW_BYTES_MAX) {
     this.#targetIndex = targetIndex;
-    this.#sideBytesMax = sideBytesMax;
+    this.#halfWindowBytesMax = sideBytesMax;
   }
 
   /** Whether the window contains `index`, or will once the log has been read that far. */
-  has(index: bigint): boolean {
+  containsIndex(index: bigint): boolean {
     return index >= this.#firstIndex && (this.#lastIndex === undefined || index <= this.#lastIndex);
   }
 
@@ -86,14 +86,14 @@ export class ChangeWindow<Item> {
   }
 
   /** Moves the target forward to an entry that has not been read yet. */
-  moveTo(targetIndex: bigint): void {
+  advanceTarget(targetIndex: bigint): void {
     if (targetIndex > this.#targetIndex) this.#targetIndex = targetIndex;
   }
 
   /** Adds a change. Changes must arrive in index order. Throws `too-large` if there are too many keys. */
   add(change: RecordedChange<Item>): void {
-    const { key, index, covers } = change;
-    if (covers !== undefined) {
+    const { key, index, coversKey } = change;
+    if (coversKey !== undefined) {
       this.#rangeChanges.push(change);
       return this.#addOutsideBytes(CHANGE_OVERHEAD_BYTES);
     }
@@ -105,10 +105,11 @@ export class ChangeWindow<Item> {
     if (isPastWindow) return this.#addOutsideBytes(link.bytes);
     this.#windowChanges.push(link);
     this.#windowBytes += link.bytes;
-    // Up to the target, slide the window to stay within one budget. After it, grow to twice the budget, then fix the
-    // end.
-    if (index <= this.#targetIndex) while (this.#windowBytes > this.#sideBytesMax && this.#dropFirst());
-    else if (this.#windowBytes > 2 * this.#sideBytesMax) this.#lastIndex ??= index;
+    // Up to the target, drop old changes to keep half of the window's memory free. Past the target, fill the rest,
+    // then fix the window's end.
+    if (index <= this.#targetIndex)
+      while (this.#windowBytes > this.#halfWindowBytesMax && this.#dropOldestChange());
+    else if (this.#windowBytes > 2 * this.#halfWindowBytesMax) this.#lastIndex ??= index;
   }
 
   findAdjacent(key: string, index: bigint): AdjacentChanges<Item> {
@@ -124,7 +125,7 @@ export class ChangeWindow<Item> {
       else previous = link;
     }
     for (const rangeChange of this.#rangeChanges) {
-      if (rangeChange.covers?.(key) !== true) continue;
+      if (rangeChange.coversKey?.(key) !== true) continue;
       if (rangeChange.index === index) change ??= rangeChange;
       else if (rangeChange.index < index && rangeChange.index > (previous?.index ?? 0n))
         previous = rangeChange;
@@ -152,29 +153,29 @@ export class ChangeWindow<Item> {
    * Drops the oldest change from the window, and keeps it as its key's last change before the window. Returns false
    * if only one change is left.
    */
-  #dropFirst(): boolean {
-    const link = this.#windowChanges[this.#firstRetained];
-    if (link === undefined || this.#firstRetained === this.#windowChanges.length - 1) return false;
-    this.#firstRetained++;
+  #dropOldestChange(): boolean {
+    const link = this.#windowChanges[this.#droppedCount];
+    if (link === undefined || this.#droppedCount === this.#windowChanges.length - 1) return false;
+    this.#droppedCount++;
     this.#firstIndex = link.index + 1n;
     this.#windowBytes -= link.bytes;
     // Rejected changes before the window are never queried, so unlink them.
     while (link.previous?.isRefused) link.previous = link.previous.previous;
     if (!link.isRefused) {
-      this.#outsideBytes -= link.previous?.bytes ?? 0;
+      this.#outsideWindowBytes -= link.previous?.bytes ?? 0;
       link.previous = undefined;
       this.#addOutsideBytes(link.bytes);
     }
-    if (this.#firstRetained >= DROP_BATCH_SIZE) {
-      this.#windowChanges.splice(0, this.#firstRetained);
-      this.#firstRetained = 0;
+    if (this.#droppedCount >= DROP_BATCH_SIZE) {
+      this.#windowChanges.splice(0, this.#droppedCount);
+      this.#droppedCount = 0;
     }
     return true;
   }
 
   #addOutsideBytes(bytes: number): void {
-    this.#outsideBytes += bytes;
-    if (this.#outsideBytes > OUTSIDE_BYTES_MAX)
+    this.#outsideWindowBytes += bytes;
+    if (this.#outsideWindowBytes > OUTSIDE_WINDOW_BYTES_MAX)
       throw new RaftError('too-large', 'The log has too many keys to keep a change of each.');
   }
 }

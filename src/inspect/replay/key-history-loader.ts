@@ -16,7 +16,7 @@ export interface KeyAtEntry {
 export interface KeyChangeContext {
   readonly type: 'story';
   readonly key: string;
-  /** Undefined if the entry changed nothing and the log gives no reason. */
+  /** The change at the entry. Undefined if the entry did not change the key and no rejected write was recorded. */
   readonly change: KeyChange | undefined;
   readonly previous: KeyChange | undefined;
   readonly next: KeyChange | undefined;
@@ -32,7 +32,7 @@ export type KeyHistoryResult =
   | { readonly type: 'reading' }
   | { readonly type: 'refused'; readonly reason: string };
 
-export interface KeyHistoryLoaderOptions extends Omit<NearbyOptions, 'key'> {
+export interface KeyHistoryLoaderOptions extends Omit<NearbyChangesOptions, 'key'> {
   /** Called when the result of the latest query may have changed. */
   readonly onUpdate: () => void;
 }
@@ -41,18 +41,19 @@ export interface KeyHistoryLoaderOptions extends Omit<NearbyOptions, 'key'> {
 interface LogPass {
   readonly changes: NearbyChanges;
   /** The only key that this pass tracks; undefined if it tracks all keys. */
-  readonly key: string | undefined;
-  readonly background: BackgroundRun<void>;
-  /** The last index of the log when the pass started. */
-  readonly lastLogIndex: bigint;
+  readonly onlyKey: string | undefined;
+  readonly backgroundRun: BackgroundRun<void>;
+  readonly lastIndexAtStart: bigint;
   hasEnded: boolean;
   failure: RaftError | undefined;
 }
 
-/** The largest snapshot or database that is loaded in full. From a larger one, only one key's values are loaded. */
+/**
+ * The largest snapshot or database from which all keys are loaded. From a larger one, only the queried key is loaded.
+ */
 const FULL_STATE_BYTES_MAX = 128 * 1024 * 1024;
 
-export interface NearbyOptions {
+export interface NearbyChangesOptions {
   /** Whether a node is writing to the log. Default: `none`. */
   readonly writer?: WriterStatus | undefined;
   readonly areSecretsMasked: boolean;
@@ -75,7 +76,7 @@ export class KeyHistoryLoader {
   #lastQueriedIndex = 0n;
   #hasTooManyKeys = false;
   /** The latest result. It is cached because the screen is redrawn on every key press. */
-  #cached:
+  #cachedQuery:
     | {
         readonly pass: LogPass;
         readonly target: KeyAtEntry;
@@ -100,8 +101,8 @@ export class KeyHistoryLoader {
     this.#pendingQuery = target;
     if (
       this.#pass === undefined ||
-      !canServe(this.#pass, target) ||
-      (isNewIndex && isStale(this.#pass, target, lastLogIndex))
+      !canAnswerQuery(this.#pass, target) ||
+      (isNewIndex && shouldRepeatPass(this.#pass, target, lastLogIndex))
     )
       this.#startPass(target, lastLogIndex);
     const pass = this.#pass;
@@ -112,17 +113,17 @@ export class KeyHistoryLoader {
   }
 
   #getCachedOrCompute(pass: LogPass, target: KeyAtEntry): KeyHistoryResult {
-    const cached = this.#cached;
+    const cached = this.#cachedQuery;
     const isSameQuery =
       cached?.pass === pass && cached.target.key === target.key && cached.target.index === target.index;
     const {
       hasEnded,
       changes: { lastReadIndex },
     } = pass;
-    const isCurrent = cached?.lastReadIndex === lastReadIndex && cached.hasEnded === hasEnded;
-    if (isSameQuery && isCurrent && hasReadEnough(pass, cached.result)) return cached.result;
+    const isCacheCurrent = cached?.lastReadIndex === lastReadIndex && cached.hasEnded === hasEnded;
+    if (isSameQuery && isCacheCurrent && hasReadEnough(pass, cached.result)) return cached.result;
     const result = computeResult(pass, target);
-    this.#cached = { pass: pass, target: target, lastReadIndex, hasEnded, result };
+    this.#cachedQuery = { pass: pass, target: target, lastReadIndex, hasEnded, result };
     return result;
   }
 
@@ -139,25 +140,32 @@ export class KeyHistoryLoader {
   /** Stops reading, discards all results and closes any open file. */
   close(): void {
     this.cancelQuery();
-    this.#pass?.background.close();
+    this.#pass?.backgroundRun.close();
     this.#pass = undefined;
-    this.#cached = undefined;
+    this.#cachedQuery = undefined;
   }
 
   #startPass({ key: requestedKey, index }: KeyAtEntry, lastLogIndex: bigint): void {
-    const target = this.#pendingQuery;
+    const pendingQuery = this.#pendingQuery;
     this.close();
-    this.#pendingQuery = target;
+    this.#pendingQuery = pendingQuery;
     const key = this.#hasTooManyKeys ? requestedKey : undefined;
     const changes = new NearbyChanges(this.#source, index, { ...this.#options, key });
     const background = new BackgroundRun((signal) => changes.read(signal));
-    this.#pass = { changes, key, background, lastLogIndex, hasEnded: false, failure: undefined };
+    this.#pass = {
+      changes,
+      onlyKey: key,
+      backgroundRun: background,
+      lastIndexAtStart: lastLogIndex,
+      hasEnded: false,
+      failure: undefined,
+    };
   }
 
   /** Reads on until the latest query is answered and the window around its entry is full. */
   #resumePass(pass: LogPass): void {
-    void pass.background.resume({
-      needsMore: () =>
+    void pass.backgroundRun.resume({
+      needsMoreSteps: () =>
         this.#pendingQuery !== undefined && !hasReadEnough(pass, computeResult(pass, this.#pendingQuery)),
       onStep: ({ done }) => {
         pass.hasEnded = done === true;
@@ -173,7 +181,7 @@ export class KeyHistoryLoader {
   #handleFailure(pass: LogPass, error: RaftError): void {
     pass.failure = error;
     pass.hasEnded = true;
-    if (error.code !== 'too-large' || pass.key !== undefined) return;
+    if (error.code !== 'too-large' || pass.onlyKey !== undefined) return;
     // Too many keys for memory: track only the selected key.
     this.#hasTooManyKeys = true;
     this.#pass = undefined;
@@ -185,19 +193,20 @@ function describeFailure({ code, message }: RaftError): string {
 }
 
 /** Whether a pass has the result for `target`, or will reach it. */
-function canServe({ key, changes: { window } }: LogPass, target: KeyAtEntry): boolean {
-  return (key === undefined || key === target.key) && window.has(target.index);
+function canAnswerQuery({ onlyKey, changes: { window } }: LogPass, target: KeyAtEntry): boolean {
+  return (onlyKey === undefined || onlyKey === target.key) && window.containsIndex(target.index);
 }
 
 /**
  * Whether a finished pass should be repeated: it failed with a transient error, or appended entries may change the
  * result for `target`.
  */
-function isStale(pass: LogPass, target: KeyAtEntry, lastLogIndex: bigint): boolean {
+function shouldRepeatPass(pass: LogPass, target: KeyAtEntry, lastLogIndex: bigint): boolean {
   if (!pass.hasEnded) return false;
   if (pass.failure !== undefined && !isPermanentLogError(pass.failure)) return true;
-  if (lastLogIndex <= pass.lastLogIndex || lastLogIndex <= pass.changes.lastReadIndex) return false;
+  if (lastLogIndex <= pass.lastIndexAtStart || lastLogIndex <= pass.changes.lastReadIndex) return false;
   const result = computeResult(pass, target);
+  // Appended entries matter only if the key's next change has not been found yet.
   return result.type !== 'story' || result.next === undefined;
 }
 
@@ -210,14 +219,20 @@ function computeResult(pass: LogPass, { key, index }: KeyAtEntry): KeyHistoryRes
   if (index > changes.lastReadIndex) {
     if (failure !== undefined) return { type: 'refused', reason: describeFailure(failure) };
     if (!hasEnded) {
-      changes.window.moveTo(index);
+      changes.window.advanceTarget(index);
       return { type: 'reading' };
     }
   }
-  const adjacent = changes.findAround(key, index);
-  const resumedAt = changes.findLastResumption(index);
-  const gap = resumedAt === undefined ? {} : { resumedAt };
-  return { type: 'story', key, ...adjacent, ...gap, isReading: adjacent.next === undefined && !hasEnded };
+  const adjacent = changes.findAdjacentChanges(key, index);
+  const resumedAt = changes.findIndexAfterGap(index);
+  const gapField = resumedAt === undefined ? {} : { resumedAt };
+  return {
+    type: 'story',
+    key,
+    ...adjacent,
+    ...gapField,
+    isReading: adjacent.next === undefined && !hasEnded,
+  };
 }
 
 /**
@@ -229,11 +244,11 @@ class NearbyChanges {
   /** The index of the last entry that was read. */
   lastReadIndex = 0n;
   readonly #source: ReplaySource;
-  readonly #options: NearbyOptions;
+  readonly #options: NearbyChangesOptions;
   #recorder: ChangeRecorder | undefined;
-  #resumptions: readonly bigint[] = [];
+  #indexesAfterGaps: readonly bigint[] = [];
 
-  constructor(source: ReplaySource, targetIndex: bigint, options: NearbyOptions) {
+  constructor(source: ReplaySource, targetIndex: bigint, options: NearbyChangesOptions) {
     this.window = new ChangeWindow(targetIndex, options.sideBytesMax);
     this.#source = source;
     this.#options = options;
@@ -252,11 +267,11 @@ class NearbyChanges {
       decodesValues: true,
     });
     this.#recorder = recorder;
-    this.#resumptions = replay.gaps.indexesAfterGaps;
+    this.#indexesAfterGaps = replay.gaps.indexesAfterGaps;
     const sink: ChangeSink<unknown> = {
       // A replay of one key still reports the rejected writes of other keys.
       add: (change) => {
-        if (change.covers !== undefined || (key ?? change.key) === change.key) this.window.add(change);
+        if (change.coversKey !== undefined || (key ?? change.key) === change.key) this.window.add(change);
       },
       findLatest: (name) => this.window.findLatest(name),
     };
@@ -272,7 +287,7 @@ class NearbyChanges {
     }
   }
 
-  findAround(key: string, index: bigint): AdjacentChanges<KeyChange> {
+  findAdjacentChanges(key: string, index: bigint): AdjacentChanges<KeyChange> {
     const { change, previous, next } = this.window.findAdjacent(key, index);
     const toKeyChange = (item: unknown) =>
       item === undefined ? undefined : this.#recorder?.toKeyChange(item, key);
@@ -282,7 +297,7 @@ class NearbyChanges {
   /**
    * Returns the index at which the log resumes after the last gap before `index`; undefined if there is no such gap.
    */
-  findLastResumption(index: bigint): bigint | undefined {
-    return this.#resumptions.findLast((each) => each <= index);
+  findIndexAfterGap(index: bigint): bigint | undefined {
+    return this.#indexesAfterGaps.findLast((each) => each <= index);
   }
 }

@@ -29,6 +29,6 @@ export interface KeyStateItem {
 }
 
 /** Returns a value as text. Values of native logs are already strings; those of foreign logs are bytes. */
-export function toText(value: Uint8Array | string): string {
+export function valueToText(value: Uint8Array | string): string {
   return typeof value === 'string' ? value : decodeUtf8(value);
 }

@@ -13,20 +13,20 @@ export interface LockChange {
 
 /** Detects how each entry of a replay changed the locks. */
 export class LockChangeTracker {
-  readonly #table: LeaseTable;
+  readonly #leaseTable: LeaseTable;
   /** The current holders, by lease id. */
   readonly #holdersByLease = new Map<number, { readonly name: string; readonly holder: LockHolder }>();
-  #tableHash: number;
+  #lastTableHash: number;
 
   constructor(table: LeaseTable) {
-    this.#table = table;
-    this.#tableHash = table.hash;
+    this.#leaseTable = table;
+    this.#lastTableHash = table.hash;
     for (const { name, holders } of table.locks(table.lockCount))
       for (const holder of holders) this.#holdersByLease.set(holder.lease, { name, holder });
   }
 
-  /** The current holders, each as a change that acquires its slot. */
-  get held(): readonly LockChange[] {
+  /** The current holders, each expressed as a change from a free slot to that holder. */
+  get currentHolders(): readonly LockChange[] {
     return [...this.#holdersByLease.values()].map(({ name, holder }) => ({
       name,
       slot: holder.slot,
@@ -41,20 +41,21 @@ export class LockChangeTracker {
    * only if a lease changed.
    */
   detectChange(index: number, getCommandLease: () => number | undefined): LockChange | undefined {
-    const table = this.#table;
-    if (table.hash === this.#tableHash) return undefined;
-    this.#tableHash = table.hash;
-    // A new lease has the index of its entry as its id, and a new holder has it as its fencing token.
+    const table = this.#leaseTable;
+    if (table.hash === this.#lastTableHash) return undefined;
+    this.#lastTableHash = table.hash;
+    // The index of an entry serves both as the id of a lease that it grants and as the fencing token of a lock that
+    // it hands out.
     const leaseId = getCommandLease() ?? index;
     const released = table.leases.has(leaseId) ? undefined : this.#holdersByLease.get(leaseId);
-    const name = released?.name ?? table.leases.get(index)?.claim?.lock;
-    if (name === undefined) return undefined;
+    const lockName = released?.name ?? table.leases.get(index)?.claim?.lock;
+    if (lockName === undefined) return undefined;
     const before = released?.holder;
-    const after = table.lock(name)?.holders.find(({ token }) => token === index);
+    const after = table.lock(lockName)?.holders.find(({ token }) => token === index);
     if (before !== undefined) this.#holdersByLease.delete(before.lease);
-    if (after !== undefined) this.#holdersByLease.set(after.lease, { name, holder: after });
+    if (after !== undefined) this.#holdersByLease.set(after.lease, { name: lockName, holder: after });
     const slot = (before ?? after)?.slot;
-    return slot === undefined ? undefined : { name, slot, before, after };
+    return slot === undefined ? undefined : { name: lockName, slot, before, after };
   }
 }
 

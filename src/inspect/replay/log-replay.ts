@@ -40,7 +40,7 @@ export interface StateRequest extends ReplayReadOptions {
   /** The index of the last entry to apply, or a time. Default: the end of the log. */
   readonly at?: bigint | Date | undefined;
   /** Whether the value of a key is needed. All keys are listed regardless. */
-  readonly isWanted: (key: string) => boolean;
+  readonly needsValue: (key: string) => boolean;
 }
 
 /**
@@ -65,8 +65,8 @@ export interface ChangeHistoryRequest extends ReplayReadOptions {
 /** One pass over a log. */
 export interface LogReplay<Effect extends EntryEffect = EntryEffect> {
   /** The entry after which the replay starts; index 0 if it starts with no state. The term is 0 if it is unknown. */
-  readonly start: Position;
-  /** The values at `start`, for the goal `changes`. Copy them before reading the first batch. */
+  readonly startPosition: Position;
+  /** The values at `startPosition`, for the goal `changes`. Copy them before reading the first batch. */
   readonly startValues?: ReadonlyMap<string, string>;
   /** A caveat about the time that was requested, as a sentence. */
   readonly note?: string | undefined;
@@ -91,8 +91,8 @@ export interface LogReplay<Effect extends EntryEffect = EntryEffect> {
 export interface ReplayGaps {
   /** The last index that has been compacted away; 0n if the log is complete. */
   readonly startIndex: bigint;
-  /** Whether an unknown state precedes the first entry. */
-  readonly isStartUnknown: boolean;
+  /** Whether the state before the log's first entry is unknown. */
+  readonly isInitialStateUnknown: boolean;
   /** The first index after each gap in the middle of the log, in order. */
   readonly indexesAfterGaps: readonly bigint[];
 }
@@ -104,8 +104,8 @@ export interface ReplayedEntry<Effect extends EntryEffect = EntryEffect> {
   readonly frame: LogEntry;
   readonly effect: Effect;
   /**
-   * The keys before this entry, if they were loaded from a saved state because earlier entries did not contain them.
-   * Set only with `needsRestored`.
+   * The complete state before this entry, if the replay had to load it from a snapshot or database at this point. Set
+   * only with `needsRestored`.
    */
   readonly restored?: readonly KeyStateItem[] | undefined;
 }
@@ -138,8 +138,8 @@ export interface RecorderOptions {
 }
 
 /**
- * Converts one system's replayed entries to `KeyChange` objects. An `Item` is the recorder's own form of a change,
- * which `toKeyChange` converts for output.
+ * Converts one system's replayed entries to `KeyChange` objects, in two steps: `record` stores each change as an
+ * `Item`, the recorder's internal form, and `toKeyChange` converts an `Item` for output.
  */
 export interface ChangeRecorder<Item = unknown, Effect extends EntryEffect = EntryEffect> {
   /** Whether later entries can alter an earlier change: its time, its revision, or whether it is masked. */
@@ -185,7 +185,7 @@ export async function readKeyState(
   options: Omit<StateRequest, 'goal'>,
 ): Promise<KeyState> {
   const replay = await source.replay({ ...options, goal: 'state' });
-  let lastApplied = replay.start;
+  let lastApplied = replay.startPosition;
   for await (const batch of replay.batches) lastApplied = batch.at(-1)?.frame ?? lastApplied;
   return { index: lastApplied.index, term: lastApplied.term, items: replay.listItems(), note: replay.note };
 }

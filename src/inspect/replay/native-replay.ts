@@ -5,7 +5,7 @@
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
 import { TimeSlice } from '../browse/time-slice.ts';
 import { EntryValues } from '../entry/expression/entry-values.ts';
-import { findEntryCaller, getPayloadTime } from '../entry/payload.ts';
+import { findEntryCaller, getPayloadTimeMs } from '../entry/payload.ts';
 import type { LogLocation } from '../source/locate.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { LockChange } from './lock-changes.ts';
@@ -27,16 +27,21 @@ export async function openNativeReplay(
   location: LogLocation,
   request: ReplayRequest,
 ): Promise<LogReplay<ReplayedEffect>> {
-  const [stopAt, key] = request.goal === 'state' ? [request.at, undefined] : [undefined, request.key];
+  const [stopIndexOrTime, key] =
+    request.goal === 'state' ? [request.at, undefined] : [undefined, request.key];
   const { replay, at, note } =
-    stopAt instanceof Date
-      ? await startReplayToTime(location, stopAt, request)
-      : { replay: await startReplay(location, { at: stopAt, key }), at: stopAt, note: undefined };
+    stopIndexOrTime instanceof Date
+      ? await startReplayToTime(location, stopIndexOrTime, request)
+      : {
+          replay: await startReplay(location, { at: stopIndexOrTime, key }),
+          at: stopIndexOrTime,
+          note: undefined,
+        };
   return {
-    start: { index: replay.startIndex, term: replay.startTerm },
+    startPosition: { index: replay.startIndex, term: replay.startTerm },
     startValues: replay.values,
     note,
-    gaps: { startIndex: replay.startIndex, isStartUnknown: false, indexesAfterGaps: [] },
+    gaps: { startIndex: replay.startIndex, isInitialStateUnknown: false, indexesAfterGaps: [] },
     batches: toBatches(replayLog(location, replay, { ...request, at })),
     listItems: () => [...replay.listItems()].map(([name, item]) => ({ key: name, ...item })),
     listHeldLocks: () => replay.heldLocks,
@@ -66,25 +71,26 @@ function createNativeRecorder(options: RecorderOptions): ChangeRecorder<KeyChang
   return {
     mayReviseEarlierChanges: false,
     record({ frame: entry, effect: { changes, lock } }, sink) {
-      const add = (key: string, item: KeyChange) => {
+      const addChange = (key: string, item: KeyChange) => {
         const valueBytes = (item.before?.length ?? 0) + (item.after?.length ?? 0);
         sink.add({ key, index: entry.index, item, valueBytes });
       };
-      for (const change of changes) add(change.key, buildKeyChange(entry, change));
-      if (lock !== undefined && lock.name === options.key) add(lock.name, buildHolderChange(entry, lock));
+      for (const change of changes) addChange(change.key, buildKeyChange(entry, change));
+      if (lock !== undefined && lock.name === options.key)
+        addChange(lock.name, buildHolderChange(entry, lock));
     },
     toKeyChange: (item) => item,
   };
 }
 
 function buildHolderChange(entry: LogEntry, { name, slot, before, after }: LockChange): KeyChange {
-  const owners = { key: name, before: before?.owner ?? null, after: after?.owner ?? null };
-  return { ...buildKeyChange(entry, owners), lock: { slot, token: after?.token ?? null } };
+  const ownerChange = { key: name, before: before?.owner ?? null, after: after?.owner ?? null };
+  return { ...buildKeyChange(entry, ownerChange), lock: { slot, token: after?.token ?? null } };
 }
 
 function buildKeyChange(entry: LogEntry, { before, after }: ReplayedChange): KeyChange {
   const { op, payload } = new EntryValues(entry);
-  const timeMs = getPayloadTime(payload);
+  const timeMs = getPayloadTimeMs(payload);
   const time = timeMs === undefined ? null : formatUtcTime(timeMs);
   const caller = findEntryCaller(entry) ?? null;
   return { index: String(entry.index), term: String(entry.term), time, op, caller, before, after };

@@ -1,5 +1,5 @@
 import { RaftError } from '../../lib/errors.ts';
-import { decodeEntryPayload, getPayloadTime } from '../entry/payload.ts';
+import { decodeEntryPayload, getPayloadTimeMs } from '../entry/payload.ts';
 import type { LogLocation } from '../source/locate.ts';
 import { readLog } from '../source/read-log.ts';
 import { type Replay, type ReplayOptions, startReplay } from './replay.ts';
@@ -24,15 +24,15 @@ export async function startReplayToTime(
   time: Date,
   options: Omit<ReplayOptions, 'at'> = {},
 ): Promise<BoundedReplay> {
-  const search = await searchLog(location, time, options);
+  const search = await searchLogByTime(location, time, options);
   const at = search.findIndex('--at') ?? 0n;
   const { lastTimestampedIndex } = search;
   const replay = await startReplay(location, { at });
-  const note =
+  const timeCaveat =
     at > lastTimestampedIndex
       ? `The entries from index ${lastTimestampedIndex + 1n} to ${at} have no time of their own, and may be later.`
       : undefined;
-  if (replay.startTimeMs <= time.getTime()) return { replay, at, note };
+  if (replay.startTimeMs <= time.getTime()) return { replay, at, note: timeCaveat };
   throw new RaftError(
     'unsupported',
     `The state at this time is unknown: a snapshot has replaced the log up to index ${replay.startIndex}, which is later.`,
@@ -40,24 +40,24 @@ export async function startReplayToTime(
   );
 }
 
-async function searchLog(
+async function searchLogByTime(
   location: LogLocation,
   time: Date,
   { progress, ...options }: Omit<ReplayOptions, 'at'>,
 ): Promise<TimeSearch> {
   const search = new TimeSearch(time.getTime());
   let lastIndex = 0n;
-  let hasTimes = false;
+  let hasSeenTimestamp = false;
   for await (const segmentItem of readLog(location, options)) {
     progress?.(segmentItem);
     if (segmentItem.item.type === 'problem') continue;
     lastIndex = segmentItem.item.frame.index;
-    const entryTimeMs = getPayloadTime(decodeEntryPayload(segmentItem.item.frame));
+    const entryTimeMs = getPayloadTimeMs(decodeEntryPayload(segmentItem.item.frame));
     if (entryTimeMs === undefined) continue;
-    hasTimes = true;
+    hasSeenTimestamp = true;
     search.observe(lastIndex, entryTimeMs);
   }
-  if (!hasTimes)
+  if (!hasSeenTimestamp)
     throw new RaftError('usage', `No entry of ${location.path} has a time.`, {
       suggestions: ['Use an index: --at INDEX'],
     });

@@ -44,24 +44,24 @@ export interface ReplayedEffect {
 
 const NO_EFFECT: ReplayedEffect = { changes: [] };
 
-/** A history that collects the changes of one entry, without a size limit. */
-class UnboundedHistory extends KvHistory {
-  readonly added: Change[] = [];
+/** Stands in for the state machine's watch history, to collect the changes of each entry without a size limit. */
+class ChangeCollector extends KvHistory {
+  readonly changes: Change[] = [];
 
   override add(change: Change): void {
-    this.added.push(change);
+    this.changes.push(change);
   }
 }
 
 /** The key-value state machine with client sessions, as on a node: a retried command is applied only once. */
 export class Replay {
-  readonly #history = new UnboundedHistory();
-  readonly #kv = new KvMachine(this.#history);
+  readonly #changeCollector = new ChangeCollector();
+  readonly #kv = new KvMachine(this.#changeCollector);
   readonly #sessionMachine = new SessionMachine(this.#kv);
-  readonly #values = new Map<string, string>();
-  readonly #locks: LockChangeTracker;
-  readonly #isReported: (key: string) => boolean;
-  #level: number;
+  readonly #reportedValues = new Map<string, string>();
+  readonly #lockTracker: LockChangeTracker;
+  readonly #shouldReportKey: (key: string) => boolean;
+  #featureLevel: number;
   /** The index of the snapshot from which the replay started; 0n if it started empty. */
   readonly startIndex: bigint;
   /** The term of the entry at `startIndex`. */
@@ -74,19 +74,20 @@ export class Replay {
    * transaction can depend on any of them.
    */
   constructor(snapshot?: Snapshot, key?: string) {
-    this.#isReported = (name) => key === undefined || name === key;
+    this.#shouldReportKey = (name) => key === undefined || name === key;
     this.startIndex = BigInt(snapshot?.info.index ?? 0);
     this.startTerm = BigInt(snapshot?.info.term ?? 0);
     this.startTimeMs = snapshot?.info.timeMs ?? 0;
-    this.#level = snapshot?.info.level ?? 0;
+    this.#featureLevel = snapshot?.info.level ?? 0;
     if (snapshot !== undefined) this.#sessionMachine.restore(snapshot.state, snapshot.info.index);
-    for (const [name, { value }] of this.#kv.items) if (this.#isReported(name)) this.#values.set(name, value);
-    this.#locks = new LockChangeTracker(this.#kv.leaseTable);
+    for (const [name, { value }] of this.#kv.items)
+      if (this.#shouldReportKey(name)) this.#reportedValues.set(name, value);
+    this.#lockTracker = new LockChangeTracker(this.#kv.leaseTable);
   }
 
   /** The cluster's feature level, which selects the rules by which entries are applied. */
   get level(): number {
-    return this.#level;
+    return this.#featureLevel;
   }
 
   /** The state hash, as a node would compute it. */
@@ -101,17 +102,17 @@ export class Replay {
 
   /** The current lock holders, each as if it had just acquired its lock. */
   get heldLocks(): readonly LockChange[] {
-    return this.#locks.held.filter(({ name }) => this.#isReported(name));
+    return this.#lockTracker.currentHolders.filter(({ name }) => this.#shouldReportKey(name));
   }
 
   /** The current values. This is a live map that every applied entry updates. */
   get values(): ReadonlyMap<string, string> {
-    return this.#values;
+    return this.#reportedValues;
   }
 
   /** Yields the keys and their values, sorted by key. */
   *listItems(): Generator<readonly [string, ReplayedItem], void> {
-    for (const key of [...this.#values.keys()].sort()) {
+    for (const key of [...this.#reportedValues.keys()].sort()) {
       const { value, index } = requirePresent(this.#kv.items.get(key), 'a replayed key');
       yield [key, { value, index }];
     }
@@ -121,13 +122,13 @@ export class Replay {
   apply(entry: LogEntry): ReplayedEffect {
     const index = logIndex(Number(entry.index));
     const payload = decodePayload(entry.command);
-    const level = getPayloadLevel(payload, this.#level);
+    const level = getPayloadLevel(payload, this.#featureLevel);
     switch (payload.kind) {
       case 'noop':
         this.#sessionMachine.switchSessionRules(index, level);
         return NO_EFFECT;
       case 'level':
-        this.#level = Math.max(this.#level, payload.level);
+        this.#featureLevel = Math.max(this.#featureLevel, payload.level);
         return NO_EFFECT;
       case 'configuration':
         return NO_EFFECT;
@@ -149,18 +150,18 @@ export class Replay {
       default:
         return assertNever(payload, 'kind of entry');
     }
-    const changes = this.#history.added.splice(0).filter(({ key }) => this.#isReported(key));
-    const lock = this.#locks.detectChange(index, () => findLeaseId(payload));
+    const changes = this.#changeCollector.changes.splice(0).filter(({ key }) => this.#shouldReportKey(key));
+    const lockChange = this.#lockTracker.detectChange(index, () => findLeaseId(payload));
     return {
       changes: changes.map((change) => this.#recordChange(change)),
-      lock: lock && this.#isReported(lock.name) ? lock : undefined,
+      lock: lockChange && this.#shouldReportKey(lockChange.name) ? lockChange : undefined,
     };
   }
 
   #recordChange({ key, value }: Change): ReplayedChange {
-    const before = this.#values.get(key) ?? null;
-    if (value === null) this.#values.delete(key);
-    else this.#values.set(key, value);
+    const before = this.#reportedValues.get(key) ?? null;
+    if (value === null) this.#reportedValues.delete(key);
+    else this.#reportedValues.set(key, value);
     return { key, before, after: value };
   }
 }
@@ -254,8 +255,8 @@ export async function* replayItems(
 }
 
 function createDamagedLogError(location: LogLocation, index: bigint, reason: string): RaftError {
-  const limitText = index === 1n ? '' : ` beyond index ${index - 1n}`;
-  return new RaftError('damaged', `${location.path} cannot be replayed${limitText}: ${reason}.`, {
+  const beyondIndexText = index === 1n ? '' : ` beyond index ${index - 1n}`;
+  return new RaftError('damaged', `${location.path} cannot be replayed${beyondIndexText}: ${reason}.`, {
     suggestions: [
       `raft log verify ${quoteShellArg(location.path)}   # lists all damage`,
       `raft log repair ${quoteShellArg(location.path)}   # shows what can be done`,

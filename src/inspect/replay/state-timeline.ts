@@ -3,7 +3,7 @@ import { INSPECTOR_STATE_BYTES_MAX } from '../../lib/limits.ts';
 import { decodePayload } from '../../raft/model/entry.ts';
 import { RunLengthColumn } from '../browse/columns.ts';
 import { parseKvPayload } from '../entry/expression/entry-values.ts';
-import { followLog } from '../source/follow.ts';
+import { tailLog } from '../source/follow.ts';
 import type { LogLocation } from '../source/locate.ts';
 import type { SegmentItem } from '../source/log-file.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
@@ -14,8 +14,8 @@ import { type StateExcerpt, UndoableState } from './undoable-state.ts';
 
 export type StateLookupResult =
   | ({ readonly type: 'state'; readonly index: bigint; readonly locks: StateExcerpt } & StateExcerpt)
-  /** The replay is still running and has applied the entries up to `reached`. */
-  | { readonly type: 'replaying'; readonly index: bigint; readonly reached: bigint }
+  /** The replay has not reached `index` yet. */
+  | { readonly type: 'replaying'; readonly index: bigint; readonly appliedIndex: bigint }
   | { readonly type: 'refused'; readonly reason: string };
 
 export interface TimelineOptions {
@@ -36,17 +36,17 @@ interface ReplayFailure {
 
 /** The state of one replay of the log from its first entry. */
 interface ReplayRun {
-  readonly state: UndoableState;
+  readonly keyState: UndoableState;
   /** The lock holders, stored as display text with one key per lock slot. */
-  readonly locks: UndoableState;
+  readonly lockState: UndoableState;
   /** The terms of the applied entries, by index. */
   readonly terms: RunLengthColumn;
-  readonly background: BackgroundRun<ReplayStep>;
+  readonly backgroundRun: BackgroundRun<ReplayStep>;
   /** The state before this index is unknown, because a snapshot has replaced the log. */
   startIndex: bigint;
   appliedIndex: bigint;
   /**
-   * Whether any applied entry had a command. Commands without `hasKvCommands` show that the log belongs to another
+   * Whether any applied entry had a command. If so, but none was a key-value command, the log belongs to another
    * state machine.
    */
   hasCommands: boolean;
@@ -68,7 +68,7 @@ export class StateTimeline {
    * The index and term of the last entry that caused a restart by conflicting with an applied entry. This prevents a
    * restart loop.
    */
-  #lastConflict = '';
+  #lastConflictingEntry = '';
 
   constructor(location: LogLocation, options: TimelineOptions) {
     this.#location = location;
@@ -80,9 +80,9 @@ export class StateTimeline {
   requestState({ index, term }: Pick<LogEntry, 'index' | 'term'>): StateLookupResult {
     this.#targetIndex = index;
     if (hasConflictingEntry(this.#run, index, term)) {
-      if (this.#lastConflict === `${index} ${term}`)
+      if (this.#lastConflictingEntry === `${index} ${term}`)
         return { type: 'refused', reason: CONFLICTING_ENTRY_REASON };
-      this.#lastConflict = `${index} ${term}`;
+      this.#lastConflictingEntry = `${index} ${term}`;
       this.#restart();
     }
     if (index < this.#run.startIndex)
@@ -90,38 +90,40 @@ export class StateTimeline {
         type: 'refused',
         reason: `The state before index ${this.#run.startIndex} is unknown: a snapshot has replaced it.`,
       };
-    const isBeyondUndo = [this.#run.state, this.#run.locks].some(({ oldestIndex }) => index < oldestIndex);
-    if (isBeyondUndo || shouldRetry(this.#run, index)) this.#restart();
-    const { state, locks, appliedIndex, failure, hasCommands, hasKvCommands } = this.#run;
+    const isTooOldToUndo = [this.#run.keyState, this.#run.lockState].some(
+      ({ oldestRestorableIndex }) => index < oldestRestorableIndex,
+    );
+    if (isTooOldToUndo || shouldRetry(this.#run, index)) this.#restart();
+    const { keyState, lockState, appliedIndex, failure, hasCommands, hasKvCommands } = this.#run;
     if (index > appliedIndex) {
       if (failure !== undefined) return { type: 'refused', reason: failure.error.message };
-      this.#resume(this.#run);
-      return { type: 'replaying', index, reached: appliedIndex };
+      this.#resumeReplay(this.#run);
+      return { type: 'replaying', index, appliedIndex: appliedIndex };
     }
     if (hasCommands && !hasKvCommands) {
       const reason = `No command up to index ${appliedIndex} is a key-value command. The log belongs to another state machine.`;
       return { type: 'refused', reason };
     }
-    state.moveTo(index);
-    locks.moveTo(index);
-    return { type: 'state', index, ...state.buildExcerpt(index), locks: locks.buildExcerpt(index) };
+    keyState.moveTo(index);
+    lockState.moveTo(index);
+    return { type: 'state', index, ...keyState.buildExcerpt(index), locks: lockState.buildExcerpt(index) };
   }
 
   close(): void {
-    this.#run.background.close();
+    this.#run.backgroundRun.close();
   }
 
   #createRun(): ReplayRun {
     const run: ReplayRun = {
-      state: new UndoableState(),
-      locks: new UndoableState(),
+      keyState: new UndoableState(),
+      lockState: new UndoableState(),
       terms: new RunLengthColumn(),
       startIndex: 0n,
       appliedIndex: 0n,
       hasCommands: false,
       hasKvCommands: false,
       failure: undefined,
-      background: new BackgroundRun((signal) => this.#replayEntries(() => run, signal)),
+      backgroundRun: new BackgroundRun((signal) => this.#replayEntries(() => run, signal)),
     };
     return run;
   }
@@ -132,26 +134,26 @@ export class StateTimeline {
     const replay = await startReplay(this.#location);
     run.startIndex = replay.startIndex;
     run.appliedIndex = replay.startIndex;
-    run.state.initialize(replay.startIndex, replay.values);
-    run.locks.initialize(
+    run.keyState.initialize(replay.startIndex, replay.values);
+    run.lockState.initialize(
       replay.startIndex,
       new Map(replay.heldLocks.map(formatLockChange).map(({ key, after }) => [key, after ?? ''])),
     );
-    yield* replayItems(followUntilTruncated(this.#location, signal), { location, replay });
+    yield* replayItems(tailUntilTruncated(this.#location, signal), { location, replay });
   }
 
   #restart(): void {
-    this.#run.background.close();
+    this.#run.backgroundRun.close();
     this.#run = this.#createRun();
   }
 
   /**
-   * Applies entries up to the target index, which can change meanwhile. Restarts if the entries end, which means that
-   * the node has truncated its log.
+   * Applies entries up to the target index, which can change meanwhile. The stream of entries ends only if the node
+   * has truncated its log; the replay then restarts.
    */
-  #resume(run: ReplayRun): void {
-    void run.background.resume({
-      needsMore: () => run.appliedIndex < this.#targetIndex,
+  #resumeReplay(run: ReplayRun): void {
+    void run.backgroundRun.resume({
+      needsMoreSteps: () => run.appliedIndex < this.#targetIndex,
       onStep: (step) => {
         if (step.done !== true) return applyStep(run, step.value);
         this.#restart();
@@ -167,11 +169,11 @@ export class StateTimeline {
 }
 
 /** Yields the items of a growing log until the node truncates it. */
-async function* followUntilTruncated(
+async function* tailUntilTruncated(
   location: LogLocation,
   signal: AbortSignal,
 ): AsyncGenerator<SegmentItem, void> {
-  for await (const event of followLog(location, { signal })) {
+  for await (const event of tailLog(location, { signal })) {
     if (event.type === 'cut') return;
     yield event;
   }
@@ -186,10 +188,15 @@ function hasConflictingEntry(
   index: bigint,
   term: bigint,
 ): boolean {
-  return index > startIndex && index <= appliedIndex && terms.getValue(terms.findRun(Number(index))) !== term;
+  return (
+    index > startIndex && index <= appliedIndex && terms.getRunValue(terms.findRun(Number(index))) !== term
+  );
 }
 
-/** Whether to restart a failed replay. Repeating the request that failed returns the same error instead. */
+/**
+ * Whether to restart a failed replay: only after a transient error, and only for a different entry that the replay
+ * has not reached.
+ */
 function shouldRetry({ failure, appliedIndex }: ReplayRun, index: bigint): boolean {
   if (failure === undefined || index <= appliedIndex || index === failure.targetIndex) return false;
   return !isPermanentLogError(failure.error);
@@ -197,14 +204,14 @@ function shouldRetry({ failure, appliedIndex }: ReplayRun, index: bigint): boole
 
 function applyStep(run: ReplayRun, { frame, effect: { changes, lock } }: ReplayStep): void {
   run.appliedIndex = frame.index;
-  const { length: termCount } = run.terms;
-  if (termCount === 0 || run.terms.getValue(termCount - 1) !== frame.term) {
+  const { runCount: termRunCount } = run.terms;
+  if (termRunCount === 0 || run.terms.getRunValue(termRunCount - 1) !== frame.term) {
     run.terms.startRun(Number(frame.index), frame.term);
   }
   if (!run.hasKvCommands) detectKvCommand(run, frame);
-  if (lock !== undefined) run.locks.push(frame.index, formatLockChange(lock));
-  for (const change of changes) run.state.push(frame.index, change);
-  if (run.state.bytes <= INSPECTOR_STATE_BYTES_MAX) return;
+  if (lock !== undefined) run.lockState.applyChange(frame.index, formatLockChange(lock));
+  for (const change of changes) run.keyState.applyChange(frame.index, change);
+  if (run.keyState.estimatedBytes <= INSPECTOR_STATE_BYTES_MAX) return;
   throw new RaftError(
     'too-large',
     `The state after index ${frame.index} takes more than ${INSPECTOR_STATE_BYTES_MAX / 1024 / 1024} MiB. To print it, use raft log state.`,

@@ -8,38 +8,41 @@ export class TimeSearch {
   readonly timeMs: number;
   /** The index of the last entry whose own timestamp is at or before `timeMs`; 0n if there is none. */
   lastTimestampedIndex = 0n;
-  /** The indexes after which the log passed `timeMs`. There are several if the clock went backwards. */
-  readonly #candidates: bigint[] = [];
-  #isPast = false;
+  /**
+   * The possible results: each index that is followed by a crossing of `timeMs`. There are several if the clock went
+   * backwards.
+   */
+  readonly #candidateIndexes: bigint[] = [];
+  #isPastTarget = false;
 
   constructor(timeMs: number) {
     this.timeMs = timeMs;
   }
 
   /** Whether the last observed timestamp is later than `timeMs`. */
-  get isPast(): boolean {
-    return this.#isPast;
+  get isPastTarget(): boolean {
+    return this.#isPastTarget;
   }
 
   /**
-   * Continues after a snapshot taken at `snapshotTimeMs`. The entries before it are missing, so this adds no
-   * candidate.
+   * Continues the search after a snapshot taken at `snapshotTimeMs`. If `timeMs` falls among the missing entries
+   * before it, no index is recorded for it.
    */
-  resumeAt(snapshotTimeMs: number): void {
-    this.#isPast = snapshotTimeMs > this.timeMs;
+  resumeAfterSnapshot(snapshotTimeMs: number): void {
+    this.#isPastTarget = snapshotTimeMs > this.timeMs;
   }
 
   /** Records the next entry that has a timestamp. */
   observe(index: bigint, entryTimeMs: number): void {
-    const isPast = entryTimeMs > this.timeMs;
-    if (!isPast) this.lastTimestampedIndex = index;
-    else if (!this.#isPast) this.#candidates.push(index - 1n);
-    this.#isPast = isPast;
+    const isPastTarget = entryTimeMs > this.timeMs;
+    if (!isPastTarget) this.lastTimestampedIndex = index;
+    else if (!this.#isPastTarget) this.#candidateIndexes.push(index - 1n);
+    this.#isPastTarget = isPastTarget;
   }
 
   /** Records the last index of the log, which is a candidate unless the log has already passed `timeMs`. */
   observeEnd(lastIndex: bigint): void {
-    if (!this.#isPast) this.#candidates.push(lastIndex);
+    if (!this.#isPastTarget) this.#candidateIndexes.push(lastIndex);
   }
 
   /**
@@ -47,10 +50,10 @@ export class TimeSearch {
    * and suggests choosing one with the command-line flag `indexFlag`.
    */
   findIndex(indexFlag: string): bigint | undefined {
-    if (this.#candidates.length <= 1) return this.#candidates[0];
+    if (this.#candidateIndexes.length <= 1) return this.#candidateIndexes[0];
     throw new RaftError(
       'usage',
-      `The clock went back, so the log was at this time more than once: after index ${this.#candidates.join(', ')}.`,
+      `The clock went back, so the log was at this time more than once: after index ${this.#candidateIndexes.join(', ')}.`,
       { suggestions: [`Choose one of them: ${indexFlag} INDEX`] },
     );
   }

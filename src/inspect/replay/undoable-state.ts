@@ -48,39 +48,39 @@ const CHANGE_OVERHEAD_BYTES = 64;
 export class UndoableState {
   readonly #values = new Map<string, string>();
   readonly #keys = new SortedKeys();
-  readonly #changes: UndoRecord[] = [];
-  /** The number of applied changes in `#changes`. The later ones have been undone. */
+  readonly #undoRecords: UndoRecord[] = [];
+  /** The number of applied changes in `#undoRecords`. The later ones have been undone. */
   #appliedCount = 0;
-  /** The position of the oldest retained change. Older ones are removed from the array in bulk. */
-  #firstRetained = 0;
+  /** The number of changes at the front of `#undoRecords` that are dropped. They are removed from the array in bulk. */
+  #droppedCount = 0;
   #changesBytes = 0;
   #stateBytes = 0;
   #oldestIndex = 0n;
 
   /** The lowest index whose state can be restored. */
-  get oldestIndex(): bigint {
+  get oldestRestorableIndex(): bigint {
     return this.#oldestIndex;
   }
 
   /** The estimated memory use of the state. */
-  get bytes(): number {
+  get estimatedBytes(): number {
     return this.#stateBytes;
   }
 
   /** Sets the initial state: the values after entry `index`. Earlier states cannot be restored. */
   initialize(index: bigint, values: ReadonlyMap<string, string>): void {
     this.#oldestIndex = index;
-    for (const [key, value] of values) this.#set(key, value);
+    for (const [key, value] of values) this.#setOrDelete(key, value);
   }
 
   /** Applies a new change. Its index must not be lower than that of any earlier change. */
-  push(index: bigint, { key, before, after }: ReplayedChange): void {
+  applyChange(index: bigint, { key, before, after }: ReplayedChange): void {
     this.moveTo(index);
-    assert((this.#changes.at(-1)?.index ?? 0n) <= index, `The change of entry ${index} comes late`);
+    assert((this.#undoRecords.at(-1)?.index ?? 0n) <= index, `The change of entry ${index} comes late`);
     const change = { index, key, before, after };
-    this.#changes.push(change);
+    this.#undoRecords.push(change);
     this.#changesBytes += estimateChangeBytes(change);
-    this.#set(key, after);
+    this.#setOrDelete(key, after);
     this.#appliedCount++;
     this.#dropOldest();
   }
@@ -88,17 +88,17 @@ export class UndoableState {
   /** Undoes or redoes changes to reach the state after entry `index`. */
   moveTo(index: bigint): void {
     assert(index >= this.#oldestIndex, `The changes before ${this.#oldestIndex} are not kept`);
-    for (let next = this.#changes[this.#appliedCount]; next !== undefined && next.index <= index; ) {
-      this.#set(next.key, next.after);
+    for (let next = this.#undoRecords[this.#appliedCount]; next !== undefined && next.index <= index; ) {
+      this.#setOrDelete(next.key, next.after);
       this.#appliedCount++;
-      next = this.#changes[this.#appliedCount];
+      next = this.#undoRecords[this.#appliedCount];
     }
     for (
       let last = this.#findLastApplied();
       last !== undefined && last.index > index;
       last = this.#findLastApplied()
     ) {
-      this.#set(last.key, last.before);
+      this.#setOrDelete(last.key, last.before);
       this.#appliedCount--;
     }
   }
@@ -106,24 +106,24 @@ export class UndoableState {
   /** Returns the current state for display. `index` is the index of the selected entry. */
   buildExcerpt(index: bigint): StateExcerpt {
     let start = this.#appliedCount;
-    while (start > this.#firstRetained && this.#changes[start - 1]?.index === index) start--;
-    const changes = this.#changes.slice(start, this.#appliedCount);
+    while (start > this.#droppedCount && this.#undoRecords[start - 1]?.index === index) start--;
+    const changes = this.#undoRecords.slice(start, this.#appliedCount);
     const [firstChange] = changes;
     const keyCount = this.#values.size;
     const items: StateItem[] = [];
     const firstKey = firstChange === undefined || keyCount <= STATE_ITEMS_SHOWN_MAX ? '' : firstChange.key;
     for (const key of this.#keys.iterateFrom(firstKey)) {
       if (items.length === STATE_ITEMS_SHOWN_MAX) break;
-      items.push({ key: truncate(key), value: truncate(this.#values.get(key) ?? '') });
+      items.push({ key: truncateForDisplay(key), value: truncateForDisplay(this.#values.get(key) ?? '') });
     }
     return { keyCount, changes: changes.map(truncateChange), items };
   }
 
   #findLastApplied(): UndoRecord | undefined {
-    return this.#appliedCount > this.#firstRetained ? this.#changes[this.#appliedCount - 1] : undefined;
+    return this.#appliedCount > this.#droppedCount ? this.#undoRecords[this.#appliedCount - 1] : undefined;
   }
 
-  #set(key: string, value: string | null): void {
+  #setOrDelete(key: string, value: string | null): void {
     const oldValue = this.#values.get(key);
     if (oldValue !== undefined) this.#stateBytes -= KEY_OVERHEAD_BYTES + estimateTextBytes(key, oldValue);
     if (value === null) {
@@ -136,22 +136,22 @@ export class UndoableState {
   }
 
   #dropOldest(): void {
-    const { length: changeCount } = this.#changes;
+    const { length: changeCount } = this.#undoRecords;
     while (
-      changeCount - this.#firstRetained > STATE_CHANGES_KEPT_MAX ||
-      (this.#changesBytes > STATE_CHANGES_BYTES_MAX && this.#firstRetained < changeCount)
+      changeCount - this.#droppedCount > STATE_CHANGES_KEPT_MAX ||
+      (this.#changesBytes > STATE_CHANGES_BYTES_MAX && this.#droppedCount < changeCount)
     ) {
-      const oldest = this.#changes[this.#firstRetained];
+      const oldest = this.#undoRecords[this.#droppedCount];
       if (oldest === undefined) return;
       this.#oldestIndex = oldest.index;
       this.#changesBytes -= estimateChangeBytes(oldest);
-      this.#firstRetained++;
+      this.#droppedCount++;
     }
     // Removing one change at a time from the front of an array would be slow.
-    if (this.#firstRetained <= STATE_CHANGES_KEPT_MAX) return;
-    this.#changes.splice(0, this.#firstRetained);
-    this.#appliedCount -= this.#firstRetained;
-    this.#firstRetained = 0;
+    if (this.#droppedCount <= STATE_CHANGES_KEPT_MAX) return;
+    this.#undoRecords.splice(0, this.#droppedCount);
+    this.#appliedCount -= this.#droppedCount;
+    this.#droppedCount = 0;
   }
 }
 
@@ -165,13 +165,13 @@ function estimateTextBytes(...texts: readonly string[]): number {
 }
 
 function truncateChange({ key, before, after }: UndoRecord): ReplayedChange {
-  return { key: truncate(key), before: truncateOrNull(before), after: truncateOrNull(after) };
+  return { key: truncateForDisplay(key), before: truncateOrNull(before), after: truncateOrNull(after) };
 }
 
 function truncateOrNull(text: string | null): string | null {
-  return text === null ? null : truncate(text);
+  return text === null ? null : truncateForDisplay(text);
 }
 
-function truncate(text: string): string {
+function truncateForDisplay(text: string): string {
   return text.slice(0, STATE_TEXT_CHARACTERS_MAX);
 }

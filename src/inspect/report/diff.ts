@@ -3,7 +3,7 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { DIFF_RANGES_MAX } from '../../lib/limits.ts';
 import type { PayloadKind } from '../../raft/model/entry.ts';
-import { formatPayloadPreview, type RowOptions } from '../entry/output-rows.ts';
+import { formatPayloadPreview, type OutputRowOptions } from '../entry/output-rows.ts';
 import { decodeEntryPayload, getPayloadKind } from '../entry/payload.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
 import { LogCursor, type NamedLog } from '../source/log-cursor.ts';
@@ -78,6 +78,7 @@ export interface DiffSummary {
   readonly notCompared: number;
   /** The entries from `divergeAt` on, in at most `DIFF_RANGES_MAX` ranges. */
   readonly ranges: readonly DiffRange[];
+  /** The number of further ranges that did not fit into `ranges`. */
   readonly rangesLeftOut: number;
   /** The number of indexes with a conflict (`isConflict`). */
   readonly conflicts: number;
@@ -90,7 +91,7 @@ export interface DiffSummary {
  */
 export async function* diffLogs(
   logs: readonly NamedLog[],
-  { secrets }: Pick<RowOptions, 'secrets'> = {},
+  { secrets }: Pick<OutputRowOptions, 'secrets'> = {},
 ): AsyncGenerator<DiffEntry, DiffSummary> {
   const cursors: LogCursor[] = [];
   try {
@@ -129,7 +130,7 @@ interface EntryRange {
   to: bigint;
   readonly term: bigint;
   readonly cursors: readonly LogCursor[];
-  readonly unreadable: readonly string[];
+  readonly unreadableLogs: readonly string[];
 }
 
 class LogComparison {
@@ -138,11 +139,11 @@ class LogComparison {
   readonly #ranges: EntryRange[] = [];
   /** Ranges that the next index may extend. */
   #openRanges: readonly EntryRange[] = [];
-  #rangesLeftOut = 0;
-  #agreeThrough: bigint | undefined;
-  #divergeAt: bigint | undefined;
-  #notCompared = 0;
-  #conflicts = 0;
+  #omittedRangeCount = 0;
+  #lastAgreedIndex: bigint | undefined;
+  #firstDivergentIndex: bigint | undefined;
+  #notComparedCount = 0;
+  #conflictCount = 0;
 
   constructor(cursors: readonly LogCursor[], secrets: SecretMasker | undefined) {
     this.#cursors = cursors;
@@ -152,18 +153,20 @@ class LogComparison {
   /** Compares the logs at an index that at least one of them has. Returns undefined until the first difference. */
   compareAt(index: bigint): DiffEntry | undefined {
     const versions = collectVersions(index, this.#cursors);
-    const withoutEntry = this.#cursors.filter(({ current }) => current?.index !== index);
-    const ended = withoutEntry.filter(({ hasEnded }) => hasEnded);
-    const unreadable = listLogNames(withoutEntry.filter(({ hasEnded }) => !hasEnded));
-    if (this.#divergeAt === undefined && versions.length === 1 && ended.length === 0) {
-      if (unreadable.length === 0) this.#agreeThrough = index;
-      else this.#notCompared++;
+    const cursorsWithoutEntry = this.#cursors.filter(({ current }) => current?.index !== index);
+    const ended = cursorsWithoutEntry.filter(({ hasReachedCleanEnd }) => hasReachedCleanEnd);
+    const unreadable = listLogNames(
+      cursorsWithoutEntry.filter(({ hasReachedCleanEnd }) => !hasReachedCleanEnd),
+    );
+    if (this.#firstDivergentIndex === undefined && versions.length === 1 && ended.length === 0) {
+      if (unreadable.length === 0) this.#lastAgreedIndex = index;
+      else this.#notComparedCount++;
       return undefined;
     }
-    this.#divergeAt ??= index;
+    this.#firstDivergentIndex ??= index;
     this.#openRanges = versions.map((version) => this.#extendOrStartRange(version, unreadable));
     const isConflict = areContradictory(versions);
-    if (isConflict) this.#conflicts++;
+    if (isConflict) this.#conflictCount++;
     return {
       type: 'entry',
       index: String(index),
@@ -176,19 +179,19 @@ class LogComparison {
 
   summarize(): DiffSummary {
     // A log's standing says how it compares with the newest log. If the logs conflict, none of them can be trusted.
-    const standings = this.#conflicts === 0 ? computeStandings(this.#cursors) : [];
+    const standings = this.#conflictCount === 0 ? computeStandings(this.#cursors) : [];
     const logs = this.#cursors.map((cursor, position) =>
       toLogSummary(cursor, standings[position] ?? UNKNOWN_STANDING),
     );
     return {
       type: 'summary',
       logs,
-      agreeThrough: toStringOrNull(this.#agreeThrough),
-      divergeAt: toStringOrNull(this.#divergeAt),
-      notCompared: this.#notCompared,
+      agreeThrough: toStringOrNull(this.#lastAgreedIndex),
+      divergeAt: toStringOrNull(this.#firstDivergentIndex),
+      notCompared: this.#notComparedCount,
       ranges: this.#ranges.map(toDiffRange),
-      rangesLeftOut: this.#rangesLeftOut,
-      conflicts: this.#conflicts,
+      rangesLeftOut: this.#omittedRangeCount,
+      conflicts: this.#conflictCount,
       newest: logs.filter(({ standing }) => standing === 'newest').map(({ log }) => log),
     };
   }
@@ -201,15 +204,15 @@ class LogComparison {
         range.to === index - 1n &&
         range.term === term &&
         areArraysEqual(range.cursors, cursors) &&
-        areArraysEqual(range.unreadable, unreadable),
+        areArraysEqual(range.unreadableLogs, unreadable),
     );
     if (previous !== undefined) {
       previous.to = index;
       return previous;
     }
-    const range = { from: index, to: index, term, cursors, unreadable };
+    const range = { from: index, to: index, term, cursors, unreadableLogs: unreadable };
     if (this.#ranges.length < DIFF_RANGES_MAX) this.#ranges.push(range);
-    else this.#rangesLeftOut++;
+    else this.#omittedRangeCount++;
     return range;
   }
 }
@@ -219,7 +222,7 @@ function collectVersions(index: bigint, cursors: readonly LogCursor[]): readonly
   for (const cursor of cursors) {
     const frame = cursor.current;
     if (frame?.index !== index) continue;
-    const isSelfWritten = cursor.isCurrentWrittenLocally;
+    const isSelfWritten = cursor.isAtBootstrapEntry;
     const sameVersion = versions.find(
       (version) =>
         version.frame.term === frame.term &&
@@ -232,14 +235,17 @@ function collectVersions(index: bigint, cursors: readonly LogCursor[]): readonly
   return versions;
 }
 
+/** Whether the versions of one index violate Raft: two have the same term, or two are committed. */
 function areContradictory(versions: readonly EntryVersion[]): boolean {
   const terms = new Set(versions.map(({ frame }) => frame.term));
-  const committed = versions.filter(({ frame, cursors }) => getHighestCommitted(cursors) >= frame.index);
-  return terms.size < versions.length || committed.length > 1;
+  const committedVersions = versions.filter(
+    ({ frame, cursors }) => getHighestCommitIndex(cursors) >= frame.index,
+  );
+  return terms.size < versions.length || committedVersions.length > 1;
 }
 
 /** Returns the highest index that any of these logs knows to be committed. */
-function getHighestCommitted(cursors: readonly LogCursor[]): bigint {
+function getHighestCommitIndex(cursors: readonly LogCursor[]): bigint {
   return cursors.reduce(
     (highest, { committedThrough }) => (committedThrough > highest ? committedThrough : highest),
     0n,
@@ -258,30 +264,30 @@ function toDiffVersion({ frame, cursors }: EntryVersion, secrets: SecretMasker |
   };
 }
 
-function toDiffRange({ from, to, term, cursors, unreadable }: EntryRange): DiffRange {
-  const commitIndex = getHighestCommitted(cursors);
+function toDiffRange({ from, to, term, cursors, unreadableLogs }: EntryRange): DiffRange {
+  const commitIndex = getHighestCommitIndex(cursors);
   return {
     from: String(from),
     to: String(to),
     term: String(term),
     logs: listLogNames(cursors),
-    unreadable,
+    unreadable: unreadableLogs,
     committedThrough: commitIndex < from ? null : String(commitIndex < to ? commitIndex : to),
   };
 }
 
 function toLogSummary(cursor: LogCursor, standing: LogStanding): DiffLogSummary {
-  const { log, first, last, entries, problems, isDamaged, committedThrough } = cursor;
+  const { log, first, last, entryCount, problemCount, isDamaged, committedThrough } = cursor;
   return {
     log: log.name,
     first: toStringOrNull(first?.index),
     last: toStringOrNull(last?.index),
     lastTerm: toStringOrNull(last?.term),
-    entries,
-    problems,
+    entries: entryCount,
+    problems: problemCount,
     isDamaged,
     committedThrough: String(committedThrough),
-    endsInDamage: problems > 0 && !cursor.hasEnded,
+    endsInDamage: problemCount > 0 && !cursor.hasReachedCleanEnd,
     twoHistoriesFrom: toStringOrNull(cursor.repeatedIndex),
     ...standing,
   };

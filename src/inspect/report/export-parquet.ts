@@ -1,6 +1,6 @@
 import type { ByteWriter, ColumnSource, ParquetWriter, SchemaElement } from 'hyparquet-writer';
 import { EXPORT_GROUP_BYTES_MAX, EXPORT_GROUP_ROWS_MAX } from '../../lib/limits.ts';
-import type { RowOptions } from '../entry/output-rows.ts';
+import type { OutputRowOptions } from '../entry/output-rows.ts';
 import type { LogLocation } from '../source/locate.ts';
 import { type ExportCounters, exportRows } from './export.ts';
 import { EXPORT_COLUMNS, type ExportRow } from './export-row.ts';
@@ -62,22 +62,22 @@ const SCHEMA: SchemaElement[] = [
 export async function* exportParquet(
   location: LogLocation,
   counters: ExportCounters,
-  options: RowOptions = {},
+  options: OutputRowOptions = {},
 ): AsyncGenerator<Uint8Array, void> {
   const { ByteWriter, ParquetWriter } = await import('hyparquet-writer');
-  const sink = new ByteWriter();
-  const parquet = new ParquetWriter({ writer: sink, schema: SCHEMA, createdBy: 'raft-toolkit' });
+  const byteWriter = new ByteWriter();
+  const parquetWriter = new ParquetWriter({ writer: byteWriter, schema: SCHEMA, createdBy: 'raft-toolkit' });
   let group = new RowGroup();
   for await (const row of exportRows(location, counters, options)) {
     group.add(row);
     if (!group.isFull) continue;
-    await parquet.write(group.toWriteOptions());
-    yield drainBytes(sink);
+    await parquetWriter.write(group.toWriteOptions());
+    yield drainBytes(byteWriter);
     group = new RowGroup();
   }
-  if (group.rowCount > 0) await parquet.write(group.toWriteOptions());
-  await parquet.finish();
-  yield drainBytes(sink);
+  if (group.rowCount > 0) await parquetWriter.write(group.toWriteOptions());
+  await parquetWriter.finish();
+  yield drainBytes(byteWriter);
 }
 
 class RowGroup {
@@ -112,11 +112,11 @@ class RowGroup {
 }
 
 /**
- * Converts a cell for the Parquet writer. Texts become small buffers, because the writer would allocate more for a
+ * Converts a cell for the Parquet writer. Text is passed as a buffer, because the writer allocates more memory for a
  * string. A command is copied, because it is a view that would keep a whole read buffer of the log file in memory.
  */
-function toParquetValue(row: ExportRow, name: keyof ExportRow): unknown {
-  switch (name) {
+function toParquetValue(row: ExportRow, column: keyof ExportRow): unknown {
+  switch (column) {
     case 'offset':
       return BigInt(row.offset);
     case 'command':
@@ -125,15 +125,15 @@ function toParquetValue(row: ExportRow, name: keyof ExportRow): unknown {
     case 'value':
     case 'text':
     case 'expect':
-      return row[name] === null ? null : Buffer.from(row[name]);
+      return row[column] === null ? null : Buffer.from(row[column]);
     default:
-      return row[name];
+      return row[column];
   }
 }
 
 /** Returns a copy of the bytes written so far, and empties the writer's buffer. */
-function drainBytes(sink: ByteWriter): Uint8Array {
-  const bytes = sink.getBytes().slice();
-  sink.index = 0;
+function drainBytes(byteWriter: ByteWriter): Uint8Array {
+  const bytes = byteWriter.getBytes().slice();
+  byteWriter.index = 0;
   return bytes;
 }

@@ -1,6 +1,6 @@
 import type { PayloadKind } from '../../raft/model/entry.ts';
 import { EntryValues } from '../entry/expression/entry-values.ts';
-import { findEntryCaller, getCommandSize, getPayloadKind, getPayloadTime } from '../entry/payload.ts';
+import { findEntryCaller, getCommandSize, getPayloadKind, getPayloadTimeMs } from '../entry/payload.ts';
 import { findPayloadText } from '../entry/payload-text.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 
@@ -41,7 +41,7 @@ export const EXPORT_COLUMNS = [
 export function toExportRow(frame: LogEntry, segmentName: string): ExportRow {
   const values = new EntryValues(frame);
   const { payload } = values;
-  const timeMs = getPayloadTime(payload);
+  const timeMs = getPayloadTimeMs(payload);
   const isKvCommand = values.op !== '';
   const isSessionCommand = payload.kind === 'session';
   return {

@@ -3,7 +3,7 @@ import { quoteShellArg } from '../../lib/text/quote.ts';
 import { isPreallocated } from '../../logfmt/damage.ts';
 import { encodeRawFrame } from '../../logfmt/frame.ts';
 import { EntryValues } from '../entry/expression/entry-values.ts';
-import { type RowOptions, readSelectedItems } from '../entry/output-rows.ts';
+import { type OutputRowOptions, readSelectedItems } from '../entry/output-rows.ts';
 import { createLogSource } from '../source/create-source.ts';
 import type { LogLocation } from '../source/locate.ts';
 import type { LogProgress } from '../source/progress.ts';
@@ -15,14 +15,14 @@ export interface ExportCounters {
   /** The number of damaged regions that were skipped. */
   problems: number;
   /**
-   * The number of entries that are not plain commands, although peterbourgon/raft will treat them as commands. Only
-   * `exportPeterbourgonLog` counts them.
+   * The number of entries of another kind than `command`, which peterbourgon/raft would nevertheless apply as
+   * commands. Only `exportPeterbourgonLog` counts them.
    */
   nonCommands: number;
 }
 
 /** A row of CSV or NDJSON. */
-type TextFields = Readonly<Record<keyof ExportRow, string | number | null>>;
+type TextRow = Readonly<Record<keyof ExportRow, string | number | null>>;
 
 /** Rows are written in chunks of about this length. */
 const CHUNK_CHARACTERS = 64 * 1024;
@@ -31,7 +31,7 @@ const CHUNK_CHARACTERS = 64 * 1024;
 export async function* exportRows(
   location: LogLocation,
   counters: ExportCounters,
-  options: RowOptions = {},
+  options: OutputRowOptions = {},
 ): AsyncGenerator<ExportRow, void> {
   for await (const { segment, item } of readSelectedItems(location, options)) {
     if (item.type === 'problem') {
@@ -46,15 +46,15 @@ export async function* exportRows(
 }
 
 /** Yields the entries of a log as NDJSON or CSV, in chunks of many lines. */
-export async function* exportTable(
+export async function* exportAsText(
   location: LogLocation,
   format: 'ndjson' | 'csv',
   counters: ExportCounters,
-  options: RowOptions = {},
+  options: OutputRowOptions = {},
 ): AsyncGenerator<string, void> {
   let chunk = format === 'csv' ? `${EXPORT_COLUMNS.join(',')}\n` : '';
   for await (const row of exportRows(location, counters, options)) {
-    const fields = toTextFields(row);
+    const fields = toTextRow(row);
     chunk += format === 'csv' ? formatCsvLine(fields) : `${JSON.stringify(fields)}\n`;
     if (chunk.length < CHUNK_CHARACTERS) continue;
     yield chunk;
@@ -94,7 +94,7 @@ export async function* exportPeterbourgonLog(
 }
 
 /** Converts a row for CSV or NDJSON. A uint64 becomes a decimal string, so that no reader rounds it. */
-function toTextFields(row: ExportRow): TextFields {
+function toTextRow(row: ExportRow): TextRow {
   return {
     ...row,
     index: String(row.index),
@@ -109,7 +109,7 @@ function toTextFields(row: ExportRow): TextFields {
  * Formats a row as in RFC 4180, but ends it with a line feed. Null becomes an empty field, and an empty string is
  * quoted.
  */
-function formatCsvLine(fields: TextFields): string {
+function formatCsvLine(fields: TextRow): string {
   return `${EXPORT_COLUMNS.map((column) => formatCsvField(fields[column])).join(',')}\n`;
 }
 
@@ -119,11 +119,15 @@ function formatCsvField(value: string | number | null): string {
   return text === '' || /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }
 
-function createIncompleteLogError(location: LogLocation, lastIndex: bigint, throughIndex: bigint): RaftError {
+function createIncompleteLogError(
+  location: LogLocation,
+  lastValidIndex: bigint,
+  throughIndex: bigint,
+): RaftError {
   const problem =
-    lastIndex === 0n
+    lastValidIndex === 0n
       ? 'does not begin with a valid entry of index 1'
-      : `is only valid up to index ${lastIndex}`;
+      : `is only valid up to index ${lastValidIndex}`;
   return new RaftError(
     'damaged',
     `${location.path} ${problem}, but the export needs entries up to ${throughIndex}.`,

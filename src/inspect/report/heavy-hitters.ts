@@ -4,7 +4,7 @@ interface Counter {
   entries: number;
   bytes: number;
   /** The Misra-Gries counter: `bytes` minus what evictions have subtracted. */
-  credit: number;
+  weight: number;
   firstValueBytes?: number;
   lastValueBytes?: number;
 }
@@ -39,31 +39,31 @@ export class HeavyHitters {
     let counter = this.#counters.get(name);
     if (counter === undefined) {
       if (this.#counters.size >= this.#namesMax) this.#evictLighterHalf();
-      counter = { entries: 0, bytes: 0, credit: 0 };
+      counter = { entries: 0, bytes: 0, weight: 0 };
       this.#counters.set(name, counter);
     }
     counter.entries++;
     counter.bytes += bytes;
-    counter.credit += bytes;
+    counter.weight += bytes;
     if (valueBytes === undefined) return;
     counter.firstValueBytes ??= valueBytes;
     counter.lastValueBytes = valueBytes;
   }
 
   /** Lists the tracked names, most bytes first. */
-  list(): readonly HeavyHitter[] {
+  listHeaviestFirst(): readonly HeavyHitter[] {
     return [...this.#counters]
-      .map(([name, { credit: _, ...counter }]) => ({ name, ...counter }))
+      .map(([name, { weight: _, ...counter }]) => ({ name, ...counter }))
       .sort((a, b) => b.bytes - a.bytes || b.entries - a.entries);
   }
 
   #evictLighterHalf(): void {
-    const credits = Float64Array.from(this.#counters.values(), ({ credit }) => credit).sort();
-    const median = credits[Math.floor(credits.length / 2)] ?? 0;
+    const sortedWeights = Float64Array.from(this.#counters.values(), ({ weight }) => weight).sort();
+    const median = sortedWeights[Math.floor(sortedWeights.length / 2)] ?? 0;
     this.#undercountBytesMax += median;
     for (const [name, counter] of this.#counters) {
-      counter.credit -= median;
-      if (counter.credit <= 0) this.#counters.delete(name);
+      counter.weight -= median;
+      if (counter.weight <= 0) this.#counters.delete(name);
     }
   }
 }

@@ -15,7 +15,7 @@ export interface ComparedLog {
   readonly last: Position | undefined;
   readonly committedThrough: bigint;
   /** The index range of each term, in log order. */
-  readonly terms: readonly TermRun[];
+  readonly termRuns: readonly TermRun[];
 }
 
 /** How a log relates to the newest one. Every uint64 is a decimal string. */
@@ -41,9 +41,7 @@ export interface DeposedEntries {
   readonly from: string;
   readonly to: string;
   readonly terms: readonly string[];
-  /**
-   * Whether different entries are known to be committed at these indexes. If false, the logs do not show either way.
-   */
+  /** Whether different entries are known to be committed at these indexes. False means that the logs do not show it. */
   readonly isReplaced: boolean;
 }
 
@@ -54,41 +52,45 @@ export interface DeposedEntries {
 export function computeStandings(logs: readonly ComparedLog[]): readonly LogStanding[] {
   const [first, ...others] = logs;
   if (first === undefined) return [];
-  const mostCommitted = others.reduce((a, b) => (b.committedThrough > a.committedThrough ? b : a), first);
-  const commitIndex = mostCommitted.committedThrough;
-  const hasAllCommitted = ({ terms }: ComparedLog) =>
-    (findLastSharedIndex(terms, mostCommitted.terms) ?? 0n) >= commitIndex;
-  const completeLogs = logs.filter(hasAllCommitted);
-  const newest = (completeLogs.length > 0 ? completeLogs : logs).reduce((a, b) =>
+  const logWithHighestCommit = others.reduce(
+    (a, b) => (b.committedThrough > a.committedThrough ? b : a),
+    first,
+  );
+  const commitIndex = logWithHighestCommit.committedThrough;
+  const hasAllCommitted = ({ termRuns }: ComparedLog) =>
+    (findLastSharedIndex(termRuns, logWithHighestCommit.termRuns) ?? 0n) >= commitIndex;
+  const logsWithAllCommitted = logs.filter(hasAllCommitted);
+  const newest = (logsWithAllCommitted.length > 0 ? logsWithAllCommitted : logs).reduce((a, b) =>
     isNewerPosition(b.last, a.last) ? b : a,
   );
   return logs.map((log) => computeStanding(log, newest, commitIndex));
 }
 
+/** Whether `one` is more up to date than `other` (§5.4.1). Undefined stands for an empty log. */
 export function isNewerPosition(one: Position | undefined, other: Position | undefined): boolean {
   if (one === undefined || other === undefined) return one !== undefined;
   return one.term === other.term ? one.index > other.index : one.term > other.term;
 }
 
 function computeStanding(
-  { first, last, terms }: ComparedLog,
+  { first, last, termRuns }: ComparedLog,
   newest: ComparedLog,
   commitIndex: bigint,
 ): LogStanding {
   if (first === undefined || last === undefined || newest.first === undefined) return UNKNOWN_STANDING;
-  const lastSharedIndex = findLastSharedIndex(terms, newest.terms);
+  const lastSharedIndex = findLastSharedIndex(termRuns, newest.termRuns);
   const agreesThrough = lastSharedIndex === undefined ? null : String(lastSharedIndex);
   if (newest.last?.term === last.term && newest.last.index === last.index)
     return { standing: 'newest', agreesThrough, deposed: null };
   if (lastSharedIndex === last.index) return { standing: 'behind', agreesThrough, deposed: null };
   const overlapStart = first.index > newest.first.index ? first.index : newest.first.index;
-  const from = lastSharedIndex === undefined ? overlapStart : lastSharedIndex + 1n;
-  if (from > last.index) return UNKNOWN_STANDING;
+  const firstDivergentIndex = lastSharedIndex === undefined ? overlapStart : lastSharedIndex + 1n;
+  if (firstDivergentIndex > last.index) return UNKNOWN_STANDING;
   const deposed = {
-    from: String(from),
+    from: String(firstDivergentIndex),
     to: String(last.index),
-    terms: terms.filter(({ to }) => to >= from).map(({ term }) => String(term)),
-    isReplaced: commitIndex >= from,
+    terms: termRuns.filter(({ to }) => to >= firstDivergentIndex).map(({ term }) => String(term)),
+    isReplaced: commitIndex >= firstDivergentIndex,
   };
   return { standing: 'diverged', agreesThrough, deposed };
 }
@@ -98,10 +100,10 @@ function computeStanding(
  * same term match up to the end of the shorter run of that term (§5.3, Log Matching).
  */
 function findLastSharedIndex(one: readonly TermRun[], other: readonly TermRun[]): bigint | undefined {
-  let cursor = other.length - 1;
+  let otherRunNumber = other.length - 1;
   for (const { term, to } of one.toReversed()) {
-    while ((other[cursor]?.term ?? 0n) > term) cursor--;
-    const otherRun = other[cursor];
+    while ((other[otherRunNumber]?.term ?? 0n) > term) otherRunNumber--;
+    const otherRun = other[otherRunNumber];
     if (otherRun?.term === term) return to < otherRun.to ? to : otherRun.to;
   }
   return undefined;

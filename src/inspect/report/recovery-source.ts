@@ -1,5 +1,6 @@
 // Chooses the data from which to recover a cluster that has lost a majority, for `raft log diff`: a server's log or a
-// "state", which is a snapshot or database stored next to a log. A foreign system is etcd, Consul, Nomad or Vault.
+// saved state, which is a snapshot or database stored next to a log. A foreign system is etcd, Consul, Nomad or
+// Vault.
 
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -10,7 +11,7 @@ import { createLogSource } from '../source/create-source.ts';
 import { createServerFiles } from '../source/foreign/server-files.ts';
 import { getDataDirectory } from '../source/locate.ts';
 import type { NamedLog } from '../source/log-cursor.ts';
-import type { VerifySummary } from '../source/log-source.ts';
+import type { VerifyOutcome } from '../source/log-source.ts';
 import type { OnProgress } from '../source/progress.ts';
 import { MISSING_LOG_CASES } from '../systems/formats.ts';
 import type { QuorumLossRecovery, RestorableState } from '../systems/log-format.ts';
@@ -21,77 +22,79 @@ import { isNewerPosition } from './log-standing.ts';
 export interface RecoverySource {
   /** The name of the log that contains the most acknowledged entries. */
   readonly log: string;
-  /** The shell command that recovers the cluster. It has several lines if it restores a state. */
+  /** The shell command that recovers the cluster. It has several lines if it restores a saved state. */
   readonly command: string;
-  /** Set if the command restores the state next to the log, because no intact server is as up to date. */
+  /** Set if the command restores a saved state, because no intact server is as up to date. */
   readonly isRestore?: true;
 }
 
 export interface RecoveryChoice {
-  /** Undefined if the logs do not show which is best, or if no server would start and no state is intact. */
+  /** Undefined if the logs do not show which is best, or if no server would start and no saved state is intact. */
   readonly best: RecoverySource | undefined;
-  /** The names of the servers that are damaged, for example in the state next to their logs. */
+  /** The names of the servers whose log is missing, or whose log, snapshot or database is damaged. */
   readonly damagedServers: readonly string[];
 }
 
 interface Candidate {
   readonly log: NamedLog;
-  readonly last: Position;
+  readonly lastPosition: Position;
   readonly commitIndex: bigint;
-  readonly isNewest: boolean;
+  readonly hasNewestEntry: boolean;
 }
 
 /**
  * Chooses the best intact server, or a saved state if that is newer. For a foreign system, `verify` checks all files
- * of each server, because a log does not show whether the state next to it is damaged.
+ * of each server, because an intact log can lie next to a damaged snapshot or database.
  */
 export async function chooseRecoverySource(
   logs: readonly NamedLog[],
   summary: DiffSummary,
-  verify: (log: NamedLog) => Promise<VerifySummary> = verifyNamedLog,
+  verify: (log: NamedLog) => Promise<VerifyOutcome> = verifyNamedLog,
   directoriesWithoutLog: readonly string[] = [],
 ): Promise<RecoveryChoice> {
   const foreignFormat = logs[0]?.location.segments[0].format;
-  const recovery = foreignFormat?.quorumLossRecovery ?? createNativeRecovery(logs);
-  if (recovery === undefined || summary.newest.length === 0) return { best: undefined, damagedServers: [] };
+  const recoveryProcedure = foreignFormat?.quorumLossRecovery ?? createNativeRecovery(logs);
+  if (recoveryProcedure === undefined || summary.newest.length === 0)
+    return { best: undefined, damagedServers: [] };
   const damagedServers: string[] = [...directoriesWithoutLog];
-  let newestState: NamedState | undefined;
+  let newestSavedState: NamedSavedState | undefined;
   for (const path of directoriesWithoutLog)
-    newestState = pickNewerState(newestState, path, await findStateWithoutLog(path));
-  let best: Candidate | undefined;
+    newestSavedState = pickNewerSavedState(newestSavedState, path, await findOrphanedSavedState(path));
+  let bestServer: Candidate | undefined;
   for (const [logNumber, log] of logs.entries()) {
     const verdict = foreignFormat === undefined ? undefined : await verify(log);
-    newestState = pickNewerState(newestState, log.name, verdict?.restorable);
+    newestSavedState = pickNewerSavedState(newestSavedState, log.name, verdict?.restorable);
     const candidate = verdict?.ok === false ? undefined : toCandidate(log, summary, logNumber);
     if (candidate === undefined) {
       if (foreignFormat !== undefined) damagedServers.push(log.name);
-    } else if (best === undefined || isBetter(candidate, best, recovery)) best = candidate;
+    } else if (bestServer === undefined || isBetterCandidate(candidate, bestServer, recoveryProcedure))
+      bestServer = candidate;
   }
-  if (newestState !== undefined && newestState.through > (best?.commitIndex ?? 0n))
+  if (newestSavedState !== undefined && newestSavedState.through > (bestServer?.commitIndex ?? 0n))
     return {
-      best: { log: newestState.logName, command: newestState.commands.join('\n'), isRestore: true },
+      best: { log: newestSavedState.logName, command: newestSavedState.commands.join('\n'), isRestore: true },
       damagedServers,
     };
-  const command = best && recovery.suggestCommand(best.log.location.segments[0].path);
-  return { best: best && command ? { log: best.log.name, command } : undefined, damagedServers };
+  const command = bestServer && recoveryProcedure.suggestCommand(bestServer.log.location.segments[0].path);
+  return { best: bestServer && command ? { log: bestServer.log.name, command } : undefined, damagedServers };
 }
 
-interface NamedState extends RestorableState {
+interface NamedSavedState extends RestorableState {
   readonly logName: string;
 }
 
-function pickNewerState(
-  current: NamedState | undefined,
+function pickNewerSavedState(
+  current: NamedSavedState | undefined,
   logName: string,
   candidate: RestorableState | undefined,
-): NamedState | undefined {
+): NamedSavedState | undefined {
   return candidate !== undefined && candidate.through > (current?.through ?? 0n)
     ? { logName, ...candidate }
     : current;
 }
 
 /** Finds a restorable state in a server's directory whose log is missing. */
-async function findStateWithoutLog(path: string): Promise<RestorableState | undefined> {
+async function findOrphanedSavedState(path: string): Promise<RestorableState | undefined> {
   const missingLogCase = MISSING_LOG_CASES.find(({ file }) => existsSync(join(path, file)));
   return await missingLogCase?.findRestorable?.(createServerFiles(join(path, dirname(missingLogCase.file))));
 }
@@ -104,14 +107,19 @@ function toCandidate(log: NamedLog, { logs, newest }: DiffSummary, logNumber: nu
   );
   if (isDamaged || last === null || lastTerm === null) return undefined;
   const position = { index: BigInt(last), term: BigInt(lastTerm) };
-  return { log, last: position, commitIndex: BigInt(committedThrough), isNewest: newest.includes(log.name) };
+  return {
+    log,
+    lastPosition: position,
+    commitIndex: BigInt(committedThrough),
+    hasNewestEntry: newest.includes(log.name),
+  };
 }
 
 /** Runs the checks of `raft log verify` and returns only the verdict. */
 export async function verifyNamedLog(
   { location, writer }: NamedLog,
   onProgress: OnProgress = () => {},
-): Promise<VerifySummary> {
+): Promise<VerifyOutcome> {
   const reports = createLogSource(location).verify({ writer, onProgress });
   for (;;) {
     const { done, value } = await reports.next();
@@ -119,10 +127,16 @@ export async function verifyNamedLog(
   }
 }
 
-function isBetter(one: Candidate, other: Candidate, { discardsUncommitted }: QuorumLossRecovery): boolean {
+function isBetterCandidate(
+  one: Candidate,
+  other: Candidate,
+  { discardsUncommitted }: QuorumLossRecovery,
+): boolean {
   if (discardsUncommitted && one.commitIndex !== other.commitIndex)
     return one.commitIndex > other.commitIndex;
-  return one.isNewest === other.isNewest ? isNewerPosition(one.last, other.last) : one.isNewest;
+  return one.hasNewestEntry === other.hasNewestEntry
+    ? isNewerPosition(one.lastPosition, other.lastPosition)
+    : one.hasNewestEntry;
 }
 
 /**

@@ -28,10 +28,10 @@ export function computeSnapshotStats({ info, state, bytes }: Snapshot): Snapshot
   const time = timeMs === null ? null : new Date(timeMs).toISOString();
   const members = listAllMembers(configuration.configuration).map(({ id, url }) => ({ id, url }));
   const items = restoreKvItems(state, info.index);
-  const prefixes = new Map<string | null, Tally>();
+  const talliesByPrefix = new Map<string | null, Tally>();
   for (const [key, { value }] of items ?? [])
     addToBoundedTally(
-      prefixes,
+      talliesByPrefix,
       getKeyPrefix(key),
       Buffer.byteLength(key) + Buffer.byteLength(value),
       STATS_GROUPS_MAX,
@@ -44,7 +44,7 @@ export function computeSnapshotStats({ info, state, bytes }: Snapshot): Snapshot
     members,
     bytes,
     keys: items?.size ?? null,
-    prefixes: sortTalliesByBytes(prefixes).map(([name, tally]) => ({ name, ...tally })),
+    prefixes: sortTalliesByBytes(talliesByPrefix).map(([name, tally]) => ({ name, ...tally })),
   };
 }
 

@@ -9,8 +9,8 @@ import {
 import { isPreallocated } from '../../logfmt/damage.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import type { PayloadKind } from '../../raft/model/entry.ts';
-import { formatPayloadPreview, type RowOptions, readSelectedItems } from '../entry/output-rows.ts';
-import { decodeEntryPayload, getCommandSize, getPayloadKind, getStoredSize } from '../entry/payload.ts';
+import { formatPayloadPreview, type OutputRowOptions, readSelectedItems } from '../entry/output-rows.ts';
+import { decodeEntryPayload, getCommandSize, getEntrySizeOnDisk, getPayloadKind } from '../entry/payload.ts';
 import { createLogSource } from '../source/create-source.ts';
 import type { LogLocation, SegmentFile } from '../source/locate.ts';
 import type { EntryWrites, LogEntry } from '../systems/foreign-entry.ts';
@@ -43,7 +43,7 @@ export interface LogStats {
   readonly terms: readonly TermStats[];
   /** The number of further terms that `terms` omits. */
   readonly termsLeftOut: number;
-  /** The terms without entries, between the first and the last term. */
+  /** The terms between the first and the last term that have no entries. */
   readonly emptyTerms: readonly TermRange[];
   readonly kinds: readonly KindStats[];
   /** A histogram of command sizes, with power-of-two buckets. */
@@ -123,24 +123,24 @@ export interface KeyStats extends Tally {
 /** Computes the statistics of a log or a selection, in one pass and bounded memory. */
 export async function computeLogStats(
   location: LogLocation,
-  options: RowOptions & PrefixOptions = {},
+  options: OutputRowOptions & PrefixOptions = {},
 ): Promise<LogStats> {
   // Drop `secrets`, so that the reader masks nothing: only the largest entries are printed, and the collector masks
   // those.
   const { secrets: _, ...readOptions } = options;
   const collector = new StatsCollector(options);
-  const decodeWrites = await createLogSource(location).createWriteDecoder();
+  const extractWrites = await createLogSource(location).createWritesExtractor();
   const items = readSelectedItems(location, { ...readOptions, marksOverwritten: false });
   for await (const { item, segment } of items) {
-    if (item.type === 'entry') collector.add(item.frame, segment, decodeWrites(item.frame));
-    else if (!isPreallocated(item.problem)) collector.problems++;
+    if (item.type === 'entry') collector.add(item.frame, segment, extractWrites(item.frame));
+    else if (!isPreallocated(item.problem)) collector.problemCount++;
   }
   return collector.buildStats(location);
 }
 
-type CollectorOptions = PrefixOptions & Pick<RowOptions, 'secrets'>;
+type CollectorOptions = PrefixOptions & Pick<OutputRowOptions, 'secrets'>;
 
-interface TermCount {
+interface TermTally {
   readonly term: bigint;
   readonly firstIndex: bigint;
   lastIndex: bigint;
@@ -149,25 +149,25 @@ interface TermCount {
 }
 
 class StatsCollector {
-  problems = 0;
-  readonly #kinds: Tallies<PayloadKind> = new Map();
+  problemCount = 0;
+  readonly #talliesByKind: Tallies<PayloadKind> = new Map();
   /** Keyed by the command size, rounded down to a power of two; 0 for empty commands. */
-  readonly #sizes: Tallies<number> = new Map();
-  readonly #operations: Tallies<string> = new Map();
-  readonly #prefixes: Tallies<string | null> = new Map();
-  readonly #clients: Tallies<string | null> = new Map();
-  readonly #keys = new HeavyHitters(STATS_NAMES_MAX);
+  readonly #talliesBySize: Tallies<number> = new Map();
+  readonly #talliesByOperation: Tallies<string> = new Map();
+  readonly #talliesByPrefix: Tallies<string | null> = new Map();
+  readonly #talliesByClient: Tallies<string | null> = new Map();
+  readonly #heaviestKeys = new HeavyHitters(STATS_NAMES_MAX);
   /** Keyed by prefix and client, joined with a NUL character. */
-  readonly #prefixClients = new HeavyHitters(STATS_NAMES_MAX);
+  readonly #heaviestPrefixClientPairs = new HeavyHitters(STATS_NAMES_MAX);
   readonly #options: CollectorOptions;
-  readonly #terms: TermCount[] = [];
-  #termsLeftOut = 0;
+  readonly #terms: TermTally[] = [];
+  #omittedTermCount = 0;
   readonly #emptyTerms: TermRange[] = [];
-  #currentTerm: TermCount | undefined;
+  #currentTerm: TermTally | undefined;
   /** The largest entries, in descending order of size. */
-  #largest: readonly LargeEntry[] = [];
-  #entries = 0;
-  #bytes = 0;
+  #largestEntries: readonly LargeEntry[] = [];
+  #entryCount = 0;
+  #totalBytes = 0;
   #first: Position | undefined;
   #last: Position | undefined;
 
@@ -177,37 +177,41 @@ class StatsCollector {
 
   add(frame: LogEntry, segment: SegmentFile, { kind, client = '', changes }: EntryWrites): void {
     const { index, term } = frame;
-    const size = getCommandSize(frame);
-    const bytes = getStoredSize(frame);
-    this.#entries++;
-    this.#bytes += bytes;
-    addToTally(this.#kinds, kind, bytes);
-    addToTally(this.#sizes, size === 0 ? 0 : 2 ** Math.floor(Math.log2(size)), bytes);
+    const commandBytes = getCommandSize(frame);
+    const bytesOnDisk = getEntrySizeOnDisk(frame);
+    this.#entryCount++;
+    this.#totalBytes += bytesOnDisk;
+    addToTally(this.#talliesByKind, kind, bytesOnDisk);
+    addToTally(
+      this.#talliesBySize,
+      commandBytes === 0 ? 0 : 2 ** Math.floor(Math.log2(commandBytes)),
+      bytesOnDisk,
+    );
     if (kind === 'command' || kind === 'session')
-      addToBoundedTally(this.#clients, client, bytes, STATS_GROUPS_MAX);
+      addToBoundedTally(this.#talliesByClient, client, bytesOnDisk, STATS_GROUPS_MAX);
     for (const { op, key, group, valueBytes, isRead } of changes) {
-      if (op !== '') addToTally(this.#operations, op, bytes);
+      if (op !== '') addToTally(this.#talliesByOperation, op, bytesOnDisk);
       if (key === '') continue;
-      const prefix = this.#hasCustomPrefix || group === undefined ? getKeyPrefix(key, this.#options) : group;
-      addToBoundedTally(this.#prefixes, prefix, bytes, STATS_GROUPS_MAX);
-      if (client !== '') this.#prefixClients.add(`${prefix}\0${client}`, bytes);
-      if (isRead !== true) this.#keys.add(key, bytes, valueBytes);
+      const prefix = this.#hasPrefixOptions || group === undefined ? getKeyPrefix(key, this.#options) : group;
+      addToBoundedTally(this.#talliesByPrefix, prefix, bytesOnDisk, STATS_GROUPS_MAX);
+      if (client !== '') this.#heaviestPrefixClientPairs.add(`${prefix}\0${client}`, bytesOnDisk);
+      if (isRead !== true) this.#heaviestKeys.add(key, bytesOnDisk, valueBytes);
     }
-    this.#countTerm(frame, bytes);
+    this.#countTerm(frame, bytesOnDisk);
     this.#trackLargest(frame, segment);
     this.#last = { index, term };
     this.#first ??= this.#last;
   }
 
   buildStats(location: LogLocation): LogStats {
-    const keys = this.#keys.list();
+    const keys = this.#heaviestKeys.listHeaviestFirst();
     const clientsByPrefix = this.#groupClientsByPrefix();
     return {
       log: location.path,
       segments: location.segments.length,
-      entries: this.#entries,
-      bytes: this.#bytes,
-      problems: this.problems,
+      entries: this.#entryCount,
+      bytes: this.#totalBytes,
+      problems: this.problemCount,
       first: toStatsPosition(this.#first),
       last: toStatsPosition(this.#last),
       terms: this.#terms.map(({ term, entries, bytes, firstIndex, lastIndex }) => ({
@@ -217,34 +221,34 @@ class StatsCollector {
         firstIndex: String(firstIndex),
         lastIndex: String(lastIndex),
       })),
-      termsLeftOut: this.#termsLeftOut,
+      termsLeftOut: this.#omittedTermCount,
       emptyTerms: this.#emptyTerms,
-      kinds: sortTalliesByBytes(this.#kinds).map(([kind, tally]) => ({ kind, ...tally })),
-      sizes: [...this.#sizes]
+      kinds: sortTalliesByBytes(this.#talliesByKind).map(([kind, tally]) => ({ kind, ...tally })),
+      sizes: [...this.#talliesBySize]
         .sort(([a], [b]) => a - b)
         .map(([from, tally]) => ({ from, to: Math.max(0, 2 * from - 1), ...tally })),
-      largest: this.#largest,
-      operations: sortTalliesByBytes(this.#operations).map(([name, tally]) => ({ name, ...tally })),
-      prefixes: sortTalliesByBytes(this.#prefixes).map(([name, tally]) => ({
+      largest: this.#largestEntries,
+      operations: sortTalliesByBytes(this.#talliesByOperation).map(([name, tally]) => ({ name, ...tally })),
+      prefixes: sortTalliesByBytes(this.#talliesByPrefix).map(([name, tally]) => ({
         name,
         ...tally,
         clients: clientsByPrefix.get(name) ?? [],
       })),
-      clients: sortTalliesByBytes(this.#clients).map(([name, tally]) => ({ name, ...tally })),
+      clients: sortTalliesByBytes(this.#talliesByClient).map(([name, tally]) => ({ name, ...tally })),
       keys: keys.slice(0, STATS_KEYS_MAX).map(toKeyStats),
       growingKeys: keys
-        .filter((key) => computeGrowth(key) > 0)
-        .sort((a, b) => computeGrowth(b) - computeGrowth(a))
+        .filter((key) => computeValueGrowth(key) > 0)
+        .sort((a, b) => computeValueGrowth(b) - computeValueGrowth(a))
         .slice(0, STATS_KEYS_MAX)
         .map(toKeyStats),
-      keyBytesMissedMax: this.#keys.undercountBytesMax,
-      prefixClientBytesMissedMax: this.#prefixClients.undercountBytesMax,
+      keyBytesMissedMax: this.#heaviestKeys.undercountBytesMax,
+      prefixClientBytesMissedMax: this.#heaviestPrefixClientPairs.undercountBytesMax,
     };
   }
 
   #groupClientsByPrefix(): ReadonlyMap<string | null, readonly GroupStats[]> {
     const clientsByPrefix = new Map<string, GroupStats[]>();
-    for (const { name, entries, bytes } of this.#prefixClients.list()) {
+    for (const { name, entries, bytes } of this.#heaviestPrefixClientPairs.listHeaviestFirst()) {
       const separatorIndex = name.lastIndexOf('\0');
       const prefix = name.slice(0, separatorIndex);
       const clients = clientsByPrefix.get(prefix) ?? [];
@@ -267,25 +271,25 @@ class StatsCollector {
       this.#emptyTerms.push({ from: String(current.term + 1n), to: String(term - 1n) });
     this.#currentTerm = { term, firstIndex: index, lastIndex: index, entries: 1, bytes };
     if (this.#terms.length < STATS_TERMS_MAX) this.#terms.push(this.#currentTerm);
-    else this.#termsLeftOut++;
+    else this.#omittedTermCount++;
   }
 
-  get #hasCustomPrefix(): boolean {
+  get #hasPrefixOptions(): boolean {
     const { separators, depth } = this.#options;
     return separators !== undefined || depth !== undefined;
   }
 
   #trackLargest(frame: LogEntry, segment: SegmentFile): void {
-    const smallest = this.#largest[STATS_LARGEST_MAX - 1];
-    if (smallest !== undefined && getCommandSize(frame) <= smallest.size) return;
+    const smallestListed = this.#largestEntries[STATS_LARGEST_MAX - 1];
+    if (smallestListed !== undefined && getCommandSize(frame) <= smallestListed.size) return;
     const maskedFrame = this.#options.secrets?.maskEntry(frame, segment) ?? frame;
-    this.#largest = [...this.#largest, toLargeEntry(maskedFrame)]
+    this.#largestEntries = [...this.#largestEntries, toLargeEntry(maskedFrame)]
       .sort((a, b) => b.size - a.size)
       .slice(0, STATS_LARGEST_MAX);
   }
 }
 
-function computeGrowth({ firstValueBytes = 0, lastValueBytes = 0 }: HeavyHitter): number {
+function computeValueGrowth({ firstValueBytes = 0, lastValueBytes = 0 }: HeavyHitter): number {
   return lastValueBytes - firstValueBytes;
 }
 

@@ -33,22 +33,24 @@ export function addToBoundedTally(
   addToTally(tallies, tallies.has(group) || tallies.size < groupsMax ? group : null, entryBytes);
 }
 
-/** Sorts groups by size, largest first. The null group comes last. */
+/** Sorts groups by size, largest first. The overflow group of `addToBoundedTally`, whose key is null, comes last. */
 export function sortTalliesByBytes<Key>(
   tallies: ReadonlyMap<Key, Tally>,
 ): readonly (readonly [Key, Tally])[] {
   return [...tallies].sort(
-    ([a, one], [b, other]) =>
-      Number(a === null) - Number(b === null) || other.bytes - one.bytes || other.entries - one.entries,
+    ([oneKey, one], [otherKey, other]) =>
+      Number(oneKey === null) - Number(otherKey === null) ||
+      other.bytes - one.bytes ||
+      other.entries - one.entries,
   );
 }
 
 /** Returns the prefix of a key, including the last separator; empty if the key has too few separators. */
 export function getKeyPrefix(key: string, { separators = '/:', depth = 1 }: PrefixOptions = {}): string {
   let separatorsLeft = depth;
-  for (let at = 0; at < key.length; at++) {
-    if (separators.includes(key.charAt(at))) separatorsLeft--;
-    if (separatorsLeft === 0) return key.slice(0, at + 1);
+  for (let position = 0; position < key.length; position++) {
+    if (separators.includes(key.charAt(position))) separatorsLeft--;
+    if (separatorsLeft === 0) return key.slice(0, position + 1);
   }
   return '';
 }

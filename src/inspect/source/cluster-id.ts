@@ -3,31 +3,31 @@
 import { RaftError } from '../../lib/errors.ts';
 import { createLogSource } from './create-source.ts';
 import type { LogLocation } from './locate.ts';
-import type { LogWriter } from './log-source.ts';
+import type { LogOrigin } from './log-source.ts';
 
 /** Throws `usage` if the logs are known to have been written by different programs. */
 export async function throwIfDifferentPrograms(locations: readonly LogLocation[]): Promise<void> {
-  const seen: { readonly path: string; readonly writer: LogWriter }[] = [];
+  const seen: { readonly path: string; readonly origin: LogOrigin }[] = [];
   for (const location of locations) {
     const { path } = location;
-    const writer = await createLogSource(location).identifyWriter();
-    const other = seen.find((earlier) => areDifferentWriters(earlier.writer, writer));
-    if (other !== undefined)
+    const writer = await createLogSource(location).identifyOrigin();
+    const mismatchedLog = seen.find((earlier) => areDifferentOrigins(earlier.origin, writer));
+    if (mismatchedLog !== undefined)
       throw new RaftError(
         'usage',
-        `${other.path} is a log of ${getWriterName(other.writer)}, but ${path} is one of ${getWriterName(writer)}.`,
+        `${mismatchedLog.path} is a log of ${getOriginName(mismatchedLog.origin)}, but ${path} is one of ${getOriginName(writer)}.`,
         { suggestions: ['Use logs of the same cluster.'] },
       );
-    seen.push({ path, writer });
+    seen.push({ path, origin: writer });
   }
 }
 
-function areDifferentWriters(one: LogWriter, other: LogWriter): boolean {
+function areDifferentOrigins(one: LogOrigin, other: LogOrigin): boolean {
   if (one.library !== other.library) return true;
   return one.program !== undefined && other.program !== undefined && one.program !== other.program;
 }
 
-function getWriterName({ library, program = library }: LogWriter): string {
+function getOriginName({ library, program = library }: LogOrigin): string {
   return program;
 }
 

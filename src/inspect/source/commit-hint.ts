@@ -4,7 +4,7 @@ import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import type { Problem } from '../../logfmt/damage.ts';
 import { decodeCommitHint } from '../../logfmt/records.ts';
 import type { ScanResult } from '../../logfmt/scan.ts';
-import { classifySegment, LOG_DIRECTORY, type LogLocation } from './locate.ts';
+import { classifySegment, LOG_DIRECTORY_NAME, type LogLocation } from './locate.ts';
 import { readBytes } from './log-file.ts';
 
 const COMMIT_FILE = 'commit';
@@ -20,11 +20,11 @@ export async function readCommitHint(location: LogLocation): Promise<bigint> {
   const lastSegment = location.segments.at(-1);
   if (lastSegment?.firstIndex === undefined) return 0n;
   const directory = dirname(resolve(lastSegment.path));
-  if (basename(directory) !== LOG_DIRECTORY) return 0n;
-  const hint = await readCommitHintFile(dirname(directory));
-  // Check this after reading the hint: a running node may have started another segment that contains the committed
-  // entries.
-  return (await classifySegment(lastSegment)) === 'last' ? hint : 0n;
+  if (basename(directory) !== LOG_DIRECTORY_NAME) return 0n;
+  const commitHint = await readCommitHintFile(dirname(directory));
+  // Check for a later segment only after reading the hint: meanwhile a running node may have started one, which
+  // contains the committed entries.
+  return (await classifySegment(lastSegment)) === 'last' ? commitHint : 0n;
 }
 
 /**
@@ -33,15 +33,15 @@ export async function readCommitHint(location: LogLocation): Promise<bigint> {
  */
 export async function throwIfLogLost(path: string): Promise<void> {
   const directory = resolve(path);
-  const dataDirectory = basename(directory) === LOG_DIRECTORY ? dirname(directory) : directory;
-  const hint = await readCommitHintFile(dataDirectory);
-  if (hint === 0n) return;
+  const dataDirectory = basename(directory) === LOG_DIRECTORY_NAME ? dirname(directory) : directory;
+  const commitHint = await readCommitHintFile(dataDirectory);
+  if (commitHint === 0n) return;
   throw new RaftError(
     'damaged',
-    `All segments of the log in ${dataDirectory} are gone, but entries up to ${hint} are known to be committed.`,
+    `All segments of the log in ${dataDirectory} are gone, but entries up to ${commitHint} are known to be committed.`,
     {
       suggestions: [
-        `If ${LOG_DIRECTORY}/00000000000000000001.log and later files were moved, put them back.`,
+        `If ${LOG_DIRECTORY_NAME}/00000000000000000001.log and later files were moved, put them back.`,
         'Otherwise replace the node with a new one: a new id and an empty data directory.',
       ],
     },
@@ -49,13 +49,13 @@ export async function throwIfLogLost(path: string): Promise<void> {
 }
 
 /**
- * Applies the commit hint to a problem: a torn tail (an incomplete last write) is fatal if it contains committed
- * entries.
+ * Marks a torn tail (an incomplete last write) as fatal if it contains committed entries. Returns other problems
+ * unchanged.
  */
-export function applyCommitHint(problem: Problem, hint: bigint): Problem {
+export function escalateTornTail(problem: Problem, commitHint: bigint): Problem {
   const { kind, index, detail } = problem;
-  if (kind !== 'torn-tail' || index === undefined || index > hint) return problem;
-  const reason = `entries up to ${hint} are committed and must not be cut`;
+  if (kind !== 'torn-tail' || index === undefined || index > commitHint) return problem;
+  const reason = `entries up to ${commitHint} are committed and must not be cut`;
   return { ...problem, detail: `${detail}; ${reason}`, fatal: true };
 }
 
@@ -63,19 +63,19 @@ export function applyCommitHint(problem: Problem, hint: bigint): Problem {
  * Returns a problem if the log ends before the commit hint and has no torn tail. `firstIndex` is the expected first
  * index of the last segment.
  */
-export function findMissingCommitted(
+export function findMissingCommittedEntries(
   result: ScanResult,
   firstIndex: bigint | undefined,
-  hint: bigint,
+  commitHint: bigint,
 ): Problem | undefined {
   const lastIndex = result.lastKept?.index ?? (firstIndex ?? 1n) - 1n;
-  if (lastIndex >= hint || result.tornTail !== undefined) return undefined;
+  if (lastIndex >= commitHint || result.tornTail !== undefined) return undefined;
   return {
     kind: 'index-gap',
     offset: result.keptBytes,
     length: 0,
     index: lastIndex + 1n,
-    detail: `the log ends with index ${lastIndex}, but entries up to ${hint} are committed`,
+    detail: `the log ends with index ${lastIndex}, but entries up to ${commitHint} are committed`,
     fatal: true,
   };
 }

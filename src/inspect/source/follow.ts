@@ -1,9 +1,9 @@
 import { sleep } from '../../lib/sys/sleep.ts';
 import { createLogSource } from './create-source.ts';
 import type { LogLocation } from './locate.ts';
-import type { FollowEvent } from './native-follower.ts';
+import type { TailEvent } from './native-follower.ts';
 
-export interface FollowOptions {
+export interface TailLogOptions {
   /** Ends the iteration without an error. */
   readonly signal?: AbortSignal;
   /** The polling interval, in milliseconds. */
@@ -11,21 +11,21 @@ export interface FollowOptions {
 }
 
 /** The default polling interval: responsive for a user, and negligible load for the node. */
-export const FOLLOW_POLL_MS = 100;
+export const TAIL_POLL_INTERVAL_MS = 100;
 
 /**
  * Yields all items (entries and damage) of a log and then whatever is appended, like `tail -f`. It continues across
  * segments and after a node replaces entries. It waits for an incomplete last entry to be finished. Other damage at
  * the tail may also be a write in progress, so it is reported only once it is unchanged between two polls.
  */
-export async function* followLog(
+export async function* tailLog(
   location: LogLocation,
-  { signal, pollMs = FOLLOW_POLL_MS }: FollowOptions = {},
-): AsyncGenerator<FollowEvent, void> {
-  const follower = createLogSource(location).createFollower();
+  { signal, pollMs = TAIL_POLL_INTERVAL_MS }: TailLogOptions = {},
+): AsyncGenerator<TailEvent, void> {
+  const tailer = createLogSource(location).createTailer();
   const isAborted = () => signal?.aborted === true;
   while (!isAborted()) {
-    for await (const event of follower.poll()) {
+    for await (const event of tailer.poll()) {
       if (isAborted()) return;
       yield event;
     }

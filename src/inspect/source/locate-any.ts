@@ -22,7 +22,7 @@ export async function locateAnyLog(path: string): Promise<LogLocation> {
         : await locateSegmentedLog(path, format, format.layout);
     if (location !== undefined) return location;
   }
-  // An empty log file counts as a missing log. It lies two levels below the server's data directory.
+  // An empty log file counts as a missing log. The server's data directory is `../..` from the file.
   if (FOREIGN_FORMATS.some(({ file }) => file === basename(path)) && (await readFileSize(path)) === 0)
     await throwIfServerLacksLog(join(path, '../..'));
   return await locateLog(path).catch(async (error: unknown) => {
@@ -63,9 +63,9 @@ async function locateSegmentedLog(
   format: ForeignFormat,
   layout: LogFileLayout,
 ): Promise<LogLocation | undefined> {
-  const toSegment = (file: string): SegmentFile => {
-    const name = basename(file);
-    return { path: file, name, firstIndex: layout.parseFirstIndex(name), format };
+  const toSegment = (filePath: string): SegmentFile => {
+    const name = basename(filePath);
+    return { path: filePath, name, firstIndex: layout.parseFirstIndex(name), format };
   };
   const listSegmentFiles = async (directory: string) =>
     (await listDirectory(directory))
@@ -81,11 +81,12 @@ async function locateSegmentedLog(
       .reduce(maxBigInt, 0n);
     return { kind: 'directory', path, segments: [first, ...rest], end: 'last', snapshotIndex };
   }
-  const file = toSegment(path);
-  if (file.firstIndex === undefined && !format.isLogStart(await readFileHead(path))) return undefined;
-  const siblings = file.firstIndex === undefined ? [] : await listSegmentFiles(dirname(resolve(path)));
-  const hasLaterSegment = siblings.some(({ name }) => name > file.name);
-  return { kind: 'file', path, segments: [file], end: hasLaterSegment ? 'earlier' : 'last' };
+  const givenSegment = toSegment(path);
+  if (givenSegment.firstIndex === undefined && !format.isLogStart(await readFileHead(path))) return undefined;
+  const siblings =
+    givenSegment.firstIndex === undefined ? [] : await listSegmentFiles(dirname(resolve(path)));
+  const hasLaterSegment = siblings.some(({ name }) => name > givenSegment.name);
+  return { kind: 'file', path, segments: [givenSegment], end: hasLaterSegment ? 'earlier' : 'last' };
 }
 
 /** Lists the names in a directory, or none if it does not exist. Errors: `not-permitted`, `disk-failed`. */

@@ -37,10 +37,10 @@ export interface LogLocation {
 }
 
 /** The subdirectory of a data directory that contains the segments. */
-export const LOG_DIRECTORY = 'log';
+export const LOG_DIRECTORY_NAME = 'log';
 
 /** A segment is named by its first index, with twenty digits. */
-const SEGMENT_NAME = /^([0-9]{20})\.log$/;
+const SEGMENT_NAME_PATTERN = /^([0-9]{20})\.log$/;
 
 /**
  * Finds a log by the path of a log file, a data directory, or the `log` directory in it. Errors: `no-such-file`,
@@ -57,12 +57,12 @@ export async function locateLog(path: string): Promise<LogLocation> {
       suggestions: ['Copy the data to a file first.'],
     });
   }
-  const nestedSegments = await listSegments(join(path, LOG_DIRECTORY));
+  const nestedSegments = await listSegments(join(path, LOG_DIRECTORY_NAME));
   const [first, ...rest] = nestedSegments.length > 0 ? nestedSegments : await listSegments(path);
   if (first === undefined) {
     throw new RaftError('no-such-file', `The directory ${path} contains no log.`, {
       suggestions: [
-        `A data directory has its log in ${LOG_DIRECTORY}/00000000000000000001.log and later files.`,
+        `A data directory has its log in ${LOG_DIRECTORY_NAME}/00000000000000000001.log and later files.`,
       ],
     });
   }
@@ -96,12 +96,12 @@ export async function listSegmentsFrom(first: SegmentFile): Promise<readonly Seg
 /** Returns the data directory of a log, or undefined if its files are not in a `log` directory. */
 export function getDataDirectory(location: LogLocation): string | undefined {
   const directory = dirname(resolve(location.segments[0].path));
-  return basename(directory) === LOG_DIRECTORY ? dirname(directory) : undefined;
+  return basename(directory) === LOG_DIRECTORY_NAME ? dirname(directory) : undefined;
 }
 
 /**
- * Returns whether a segment is the last in its directory or an earlier one. A file without a segment name is a log by
- * itself, so it is `last`.
+ * Returns `earlier` if the segment's directory has a later segment, and otherwise `last`. A file that is not named
+ * like a segment is a complete log, so it is `last`.
  */
 export async function classifySegment(segment: SegmentFile): Promise<'last' | 'earlier'> {
   if (segment.firstIndex === undefined) return 'last';
@@ -111,7 +111,7 @@ export async function classifySegment(segment: SegmentFile): Promise<'last' | 'e
 
 function toSegmentFile(path: string): SegmentFile {
   const name = basename(path);
-  const firstIndex = BigInt(SEGMENT_NAME.exec(name)?.[1] ?? 0);
+  const firstIndex = BigInt(SEGMENT_NAME_PATTERN.exec(name)?.[1] ?? 0);
   const isValidIndex = firstIndex >= 1n && firstIndex <= BigInt(Number.MAX_SAFE_INTEGER);
   return { path, name, firstIndex: isValidIndex ? firstIndex : undefined };
 }

@@ -32,7 +32,7 @@ export class LogCursor {
   #endsInDamage = false;
   #repeatedIndex: bigint | undefined;
   #isDamaged = false;
-  readonly #terms: TermRun[] = [];
+  readonly #termRuns: TermRun[] = [];
 
   private constructor(log: NamedLog, commitHint: bigint) {
     this.log = log;
@@ -52,10 +52,10 @@ export class LogCursor {
   }
 
   /**
-   * Whether the server wrote the current entry itself instead of receiving it from a leader. Some Raft libraries do
-   * this for the initial configuration.
+   * Whether the current entry is an initial configuration that the server wrote itself instead of receiving it from a
+   * leader, as some Raft libraries do.
    */
-  get isCurrentWrittenLocally(): boolean {
+  get isAtBootstrapEntry(): boolean {
     const writesFirstEntryLocally = this.log.location.segments[0].format?.hasOwnFirstConfiguration === true;
     const current = this.#current;
     return (
@@ -73,11 +73,11 @@ export class LogCursor {
     return this.#last;
   }
 
-  get entries(): number {
+  get entryCount(): number {
     return this.#entryCount;
   }
 
-  get problems(): number {
+  get problemCount(): number {
     return this.#problemCount;
   }
 
@@ -86,8 +86,8 @@ export class LogCursor {
     return this.#isDamaged;
   }
 
-  get terms(): readonly TermRun[] {
-    return this.#terms;
+  get termRuns(): readonly TermRun[] {
+    return this.#termRuns;
   }
 
   /** The lowest index that has appeared twice so far. It is unknown which of the two entries is valid. */
@@ -108,7 +108,7 @@ export class LogCursor {
    * Whether the cursor has reached the true end of the log. False if the log ends in damage that may hide more
    * entries.
    */
-  get hasEnded(): boolean {
+  get hasReachedCleanEnd(): boolean {
     return this.#current === undefined && this.log.location.end === 'last' && !this.#endsInDamage;
   }
 
@@ -120,7 +120,7 @@ export class LogCursor {
       this.log.progress?.(value);
       const { item } = value;
       if (item.type === 'entry') {
-        if (item.isOverwritten !== true) this.#acceptEntry(item.frame);
+        if (item.isOverwritten !== true) this.#acceptIfInOrder(item.frame);
       } else if (!isPreallocated(item.problem)) {
         this.#problemCount++;
         this.#endsInDamage ||= item.problem.fatal;
@@ -133,7 +133,7 @@ export class LogCursor {
     await this.#items.return();
   }
 
-  #acceptEntry(frame: LogEntry): void {
+  #acceptIfInOrder(frame: LogEntry): void {
     const { index, term } = frame;
     if (this.#last !== undefined && index <= this.#last.index) {
       if (this.#repeatedIndex === undefined || index < this.#repeatedIndex) this.#repeatedIndex = index;
@@ -145,8 +145,8 @@ export class LogCursor {
     this.#first ??= { index, term };
     this.#last = { index, term };
     this.#entryCount++;
-    const lastTermRun = this.#terms.at(-1);
+    const lastTermRun = this.#termRuns.at(-1);
     if (lastTermRun?.term === term) lastTermRun.to = index;
-    else this.#terms.push({ term, from: index, to: index });
+    else this.#termRuns.push({ term, from: index, to: index });
   }
 }

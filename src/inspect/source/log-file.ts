@@ -42,8 +42,8 @@ export interface ScanHooks {
   readonly onBytes?: ((doneBytes: number) => void) | undefined;
 }
 
-/** Small chunks keep memory flat when every frame becomes an item. */
-const ITEM_CHUNK_BYTES = 128 * 1024;
+/** The chunk size of `readItems`. It is small to limit memory use, because each entry in a chunk becomes an object. */
+const READ_ITEMS_CHUNK_BYTES = 128 * 1024;
 
 /**
  * A log file, opened for reading. It takes no lock, so a node may be writing to the file: an unfinished write looks
@@ -68,13 +68,16 @@ export class LogFile {
   }
 
   /** Returns the file's size and modification time. Every write changes at least one of them. */
-  async readSizeAndMtime(): Promise<{ readonly bytes: number; readonly modifiedMs: number }> {
+  async readSizeAndMtime(): Promise<{ readonly bytes: number; readonly modifiedAtMs: number }> {
     const { size, mtimeMs } = await this.#handle.stat();
-    return { bytes: size, modifiedMs: mtimeMs };
+    return { bytes: size, modifiedAtMs: mtimeMs };
   }
 
   /** Scans the whole file for damage, without creating an item for each entry. */
-  async scan(options: FileScanOptions, { crcChecker, onBytes }: ScanHooks = {}): Promise<ScanResult> {
+  async scanForDamage(
+    options: FileScanOptions,
+    { crcChecker, onBytes }: ScanHooks = {},
+  ): Promise<ScanResult> {
     const { bytes: fileBytes } = await this.readSizeAndMtime();
     const chunkOptions = crcChecker === undefined ? {} : { chunkBytes: BATCH_CRC_CHUNK_BYTES };
     const scan = scanLog({ ...options, fileBytes, batchChecker: crcChecker, ...chunkOptions });
@@ -96,10 +99,10 @@ export class LogFile {
     const { bytes: fileBytes } = await this.readSizeAndMtime();
     let items: LogItem[] = [];
     const scan = scanLog(
-      { chunkBytes: ITEM_CHUNK_BYTES, ...options, fileBytes },
+      { chunkBytes: READ_ITEMS_CHUNK_BYTES, ...options, fileBytes },
       {
-        frame: (offset, _index, _term, _size, bytes, at) => {
-          items.push({ type: 'entry', frame: decodeFrameUnchecked(bytes, at, offset) });
+        frame: (offset, _index, _term, _size, bytes, frameStart) => {
+          items.push({ type: 'entry', frame: decodeFrameUnchecked(bytes, frameStart, offset) });
         },
         problem: (problem) => {
           items.push({ type: 'problem', problem });

@@ -1,24 +1,24 @@
 // The interface through which the inspector reads any log: a native one (this project's) or a foreign one (etcd,
 // Consul, Nomad, Vault).
 
-import type { Indexer, IndexOptions } from '../browse/log-indexer.ts';
+import type { Indexer, IndexerOptions } from '../browse/log-indexer.ts';
 import type { ReplaySource } from '../replay/log-replay.ts';
 import type { WritesExtractor } from '../systems/foreign-entry.ts';
-import type { RestorableState, StateReport, StateSpace } from '../systems/log-format.ts';
+import type { DatabaseDiskUsage, RestorableState, StateReport } from '../systems/log-format.ts';
 import type { LogTimes } from './foreign/log-times.ts';
 import type { SegmentItem } from './log-file.ts';
-import type { Follower } from './native-follower.ts';
+import type { LogTailer } from './native-follower.ts';
 import type { LogProgress, OnProgress } from './progress.ts';
 import type { ReadOptions } from './read-log.ts';
 import type { SnapshotReport } from './snapshot-file.ts';
 import type { VerifyOptions, VerifyReport } from './verify.ts';
 
 /** The overall result of verifying a log. */
-export interface VerifySummary {
+export interface VerifyOutcome {
   /** Whether a node would start with this log. */
   readonly ok: boolean;
-  /** The metadata that a foreign log contains. */
-  readonly summary?: LogSummary;
+  /** The system that wrote a foreign log, and the metadata that the log contains, such as its cluster id. */
+  readonly summary?: ForeignLogMetadata;
   /** The reports for the databases next to the log, as `raft log verify --json` prints them. */
   readonly states?: readonly StateFileReport[];
   /** A sentence that explains why a node would not start although the log itself is intact. */
@@ -29,30 +29,31 @@ export interface VerifySummary {
   readonly restorable?: RestorableState | undefined;
 }
 
+/** The result of checking one database, snapshot or backup file. */
 export interface StateFileReport extends StateReport {
   readonly file: string;
 }
 
 /** The result of checking a file that is not a log: a foreign database or a backup. */
-export interface CheckedState {
+export interface StateFileCheck {
   readonly report: StateFileReport;
   readonly system: string;
   readonly advice: readonly string[];
 }
 
-export interface LogSummary {
+export interface ForeignLogMetadata {
   readonly system: string;
   readonly facts: readonly { readonly name: string; readonly value: string }[];
 }
 
 /** The disk usage of a database and of the log next to it. */
-export interface SpaceReport extends StateSpace {
+export interface DiskUsageReport extends DatabaseDiskUsage {
   /** The path of the database. */
   readonly file: string;
 }
 
 /** The Raft library and program that wrote a log. */
-export interface LogWriter {
+export interface LogOrigin {
   readonly library: 'raft' | 'etcd' | 'hashicorp/raft';
   /** Consul, Nomad or Vault, if the entries identify the program. */
   readonly program?: string | undefined;
@@ -65,17 +66,17 @@ export interface LogWriter {
 export interface LogSource extends ReplaySource {
   /** The system that wrote the log; `raft` for native logs, the only ones that can be repaired. */
   readonly system: string;
-  identifyWriter(): Promise<LogWriter>;
+  identifyOrigin(): Promise<LogOrigin>;
   /** Yields the entries and the damage in log order, in bounded memory. */
   read(options?: ReadOptions): AsyncGenerator<SegmentItem, void>;
   /** Returns a function that lists the keys that an entry writes and the client that sent it. */
-  createWriteDecoder(): Promise<WritesExtractor>;
+  createWritesExtractor(): Promise<WritesExtractor>;
   /** Measures the disk usage of the database and the log. Returns undefined if there is no database next to the log. */
-  measureSpace(onProgress?: OnProgress): Promise<SpaceReport | undefined>;
+  measureDiskUsage(onProgress?: OnProgress): Promise<DiskUsageReport | undefined>;
   /** Yields a report for each file, then returns the overall result. */
-  verify(options?: VerifyOptions): AsyncGenerator<VerifyReport | SnapshotReport, VerifySummary>;
-  createIndexer(options?: IndexOptions): Indexer;
-  createFollower(): Follower;
+  verify(options?: VerifyOptions): AsyncGenerator<VerifyReport | SnapshotReport, VerifyOutcome>;
+  createIndexer(options?: IndexerOptions): Indexer;
+  createTailer(): LogTailer;
   /**
    * Estimates when entries were written, from the timestamps inside some commands. Returns undefined if the log
    * format records times itself.

@@ -1,6 +1,6 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import { type IndexOptions, LogIndexer } from '../browse/log-indexer.ts';
+import { type IndexerOptions, LogIndexer } from '../browse/log-indexer.ts';
 import { EntryValues } from '../entry/expression/entry-values.ts';
 import { findEntryCaller, getPayloadKind } from '../entry/payload.ts';
 import type { LogReplay, ReplayRequest } from '../replay/log-replay.ts';
@@ -9,10 +9,10 @@ import type { EntryWrites, KeyWrite, LogEntry, WritesExtractor } from '../system
 import { readCommitHint } from './commit-hint.ts';
 import { getDataDirectory, type LogLocation } from './locate.ts';
 import type { SegmentItem } from './log-file.ts';
-import type { LogSource, LogWriter, VerifySummary } from './log-source.ts';
-import { NativeFollower } from './native-follower.ts';
+import type { LogOrigin, LogSource, VerifyOutcome } from './log-source.ts';
+import { NativeTailer } from './native-follower.ts';
 import { readLogIdentity } from './node-identity.ts';
-import { hasSnapshotBefore, type ReadOptions, readLog } from './read-log.ts';
+import { hasSnapshotBeforeLog, type ReadOptions, readLog } from './read-log.ts';
 import { type SnapshotReport, verifySnapshots } from './snapshot-file.ts';
 import { type VerifyOptions, type VerifyReport, verifyLog } from './verify.ts';
 
@@ -25,7 +25,7 @@ export class NativeSource implements LogSource {
     this.#location = location;
   }
 
-  async identifyWriter(): Promise<LogWriter> {
+  async identifyOrigin(): Promise<LogOrigin> {
     return { library: 'raft' };
   }
 
@@ -33,15 +33,15 @@ export class NativeSource implements LogSource {
     return readLog(this.#location, options);
   }
 
-  async createWriteDecoder(): Promise<WritesExtractor> {
-    return decodeNativeWrites;
+  async createWritesExtractor(): Promise<WritesExtractor> {
+    return extractNativeWrites;
   }
 
-  async measureSpace(): Promise<undefined> {
+  async measureDiskUsage(): Promise<undefined> {
     return undefined;
   }
 
-  async *verify(options?: VerifyOptions): AsyncGenerator<VerifyReport | SnapshotReport, VerifySummary> {
+  async *verify(options?: VerifyOptions): AsyncGenerator<VerifyReport | SnapshotReport, VerifyOutcome> {
     const location = this.#location;
     const directory = getDataDirectory(location);
     let intactSnapshotIndex = 0n;
@@ -51,10 +51,10 @@ export class NativeSource implements LogSource {
         if (report.ok) intactSnapshotIndex = BigInt(report.snapshotOf);
       }
     }
-    // A node needs an intact snapshot only if its log does not start at index 1: then one must cover the missing
-    // entries.
+    // If the log's start was compacted, a node starts only if an intact snapshot covers the missing entries.
     let ok =
-      !hasSnapshotBefore(location) || hasSnapshotBefore({ ...location, snapshotIndex: intactSnapshotIndex });
+      !hasSnapshotBeforeLog(location) ||
+      hasSnapshotBeforeLog({ ...location, snapshotIndex: intactSnapshotIndex });
     let isRepairable = false;
     for await (const report of verifyLog(location, options)) {
       yield report;
@@ -62,18 +62,18 @@ export class NativeSource implements LogSource {
       // Repair cannot recover anything from a file that is not a log.
       isRepairable ||= report.problems.some(({ fatal, problem }) => fatal && problem !== 'not-a-log');
     }
-    const advice = `raft log repair ${quoteShellArg(getRepairPath(location))}   # shows what can be done`;
-    return { ok, advice: isRepairable ? [advice] : [] };
+    const repairCommand = `raft log repair ${quoteShellArg(getRepairPath(location))}   # shows what can be done`;
+    return { ok, advice: isRepairable ? [repairCommand] : [] };
   }
 
-  createIndexer(options?: IndexOptions): LogIndexer {
+  createIndexer(options?: IndexerOptions): LogIndexer {
     return new LogIndexer(this.#location, options);
   }
 
   async estimateTimes(): Promise<undefined> {}
 
-  createFollower(): NativeFollower {
-    return new NativeFollower(this.#location);
+  createTailer(): NativeTailer {
+    return new NativeTailer(this.#location);
   }
 
   replay(request: ReplayRequest): Promise<LogReplay> {
@@ -94,29 +94,29 @@ export class NativeSource implements LogSource {
  * directory.
  */
 function getRepairPath(location: LogLocation): string {
-  // Such a path would mean nothing to the user, so suggest a placeholder.
+  // `shownAs` is set if the real path would mean nothing to the user, so suggest a placeholder.
   if (location.segments[0].shownAs !== undefined) return 'FILE';
   return (location.kind === 'file' ? getDataDirectory(location) : undefined) ?? location.path;
 }
 
 /** Returns the keys that a native entry writes, and the client that sent it. */
-function decodeNativeWrites(entry: LogEntry): EntryWrites {
-  const [first, ...transactionOps] = EntryValues.listForEntry(entry);
-  const command = requirePresent(first, 'the values of an entry');
+function extractNativeWrites(entry: LogEntry): EntryWrites {
+  const [first, ...transactionOps] = EntryValues.listPerChangedKey(entry);
+  const entryValues = requirePresent(first, 'the values of an entry');
   // A transaction counts as one operation with several keys. An empty `op` or `key` is left out of the statistics.
   const changes =
     transactionOps.length === 0
-      ? toKeyWrites(command)
+      ? toKeyWrites(entryValues)
       : [
-          { op: command.op, key: '' },
+          { op: entryValues.op, key: '' },
           ...transactionOps.flatMap(toKeyWrites).map((write) => ({ ...write, op: '' })),
         ];
-  return { kind: getPayloadKind(command.payload), client: findEntryCaller(entry), changes };
+  return { kind: getPayloadKind(entryValues.payload), client: findEntryCaller(entry), changes };
 }
 
 function toKeyWrites({ op, key, writtenValue }: EntryValues): readonly KeyWrite[] {
   if (op === '') return [];
   if (op === 'lock' || op === 'release' || op === 'expire') return [{ op, key: '' }];
-  const value = writtenValue === null ? {} : { valueBytes: Buffer.byteLength(writtenValue) };
-  return [{ op, key, isRead: op === 'get' || op === 'list', ...value }];
+  const valueBytesField = writtenValue === null ? {} : { valueBytes: Buffer.byteLength(writtenValue) };
+  return [{ op, key, isRead: op === 'get' || op === 'list', ...valueBytesField }];
 }

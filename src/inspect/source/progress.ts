@@ -39,8 +39,8 @@ export async function createCombinedProgress(
   const totalBytes = sum(await Promise.all(locations.map(readLogSize)));
   return await Promise.all(
     locations.map((location, logNumber) =>
-      createLogProgress(location, (done) => {
-        doneBytesByLog[logNumber] = done;
+      createLogProgress(location, (doneBytes) => {
+        doneBytesByLog[logNumber] = doneBytes;
         onProgress(sum(doneBytesByLog), totalBytes);
       }),
     ),

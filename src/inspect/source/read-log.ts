@@ -1,17 +1,20 @@
 import type { Problem } from '../../logfmt/damage.ts';
 import type { ScanResult } from '../../logfmt/scan.ts';
-import { applyCommitHint, findMissingCommitted, readCommitHint } from './commit-hint.ts';
+import { escalateTornTail, findMissingCommittedEntries, readCommitHint } from './commit-hint.ts';
 import type { LogLocation, SegmentFile } from './locate.ts';
 import { type FileScanOptions, LogFile, type LogItem, type SegmentItem } from './log-file.ts';
 
-/** The index and preceding term with which the next segment must start. */
+/**
+ * What the next scan expects: `firstIndex` is the index that the next entry must have, and `previousTerm` the term of
+ * the entry before it.
+ */
 export type Continuity = Pick<FileScanOptions, 'firstIndex' | 'previousTerm'>;
 
 /** Whether a node is writing to the log. An unfinished tail is reported as a problem unless the status is `running`. */
 export type WriterStatus = 'none' | 'running' | 'unknown';
 
 export interface ReadOptions {
-  /** Default: `none`. */
+  /** Whether a node is writing to the log. Default: `none`. */
   readonly writer?: WriterStatus;
   /**
    * Whether to mark entries that later ones have replaced, which only logs of other systems (such as etcd) contain.
@@ -32,20 +35,25 @@ export async function* readLog(
   let continuity: Continuity = {};
   for (const segment of location.segments) {
     // Ignore an unreadable commit hint: only `raft log verify` has to report it.
-    const commitHint = await readSegmentHint(location, segment).catch(() => 0n);
+    const requiredLastIndex = await readRequiredLastIndex(location, segment).catch(() => 0n);
     await using file = await LogFile.open(segment.path);
     const scanOptions = buildScanOptions(location, segment, continuity);
     const batches = file.readItems(scanOptions);
     let step = await batches.next();
     while (!step.done) {
       for (const scannedItem of step.value) {
-        const item = applyHintToItem(scannedItem, commitHint);
-        if (options.writer !== 'running' || !isUnfinished(item)) yield { segment, item };
+        const item = escalateItemIfCommitted(scannedItem, requiredLastIndex);
+        if (options.writer !== 'running' || !isUnfinishedTailItem(item)) yield { segment, item };
       }
       step = await batches.next();
     }
-    const missing = findMissingCommitted(step.value, scanOptions.firstIndex, commitHint);
-    if (missing !== undefined) yield { segment, item: { type: 'problem', problem: missing } };
+    const missingEntriesProblem = findMissingCommittedEntries(
+      step.value,
+      scanOptions.firstIndex,
+      requiredLastIndex,
+    );
+    if (missingEntriesProblem !== undefined)
+      yield { segment, item: { type: 'problem', problem: missingEntriesProblem } };
     options.onScanned?.(step.value);
     continuity = advanceContinuity(continuity, step.value);
   }
@@ -55,7 +63,7 @@ export async function* readLog(
  * Returns the index that a segment must reach: the commit hint for the last segment, else 0. Call it before scanning
  * the segment.
  */
-export async function readSegmentHint(location: LogLocation, segment: SegmentFile): Promise<bigint> {
+export async function readRequiredLastIndex(location: LogLocation, segment: SegmentFile): Promise<bigint> {
   return segment === location.segments.at(-1) ? await readCommitHint(location) : 0n;
 }
 
@@ -68,26 +76,29 @@ export function buildScanOptions(
   segment: SegmentFile,
   continuity: Continuity,
 ): FileScanOptions {
-  const isLast = segment === location.segments.at(-1);
+  const isLastSegment = segment === location.segments.at(-1);
   const mustStartAtOne =
-    location.kind === 'directory' && location.omitsEarlierSegments !== true && !hasSnapshotBefore(location);
+    location.kind === 'directory' &&
+    location.omitsEarlierSegments !== true &&
+    !hasSnapshotBeforeLog(location);
   const firstIndex = mustStartAtOne ? 1n : segment.firstIndex;
   return {
-    segmentPosition: isLast ? location.end : 'earlier',
+    // Only the `last` segment of a log may end in a torn write.
+    segmentPosition: isLastSegment ? location.end : 'earlier',
     ...(firstIndex === undefined ? {} : { firstIndex }),
     ...continuity,
   };
 }
 
 /** Whether a snapshot covers the entries before the first segment. */
-export function hasSnapshotBefore({
+export function hasSnapshotBeforeLog({
   segments: [{ firstIndex = 1n }],
   snapshotIndex = 0n,
 }: LogLocation): boolean {
   return firstIndex > 1n && firstIndex <= snapshotIndex + 1n;
 }
 
-/** Returns what the next segment must start with, given the scan result of this one. */
+/** Returns what the next segment must start with, given the scan result of the current one. */
 export function advanceContinuity(continuity: Continuity, result: ScanResult): Continuity {
   if (result.last === undefined) return continuity;
   return { firstIndex: result.last.index + 1n, previousTerm: result.last.term };
@@ -98,10 +109,10 @@ export function isUnfinishedTail(problem: Problem): boolean {
   return !problem.fatal && (problem.kind === 'torn-tail' || problem.kind === 'zero-tail');
 }
 
-function applyHintToItem(item: LogItem, commitHint: bigint): LogItem {
-  return item.type === 'problem' ? { ...item, problem: applyCommitHint(item.problem, commitHint) } : item;
+function escalateItemIfCommitted(item: LogItem, commitHint: bigint): LogItem {
+  return item.type === 'problem' ? { ...item, problem: escalateTornTail(item.problem, commitHint) } : item;
 }
 
-function isUnfinished(item: LogItem): boolean {
+function isUnfinishedTailItem(item: LogItem): boolean {
   return item.type === 'problem' && isUnfinishedTail(item.problem);
 }

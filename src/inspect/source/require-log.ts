@@ -8,7 +8,7 @@ import type { LogLocation } from './locate.ts';
  * Throws `damaged` if a single file contains no valid entry, since it is probably the wrong file. A data directory
  * always passes.
  */
-export async function requireLog(location: LogLocation): Promise<void> {
+export async function throwIfNotALog(location: LogLocation): Promise<void> {
   if (location.kind !== 'file') return;
   for await (const { item } of createLogSource(location).read({ marksOverwritten: false })) {
     if (item.type === 'entry' || item.problem.kind !== 'not-a-log') return;
@@ -22,9 +22,9 @@ export async function requireLog(location: LogLocation): Promise<void> {
 /** Throws `damaged`, and suggests `raft log state`, if the file is a readable database or backup. */
 async function throwIfStateFile(path: string): Promise<void> {
   // Request no values: this only tests whether the file is readable.
-  const keys = await readStateFileKeys(path, () => false).catch(() => undefined);
+  const keyState = await readStateFileKeys(path, () => false).catch(() => undefined);
   const quotedPath = quoteShellArg(path);
-  const stateFile = keys && (await checkStateFile(path, quotedPath));
+  const stateFile = keyState && (await checkStateFile(path, quotedPath));
   if (stateFile === undefined) return;
   throw new RaftError('damaged', `${path} is a database or a backup of ${stateFile.system}, not a log.`, {
     suggestions: [`raft log state ${quotedPath}   # shows its keys`],

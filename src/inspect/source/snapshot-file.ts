@@ -32,7 +32,7 @@ export async function listSnapshotFiles(dataDirectory: string): Promise<readonly
  * Returns the path of a snapshot from the leader that was being installed when the node stopped, if any. At its next
  * start, the node deletes what is left of the log that the snapshot replaces.
  */
-export async function findInstallingSnapshot(dataDirectory: string): Promise<string | undefined> {
+export async function findHalfInstalledSnapshot(dataDirectory: string): Promise<string | undefined> {
   const directory = join(dataDirectory, SNAPSHOT_DIRECTORY);
   const name = (await readdir(directory).catch(() => [])).find((each) => INSTALLING_NAME_PATTERN.test(each));
   return name && join(directory, name);
@@ -40,12 +40,12 @@ export async function findInstallingSnapshot(dataDirectory: string): Promise<str
 
 /** Reads a snapshot into memory. Returns undefined if the file is damaged. */
 export async function loadSnapshot(path: string): Promise<Snapshot | undefined> {
-  return await withFile(path, readSnapshot);
+  return await withFileReader(path, readSnapshot);
 }
 
 /** Verifies a snapshot without loading its state into memory. Returns its metadata, or undefined if it is damaged. */
 export async function verifySnapshotFile(path: string): Promise<SnapshotInfo | undefined> {
-  return await withFile(path, checkSnapshot);
+  return await withFileReader(path, checkSnapshot);
 }
 
 /** The result for one snapshot, as `raft log verify --json` prints it. */
@@ -69,7 +69,7 @@ export async function* verifySnapshots(dataDirectory: string): AsyncGenerator<Sn
   }
 }
 
-async function withFile<T>(path: string, action: (read: ReadFile) => Promise<T>): Promise<T> {
+async function withFileReader<T>(path: string, action: (read: ReadFile) => Promise<T>): Promise<T> {
   const file = await open(path);
   try {
     return await action(async (position, length) => {

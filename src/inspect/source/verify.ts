@@ -2,7 +2,7 @@ import { BatchCrcChecker } from '../../logfmt/batch-crc.ts';
 import type { Problem, ProblemKind } from '../../logfmt/damage.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import type { ScanResult } from '../../logfmt/scan.ts';
-import { applyCommitHint, findMissingCommitted } from './commit-hint.ts';
+import { escalateTornTail, findMissingCommittedEntries } from './commit-hint.ts';
 import type { LogLocation, SegmentFile } from './locate.ts';
 import { type FileScanOptions, LogFile, type ScanHooks } from './log-file.ts';
 import { type OnProgress, readLogSize } from './progress.ts';
@@ -12,7 +12,7 @@ import {
   type Continuity,
   isUnfinishedTail,
   type ReadOptions,
-  readSegmentHint,
+  readRequiredLastIndex,
   type WriterStatus,
 } from './read-log.ts';
 
@@ -63,23 +63,27 @@ export async function* verifyLog(
   location: LogLocation,
   options: VerifyOptions = {},
 ): AsyncGenerator<VerifyReport, void> {
-  const writer = options.writer ?? 'none';
+  const writerStatus = options.writer ?? 'none';
   const totalBytes = await readLogSize(location);
   const crcChecker = BatchCrcChecker.create();
   let continuity: Continuity = {};
-  let bytesBefore = 0;
-  const onBytes = (doneBytes: number) => options.onProgress?.(bytesBefore + doneBytes, totalBytes);
+  let earlierSegmentsBytes = 0;
+  const onBytes = (doneBytes: number) => options.onProgress?.(earlierSegmentsBytes + doneBytes, totalBytes);
   for (const segment of location.segments) {
-    const commitHint = await readSegmentHint(location, segment);
+    const requiredLastIndex = await readRequiredLastIndex(location, segment);
     const scanOptions = buildScanOptions(location, segment, continuity);
-    const result = await scanUntilStable(segment, { scanOptions, writer, hooks: { crcChecker, onBytes } });
-    bytesBefore += result.bytes;
+    const result = await scanUntilStable(segment, {
+      scanOptions,
+      writerStatus,
+      hooks: { crcChecker, onBytes },
+    });
+    earlierSegmentsBytes += result.bytes;
     const nameCheckedResult =
-      location.kind === 'directory' ? checkSegmentName(result, scanOptions, segment) : result;
+      location.kind === 'directory' ? addSegmentNameProblem(result, scanOptions, segment) : result;
     yield buildVerifyReport(
       segment,
-      applyCommitHintToResult(nameCheckedResult, scanOptions, commitHint),
-      writer,
+      applyCommitHintToResult(nameCheckedResult, scanOptions, requiredLastIndex),
+      writerStatus,
     );
     continuity = advanceContinuity(continuity, result);
   }
@@ -93,17 +97,22 @@ async function scanUntilStable(
   segment: SegmentFile,
   {
     scanOptions,
-    writer,
+    writerStatus,
     hooks,
-  }: { readonly scanOptions: FileScanOptions; readonly writer: WriterStatus; readonly hooks: ScanHooks },
+  }: {
+    readonly scanOptions: FileScanOptions;
+    readonly writerStatus: WriterStatus;
+    readonly hooks: ScanHooks;
+  },
 ): Promise<ScanResult> {
   await using file = await LogFile.open(segment.path);
   for (let rescans = 0; ; rescans++) {
-    const before = await file.readSizeAndMtime();
-    const result = await file.scan(scanOptions, hooks);
-    if (writer === 'none' || !result.fatal || rescans === RESCANS_MAX) return result;
-    const after = await file.readSizeAndMtime();
-    if (after.bytes === before.bytes && after.modifiedMs === before.modifiedMs) return result;
+    const statsBefore = await file.readSizeAndMtime();
+    const result = await file.scanForDamage(scanOptions, hooks);
+    if (writerStatus === 'none' || !result.fatal || rescans === RESCANS_MAX) return result;
+    const statsAfter = await file.readSizeAndMtime();
+    if (statsAfter.bytes === statsBefore.bytes && statsAfter.modifiedAtMs === statsBefore.modifiedAtMs)
+      return result;
   }
 }
 
@@ -111,7 +120,7 @@ async function scanUntilStable(
  * Adds a problem if a segment's file name does not match its expected first index. If the first entry does not match
  * either, the scan has already reported it.
  */
-function checkSegmentName(
+function addSegmentNameProblem(
   result: ScanResult,
   { firstIndex }: FileScanOptions,
   { name, firstIndex: indexInName }: SegmentFile,
@@ -130,22 +139,29 @@ function checkSegmentName(
 }
 
 /**
- * Reclassifies the problems using the commit index that the node has stored, and adds one if committed entries are
- * missing.
+ * Makes a torn tail fatal if it contains committed entries, and adds a problem if the log ends before the commit
+ * index that the node has stored.
  */
 function applyCommitHintToResult(
   result: ScanResult,
   { firstIndex }: FileScanOptions,
   commitHint: bigint,
 ): ScanResult {
-  const reclassified = result.problems.map((problem) => applyCommitHint(problem, commitHint));
-  const missing = findMissingCommitted(result, firstIndex, commitHint);
-  const problems = missing === undefined ? reclassified : [...reclassified, missing];
+  const reclassified = result.problems.map((problem) => escalateTornTail(problem, commitHint));
+  const missingEntriesProblem = findMissingCommittedEntries(result, firstIndex, commitHint);
+  const problems =
+    missingEntriesProblem === undefined ? reclassified : [...reclassified, missingEntriesProblem];
   return { ...result, problems, fatal: result.fatal || problems.some((problem) => problem.fatal) };
 }
 
-function buildVerifyReport(segment: SegmentFile, result: ScanResult, writer: WriterStatus): VerifyReport {
-  const problems = result.problems.filter((problem) => writer !== 'running' || !isUnfinishedTail(problem));
+function buildVerifyReport(
+  segment: SegmentFile,
+  result: ScanResult,
+  writerStatus: WriterStatus,
+): VerifyReport {
+  const problems = result.problems.filter(
+    (problem) => writerStatus !== 'running' || !isUnfinishedTail(problem),
+  );
   return {
     file: segment.shownAs ?? segment.path,
     bytes: result.bytes,

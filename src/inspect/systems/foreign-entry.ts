@@ -9,17 +9,17 @@ export interface RequestedChange {
   readonly op: string;
   readonly key: string;
   /**
-   * Set only for a delete of many keys: tests whether a key is among them. The `key` property is then the start of
-   * the range.
+   * Set only for a range delete: tests whether a key is in the range. The `key` property is then the start of the
+   * range.
    */
-  readonly covers?: (key: string) => boolean;
+  readonly includesKey?: (key: string) => boolean;
   /** The value as text; empty for a delete. */
   readonly value: string;
   /** The raw value, if it is not text. */
   readonly bytes?: Uint8Array;
   /** Set if this is only a read inside a transaction. */
   readonly isRead?: true;
-  /** A readable multi-line rendering of a binary value. */
+  /** A readable multi-line rendering of the value, if the value is binary. */
   readonly text?: string | undefined;
   /**
    * The prefix under which operators group this key, such as `/registry/pods/`, if that is not its first path
@@ -49,8 +49,8 @@ export interface ForeignPayload {
   readonly kind: 'foreign';
   /** The kind that listings show and `--kind` filters by. */
   readonly shownKind: PayloadKind;
-  /** A one-line description of the entry, for display. */
-  readonly words: string;
+  /** One line of text, for display. */
+  readonly description: string;
   /** The keys that the entry writes or deletes, in order. A filter matches the entry if it matches any of them. */
   readonly changes: readonly RequestedChange[];
   /** On whose behalf the entry was written, if known: a Consul node or a Vault mount. */
@@ -60,13 +60,13 @@ export interface ForeignPayload {
   /** The leader's wall-clock time, if the entry records it. */
   readonly timeMs?: number;
   /**
-   * The reassembled command, if a command is split across several entries: its bytes in the last entry, and null in
-   * the earlier ones. Undefined for ordinary entries.
+   * Set only if a command is split across several entries: the reassembled command in the last of them, and null in
+   * the earlier ones.
    */
-  readonly whole?: Uint8Array | null;
+  readonly completeCommand?: Uint8Array | null;
 }
 
-/** An entry of a foreign log or of one of this project's own. */
+/** An entry of a native or a foreign log. */
 export interface LogEntry extends RawFrame {
   /** Set only in a foreign log. `command` is then the entry's raw data, which may be empty. */
   readonly foreign?: ForeignDetails;

@@ -9,21 +9,22 @@ export interface ForeignChange {
   readonly key: string;
   /** The previous value; null if the key did not exist or the entry that wrote it is missing. */
   readonly before: Uint8Array | null;
+  /** The new value; null if the key was deleted. Unreliable if `isOutcomeUnknown`. */
   readonly after: Uint8Array | null;
   /**
-   * Set only for a bulk delete, if it may include keys that appear nowhere in the log: tests whether a key is one of
-   * those. The `key` property is then their prefix.
+   * Set only for a range delete that may include keys which appear nowhere in the log: tests whether a key is one of
+   * them. The `key` property is then the start of the range.
    */
-  readonly covers?: (key: string) => boolean;
+  readonly includesKey?: (key: string) => boolean;
   /** The revision of the key's previous change; undefined if unknown. */
   readonly revisionBefore?: number | undefined;
   /** Whether the old or the new value is a secret. */
   readonly isSecret?: boolean;
-  /** Set if it is unknown whether the key still exists. */
+  /** Set if the new state of the key is unknown: whether it exists, or its value. */
   readonly isOutcomeUnknown?: boolean;
   /**
-   * An assumption that the change depends on and the log cannot confirm, as a clause. A later change of the key can
-   * confirm it.
+   * An assumption that the change depends on and the log cannot confirm, as a clause such as `the key existed`. A
+   * later change of the key can confirm it.
    */
   readonly assumption?: string | undefined;
   describe(): ChangeDescription;
@@ -58,7 +59,7 @@ export interface ForeignEffect {
   readonly changes: readonly ForeignChange[];
   /** The system's revision after this entry; undefined if the system has no revisions or nothing changed. */
   readonly revision?: number | undefined;
-  /** Why the request did not have its intended effect, as a clause. */
+  /** Why the request did not have its intended effect, as a clause such as `its lease had ended`. */
   readonly refusal?: string | undefined;
   /** The name of the authenticated user. */
   readonly user?: string | undefined;
@@ -128,11 +129,11 @@ export interface SavedStateSource {
 }
 
 /**
- * Returns a copy of a value, because log bytes are views of large buffers. Unless `isRequested`, a long value shrinks
- * to a fingerprint (prefix, length and CRC), which is enough for comparisons.
+ * Returns a copy of a value, because log bytes are views of large buffers. Unless `needsFullValue`, a long value
+ * shrinks to a fingerprint (prefix, length and CRC), which is enough for comparisons.
  */
-export function copyOrFingerprint(value: Uint8Array, isRequested: boolean): Uint8Array {
-  if (value.length <= RETAINED_PREFIX_BYTES || isRequested) return value.slice();
+export function copyOrFingerprint(value: Uint8Array, needsFullValue: boolean): Uint8Array {
+  if (value.length <= RETAINED_PREFIX_BYTES || needsFullValue) return value.slice();
   const fingerprint = Buffer.allocUnsafe(RETAINED_PREFIX_BYTES + 8);
   fingerprint.set(value.subarray(0, RETAINED_PREFIX_BYTES));
   fingerprint.writeUInt32BE(value.length, RETAINED_PREFIX_BYTES);

@@ -1,4 +1,4 @@
-import { ETCD, ETCD_STATE } from './etcd/format.ts';
+import { ETCD_DATABASE_FORMAT, ETCD_LOG_FORMAT } from './etcd/format.ts';
 import { RAFT_BOLTDB } from './hashicorp/format.ts';
 import { MISSING_RAFT_DB_CASES } from './hashicorp/missing-log.ts';
 import { VAULT_STATE } from './hashicorp/vault/database.ts';
@@ -9,10 +9,10 @@ import type { ForeignFormat, MissingLogCase, StateFormat } from './log-format.ts
  * The log formats of other systems that `raft` reads. Order matters: a HashiCorp server that has both `raft.db` and
  * `raft/wal` uses `raft.db`.
  */
-export const FOREIGN_FORMATS: readonly ForeignFormat[] = [ETCD, RAFT_BOLTDB, RAFT_WAL];
+export const FOREIGN_FORMATS: readonly ForeignFormat[] = [ETCD_LOG_FORMAT, RAFT_BOLTDB, RAFT_WAL];
 
 /** The database formats of other systems that `raft` can check. */
-export const STATE_FORMATS: readonly StateFormat[] = [ETCD_STATE, VAULT_STATE];
+export const STATE_FORMATS: readonly StateFormat[] = [ETCD_DATABASE_FORMAT, VAULT_STATE];
 
 /** The ways to recognize the data directory of a server whose log is missing. */
 export const MISSING_LOG_CASES: readonly MissingLogCase[] = [

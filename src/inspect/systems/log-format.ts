@@ -13,7 +13,7 @@ import type {
   SavedStateSource,
 } from './foreign-replay.ts';
 
-export interface ForeignVisitor {
+export interface ForeignLogVisitor {
   /** Called for each valid entry, in file order. */
   readonly onEntry: (entry: LogEntry) => void;
   readonly onProblem: (problem: Problem) => void;
@@ -47,22 +47,22 @@ export interface ForeignReader {
   /** The index up to which entries are known to be committed; 0 if the log does not record it. */
   readonly committedThrough: bigint;
   readonly facts: readonly ForeignFact[];
-  /** Whether the log shows that a state existed before its first entry, as after a restore. */
-  readonly hasEarlierState?: boolean;
-  /** Whether enough entries have been read to determine `hasEarlierState`. */
-  readonly isStartKnown?: boolean;
+  /** Whether the log shows that the server had data before its first entry, as after a restore from a backup. */
+  readonly startsFromNonEmptyState?: boolean;
+  /** Whether enough entries have been read to determine `startsFromNonEmptyState`. */
+  readonly isInitialStateKnown?: boolean;
 }
 
 /** How a log that consists of several files names them and stores its snapshots. */
 export interface LogFileLayout {
   /**
-   * Returns the index of the first entry that a file was created for, or undefined if the name is not that of a log
-   * file.
+   * Returns the index of the first entry that a file was created for, or undefined if `name` is not a log file's
+   * name.
    */
   parseFirstIndex(name: string): bigint | undefined;
   /** The snapshot directory, relative to the log directory. */
   readonly snapshots: string;
-  /** Returns the index of the last entry in a snapshot, or undefined if the name is not that of a snapshot. */
+  /** Returns the index of the last entry in a snapshot, or undefined if `name` is not a snapshot's name. */
   parseSnapshotIndex(name: string): bigint | undefined;
   /** Returns the members listed in a snapshot. */
   decodeMembers(snapshot: Uint8Array): readonly ForeignMember[];
@@ -87,10 +87,12 @@ export interface ServerFiles {
 export interface CheckedLog {
   /** Whether the log is free of damage that would make its server fail. */
   readonly ok: boolean;
-  /** Whether all files of the log were read, as opposed to one of several. */
+  /** Whether all files of the log were read. False if only one of several was. */
   readonly isComplete: boolean;
   readonly facts: readonly ForeignFact[];
+  /** The index up to which entries are known to be committed; 0 if the log does not record it. */
   readonly committedThrough: bigint;
+  /** The position of the first entry; undefined if there are no entries. */
   readonly first: Position | undefined;
   readonly last: Position | undefined;
   /** Reads the log and its newest snapshot again, and returns the members that they describe, by ID. */
@@ -117,8 +119,8 @@ export interface RestorableState {
 
 /** Whether a server would start on its files, and what its operator should do if not. */
 export interface StartupDiagnosis {
-  /** The reports of the databases that were checked, by path. */
-  readonly states: ReadonlyMap<string, StateReport>;
+  /** The reports of the databases and snapshots that were checked, by path. */
+  readonly stateReports: ReadonlyMap<string, StateReport>;
   /** Why the server would not start or would lose data, as a sentence; undefined if no reason was found. */
   readonly failure?: string | undefined;
   /** Lines of advice: the system's own commands, and manual steps. */
@@ -128,14 +130,14 @@ export interface StartupDiagnosis {
 }
 
 /** A breakdown of the space used by a database. */
-export interface StateSpace {
+export interface DatabaseDiskUsage {
   /** False if the server was writing to the database, in which case the sizes are approximate. */
   readonly isExact: boolean;
   /** The parts, which add up to the size of the file. */
-  readonly parts: readonly SpacePart[];
+  readonly parts: readonly DiskUsagePart[];
 }
 
-export interface SpacePart {
+export interface DiskUsagePart {
   readonly name: string;
   readonly bytes: number;
   /** The command that frees this space. */
@@ -150,7 +152,7 @@ export interface StateFormat {
   /** Checks an entire file that no process is writing. */
   check(fileBytes: number): ReadSteps<StateReport>;
   /** Breaks down the space used by a file. Returns undefined if the file is damaged. */
-  readSpace(fileBytes: number): ReadSteps<StateSpace | undefined>;
+  readSpace(fileBytes: number): ReadSteps<DatabaseDiskUsage | undefined>;
   /**
    * Loads the keys, as the starting point for replaying the log. Returns undefined if the file is damaged or the
    * server keeps writing to it.
@@ -163,6 +165,7 @@ export interface StateFormat {
   suggestRepair(quotedPath: string, siblingNames: readonly string[]): readonly string[];
   /** Returns instructions for using an intact file, if it needs any. */
   suggestUsage?(quotedPath: string, report: StateReport): readonly string[];
+  /** How to recognize and recover a server that has this database but no log. */
   readonly withoutLog: MissingLogCase;
 }
 
@@ -180,22 +183,22 @@ export interface MissingLogCase {
 /** How to restart a cluster from one server's data after a majority is lost. */
 export interface QuorumLossRecovery {
   /**
-   * Whether the recovery discards entries that this server does not know to be committed. If false, all entries count
-   * as committed.
+   * Whether the recovery discards entries that this server does not know to be committed. If false, it commits all of
+   * them.
    */
   readonly discardsUncommitted: boolean;
   /** Returns the system's recovery command, given the path of the first log file. */
   suggestCommand(firstLogPath: string): string;
 }
 
-/** A foreign log format. Each format implements this interface in its own folder. */
+/** A foreign log format: that of etcd, raft-boltdb or raft-wal. */
 export interface ForeignFormat {
   readonly system: 'etcd' | 'raft-boltdb' | 'raft-wal';
   readonly library: 'etcd' | 'hashicorp/raft';
   /** Whether several programs write this format. The entries then show which program wrote them. */
   readonly isSharedByPrograms: boolean;
   /**
-   * Where to look for the log, relative to the path that the user gave: directories or, for a single-file log, files.
+   * Where to look for the log, relative to the path that the user gave. For a single-file log, these are file paths.
    */
   readonly logDirectories: readonly string[];
   /** Whether a log file of this format can start with these bytes. */
@@ -211,15 +214,15 @@ export interface ForeignFormat {
   readonly isAppendOnly: boolean;
   /** Creates a clock that estimates the times of entries. Not defined if entries have their own timestamps. */
   createClock?(): ForeignClock;
-  /** Whether the log records its cluster ID and commit index. If so, its last file contains both. */
+  /** Whether the log records its cluster ID, and also its commit index. If so, its last file contains both. */
   readonly recordsClusterId: boolean;
   /**
    * Whether each server writes its own entry 1, the initial configuration. If so, that entry differs even between
    * healthy logs.
    */
   readonly hasOwnFirstConfiguration: boolean;
-  createReader(visitor: ForeignVisitor): ForeignReader;
-  /** Returns the length of the record at the start of `bytes`, as far as it can be determined from them. */
+  createReader(visitor: ForeignLogVisitor): ForeignReader;
+  /** Returns the length in bytes of the record at the start of `bytes`, as far as those bytes show it. */
   measureRecord(bytes: Uint8Array): number;
   /**
    * Decodes the entry whose record is at the start of `bytes`, or returns undefined if there is none or it is

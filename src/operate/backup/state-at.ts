@@ -122,7 +122,7 @@ async function searchChains(
   for (const { snapshot, files, last } of chains) {
     const info = await readBackupSnapshotInfo(snapshot).catch(catchDamage);
     if (info instanceof RaftError) return { file: snapshot, error: info };
-    search.resumeAt(info.timeMs ?? 0);
+    search.resumeAfterSnapshot(info.timeMs ?? 0);
     let observedThroughIndex = snapshot.index;
     for (const file of files) {
       const times = await readEntryTimes(file, search).catch(catchDamage);
@@ -146,10 +146,10 @@ type EntryTime = readonly [index: number, timeMs: number];
  */
 async function readEntryTimes(
   file: EntriesFile,
-  { timeMs, isPast }: TimeSearch,
+  { timeMs, isPastTarget }: TimeSearch,
 ): Promise<readonly EntryTime[]> {
   const { timesMs } = await readEntriesHeader(file);
-  if (timesMs === null || (isPast && timesMs[0] > timeMs)) return [];
+  if (timesMs === null || (isPastTarget && timesMs[0] > timeMs)) return [];
   if (timesMs[1] <= timeMs) return [[file.last, timesMs[1]]];
   return (await readEntriesFile(file)).entries.flatMap((entry): EntryTime[] => {
     const entryMs = getEntryTime(entry);

@@ -1,10 +1,15 @@
 import { join } from 'node:path';
 import { readCommitHintFile } from '../../inspect/source/commit-hint.ts';
-import { LOG_DIRECTORY, type LogLocation, listSegments, locateLog } from '../../inspect/source/locate.ts';
+import {
+  LOG_DIRECTORY_NAME,
+  type LogLocation,
+  listSegments,
+  locateLog,
+} from '../../inspect/source/locate.ts';
 import { readBytes } from '../../inspect/source/log-file.ts';
 import { isUnfinishedTail, readLog } from '../../inspect/source/read-log.ts';
 import {
-  findInstallingSnapshot,
+  findHalfInstalledSnapshot,
   listSnapshotFiles,
   verifySnapshotFile,
 } from '../../inspect/source/snapshot-file.ts';
@@ -62,9 +67,10 @@ export interface Survivor {
 /** Reads a data directory without changing it. Throws `no-such-file` or `damaged`. */
 export async function readSurvivor(name: string, directory: string): Promise<Survivor> {
   const identity = await readIdentity(directory);
-  const installingSnapshotPath = await findInstallingSnapshot(directory);
+  const installingSnapshotPath = await findHalfInstalledSnapshot(directory);
   const hasLog =
-    installingSnapshotPath === undefined && (await listSegments(join(directory, LOG_DIRECTORY))).length > 0;
+    installingSnapshotPath === undefined &&
+    (await listSegments(join(directory, LOG_DIRECTORY_NAME))).length > 0;
   const location = hasLog ? await locateLog(directory) : undefined;
   const commitHint = await readCommitHintFile(directory);
   const snapshotPaths =

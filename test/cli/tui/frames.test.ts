@@ -93,7 +93,7 @@ describe('the frames of the inspector', () => {
       await using dir = await TempDir.make();
       const path = await dir.write('tour.log', name === 'no-match' ? encodeFrames(plainLog(8, 20)) : tour());
       const selection = await Selection.create(request);
-      const chosen = { selection, filter: { flagsText: words, hasIndexRange: selection.from > 0n } };
+      const chosen = { selection, filter: { flagsText: words, hasIndexRange: selection.fromIndex > 0n } };
       const inspected = await Inspected.open(path, { columns, rows }, 'node.log', chosen);
       expectFrame(`${columns}x${rows}-${name}`, inspected.frame);
     },

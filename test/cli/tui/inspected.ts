@@ -47,15 +47,15 @@ export class Inspected {
   private constructor(location: LogLocation, name: string, size: TerminalSize, chosen: Chosen | undefined) {
     this.#indexer = new LogIndexer(location, chosen);
     this.#filter = chosen?.filter;
-    this.#states = new StateLoader(location, this.#indexer.index, {
+    this.#states = new StateLoader(location, this.#indexer.rows, {
       logName: name,
       onUpdate: () => this.#hasNews(),
     });
-    this.#stories = new EntryEffectLoader(location, this.#indexer.index, {
+    this.#stories = new EntryEffectLoader(location, this.#indexer.rows, {
       areSecretsMasked: true,
       onUpdate: () => this.#hasNews(),
     });
-    this.#rows = new RowFilter(this.#indexer.index, {
+    this.#rows = new RowFilter(this.#indexer.rows, {
       dispatch: (event) => {
         this.#reduce(event);
         this.#hasNews();

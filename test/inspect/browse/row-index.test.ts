@@ -34,7 +34,7 @@ function rowsOf(index: RowIndex): IndexedRow[] {
 async function indexOf(location: LogLocation): Promise<RowIndex> {
   const indexer = new LogIndexer(location);
   await indexer.update();
-  return indexer.index;
+  return indexer.rows;
 }
 
 async function expectAsReadLog(location: LogLocation): Promise<void> {
@@ -122,10 +122,10 @@ describe('the index of a log', () => {
     const matches = new MatchCount();
     const rows = (await collect(readSelectedItems(location, { selection, matches }))).map(rowOf);
     expect(rows.length).toBeGreaterThan(3);
-    expect(rowsOf(indexer.index)).toEqual(rows);
-    expect(indexer.index.entryCount).toBe(matches.shown);
+    expect(rowsOf(indexer.rows)).toEqual(rows);
+    expect(indexer.rows.entryCount).toBe(matches.selectedCount);
     // The entry that ends the range was read too.
-    expect(indexer.index.readCount).toBe(matches.read - 1);
+    expect(indexer.rows.readCount).toBe(matches.readCount - 1);
   });
 });
 
@@ -142,7 +142,7 @@ describe('an index that is brought up to date', () => {
     for (let end = 700; end < 800; end++) {
       await appendFile(path, bytes.subarray(end, end + 1));
       await indexer.update();
-      expect(rowsOf(indexer.index)).toEqual((await collect(readLog(location))).map(rowOf));
+      expect(rowsOf(indexer.rows)).toEqual((await collect(readLog(location))).map(rowOf));
     }
   });
 
@@ -152,8 +152,8 @@ describe('an index that is brought up to date', () => {
     await dir.write(segmentName(1), bytes);
     const indexer = new LogIndexer(await locateLog(dir.path), { writer: 'running' });
     await indexer.update();
-    expect(indexer.index.rowCount).toBe(40);
-    expect(indexer.index.damageCount).toBe(0);
+    expect(indexer.rows.rowCount).toBe(40);
+    expect(indexer.rows.damageCount).toBe(0);
   });
 
   it('goes on in the next segment, and hears that the last one is complete', async () => {
@@ -161,10 +161,10 @@ describe('an index that is brought up to date', () => {
     await dir.write(segmentName(1), encodeFrames(entries.slice(0, 20)));
     const indexer = new LogIndexer(await locateLog(dir.path));
     await indexer.update();
-    expect(indexer.index.rowCount).toBe(20);
+    expect(indexer.rows.rowCount).toBe(20);
     await dir.write(segmentName(21), encodeFrames(entries.slice(20)));
     await indexer.update();
-    expect(rowsOf(indexer.index)).toEqual(
+    expect(rowsOf(indexer.rows)).toEqual(
       (await collect(readLog(await locateLog(dir.path))))
         .map(rowOf)
         .map((row) => expect.objectContaining(row)),
@@ -189,8 +189,8 @@ describe('an index that is brought up to date', () => {
     await truncate(path, kept.length);
     await appendFile(path, encodeFrames(others));
     await indexer.update();
-    expect(rowsOf(indexer.index)).toEqual((await collect(readLog(location))).map(rowOf));
-    expect(indexer.index.rowCount).toBe(28);
+    expect(rowsOf(indexer.rows)).toEqual((await collect(readLog(location))).map(rowOf));
+    expect(indexer.rows.rowCount).toBe(28);
   });
 
   it('has rows of a segment in which none was wanted before', async () => {
@@ -202,7 +202,7 @@ describe('an index that is brought up to date', () => {
     await indexer.update();
     await appendFile(path, encodeFrames(entries.slice(23)));
     await indexer.update();
-    expect(rowsOf(indexer.index).map(({ segment }) => `log/${segment.name}`)).toEqual(
+    expect(rowsOf(indexer.rows).map(({ segment }) => `log/${segment.name}`)).toEqual(
       [1, 21].map(segmentName),
     );
   });
@@ -221,8 +221,11 @@ describe('an index that is brought up to date', () => {
         const matches = new MatchCount();
         const now = await locateLog(dir.path);
         const rows = (await collect(readSelectedItems(now, { selection, matches }))).map(rowOf);
-        expect(rowsOf(indexer.index)).toEqual(rows.map((row) => expect.objectContaining(row)));
-        expect(indexer.index).toMatchObject({ entryCount: matches.shown, readCount: matches.read });
+        expect(rowsOf(indexer.rows)).toEqual(rows.map((row) => expect.objectContaining(row)));
+        expect(indexer.rows).toMatchObject({
+          entryCount: matches.selectedCount,
+          readCount: matches.readCount,
+        });
       };
       await expectCounted();
       const path = await dir.write(segmentName(21), encodeFrames(second.slice(0, 10)));
@@ -268,6 +271,6 @@ describe('an index that is brought up to date', () => {
     await writeFile(`${path}.new`, encodeFrames(entriesOf([[7, 'put a 1']])));
     await rename(`${path}.new`, path);
     await indexer.update();
-    expect(rowsOf(indexer.index)).toMatchObject([{ type: 'entry', index: 1n, term: 7n }]);
+    expect(rowsOf(indexer.rows)).toMatchObject([{ type: 'entry', index: 1n, term: 7n }]);
   });
 });

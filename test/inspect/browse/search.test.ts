@@ -21,7 +21,7 @@ async function searched(dir: TempDir): Promise<RowIndex> {
   await dir.write(segmentName(5_001), encodeFrames(entries.slice(5_000)));
   const indexer = new LogIndexer(await locateLog(dir.path));
   await indexer.update();
-  return indexer.index;
+  return indexer.rows;
 }
 
 describe('a search in a log', () => {
@@ -56,7 +56,7 @@ describe('a search in a log', () => {
     await dir.write(segmentName(1), encodeFrames(entries));
     const indexer = new LogIndexer(await locateLog(dir.path));
     await indexer.update();
-    const log = indexer.index;
+    const log = indexer.rows;
     /** The rows that match one after the other, in a direction. */
     const all = async (pattern: string, direction: 'forward' | 'backward') => {
       const rows: number[] = [];

@@ -10,7 +10,7 @@ import { dumpLog } from '../../../src/inspect/entry/output-rows.ts';
 import { SecretMasker } from '../../../src/inspect/entry/secrets.ts';
 import { Selection } from '../../../src/inspect/entry/selection.ts';
 import { diffLogs } from '../../../src/inspect/report/diff.ts';
-import { type ExportCounters, exportTable } from '../../../src/inspect/report/export.ts';
+import { type ExportCounters, exportAsText } from '../../../src/inspect/report/export.ts';
 import { computeLogStats } from '../../../src/inspect/report/stats.ts';
 import { createLogSource } from '../../../src/inspect/source/create-source.ts';
 import { ForeignIndexer } from '../../../src/inspect/source/foreign/indexer.ts';
@@ -63,7 +63,7 @@ async function onScreen(
 ) {
   const indexer = new ForeignIndexer(location);
   await indexer.update();
-  const log = indexer.index;
+  const log = indexer.rows;
   const state = { ...createInspectorState({ rows: 30, columns: 140 }), chosenFormat: form, areSecretsMasked };
   const shown: string[] = [];
   let hasNews = () => {};
@@ -110,7 +110,7 @@ describe.each(Object.entries(SECRETS))('the secrets in %s', (path, secrets) => {
     const location = await locateAnyLog(join(FIXTURES, path));
     const indexer = createLogSource(location).createIndexer();
     await indexer.update();
-    const rows = Array.from({ length: indexer.index.rowCount }, (_, row) => indexer.index.getRow(row));
+    const rows = Array.from({ length: indexer.rows.rowCount }, (_, row) => indexer.rows.getRow(row));
     const copied = await Promise.all(
       rows.map((row) => readClipboardText(row, { areSecretsMasked: true, keyNumber: 0 })),
     );
@@ -122,7 +122,7 @@ describe.each(Object.entries(SECRETS))('the secrets in %s', (path, secrets) => {
     const location = await locateAnyLog(join(FIXTURES, path));
     const count: ExportCounters = { entries: 0, problems: 0, nonCommands: 0 };
     const masked = new SecretMasker(true);
-    const table = (await collect(exportTable(location, 'csv', count, { secrets: masked }))).join('');
+    const table = (await collect(exportAsText(location, 'csv', count, { secrets: masked }))).join('');
     expect(found(table)).toEqual([]);
     const stats = await computeLogStats(location, { secrets: masked });
     expect(found(JSON.stringify(stats))).toEqual([]);

@@ -14,7 +14,7 @@ it('knows what is around each entry inside', () => {
   const window = new ChangeWindow<bigint>(250n, 20_000);
   for (const change of CHANGES) window.add(change);
 
-  const inside = CHANGES.filter(({ index }) => window.has(index));
+  const inside = CHANGES.filter(({ index }) => window.containsIndex(index));
   expect(inside.length).toBeGreaterThan(50);
   expect(inside.length).toBeLessThan(100);
   for (const { index } of inside)

@@ -181,15 +181,15 @@ describe('a state that goes back and forth', () => {
     const state = new UndoableState();
     const large = 'v'.repeat(STATE_CHANGES_BYTES_MAX / 8);
     for (let index = 1; index <= 6; index++) {
-      state.push(BigInt(index), { key: `k${index}`, before: null, after: large });
+      state.applyChange(BigInt(index), { key: `k${index}`, before: null, after: large });
     }
-    expect(state.oldestIndex).toBe(3n);
+    expect(state.oldestRestorableIndex).toBe(3n);
     state.moveTo(3n);
     expect(state.buildExcerpt(3n)).toMatchObject({ keyCount: 3, changes: [] });
     expect(() => state.moveTo(2n)).toThrow('are not kept');
     state.moveTo(6n);
     expect(state.buildExcerpt(6n).keyCount).toBe(6);
-    expect(state.bytes).toBeGreaterThan(6 * 2 * large.length);
+    expect(state.estimatedBytes).toBeGreaterThan(6 * 2 * large.length);
   });
 
   it('reckons with what its keys take in memory, with the machine that applied them', () => {
@@ -201,22 +201,22 @@ describe('a state that goes back and forth', () => {
     const state = new UndoableState();
     for (const [at, command] of commands(100_000)) {
       const { changes } = replay.apply({ offset: 0, index: BigInt(at), term: 1n, command });
-      for (const change of changes) state.push(BigInt(at), change);
+      for (const change of changes) state.applyChange(BigInt(at), change);
     }
     collectGarbage();
-    expect(process.memoryUsage().heapUsed - before).toBeLessThan(state.bytes);
+    expect(process.memoryUsage().heapUsed - before).toBeLessThan(state.estimatedBytes);
     expect(replay.values.size).toBe(100_000);
   });
 
   it('forgets many changes one by one, and keeps its place among the others', () => {
     const state = new UndoableState();
     for (let index = 1; index <= 200_000; index++) {
-      state.push(BigInt(index), { key: 'k', before: String(index - 1), after: String(index) });
+      state.applyChange(BigInt(index), { key: 'k', before: String(index - 1), after: String(index) });
     }
-    expect(state.oldestIndex).toBeGreaterThan(130_000n);
+    expect(state.oldestRestorableIndex).toBeGreaterThan(130_000n);
     state.moveTo(150_000n);
     expect(state.buildExcerpt(150_000n).items).toEqual([{ key: 'k', value: '150000' }]);
-    state.push(200_001n, { key: 'k', before: '200000', after: null });
+    state.applyChange(200_001n, { key: 'k', before: '200000', after: null });
     expect(state.buildExcerpt(200_001n)).toEqual({
       keyCount: 0,
       items: [],
@@ -227,7 +227,7 @@ describe('a state that goes back and forth', () => {
   it('shows the keys from the changed one on where there are too many', () => {
     const state = new UndoableState();
     for (let index = 1; index <= 3 * STATE_ITEMS_SHOWN_MAX; index++) {
-      state.push(BigInt(index), { key: String(index).padStart(5, '0'), before: null, after: 'v' });
+      state.applyChange(BigInt(index), { key: String(index).padStart(5, '0'), before: null, after: 'v' });
     }
     state.moveTo(2_000n);
     const { keyCount, items } = state.buildExcerpt(2_000n);

@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { Selection } from '../../../src/inspect/entry/selection.ts';
 import {
   type ExportCounters,
+  exportAsText,
   exportPeterbourgonLog,
-  exportTable,
 } from '../../../src/inspect/report/export.ts';
 import { exportParquet } from '../../../src/inspect/report/export-parquet.ts';
 import { locateLog } from '../../../src/inspect/source/locate.ts';
@@ -35,7 +35,7 @@ async function table(format: 'ndjson' | 'csv', bytes = LOG, where?: string): Pro
   await using dir = await TempDir.make();
   const location = await locateLog(await dir.write('x.log', bytes));
   const selection = await Selection.create({ where });
-  return (await collect(exportTable(location, format, noCount(), { selection }))).join('');
+  return (await collect(exportAsText(location, format, noCount(), { selection }))).join('');
 }
 
 describe('an export as a table', () => {
@@ -82,7 +82,7 @@ describe('an export as a table', () => {
   it('leaves damage out and counts it', async () => {
     const count = noCount();
     const location = await locateLog(fixturePath('damaged-log/two-bitflips.log'));
-    const lines = (await collect(exportTable(location, 'ndjson', count))).join('').trimEnd().split('\n');
+    const lines = (await collect(exportAsText(location, 'ndjson', count))).join('').trimEnd().split('\n');
     expect(lines.length).toBe(400);
     expect(count).toEqual({ entries: 400, problems: 2, nonCommands: 0 });
   });
@@ -119,7 +119,7 @@ function asJson(row: Readonly<Record<string, unknown>>): unknown {
 }
 
 async function ndjson(path: string): Promise<readonly unknown[]> {
-  const pieces = await collect(exportTable(await locateLog(path), 'ndjson', noCount()));
+  const pieces = await collect(exportAsText(await locateLog(path), 'ndjson', noCount()));
   return pieces
     .join('')
     .split('\n')

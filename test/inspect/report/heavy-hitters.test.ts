@@ -7,7 +7,7 @@ it('a few names are counted exactly, with the length of their first and last val
   names.add('b', 50);
   names.add('a', 20, 7);
   expect(names.undercountBytesMax).toBe(0);
-  expect(names.list()).toEqual([
+  expect(names.listHeaviestFirst()).toEqual([
     { name: 'b', entries: 1, bytes: 50 },
     { name: 'a', entries: 2, bytes: 30, firstValueBytes: 1, lastValueBytes: 7 },
   ]);
@@ -25,7 +25,7 @@ it('of many names, the heavy ones are found, and no count lacks more than it say
     if (i % 10 === 0) add(`often ${i % 50}`, 500);
   }
 
-  const found = new Map(names.list().map((each) => [each.name, each.bytes]));
+  const found = new Map(names.listHeaviestFirst().map((each) => [each.name, each.bytes]));
   expect(found.size).toBeLessThanOrEqual(100);
   expect([...found.keys()].slice(0, 5).sort()).toEqual([0, 10, 20, 30, 40].map((i) => `often ${i}`));
   expect(names.undercountBytesMax).toBeGreaterThan(0);

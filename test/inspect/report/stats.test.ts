@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { renderLogStats } from '../../../src/cli/log/stats-lines.ts';
-import type { RowOptions } from '../../../src/inspect/entry/output-rows.ts';
+import type { OutputRowOptions } from '../../../src/inspect/entry/output-rows.ts';
 import { Selection } from '../../../src/inspect/entry/selection.ts';
 import { computeLogStats } from '../../../src/inspect/report/stats.ts';
 import { locateLog } from '../../../src/inspect/source/locate.ts';
@@ -24,7 +24,7 @@ const LOG = entriesOf([
   [9, 'get user/ann'],
 ]);
 
-async function stats(options: RowOptions = {}) {
+async function stats(options: OutputRowOptions = {}) {
   await using dir = await TempDir.make();
   await dir.write(segmentName(1), encodeFrames(LOG.slice(0, 5)));
   await dir.write(segmentName(6), encodeFrames(LOG.slice(5)));

@@ -1,9 +1,9 @@
 import { appendFile, open, rm, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { followLog } from '../../../src/inspect/source/follow.ts';
+import { tailLog } from '../../../src/inspect/source/follow.ts';
 import { locateLog } from '../../../src/inspect/source/locate.ts';
-import type { FollowEvent } from '../../../src/inspect/source/native-follower.ts';
+import type { TailEvent } from '../../../src/inspect/source/native-follower.ts';
 import { verifyLog } from '../../../src/inspect/source/verify.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { encodeFrame, encodeFrames } from '../../../src/logfmt/frame.ts';
@@ -17,7 +17,7 @@ function entry(index: number, text: string, entryTerm = 1): Entry {
 }
 
 /** What was told, in a few words. */
-function words(event: FollowEvent): string {
+function words(event: TailEvent): string {
   if (event.type === 'cut') return `cut at ${event.offset}`;
   const { item } = event;
   if (item.type === 'problem') return `${item.problem.kind} at ${item.problem.offset}`;
@@ -27,15 +27,15 @@ function words(event: FollowEvent): string {
 /** A follower that is asked for one event after the other; each is waited for. */
 class Reader {
   readonly #stop = new AbortController();
-  readonly #events: AsyncGenerator<FollowEvent, void>;
+  readonly #events: AsyncGenerator<TailEvent, void>;
 
-  private constructor(events: (signal: AbortSignal) => AsyncGenerator<FollowEvent, void>) {
+  private constructor(events: (signal: AbortSignal) => AsyncGenerator<TailEvent, void>) {
     this.#events = events(this.#stop.signal);
   }
 
   static async of(path: string): Promise<Reader> {
     const location = await locateLog(path);
-    return new Reader((signal) => followLog(location, { signal, pollMs: 5 }));
+    return new Reader((signal) => tailLog(location, { signal, pollMs: 5 }));
   }
 
   async next(count: number): Promise<string[]> {

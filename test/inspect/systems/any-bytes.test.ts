@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { ETCD } from '../../../src/inspect/systems/etcd/format.ts';
+import { ETCD_LOG_FORMAT } from '../../../src/inspect/systems/etcd/format.ts';
 import { RAFT_BOLTDB } from '../../../src/inspect/systems/hashicorp/format.ts';
 import { RAFT_WAL } from '../../../src/inspect/systems/hashicorp/wal/format.ts';
 import { createPrng, nextInteger, type Prng } from '../../../src/lib/prng.ts';
@@ -11,7 +11,7 @@ import { scaled } from '../../support/scale.ts';
 const FIXTURES = join(import.meta.dirname, '../../fixtures');
 
 it.each([
-  ['etcd', ETCD, 'etcd/member-4/wal/0000000000000000-0000000000000000.wal'],
+  ['etcd', ETCD_LOG_FORMAT, 'etcd/member-4/wal/0000000000000000-0000000000000000.wal'],
   ['raft-boltdb', RAFT_BOLTDB, 'raft-boltdb/server-4.db'],
   ['raft-wal', RAFT_WAL, 'vault/v2/raft/wal/00000000000000000001-0000000000000000.wal'],
 ] as const)('a log of %s can have any bytes', (_, format, fixture) => {

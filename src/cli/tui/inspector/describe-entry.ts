@@ -3,8 +3,12 @@
 
 import { formatKvCommand } from '../../../inspect/entry/entry-summary.ts';
 import { parseKvPayload } from '../../../inspect/entry/expression/entry-values.ts';
-import { type AnyPayload, getPayloadTime } from '../../../inspect/entry/payload.ts';
-import { parseJsonContainer, renderIndentedJson, renderValueLines } from '../../../inspect/entry/preview.ts';
+import { type AnyPayload, getPayloadTimeMs } from '../../../inspect/entry/payload.ts';
+import {
+  parseJsonObjectOrArray,
+  renderIndentedJson,
+  renderValueLines,
+} from '../../../inspect/entry/preview.ts';
 import type { RequestedChange } from '../../../inspect/systems/foreign-entry.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import { decodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
@@ -52,7 +56,7 @@ function renderPayload(payload: AnyPayload): readonly Line[] {
         ...renderTime(payload),
       ];
     case 'foreign':
-      return [renderField(payload.shownKind, payload.words)];
+      return [renderField(payload.shownKind, payload.description)];
     case 'unknown':
       return [renderField('unknown', `kind ${payload.kindByte}: nodes of this version stop here`)];
     default:
@@ -75,11 +79,11 @@ export function renderEntryText(payload: AnyPayload): readonly string[] {
 export function shouldShowAsText(payload: AnyPayload): boolean {
   if (payload.kind === 'foreign')
     return payload.changes.some(
-      ({ value, text }) => text !== undefined || parseJsonContainer(value) !== undefined,
+      ({ value, text }) => text !== undefined || parseJsonObjectOrArray(value) !== undefined,
     );
   if (!('command' in payload)) return false;
   if (parseKvPayload(payload) !== null) return findJsonWrite(payload) !== undefined;
-  return parseJsonContainer(tryDecodeUtf8(payload.command) ?? '') !== undefined;
+  return parseJsonObjectOrArray(tryDecodeUtf8(payload.command) ?? '') !== undefined;
 }
 
 /** Returns the key and value that an entry writes, if the value is JSON. */
@@ -87,7 +91,7 @@ function findJsonWrite(payload: AnyPayload): { readonly key: string; readonly va
   const command = parseKvPayload(payload);
   if (command === null || !('value' in command) || command.value === null) return undefined;
   const { key, value } = command;
-  return parseJsonContainer(value) === undefined ? undefined : { key, value };
+  return parseJsonObjectOrArray(value) === undefined ? undefined : { key, value };
 }
 
 /** Renders the values written by an entry of a foreign log (etcd, Consul, Nomad, Vault). */
@@ -106,7 +110,7 @@ function renderCommand(payload: AnyPayload & { readonly command: Uint8Array }): 
   const text = tryDecodeUtf8(payload.command);
   if (text === undefined)
     return [renderField('command', `${pluralize(payload.command.length, 'byte')}, not text`)];
-  const json = parseJsonContainer(text);
+  const json = parseJsonObjectOrArray(text);
   return [json === undefined ? renderField('text', text) : renderField('JSON', JSON.stringify(json))];
 }
 
@@ -124,7 +128,7 @@ function renderConfiguration({ voters, oldVoters, learners }: Configuration): re
 }
 
 function renderTime(payload: AnyPayload): readonly Line[] {
-  const timeMs = getPayloadTime(payload);
+  const timeMs = getPayloadTimeMs(payload);
   return timeMs === undefined
     ? []
     : [renderField('time', `${formatLocalTime(timeMs)} (${formatUtcTime(timeMs)})`)];

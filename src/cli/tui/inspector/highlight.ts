@@ -19,7 +19,7 @@ export function highlightMatches(lines: readonly Line[], regexSource: string | u
 function findMatchRanges(texts: readonly string[], source: string): readonly (readonly MatchRange[])[] {
   try {
     if (cachedPattern?.source !== source) cachedPattern = { source, pattern: new TimeLimitedPattern(source) };
-    return cachedPattern.pattern.findRanges(texts, HIGHLIGHT_MS_MAX);
+    return cachedPattern.pattern.findMatchRanges(texts, HIGHLIGHT_MS_MAX);
   } catch (error) {
     if (error instanceof RaftError) return [];
     throw error;

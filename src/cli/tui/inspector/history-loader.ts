@@ -142,7 +142,9 @@ export class EntryEffectLoader {
  */
 export function listKeyOperations(payload: AnyPayload): readonly KeyOperation[] {
   if (payload.kind === 'foreign') {
-    const writes = payload.changes.filter(({ covers, isRead }) => covers === undefined && isRead !== true);
+    const writes = payload.changes.filter(
+      ({ includesKey, isRead }) => includesKey === undefined && isRead !== true,
+    );
     return [...new Map(writes.map((write) => [write.key, write])).values()];
   }
   const command = parseKvPayload(payload);

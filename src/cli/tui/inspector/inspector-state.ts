@@ -1,7 +1,7 @@
 // The state, events and layout of the log inspector. A row is one line of its list: an entry or a damaged region. Row
 // numbers count from 0 and are not log indexes.
 
-import type { IndexProgress } from '../../../inspect/browse/log-indexer.ts';
+import type { IndexerProgress } from '../../../inspect/browse/log-indexer.ts';
 import type { SearchRequest } from '../../../inspect/browse/search.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import type { Key } from '../screen/keys.ts';
@@ -113,7 +113,7 @@ export interface InspectorState {
   /** The last error from reading the log. It is shown until indexing succeeds again. */
   readonly failure: string | undefined;
   /** The progress of indexing; undefined once the whole log is indexed. */
-  readonly progress: IndexProgress | undefined;
+  readonly progress: IndexerProgress | undefined;
   /** Set when the user quits, with q or Ctrl-C. */
   readonly exitReason: 'quit' | 'interrupted' | undefined;
 }
@@ -121,7 +121,7 @@ export interface InspectorState {
 export type InspectorEvent =
   | { readonly type: 'key'; readonly key: Key }
   | { readonly type: 'resized'; readonly size: TerminalSize }
-  | { readonly type: 'indexed'; readonly progress: IndexProgress | undefined }
+  | { readonly type: 'indexed'; readonly progress: IndexerProgress | undefined }
   // Background work has a message for the status line.
   | { readonly type: 'message-shown'; readonly message: string }
   | { readonly type: 'failed'; readonly reason: string }

@@ -78,7 +78,7 @@ function renderStatePane(
     case 'state':
       return renderKeys(kvState, { rows, columns, top });
     case 'replaying': {
-      const text = `Replaying the log: ${kvState.reached} of ${kvState.index} entries.`;
+      const text = `Replaying the log: ${kvState.appliedIndex} of ${kvState.index} entries.`;
       return renderMessagePane('state', text, columns);
     }
     case 'refused':

@@ -49,7 +49,7 @@ export class RowFilter {
     const { rows } = this;
     // The filter has changed. Keep the selected position, as a row number of the unfiltered log.
     const unfilteredRow =
-      rows.rowCount === 0 ? (this.#activeFilter?.log.start ?? 0) : rows.toUnfilteredRow(cursor);
+      rows.rowCount === 0 ? (this.#activeFilter?.log.startPosition ?? 0) : rows.toUnfilteredRow(cursor);
     if (filter === undefined) {
       this.close();
       return { type: 'filter-changed', row: unfilteredRow };
@@ -91,7 +91,7 @@ export class RowFilter {
         const matches = await log.scan(PROGRESS_INTERVAL_MS);
         while (isPaused() && !signal.aborted) await sleep(PROGRESS_INTERVAL_MS, signal);
         if (signal.aborted) return;
-        const insertedAboveCount = log.add(matches);
+        const insertedAboveCount = log.applyScan(matches);
         dispatch({
           type: 'filter-progress',
           id,

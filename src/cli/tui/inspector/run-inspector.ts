@@ -3,11 +3,11 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { findRowByTime, type TimeMatch } from '../../../inspect/browse/find-time.ts';
-import type { Indexer, IndexOptions, IndexProgress } from '../../../inspect/browse/log-indexer.ts';
+import type { Indexer, IndexerOptions, IndexerProgress } from '../../../inspect/browse/log-indexer.ts';
 import { findNearestMatch } from '../../../inspect/browse/search.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
 import { createLogSource } from '../../../inspect/source/create-source.ts';
-import { FOLLOW_POLL_MS } from '../../../inspect/source/follow.ts';
+import { TAIL_POLL_INTERVAL_MS } from '../../../inspect/source/follow.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import { sleep } from '../../../lib/sys/sleep.ts';
@@ -29,7 +29,7 @@ import { RowFilter } from './row-filter.ts';
 import { type InspectorData, readScreenContent, type ScreenContent } from './screen-content.ts';
 import { StateLoader } from './state-loader.ts';
 
-export interface InspectRequest extends IndexOptions {
+export interface InspectRequest extends IndexerOptions {
   readonly location: LogLocation;
   /** The name of the log, shown in the title. */
   readonly name: string;
@@ -81,17 +81,17 @@ class Inspector {
   constructor(request: InspectRequest) {
     this.#request = request;
     this.#indexer = createLogSource(request.location).createIndexer(request);
-    this.#stateLoader = new StateLoader(request.location, this.#indexer.index, {
+    this.#stateLoader = new StateLoader(request.location, this.#indexer.rows, {
       logName: request.name,
       onUpdate: () => this.#redraw(),
     });
     const { writer, isFollowing, areSecretsMasked } = request;
-    this.#historyLoader = new EntryEffectLoader(request.location, this.#indexer.index, {
+    this.#historyLoader = new EntryEffectLoader(request.location, this.#indexer.rows, {
       areSecretsMasked,
       ...(writer === undefined ? {} : { writer }),
       onUpdate: () => this.#redraw(),
     });
-    this.#filter = new RowFilter(this.#indexer.index, {
+    this.#filter = new RowFilter(this.#indexer.rows, {
       dispatch: (event) => this.#dispatch(event),
       isPaused: () => this.#activeSearch !== undefined,
       onError: this.#session.fail,
@@ -271,10 +271,10 @@ class Inspector {
 export async function keepIndexed(
   indexer: Indexer,
   onEvent: (event: InspectorEvent) => Promise<void>,
-  { signal, pollMs = FOLLOW_POLL_MS }: { readonly signal: AbortSignal; readonly pollMs?: number },
+  { signal, pollMs = TAIL_POLL_INTERVAL_MS }: { readonly signal: AbortSignal; readonly pollMs?: number },
 ): Promise<void> {
   let nextReportMs = performance.now() + FIRST_PROGRESS_MS;
-  const onProgress = async (progress: IndexProgress) => {
+  const onProgress = async (progress: IndexerProgress) => {
     if (performance.now() < nextReportMs) return;
     await onEvent({ type: 'indexed', progress });
     nextReportMs = performance.now() + pollMs;

@@ -13,13 +13,13 @@ import {
   findEntryCaller,
   getCommandSize,
   getPayloadKind,
-  getPayloadTime,
+  getPayloadTimeMs,
   listTransactionChanges,
 } from '../payload.ts';
 import { getLossyPayloadText } from '../payload-text.ts';
 import type { ExpressionContext } from './expression.ts';
 
-export const WHERE_SUBJECT: ExpressionContext = {
+export const WHERE_CONTEXT: ExpressionContext = {
   flag: '--where',
   variables: {
     index: 'int',
@@ -40,7 +40,7 @@ export const WHERE_SUBJECT: ExpressionContext = {
 };
 
 /**
- * The values of the `WHERE_SUBJECT` variables for one entry. Fields that the entry lacks are empty or 0. The command
+ * The values of the `WHERE_CONTEXT` variables for one entry. Fields that the entry lacks are empty or 0. The command
  * is decoded only if a condition needs it.
  */
 export class EntryValues {
@@ -59,18 +59,18 @@ export class EntryValues {
    * Returns one set of values for each key that an entry changes. A range delete yields its first key and any of
    * `candidateKeys` that it covers. For a native transaction, the values of the entry as a whole come first.
    */
-  static listForEntry(entry: LogEntry, candidateKeys: readonly string[] = []): readonly EntryValues[] {
-    const entryValues = new EntryValues(entry);
+  static listPerChangedKey(entry: LogEntry, candidateKeys: readonly string[] = []): readonly EntryValues[] {
+    const wholeEntryValues = new EntryValues(entry);
     const changes = (
-      entry.foreign?.payload.changes ?? listTransactionChanges(entryValues.#getKvCommand())
+      entry.foreign?.payload.changes ?? listTransactionChanges(wholeEntryValues.#getKvCommand())
     ).flatMap((change) => [
       change,
-      ...candidateKeys.filter((key) => change.covers?.(key)).map((key) => ({ ...change, key })),
+      ...candidateKeys.filter((key) => change.includesKey?.(key)).map((key) => ({ ...change, key })),
     ]);
     const changeValues = changes.map((change) => new EntryValues(entry, change));
     return entry.foreign !== undefined && changeValues.length > 0
       ? changeValues
-      : [entryValues, ...changeValues];
+      : [wholeEntryValues, ...changeValues];
   }
 
   get index(): bigint {
@@ -105,35 +105,35 @@ export class EntryValues {
   /** The key, or the name of a lock. */
   get key(): string {
     if (this.#change !== undefined) return this.#change.key;
-    const command = this.#getFirstCommand();
+    const command = this.#getFirstOperation();
     if (command !== null && 'lock' in command) return command.lock ?? '';
     return command !== null && 'key' in command ? command.key : '';
   }
 
   /**
-   * The prefix under which operators group the key, such as `/registry/pods/`, if the log format defines one. Not
-   * available in conditions.
+   * The prefix under which the key is grouped, such as `/registry/pods/`, if the log format defines one. Not a
+   * `--where` variable.
    */
-  get group(): string | undefined {
+  get keyGroup(): string | undefined {
     return this.#change?.group;
   }
 
   get value(): string {
     if (this.#change !== undefined) return this.#change.value;
-    const command = this.#getFirstCommand();
+    const command = this.#getFirstOperation();
     return command !== null && 'value' in command ? (command.value ?? '') : '';
   }
 
-  /** The value that the entry writes if its condition holds; null if it writes none. Not available in conditions. */
+  /** The value that the entry writes if it succeeds; null if it writes none. Not a `--where` variable. */
   get writtenValue(): string | null {
     if (this.#change !== undefined) return this.#change.op === 'put' ? this.#change.value : null;
-    const command = this.#getFirstCommand();
+    const command = this.#getFirstOperation();
     return command !== null && 'value' in command ? command.value : null;
   }
 
   /**
-   * The value that a `cas` compares with; null if the key must not exist, and for other commands. Not available in
-   * conditions.
+   * The value that a `cas` compares with; null if the key must not exist, and for other commands. Not a `--where`
+   * variable.
    */
   get expectedValue(): string | null {
     const command = this.#getKvCommand();
@@ -151,7 +151,7 @@ export class EntryValues {
 
   /** The entry's time in UTC, so that times can be compared as strings. */
   get time(): string {
-    const timeMs = getPayloadTime(this.payload);
+    const timeMs = getPayloadTimeMs(this.payload);
     return timeMs === undefined ? '' : formatUtcTime(timeMs);
   }
 
@@ -166,7 +166,7 @@ export class EntryValues {
   }
 
   /** Returns the key-value command or, for a transaction, its first change. */
-  #getFirstCommand(): KvCommand | null {
+  #getFirstOperation(): KvCommand | null {
     const command = this.#getKvCommand();
     return command?.op === 'txn' ? (command.changes[0] ?? null) : command;
   }

@@ -27,12 +27,12 @@ interface TextRange {
 export class Expression<Values extends object> {
   readonly #text: string;
   readonly #context: ExpressionContext;
-  readonly #parsed: ParseResult;
+  readonly #evaluateParsed: ParseResult;
 
   private constructor(text: string, context: ExpressionContext, parsed: ParseResult) {
     this.#text = text;
     this.#context = context;
-    this.#parsed = parsed;
+    this.#evaluateParsed = parsed;
   }
 
   /** Parses and type-checks a condition. Throws `usage` with the position of the mistake. */
@@ -56,8 +56,8 @@ export class Expression<Values extends object> {
     if (!checkResult.valid) throw toUsageError(text, context, checkResult.error);
     if (checkResult.type !== 'bool') {
       const fullRange = { start: 0, end: text.length };
-      throw createUsageError(text, context, {
-        place: fullRange,
+      throw createExpressionError(text, context, {
+        range: fullRange,
         summary: `it has the type ${checkResult.type}, but must be true or false`,
       });
     }
@@ -77,7 +77,7 @@ export class Expression<Values extends object> {
    */
   evaluate(values: Values): boolean {
     try {
-      return this.#parsed(values) === true;
+      return this.#evaluateParsed(values) === true;
     } catch (error) {
       if (getErrorCode(error) === 'no_such_key') return false;
       throw toUsageError(this.#text, this.#context, error);
@@ -93,13 +93,16 @@ function toUsageError(text: string, context: ExpressionContext, error: unknown):
       : error instanceof Error
         ? error.message
         : '';
-  return createUsageError(text, context, { place: findErrorRange(error), summary: toClause(summary) });
+  return createExpressionError(text, context, {
+    range: findErrorRange(error),
+    summary: toLowercaseClause(summary),
+  });
 }
 
-function createUsageError(
+function createExpressionError(
   text: string,
   { flag, variables, example }: ExpressionContext,
-  { place: range, summary }: { readonly place: TextRange | undefined; readonly summary: string },
+  { range: range, summary }: { readonly range: TextRange | undefined; readonly summary: string },
 ): RaftError {
   const positionText = range === undefined ? '' : ` at character ${range.start + 1}`;
   return new RaftError('usage', `${flag} is not understood${positionText}: ${summary}.`, {
@@ -113,9 +116,9 @@ function createUsageError(
 
 /** Returns the line with the mistake, and a line of carets that points at it. */
 function renderErrorMarker(text: string, range: TextRange): readonly string[] {
-  const before = text.slice(0, range.start);
-  const column = before.length - (before.lastIndexOf('\n') + 1);
-  const [line = ''] = text.slice(before.length - column).split('\n');
+  const textBeforeError = text.slice(0, range.start);
+  const column = textBeforeError.length - (textBeforeError.lastIndexOf('\n') + 1);
+  const [line = ''] = text.slice(textBeforeError.length - column).split('\n');
   // Control characters and tabs would misalign the carets.
   const printableLine = line.replaceAll(/\p{C}/gu, ' ');
   const length = Math.max(1, Math.min(range.end - range.start, line.length - column));
@@ -144,7 +147,8 @@ function getErrorCode(error: unknown): unknown {
   return typeof error === 'object' && error !== null && 'code' in error ? error.code : undefined;
 }
 
-function toClause(summary: string): string {
+/** Shortens an error message of the CEL library so that it can follow a colon in a sentence. */
+function toLowercaseClause(summary: string): string {
   const [line = ''] = summary.trim().split('\n');
   const clause = line.replace('Unexpected token: EOF', 'something is missing here').replace(/\.$/, '');
   return clause === '' ? 'it cannot be evaluated' : clause.charAt(0).toLowerCase() + clause.slice(1);

@@ -19,13 +19,13 @@ import { createServerFiles } from './server-files.ts';
  * and continues across gaps.
  */
 export class ForeignChangeReplay implements LogReplay<ForeignEffect> {
-  readonly start: Position;
-  readonly gaps = { startIndex: 0n, isStartUnknown: false, indexesAfterGaps: [] as bigint[] };
+  readonly startPosition: Position;
+  readonly gaps = { startIndex: 0n, isInitialStateUnknown: false, indexesAfterGaps: [] as bigint[] };
   readonly batches: LogReplay<ForeignEffect>['batches'];
   readonly #format: ForeignFormat;
 
   constructor(location: LogLocation, format: ForeignFormat, request: ChangeHistoryRequest) {
-    this.start = { index: (location.segments[0].firstIndex ?? 1n) - 1n, term: 0n };
+    this.startPosition = { index: (location.segments[0].firstIndex ?? 1n) - 1n, term: 0n };
     this.#format = format;
     this.batches = this.#applyEntries(location, request);
   }
@@ -51,38 +51,40 @@ export class ForeignChangeReplay implements LogReplay<ForeignEffect> {
     const readSavedState = async (index: bigint) =>
       await savedStates.find((savedState) => savedState.index === index)?.read(isRequested);
     let replay: ForeignReplay | undefined;
-    let nextIndex: bigint | undefined;
+    let expectedIndex: bigint | undefined;
     /** Whether the replay started from a complete state, and so knows all keys. */
-    let isComplete = false;
-    let hasEarlierState = false;
-    const onStartKnown = (reader: ForeignReader) => {
-      hasEarlierState = reader.hasEarlierState === true;
+    let knowsAllKeys = false;
+    let startsFromNonEmptyState = false;
+    const onInitialStateChecked = (reader: ForeignReader) => {
+      startsFromNonEmptyState = reader.startsFromNonEmptyState === true;
     };
-    for await (const batch of readForeignBatches(location, onStartKnown, { signal })) {
+    for await (const batch of readForeignBatches(location, onInitialStateChecked, { signal })) {
       let entries: ReplayedEntry<ForeignEffect>[] = [];
       timeSlice.restart();
       for (const segmentItem of batch) {
         progress?.(segmentItem);
         const { item } = segmentItem;
         // The effects of damaged or missing entries are unknown, so the replay restarts after them.
-        if (item.type === 'problem' && item.problem.fatal) nextIndex = undefined;
+        if (item.type === 'problem' && item.problem.fatal) expectedIndex = undefined;
         if (item.type === 'problem' || item.isOverwritten === true) continue;
         const { frame } = item;
         const { index } = frame;
-        const isFirst = replay === undefined;
-        if (replay === undefined || index !== nextIndex) {
-          if (isFirst) this.gaps.startIndex = index - 1n;
+        const isFirstEntry = replay === undefined;
+        if (replay === undefined || index !== expectedIndex) {
+          if (isFirstEntry) this.gaps.startIndex = index - 1n;
           else this.gaps.indexesAfterGaps.push(index);
-          isComplete = index === 1n && !hasEarlierState;
-          replay = format.createReplay({ isComplete, isRequested });
+          knowsAllKeys = index === 1n && !startsFromNonEmptyState;
+          replay = format.createReplay({ isComplete: knowsAllKeys, isRequested });
         }
         // If a snapshot ends just before this entry, continue from it, because it knows all keys.
-        const savedState: SavedReplay | undefined = isComplete ? undefined : await readSavedState(index - 1n);
-        if (savedState !== undefined) [replay, isComplete] = [savedState.replay, true];
+        const savedState: SavedReplay | undefined = knowsAllKeys
+          ? undefined
+          : await readSavedState(index - 1n);
+        if (savedState !== undefined) [replay, knowsAllKeys] = [savedState.replay, true];
         const restoredItems =
           needsRestored && savedState !== undefined ? [...savedState.replay.listItems()] : undefined;
-        if (isFirst) this.gaps.isStartUnknown = !isComplete;
-        nextIndex = index + 1n;
+        if (isFirstEntry) this.gaps.isInitialStateUnknown = !knowsAllKeys;
+        expectedIndex = index + 1n;
         entries.push({ segmentItem, frame, restored: restoredItems, effect: replay.apply(frame) });
         if (!timeSlice.isExpired) continue;
         yield entries;

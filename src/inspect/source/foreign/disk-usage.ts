@@ -4,19 +4,19 @@ import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
 import type { StateFormat } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
-import type { SpaceReport } from '../log-source.ts';
+import type { DiskUsageReport } from '../log-source.ts';
 import { type OnProgress, readLogSize } from '../progress.ts';
-import { runFileReader } from './server-files.ts';
+import { runFileParser } from './server-files.ts';
 import { detectStateFormat } from './state-file.ts';
 
 /**
  * Breaks down the disk usage of a log and of the state database next to it. Returns undefined if there is no such
  * database, or if it is unreadable.
  */
-export async function measureLogAndState(
+export async function measureLogAndDatabase(
   location: LogLocation,
   onProgress?: OnProgress,
-): Promise<SpaceReport | undefined> {
+): Promise<DiskUsageReport | undefined> {
   const { path, format } = location.segments[0];
   if (format?.state === undefined) return undefined;
   const file = join(dirname(path), format.state.path);
@@ -32,7 +32,7 @@ export async function measureLogAndState(
 export async function measureStateFile(
   path: string,
   onProgress?: OnProgress,
-): Promise<SpaceReport | undefined> {
+): Promise<DiskUsageReport | undefined> {
   const format = await detectStateFormat(path);
   if (format === undefined) return undefined;
   const usage = await measureFile(path, format, onProgress);
@@ -46,16 +46,16 @@ async function measureFile(
   file: string,
   format: StateFormat,
   onProgress: OnProgress = () => {},
-): Promise<SpaceReport | undefined> {
-  const usage = await runFileReader(file, (bytes) =>
+): Promise<DiskUsageReport | undefined> {
+  const usage = await runFileParser(file, (bytes) =>
     withProgress(format.readSpace(bytes), bytes, onProgress),
   );
   return usage && { file, ...usage };
 }
 
 /**
- * Passes on a parser's requests for byte ranges, and reports their total as progress. Some ranges are read twice, so
- * progress can reach 100% before the parser finishes.
+ * Wraps a parser, and reports the total length of the byte ranges that it requests as progress. Some ranges are read
+ * twice, so progress can reach 100% before the parser finishes.
  */
 function* withProgress<T>(steps: ReadSteps<T>, totalBytes: number, onProgress: OnProgress): ReadSteps<T> {
   let doneBytes = 0;

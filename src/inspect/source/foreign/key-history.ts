@@ -72,16 +72,16 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
     if (effect.time !== undefined) this.#times.addHint(index, effect.time);
     if (onlyKey === undefined) recordRangeDeletes(frame, effect, sink);
     let isSecretEntry: boolean | undefined;
-    for (const key of onlyKey === undefined ? collectNamedKeys(frame, effect) : [onlyKey]) {
+    for (const key of onlyKey === undefined ? collectIndividualKeys(frame, effect) : [onlyKey]) {
       const attempt = findAttempt(frame, effect, key);
       if (attempt === undefined) continue;
       const { change } = attempt;
-      isSecretEntry ??= secrets?.isSecret(frame, segmentItem.segment);
+      isSecretEntry ??= secrets?.detectSecrets(frame, segmentItem.segment);
       if (secrets !== undefined && (isSecretEntry === true || change?.isSecret === true)) {
         this.#secretKeys.add(key);
-        secrets.hasShownSecret ||= !secrets.areMasked;
+        secrets.hasShownSecret ||= !secrets.isMaskingOn;
       }
-      // This change may reveal the revision that the key's previous change created.
+      // A change can carry the revision of the value that it replaces. Fill that into the key's previous change.
       const previousAttempt = change && sink.findLatest(key);
       if (previousAttempt !== undefined) previousAttempt.revision ??= change?.revisionBefore || undefined;
       const valueBytes = (change?.before?.length ?? 0) + (change?.after?.length ?? 0);
@@ -93,7 +93,7 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
     const { secrets, decodesValues = false } = this.#options;
     return toForeignKeyChange(attempt, {
       time: this.#times.estimateTime(attempt.index),
-      areMasked: secrets?.areMasked === true && this.#secretKeys.has(key),
+      shouldMaskValues: secrets?.isMaskingOn === true && this.#secretKeys.has(key),
       decodeValue: (value) =>
         (decodesValues ? this.#format.formatValue?.(value) : undefined) ?? decodeUtf8(value),
     });
@@ -103,16 +103,22 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
 /** Records the range deletes of an entry. They can also remove keys that appear nowhere in the log. */
 function recordRangeDeletes(frame: LogEntry, effect: ForeignEffect, sink: ChangeSink<ChangeAttempt>): void {
   for (const change of effect.changes) {
-    const { key, covers } = change;
-    if (covers !== undefined)
-      sink.add({ key, index: frame.index, covers, item: toAttempt(frame, effect, change), valueBytes: 0 });
+    const { key, includesKey } = change;
+    if (includesKey !== undefined)
+      sink.add({
+        key,
+        index: frame.index,
+        coversKey: includesKey,
+        item: toAttempt(frame, effect, change),
+        valueBytes: 0,
+      });
   }
 }
 
 /** Collects the individual keys that an entry changed or, if it was rejected, tried to change. */
-function collectNamedKeys(frame: LogEntry, { changes, refusal }: ForeignEffect): ReadonlySet<string> {
+function collectIndividualKeys(frame: LogEntry, { changes, refusal }: ForeignEffect): ReadonlySet<string> {
   const keys = new Set<string>();
-  for (const { key, covers } of changes) if (covers === undefined) keys.add(key);
+  for (const { key, includesKey } of changes) if (includesKey === undefined) keys.add(key);
   if (refusal !== undefined)
     for (const { key, isRead } of frame.foreign?.payload.changes ?? []) if (isRead !== true) keys.add(key);
   return keys;
@@ -122,11 +128,11 @@ function collectNamedKeys(frame: LogEntry, { changes, refusal }: ForeignEffect):
 function findAttempt(frame: LogEntry, effect: ForeignEffect, key: string): ChangeAttempt | undefined {
   const { index, term } = frame;
   // Take the last match: a transaction can change a key twice only by deleting it and then putting it.
-  const change = effect.changes.findLast((each) => each.covers?.(key) ?? each.key === key);
+  const change = effect.changes.findLast((each) => each.includesKey?.(key) ?? each.key === key);
   if (change !== undefined) return toAttempt(frame, effect, change);
   if (effect.refusal === undefined) return undefined;
-  const requested = frame.foreign?.payload.changes.find((each) => each.key === key && !each.isRead);
-  return requested && { index, term, op: requested.op, effect, change, revision: undefined };
+  const requestedChange = frame.foreign?.payload.changes.find((each) => each.key === key && !each.isRead);
+  return requestedChange && { index, term, op: requestedChange.op, effect, change, revision: undefined };
 }
 
 function toAttempt({ index, term }: LogEntry, effect: ForeignEffect, change: ForeignChange): ChangeAttempt {
@@ -136,14 +142,14 @@ function toAttempt({ index, term }: LogEntry, effect: ForeignEffect, change: For
 
 interface DisplayOptions {
   readonly time: TimeHint | undefined;
-  readonly areMasked: boolean;
+  readonly shouldMaskValues: boolean;
   readonly decodeValue: (value: Uint8Array) => string;
 }
 
 /** Builds a blame row. Its description and values are lazy getters, because they are slow to compute. */
 function toForeignKeyChange(
   { index, term, op, effect, change, revision }: ChangeAttempt,
-  { time, areMasked, decodeValue }: DisplayOptions,
+  { time, shouldMaskValues, decodeValue }: DisplayOptions,
 ): ForeignKeyChange {
   const { user = null, member = null, refusal = null } = effect;
   let description: ChangeDescription | undefined;
@@ -152,7 +158,7 @@ function toForeignKeyChange(
     return description;
   };
   const formatValue = (value: Uint8Array | null | undefined) =>
-    value == null ? null : decodeValue(areMasked && value.length > 0 ? SECRET_MASK : value);
+    value == null ? null : decodeValue(shouldMaskValues && value.length > 0 ? SECRET_MASK : value);
   return {
     index: String(index),
     term: String(term),
@@ -169,11 +175,10 @@ function toForeignKeyChange(
       const changeDescription = getDescription();
       if (changeDescription === undefined) return `not changed: ${refusal}`;
       const summary =
-        areMasked && changeDescription.text !== ''
+        shouldMaskValues && changeDescription.text !== ''
           ? describeMaskedChange(changeDescription, change?.after)
           : changeDescription.text;
-      // No caveat is needed if the revision is known (the key's next change can reveal it): that proves the change
-      // was applied.
+      // A known revision proves that the change was applied, so no caveat is needed.
       const caveat = change === undefined || revision !== undefined ? '' : formatAssumption(change);
       return [summary, changeDescription.suffix, caveat].filter(Boolean).join(', ');
     },

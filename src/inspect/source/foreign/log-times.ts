@@ -4,10 +4,10 @@
 import type { TimeHint } from '../../systems/foreign-replay.ts';
 
 /** Hints less than this far apart count as approximately the same time. */
-const SAME_TIME_TOLERANCE_MS = 60_000;
+const CLOSE_HINTS_MS_MAX = 60_000;
 
 /** Inexact hints are thinned to one per this interval, because a long log has many. */
-const HINT_INTERVAL_MS = 100;
+const INEXACT_HINT_INTERVAL_MS = 100;
 
 interface IndexedHint extends TimeHint {
   readonly index: bigint;
@@ -21,8 +21,8 @@ export interface TimedIndexRange {
   /**
    * The nearest known times before and after the range, in Unix milliseconds. Undefined if the log has no such hint.
    */
-  readonly earlierHintMs: number | undefined;
-  readonly laterHintMs: number | undefined;
+  readonly earlierHintAtMs: number | undefined;
+  readonly laterHintAtMs: number | undefined;
 }
 
 /** The last entry known to have been written by a given time. */
@@ -35,7 +35,7 @@ export interface LastEntryEstimate {
 /** Collects the hints of one log, and maps between indexes and times. */
 export class LogTimes {
   readonly #hints: IndexedHint[] = [];
-  /** For each file, its last index and its modification time, which is an upper bound for its entries. */
+  /** For each file, its last index and its modification time. None of its entries was written after that time. */
   readonly #fileEnds: { readonly index: bigint; readonly timeMs: number }[] = [];
 
   get hasHints(): boolean {
@@ -43,18 +43,18 @@ export class LogTimes {
   }
 
   /**
-   * Records an entry's time hint. Entries must arrive in log order. An inexact hint that is older than the previous
-   * hint is ignored, because some client requests arrive late.
+   * Records an entry's time hint. Entries must arrive in log order. Inexact hints are thinned out, and ignored if
+   * they are older than the previous hint, because some client requests arrive late.
    */
   addHint(index: bigint, hint: TimeHint): void {
     // A repeated index means that a new leader has overwritten the tail of the log.
     while ((this.#hints.at(-1)?.index ?? -1n) >= index) this.#hints.pop();
-    const last = this.#hints.at(-1);
-    const isTooSoon = last !== undefined && hint.timeMs < last.timeMs + HINT_INTERVAL_MS;
+    const lastHint = this.#hints.at(-1);
+    const isTooSoon = lastHint !== undefined && hint.timeMs < lastHint.timeMs + INEXACT_HINT_INTERVAL_MS;
     if (
       hint.precision === 'exact' ||
       !isTooSoon ||
-      (last.precision === 'after' && hint.precision === 'about' && hint.timeMs >= last.timeMs)
+      (lastHint.precision === 'after' && hint.precision === 'about' && hint.timeMs >= lastHint.timeMs)
     )
       this.#hints.push({ index, ...hint });
   }
@@ -65,7 +65,7 @@ export class LogTimes {
   }
 
   /** Returns the entries that may have been written between two times, given in Unix milliseconds. */
-  findRange(sinceMs: number, untilMs: number): TimedIndexRange {
+  findIndexRange(sinceMs: number, untilMs: number): TimedIndexRange {
     const earlierHint = this.#hints.findLast(
       ({ timeMs, precision }) => precision !== 'after' && timeMs < sinceMs,
     );
@@ -77,43 +77,45 @@ export class LogTimes {
     return {
       from: lastEarlierIndex + 1n,
       to: laterHint && laterHint.index - 1n,
-      earlierHintMs: earlierHint?.timeMs,
-      laterHintMs: laterHint?.timeMs,
+      earlierHintAtMs: earlierHint?.timeMs,
+      laterHintAtMs: laterHint?.timeMs,
     };
   }
 
   /** Returns the last entry written at or before `timeMs`, or undefined if the hints do not determine it. */
-  findLastEntryBy(timeMs: number, lastIndex: bigint): LastEntryEstimate | undefined {
+  findLastEntryAt(timeMs: number, lastIndex: bigint): LastEntryEstimate | undefined {
     if ((this.#fileEnds.at(-1)?.timeMs ?? Number.POSITIVE_INFINITY) <= timeMs) return { index: lastIndex };
-    const next = this.#hints.find((hint) => hint.timeMs > timeMs);
-    const last = this.#hints.findLast((hint) => hint.timeMs <= timeMs);
-    if (last === undefined) return undefined;
-    const lastCandidateIndex = next === undefined ? lastIndex : next.index - 1n;
-    if (last.precision === 'about') return { index: last.index, latestPossibleIndex: lastCandidateIndex };
+    const nextHint = this.#hints.find((hint) => hint.timeMs > timeMs);
+    const previousHint = this.#hints.findLast((hint) => hint.timeMs <= timeMs);
+    if (previousHint === undefined) return undefined;
+    const lastCandidateIndex = nextHint === undefined ? lastIndex : nextHint.index - 1n;
+    if (previousHint.precision === 'about')
+      return { index: previousHint.index, latestPossibleIndex: lastCandidateIndex };
     // Entries after an `after` hint may have been written at any time before the next hint.
-    const untilMs = next?.timeMs ?? Number.POSITIVE_INFINITY;
-    return last.precision === 'after' && untilMs - last.timeMs >= SAME_TIME_TOLERANCE_MS
+    const nextHintAtMs = nextHint?.timeMs ?? Number.POSITIVE_INFINITY;
+    return previousHint.precision === 'after' && nextHintAtMs - previousHint.timeMs >= CLOSE_HINTS_MS_MAX
       ? undefined
       : { index: lastCandidateIndex };
   }
 
   /** Estimates when an entry was written. Returns undefined if no hint applies to it. */
   estimateTime(index: bigint): TimeHint | undefined {
-    const position = this.#findLastHint(index);
-    const [previous, next] = [this.#hints[position], this.#hints[position + 1]];
-    if (previous?.index === index && previous.precision !== 'after')
-      return { timeMs: previous.timeMs, precision: previous.precision };
+    const position = this.#findLastHintPosition(index);
+    const [previousHint, nextHint] = [this.#hints[position], this.#hints[position + 1]];
+    if (previousHint?.index === index && previousHint.precision !== 'after')
+      return { timeMs: previousHint.timeMs, precision: previousHint.precision };
     const areHintsClose =
-      next !== undefined && next.timeMs - (previous?.timeMs ?? next.timeMs) < SAME_TIME_TOLERANCE_MS;
-    const nearest = previous?.precision === 'after' ? next : (previous ?? next);
+      nextHint !== undefined &&
+      nextHint.timeMs - (previousHint?.timeMs ?? nextHint.timeMs) < CLOSE_HINTS_MS_MAX;
+    const nearest = previousHint?.precision === 'after' ? nextHint : (previousHint ?? nextHint);
     if (areHintsClose && nearest !== undefined && nearest.precision !== 'after')
       return { timeMs: nearest.timeMs, precision: 'about' };
     // The previous hint is only a lower bound: much time may have passed since.
-    return previous && { timeMs: previous.timeMs, precision: 'after' };
+    return previousHint && { timeMs: previousHint.timeMs, precision: 'after' };
   }
 
   /** Returns the position of the last hint at or before `index`, or -1 if there is none. */
-  #findLastHint(index: bigint): number {
+  #findLastHintPosition(index: bigint): number {
     let [low, high] = [0, this.#hints.length];
     while (low < high) {
       const middle = (low + high) >> 1;

@@ -7,26 +7,26 @@ import { LogTimes } from './log-times.ts';
 import { ForeignScan } from './scan.ts';
 
 /**
- * Scans the log of etcd, Consul, Nomad or Vault, and collects what shows when its entries were written: the
- * timestamps in some entries (hints) and the modification times of the files.
+ * Scans the log of etcd, Consul, Nomad or Vault for evidence of when its entries were written: the timestamps in some
+ * entries (hints) and the modification times of the files.
  */
 export async function readLogTimes(
   location: LogLocation,
   progress?: LogProgress,
 ): Promise<{ readonly times: LogTimes; readonly lastIndex: bigint }> {
-  const clock = location.segments[0].format?.createClock?.();
+  const hintExtractor = location.segments[0].format?.createClock?.();
   const times = new LogTimes();
   let lastEntry: LogEntry | undefined;
   const scan = new ForeignScan(location, {
     onEntry: (frame) => {
       lastEntry = frame;
-      const hint = clock === undefined ? getExactTime(frame) : clock.observe(frame);
+      const hint = hintExtractor === undefined ? getExactTime(frame) : hintExtractor.observe(frame);
       if (hint !== undefined) times.addHint(frame.index, hint);
     },
     onProblem: () => {},
   });
   for (const segment of location.segments) {
-    for await (const _ of scan.read(segment, location))
+    for await (const _ of scan.readSegment(segment, location))
       if (lastEntry !== undefined) progress?.({ segment, item: { type: 'entry', frame: lastEntry } });
     if (lastEntry !== undefined) times.addFileEnd(lastEntry.index, (await stat(segment.path)).mtimeMs);
   }

@@ -18,13 +18,14 @@ export async function* readForeignLog(
 }
 
 /**
- * Reads a foreign log in batches, because awaiting each item takes longer than reading it. `onStartKnown` receives
- * the reader once it knows whether an earlier state precedes the log. Throws if `signal` aborts.
+ * Reads a foreign log in batches, because awaiting each item takes longer than reading it. Throws if `signal` aborts.
  *
- * In an append-only log, a new leader overwrites entries by appending others with the same indexes. Committed entries
- * are never overwritten, so a log that records its commit index (a format that records its cluster id does both) is
- * read in one pass. Any other append-only log is first scanned for overwritten entries, unless `marksOverwritten` is
- * false.
+ * In an append-only log, a new leader overwrites entries by appending others with the same indexes. Overwritten
+ * entries are marked, unless `marksOverwritten` is false. If the log records its commit index, one pass is enough,
+ * because committed entries are never overwritten. Otherwise a first pass finds them.
+ *
+ * In both cases, `onInitialStateChecked` is called once the reader knows whether the log starts from a non-empty
+ * state.
  */
 export async function* readForeignBatches(
   location: LogLocation,
@@ -33,8 +34,9 @@ export async function* readForeignBatches(
 ): AsyncGenerator<readonly SegmentItem[], void> {
   const [{ format }] = location.segments;
   const needsOverwriteCheck = marksOverwritten && format?.isAppendOnly === true;
+  // The formats that record their cluster id also record their commit index.
   if (needsOverwriteCheck && format.recordsClusterId) yield* readInOnePass(location, onStartKnown, signal);
-  else yield* readWithPrescan(location, { needsOverwriteCheck, onStartKnown: onStartKnown, signal });
+  else yield* readWithPrescan(location, { needsOverwriteCheck, onInitialStateChecked: onStartKnown, signal });
 }
 
 async function* readInOnePass(
@@ -48,17 +50,17 @@ async function* readInOnePass(
     onEntry: (frame) => buffer.add({ segment, item: { type: 'entry', frame } }),
     onProblem: (problem) => buffer.add({ segment, item: { type: 'problem', problem } }),
   });
-  let hasNotified = false;
+  let hasCalledBack = false;
   for (segment of location.segments) {
-    for await (const _ of scan.read(segment, location)) {
+    for await (const _ of scan.readSegment(segment, location)) {
       signal?.throwIfAborted();
-      if (scan.reader.isStartKnown !== true) continue;
-      if (!hasNotified) onStartKnown(scan.reader);
-      hasNotified = true;
+      if (scan.reader.isInitialStateKnown !== true) continue;
+      if (!hasCalledBack) onStartKnown(scan.reader);
+      hasCalledBack = true;
       yield buffer.takeCommitted(scan.reader.committedThrough);
     }
   }
-  if (!hasNotified) onStartKnown(scan.reader);
+  if (!hasCalledBack) onStartKnown(scan.reader);
   yield buffer.takeAll();
 }
 
@@ -66,11 +68,11 @@ async function* readWithPrescan(
   location: LogLocation,
   {
     needsOverwriteCheck,
-    onStartKnown,
+    onInitialStateChecked,
     signal,
   }: Pick<ForeignReadOptions, 'signal'> & {
     readonly needsOverwriteCheck: boolean;
-    readonly onStartKnown: (reader: ForeignReader) => void;
+    readonly onInitialStateChecked: (reader: ForeignReader) => void;
   },
 ): AsyncGenerator<readonly SegmentItem[], void> {
   const overwrites = new OverwriteTracker();
@@ -79,7 +81,7 @@ async function* readWithPrescan(
     const onEntry = ({ index }: LogEntry) => overwrites.observe(entriesSeen++, index);
     const prescan = new ForeignScan(location, { onEntry: onEntry, onProblem: () => {} });
     await prescan.readAll(location, signal);
-    onStartKnown(prescan.reader);
+    onInitialStateChecked(prescan.reader);
   }
   let items: LogItem[] = [];
   let entryNumber = 0;
@@ -91,7 +93,7 @@ async function* readWithPrescan(
     onProblem: (problem) => items.push({ type: 'problem', problem }),
   });
   for (const segment of location.segments) {
-    for await (const _ of scan.read(segment, location)) {
+    for await (const _ of scan.readSegment(segment, location)) {
       signal?.throwIfAborted();
       yield items.map((item) => ({ segment, item }));
       items = [];
@@ -129,11 +131,11 @@ class UncommittedBuffer {
 
   /** Marks the entries from `index` on as overwritten: Raft rewrites an index only after truncating the log there. */
   #markOverwrittenFrom(index: bigint): void {
-    for (let at = this.#items.length - 1; at >= 0; at--) {
-      const buffered = this.#items[at];
-      if (buffered?.item.type !== 'entry' || buffered.item.isOverwritten === true) continue;
-      if (buffered.item.frame.index < index) return;
-      this.#items[at] = { ...buffered, item: { ...buffered.item, isOverwritten: true } };
+    for (let position = this.#items.length - 1; position >= 0; position--) {
+      const bufferedItem = this.#items[position];
+      if (bufferedItem?.item.type !== 'entry' || bufferedItem.item.isOverwritten === true) continue;
+      if (bufferedItem.item.frame.index < index) return;
+      this.#items[position] = { ...bufferedItem, item: { ...bufferedItem.item, isOverwritten: true } };
     }
   }
 }

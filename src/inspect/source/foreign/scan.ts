@@ -1,9 +1,9 @@
 import { dirname, join } from 'node:path';
 import type { Problem } from '../../../logfmt/damage.ts';
-import type { ForeignFile, ForeignReader, ForeignVisitor } from '../../systems/log-format.ts';
+import type { ForeignFile, ForeignLogVisitor, ForeignReader } from '../../systems/log-format.ts';
 import type { LogLocation, SegmentFile } from '../locate.ts';
 import { LogFile } from '../log-file.ts';
-import { runFileReader } from './server-files.ts';
+import { runFileParser } from './server-files.ts';
 
 /** The maximum number of times that a file's tail is read again because of concurrent writes. */
 const REREADS_MAX = 10;
@@ -14,33 +14,38 @@ const REREADS_MAX = 10;
  */
 export class ForeignScan {
   readonly reader: ForeignReader;
-  readonly #visitor: ForeignVisitor;
+  readonly #visitor: ForeignLogVisitor;
   readonly #isAppendOnly: boolean;
   #fileBytes = 0;
-  #tailProblem: Problem | undefined;
+  #deferredTailProblem: Problem | undefined;
 
   /** Throws if `location` is not a foreign log. */
-  constructor({ segments: [first] }: LogLocation, visitor: ForeignVisitor) {
+  constructor({ segments: [first] }: LogLocation, visitor: ForeignLogVisitor) {
     this.#visitor = visitor;
     if (first.format === undefined) throw new Error(`${first.path} has no format`);
     this.#isAppendOnly = first.format.isAppendOnly;
-    const onProblem = (found: Problem) => this.#handleProblem(found);
+    const onProblem = (problem: Problem) => this.#handleProblem(problem);
     this.reader = first.format.createReader({ ...visitor, onProblem: onProblem });
   }
 
   /** Reads one file. Yields after each chunk, so that the caller can process what the visitor received. */
-  async *read(segment: SegmentFile, { segments, end }: LogLocation): AsyncGenerator<void, void> {
-    const isLast = end === 'last' && segment === segments.at(-1);
+  async *readSegment(segment: SegmentFile, { segments, end }: LogLocation): AsyncGenerator<void, void> {
+    const isLastSegment = end === 'last' && segment === segments.at(-1);
     // Some formats list their segments in a separate file, the catalog, which must be read first.
     const { catalog } = this.reader;
-    if (catalog !== undefined) await runFileReader(join(dirname(segment.path), catalog.name), catalog.read);
+    if (catalog !== undefined) await runFileParser(join(dirname(segment.path), catalog.name), catalog.read);
     await using file = await LogFile.open(segment.path);
     for (let rereads = 0; ; rereads++) {
-      const before = await file.readSizeAndMtime();
-      this.#fileBytes = before.bytes;
-      yield* this.#readOnce(file, { name: segment.name, fileBytes: before.bytes, isLast });
-      const after = await file.readSizeAndMtime();
-      const isUnchanged = after.bytes === before.bytes && after.modifiedMs === before.modifiedMs;
+      const statsBefore = await file.readSizeAndMtime();
+      this.#fileBytes = statsBefore.bytes;
+      yield* this.#readOnce(file, {
+        name: segment.name,
+        fileBytes: statsBefore.bytes,
+        isLast: isLastSegment,
+      });
+      const statsAfter = await file.readSizeAndMtime();
+      const isUnchanged =
+        statsAfter.bytes === statsBefore.bytes && statsAfter.modifiedAtMs === statsBefore.modifiedAtMs;
       const tailProblem = this.#takeTailProblem();
       if (tailProblem?.fatal === true && !isUnchanged && rereads < REREADS_MAX) continue;
       if (tailProblem === undefined) return;
@@ -53,7 +58,7 @@ export class ForeignScan {
   /** Reads all files of a log. Throws if `signal` aborts. */
   async readAll(location: LogLocation, signal?: AbortSignal): Promise<void> {
     for (const segment of location.segments)
-      for await (const _ of this.read(segment, location)) signal?.throwIfAborted();
+      for await (const _ of this.readSegment(segment, location)) signal?.throwIfAborted();
   }
 
   async *#readOnce(file: LogFile, fileInfo: ForeignFile): AsyncGenerator<void, void> {
@@ -68,14 +73,14 @@ export class ForeignScan {
   }
 
   #takeTailProblem(): Problem | undefined {
-    const problem = this.#tailProblem;
-    this.#tailProblem = undefined;
+    const problem = this.#deferredTailProblem;
+    this.#deferredTailProblem = undefined;
     return problem;
   }
 
   #handleProblem(problem: Problem): void {
     const isAtEnd = problem.offset + problem.length >= this.#fileBytes;
     if (!this.#isAppendOnly || !isAtEnd) this.#visitor.onProblem(problem);
-    else this.#tailProblem = problem;
+    else this.#deferredTailProblem = problem;
   }
 }

@@ -9,11 +9,11 @@ import { createUnreadableLogError } from '../read-error.ts';
 
 /**
  * Gives the parser of a foreign log (etcd, Consul, Nomad, Vault) read access to the server's other files, by paths
- * relative to `directory`. Errors: `not-permitted`, `disk-failed`; `too-large` for a file over `bytesMax`.
+ * relative to `directory`. Errors: `not-permitted`, `disk-failed`; `too-large` for a file over `fileBytesMax`.
  */
 export function createServerFiles(
   directory: string,
-  bytesMax: number = Number.POSITIVE_INFINITY,
+  fileBytesMax: number = Number.POSITIVE_INFINITY,
 ): ServerFiles {
   return {
     directory,
@@ -25,11 +25,11 @@ export function createServerFiles(
         throw createUnreadableLogError(fullPath, error);
       });
     },
-    read: async (path, createSteps) =>
-      await runFileReader(join(directory, path), (fileBytes) => {
-        if (fileBytes > bytesMax)
-          throw new RaftError('too-large', `${path} has more than ${bytesMax} bytes.`);
-        return createSteps(fileBytes);
+    read: async (path, createParser) =>
+      await runFileParser(join(directory, path), (fileBytes) => {
+        if (fileBytes > fileBytesMax)
+          throw new RaftError('too-large', `${path} has more than ${fileBytesMax} bytes.`);
+        return createParser(fileBytes);
       }),
   };
 }
@@ -38,9 +38,9 @@ export function createServerFiles(
  * Runs a parser against a file and returns its result. The parser is a generator that yields the byte ranges that it
  * needs. Returns undefined if the file does not exist. Errors: `not-permitted`, `disk-failed`.
  */
-export async function runFileReader<T>(
+export async function runFileParser<T>(
   path: string,
-  createSteps: (fileBytes: number) => ReadSteps<T>,
+  createParser: (fileBytes: number) => ReadSteps<T>,
 ): Promise<T | undefined> {
   const file = await LogFile.open(path).catch((error: unknown) => {
     if (error instanceof RaftError && error.code === 'no-such-file') return undefined;
@@ -48,9 +48,9 @@ export async function runFileReader<T>(
   });
   if (file === undefined) return undefined;
   try {
-    const steps = createSteps((await file.readSizeAndMtime()).bytes);
-    let step = steps.next();
-    while (step.done !== true) step = steps.next(await file.read(step.value.position, step.value.length));
+    const parser = createParser((await file.readSizeAndMtime()).bytes);
+    let step = parser.next();
+    while (step.done !== true) step = parser.next(await file.read(step.value.position, step.value.length));
     return step.value;
   } finally {
     await file[Symbol.asyncDispose]();

@@ -2,7 +2,7 @@ import { readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { ETCD_SNAPSHOT_BYTES_MAX, PROBLEMS_KEPT_MAX } from '../../../lib/limits.ts';
 import type { Position } from '../../../logfmt/frame.ts';
-import type { IndexOptions } from '../../browse/log-indexer.ts';
+import type { IndexerOptions } from '../../browse/log-indexer.ts';
 import type { LogReplay, ReplayRequest } from '../../replay/log-replay.ts';
 import type { ForeignDetails, ForeignMember, WritesExtractor } from '../../systems/foreign-entry.ts';
 import {
@@ -13,8 +13,8 @@ import {
 } from '../../systems/log-format.ts';
 import type { LogLocation, SegmentFile } from '../locate.ts';
 import { readBytes, type SegmentItem } from '../log-file.ts';
-import type { LogSource, LogWriter, SpaceReport, VerifySummary } from '../log-source.ts';
-import type { FollowEvent, Follower } from '../native-follower.ts';
+import type { DiskUsageReport, LogOrigin, LogSource, VerifyOutcome } from '../log-source.ts';
+import type { LogTailer, TailEvent } from '../native-follower.ts';
 import { type LogProgress, type OnProgress, readFileSize, readLogSize } from '../progress.ts';
 import { isUnfinishedTail, type ReadOptions } from '../read-log.ts';
 import {
@@ -25,7 +25,7 @@ import {
   type VerifyReport,
 } from '../verify.ts';
 import { ForeignChangeReplay } from './change-replay.ts';
-import { measureLogAndState } from './disk-usage.ts';
+import { measureLogAndDatabase } from './disk-usage.ts';
 import { ForeignIndexer } from './indexer.ts';
 import type { LogTimes } from './log-times.ts';
 import { readForeignLog } from './read.ts';
@@ -33,7 +33,7 @@ import { readLogTimes } from './read-times.ts';
 import { ForeignScan } from './scan.ts';
 import { createServerFiles } from './server-files.ts';
 import { openStateReplay } from './state-replay.ts';
-import { ForeignTail, type TailItem } from './tail.ts';
+import { ForeignTailReader, type TailItem } from './tail.ts';
 
 /** The `LogSource` for a foreign log: one written by etcd, Consul, Nomad or Vault. */
 export class ForeignSource implements LogSource {
@@ -49,7 +49,7 @@ export class ForeignSource implements LogSource {
     return this.#format.system;
   }
 
-  async identifyWriter(): Promise<LogWriter> {
+  async identifyOrigin(): Promise<LogOrigin> {
     const { library, isSharedByPrograms } = this.#format;
     return { library, program: isSharedByPrograms ? await this.#detectProgram() : undefined };
   }
@@ -58,43 +58,46 @@ export class ForeignSource implements LogSource {
     return readForeignLog(this.#location, undefined, options);
   }
 
-  async createWriteDecoder(): Promise<WritesExtractor> {
+  async createWritesExtractor(): Promise<WritesExtractor> {
     return this.#format.createWritesExtractor(await this.#readSnapshotMembers());
   }
 
-  measureSpace(onProgress?: OnProgress): Promise<SpaceReport | undefined> {
-    return measureLogAndState(this.#location, onProgress);
+  measureDiskUsage(onProgress?: OnProgress): Promise<DiskUsageReport | undefined> {
+    return measureLogAndDatabase(this.#location, onProgress);
   }
 
-  async *verify(options?: VerifyOptions): AsyncGenerator<VerifyReport, VerifySummary> {
+  async *verify(options?: VerifyOptions): AsyncGenerator<VerifyReport, VerifyOutcome> {
     const reports = verifyForeignLog(this.#location, options);
     let step = await reports.next();
     for (; step.done !== true; step = await reports.next()) yield step.value;
     // A format without a `layout` keeps its entire log in one file.
-    const isComplete = this.#format.layout === undefined || this.#location.kind === 'directory';
-    const log = { ...step.value, isComplete, readMembers: () => this.#readMembers() };
+    const hasAllFiles = this.#format.layout === undefined || this.#location.kind === 'directory';
+    const checkedLog = { ...step.value, isComplete: hasAllFiles, readMembers: () => this.#readMembers() };
     const directory = dirname(this.#location.segments[0].path);
-    const { states, failure, advice, restorable } = await this.#format.diagnoseStartup(
-      log,
-      createServerFiles(directory),
-    );
-    const ok = log.ok && failure === undefined && [...states.values()].every((state) => state.ok);
+    const {
+      stateReports: stateFileReports,
+      failure,
+      advice,
+      restorable,
+    } = await this.#format.diagnoseStartup(checkedLog, createServerFiles(directory));
+    const ok =
+      checkedLog.ok && failure === undefined && [...stateFileReports.values()].every((state) => state.ok);
     return {
       ok,
-      summary: { system: this.system, facts: log.facts },
-      states: [...states].map(([path, state]) => ({ file: join(directory, path), ...state })),
+      summary: { system: this.system, facts: checkedLog.facts },
+      states: [...stateFileReports].map(([path, state]) => ({ file: join(directory, path), ...state })),
       failure,
       advice,
       restorable,
     };
   }
 
-  createIndexer(options?: IndexOptions): ForeignIndexer {
+  createIndexer(options?: IndexerOptions): ForeignIndexer {
     return new ForeignIndexer(this.#location, options);
   }
 
-  createFollower(): ForeignFollower {
-    return new ForeignFollower(this.#location);
+  createTailer(): ForeignTailer {
+    return new ForeignTailer(this.#location);
   }
 
   async replay(request: ReplayRequest): Promise<LogReplay> {
@@ -121,7 +124,7 @@ export class ForeignSource implements LogSource {
   async #detectProgram(): Promise<string | undefined> {
     const scan = new ForeignScan(this.#location, { onEntry: () => {}, onProblem: () => {} });
     for (const segment of this.#location.segments) {
-      for await (const _ of scan.read(segment, this.#location)) {
+      for await (const _ of scan.readSegment(segment, this.#location)) {
         const program = findFact(scan.reader.facts, 'program');
         if (program !== undefined) return program;
       }
@@ -130,13 +133,14 @@ export class ForeignSource implements LogSource {
   }
 
   /**
-   * Scans the last file and returns the reader. Returns undefined if the format does not record the cluster id there.
+   * Scans the last file for the cluster id and the commit index, and returns the reader that holds them. Returns
+   * undefined if the format does not record them.
    */
   async #scanLastSegment(): Promise<ForeignReader | undefined> {
     const lastSegment = this.#location.segments.at(-1);
     if (!this.#format.recordsClusterId || lastSegment === undefined) return undefined;
     const scan = new ForeignScan(this.#location, { onEntry: () => {}, onProblem: () => {} });
-    for await (const _ of scan.read(lastSegment, this.#location));
+    for await (const _ of scan.readSegment(lastSegment, this.#location));
     return scan.reader;
   }
 
@@ -167,20 +171,20 @@ export class ForeignSource implements LogSource {
   }
 }
 
-/** Follows a foreign log as it grows. */
-class ForeignFollower implements Follower {
-  readonly #tail: ForeignTail;
+/** Reads what is appended to a foreign log, like `tail -f`. */
+class ForeignTailer implements LogTailer {
+  readonly #tailReader: ForeignTailReader;
   /** Damage that the previous poll found at the tail. It may be a write in progress. */
   #suspectedDamage: TailItem | undefined;
 
   constructor(location: LogLocation) {
-    this.#tail = new ForeignTail(location);
+    this.#tailReader = new ForeignTailReader(location);
   }
 
-  async *poll(): AsyncGenerator<FollowEvent, void> {
+  async *poll(): AsyncGenerator<TailEvent, void> {
     // If the files are unchanged since the previous poll, the suspected damage is not a write in progress.
     let confirmedDamage = this.#suspectedDamage;
-    for await (const items of this.#tail.poll()) {
+    for await (const items of this.#tailReader.poll()) {
       confirmedDamage = undefined;
       this.#suspectedDamage = undefined;
       for (const tailItem of items) {
@@ -201,64 +205,65 @@ export async function* verifyForeignLog(
   { onProgress }: VerifyOptions = {},
 ): AsyncGenerator<VerifyReport, Omit<CheckedLog, 'readMembers' | 'isComplete'>> {
   const totalBytes = await readLogSize(location);
-  let tally = new SegmentTally();
+  let reportBuilder = new SegmentReportBuilder();
   const scan = new ForeignScan(location, {
-    onEntry: (frame) => tally.addEntry(frame),
-    onProblem: (problem) => tally.addProblem(toProblemJson(problem)),
+    onEntry: (frame) => reportBuilder.addEntry(frame),
+    onProblem: (problem) => reportBuilder.addProblem(toProblemJson(problem)),
   });
-  let bytesBefore = 0;
+  let earlierSegmentsBytes = 0;
   let ok = true;
   let first: Position | undefined;
   let last: Position | undefined;
   for (const segment of location.segments) {
-    tally = new SegmentTally();
+    reportBuilder = new SegmentReportBuilder();
     const bytes = await readFileSize(segment.path);
-    for await (const _ of scan.read(segment, location)) onProgress?.(bytesBefore + tally.offset, totalBytes);
-    bytesBefore += bytes;
-    const report = tally.toReport(segment, bytes);
+    for await (const _ of scan.readSegment(segment, location))
+      onProgress?.(earlierSegmentsBytes + reportBuilder.offset, totalBytes);
+    earlierSegmentsBytes += bytes;
+    const report = reportBuilder.toReport(segment, bytes);
     yield report;
     ok &&= report.ok;
-    first ??= tally.first;
-    last = tally.last ?? last;
+    first ??= reportBuilder.first;
+    last = reportBuilder.last ?? last;
   }
   const { facts, committedThrough } = scan.reader;
   return { ok, facts, committedThrough, first, last };
 }
 
 /** Accumulates the verification report of one file. */
-class SegmentTally {
+class SegmentReportBuilder {
   // The offset of the last entry read, for progress reports.
   offset = 0;
-  #entries = 0;
+  #entryCount = 0;
   first: Position | undefined;
   last: Position | undefined;
-  #ok = true;
+  #hasNoFatalProblem = true;
   readonly #problems: VerifyProblem[] = [];
-  #problemsLeftOut = 0;
+  #omittedProblemCount = 0;
 
   addEntry({ offset, index, term }: Position & { readonly offset: number }): void {
     this.offset = offset;
-    this.#entries++;
+    this.#entryCount++;
     this.last = { index, term };
     this.first ??= this.last;
   }
 
   addProblem(problem: VerifyProblem): void {
-    if (problem.fatal) this.#ok = false;
+    if (problem.fatal) this.#hasNoFatalProblem = false;
     if (this.#problems.length < PROBLEMS_KEPT_MAX) this.#problems.push(problem);
-    else this.#problemsLeftOut++;
+    else this.#omittedProblemCount++;
   }
 
   toReport({ path, shownAs = path }: SegmentFile, bytes: number): VerifyReport {
     return {
       file: shownAs,
       bytes,
-      entries: this.#entries,
+      entries: this.#entryCount,
       first: toPositionJson(this.first),
       last: toPositionJson(this.last),
       problems: this.#problems,
-      problemsLeftOut: this.#problemsLeftOut,
-      ok: this.#ok,
+      problemsLeftOut: this.#omittedProblemCount,
+      ok: this.#hasNoFatalProblem,
     };
   }
 }

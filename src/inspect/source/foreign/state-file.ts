@@ -21,14 +21,14 @@ import { BackupChecker } from '../../systems/hashicorp/backup.ts';
 import { SnapshotLoader } from '../../systems/hashicorp/snapshot-loader.ts';
 import { findFact, type StateFormat } from '../../systems/log-format.ts';
 import { readBytes } from '../log-file.ts';
-import type { CheckedState } from '../log-source.ts';
+import type { StateFileCheck } from '../log-source.ts';
 import { type OnProgress, readFileSize } from '../progress.ts';
 import { createUnreadableLogError } from '../read-error.ts';
-import { runFileReader } from './server-files.ts';
+import { runFileParser } from './server-files.ts';
 
 /** The log of hashicorp/raft. It is a bbolt file like the databases, but is not a state file. */
-const LOG_FILE = 'raft.db';
-const LOG_BUCKET = 'logs';
+const HASHICORP_LOG_FILE = 'raft.db';
+const HASHICORP_LOG_BUCKET = 'logs';
 
 /**
  * The names of log files, which may legitimately be empty or only preallocated. Any other file is expected to be a
@@ -46,18 +46,22 @@ export async function checkStateFile(
   path: string,
   quotedPath: string,
   onProgress?: OnProgress,
-): Promise<CheckedState | undefined> {
+): Promise<StateFileCheck | undefined> {
   const head = await readBytes(path, 0, BOLT_HEAD_BYTES).catch(() => new Uint8Array());
   if (isGzip(head)) return await checkBackup(path, quotedPath, onProgress);
   if (!isBoltFile(head)) return (await checkSnapshotFile(path)) ?? (await checkEmptyFile(path, head));
   const bucketNames = await readBucketNames(path);
   const format = STATE_FORMATS.find(({ isState }) => isState(bucketNames));
-  if (format === undefined && !bucketNames.includes(LOG_BUCKET) && basename(path) !== LOG_FILE) {
+  if (
+    format === undefined &&
+    !bucketNames.includes(HASHICORP_LOG_BUCKET) &&
+    basename(path) !== HASHICORP_LOG_FILE
+  ) {
     const problems = ['the list of its buckets is damaged, so it is unknown which program has written it'];
     const advice = ['If it is a backup, use another one.'];
     return { report: { file: path, ok: false, facts: [], problems }, system: 'bbolt', advice };
   }
-  const report = format && (await runFileReader(path, (fileBytes) => format.check(fileBytes)));
+  const report = format && (await runFileParser(path, (fileBytes) => format.check(fileBytes)));
   if (report === undefined || format === undefined) return undefined;
   const { system } = format;
   const siblingFiles = await readdir(dirname(path)).catch(() => []);
@@ -68,7 +72,7 @@ export async function checkStateFile(
 }
 
 /** Checks a snapshot file that a system stores next to its log. Returns undefined for other files. */
-async function checkSnapshotFile(path: string): Promise<CheckedState | undefined> {
+async function checkSnapshotFile(path: string): Promise<StateFileCheck | undefined> {
   const format = FOREIGN_FORMATS.find(({ layout }) => layout?.isSnapshot !== undefined);
   const index = format?.layout?.parseSnapshotIndex(basename(path));
   if (format === undefined || index === undefined) return undefined;
@@ -79,7 +83,7 @@ async function checkSnapshotFile(path: string): Promise<CheckedState | undefined
 }
 
 async function readBucketNames(path: string): Promise<readonly string[]> {
-  return [...((await runFileReader(path, () => readBuckets(() => {})))?.buckets.keys() ?? [])];
+  return [...((await runFileParser(path, () => readBuckets(() => {})))?.buckets.keys() ?? [])];
 }
 
 /** Detects the format of a foreign database or backup. Returns undefined for other files. */
@@ -97,11 +101,12 @@ export async function readStateFileKeys(
   const readKeys = (await detectStateFormat(path))?.readKeys;
   const head = await readBytes(path, 0, BOLT_HEAD_BYTES).catch(() => new Uint8Array());
   if (readKeys === undefined && !isGzip(head)) return undefined;
-  const saved =
+  const savedState =
     readKeys === undefined
       ? await readBackupKeys(path, isRequested)
-      : await runFileReader(path, () => readKeys(isRequested));
-  if (saved !== undefined) return { index: saved.index, term: saved.term, items: saved.replay.listItems() };
+      : await runFileParser(path, () => readKeys(isRequested));
+  if (savedState !== undefined)
+    return { index: savedState.index, term: savedState.term, items: savedState.replay.listItems() };
   throw new RaftError('damaged', `${path} is damaged, or it changes all the time.`, {
     suggestions: [`raft log verify ${quoteShellArg(path)}`],
   });
@@ -111,11 +116,11 @@ export async function readStateFileKeys(
  * Reports a file that is empty or all zeros, such as a backup that was never written or that the file system lost.
  * Returns undefined if the file contains data.
  */
-async function checkEmptyFile(path: string, head: Uint8Array): Promise<CheckedState | undefined> {
+async function checkEmptyFile(path: string, head: Uint8Array): Promise<StateFileCheck | undefined> {
   if (LOG_NAME_PATTERN.test(basename(path)) || head.some((byte) => byte !== 0)) return undefined;
   const stats = await stat(path).catch(() => undefined);
   if (stats?.isFile() !== true) return undefined;
-  const dataEnd = await runFileReader(path, (bytes) =>
+  const dataEnd = await runFileParser(path, (bytes) =>
     findDataEnd(new FileWindow(bytes, SCAN_CHUNK_BYTES), 0),
   );
   if (dataEnd !== 0) return undefined;
@@ -133,14 +138,14 @@ async function checkBackup(
   path: string,
   quotedPath: string,
   onProgress?: OnProgress,
-): Promise<CheckedState | undefined> {
+): Promise<StateFileCheck | undefined> {
   const checker = new BackupChecker();
   const totalBytes = await readFileSize(path);
-  const decompressionProblem = await readCompressed(path, checker, (bytes) =>
+  const decompressionProblem = await decompressIntoChecker(path, checker, (bytes) =>
     onProgress?.(bytes, totalBytes),
   );
-  if (!checker.isBackup) return undefined;
-  const report = checker.report(decompressionProblem);
+  if (!checker.mayBeBackup) return undefined;
+  const report = checker.finish(decompressionProblem);
   const advice = report.ok ? suggestBackupRestore(checker.program, quotedPath) : ['Use another backup.'];
   return { report: { file: path, ...report }, system: checker.program ?? 'hashicorp/raft', advice };
 }
@@ -155,9 +160,9 @@ async function readBackupKeys(
 ): Promise<SavedReplay | undefined> {
   const loader = new SnapshotLoader(isRequested);
   const checker = new BackupChecker((bytes) => loader.feed(bytes));
-  const { ok, facts } = checker.report(await readCompressed(path, checker, () => {}));
+  const { ok, facts } = checker.finish(await decompressIntoChecker(path, checker, () => {}));
   const { replay } = loader;
-  if (!checker.isBackup || !ok || replay === undefined) return undefined;
+  if (!checker.mayBeBackup || !ok || replay === undefined) return undefined;
   const [index, term] = ['index', 'term'].map((name) => BigInt(findFact(facts, name) ?? 0));
   return { replay, index: index ?? 0n, term: term ?? 0n };
 }
@@ -166,20 +171,20 @@ async function readBackupKeys(
  * Decompresses a file and feeds it to `checker`. Returns a description of the damage if decompression fails. Errors:
  * `not-permitted`, `disk-failed`.
  */
-async function readCompressed(
+async function decompressIntoChecker(
   path: string,
   checker: BackupChecker,
-  onBytes: (bytes: number) => void,
+  onBytesRead: (bytes: number) => void,
 ): Promise<string | undefined> {
   const file = createReadStream(path);
-  const contents = createGunzip({ chunkSize: SCAN_CHUNK_BYTES });
-  // Convert read errors, because only decompression errors indicate a damaged backup.
-  file.once('error', (error) => contents.destroy(createUnreadableLogError(path, error)));
+  const gunzip = createGunzip({ chunkSize: SCAN_CHUNK_BYTES });
+  // Wrap read errors, so that they are not mistaken for decompression errors, which mean a damaged backup.
+  file.once('error', (error) => gunzip.destroy(createUnreadableLogError(path, error)));
   try {
-    for await (const chunk of file.pipe(contents)) {
+    for await (const chunk of file.pipe(gunzip)) {
       checker.feed(chunk);
-      onBytes(file.bytesRead);
-      if (!checker.isBackup) return undefined;
+      onBytesRead(file.bytesRead);
+      if (!checker.mayBeBackup) return undefined;
     }
     return undefined;
   } catch (error) {

@@ -19,39 +19,47 @@ import { createServerFiles } from './server-files.ts';
 export async function openStateReplay(
   location: LogLocation,
   format: ForeignFormat,
-  { at: target, isWanted, progress }: StateRequest,
+  { at: target, needsValue, progress }: StateRequest,
 ): Promise<LogReplay<ForeignEffect>> {
   const estimate = target instanceof Date ? await findLastEntryByTime(location, target) : undefined;
   const targetIndex = target instanceof Date ? estimate?.index : target;
-  const { saved, newer } = await findSavedState(location, targetIndex, isWanted);
+  const { saved, skippedIndexes } = await findSavedState(location, targetIndex, needsValue);
   const start = { index: saved?.index ?? 0n, term: saved?.term ?? 0n };
-  const replay = saved?.replay ?? format.createReplay({ isComplete: true, isRequested: isWanted });
-  let hasEarlierState = false;
-  const onStartKnown = (reader: ForeignReader) => {
-    hasEarlierState = reader.hasEarlierState === true;
+  const replay = saved?.replay ?? format.createReplay({ isComplete: true, isRequested: needsValue });
+  let startsFromNonEmptyState = false;
+  const onInitialStateChecked = (reader: ForeignReader) => {
+    startsFromNonEmptyState = reader.startsFromNonEmptyState === true;
   };
   async function* applyEntries(): AsyncGenerator<readonly ReplayedEntry<ForeignEffect>[], void> {
-    let { index } = start;
-    for await (const batch of readForeignBatches(location, onStartKnown)) {
+    let { index: appliedIndex } = start;
+    for await (const batch of readForeignBatches(location, onInitialStateChecked)) {
       for (const segmentItem of batch) {
         progress?.(segmentItem);
         const { item } = segmentItem;
-        if (item.type === 'problem' || item.isOverwritten === true || item.frame.index <= index) continue;
+        if (item.type === 'problem' || item.isOverwritten === true || item.frame.index <= appliedIndex)
+          continue;
         const { frame } = item;
-        if (index === targetIndex) return;
-        const isNext = frame.index === index + 1n;
-        if (index === start.index && (!isNext || (saved === undefined && hasEarlierState)))
-          throw createUnknownStateError(location, newer.filter((each) => each >= frame.index - 1n).at(-1));
-        if (!isNext) throw createLogGapError(location, index);
-        index = frame.index;
+        if (appliedIndex === targetIndex) return;
+        const isContiguous = frame.index === appliedIndex + 1n;
+        // Before the first entry: the log must continue from the saved state, or else start from an empty state.
+        if (
+          appliedIndex === start.index &&
+          (!isContiguous || (saved === undefined && startsFromNonEmptyState))
+        )
+          throw createUnknownStateError(
+            location,
+            skippedIndexes.filter((each) => each >= frame.index - 1n).at(-1),
+          );
+        if (!isContiguous) throw createLogGapError(location, appliedIndex);
+        appliedIndex = frame.index;
         yield [{ segmentItem, frame, effect: replay.apply(frame) }];
       }
     }
   }
   return {
-    start,
+    startPosition: start,
     note: estimate && describeTimeUncertainty(estimate),
-    gaps: { startIndex: start.index, isStartUnknown: false, indexesAfterGaps: [] },
+    gaps: { startIndex: start.index, isInitialStateUnknown: false, indexesAfterGaps: [] },
     batches: applyEntries(),
     listItems: () => replay.listItems(),
     createRecorder: (options) => new ForeignRecorder(format, options),
@@ -74,22 +82,23 @@ function describeTimeUncertainty({
 async function findSavedState(
   { segments: [{ path, format }] }: LogLocation,
   targetIndex: bigint | undefined,
-  isRequested: StateRequest['isWanted'],
-): Promise<{ readonly saved?: SavedReplay; readonly newer: readonly bigint[] }> {
+  isRequested: StateRequest['needsValue'],
+): Promise<{ readonly saved?: SavedReplay; readonly skippedIndexes: readonly bigint[] }> {
   const skippedIndexes: bigint[] = [];
-  for (const state of (await format?.listSavedStates?.(createServerFiles(dirname(path)))) ?? []) {
-    const isNewer = targetIndex !== undefined && state.index !== undefined && state.index > targetIndex;
-    const saved = isNewer ? undefined : await state.read(isRequested);
-    const index = saved?.index ?? state.index;
+  for (const candidate of (await format?.listSavedStates?.(createServerFiles(dirname(path)))) ?? []) {
+    const isAfterTarget =
+      targetIndex !== undefined && candidate.index !== undefined && candidate.index > targetIndex;
+    const saved = isAfterTarget ? undefined : await candidate.read(isRequested);
+    const index = saved?.index ?? candidate.index;
     if (saved !== undefined && (targetIndex === undefined || saved.index <= targetIndex))
-      return { saved, newer: skippedIndexes };
+      return { saved, skippedIndexes: skippedIndexes };
     if (index !== undefined) skippedIndexes.push(index);
   }
-  return { newer: skippedIndexes };
+  return { skippedIndexes: skippedIndexes };
 }
 
-function createLogGapError(location: LogLocation, index: bigint): RaftError {
-  return new RaftError('damaged', `${location.path} cannot be replayed beyond index ${index}.`, {
+function createLogGapError(location: LogLocation, lastAppliedIndex: bigint): RaftError {
+  return new RaftError('damaged', `${location.path} cannot be replayed beyond index ${lastAppliedIndex}.`, {
     suggestions: [`raft log verify ${quoteShellArg(location.path)}`],
   });
 }
@@ -108,7 +117,7 @@ function createUnknownStateError(location: LogLocation, firstKnownIndex: bigint 
 /** Finds the last entry written by `time`. Throws `usage` if the timestamps in the log do not determine it. */
 async function findLastEntryByTime(location: LogLocation, time: Date): Promise<LastEntryEstimate> {
   const { times, lastIndex } = await readLogTimes(location);
-  const estimate = times.findLastEntryBy(time.getTime(), lastIndex);
+  const estimate = times.findLastEntryAt(time.getTime(), lastIndex);
   if (estimate !== undefined) return estimate;
   throw new RaftError(
     'usage',

@@ -12,13 +12,13 @@ export interface TailItem extends SegmentItem {
 }
 
 /** Reads the log of etcd, Consul, Nomad or Vault incrementally while its server writes to it. */
-export class ForeignTail {
+export class ForeignTailReader {
   #location: LogLocation;
   readonly #scan: ForeignScan;
   #pendingItems: LogItem[] = [];
   #currentSegment: SegmentFile;
   /** The path, size and modification time of the last file read, to detect whether it has changed. */
-  #lastFingerprint = '';
+  #lastFileFingerprint = '';
 
   constructor(location: LogLocation) {
     this.#location = location;
@@ -35,27 +35,27 @@ export class ForeignTail {
     // The current file may be gone: servers delete old files, and HashiCorp's raft-wal also deletes the newest one if
     // a new leader overwrites all its entries.
     const { segments } = this.#location;
-    const currentPosition = segments.findIndex(({ name }) => name >= this.#currentSegment.name);
-    const remainingSegments = segments.slice(currentPosition);
+    const currentSegmentNumber = segments.findIndex(({ name }) => name >= this.#currentSegment.name);
+    const remainingSegments = segments.slice(currentSegmentNumber);
     for (const segment of remainingSegments) {
       await using file = await LogFile.open(segment.path);
-      const { bytes, modifiedMs } = await file.readSizeAndMtime();
-      const fingerprint = `${segment.path} ${bytes} ${modifiedMs}`;
-      if (fingerprint === this.#lastFingerprint) continue;
-      for await (const _ of this.#scan.read(segment, this.#location)) {
+      const { bytes, modifiedAtMs } = await file.readSizeAndMtime();
+      const fingerprint = `${segment.path} ${bytes} ${modifiedAtMs}`;
+      if (fingerprint === this.#lastFileFingerprint) continue;
+      for await (const _ of this.#scan.readSegment(segment, this.#location)) {
         yield this.#takeItems(
           segment,
           segment === remainingSegments.at(-1) ? bytes : Number.POSITIVE_INFINITY,
         );
       }
       this.#currentSegment = segment;
-      this.#lastFingerprint = fingerprint;
+      this.#lastFileFingerprint = fingerprint;
     }
   }
 
-  #takeItems(segment: SegmentFile, tailOffset: number): readonly TailItem[] {
+  #takeItems(segment: SegmentFile, logEndOffset: number): readonly TailItem[] {
     const items = this.#pendingItems.map((item) => {
-      const isAtEnd = item.type === 'problem' && item.problem.offset + item.problem.length >= tailOffset;
+      const isAtEnd = item.type === 'problem' && item.problem.offset + item.problem.length >= logEndOffset;
       const isProvisional = isAtEnd && segment.format?.isAppendOnly === true;
       return { segment, item, isProvisional: isProvisional };
     });

@@ -1,5 +1,5 @@
 // Builds the `etcdctl` and `etcdutl` commands that are suggested for replacing or restoring a broken etcd member. A
-// member's "state" is its database, `member/snap/db`.
+// member's database is `member/snap/db`.
 
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { ForeignMember } from '../foreign-entry.ts';
@@ -11,7 +11,7 @@ import {
   type ServerFiles,
   type StateReport,
 } from '../log-format.ts';
-import type { EtcdState } from './replay/database.ts';
+import type { EtcdDatabaseReport } from './replay/database.ts';
 
 /** Matches `member/wal` or `member/snap` at the end of a path. The part before it is the data directory. */
 const MEMBER_SUBDIRECTORY_PATTERN = /(^|\/)member\/(wal|snap)\/?$/;
@@ -22,7 +22,7 @@ const PLACEHOLDER_MEMBER: Required<Pick<ForeignMember, 'name' | 'peerUrls'>> = {
 };
 
 /** The values about a member that go into the suggested commands, quoted for a shell. */
-export interface MemberArguments {
+export interface MemberCommandArgs {
   /** The member ID; undefined without a log, because only the log records it. */
   readonly id: string | undefined;
   readonly name: string;
@@ -32,7 +32,7 @@ export interface MemberArguments {
   readonly hasOtherMembers: boolean;
   readonly dataDirectory: string;
   /** Unused names in the data directory: one to move the member's files aside to, and one to restore into. */
-  readonly oldDirectory: string;
+  readonly moveAsideDirectory: string;
   readonly restoreDirectory: string;
 }
 
@@ -40,38 +40,38 @@ export interface MemberArguments {
  * Collects the command arguments from the log and the database. Without a log, `files` is relative to the directory
  * of the database.
  */
-export async function collectMemberArguments(
+export async function collectMemberCommandArgs(
   log: CheckedLog | undefined,
   files: ServerFiles,
-  state: EtcdState | undefined,
-): Promise<MemberArguments> {
+  database: EtcdDatabaseReport | undefined,
+): Promise<MemberCommandArgs> {
   const id = log && findFact(log.facts, 'member');
-  const databaseMembers = state?.members ?? [];
+  const databaseMembers = database?.members ?? [];
   const logMembers = (await log?.readMembers()) ?? new Map<string, ForeignMember>();
   const members =
     databaseMembers.length > 0
       ? databaseMembers
       : [...logMembers.values()].filter(({ isRemoved }) => isRemoved !== true);
   const onlyMember = members.length === 1 ? members[0] : undefined;
-  const knownSelf =
+  const knownMember =
     id === undefined
       ? onlyMember
       : (databaseMembers.find((member) => member.id === id) ?? logMembers.get(id));
-  const self = { id: '', ...PLACEHOLDER_MEMBER, ...knownSelf };
+  const thisMember = { id: '', ...PLACEHOLDER_MEMBER, ...knownMember };
   const isInDataDirectory = MEMBER_SUBDIRECTORY_PATTERN.test(files.directory);
   const takenNames = isInDataDirectory ? await files.list('../..') : [];
   return {
     id,
-    name: quoteShellArg(self.name),
-    peerUrls: quoteShellArg(self.peerUrls.join(',')),
+    name: quoteShellArg(thisMember.name),
+    peerUrls: quoteShellArg(thisMember.peerUrls.join(',')),
     initialCluster: quoteShellArg(
-      (members.length === 0 ? [self] : members).map(formatInitialClusterEntry).join(','),
+      (members.length === 0 ? [thisMember] : members).map(formatInitialClusterEntry).join(','),
     ),
     hasOtherMembers: members.length !== 1,
     dataDirectory: isInDataDirectory
       ? quoteShellArg(files.directory.replace(MEMBER_SUBDIRECTORY_PATTERN, '') || '.')
       : 'DATA-DIRECTORY',
-    oldDirectory: findUnusedName('member.old', takenNames),
+    moveAsideDirectory: findUnusedName('member.old', takenNames),
     restoreDirectory: findUnusedName('new', takenNames),
   };
 }
@@ -83,14 +83,20 @@ function formatInitialClusterEntry(member: ForeignMember): string {
 
 /** Returns the steps that re-add a member with an empty data directory, so that it copies the data from the others. */
 export function suggestMemberRejoin(
-  { id = 'ID   # see `etcdctl member list`', name, peerUrls, dataDirectory, oldDirectory }: MemberArguments,
-  isRemoved = false,
+  {
+    id = 'ID   # see `etcdctl member list`',
+    name,
+    peerUrls,
+    dataDirectory,
+    moveAsideDirectory,
+  }: MemberCommandArgs,
+  isAlreadyRemoved = false,
 ): readonly string[] {
   return [
-    ...(isRemoved ? [] : [`  etcdctl member remove ${id}`]),
+    ...(isAlreadyRemoved ? [] : [`  etcdctl member remove ${id}`]),
     `  etcdctl member add ${name} --peer-urls=${peerUrls}`,
     'Then here, with etcd stopped:',
-    `  mv ${dataDirectory}/member ${dataDirectory}/${oldDirectory}`,
+    `  mv ${dataDirectory}/member ${dataDirectory}/${moveAsideDirectory}`,
     '  # Start etcd with --initial-cluster-state=existing and the --initial-cluster that `member add` printed.',
   ];
 }
@@ -99,21 +105,31 @@ export function suggestMemberRejoin(
  * Returns the steps that bootstrap a new cluster from the member's database, or from a backup if the database is not
  * intact. The first line is a heading; the commands follow, indented by two spaces.
  */
-export function suggestStateRestore(args: MemberArguments, state: EtcdState | undefined): readonly string[] {
-  const { name, peerUrls, initialCluster, hasOtherMembers, dataDirectory, oldDirectory, restoreDirectory } =
-    args;
-  const isIntact = state?.ok === true;
-  const stateChoiceText = hasOtherMembers
+export function suggestDatabaseRestore(
+  args: MemberCommandArgs,
+  database: EtcdDatabaseReport | undefined,
+): readonly string[] {
+  const {
+    name,
+    peerUrls,
+    initialCluster,
+    hasOtherMembers,
+    dataDirectory,
+    moveAsideDirectory,
+    restoreDirectory,
+  } = args;
+  const isIntact = database?.ok === true;
+  const whichDatabaseText = hasOtherMembers
     ? 'that of the member with the highest consistent index'
     : 'this one is whole';
-  const file = isIntact ? `${dataDirectory}/member/snap/db --skip-hash-check` : 'BACKUP';
+  const restoreSourceArgs = isIntact ? `${dataDirectory}/member/snap/db --skip-hash-check` : 'BACKUP';
   return [
     isIntact
-      ? `restore a state (${stateChoiceText}):`
+      ? `restore a state (${whichDatabaseText}):`
       : `restore the last backup${hasOtherMembers ? ', or member/snap/db of another member with --skip-hash-check' : ''}:`,
-    `  etcdutl snapshot restore ${file} --data-dir ${dataDirectory}/${restoreDirectory} \\`,
+    `  etcdutl snapshot restore ${restoreSourceArgs} --data-dir ${dataDirectory}/${restoreDirectory} \\`,
     `    --name ${name} --initial-advertise-peer-urls ${peerUrls} --initial-cluster ${initialCluster}`,
-    `  mv ${dataDirectory}/member ${dataDirectory}/${oldDirectory} && mv ${dataDirectory}/${restoreDirectory}/member ${dataDirectory}/`,
+    `  mv ${dataDirectory}/member ${dataDirectory}/${moveAsideDirectory} && mv ${dataDirectory}/${restoreDirectory}/member ${dataDirectory}/`,
     `  rmdir ${dataDirectory}/${restoreDirectory}`,
     `  chown -R --reference=${dataDirectory} ${dataDirectory}/member`,
     ...(hasOtherMembers
@@ -127,15 +143,18 @@ export function suggestStateRestore(args: MemberArguments, state: EtcdState | un
  * damaged or has no consistent index (etcd's name for the last applied index).
  */
 export function buildRestorableState(
-  args: MemberArguments,
-  state: EtcdState | undefined,
+  args: MemberCommandArgs,
+  database: EtcdDatabaseReport | undefined,
 ): RestorableState | undefined {
-  if (state?.ok !== true || state.consistentIndex === 0) return undefined;
-  const [, ...commands] = suggestStateRestore(args, state);
-  return { through: BigInt(state.consistentIndex), commands: commands.map((line) => line.slice(2)) };
+  if (database?.ok !== true || database.consistentIndex === 0) return undefined;
+  const [, ...commands] = suggestDatabaseRestore(args, database);
+  return { through: BigInt(database.consistentIndex), commands: commands.map((line) => line.slice(2)) };
 }
 
-/** Returns the steps that restore an intact database file without a trailing hash, or none if it has one. */
+/**
+ * Returns the steps that restore an intact database file that lacks the trailing SHA-256 of a backup. Empty if it has
+ * the hash.
+ */
 export function suggestRestoreWithoutHash(quotedPath: string, { facts }: StateReport): readonly string[] {
   if (findFact(facts, 'hash') !== undefined) return [];
   return [

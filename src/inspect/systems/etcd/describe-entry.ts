@@ -14,7 +14,7 @@ export const ENTRY_CONF_CHANGE = 1;
 const ENTRY_CONF_CHANGE_V2 = 2;
 
 /** The raftpb.ConfChangeType that removes a member. */
-export const REMOVE_MEMBER = 1n;
+export const CONF_CHANGE_REMOVE_MEMBER = 1n;
 
 /** The description of a request, and the keys or the member that it changes. */
 interface RequestSummary {
@@ -38,10 +38,11 @@ export function decodeEtcdPayload(type: number, data: Uint8Array): ForeignPayloa
       describe: () => (changes.length === 0 ? 'leave the joint configuration' : changes.join(', ')),
     });
   }
-  const operation = message === undefined || type !== ENTRY_NORMAL ? undefined : summarizeRequest(message);
-  return operation === undefined
+  const requestSummary =
+    message === undefined || type !== ENTRY_NORMAL ? undefined : summarizeRequest(message);
+  return requestSummary === undefined
     ? createPayload('unknown', { describe: () => pluralize(data.length, 'byte') })
-    : createPayload('command', operation);
+    : createPayload('command', requestSummary);
 }
 
 function createPayload(
@@ -53,7 +54,7 @@ function createPayload(
     shownKind,
     changes,
     ...(member === undefined ? {} : { member }),
-    get words() {
+    get description() {
       return describe();
     },
   };
@@ -64,15 +65,16 @@ export function formatEtcdId(id: bigint): string {
   return id.toString(16);
 }
 
-/** Summarizes a raftpb.ConfChange. Its context field describes the member in JSON. */
+/** Summarizes a raftpb.ConfChange (type = 2, node_id = 3, context = 4). The context describes the member in JSON. */
 function summarizeConfChange(change: ProtoMessage): RequestSummary {
   const id = formatEtcdId(change.getUint64(3));
-  const removalField = change.getUint64(2) === REMOVE_MEMBER ? { isRemoved: true as const } : {};
+  const removalField = change.getUint64(2) === CONF_CHANGE_REMOVE_MEMBER ? { isRemoved: true as const } : {};
   const member: ForeignMember = { id, ...parseMemberAttributes(change.getString(4)), ...removalField };
-  const name = member.name === undefined ? '' : ` (${member.name})`;
-  const address = member.peerUrls === undefined ? '' : ` at ${member.peerUrls.join(', ')}`;
+  const nameSuffix = member.name === undefined ? '' : ` (${member.name})`;
+  const addressSuffix = member.peerUrls === undefined ? '' : ` at ${member.peerUrls.join(', ')}`;
   return {
-    describe: () => `${describeMemberChange(change.getUint64(2), change.getUint64(3))}${name}${address}`,
+    describe: () =>
+      `${describeMemberChange(change.getUint64(2), change.getUint64(3))}${nameSuffix}${addressSuffix}`,
     member,
   };
 }
@@ -155,8 +157,10 @@ const DESCRIBERS_BY_FIELD: Readonly<Record<number, (request: ProtoMessage) => st
 };
 
 function summarizeRequest(message: ProtoMessage): RequestSummary | undefined {
+  // A v2 request has an HTTP method in field 2 and a path in field 3.
   if (/^[A-Z]+$/.test(message.getString(2)) && message.getString(3).startsWith('/'))
     return summarizeV2Request(message);
+  // etcdserverpb.InternalRaftRequest: put = 4, delete_range = 5, txn = 6.
   const put = message.getMessage(4);
   if (put !== undefined) return summarizePut(put);
   const deleteRange = message.getMessage(5);
@@ -175,9 +179,9 @@ function summarizeRequest(message: ProtoMessage): RequestSummary | undefined {
 function summarizePut(put: ProtoMessage): RequestSummary {
   const key = put.getString(1);
   const value = put.getBytes(2);
-  const lease = put.getUint64(3) === 0n ? '' : ` with lease ${formatEtcdId(put.getUint64(3))}`;
+  const leaseSuffix = put.getUint64(3) === 0n ? '' : ` with lease ${formatEtcdId(put.getUint64(3))}`;
   return {
-    describe: () => `put ${quote(key)} = ${formatValue(value)}${lease}`,
+    describe: () => `put ${quote(key)} = ${formatValue(value)}${leaseSuffix}`,
     changes: [
       {
         op: 'put',
@@ -216,8 +220,8 @@ function summarizeDelete(deleteRange: ProtoMessage): RequestSummary {
   const isRange = rangeEnd.length > 0;
   // In etcd, a range end of one zero byte means "to the last key".
   const isUnbounded = rangeEnd.length === 1 && rangeEnd[0] === 0;
-  const covers = (other: string) => {
-    const bytes = encodeUtf8(other);
+  const covers = (candidateKey: string) => {
+    const bytes = encodeUtf8(candidateKey);
     return (
       compareBytes(bytes, deleteRange.getBytes(1)) >= 0 && (isUnbounded || compareBytes(bytes, rangeEnd) < 0)
     );
@@ -226,7 +230,7 @@ function summarizeDelete(deleteRange: ProtoMessage): RequestSummary {
     describe: () => `delete ${describeKeyRange(deleteRange)}`,
     changes: [
       isRange
-        ? { op: 'delete-range', key, value: '', covers }
+        ? { op: 'delete-range', key, value: '', includesKey: covers }
         : { op: 'delete', key, value: '', ...buildGroupField(key) },
     ],
   };
@@ -257,33 +261,33 @@ function describeKeyRange(range: ProtoMessage): string {
  * conditions.
  */
 function summarizeTransaction(txn: ProtoMessage): RequestSummary {
-  const success = txn.getMessages(2).map(summarizeRequestOp);
-  const failure = txn.getMessages(3).map(summarizeRequestOp);
+  const successOps = txn.getMessages(2).map(summarizeRequestOp);
+  const failureOps = txn.getMessages(3).map(summarizeRequestOp);
   const describe = () => {
-    const [firstChange, ...otherChanges] = success.flatMap(({ changes = [] }) => changes);
+    const [firstChange, ...otherChanges] = successOps.flatMap(({ changes = [] }) => changes);
     const conditions = txn
       .getMessages(1)
       .map((compare) => describeCondition(compare, otherChanges.length === 0 ? firstChange?.key : undefined));
     const ifClause = conditions.length === 0 ? '' : `, if ${conditions.join(' and ')}`;
     // Show the failure branch only if it writes. Most clients just read the key again there.
-    const elseClause = failure.some(({ changes = [] }) => changes.length > 0)
-      ? `, else ${describeSteps(failure)}`
+    const elseClause = failureOps.some(({ changes = [] }) => changes.length > 0)
+      ? `, else ${describeOperations(failureOps)}`
       : '';
-    return `${describeSteps(success)}${ifClause}${elseClause}`;
+    return `${describeOperations(successOps)}${ifClause}${elseClause}`;
   };
-  return { describe, changes: [...success, ...failure].flatMap(({ changes = [] }) => changes) };
+  return { describe, changes: [...successOps, ...failureOps].flatMap(({ changes = [] }) => changes) };
 }
 
-function describeSteps(steps: readonly RequestSummary[]): string {
-  return steps.length === 0 ? 'nothing' : steps.map(({ describe }) => describe()).join('; ');
+function describeOperations(operations: readonly RequestSummary[]): string {
+  return operations.length === 0 ? 'nothing' : operations.map(({ describe }) => describe()).join('; ');
 }
 
 /** Summarizes one operation of a transaction (etcdserverpb.RequestOp). */
-function summarizeRequestOp(step: ProtoMessage): RequestSummary {
-  const range = step.getMessage(1);
-  const put = step.getMessage(2);
-  const deleteRange = step.getMessage(3);
-  const txn = step.getMessage(4);
+function summarizeRequestOp(requestOp: ProtoMessage): RequestSummary {
+  const range = requestOp.getMessage(1);
+  const put = requestOp.getMessage(2);
+  const deleteRange = requestOp.getMessage(3);
+  const txn = requestOp.getMessage(4);
   if (range !== undefined) return { describe: () => describeRead(range) };
   if (put !== undefined) return summarizePut(put);
   if (deleteRange !== undefined) return summarizeDelete(deleteRange);
@@ -299,13 +303,13 @@ function describeCondition(compare: ProtoMessage, onlyChangedKey: string | undef
   const target = Number(compare.getUint64(2));
   const key = compare.getString(3);
   const targetName = ['version', 'create revision', 'revision', 'value', 'lease'][target] ?? 'something';
-  const value =
+  const operandText =
     target === 3 ? formatValue(compare.getBytes(7)) : String(compare.getUint64([4, 5, 6, 7, 8][target] ?? 0));
   const determiner = key === onlyChangedKey ? 'its' : 'the';
   // A key that does not exist has revision and version 0.
-  if (operator === '=' && value === '0' && target <= 2)
+  if (operator === '=' && operandText === '0' && target <= 2)
     return `${key === onlyChangedKey ? 'it' : quote(key)} does not exist`;
-  return `${determiner} ${targetName}${key === onlyChangedKey ? '' : ` of ${quote(key)}`} ${operator} ${value}`;
+  return `${determiner} ${targetName}${key === onlyChangedKey ? '' : ` of ${quote(key)}`} ${operator} ${operandText}`;
 }
 
 function describeAlarm(alarm: ProtoMessage): string {

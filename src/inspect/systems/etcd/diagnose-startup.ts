@@ -9,13 +9,13 @@ import type {
 import { findUnusedName } from '../log-format.ts';
 import {
   buildRestorableState,
-  collectMemberArguments,
-  type MemberArguments,
+  collectMemberCommandArgs,
+  type MemberCommandArgs,
+  suggestDatabaseRestore,
   suggestMemberRejoin,
-  suggestStateRestore,
 } from './advice.ts';
 import { ETCD_DATABASE_PATH, readMemberDatabase, readMemberFiles } from './member-files.ts';
-import type { EtcdState } from './replay/database.ts';
+import type { EtcdDatabaseReport } from './replay/database.ts';
 import { findStartupFailure, type StartupFailure } from './startup-failure.ts';
 
 const MISSING_DATABASE_WARNING =
@@ -40,26 +40,27 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
   const failure =
     memberFiles && (findStartupFailure(memberFiles, log) ?? (database && (await findMisplacedFiles(files))));
   if (failure === undefined && log.ok) {
-    if (memberFiles === undefined) return { states: reportsByPath, advice: [] };
+    if (memberFiles === undefined) return { stateReports: reportsByPath, advice: [] };
     return {
-      states: reportsByPath,
+      stateReports: reportsByPath,
       advice: [
         ...(database === undefined ? [MISSING_DATABASE_WARNING] : []),
-        ...(await suggestRecoverStrayFiles(files)),
+        ...(await suggestStrayFileRecovery(files)),
       ],
     };
   }
-  const args = await collectMemberArguments(log, files, database);
-  const advice = {
+  const args = await collectMemberCommandArgs(log, files, database);
+  const remedySteps = {
     replace: suggestMemberReplacement(args, database),
     'add again': ['To bring it back, on one of the others:', ...suggestMemberRejoin(args, true)],
     none: [],
   }[failure?.remedy ?? 'replace'];
   return {
-    states: reportsByPath,
+    stateReports: reportsByPath,
     failure: failure?.text,
-    advice: [...(failure?.notes ?? []), ...advice],
-    // The database of a removed member does not list that member, so do not offer to restore it.
+    advice: [...(failure?.notes ?? []), ...remedySteps],
+    // The remedy `add again` means that the member was removed. Its database no longer lists it, so do not offer to
+    // restore that database.
     restorable: failure?.remedy === 'add again' ? undefined : buildRestorableState(args, database),
   };
 }
@@ -72,17 +73,21 @@ export async function suggestRecoveryWithoutWal(files: ServerFiles): Promise<rea
   return [
     'Do not start etcd: it would begin a new log, and could lose its next writes.',
     'With --initial-cluster-state=new in a running cluster, it would end: "has already been bootstrapped".',
-    ...suggestMemberReplacement(await collectMemberArguments(undefined, files, database), database),
+    ...suggestMemberReplacement(await collectMemberCommandArgs(undefined, files, database), database),
   ];
 }
 
-export async function findRestorableWithoutWal(files: ServerFiles): Promise<RestorableState | undefined> {
+/** Returns the commands that restore the database of a member that has no WAL; undefined if it cannot be restored. */
+export async function findRestorableDatabase(files: ServerFiles): Promise<RestorableState | undefined> {
   const database = await readMemberDatabase(files);
-  return buildRestorableState(await collectMemberArguments(undefined, files, database), database);
+  return buildRestorableState(await collectMemberCommandArgs(undefined, files, database), database);
 }
 
-function suggestMemberReplacement(args: MemberArguments, database: EtcdState | undefined): readonly string[] {
-  const [restoreHeading = '', ...commands] = suggestStateRestore(args, database);
+function suggestMemberReplacement(
+  args: MemberCommandArgs,
+  database: EtcdDatabaseReport | undefined,
+): readonly string[] {
+  const [restoreHeading = '', ...commands] = suggestDatabaseRestore(args, database);
   if (!args.hasOtherMembers) return [`It is the only member, so ${restoreHeading}`, ...commands];
   return [
     'If most of the other members run, they have all data. Replace this one. On one of them:',
@@ -112,7 +117,7 @@ async function findMisplacedFiles(files: ServerFiles): Promise<StartupFailure | 
  * Returns advice if stray `wal` and `snap` directories sit next to `member`. etcd ignored them when it created the
  * member.
  */
-async function suggestRecoverStrayFiles(files: ServerFiles): Promise<readonly string[]> {
+async function suggestStrayFileRecovery(files: ServerFiles): Promise<readonly string[]> {
   const directory = MEMBER_WAL_PATTERN.exec(files.absoluteDirectory)?.[1];
   if (directory === undefined || !(await files.list('../../snap')).includes('db')) return [];
   const quotedPath = quoteShellArg(directory);

@@ -9,15 +9,15 @@ import type { RecordHead } from './wal-record.ts';
 export function decodeWalEntry(
   data: Uint8Array,
   offset: number,
-  { bytes, crc }: Pick<RecordHead, 'bytes' | 'crc'>,
+  { recordBytes, crc }: Pick<RecordHead, 'recordBytes' | 'crc'>,
 ): LogEntry | undefined {
   const reader = new FieldReader(data);
-  let type = 0;
+  let entryType = 0;
   let term = 0n;
   let index = 0n;
   let command = EMPTY_BYTES;
   for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
-    if (field === 1) type = reader.readNumber();
+    if (field === 1) entryType = reader.readNumber();
     else if (field === 2) term = reader.readUint64();
     else if (field === 3) index = reader.readUint64();
     else if (field === 4) command = reader.readBytes();
@@ -25,8 +25,14 @@ export function decodeWalEntry(
   }
   const isEmpty = command.length === 0;
   // The highest raftpb.EntryType is 2 (EntryConfChangeV2).
-  if (!reader.isValid || index === 0n || term === 0n || type > 2 || (isEmpty && type === ENTRY_CONF_CHANGE))
+  if (
+    !reader.isValid ||
+    index === 0n ||
+    term === 0n ||
+    entryType > 2 ||
+    (isEmpty && entryType === ENTRY_CONF_CHANGE)
+  )
     return undefined;
-  const foreign = new ForeignDetails(() => decodeEtcdPayload(type, command), bytes, { crc });
+  const foreign = new ForeignDetails(() => decodeEtcdPayload(entryType, command), recordBytes, { crc });
   return { offset, index, term, command, foreign };
 }

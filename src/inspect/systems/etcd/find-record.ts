@@ -22,7 +22,7 @@ export interface WalRecord {
 export function* readWalRecord(window: FileWindow, offset: number): ReadSteps<WalRecord | undefined> {
   yield* window.load(offset, Math.min(RECORD_HEAD_BYTES, window.fileBytes - offset));
   const head = decodeRecordHead(window.bytes, offset - window.chunkOffset);
-  return head?.hasValidLength === true && (yield* window.load(offset, head.bytes))
+  return head?.hasValidLength === true && (yield* window.load(offset, head.recordBytes))
     ? getBufferedRecord(window, offset)
     : undefined;
 }
@@ -35,46 +35,47 @@ export function getBufferedRecord(window: FileWindow, offset: number): WalRecord
   if (!window.contains(offset, RECORD_HEAD_BYTES) && !window.contains(offset, window.fileBytes - offset))
     return undefined;
   const head = decodeRecordHead(window.bytes, offset - window.chunkOffset);
-  if (head?.hasValidLength !== true || !window.contains(offset, head.bytes)) return undefined;
-  const start = offset - window.chunkOffset + head.dataOffset;
-  return { offset, head, data: window.bytes.subarray(start, start + head.dataBytes) };
+  if (head?.hasValidLength !== true || !window.contains(offset, head.recordBytes)) return undefined;
+  const dataStart = offset - window.chunkOffset + head.dataOffset;
+  return { offset, head, data: window.bytes.subarray(dataStart, dataStart + head.dataBytes) };
 }
 
 export interface RecordSearch {
   readonly fromOffset: number;
   /** The offset at which the file's trailing zeros begin. */
-  readonly dataEnd: number;
+  readonly dataEndOffset: number;
   /** The candidate checksums that the next record's CRC may continue from. */
   readonly previousCrcs: readonly number[];
 }
 
 /**
- * Finds the next record after damage, and the checksum that its CRC continues from, if known. Values can contain
- * arbitrary bytes, so a candidate must chain either from the damaged record or to its own successor. `budget` limits
- * the bytes to checksum.
+ * Finds the next record after damage, and the checksum that its CRC continues from, if known. A stored value can look
+ * like a record, so a candidate counts only if its CRC continues one of `previousCrcs`, if the following record's CRC
+ * continues its own, or if it ends the data. `budget` limits the bytes to checksum.
  */
 export function* findNextRecord(
   window: FileWindow,
-  { fromOffset, dataEnd, previousCrcs }: RecordSearch,
+  { fromOffset, dataEndOffset, previousCrcs }: RecordSearch,
   budget: { bytesLeft: number },
-): ReadSteps<{ readonly offset: number; readonly before: number | undefined } | undefined> {
+): ReadSteps<{ readonly offset: number; readonly previousCrc: number | undefined } | undefined> {
   // Records are aligned to 8 bytes.
-  for (let offset = fromOffset; offset < dataEnd && budget.bytesLeft > 0; offset += 8) {
+  for (let offset = fromOffset; offset < dataEndOffset && budget.bytesLeft > 0; offset += 8) {
     const candidate = yield* readWalRecord(window, offset);
     if (candidate === undefined) continue;
     const { head, data } = candidate;
-    budget.bytesLeft -= (previousCrcs.length + 1) * head.bytes;
+    budget.bytesLeft -= (previousCrcs.length + 1) * head.recordBytes;
     const { crc, type } = head;
     const previousCrc = type === 'crc' ? crc : previousCrcs.find((seed) => crc32c(data, seed) === crc);
-    if (previousCrc !== undefined) return { offset, before: previousCrc };
-    const end = offset + head.bytes;
-    const successor = end < dataEnd ? yield* readWalRecord(window, end) : undefined;
-    budget.bytesLeft -= successor?.head.bytes ?? 0;
+    if (previousCrc !== undefined) return { offset, previousCrc: previousCrc };
+    const candidateEndOffset = offset + head.recordBytes;
+    const successor =
+      candidateEndOffset < dataEndOffset ? yield* readWalRecord(window, candidateEndOffset) : undefined;
+    budget.bytesLeft -= successor?.head.recordBytes ?? 0;
     const isConfirmed =
       successor === undefined
-        ? end >= dataEnd
+        ? candidateEndOffset >= dataEndOffset
         : successor.head.crc === (successor.head.type === 'crc' ? crc : crc32c(successor.data, crc));
-    if (isConfirmed) return { offset, before: undefined };
+    if (isConfirmed) return { offset, previousCrc: undefined };
   }
   return undefined;
 }

@@ -1,23 +1,23 @@
-// Tells the log inspector how to read etcd's write-ahead log (`ETCD`) and its database (`ETCD_STATE`).
+// Tells the log inspector how to read etcd's write-ahead log and its database.
 
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { ForeignFormat, QuorumLossRecovery, StateFormat } from '../log-format.ts';
 import { suggestOtherBackup, suggestRestoreWithoutHash } from './advice.ts';
 import {
   diagnoseEtcdStartup,
-  findRestorableWithoutWal,
+  findRestorableDatabase,
   suggestRecoveryWithoutWal,
 } from './diagnose-startup.ts';
 import { decodeWalEntry } from './entry.ts';
 import { formatKubernetesValue } from './kubernetes/describe-object.ts';
 import { checkEtcdDatabase } from './replay/database.ts';
-import { EtcdEffects } from './replay/effects.ts';
+import { EtcdEffectReplay } from './replay/effects.ts';
 import { readSavedKeys } from './replay/saved-keys.ts';
 import { createEtcdWritesExtractor } from './replay/writes.ts';
 import { EtcdClock } from './request-id.ts';
 import { maskEtcdSecrets } from './secrets.ts';
 import { decodeSnapshotMembers, decodeSnapshotPosition } from './snap-file.ts';
-import { readEtcdSpace } from './space.ts';
+import { readEtcdDiskUsage } from './space.ts';
 import { WalReader } from './wal-reader.ts';
 import { decodeRecordHead, isWalFile } from './wal-record.ts';
 
@@ -27,25 +27,25 @@ const WAL_NAME_PATTERN = /^[0-9a-f]{16}-([0-9a-f]{16})\.wal$/;
 /** Matches `TERM-INDEX.snap`, a snapshot of the state after the entry at INDEX. */
 const SNAP_NAME_PATTERN = /^[0-9a-f]{16}-([0-9a-f]{16})\.snap$/;
 
-export const ETCD_STATE: StateFormat = {
+export const ETCD_DATABASE_FORMAT: StateFormat = {
   system: 'etcd',
   isState: (buckets) => buckets.includes('key') && buckets.includes('meta'),
   check: checkEtcdDatabase,
-  readSpace: readEtcdSpace,
+  readSpace: readEtcdDiskUsage,
   readKeys: readSavedKeys,
   suggestRepair: suggestOtherBackup,
   suggestUsage: suggestRestoreWithoutHash,
   withoutLog: {
     file: 'member/snap/db',
     suggestRecovery: suggestRecoveryWithoutWal,
-    findRestorable: findRestorableWithoutWal,
+    findRestorable: findRestorableDatabase,
   },
 };
 
 /** Matches the path of a WAL file inside a data directory. The part before the match is the data directory. */
 const WAL_PATH_PATTERN = /(?:^|\/)member\/wal\/[^/]+$/;
 
-const FORCE_NEW_CLUSTER: QuorumLossRecovery = {
+const FORCE_NEW_CLUSTER_RECOVERY: QuorumLossRecovery = {
   discardsUncommitted: true,
   suggestCommand: (walPath) => {
     const directory = WAL_PATH_PATTERN.test(walPath)
@@ -55,7 +55,7 @@ const FORCE_NEW_CLUSTER: QuorumLossRecovery = {
   },
 };
 
-export const ETCD: ForeignFormat = {
+export const ETCD_LOG_FORMAT: ForeignFormat = {
   system: 'etcd',
   library: 'etcd',
   isSharedByPrograms: false,
@@ -73,7 +73,7 @@ export const ETCD: ForeignFormat = {
   recordsClusterId: true,
   hasOwnFirstConfiguration: false,
   createReader: (visitor) => new WalReader(visitor),
-  measureRecord: (bytes) => decodeRecordHead(bytes, 0)?.bytes ?? 0,
+  measureRecord: (bytes) => decodeRecordHead(bytes, 0)?.recordBytes ?? 0,
   decodeEntry: (bytes, offset) => {
     const head = decodeRecordHead(bytes, 0);
     if (head?.type !== 'entry') return undefined;
@@ -81,13 +81,13 @@ export const ETCD: ForeignFormat = {
   },
   maskSecrets: maskEtcdSecrets,
   createWritesExtractor: createEtcdWritesExtractor,
-  createReplay: EtcdEffects.create,
-  state: { path: '../snap/db', format: ETCD_STATE },
+  createReplay: EtcdEffectReplay.create,
+  state: { path: '../snap/db', format: ETCD_DATABASE_FORMAT },
   listSavedStates: (files) => [
     { read: (isRequested) => files.read('../snap/db', () => readSavedKeys(isRequested)) },
   ],
   formatValue: formatKubernetesValue,
-  quorumLossRecovery: FORCE_NEW_CLUSTER,
+  quorumLossRecovery: FORCE_NEW_CLUSTER_RECOVERY,
   diagnoseStartup: diagnoseEtcdStartup,
 };
 

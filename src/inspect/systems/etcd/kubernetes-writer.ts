@@ -1,5 +1,5 @@
 // Finds out which client last wrote a Kubernetes object. Kubernetes records its writers, called managers, in
-// `metadata.managedFields`. The numbers compared with `readTag()` are protobuf field numbers.
+// `metadata.managedFields`. Despite its name, `readTag()` returns a protobuf field number.
 
 import { areBytesEqual, decodeUtf8, encodeUtf8, startsWith, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
@@ -38,10 +38,10 @@ const MANAGED_FIELDS_PATTERN =
 function findJsonWriter(value: Uint8Array): string | undefined {
   const text = Buffer.from(value.buffer, value.byteOffset, value.length).toString('latin1');
   let manager: string | undefined;
-  let lastTime = '';
+  let latestIsoTime = '';
   for (const [, name, time = ''] of text.matchAll(MANAGED_FIELDS_PATTERN)) {
-    if (time < lastTime) continue;
-    lastTime = time;
+    if (time < latestIsoTime) continue;
+    latestIsoTime = time;
     manager = name;
   }
   return manager;
@@ -55,17 +55,17 @@ function findProtobufWriter(object: FieldReader, typeMeta: FieldReader): string 
   if (object.readTag() !== 1) return undefined;
   const metadata = object.readMessage();
   let manager: Uint8Array | undefined;
-  let lastTimeSeconds = -1;
+  let latestTimeSeconds = -1;
   // meta/v1.ObjectMeta: namespace = 3, managedFields = 17.
   for (let field = metadata.readTag(); field !== 0; field = metadata.readTag()) {
     if (field === 3) {
       if (areBytesEqual(metadata.readBytes(), NODE_LEASE_NAMESPACE) && isLease(typeMeta))
         return readLeaseHolder(object);
     } else if (field === 17) {
-      const write = readManagedFieldsEntry(metadata.readMessage());
-      if (write.time < lastTimeSeconds) continue;
-      lastTimeSeconds = write.time;
-      manager = write.manager;
+      const managedFieldsEntry = readManagedFieldsEntry(metadata.readMessage());
+      if (managedFieldsEntry.timeSeconds < latestTimeSeconds) continue;
+      latestTimeSeconds = managedFieldsEntry.timeSeconds;
+      manager = managedFieldsEntry.manager;
     } else metadata.skip();
   }
   return manager && toNonEmptyText(manager);
@@ -94,7 +94,7 @@ function toNonEmptyText(bytes: Uint8Array): string | undefined {
 /** Reads a meta/v1.ManagedFieldsEntry: manager = 1, time = 4 (with seconds = 1). */
 function readManagedFieldsEntry(entry: FieldReader): {
   readonly manager: Uint8Array | undefined;
-  readonly time: number;
+  readonly timeSeconds: number;
 } {
   let manager: Uint8Array | undefined;
   let timeSeconds = 0;
@@ -105,5 +105,5 @@ function readManagedFieldsEntry(entry: FieldReader): {
       if (timestamp.readTag() === 1) timeSeconds = timestamp.readNumber();
     } else entry.skip();
   }
-  return { manager, time: timeSeconds };
+  return { manager, timeSeconds: timeSeconds };
 }

@@ -2,7 +2,7 @@
 
 import type { ReadSteps } from '../../../logfmt/window.ts';
 import type { ServerFiles } from '../log-format.ts';
-import { checkEtcdDatabase, type EtcdState } from './replay/database.ts';
+import { checkEtcdDatabase, type EtcdDatabaseReport } from './replay/database.ts';
 import { decodeSnapshotPosition } from './snap-file.ts';
 import { findLastEntryIndex, StartupWalReader, type StopPoint } from './startup-reader.ts';
 
@@ -20,7 +20,7 @@ const REREADS_MAX = 5;
 /** What etcd would find in a member's files at startup. */
 export interface MemberFiles {
   /** The database `member/snap/db`; undefined if it is missing or empty. */
-  readonly database: EtcdState | undefined;
+  readonly database: EtcdDatabaseReport | undefined;
   /** Where etcd would stop reading the WAL. */
   readonly stopPoint: StopPoint | undefined;
   /** The two WAL files on either side of a gap in the sequence numbers. */
@@ -31,44 +31,46 @@ export interface MemberFiles {
    * Whether a database sent by the leader (`INDEX.snap.db`) exists for that snapshot. It replaces the member's own
    * database.
    */
-  readonly hasLeaderSnapshot: boolean;
+  readonly hasDatabaseFromLeader: boolean;
   /** Whether the WAL has a metadata record, which identifies the member. */
   readonly hasMetadata: boolean;
   /** Whether a WAL file exists that, judging by its name, contains the first entry after the snapshot. */
-  readonly hasStartFile: boolean;
+  readonly hasWalAfterSnapshot: boolean;
   /** The index of the last entry; undefined if entries are missing after the snapshot. */
   readonly lastIndex: number | undefined;
   readonly commitIndex: number;
   /** The index of the entry that removes this member; 0 if there is none. */
-  readonly removalIndex: number;
+  readonly selfRemovalIndex: number;
 }
 
 export async function readMemberFiles(files: ServerFiles): Promise<MemberFiles> {
   const snapshotNames = await files.list(SNAP_DIRECTORY);
-  // Read the database before the WAL. etcd writes each entry to the WAL first, so the database cannot appear to be
-  // ahead.
+  // Read the database before the WAL. etcd writes each entry to the WAL first, so in this order a running member's
+  // database never appears to be ahead of its WAL.
   const database = await readMemberDatabase(files);
   const walNames = (await files.list('.')).filter((name) => WAL_NAME_PATTERN.test(name)).sort();
   const wal = await readWalUntilStable(files, walNames);
   const snapshotIndex = await findNewestSnapshotIndex(files, snapshotNames, wal);
-  const startFile = walNames.findLast((name) => parseFirstIndex(name) <= snapshotIndex);
+  const firstNeededWalName = walNames.findLast((name) => parseFirstIndex(name) <= snapshotIndex);
   return {
     database,
     stopPoint: wal.stopPoint,
     sequenceGap: findSequenceGap(walNames),
     snapshotIndex,
-    hasLeaderSnapshot: snapshotNames.includes(`${snapshotIndex.toString(16).padStart(16, '0')}.snap.db`),
+    hasDatabaseFromLeader: snapshotNames.includes(`${snapshotIndex.toString(16).padStart(16, '0')}.snap.db`),
     hasMetadata: wal.hasMetadata,
-    hasStartFile: startFile !== undefined,
+    hasWalAfterSnapshot: firstNeededWalName !== undefined,
     lastIndex:
-      startFile === undefined ? undefined : findLastEntryIndex(wal.entryRuns, snapshotIndex, startFile),
+      firstNeededWalName === undefined
+        ? undefined
+        : findLastEntryIndex(wal.entryRuns, snapshotIndex, firstNeededWalName),
     commitIndex: wal.commitIndex,
-    removalIndex: wal.removalIndex,
+    selfRemovalIndex: wal.removalIndex,
   };
 }
 
 /** Reads the member's database. Returns undefined if it is missing or empty, in which case etcd creates a new one. */
-export async function readMemberDatabase(files: ServerFiles): Promise<EtcdState | undefined> {
+export async function readMemberDatabase(files: ServerFiles): Promise<EtcdDatabaseReport | undefined> {
   return await files.read(ETCD_DATABASE_PATH, function* (fileBytes) {
     return fileBytes === 0 ? undefined : yield* checkEtcdDatabase(fileBytes);
   });
@@ -78,18 +80,21 @@ export async function readMemberDatabase(files: ServerFiles): Promise<EtcdState 
  * Reads the WAL until there is no error or the error stays at the same offset. An error that moves means that etcd is
  * writing.
  */
-async function readWalUntilStable(files: ServerFiles, names: readonly string[]): Promise<StartupWalReader> {
-  let previous: StartupWalReader | undefined;
+async function readWalUntilStable(
+  files: ServerFiles,
+  walNames: readonly string[],
+): Promise<StartupWalReader> {
+  let previousRead: StartupWalReader | undefined;
   for (let rereads = 0; ; rereads++) {
     const wal = new StartupWalReader();
-    for (const name of names) {
-      const isLast = name === names.at(-1);
+    for (const name of walNames) {
+      const isLast = name === walNames.at(-1);
       await files.read(name, (fileBytes): ReadSteps<void> => wal.read({ name, fileBytes, isLast }));
     }
     const isStable =
-      wal.stopPoint?.error === undefined || wal.stopPoint.offset === previous?.stopPoint?.offset;
+      wal.stopPoint?.error === undefined || wal.stopPoint.offset === previousRead?.stopPoint?.offset;
     if (isStable || rereads === REREADS_MAX) return wal;
-    previous = wal;
+    previousRead = wal;
   }
 }
 
@@ -99,11 +104,11 @@ async function readWalUntilStable(files: ServerFiles, names: readonly string[]):
  */
 async function findNewestSnapshotIndex(
   files: ServerFiles,
-  names: readonly string[],
+  snapshotNames: readonly string[],
   { snapshots, commitIndex }: StartupWalReader,
 ): Promise<number> {
   const committedSnapshots = snapshots.filter(({ index }) => index <= commitIndex);
-  for (const name of names
+  for (const name of snapshotNames
     .filter((name) => name.endsWith('.snap'))
     .toSorted()
     .reverse()) {
@@ -120,10 +125,10 @@ function parseFirstIndex(name: string): number {
   return Number(`0x${WAL_NAME_PATTERN.exec(name)?.[2]}`);
 }
 
-function findSequenceGap(names: readonly string[]): readonly [string, string] | undefined {
+function findSequenceGap(walNames: readonly string[]): readonly [string, string] | undefined {
   const parseSequence = (name: string) => Number(`0x${WAL_NAME_PATTERN.exec(name)?.[1]}`);
-  for (const [i, name] of names.entries()) {
-    const previous = names[i - 1];
+  for (const [i, name] of walNames.entries()) {
+    const previous = walNames[i - 1];
     if (previous !== undefined && parseSequence(name) !== parseSequence(previous) + 1)
       return [previous, name];
   }

@@ -5,8 +5,8 @@
 import type { ForeignMember, LogEntry } from '../foreign-entry.ts';
 import type { TimeHint } from '../foreign-replay.ts';
 import { formatEtcdId } from './describe-entry.ts';
-import { findKubernetesWriteTime } from './kubernetes/describe-object.ts';
-import { decodeEtcdRequest, decodeLegacyRequestId, type EtcdRequest, type RequestHeader } from './request.ts';
+import { findKubernetesWriteTimeMs } from './kubernetes/describe-object.ts';
+import { decodeEtcdRequest, decodeNonV3RequestId, type EtcdRequest, type RequestHeader } from './request.ts';
 
 const COUNTER_BITS = 8;
 
@@ -16,12 +16,12 @@ const TIMESTAMP_WRAP_MS = 2 ** 40;
 /** A lower bound for the time that a member needs to restart and accept a request. */
 const RESTART_GAP_MS_MIN = 500;
 
-/** How many low bits of the receiving member's ID form the start of a request ID (pkg/idutil). */
+/** How many low bits of the receiving member's ID form the high bits of a request ID (pkg/idutil). */
 const MEMBER_ID_BITS = 16;
 
 /** Infers approximate times for etcd entries, which have no timestamps, from request IDs and Kubernetes objects. */
 export class EtcdClock {
-  readonly #startMsByMember = new Map<bigint, number>();
+  readonly #lastIdTimeMsByMember = new Map<bigint, number>();
 
   /** Returns an estimate of when the entry was written, if the entry allows one. Call it in log order. */
   observe({ command }: Pick<LogEntry, 'command'>): TimeHint | undefined {
@@ -30,29 +30,30 @@ export class EtcdClock {
 
   /** Like `observe`, for an already decoded entry. `request` is undefined if the command is not a v3 request. */
   inferTime(request: EtcdRequest | undefined, command: Uint8Array): TimeHint | undefined {
-    if (request === undefined) return this.#detectProcessStart(decodeLegacyRequestId(command));
-    return findObjectTimeHint(request.operation) ?? this.#detectProcessStart(request.header.id);
+    if (request === undefined) return this.#detectProcessStart(decodeNonV3RequestId(command));
+    return findKubernetesTimeHint(request.operation) ?? this.#detectProcessStart(request.header.id);
   }
 
   /**
-   * Returns the process start time in a request ID, as a lower bound, if this is the first request of that process.
-   * Only that request is close to the time in its ID.
+   * Returns the time in a request ID as a lower bound, if this is the first request seen from that process. The ID
+   * holds the process start time, so it is too far off for later requests.
    */
   #detectProcessStart(id: bigint): TimeHint | undefined {
     if (id === 0n) return undefined;
-    const startMs = TIMESTAMP_WRAP_MS + Number(BigInt.asUintN(48, id) >> BigInt(COUNTER_BITS));
+    const idTimeMs = TIMESTAMP_WRAP_MS + Number(BigInt.asUintN(48, id) >> BigInt(COUNTER_BITS));
     const memberIdSuffix = id >> 48n;
     // Counter overflow advances the time by one millisecond per 256 requests, so allow a small difference.
-    const isSameProcess = startMs - (this.#startMsByMember.get(memberIdSuffix) ?? 0) < RESTART_GAP_MS_MIN;
-    this.#startMsByMember.set(memberIdSuffix, startMs);
-    return isSameProcess ? undefined : { timeMs: startMs, precision: 'after' };
+    const isSameProcess =
+      idTimeMs - (this.#lastIdTimeMsByMember.get(memberIdSuffix) ?? 0) < RESTART_GAP_MS_MIN;
+    this.#lastIdTimeMsByMember.set(memberIdSuffix, idTimeMs);
+    return isSameProcess ? undefined : { timeMs: idTimeMs, precision: 'after' };
   }
 }
 
 /** Returns the write time recorded in the Kubernetes object that an operation puts, if there is one. */
-function findObjectTimeHint(operation: EtcdRequest['operation']): TimeHint | undefined {
-  const [step] = operation.type === 'transaction' ? operation.success : [operation];
-  const timeMs = step?.type === 'put' ? findKubernetesWriteTime(step.value) : undefined;
+function findKubernetesTimeHint(operation: EtcdRequest['operation']): TimeHint | undefined {
+  const [firstOperation] = operation.type === 'transaction' ? operation.success : [operation];
+  const timeMs = firstOperation?.type === 'put' ? findKubernetesWriteTimeMs(firstOperation.value) : undefined;
   return timeMs === undefined ? undefined : { timeMs, precision: 'about' };
 }
 

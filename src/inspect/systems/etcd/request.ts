@@ -23,7 +23,7 @@ export interface Put {
   /** The ID of the lease to attach; 0n for none. */
   readonly lease: bigint;
   /** etcd's `prev_kv`: the response contains the previous value. */
-  readonly readsPrevious: boolean;
+  readonly returnsPreviousValue: boolean;
   /** etcd's `ignore_value`: the key keeps its current value. Likewise, `keepsLease` is `ignore_lease`. */
   readonly keepsValue: boolean;
   readonly keepsLease: boolean;
@@ -31,7 +31,7 @@ export interface Put {
 
 export interface DeleteRange extends KeyRange {
   readonly type: 'delete';
-  readonly readsPrevious: boolean;
+  readonly returnsPreviousValue: boolean;
 }
 
 export interface Range extends KeyRange {
@@ -100,7 +100,7 @@ export function decodeEtcdRequest(bytes: Uint8Array): EtcdRequest | undefined {
  * Returns the request ID of a membership change or a v2 API request, or 0n if there is none. A member publishes its
  * name with a v2 request when it starts.
  */
-export function decodeLegacyRequestId(bytes: Uint8Array): bigint {
+export function decodeNonV3RequestId(bytes: Uint8Array): bigint {
   const reader = new FieldReader(bytes);
   return reader.readTag() === 1 && reader.isVarint ? reader.readUint64() : 0n;
 }
@@ -134,7 +134,7 @@ function decodeHeader(bytes: Uint8Array): RequestHeader {
 
 function decodePut(bytes: Uint8Array): Put {
   const reader = new FieldReader(bytes);
-  let [key, value, lease] = [NO_KEY, EMPTY_BYTES, 0n];
+  let [key, value, lease] = [EMPTY_KEY, EMPTY_BYTES, 0n];
   let [readsPrevious, keepsValue, keepsLease] = [false, false, false];
   for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
     if (field === 1) key = toBinaryKey(reader.readBytes());
@@ -145,24 +145,24 @@ function decodePut(bytes: Uint8Array): Put {
     else if (field === 6) keepsLease = reader.readNumber() !== 0;
     else reader.skip();
   }
-  return { type: 'put', key, value, lease, readsPrevious, keepsValue, keepsLease };
+  return { type: 'put', key, value, lease, returnsPreviousValue: readsPrevious, keepsValue, keepsLease };
 }
 
 function decodeDeleteRange(bytes: Uint8Array): DeleteRange {
   const reader = new FieldReader(bytes);
-  let [key, end, readsPrevious] = [NO_KEY, NO_KEY, false];
+  let [key, end, readsPrevious] = [EMPTY_KEY, EMPTY_KEY, false];
   for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
     if (field === 1) key = toBinaryKey(reader.readBytes());
     else if (field === 2) end = toBinaryKey(reader.readBytes());
     else if (field === 3) readsPrevious = reader.readNumber() !== 0;
     else reader.skip();
   }
-  return { type: 'delete', key, end, readsPrevious };
+  return { type: 'delete', key, end, returnsPreviousValue: readsPrevious };
 }
 
 function decodeRange(bytes: Uint8Array): Range {
   const reader = new FieldReader(bytes);
-  let [key, end, revision] = [NO_KEY, NO_KEY, 0n];
+  let [key, end, revision] = [EMPTY_KEY, EMPTY_KEY, 0n];
   for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
     if (field === 1) key = toBinaryKey(reader.readBytes());
     else if (field === 2) end = toBinaryKey(reader.readBytes());
@@ -202,48 +202,51 @@ const COMPARE_TARGETS = ['version', 'createRevision', 'modRevision', 'value', 'l
 /** The field number of the operand for each of `COMPARE_TARGETS`. */
 const COMPARE_VALUE_FIELDS = [4, 5, 6, 7, 8] as const;
 
-/** Decodes an etcdserverpb.Compare. An operand in the field of a different target counts as 0 or empty. */
+/**
+ * Decodes an etcdserverpb.Compare. If the operand is in a field that does not match the target, it counts as 0 or
+ * empty.
+ */
 function decodeCompare(bytes: Uint8Array): Compare {
   const reader = new FieldReader(bytes);
   // Avoid array destructuring: it is slower, and this runs for nearly every entry.
   let operatorCode = 0;
   let targetCode = 0;
-  let key = NO_KEY;
-  let end = NO_KEY;
+  let key = EMPTY_KEY;
+  let end = EMPTY_KEY;
   let integerValue = 0n;
-  let value: Uint8Array = EMPTY_BYTES;
-  let valueField = 0;
+  let bytesValue: Uint8Array = EMPTY_BYTES;
+  let operandField = 0;
   for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
     if (field === 1) operatorCode = reader.readNumber();
     else if (field === 2) targetCode = reader.readNumber();
     else if (field === 3) key = toBinaryKey(reader.readBytes());
     else if (field === 64) end = toBinaryKey(reader.readBytes());
     else {
-      valueField = field;
+      operandField = field;
       if (reader.isVarint) integerValue = BigInt.asIntN(64, reader.readUint64());
-      else value = reader.readBytes();
+      else bytesValue = reader.readBytes();
     }
   }
-  if (valueField !== COMPARE_VALUE_FIELDS[targetCode]) {
+  if (operandField !== COMPARE_VALUE_FIELDS[targetCode]) {
     integerValue = 0n;
-    value = EMPTY_BYTES;
+    bytesValue = EMPTY_BYTES;
   }
   const operator = COMPARE_OPERATORS[operatorCode] ?? '=';
   const targetName = COMPARE_TARGETS[targetCode] ?? 'version';
   return targetName === 'value'
-    ? { key, end, operator: operator, target: targetName, value }
+    ? { key, end, operator: operator, target: targetName, value: bytesValue }
     : { key, end, operator: operator, target: targetName, value: integerValue };
 }
 
 /** The empty key. As the `end` of a range, it selects a single key. */
-export const NO_KEY = '' as BinaryKey;
+export const EMPTY_KEY = '' as BinaryKey;
 
 /** The `end` of a range without an upper bound. */
 export const OPEN_END = '\0' as BinaryKey;
 
-export function isKeyInRange(key: BinaryKey, { key: first, end }: KeyRange): boolean {
-  if (end === NO_KEY) return key === first;
-  return key >= first && (end === OPEN_END || key < end);
+export function isKeyInRange(key: BinaryKey, { key: start, end }: KeyRange): boolean {
+  if (end === EMPTY_KEY) return key === start;
+  return key >= start && (end === OPEN_END || key < end);
 }
 
 export function toBinaryKey(bytes: Uint8Array): BinaryKey {

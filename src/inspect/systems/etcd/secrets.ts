@@ -8,17 +8,17 @@ import { findKubernetesKind } from './kubernetes/describe-object.ts';
 export function maskEtcdSecrets<Entry extends EntryContent>(entry: Entry): Entry {
   // Only client requests can contain secrets.
   if (entry.foreign?.payload.shownKind !== 'command') return entry;
-  const maskedCommand = replaceProtoFields(entry.command, maskRequest);
+  const maskedCommand = replaceProtoFields(entry.command, maskRequestField);
   return createMaskedEntry(entry, maskedCommand, () => decodeEtcdPayload(ENTRY_NORMAL, maskedCommand));
 }
 
 /** Masks one field of an etcdserverpb.InternalRaftRequest. Field 4 is a put, and field 6 a transaction. */
-function maskRequest(field: number, request: Uint8Array): Uint8Array {
+function maskRequestField(field: number, request: Uint8Array): Uint8Array {
   switch (field) {
     case 4:
-      return maskValue(request, { keyField: 1, valueField: 2 });
+      return maskSecretValue(request, { keyField: 1, valueField: 2 });
     case 6:
-      return replaceProtoFields(request, maskTransaction);
+      return replaceProtoFields(request, maskTransactionField);
     // A login: name = 1, password = 2, token = 3.
     case 1012:
     // A password change: name = 1, password = 2, password hash = 3.
@@ -35,17 +35,17 @@ function maskRequest(field: number, request: Uint8Array): Uint8Array {
 }
 
 /** Masks one field of an etcdserverpb.TxnRequest: compare = 1, success = 2, failure = 3. */
-function maskTransaction(field: number, step: Uint8Array): Uint8Array {
-  if (field === 1) return maskValue(step, { keyField: 3, valueField: 7 });
+function maskTransactionField(field: number, step: Uint8Array): Uint8Array {
+  if (field === 1) return maskSecretValue(step, { keyField: 3, valueField: 7 });
   // etcdserverpb.RequestOp: put = 2, transaction = 4.
   return replaceProtoFields(step, (opField, request) => {
-    if (opField === 2) return maskValue(request, { keyField: 1, valueField: 2 });
-    return opField === 4 ? replaceProtoFields(request, maskTransaction) : request;
+    if (opField === 2) return maskSecretValue(request, { keyField: 1, valueField: 2 });
+    return opField === 4 ? replaceProtoFields(request, maskTransactionField) : request;
   });
 }
 
 /** Masks the value in a put or a comparison if it is a Kubernetes Secret. */
-function maskValue(
+function maskSecretValue(
   request: Uint8Array,
   fieldNumbers: { readonly keyField: number; readonly valueField: number },
 ): Uint8Array {

@@ -31,9 +31,9 @@ export function decodeSnapshotPosition(
   bytes: Uint8Array,
 ): { readonly index: number; readonly term: number } | undefined {
   // snappb.Snapshot: crc = 1, data = 2. raftpb.Snapshot: metadata = 2, which has index = 2 and term = 3.
-  const file = ProtoMessage.decode(bytes);
-  const data = file?.getBytes(2) ?? EMPTY_BYTES;
-  if (data.length === 0 || Number(file?.getUint64(1)) !== crc32c(data)) return undefined;
+  const envelope = ProtoMessage.decode(bytes);
+  const data = envelope?.getBytes(2) ?? EMPTY_BYTES;
+  if (data.length === 0 || Number(envelope?.getUint64(1)) !== crc32c(data)) return undefined;
   const metadata = ProtoMessage.decode(data)?.getMessage(2);
   if (metadata === undefined) return undefined;
   return { index: Number(metadata.getUint64(2)), term: Number(metadata.getUint64(3)) };

@@ -2,7 +2,7 @@ import type { BoltItem } from '../../../logfmt/containers/bbolt-pages.ts';
 import { readPageUsage } from '../../../logfmt/containers/bbolt-usage.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
-import type { StateSpace } from '../log-format.ts';
+import type { DatabaseDiskUsage } from '../log-format.ts';
 import { decodeUint64BE, isTombstone } from './replay/revisions.ts';
 import { type BinaryKey, toBinaryKey } from './request.ts';
 
@@ -10,21 +10,21 @@ import { type BinaryKey, toBinaryKey } from './request.ts';
  * Breaks down the space used by an etcd database or a backup. Returns undefined if both meta pages of the bbolt file
  * are damaged.
  */
-export function* readEtcdSpace(fileBytes: number): ReadSteps<StateSpace | undefined> {
-  const counter = new KeySpaceCounter();
-  const usage = yield* readPageUsage(fileBytes, (bucket, items) => {
+export function* readEtcdDiskUsage(fileBytes: number): ReadSteps<DatabaseDiskUsage | undefined> {
+  const counter = new KeyBytesCounter();
+  const pageUsage = yield* readPageUsage(fileBytes, (bucket, items) => {
     if (bucket === 'key') for (const item of items) counter.addRecord(item);
   });
-  if (usage === undefined) return undefined;
+  if (pageUsage === undefined) return undefined;
   const { currentBytes, oldBytes, lastRevision } = counter;
   return {
-    isExact: usage.isExact,
+    isExact: pageUsage.isExact,
     parts: [
       { name: 'currentKeys', bytes: currentBytes },
       { name: 'oldRevisions', bytes: oldBytes, freedBy: `etcdctl compact ${lastRevision}` },
-      { name: 'pageOverhead', bytes: Math.max(0, usage.usedBytes - currentBytes - oldBytes) },
-      { name: 'freePages', bytes: usage.freeBytes, freedBy: 'etcdctl defrag' },
-      { name: 'unusedEnd', bytes: usage.preallocatedBytes },
+      { name: 'pageOverhead', bytes: Math.max(0, pageUsage.usedBytes - currentBytes - oldBytes) },
+      { name: 'freePages', bytes: pageUsage.freeBytes, freedBy: 'etcdctl defrag' },
+      { name: 'unusedEnd', bytes: pageUsage.preallocatedBytes },
     ],
   };
 }
@@ -32,7 +32,7 @@ export function* readEtcdSpace(fileBytes: number): ReadSteps<StateSpace | undefi
 /**
  * Sums the sizes of current and old records in the `key` bucket, which has one record per change, in revision order.
  */
-class KeySpaceCounter {
+class KeyBytesCounter {
   currentBytes = 0;
   /** The size of tombstones and superseded records. */
   oldBytes = 0;
@@ -41,6 +41,7 @@ class KeySpaceCounter {
 
   addRecord({ key: recordKey, value }: BoltItem): void {
     const record = new FieldReader(value);
+    // Field 1 of mvccpb.KeyValue is the client's key.
     if (record.readTag() !== 1) return;
     const key = toBinaryKey(record.readBytes());
     const bytes = recordKey.length + value.length;

@@ -1,7 +1,7 @@
 import type { CheckedLog } from '../log-format.ts';
 import type { MemberFiles } from './member-files.ts';
 
-/** The reason why an etcd member would not start or would lose data. */
+/** The reason why an etcd member would not start, would lose data, or would start despite damage. */
 export interface StartupFailure {
   readonly text: string;
   /** Additional lines with caveats that affect what to do. */
@@ -15,47 +15,47 @@ export interface StartupFailure {
 
 /**
  * Predicts why etcd would fail on a member's files. The checks run in the order in which etcd would hit them. Returns
- * undefined if etcd would start with all its data.
+ * undefined if etcd would start and nothing is damaged.
  */
 export function findStartupFailure(memberFiles: MemberFiles, log: CheckedLog): StartupFailure | undefined {
-  const { database, stopPoint, sequenceGap, snapshotIndex, lastIndex, commitIndex, removalIndex } =
+  const { database, stopPoint, sequenceGap, snapshotIndex, lastIndex, commitIndex, selfRemovalIndex } =
     memberFiles;
   const appliedIndex = database?.consistentIndex ?? 0;
   if (database?.isReadable === false) return { text: 'Do not start etcd: its state is damaged.' };
   if (sequenceGap !== undefined)
-    return createStartupRefusal(
+    return createWontStartFailure(
       `log files between ${sequenceGap.join(' and ')} are missing`,
       stopPoint?.error ?? 'file not found',
     );
-  if (stopPoint?.error !== undefined) return createStartupRefusal('its log is damaged', stopPoint.error);
+  if (stopPoint?.error !== undefined) return createWontStartFailure('its log is damaged', stopPoint.error);
   if (lastIndex === undefined)
-    return createStartupRefusal(
+    return createWontStartFailure(
       `its log lacks entries after ${snapshotIndex}`,
-      memberFiles.hasStartFile ? 'wal: slice bounds out of range' : 'wal: file not found',
+      memberFiles.hasWalAfterSnapshot ? 'wal: slice bounds out of range' : 'wal: file not found',
     );
   if (!memberFiles.hasMetadata)
-    return createStartupRefusal('its log has no valid beginning', 'cannot use none as id');
-  if (snapshotIndex > appliedIndex && !memberFiles.hasLeaderSnapshot) {
+    return createWontStartFailure('its log has no valid beginning', 'cannot use none as id');
+  if (snapshotIndex > appliedIndex && !memberFiles.hasDatabaseFromLeader) {
     const error = 'failed to recover v3 backend from snapshot';
     if (database === undefined)
       return {
-        ...createStartupRefusal('member/snap/db is missing or empty', error),
+        ...createWontStartFailure('member/snap/db is missing or empty', error),
         notes: ['If this is only a copy of the log, copy that file too.'],
       };
-    return createStartupRefusal(
+    return createWontStartFailure(
       `its state ends with entry ${appliedIndex}, before the snapshot ${snapshotIndex}`,
       error,
     );
   }
   if (commitIndex > lastIndex)
-    return createStartupRefusal(
+    return createWontStartFailure(
       `its log ends with entry ${lastIndex}, but entries up to ${commitIndex} are committed`,
       `state.commit ${commitIndex} is out of range`,
     );
-  if (removalIndex > 0)
+  if (selfRemovalIndex > 0)
     return {
-      ...createStartupRefusal(
-        `entry ${removalIndex} removes it from its cluster`,
+      ...createWontStartFailure(
+        `entry ${selfRemovalIndex} removes it from its cluster`,
         'the member has been permanently removed from the cluster',
       ),
       remedy: 'add again',
@@ -77,7 +77,7 @@ export function findStartupFailure(memberFiles: MemberFiles, log: CheckedLog): S
 }
 
 /** Creates a failure that gives the reason and quotes the error that etcd would print. */
-function createStartupRefusal(reason: string, etcdError: string): StartupFailure {
+function createWontStartFailure(reason: string, etcdError: string): StartupFailure {
   return { text: `etcd would not start, because ${reason}: "${etcdError}"` };
 }
 
@@ -88,20 +88,20 @@ function createStartupRefusal(reason: string, etcdError: string): StartupFailure
 function findSilentTruncation(
   { stopPoint, database }: MemberFiles,
   lastIndex: number,
-  { ok, last, committedThrough }: CheckedLog,
+  { ok: isLogIntact, last: lastReadableEntry, committedThrough }: CheckedLog,
 ): StartupFailure | undefined {
-  if (ok || stopPoint?.hasTrailingData !== true) return undefined;
+  if (isLogIntact || stopPoint?.hasTrailingData !== true) return undefined;
   // A sole member commits only what is already on its disk, so a commit index beyond the damage proves a loss. In a
-  // larger cluster, one torn write can carry both an entry and its commit index.
-  const wasOnDisk = database?.members.length === 1 && committedThrough > lastIndex;
-  const lastReadableIndex = Number(last?.index ?? 0n);
+  // larger cluster, an entry and the commit index that covers it can be in the same torn write.
+  const isLossCertain = database?.members.length === 1 && committedThrough > lastIndex;
+  const lastReadableIndex = Number(lastReadableEntry?.index ?? 0n);
   const deletedEntriesText =
     lastReadableIndex > lastIndex + 1
       ? `entries ${lastIndex + 1} to ${lastReadableIndex}`
       : `entry ${lastIndex + 1}`;
   return {
     text: `When etcd starts, it deletes ${deletedEntriesText} from its log${lastReadableIndex > lastIndex ? '' : ', and all after it'}.`,
-    notes: wasOnDisk
+    notes: isLossCertain
       ? ['They were committed, so its disk has lost data: do not start it.']
       : [
           'Did the machine lose power? Then this was its last write, which it had not confirmed to anybody: start etcd.',
@@ -111,10 +111,13 @@ function findSilentTruncation(
 }
 
 /** Detects damage that etcd would not notice at startup. */
-function findUnnoticedDamage({ database }: MemberFiles, { ok }: CheckedLog): StartupFailure | undefined {
+function findUnnoticedDamage(
+  { database }: MemberFiles,
+  { ok: isLogIntact }: CheckedLog,
+): StartupFailure | undefined {
   if (database?.ok === false)
     return { text: 'etcd would start, but the end of its state is missing, and maybe values with it.' };
-  if (ok) return undefined;
+  if (isLogIntact) return undefined;
   return {
     text: 'etcd would start: it does not need what is damaged. But something has changed its log, so check the disk.',
     remedy: 'none',

@@ -5,13 +5,13 @@ import { crc32c } from '../../../logfmt/crc.ts';
 import { findDataEnd } from '../../../logfmt/resync.ts';
 import { FileWindow, type ReadSteps } from '../../../logfmt/window.ts';
 import type { ForeignFile } from '../log-format.ts';
-import { ENTRY_CONF_CHANGE, REMOVE_MEMBER } from './describe-entry.ts';
+import { CONF_CHANGE_REMOVE_MEMBER, ENTRY_CONF_CHANGE } from './describe-entry.ts';
 import { isTornRecord } from './find-record.ts';
 
 /** The size of the field that starts a record: 7 bytes for the length, then one that encodes the padding. */
 const LENGTH_FIELD_BYTES = 8;
 
-/** The types of WAL records. */
+/** The types of WAL records. A state record holds the hard state and the commit index. */
 const METADATA_RECORD = 1;
 const ENTRY_RECORD = 2;
 const STATE_RECORD = 3;
@@ -65,10 +65,11 @@ export class StartupWalReader {
     const window = new FileWindow(fileBytes, SCAN_CHUNK_BYTES);
     let offset = 0;
     while (this.stopPoint === undefined) {
-      const record = yield* this.#decode(window, offset, isLast);
+      const record = yield* this.#readRecord(window, offset, isLast);
       if (record === 'end' && !isLast) return;
       const error = typeof record === 'string' ? record : this.#acceptRecord(record, name);
       if (typeof record !== 'string' && error === undefined) offset = record.endOffset;
+      // etcd truncates the last file here and starts. Any other error makes it exit.
       else if (isLast && (error === 'end' || error === 'unexpected EOF'))
         this.stopPoint = {
           file: name,
@@ -79,18 +80,15 @@ export class StartupWalReader {
     }
   }
 
-  /**
-   * Returns the next record, `end`, or the error of etcd's decoder. etcd repairs an `unexpected EOF` in the last
-   * file.
-   */
-  *#decode(window: FileWindow, offset: number, isLast: boolean): ReadSteps<DecodedRecord | string> {
+  /** Returns the record at `offset`, `end` if the file has no more records, or the error message of etcd's decoder. */
+  *#readRecord(window: FileWindow, offset: number, isLast: boolean): ReadSteps<DecodedRecord | string> {
     if (offset === window.fileBytes) return 'end';
     if (!(yield* window.load(offset, LENGTH_FIELD_BYTES))) return 'unexpected EOF';
-    const low = getUint32(window.bytes, offset - window.chunkOffset);
-    const high = getUint32(window.bytes, offset - window.chunkOffset + 4);
-    if (low === 0 && high === 0) return 'end';
-    const length = (high & 0xff_ffff) * 2 ** 32 + low;
-    const padding = high >= 2 ** 31 ? (high >>> 24) & 7 : 0;
+    const lowWord = getUint32(window.bytes, offset - window.chunkOffset);
+    const highWord = getUint32(window.bytes, offset - window.chunkOffset + 4);
+    if (lowWord === 0 && highWord === 0) return 'end';
+    const length = (highWord & 0xff_ffff) * 2 ** 32 + lowWord;
+    const padding = highWord >= 2 ** 31 ? (highWord >>> 24) & 7 : 0;
     const endOffset = offset + LENGTH_FIELD_BYTES + length + padding;
     if (endOffset > window.fileBytes || !(yield* window.load(offset, endOffset - offset)))
       return 'unexpected EOF';
@@ -120,6 +118,7 @@ export class StartupWalReader {
     if (type === ENTRY_RECORD) return this.#acceptEntry(data, file);
     const message = ProtoMessage.decode(data);
     if (message === undefined) return 'proto: cannot parse';
+    // raftpb.HardState: commit = 3. walpb.Snapshot: index = 1, term = 2.
     if (type === STATE_RECORD) this.commitIndex = Number(message.getUint64(3));
     else if (type === SNAPSHOT_RECORD)
       this.snapshots.push({ index: Number(message.getUint64(1)), term: Number(message.getUint64(2)) });
@@ -145,7 +144,7 @@ export class StartupWalReader {
     const run = this.entryRuns.at(-1);
     if (run?.file === file && run.lastIndex + 1 === index) run.lastIndex = index;
     else this.entryRuns.push({ file, firstIndex: index, lastIndex: index });
-    // A new leader has overwritten the entry that removed this member.
+    // An entry at or below `removalIndex` means that a new leader has overwritten the removal.
     if (index <= this.removalIndex) this.removalIndex = 0;
     if (type === ENTRY_CONF_CHANGE && this.#isSelfRemoval(content)) this.removalIndex = index;
     return undefined;
@@ -154,7 +153,8 @@ export class StartupWalReader {
   #isSelfRemoval(content: Uint8Array): boolean {
     const change = ProtoMessage.decode(content);
     const selfId = ProtoMessage.decode(this.#metadata)?.getUint64(1);
-    return change?.getUint64(2) === REMOVE_MEMBER && change.getUint64(3) === selfId;
+    // raftpb.ConfChange: type = 2, member ID = 3.
+    return change?.getUint64(2) === CONF_CHANGE_REMOVE_MEMBER && change.getUint64(3) === selfId;
   }
 }
 

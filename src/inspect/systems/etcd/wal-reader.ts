@@ -5,7 +5,7 @@ import type { Problem } from '../../../logfmt/damage.ts';
 import type { Position } from '../../../logfmt/frame.ts';
 import { findDataEnd } from '../../../logfmt/resync.ts';
 import { FileWindow, type ReadSteps } from '../../../logfmt/window.ts';
-import type { ForeignFact, ForeignFile, ForeignReader, ForeignVisitor } from '../log-format.ts';
+import type { ForeignFact, ForeignFile, ForeignLogVisitor, ForeignReader } from '../log-format.ts';
 import { formatEtcdId } from './describe-entry.ts';
 import { decodeWalEntry } from './entry.ts';
 import {
@@ -22,7 +22,7 @@ import { RECORD_HEAD_BYTES, type RecordType } from './wal-record.ts';
 /** The state of the reader after a valid record. */
 interface ReadProgress {
   /** The checksum that the next record's CRC continues from; undefined if damage has made it unknown. */
-  readonly crc: number | undefined;
+  readonly runningCrc: number | undefined;
   readonly lastEntry: Position | undefined;
   /** The index of the last snapshot. Entries may resume right after it. */
   readonly snapshotIndex: bigint;
@@ -33,7 +33,7 @@ interface ReadProgress {
 }
 
 const INITIAL_PROGRESS: ReadProgress = {
-  crc: undefined,
+  runningCrc: undefined,
   lastEntry: undefined,
   snapshotIndex: 0n,
   isGapAllowed: true,
@@ -45,24 +45,24 @@ const FIRST_FILE_PATTERN = /^0{16}-/;
 
 /** Reads etcd's write-ahead log, a sequence of files named `SEQ-INDEX.wal`. Reports damage and continues after it. */
 export class WalReader implements ForeignReader {
-  readonly #visitor: ForeignVisitor;
+  readonly #visitor: ForeignLogVisitor;
   #progress = INITIAL_PROGRESS;
   /** Where to resume if the same file is read again. */
-  #resumeAt = { name: '', offset: 0, progress: INITIAL_PROGRESS };
+  #resumePoint = { name: '', offset: 0, progress: INITIAL_PROGRESS };
   #hardState = { term: 0n, vote: 0n, commit: 0n };
   #hasSeenClientRequest = false;
   /**
    * Whether the member was restored from a backup, so that it had data before its first entry. Such a log has a
    * snapshot record before its first client request.
    */
-  hasEarlierState = false;
+  startsFromNonEmptyState = false;
   #member: { readonly id: bigint; readonly cluster: bigint } | undefined;
 
-  constructor(visitor: ForeignVisitor) {
+  constructor(visitor: ForeignLogVisitor) {
     this.#visitor = visitor;
   }
 
-  get isStartKnown(): boolean {
+  get isInitialStateKnown(): boolean {
     return this.#hasSeenClientRequest;
   }
 
@@ -89,29 +89,30 @@ export class WalReader implements ForeignReader {
   *read(file: ForeignFile): ReadSteps<void> {
     // The checksum chain of a log starts at 0.
     if (this.#progress === INITIAL_PROGRESS && FIRST_FILE_PATTERN.test(file.name))
-      this.#progress = { ...INITIAL_PROGRESS, crc: 0 };
-    if (this.#resumeAt.name === file.name) this.#progress = this.#resumeAt.progress;
-    else this.#resumeAt = { name: file.name, offset: 0, progress: this.#progress };
-    yield* this.#readRecords(file, this.#resumeAt.offset);
-    const { offset } = this.#resumeAt;
+      this.#progress = { ...INITIAL_PROGRESS, runningCrc: 0 };
+    if (this.#resumePoint.name === file.name) this.#progress = this.#resumePoint.progress;
+    else this.#resumePoint = { name: file.name, offset: 0, progress: this.#progress };
+    yield* this.#readRecords(file, this.#resumePoint.offset);
+    const { offset } = this.#resumePoint;
+    // The resume point advances with each valid record, so 0 means that the file has none.
     if (offset === 0) {
       const detail = 'it has no valid record, and etcd refuses to start';
       this.#report({ kind: 'not-a-log', offset, end: file.fileBytes, detail, fatal: true });
-    } else if (file.isLast) this.#checkCommitted(offset);
+    } else if (file.isLast) this.#checkCommitIndex(offset);
   }
 
   *#readRecords(file: ForeignFile, startOffset: number): ReadSteps<void> {
     let window = new FileWindow(file.fileBytes, SCAN_CHUNK_BYTES);
     // Limit the work on files crafted to look like many long records.
-    const budget = { bytesLeft: 16 * file.fileBytes + 64 * SCAN_CHUNK_BYTES };
+    const searchBudget = { bytesLeft: 16 * file.fileBytes + 64 * SCAN_CHUNK_BYTES };
     // The offset at which the file's trailing zeros begin. It is computed at the first invalid record.
     let dataEnd = 0;
     let offset = startOffset;
     while (offset < window.fileBytes) {
       const record = getBufferedRecord(window, offset) ?? (yield* readWalRecord(window, offset));
       if (record !== undefined && this.#hasValidCrc(record) && this.#acceptRecord(record)) {
-        offset += record.head.bytes;
-        this.#resumeAt = { name: file.name, offset, progress: this.#progress };
+        offset += record.head.recordBytes;
+        this.#resumePoint = { name: file.name, offset, progress: this.#progress };
         continue;
       }
       if (offset >= dataEnd) dataEnd = yield* findDataEnd(window, offset);
@@ -120,10 +121,10 @@ export class WalReader implements ForeignReader {
         this.#report({ kind: 'zero-tail', offset, end: window.fileBytes, detail, fatal: false });
         return;
       }
-      const next = yield* findNextRecord(
+      const nextRecord = yield* findNextRecord(
         window,
         this.#buildRecordSearch(record, { offset, dataEnd }),
-        budget,
+        searchBudget,
       );
       // etcd may have been writing this record during the first read, so read it again. If other records follow, it
       // is complete by now.
@@ -136,23 +137,23 @@ export class WalReader implements ForeignReader {
       const isTorn = file.isLast && (yield* isTornRecord(window, offset));
       this.#reportDamage(record, {
         offset,
-        end: next?.offset ?? window.fileBytes,
+        end: nextRecord?.offset ?? window.fileBytes,
         isTorn: isTorn,
-        isTail: next === undefined,
+        isTail: nextRecord === undefined,
       });
       this.#progress = {
         ...this.#progress,
-        crc: next?.before,
+        runningCrc: nextRecord?.previousCrc,
         isGapAllowed: true,
         previousType: undefined,
       };
-      if (next === undefined) return;
-      offset = next.offset;
+      if (nextRecord === undefined) return;
+      offset = nextRecord.offset;
     }
   }
 
   /** Reports committed entries that are missing at the end of the log. etcd refuses to start without them. */
-  #checkCommitted(offset: number): void {
+  #checkCommitIndex(offset: number): void {
     const { lastEntry, snapshotIndex, isGapAllowed } = this.#progress;
     const lastIndex =
       lastEntry === undefined || lastEntry.index < snapshotIndex ? snapshotIndex : lastEntry.index;
@@ -164,7 +165,7 @@ export class WalReader implements ForeignReader {
 
   /** Whether the record's CRC continues the checksum chain of the previous records. */
   #hasValidCrc({ head: { type, crc }, data }: WalRecord): boolean {
-    const previousCrc = this.#progress.crc;
+    const previousCrc = this.#progress.runningCrc;
     return previousCrc === undefined || (type === 'crc' ? previousCrc : crc32c(data, previousCrc)) === crc;
   }
 
@@ -176,20 +177,21 @@ export class WalReader implements ForeignReader {
     // Each file starts with a `crc` record, and the `metadata` record always follows it directly.
     if (previousType !== undefined && (previousType === 'crc') !== (type === 'metadata')) return false;
     if (type === 'entry') return this.#acceptEntry(record);
-    const numbers = decodeIntegerFields(type, data);
-    const [first = 0n, second = 0n, third = 0n] = numbers;
+    const integerFields = decodeIntegerFields(type, data);
+    // state: term, vote, commit. metadata: member ID, cluster ID. snapshot: index, term.
+    const [first = 0n, second = 0n, third = 0n] = integerFields;
     if (type === 'state') {
-      if (numbers.length !== 3 || first === 0n) return false;
+      if (integerFields.length !== 3 || first === 0n) return false;
       this.#hardState = { term: first, vote: second, commit: third };
     }
     if (type === 'metadata') {
-      if (numbers.length !== 2) return false;
+      if (integerFields.length !== 2) return false;
       this.#member = { id: first, cluster: second };
     }
-    if (type === 'snapshot' && numbers.length !== 2) return false;
-    if (type === 'snapshot' && first > 0n && !this.#hasSeenClientRequest) this.hasEarlierState = true;
+    if (type === 'snapshot' && integerFields.length !== 2) return false;
+    if (type === 'snapshot' && first > 0n && !this.#hasSeenClientRequest) this.startsFromNonEmptyState = true;
     const snapshotIndex = type === 'snapshot' ? first : this.#progress.snapshotIndex;
-    this.#progress = { ...this.#progress, crc, snapshotIndex, previousType: type };
+    this.#progress = { ...this.#progress, runningCrc: crc, snapshotIndex, previousType: type };
     return true;
   }
 
@@ -207,7 +209,7 @@ export class WalReader implements ForeignReader {
       this.#visitor.onProblem({ kind: 'index-gap', ...location, detail, fatal: true });
     }
     this.#progress = {
-      crc: record.head.crc,
+      runningCrc: record.head.crc,
       lastEntry: entry,
       snapshotIndex,
       isGapAllowed: false,
@@ -223,12 +225,14 @@ export class WalReader implements ForeignReader {
     record: WalRecord | undefined,
     { offset, dataEnd }: { readonly offset: number; readonly dataEnd: number },
   ): RecordSearch {
-    const { crc } = this.#progress;
+    const { runningCrc } = this.#progress;
     // Either the stored checksum or the data is damaged. Whichever is intact still gives the checksum that the next
     // record continues from, so try both.
     const previousCrcs =
-      record === undefined ? [] : [record.head.crc, ...(crc === undefined ? [] : [crc32c(record.data, crc)])];
-    return { fromOffset: offset + 8, dataEnd, previousCrcs: previousCrcs };
+      record === undefined
+        ? []
+        : [record.head.crc, ...(runningCrc === undefined ? [] : [crc32c(record.data, runningCrc)])];
+    return { fromOffset: offset + 8, dataEndOffset: dataEnd, previousCrcs: previousCrcs };
   }
 
   /** Identifies a damaged record in a message, by the entry that it holds or follows. */
@@ -277,7 +281,7 @@ interface DamagedRegion {
 
 /**
  * Decodes a message whose fields are all integers. Returns an empty list if it has other fields, except in a snapshot
- * record, where they are skipped.
+ * record, where those fields are skipped.
  */
 function decodeIntegerFields(type: RecordType, data: Uint8Array): readonly bigint[] {
   const values: bigint[] = [];

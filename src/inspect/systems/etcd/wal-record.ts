@@ -1,21 +1,21 @@
+// Decodes the start of a record in the write-ahead log (WAL) of etcd.
+
 import { getUint32 } from '../../../lib/bytes.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
 
 /**
- * The size of a record header in etcd's write-ahead log. Records are little-endian and aligned to 8 bytes
+ * The size of the length field that starts a WAL record. Records are little-endian and aligned to 8 bytes
  * (wal/encoder.go):
  *
- * | bytes | field   |                                                                           |
- * |-------|---------|---------------------------------------------------------------------------|
- * | 0..7  | LENGTH  | length of RECORD                                                          |
- * | 7     | PADDING | 0x80 + the number of zeros after RECORD, or 0 if there are none           |
- * | 8..   | RECORD  | protobuf: type = 1, crc = 2, data = 3. Records of type `crc` have no data |
+ * - Bytes 0 to 6, LENGTH: the length of RECORD.
+ * - Byte 7, PADDING: 0x80 + the number of zeros after RECORD, or 0 if there are none.
+ * - From byte 8, RECORD: protobuf with type = 1, crc = 2, data = 3. Records of type `crc` have no data.
  *
- * `crc` is the CRC-32C of the data of all records so far, so records can only be verified in order.
+ * The `crc` field is the CRC-32C of the data of all records so far, so records can only be verified in order.
  */
-const HEADER_BYTES = 8;
+const LENGTH_FIELD_BYTES = 8;
 
-/** The number of bytes needed to decode the header and the fields of RECORD that precede its data. */
+/** The number of bytes needed to decode a `RecordHead`. */
 export const RECORD_HEAD_BYTES = 24;
 
 /**
@@ -34,8 +34,8 @@ export interface RecordHead {
   /** The offset of the data from the start of the record. */
   readonly dataOffset: number;
   readonly dataBytes: number;
-  /** The length of the record, including its header and padding. */
-  readonly bytes: number;
+  /** The size of the entire record, including its length field and padding. */
+  readonly recordBytes: number;
   /** Whether LENGTH and PADDING match the actual size of RECORD. */
   readonly hasValidLength: boolean;
 }
@@ -46,33 +46,34 @@ export interface RecordHead {
  */
 export function decodeRecordHead(bytes: Uint8Array, offset: number): RecordHead | undefined {
   // Check the tags of `type` and `crc` first, which rejects nearly every offset without a record.
-  if (bytes[offset + HEADER_BYTES] !== 0x08 || bytes[offset + HEADER_BYTES + 2] !== 0x10) return undefined;
+  if (bytes[offset + LENGTH_FIELD_BYTES] !== 0x08 || bytes[offset + LENGTH_FIELD_BYTES + 2] !== 0x10)
+    return undefined;
   const reader = new FieldReader(
     bytes,
-    offset + HEADER_BYTES,
+    offset + LENGTH_FIELD_BYTES,
     Math.min(bytes.length, offset + RECORD_HEAD_BYTES),
   );
   reader.readTag();
   const type = RECORD_TYPES[reader.readNumber() - 1];
   reader.readTag();
   const crc = reader.readNumber();
-  const hasData = type !== 'crc';
-  const dataBytes = hasData && reader.readTag() === 3 ? reader.readLength() : 0;
+  const shouldHaveData = type !== 'crc';
+  const dataBytes = shouldHaveData && reader.readTag() === 3 ? reader.readLength() : 0;
   const isInvalid =
-    type === undefined || !reader.isValid || crc > 0xffff_ffff || (dataBytes === 0) === hasData;
+    type === undefined || !reader.isValid || crc > 0xffff_ffff || (dataBytes === 0) === shouldHaveData;
   if (isInvalid || dataBytes > DATA_BYTES_MAX) return undefined;
   const dataOffset = reader.offset - offset;
-  const length = dataOffset + dataBytes - HEADER_BYTES;
-  const padding = (8 - (length % 8)) % 8;
+  const messageBytes = dataOffset + dataBytes - LENGTH_FIELD_BYTES;
+  const padding = (8 - (messageBytes % 8)) % 8;
   const hasValidLength =
-    getUint32(bytes, offset) === length &&
+    getUint32(bytes, offset) === messageBytes &&
     getUint32(bytes, offset + 4) === (padding === 0 ? 0 : (0x80 + padding) * 2 ** 24);
   return {
     type,
     crc,
     dataOffset: dataOffset,
     dataBytes,
-    bytes: HEADER_BYTES + length + padding,
+    recordBytes: LENGTH_FIELD_BYTES + messageBytes + padding,
     hasValidLength: hasValidLength,
   };
 }

@@ -22,7 +22,7 @@ export interface ServerDetails {
   /** The data directory, quoted for a shell; undefined if the log is a copy outside of one. */
   readonly dataDirectory: string | undefined;
   /** The names of the files and folders in the data directory. */
-  readonly dataDirectoryNames: readonly string[];
+  readonly existingFileNames: readonly string[];
   /**
    * The path of the server's intact state (`vault.db` or the newest snapshot), relative to the data directory;
    * undefined if it has none.
@@ -48,7 +48,7 @@ export function suggestServerReplacement(program: Program, server: ServerDetails
   const { statePaths, idLocationHint, removePeer, joinSteps, restoreNewCluster, port } =
     COMMANDS_BY_PROGRAM[program];
   const { id, isOnlyServer, dataDirectory: directory = 'DATA-DIRECTORY', localStatePath } = server;
-  const resetLines = [...suggestMoveAside(statePaths, server).lines, `# Start ${program}.`];
+  const resetSteps = [...suggestMoveAside(statePaths, server).lines, `# Start ${program}.`];
   const localStateSteps =
     localStatePath === undefined
       ? undefined
@@ -58,13 +58,13 @@ export function suggestServerReplacement(program: Program, server: ServerDetails
   if (isOnlyServer)
     return [
       `It is the only server, so ${recoverySummary}. With ${program} stopped:`,
-      ...indent(localStateSteps ?? [...resetLines, ...restoreNewCluster('BACKUP')]),
+      ...indent(localStateSteps ?? [...resetSteps, ...restoreNewCluster('BACKUP')]),
     ];
   return [
     'If most of the other servers run, they have all data. Replace this one. On one of them:',
     `  ${removePeer(id === undefined ? 'ID' : quoteShellArg(id))}${id === undefined ? `   # ${idLocationHint}` : ''}`,
     `Then here, with ${program} stopped:`,
-    ...indent([...resetLines, ...joinSteps]),
+    ...indent([...resetSteps, ...joinSteps]),
     `If most of them are lost, but one is whole, let that one go on alone. On it, with ${program} stopped:`,
     `  ${suggestPeersFile(directory, port)}`,
     `  # Start ${program}. Then replace the others as above.`,
@@ -96,6 +96,7 @@ export function suggestLocalStateRecovery(
 ): readonly string[] {
   const { statePaths, startFromStateSteps, restoreNewCluster, port } = COMMANDS_BY_PROGRAM[program];
   const { isOnlyServer, dataDirectory: directory = 'DATA-DIRECTORY' } = server;
+  // Vault can start directly from `vault.db`. Consul and Nomad need the snapshot packed as a backup.
   if (startFromStateSteps !== undefined) {
     const raftDirectory = `${directory}/raft`;
     const peersFileSteps = [
@@ -109,12 +110,12 @@ export function suggestLocalStateRecovery(
       ...startFromStateSteps,
     ];
   }
-  const { place, lines } = suggestMoveAside(statePaths, server);
-  const snapshotDirectory = `${place}/${server.localStatePath}`;
+  const { asideDirectory, lines } = suggestMoveAside(statePaths, server);
+  const snapshotDirectory = `${asideDirectory}/${server.localStatePath}`;
   const files = 'meta.json state.bin';
   return [
     ...lines,
-    // Without -b1, tar pads the archive with zeros, which the programs reject.
+    // Without -b1, tar pads the archive with zeros, which Consul and Nomad reject.
     `(cd ${snapshotDirectory} && sha256sum ${files} > SHA256SUMS && tar -b1 -cf - ${files} SHA256SUMS | gzip > state.snap)`,
     `# Start ${program}, and wait until it is leader.`,
     ...restoreNewCluster(`${snapshotDirectory}/state.snap`),
@@ -127,19 +128,22 @@ function suggestPeersFile(directory: string, port: number): string {
 }
 
 /**
- * Returns the commands that move the state files into a new subdirectory of the data directory, and that
- * subdirectory.
+ * Returns the commands (`lines`) that move the state files into a new subdirectory of the data directory
+ * (`asideDirectory`).
  */
 function suggestMoveAside(
   statePaths: readonly string[],
-  { dataDirectory: directory = 'DATA-DIRECTORY', dataDirectoryNames }: ServerDetails,
-): { readonly place: string; readonly lines: readonly string[] } {
-  const isPresent = (name: string) => dataDirectoryNames.includes(name);
-  const files = (statePaths.some(isPresent) ? statePaths.filter(isPresent) : statePaths)
+  { dataDirectory: directory = 'DATA-DIRECTORY', existingFileNames }: ServerDetails,
+): { readonly asideDirectory: string; readonly lines: readonly string[] } {
+  const isPresent = (name: string) => existingFileNames.includes(name);
+  const pathArguments = (statePaths.some(isPresent) ? statePaths.filter(isPresent) : statePaths)
     .map((name) => `${directory}/${name}`)
     .join(' ');
-  const asideDirectory = `${directory}/${findUnusedName('damaged', dataDirectoryNames)}`;
-  return { place: asideDirectory, lines: [`mkdir ${asideDirectory} && mv ${files} ${asideDirectory}/`] };
+  const asideDirectory = `${directory}/${findUnusedName('damaged', existingFileNames)}`;
+  return {
+    asideDirectory: asideDirectory,
+    lines: [`mkdir ${asideDirectory} && mv ${pathArguments} ${asideDirectory}/`],
+  };
 }
 
 function indent(lines: readonly string[]): readonly string[] {
@@ -148,10 +152,10 @@ function indent(lines: readonly string[]): readonly string[] {
 
 /** Returns instructions for restoring an intact backup. */
 export function suggestBackupRestore(program: Program | undefined, quotedPath: string): readonly string[] {
-  const programs =
+  const commandSets =
     program === undefined ? Object.values(COMMANDS_BY_PROGRAM) : [COMMANDS_BY_PROGRAM[program]];
   return [
     'This gives a running cluster its state:',
-    ...programs.map((each) => `  ${each.restoreRunningCluster(quotedPath)}`),
+    ...commandSets.map((commands) => `  ${commands.restoreRunningCluster(quotedPath)}`),
   ];
 }

@@ -4,7 +4,7 @@ import { Sha256 } from '../../../logfmt/sha256.ts';
 import type { ForeignFact, StateReport } from '../log-format.ts';
 import type { Program } from './command-summary.ts';
 
-/** A backup contains the two files of a snapshot, and their checksums. */
+/** The files in a backup: the two files of a snapshot, and their checksums. */
 const META_FILE = 'meta.json';
 const STATE_FILE = 'state.bin';
 const CHECKSUMS_FILE = 'SHA256SUMS';
@@ -13,8 +13,8 @@ const CHECKSUMS_FILE = 'SHA256SUMS';
 const SEALED_CHECKSUMS_FILE = 'SHA256SUMS.sealed';
 
 /**
- * How many leading bytes of each file are retained. The start of the state identifies the program, and the other
- * files are shorter.
+ * How many leading bytes of each file are retained. That is enough to identify the program from `state.bin`, and
+ * holds the other files entirely.
  */
 const RETAINED_PREFIX_BYTES_MAX = 64 * 1024;
 
@@ -33,18 +33,18 @@ interface ArchivedFile {
 export class BackupChecker {
   readonly #archive = new TarReader();
   readonly #files = new Map<string, ArchivedFile>();
-  readonly #onState: (bytes: Uint8Array) => void;
+  readonly #onStateChunk: (bytes: Uint8Array) => void;
 
-  /** `onState` is called for each chunk of `state.bin`. */
-  constructor(onState: (bytes: Uint8Array) => void = () => {}) {
-    this.#onState = onState;
+  /** `onStateChunk` is called for each chunk of `state.bin`. */
+  constructor(onStateChunk: (bytes: Uint8Array) => void = () => {}) {
+    this.#onStateChunk = onStateChunk;
   }
 
   feed(chunk: Uint8Array): void {
     for (const { name, bytes } of this.#archive.feed(chunk)) {
       const { hash, prefix } = this.#files.get(name) ?? { hash: new Sha256(), prefix: EMPTY_BYTES };
       hash.update(bytes);
-      if (name === STATE_FILE) this.#onState(bytes);
+      if (name === STATE_FILE) this.#onStateChunk(bytes);
       const prefixExtension = bytes.subarray(0, RETAINED_PREFIX_BYTES_MAX - prefix.length);
       this.#files.set(name, {
         hash,
@@ -54,7 +54,7 @@ export class BackupChecker {
   }
 
   /** Whether the bytes fed so far can be a backup. */
-  get isBackup(): boolean {
+  get mayBeBackup(): boolean {
     return this.#files.size === 0 ? !this.#archive.isDamaged : this.#files.has(META_FILE);
   }
 
@@ -72,13 +72,16 @@ export class BackupChecker {
    * Returns the result of the check. Call it once, at the end. `readFailure` is the reason why the rest of the file
    * could not be read, if any.
    */
-  report(readFailure: string | undefined): StateReport {
+  finish(readFailure: string | undefined): StateReport {
     const { program } = this;
     const problems =
       readFailure === undefined ? [...this.#checkFiles(), ...this.#checkPadding()] : [readFailure];
     return {
       ok: problems.length === 0,
-      facts: [...(program === undefined ? [] : [{ name: 'program', value: program }]), ...this.#listFacts()],
+      facts: [
+        ...(program === undefined ? [] : [{ name: 'program', value: program }]),
+        ...this.#listMetadataFacts(),
+      ],
       problems,
     };
   }
@@ -99,7 +102,10 @@ export class BackupChecker {
     });
   }
 
-  /** Reports extra zeros after the archive, which the programs reject with "unread uncompressed bytes remain". */
+  /**
+   * Reports extra zeros after the archive, which Consul, Nomad and Vault reject with "unread uncompressed bytes
+   * remain".
+   */
   #checkPadding(): readonly string[] {
     return this.#archive.zeroBlockCount <= END_BLOCKS
       ? []
@@ -108,7 +114,7 @@ export class BackupChecker {
         ];
   }
 
-  #listFacts(): readonly ForeignFact[] {
+  #listMetadataFacts(): readonly ForeignFact[] {
     try {
       const {
         Index: index,

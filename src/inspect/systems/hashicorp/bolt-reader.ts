@@ -10,9 +10,14 @@ import {
 import { decodeMsgpack, isMsgpackMap } from '../../../logfmt/containers/msgpack.ts';
 import type { Position } from '../../../logfmt/frame.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
-import type { ForeignFact, ForeignFile, ForeignReader, ForeignVisitor } from '../log-format.ts';
+import type { ForeignFact, ForeignFile, ForeignLogVisitor, ForeignReader } from '../log-format.ts';
 import { EntryDecoder } from './entry-decoder.ts';
-import { decodeGoTimeMs, decodeMsgpackTimeMs, listStableStoreFacts, type RaftLog } from './raft-log.ts';
+import {
+  decodeGoTimeMs,
+  decodeMsgpackTimeMs,
+  type HashicorpEntry,
+  listStableStoreFacts,
+} from './raft-log.ts';
 
 /** How many times in a row reading may restart without progress because the file changed. */
 const REREADS_MAX = 200;
@@ -25,39 +30,39 @@ interface TreeWalk {
   readonly meta: BoltMeta;
   /** The key at which the walk starts. Smaller keys are skipped. */
   readonly startKey: Uint8Array;
-  /** Handles the items of a leaf. Returns false if a later transaction has overwritten them. */
+  /** Handles the items of a leaf. Returns false to abort the walk, if a later transaction may have overwritten them. */
   readonly onLeaf: (items: readonly BoltItem[]) => ReadSteps<boolean> | boolean;
 }
 
 /**
  * Reads the entries of a raft-boltdb file (`raft.db`, a bbolt database), even while its server writes to it.
  *
- * bbolt reuses freed pages, so the page tree of one transaction can be overwritten from the second transaction after
- * it on. A log only grows at its end, though, so most pages stay unchanged. The reader therefore continues as long as
- * each entry follows the previous one. If one does not, it checks for a later transaction and, if there is one,
- * restarts after the last entry read.
+ * bbolt reuses freed pages, so transaction N + 2 and later ones can overwrite the page tree of transaction N. A log
+ * only grows at its end, though, so most pages stay unchanged. The reader therefore continues as long as each entry
+ * follows the previous one. If one does not, it checks for a later transaction and, if there is one, restarts after
+ * the last entry read.
  */
 export class BoltReader implements ForeignReader {
   // hashicorp/raft does not store its commit index.
   readonly committedThrough = 0n;
-  readonly #visitor: ForeignVisitor;
+  readonly #visitor: ForeignLogVisitor;
   readonly #decoder = new EntryDecoder();
   #lastEntry: Position | undefined;
   /** The contents of the bucket `conf`: the term and the vote. */
-  #stableValues: ReadonlyMap<string, Uint8Array> = new Map();
+  #stableStoreValues: ReadonlyMap<string, Uint8Array> = new Map();
   /** Whether a gap before the next entry is acceptable, as it is at the start and after damage. */
   #isGapAllowed = true;
   #fileBytes = 0;
-  /** The remaining read budget. It ends the walk if a damaged tree has a cycle. */
-  #bytesLeft = 0;
-  readonly #reportedPages = new Set<number>();
+  /** How many more bytes may be read. It ends the walk if a damaged tree has a cycle. */
+  #readBudgetBytes = 0;
+  readonly #reportedDamagedPages = new Set<number>();
 
-  constructor(visitor: ForeignVisitor) {
+  constructor(visitor: ForeignLogVisitor) {
     this.#visitor = visitor;
   }
 
   get facts(): readonly ForeignFact[] {
-    return [...this.#decoder.facts, ...listStableStoreFacts(this.#stableValues, decodeUint64BE)];
+    return [...this.#decoder.facts, ...listStableStoreFacts(this.#stableStoreValues, decodeUint64BE)];
   }
 
   *read({ fileBytes }: ForeignFile): ReadSteps<void> {
@@ -65,9 +70,9 @@ export class BoltReader implements ForeignReader {
     let meta: BoltMeta | undefined;
     for (let rereads = 0; rereads < REREADS_MAX; rereads++) {
       meta = yield* readBoltMeta();
-      const previous = this.#lastEntry;
-      if (meta !== undefined && (yield* this.#readBuckets(meta))) return yield* this.#checkMeta();
-      if (this.#lastEntry !== previous) rereads = 0;
+      const lastEntryBefore = this.#lastEntry;
+      if (meta !== undefined && (yield* this.#readBuckets(meta))) return yield* this.#checkMetaCopies();
+      if (this.#lastEntry !== lastEntryBefore) rereads = 0;
     }
     const detail =
       meta === undefined
@@ -82,7 +87,7 @@ export class BoltReader implements ForeignReader {
     });
   }
 
-  *#checkMeta(): ReadSteps<void> {
+  *#checkMetaCopies(): ReadSteps<void> {
     if ((yield* readBoltMeta())?.areBothCopiesIntact !== false) return;
     const detail = 'one of the two copies of the metadata is damaged, so the last entries may be missing';
     this.#visitor.onProblem({ kind: 'damaged-page', offset: 0, length: 0, detail, fatal: false });
@@ -91,7 +96,7 @@ export class BoltReader implements ForeignReader {
   /** Reads the buckets `conf` and `logs`. Returns false if a later transaction has superseded this one. */
   *#readBuckets(meta: BoltMeta): ReadSteps<boolean> {
     // Pages with overflow are read twice, the first time to learn their length.
-    this.#bytesLeft = 2 * this.#fileBytes + meta.pageSize;
+    this.#readBudgetBytes = 2 * this.#fileBytes + meta.pageSize;
     const buckets: BoltItem[] = [];
     const startKey = new Uint8Array(0);
     const createCollector = (into: BoltItem[]) => (items: readonly BoltItem[]) => {
@@ -100,22 +105,22 @@ export class BoltReader implements ForeignReader {
     };
     if (!(yield* this.#walkTree(meta.rootPageId, { meta, startKey, onLeaf: createCollector(buckets) })))
       return false;
-    const conf: BoltItem[] = [];
+    const confItems: BoltItem[] = [];
     const confBucket = findBucketRoot(buckets, 'conf');
     if (
       confBucket !== undefined &&
-      !(yield* this.#walkTree(confBucket, { meta, startKey, onLeaf: createCollector(conf) }))
+      !(yield* this.#walkTree(confBucket, { meta, startKey, onLeaf: createCollector(confItems) }))
     )
       return false;
     if (!(yield* isLatestTransaction(meta))) return false;
-    this.#stableValues = new Map(conf.map((item) => [decodeUtf8(item.key), item.value]));
-    const logs = findBucketRoot(buckets, 'logs');
-    if (logs === undefined) {
+    this.#stableStoreValues = new Map(confItems.map((item) => [decodeUtf8(item.key), item.value]));
+    const logsBucket = findBucketRoot(buckets, 'logs');
+    if (logsBucket === undefined) {
       const detail = 'it has no bucket "logs", so it is not from raft-boltdb';
       this.#visitor.onProblem({ kind: 'not-a-log', offset: 0, length: this.#fileBytes, detail, fatal: true });
       return true;
     }
-    return yield* this.#walkTree(logs, {
+    return yield* this.#walkTree(logsBucket, {
       meta,
       startKey: encodeIndexKey(this.#lastEntry?.index ?? 0n),
       onLeaf: (items) => this.#acceptEntries(items, meta),
@@ -124,6 +129,7 @@ export class BoltReader implements ForeignReader {
 
   /** Walks a page tree in key order. Returns false if a later transaction has superseded this one. */
   *#walkTree(root: BucketRoot, walk: TreeWalk, depth = 0): ReadSteps<boolean> {
+    // `root` is a page ID, or the page itself if the bucket is stored inline.
     const page = typeof root === 'number' ? yield* this.#readPage(root, walk.meta, depth) : root;
     switch (page.type) {
       case 'leaf': {
@@ -132,8 +138,8 @@ export class BoltReader implements ForeignReader {
       }
       case 'branch':
         for (const [i, child] of page.children.entries()) {
-          const next = page.children[i + 1];
-          const isBeforeStartKey = next !== undefined && compareBytes(next.key, walk.startKey) <= 0;
+          const nextChild = page.children[i + 1];
+          const isBeforeStartKey = nextChild !== undefined && compareBytes(nextChild.key, walk.startKey) <= 0;
           if (!isBeforeStartKey && !(yield* this.#walkTree(child.pageId, walk, depth + 1))) return false;
         }
         return true;
@@ -145,11 +151,12 @@ export class BoltReader implements ForeignReader {
   }
 
   *#readPage(pageId: number, meta: BoltMeta, depth: number): ReadSteps<BoltPage> {
+    // Forward each read request by hand, to charge it to the budget.
     const steps = readBoltPage(pageId, meta);
     let step = steps.next();
     while (step.done !== true) {
-      this.#bytesLeft -= step.value.length;
-      if (this.#bytesLeft < 0 || depth > TREE_DEPTH_MAX) return { type: 'damaged' };
+      this.#readBudgetBytes -= step.value.length;
+      if (this.#readBudgetBytes < 0 || depth > TREE_DEPTH_MAX) return { type: 'damaged' };
       step = steps.next(yield step.value);
     }
     return step.value;
@@ -160,6 +167,7 @@ export class BoltReader implements ForeignReader {
       const index = decodeUint64BE(key);
       const entry = decodeBoltEntry(value);
       const { index: lastIndex = 0n, term: lastTerm } = this.#lastEntry ?? {};
+      // A restarted walk begins with the last entry read. Skip it unless its term has changed.
       if (index === lastIndex && entry?.term === lastTerm) continue;
       const isNext = entry?.index === index && index === lastIndex + 1n;
       if (!isNext && !(yield* isLatestTransaction(meta))) return false;
@@ -190,12 +198,12 @@ export class BoltReader implements ForeignReader {
     return true;
   }
 
-  #reportDamagedPage(page: number, { pageSize }: BoltMeta): void {
-    if (this.#reportedPages.has(page)) return;
-    this.#reportedPages.add(page);
-    const offset = Math.min(page * pageSize, this.#fileBytes);
+  #reportDamagedPage(pageId: number, { pageSize }: BoltMeta): void {
+    if (this.#reportedDamagedPages.has(pageId)) return;
+    this.#reportedDamagedPages.add(pageId);
+    const offset = Math.min(pageId * pageSize, this.#fileBytes);
     const region = { offset, length: Math.min(pageSize, this.#fileBytes - offset) };
-    const detail = `page ${page} is damaged, and with it the entries that it has or leads to`;
+    const detail = `page ${pageId} is damaged, and with it the entries that it has or leads to`;
     this.#visitor.onProblem({ kind: 'damaged-page', ...region, detail, fatal: true });
     this.#isGapAllowed = true;
   }
@@ -211,8 +219,8 @@ function findBucketRoot(buckets: readonly BoltItem[], name: string): BucketRoot 
   return bucket && decodeBucketRoot(bucket);
 }
 
-/** Decodes a value of the bucket `logs`. Returns undefined if it is not an entry. */
-export function decodeBoltEntry(bytes: Uint8Array): RaftLog | undefined {
+/** Decodes a value in the `logs` bucket. Returns undefined if it is not an entry. */
+export function decodeBoltEntry(bytes: Uint8Array): HashicorpEntry | undefined {
   const fields = decodeMsgpack(bytes);
   if (!isMsgpackMap(fields)) return undefined;
   const index = toUint64(fields.get('Index'));
@@ -239,8 +247,8 @@ function toUint64(value: unknown): bigint | undefined {
 }
 
 /** Decodes a big-endian uint64, as bbolt keys store it. */
-function decodeUint64BE(key: Uint8Array | undefined): bigint | undefined {
-  return key?.length === 8 ? new DataView(key.buffer, key.byteOffset, 8).getBigUint64(0) : undefined;
+function decodeUint64BE(bytes: Uint8Array | undefined): bigint | undefined {
+  return bytes?.length === 8 ? new DataView(bytes.buffer, bytes.byteOffset, 8).getBigUint64(0) : undefined;
 }
 
 function encodeIndexKey(index: bigint): Uint8Array {

@@ -3,7 +3,7 @@ import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import type { ForeignPayload, LogEntry } from '../foreign-entry.ts';
 import { ForeignDetails } from '../foreign-entry.ts';
 import { decodeHashicorpPayload } from './describe-entry.ts';
-import type { RaftLog } from './raft-log.ts';
+import type { HashicorpEntry } from './raft-log.ts';
 
 /** The limit on the buffered chunks of incomplete commands. Consul and Vault reject commands far below this size. */
 const BUFFERED_BYTES_MAX = 64 * 1024 * 1024;
@@ -16,13 +16,13 @@ export interface RecordInfo {
 }
 
 /**
- * Identifies the chunk of a command that an entry contains: number `sequence` (from 0) of `count`. This is ChunkInfo
- * of hashicorp/go-raftchunking, stored in the entry's extensions.
+ * Says which chunk of which command an entry contains; `chunkNumber` starts at 0. This is ChunkInfo of
+ * hashicorp/go-raftchunking, stored in the entry's extensions.
  */
 interface ChunkInfo {
   readonly commandId: bigint;
-  readonly sequence: number;
-  readonly count: number;
+  readonly chunkNumber: number;
+  readonly chunkCount: number;
 }
 
 /**
@@ -38,14 +38,14 @@ export class ChunkAssembler {
    * Converts a stored entry to a `LogEntry`. Entries must be passed in log order. The payload of a command's last
    * chunk describes the complete command.
    */
-  toEntry(log: RaftLog, { offset, recordBytes, crc }: RecordInfo): LogEntry {
-    const { index, term, data } = log;
-    const chunk = decodeChunkInfo(log);
-    const completeCommand = chunk === undefined ? data : this.#addChunk(chunk, log);
+  toEntry(storedEntry: HashicorpEntry, { offset, recordBytes, crc }: RecordInfo): LogEntry {
+    const { index, term, data } = storedEntry;
+    const chunk = decodeChunkInfo(storedEntry);
+    const completeCommand = chunk === undefined ? data : this.#addChunk(chunk, storedEntry);
     const decodePayload = () => {
-      if (completeCommand === undefined) return createChunkPayload(log, chunk);
+      if (completeCommand === undefined) return createPartialCommandPayload(storedEntry, chunk);
       return {
-        ...decodeHashicorpPayload({ ...log, data: completeCommand }),
+        ...decodeHashicorpPayload({ ...storedEntry, data: completeCommand }),
         ...(chunk === undefined ? {} : { whole: completeCommand }),
       };
     };
@@ -54,43 +54,51 @@ export class ChunkAssembler {
   }
 
   /** Buffers a chunk. Returns the complete command if this was its last missing chunk. */
-  #addChunk({ commandId, sequence, count }: ChunkInfo, { term, data }: RaftLog): Uint8Array | undefined {
+  #addChunk(
+    { commandId, chunkNumber, chunkCount }: ChunkInfo,
+    { term, data }: HashicorpEntry,
+  ): Uint8Array | undefined {
     if (term !== this.#term || this.#bufferedBytes > BUFFERED_BYTES_MAX) {
       this.#chunksByCommandId.clear();
       this.#bufferedBytes = 0;
     }
     this.#term = term;
     const chunks = this.#chunksByCommandId.get(commandId) ?? new Map<number, Uint8Array>();
-    this.#chunksByCommandId.set(commandId, chunks.set(sequence, data));
+    this.#chunksByCommandId.set(commandId, chunks.set(chunkNumber, data));
     this.#bufferedBytes += data.length;
-    if (chunks.size < count) return undefined;
+    if (chunks.size < chunkCount) return undefined;
     this.#chunksByCommandId.delete(commandId);
-    const inOrder = [...chunks].sort(([a], [b]) => a - b).map(([, bytes]) => bytes);
-    const completeCommand = concatBytes(inOrder);
+    const sortedChunks = [...chunks].sort(([a], [b]) => a - b).map(([, bytes]) => bytes);
+    const completeCommand = concatBytes(sortedChunks);
     this.#bufferedBytes -= completeCommand.length;
     return completeCommand;
   }
 }
 
-function decodeChunkInfo({ extensions }: RaftLog): ChunkInfo | undefined {
+/** Returns undefined if the entry is not a chunk. In the message, command ID = 1, chunk number = 2, chunk count = 3. */
+function decodeChunkInfo({ extensions }: HashicorpEntry): ChunkInfo | undefined {
   const info = extensions.length === 0 ? undefined : ProtoMessage.decode(extensions);
   if (info === undefined || info.fieldNumbers.some((field) => field > 4)) return undefined;
   const chunk = {
     commandId: info.getUint64(1),
-    sequence: Number(info.getUint64(2)),
-    count: Number(info.getUint64(3)),
+    chunkNumber: Number(info.getUint64(2)),
+    chunkCount: Number(info.getUint64(3)),
   };
-  return chunk.sequence < chunk.count ? chunk : undefined;
+  return chunk.chunkNumber < chunk.chunkCount ? chunk : undefined;
 }
 
-function createChunkPayload({ timeMs }: RaftLog, chunk: ChunkInfo | undefined): ForeignPayload {
-  const description = chunk === undefined ? '' : `part ${chunk.sequence + 1} of ${chunk.count} of a command`;
+function createPartialCommandPayload(
+  { timeMs }: HashicorpEntry,
+  chunk: ChunkInfo | undefined,
+): ForeignPayload {
+  const description =
+    chunk === undefined ? '' : `part ${chunk.chunkNumber + 1} of ${chunk.chunkCount} of a command`;
   return {
     kind: 'foreign',
     shownKind: 'command',
-    words: description,
+    description: description,
     changes: [],
-    whole: null,
+    completeCommand: null,
     ...(timeMs === undefined ? {} : { timeMs }),
   };
 }

@@ -6,9 +6,9 @@ import { quoteValue } from '../../../lib/text/quote.ts';
 import { isMsgpackMap, type MsgpackValue } from '../../../logfmt/containers/msgpack.ts';
 import type { ForeignPayload, RequestedChange } from '../foreign-entry.ts';
 
-/** A command's one-line description (`words`), the keys that it changes, and its client. */
-export interface CommandSummary extends Pick<ForeignPayload, 'words' | 'changes' | 'client'> {
-  /** The program that wrote the command, if its form shows it. */
+/** A command's one-line description, the keys that it changes, and its client. */
+export interface CommandSummary extends Pick<ForeignPayload, 'description' | 'changes' | 'client'> {
+  /** The program that wrote the command; undefined if its encoding does not identify one. */
   readonly program?: Program;
 }
 
@@ -18,11 +18,11 @@ export type Program = 'Consul' | 'Nomad' | 'Vault';
 /** Summarizes a message by the keys that it changes or, if it changes none, by all of its fields. */
 export function summarizeMessage(
   program: Program,
-  name: string,
+  messageName: string,
   { fields, changes }: { readonly fields: MsgpackValue; readonly changes: readonly RequestedChange[] },
 ): CommandSummary {
   const details = changes.length === 0 ? formatMsgpackValue(fields) : changes.map(describeChange).join('; ');
-  return { program, words: `${name}: ${details}`, changes };
+  return { program, description: `${messageName}: ${details}`, changes };
 }
 
 function describeChange({ op, key, value }: RequestedChange): string {

@@ -1,5 +1,4 @@
-// Describes the entries of a hashicorp/raft log, whichever program wrote them. `words` is an entry's one-line
-// description.
+// Describes the entries of a hashicorp/raft log, whichever program wrote them.
 
 import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { decodeMsgpack, isMsgpackMap, type MsgpackMap } from '../../../logfmt/containers/msgpack.ts';
@@ -12,7 +11,7 @@ import {
 } from './command-summary.ts';
 import { summarizeConsulCommand } from './consul/describe-command.ts';
 import { summarizeNomadCommand } from './nomad/describe-command.ts';
-import type { RaftLog } from './raft-log.ts';
+import type { HashicorpEntry } from './raft-log.ts';
 import { summarizeVaultCommand } from './vault/describe-command.ts';
 
 /** The entry kind for each `LogType` of hashicorp/raft. Types 2 and 3 are no longer written. */
@@ -32,15 +31,15 @@ export function decodeHashicorpPayload({
   type,
   data,
   timeMs,
-}: Pick<RaftLog, 'type' | 'data' | 'timeMs'>): ForeignPayload {
-  const common = {
+}: Pick<HashicorpEntry, 'type' | 'data' | 'timeMs'>): ForeignPayload {
+  const commonFields = {
     kind: 'foreign',
     shownKind: KINDS_BY_LOG_TYPE[type] ?? 'unknown',
     ...(timeMs === undefined ? {} : { timeMs }),
   } as const;
-  if (common.shownKind === 'command') {
-    const { words, changes, client } = summarizeCommand(data);
-    return { ...common, words, changes, ...(client === undefined ? {} : { client }) };
+  if (commonFields.shownKind === 'command') {
+    const { description, changes, client } = summarizeCommand(data);
+    return { ...commonFields, description, changes, ...(client === undefined ? {} : { client }) };
   }
   const words =
     type === CONFIGURATION_LOG_TYPE
@@ -48,7 +47,7 @@ export function decodeHashicorpPayload({
       : type === BARRIER_LOG_TYPE
         ? 'barrier'
         : '';
-  return { ...common, words, changes: [] };
+  return { ...commonFields, description: words, changes: [] };
 }
 
 /** Summarizes a command by trying each program's format in turn. */
@@ -57,7 +56,7 @@ export function summarizeCommand(data: Uint8Array): CommandSummary {
     summarizeNomadCommand(data) ??
     summarizeConsulCommand(data) ??
     summarizeVaultCommand(data) ??
-    summarizeJsonCommand(data) ?? { words: formatTextOrSize(data), changes: [] }
+    summarizeJsonCommand(data) ?? { description: formatTextOrSize(data), changes: [] }
   );
 }
 
@@ -68,14 +67,14 @@ export interface ConfiguredServer {
 }
 
 function describeConfiguration(data: Uint8Array): string {
-  const servers = decodeServers(data);
+  const servers = decodeConfiguredServers(data);
   return (
     servers?.map(({ id, address, role }) => `${role} ${id} at ${address}`).join(', ') ?? formatByteCount(data)
   );
 }
 
 /** Decodes the servers in a configuration entry. Returns undefined if the entry has an older format. */
-export function decodeServers(data: Uint8Array): readonly ConfiguredServer[] | undefined {
+export function decodeConfiguredServers(data: Uint8Array): readonly ConfiguredServer[] | undefined {
   const configuration = decodeMsgpack(data);
   const servers = isMsgpackMap(configuration) ? configuration.get('Servers') : undefined;
   if (!Array.isArray(servers)) return undefined;
@@ -86,7 +85,7 @@ export function decodeServers(data: Uint8Array): readonly ConfiguredServer[] | u
   }));
 }
 
-/** Summarizes a JSON command with an operation, a key and a value, as many small stores write. */
+/** Summarizes a JSON command with `op`, `key` and `value`, the form that many small key-value stores write. */
 function summarizeJsonCommand(data: Uint8Array): CommandSummary | undefined {
   const text = tryDecodeUtf8(data);
   if (text === undefined || !text.startsWith('{')) return undefined;
@@ -98,7 +97,7 @@ function summarizeJsonCommand(data: Uint8Array): CommandSummary | undefined {
       key,
       value: typeof value === 'string' ? value : '',
     };
-    return { words: text, changes: [change] };
+    return { description: text, changes: [change] };
   } catch {
     // A command does not have to be JSON.
     return undefined;

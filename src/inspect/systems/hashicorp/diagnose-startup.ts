@@ -7,19 +7,22 @@ import type { ReadSteps } from '../../../logfmt/window.ts';
 import { type CheckedLog, findFact, type ServerFiles, type StartupDiagnosis } from '../log-format.ts';
 import { type ServerDetails, suggestServerReplacement } from './advice.ts';
 import type { Program } from './command-summary.ts';
-import type { SavedState } from './snapshots.ts';
+import type { StartupState } from './snapshots.ts';
 import { checkSnapshots } from './snapshots.ts';
 import { readVaultState, VAULT_DATABASE_FILE } from './vault/database.ts';
 
 /** What the diagnosis needs to know about the log store, which is raft-boltdb or raft-wal. */
 export interface LogStoreDetails {
-  /** The path of `raft`, relative to the log directory. */
+  /** The path of the server's directory `raft`, relative to the log directory. */
   readonly raftDirectory: string;
-  /** What happens if a server starts on a damaged log, as a clause. */
+  /** What happens if a server starts on a damaged log, as a predicate such as `may not start on this log`. */
   readonly damageConsequence: string;
   /** Why the server would not start, according to the store's other files. */
   readonly failure?: string | undefined;
-  /** Rereads the index of the last entry. Defined only for a store that rejects an entry after a gap. */
+  /**
+   * Rereads the index of the last entry. Defined only for a store that refuses to append an entry after a gap
+   * (raft-wal).
+   */
   readonly readLastIndex?: () => Promise<bigint | undefined>;
 }
 
@@ -32,19 +35,19 @@ export async function diagnoseHashicorpStartup(
   files: ServerFiles,
   store: LogStoreDetails,
 ): Promise<StartupDiagnosis> {
-  if (!log.isComplete && log.ok) return { states: new Map(), advice: [] };
+  if (!log.isComplete && log.ok) return { stateReports: new Map(), advice: [] };
   const { raftDirectory } = store;
-  const dataDirectoryNames = await files.list(`${raftDirectory}/..`);
+  const existingFileNames = await files.list(`${raftDirectory}/..`);
   const program =
-    findRecordedProgram(log) ?? inferProgramFromFiles(dataDirectoryNames, await files.list(raftDirectory));
+    findProgramInLog(log) ?? inferProgramFromFiles(existingFileNames, await files.list(raftDirectory));
   const state =
     program === 'Vault'
       ? await readVaultState(`${raftDirectory}/..`, files)
       : await checkSnapshots(raftDirectory, files);
   // A real data directory contains `serf` or `node-id`. Without them, the log was probably copied without its state.
   const isOutsideDataDirectory =
-    !dataDirectoryNames.includes('serf') && !dataDirectoryNames.includes('node-id');
-  const startupFailure = log.isComplete
+    !existingFileNames.includes('serf') && !existingFileNames.includes('node-id');
+  const failureBesidesDamage = log.isComplete
     ? (store.failure ??
       findMissingVaultState(log, files, { state, program }) ??
       findStateFailure(log, state, isOutsideDataDirectory) ??
@@ -52,46 +55,50 @@ export async function diagnoseHashicorpStartup(
     : undefined;
   const damageConsequence =
     log.first === undefined ? 'would not start, because its log is damaged' : store.damageConsequence;
-  const failure = startupFailure ?? (log.ok ? undefined : damageConsequence);
+  const failure = failureBesidesDamage ?? (log.ok ? undefined : damageConsequence);
   if (failure === undefined) {
-    const [intact, damaged] = [true, false].map((ok) =>
+    const [intactReports, damagedReports] = [true, false].map((ok) =>
       [...state.reports].filter(([, each]) => each.ok === ok),
     );
-    const fallback = state.index === undefined ? 'from its log' : 'with the one before';
-    const notes = (damaged ?? []).map(
+    const fallbackText = state.index === undefined ? 'from its log' : 'with the one before';
+    const notes = (damagedReports ?? []).map(
       ([path, { problems }]) =>
-        `${path.replace(raftDirectory, 'raft')} is damaged: ${problems.join(', ')}. The server starts ${fallback}.`,
+        `${path.replace(raftDirectory, 'raft')} is damaged: ${problems.join(', ')}. The server starts ${fallbackText}.`,
     );
-    return { states: new Map(intact), advice: [...notes, ...describeMissingFiles(log, state, program)] };
+    return {
+      stateReports: new Map(intactReports),
+      advice: [...notes, ...describeMissingFiles(log, state, program)],
+    };
   }
   const server = {
     ...(await collectServerDetails(log, files, { state, store, program })),
-    dataDirectoryNames: dataDirectoryNames,
+    existingFileNames: existingFileNames,
   };
   const advice =
     program === undefined
       ? ['Remove it from its cluster, move its raft directory away, and start it again as a new server.']
       : suggestServerReplacement(program, server);
-  return { states: state.reports, failure: `${program ?? 'The server'} ${failure}.`, advice };
+  return { stateReports: state.reports, failure: `${program ?? 'The server'} ${failure}.`, advice };
 }
 
 /**
  * Returns why the server would not start despite an intact log: its state is damaged, or ends before the log starts.
  */
 function findStateFailure(
-  { first }: CheckedLog,
-  { reports, index, preventsStart }: SavedState,
+  { first: firstEntry }: CheckedLog,
+  { reports, index: stateIndex, preventsStart }: StartupState,
   isOutsideDataDirectory: boolean,
 ): string | undefined {
   if (preventsStart) return 'would not start, because its state is damaged';
   if (
-    first === undefined ||
-    first.index <= (index ?? 0n) + 1n ||
+    firstEntry === undefined ||
+    firstEntry.index <= (stateIndex ?? 0n) + 1n ||
     (reports.size === 0 && isOutsideDataDirectory)
   )
     return undefined;
-  const stateText = index === undefined ? 'it has no snapshot' : `its state ends with entry ${index}`;
-  return `would not start: ${stateText}, but its log begins with entry ${first.index}`;
+  const stateText =
+    stateIndex === undefined ? 'it has no snapshot' : `its state ends with entry ${stateIndex}`;
+  return `would not start: ${stateText}, but its log begins with entry ${firstEntry.index}`;
 }
 
 /**
@@ -100,26 +107,28 @@ function findStateFailure(
  * entry with "non-monotonic log entries".
  */
 async function findLogBehindState(
-  { last }: CheckedLog,
-  { index }: SavedState,
+  { last: lastEntry }: CheckedLog,
+  { index: stateIndex }: StartupState,
   { readLastIndex }: LogStoreDetails,
 ): Promise<string | undefined> {
-  const isBehindState = (end: bigint | undefined) => end !== undefined && index !== undefined && end < index;
+  const isBehindState = (logEndIndex: bigint | undefined) =>
+    logEndIndex !== undefined && stateIndex !== undefined && logEndIndex < stateIndex;
   // Reread the log, because a running server may have written to both the log and the state in the meantime.
-  if (readLastIndex === undefined || !isBehindState(last?.index)) return undefined;
+  if (readLastIndex === undefined || !isBehindState(lastEntry?.index)) return undefined;
   const lastIndex = await readLastIndex();
   if (!isBehindState(lastIndex)) return undefined;
-  return `may stay sealed or without a leader: its log ends with entry ${lastIndex}, but its state has entry ${index}`;
+  return `may stay sealed or without a leader: its log ends with entry ${lastIndex}, but its state has entry ${stateIndex}`;
 }
 
 /** Reports a missing or empty `vault.db`. Vault then starts as a new server and creates an empty file. */
 function findMissingVaultState(
   { last }: CheckedLog,
   { directory }: ServerFiles,
-  context: { readonly state: SavedState; readonly program: Program | undefined },
+  context: { readonly state: StartupState; readonly program: Program | undefined },
 ): string | undefined {
   if (context.program !== 'Vault' || last === undefined || !RAFT_DIRECTORY_PATTERN.test(directory))
     return undefined;
+  // A `vault.db` counts as present if it is damaged or has keys.
   const hasState = [...context.state.reports.values()].some(
     ({ ok, facts }) => !ok || findFact(facts, 'keys') !== '0',
   );
@@ -130,7 +139,7 @@ function findMissingVaultState(
 /** Describes the files that the server also needs, in case only some of its files were copied. */
 function describeMissingFiles(
   { first }: CheckedLog,
-  { reports }: SavedState,
+  { reports }: StartupState,
   program: Program | undefined,
 ): readonly string[] {
   if (reports.size > 0) return [];
@@ -145,38 +154,39 @@ function describeMissingFiles(
   ];
 }
 
-function findRecordedProgram({ facts }: CheckedLog): Program | undefined {
+function findProgramInLog({ facts }: CheckedLog): Program | undefined {
   const program = findFact(facts, 'program');
   return program === 'Consul' || program === 'Nomad' || program === 'Vault' ? program : undefined;
 }
 
 /** Infers the program from the names in the data directory and in `raft`, for a log whose entries do not show it. */
 function inferProgramFromFiles(
-  dataDirectoryNames: readonly string[],
-  raftDirectoryNames: readonly string[],
+  dataFileNames: readonly string[],
+  raftFileNames: readonly string[],
 ): Program | undefined {
-  if (dataDirectoryNames.includes(VAULT_DATABASE_FILE)) return 'Vault';
-  if (!dataDirectoryNames.includes('serf')) return undefined;
-  return raftDirectoryNames.includes('version') ? 'Nomad' : 'Consul';
+  if (dataFileNames.includes(VAULT_DATABASE_FILE)) return 'Vault';
+  if (!dataFileNames.includes('serf')) return undefined;
+  return raftFileNames.includes('version') ? 'Nomad' : 'Consul';
 }
 
 async function collectServerDetails(
-  { ok, facts, last }: CheckedLog,
+  { ok: isLogIntact, facts, last }: CheckedLog,
   files: ServerFiles,
   context: {
-    readonly state: SavedState;
+    readonly state: StartupState;
     readonly store: LogStoreDetails;
     readonly program: Program | undefined;
   },
-): Promise<Omit<ServerDetails, 'dataDirectoryNames'>> {
+): Promise<Omit<ServerDetails, 'existingFileNames'>> {
   const { state, store, program } = context;
   const id = (await files.read(`${store.raftDirectory}/../node-id`, readText))?.trim();
-  // A damaged or short log may miss servers that joined later. Vault also lists them in its state.
-  const isLogComplete = ok && (last?.index ?? 0n) >= (state.index ?? 0n);
+  // A log that is damaged or ends before the state may miss servers that joined later. Vault also lists them in its
+  // state.
+  const isLogUpToDate = isLogIntact && (last?.index ?? 0n) >= (state.index ?? 0n);
   const stateServers =
-    isLogComplete || (program === 'Vault' && state.path !== undefined) ? state.servers : undefined;
+    isLogUpToDate || (program === 'Vault' && state.path !== undefined) ? state.servers : undefined;
   const servers =
-    ((isLogComplete ? findFact(facts, 'servers') : undefined) ?? stateServers)?.split(', ') ?? [];
+    ((isLogUpToDate ? findFact(facts, 'servers') : undefined) ?? stateServers)?.split(', ') ?? [];
   return {
     id,
     isOnlyServer: servers.length === 1 && (id === undefined || servers[0]?.startsWith(`${id} at `) === true),

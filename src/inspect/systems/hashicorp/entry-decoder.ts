@@ -5,13 +5,13 @@ import type { Program } from './command-summary.ts';
 import {
   CONFIGURATION_LOG_TYPE,
   type ConfiguredServer,
-  decodeServers,
+  decodeConfiguredServers,
   summarizeCommand,
 } from './describe-entry.ts';
-import type { RaftLog } from './raft-log.ts';
+import type { HashicorpEntry } from './raft-log.ts';
 
 /** How many commands are examined to identify the program (Consul, Nomad or Vault) before giving up. */
-const COMMANDS_TRIED_MAX = 100;
+const EXAMINED_COMMANDS_MAX = 100;
 
 /**
  * Decodes the entries of a hashicorp/raft log in order, and collects what they show about the cluster: its program
@@ -20,7 +20,7 @@ const COMMANDS_TRIED_MAX = 100;
 export class EntryDecoder {
   readonly #assembler = new ChunkAssembler();
   #program: Program | undefined;
-  #commandsTried = 0;
+  #examinedCommandCount = 0;
   #servers: readonly ConfiguredServer[] = [];
 
   get facts(): readonly ForeignFact[] {
@@ -30,14 +30,19 @@ export class EntryDecoder {
     ];
   }
 
-  decode(log: RaftLog, location: RecordInfo): LogEntry {
-    if (log.type === CONFIGURATION_LOG_TYPE) this.#servers = decodeServers(log.data) ?? this.#servers;
+  decode(storedEntry: HashicorpEntry, location: RecordInfo): LogEntry {
+    if (storedEntry.type === CONFIGURATION_LOG_TYPE)
+      this.#servers = decodeConfiguredServers(storedEntry.data) ?? this.#servers;
     // Type 0 is a command.
-    if (log.type === 0 && this.#program === undefined && this.#commandsTried < COMMANDS_TRIED_MAX) {
-      this.#commandsTried++;
-      this.#program = summarizeCommand(log.data).program;
+    if (
+      storedEntry.type === 0 &&
+      this.#program === undefined &&
+      this.#examinedCommandCount < EXAMINED_COMMANDS_MAX
+    ) {
+      this.#examinedCommandCount++;
+      this.#program = summarizeCommand(storedEntry.data).program;
     }
-    return this.#assembler.toEntry(log, location);
+    return this.#assembler.toEntry(storedEntry, location);
   }
 }
 

@@ -5,7 +5,7 @@ import { PEERS_JSON_RECOVERY } from './advice.ts';
 import { BoltReader, decodeBoltEntry } from './bolt-reader.ts';
 import { ChunkAssembler } from './chunk-assembler.ts';
 import { diagnoseHashicorpStartup } from './diagnose-startup.ts';
-import { ProgramReplay } from './program-replay.ts';
+import { HashicorpReplay } from './program-replay.ts';
 import { listSavedStates } from './saved-keys.ts';
 import { maskHashicorpSecrets } from './secrets.ts';
 import { VAULT_STATE } from './vault/database.ts';
@@ -31,14 +31,14 @@ export const RAFT_BOLTDB: ForeignFormat = {
     const assembler = new ChunkAssembler();
     const decodeRecord = (record: Uint8Array) => {
       const recordBytes = measureMsgpack(record);
-      const log = decodeBoltEntry(record.subarray(0, recordBytes));
-      return log && assembler.toEntry(log, { offset, recordBytes });
+      const storedEntry = decodeBoltEntry(record.subarray(0, recordBytes));
+      return storedEntry && assembler.toEntry(storedEntry, { offset, recordBytes });
     };
     return [...earlierChunks, bytes].map(decodeRecord).at(-1);
   },
   maskSecrets: maskHashicorpSecrets,
   createWritesExtractor: () => extractHashicorpWrites,
-  createReplay: (options) => new ProgramReplay(options),
+  createReplay: (options) => new HashicorpReplay(options),
   listSavedStates: async (files) => await listSavedStates('.', files),
   state: { path: '../vault.db', format: VAULT_STATE },
   quorumLossRecovery: PEERS_JSON_RECOVERY,

@@ -14,21 +14,24 @@ import { copyOrFingerprint } from '../foreign-replay.ts';
 interface StoredItem {
   readonly value: Uint8Array;
   /** The index of the entry that wrote the value; 0 if unknown. */
-  readonly index: bigint;
+  readonly modifyIndex: bigint;
   /**
-   * Set if the write was a check-and-set whose success the log cannot confirm: the index that it expected the key to
-   * have.
+   * Set if the write depended on a check-and-set whose success the log cannot confirm: the index that it expected the
+   * key to have, or -1 if it had no condition of its own.
    */
   readonly assumedPreviousIndex?: bigint | undefined;
 }
 
-const CONDITION_HELD = 'its condition held';
+const CONDITION_ASSUMPTION = 'its condition held';
 
 /** Replays the key changes in the log of Vault, Nomad or another program built on hashicorp/raft. */
 export class KeyReplay implements ForeignReplay {
   readonly #items = new Map<string, StoredItem>();
   readonly #isRequested: (key: string) => boolean;
-  /** The keys whose state is known. Undefined if the log starts at its first entry, because then all keys are known. */
+  /**
+   * The keys whose value or absence the log has shown. Undefined if the replay has the complete state, and so knows
+   * all keys.
+   */
   readonly #seenKeys: Set<string> | undefined;
 
   constructor({ isComplete, isRequested }: ForeignReplayOptions) {
@@ -41,15 +44,15 @@ export class KeyReplay implements ForeignReplay {
     const requestedChanges = payload?.changes ?? [];
     const timeField =
       payload?.timeMs === undefined ? {} : { time: { timeMs: payload.timeMs, precision: 'exact' as const } };
-    const conditions = requestedChanges.filter(({ ifIndex }) => ifIndex !== undefined);
-    const isAssumed = conditions.some((condition) => !this.#isKnown(condition));
-    const hasFailedCondition = conditions.some(({ key, ifIndex }) => {
+    const conditionalChanges = requestedChanges.filter(({ ifIndex }) => ifIndex !== undefined);
+    const isAssumed = conditionalChanges.some((condition) => !this.#isKeyStateKnown(condition));
+    const hasFailedCondition = conditionalChanges.some(({ key, ifIndex }) => {
       const item = this.#items.get(key);
-      // Two conditional writes cannot both replace the same version, so this one fails if it expects the same index
-      // as the last.
-      if (item?.assumedPreviousIndex !== undefined && ifIndex !== item.index)
+      // Two check-and-set writes cannot both replace the same version, so this one fails if it expects the same index
+      // as the assumed write before it.
+      if (item?.assumedPreviousIndex !== undefined && ifIndex !== item.modifyIndex)
         return ifIndex === item.assumedPreviousIndex;
-      return this.#isSeen(key) && ifIndex !== (item?.index ?? 0n);
+      return this.#isSeen(key) && ifIndex !== (item?.modifyIndex ?? 0n);
     });
     if (hasFailedCondition) return { changes: [], refusal: 'its condition was false', ...timeField };
     return {
@@ -58,11 +61,11 @@ export class KeyReplay implements ForeignReplay {
     };
   }
 
-  /** Sets a key directly, as when loading a saved state. */
+  /** Sets a key without reporting a change, as when loading a saved state. */
   restore(key: string, value: Uint8Array, index: bigint, assumedPreviousIndex?: bigint): void {
     this.#items.set(key, {
       value: copyOrFingerprint(value, this.#isRequested(key)),
-      index,
+      modifyIndex: index,
       assumedPreviousIndex,
     });
   }
@@ -73,7 +76,7 @@ export class KeyReplay implements ForeignReplay {
       if (item === undefined) continue;
       const descriptionField =
         tryDecodeUtf8(item.value) === undefined ? { words: formatStoredValue(item.value) } : {};
-      yield { key, value: item.value, revision: Number(item.index) || undefined, ...descriptionField };
+      yield { key, value: item.value, revision: Number(item.modifyIndex) || undefined, ...descriptionField };
     }
   }
 
@@ -82,29 +85,29 @@ export class KeyReplay implements ForeignReplay {
   }
 
   /** Whether a key's state is known. An assumed write counts as confirmed if a client's condition names its index. */
-  #isKnown({ key, ifIndex }: RequestedChange): boolean {
+  #isKeyStateKnown({ key, ifIndex }: RequestedChange): boolean {
     const item = this.#items.get(key);
-    return this.#isSeen(key) && (item?.assumedPreviousIndex === undefined || item.index === ifIndex);
+    return this.#isSeen(key) && (item?.assumedPreviousIndex === undefined || item.modifyIndex === ifIndex);
   }
 
   #applyChange(change: RequestedChange, index: bigint, isAssumed: boolean): readonly ForeignChange[] {
-    const { op, key, covers, isRead } = change;
+    const { op, key, includesKey, isRead } = change;
     if (isRead === true) return [];
     if (!op.startsWith('delete')) return [this.#put(change, index, isAssumed)];
-    const keys = covers === undefined ? [key] : [...this.#items.keys()].filter(covers);
-    return keys.flatMap((each) => {
-      const isKnown = this.#isKnown({ ...change, key: each });
-      const before = this.#items.get(each);
-      this.#items.delete(each);
-      if (isAssumed) this.#seenKeys?.delete(each);
-      else this.#seenKeys?.add(each);
+    const keys = includesKey === undefined ? [key] : [...this.#items.keys()].filter(includesKey);
+    return keys.flatMap((deletedKey) => {
+      const isKnown = this.#isKeyStateKnown({ ...change, key: deletedKey });
+      const before = this.#items.get(deletedKey);
+      this.#items.delete(deletedKey);
+      if (isAssumed) this.#seenKeys?.delete(deletedKey);
+      else this.#seenKeys?.add(deletedKey);
       if (before === undefined && isKnown) return [];
       return [
         {
-          key: each,
+          key: deletedKey,
           before: (isKnown && before?.value) || null,
           after: null,
-          assumption: isAssumed ? CONDITION_HELD : isKnown ? undefined : 'it existed',
+          assumption: isAssumed ? CONDITION_ASSUMPTION : isKnown ? undefined : 'it existed',
           describe: () => ({ text: 'DELETED' }),
         },
       ];
@@ -113,7 +116,7 @@ export class KeyReplay implements ForeignReplay {
 
   #put(change: RequestedChange, index: bigint, isAssumed: boolean): ForeignChange {
     const { key, value, bytes = encodeUtf8(value), ifIndex = -1n } = change;
-    const isKnown = this.#isKnown(change);
+    const isKnown = this.#isKeyStateKnown(change);
     const before = (isKnown && this.#items.get(key)?.value) || null;
     const verb = isKnown ? 'created' : 'written';
     this.#seenKeys?.add(key);
@@ -125,7 +128,7 @@ export class KeyReplay implements ForeignReplay {
           : `${formatStoredValue(before)} -> ${formatStoredValue(bytes)}`,
       isCreation: isKnown && before === null,
     });
-    return { key, before, after: bytes, assumption: isAssumed ? CONDITION_HELD : undefined, describe };
+    return { key, before, after: bytes, assumption: isAssumed ? CONDITION_ASSUMPTION : undefined, describe };
   }
 }
 

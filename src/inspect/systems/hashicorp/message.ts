@@ -11,7 +11,7 @@ export interface MsgpackCommand {
   readonly fields: MsgpackValue;
 }
 
-/** Clears the highest bit of the type, a flag that lets older versions ignore the message. */
+/** Clears the highest bit of the type byte. That bit is a flag that lets older versions ignore the message. */
 const TYPE_MASK = 0x7f;
 
 /** Decodes a type byte and its fields. Returns undefined if the command has another form. */
@@ -28,8 +28,8 @@ export function getMessageType(data: Uint8Array): number {
 }
 
 /**
- * Returns the encoded fields that follow the type byte. Consul's configuration entries wrap them in a byte string,
- * after the entry's kind.
+ * Returns the encoded fields that follow the type byte. For a Consul config entry, that is one byte string containing
+ * the config's kind and then the fields, so it is unwrapped.
  */
 function extractBody(data: Uint8Array): Uint8Array {
   const body = data.subarray(1);

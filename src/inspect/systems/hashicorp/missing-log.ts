@@ -25,7 +25,7 @@ async function suggestRecoveryWithoutLog(files: ServerFiles): Promise<readonly s
     id: undefined,
     isOnlyServer: false,
     dataDirectory,
-    dataDirectoryNames: await files.list('..'),
+    existingFileNames: await files.list('..'),
   };
   if (preventsStart)
     return [
@@ -36,8 +36,8 @@ async function suggestRecoveryWithoutLog(files: ServerFiles): Promise<readonly s
     'raft.db is missing or empty. If the other servers run, start this one: they send it everything.';
   if (localStatePath === undefined)
     return [restartAdvice, 'If it is the only one, start it and restore the last backup.'];
-  // With its snapshots in place, the server would run but restart from term 1. It would then delete its new
-  // snapshots, because the old ones have a higher term, and so lose the entries in between.
+  // The only server must not start with its snapshots in place: it would restart from term 1, and later delete its
+  // new snapshots because the old ones have a higher term. That loses the entries in between.
   return [
     restartAdvice,
     `If it is the only one, do not start it yet, but ${describeLocalStateRecovery(program)}. With ${program} stopped:`,

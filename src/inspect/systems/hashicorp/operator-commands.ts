@@ -4,15 +4,15 @@ import type { Program } from './command-summary.ts';
 export interface OperatorCommands {
   readonly program: Program;
   /**
-   * The paths in the data directory that hold cluster state. A reset keeps everything else: the server's ID, keys and
-   * certificates.
+   * The paths in the data directory that hold cluster state. Resetting a server moves only these aside, so it keeps
+   * its ID, keys and certificates.
    */
   readonly statePaths: readonly string[];
   /** A clause that tells the operator where to find a server's ID. */
   readonly idLocationHint: string;
   /**
-   * Returns the command that removes a server. The command does nothing if the server is no longer a member, as after
-   * another server was recovered as a cluster of one.
+   * Returns the command that removes a server. The command does nothing if the server is no longer a member, which is
+   * the case if another server was recovered as a cluster of one.
    */
   readonly removePeer: (id: string) => string;
   /** The default port on which the other servers reach this one. */

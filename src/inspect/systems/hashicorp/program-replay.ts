@@ -6,30 +6,30 @@ import { KeyReplay } from './key-replay.ts';
 
 /** The replays that were initialized from a snapshot. */
 interface RestoredReplays {
-  readonly consul: ConsulReplay | undefined;
-  readonly keys: KeyReplay;
+  readonly consulReplay: ConsulReplay | undefined;
+  readonly keyReplay: KeyReplay;
 }
 
 /**
  * Replays the log of any program built on hashicorp/raft. Consul's requests go to `ConsulReplay`, and all other
  * entries to `KeyReplay`.
  */
-export class ProgramReplay implements ForeignReplay {
+export class HashicorpReplay implements ForeignReplay {
   readonly #options: ForeignReplayOptions;
   readonly #keyReplay: KeyReplay;
   #consulReplay: ConsulReplay | undefined;
 
   constructor(options: ForeignReplayOptions, restored?: RestoredReplays) {
     this.#options = options;
-    this.#keyReplay = restored?.keys ?? new KeyReplay(options);
-    this.#consulReplay = restored?.consul;
+    this.#keyReplay = restored?.keyReplay ?? new KeyReplay(options);
+    this.#consulReplay = restored?.consulReplay;
   }
 
   apply(entry: LogEntry): ForeignEffect {
     const payload = entry.foreign?.payload;
-    // For a command that is split across entries, `whole` is the reassembled command in the last one, and null before
-    // it.
-    const data = payload?.whole === undefined ? entry.command : payload.whole;
+    // For a command that is split across entries, `completeCommand` is set in the last one, and null in the earlier
+    // ones.
+    const data = payload?.completeCommand === undefined ? entry.command : payload.completeCommand;
     const request = payload?.shownKind === 'command' && data !== null ? decodeConsulRequest(data) : undefined;
     if (request === undefined) return this.#keyReplay.apply(entry);
     this.#consulReplay ??= new ConsulReplay(this.#options);

@@ -6,7 +6,7 @@ import type { Position } from '../../../logfmt/frame.ts';
 import type { ForeignFact } from '../log-format.ts';
 
 /** An entry as hashicorp/raft stores it (`raft.Log`). */
-export interface RaftLog extends Position {
+export interface HashicorpEntry extends Position {
   /** hashicorp/raft's `LogType`, such as 0 for a command and 5 for a configuration. */
   readonly type: number;
   readonly data: Uint8Array;
@@ -19,17 +19,17 @@ export interface RaftLog extends Position {
 const UNIX_EPOCH_SECONDS = 62_135_596_800n;
 
 /** The length of Go's binary time by format version. Version 2 adds the seconds of the time zone offset. */
-const GO_TIME_BYTES: Readonly<Record<number, number>> = { 1: 15, 2: 16 };
+const GO_TIME_BYTES_BY_VERSION: Readonly<Record<number, number>> = { 1: 15, 2: 16 };
 
 /** The content of hashicorp/raft's stable store: a server's term and vote, under the library's key names. */
-export type StableValues = ReadonlyMap<string, Uint8Array>;
+export type StableStoreValues = ReadonlyMap<string, Uint8Array>;
 
 /**
  * Decodes Go's big-endian binary time: version (one byte), seconds since the year 1 (int64), nanoseconds (int32) and
  * time zone. Returns undefined for the zero time and for invalid bytes.
  */
 export function decodeGoTimeMs(bytes: Uint8Array): number | undefined {
-  if (GO_TIME_BYTES[bytes[0] ?? 0] !== bytes.length) return undefined;
+  if (GO_TIME_BYTES_BY_VERSION[bytes[0] ?? 0] !== bytes.length) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const seconds = view.getBigInt64(1);
   return seconds === 0n ? undefined : toUnixMs(seconds - UNIX_EPOCH_SECONDS, view.getUint32(9));
@@ -53,7 +53,7 @@ function toUnixMs(seconds: bigint, nanoseconds: number): number | undefined {
 
 /** Returns the term and, if the server has voted in that term, its vote, as name-value pairs for a report. */
 export function listStableStoreFacts(
-  values: StableValues,
+  values: StableStoreValues,
   decodeNumber: (bytes: Uint8Array) => bigint | undefined,
 ): readonly ForeignFact[] {
   const getNumber = (name: string) => decodeNumber(values.get(name) ?? new Uint8Array()) ?? 0n;

@@ -21,7 +21,7 @@ export async function listSavedStates(
       index,
       read: async (isRequested: (key: string) => boolean) => {
         if ((await findSnapshotProblem(path, files)) !== undefined) return undefined;
-        const replay = await files.read(`${path}/state.bin`, () => readSnapshotRows(isRequested));
+        const replay = await files.read(`${path}/state.bin`, () => loadReplayFromSnapshot(isRequested));
         return replay && { replay, index, term };
       },
     })),
@@ -29,7 +29,9 @@ export async function listSavedStates(
   ];
 }
 
-function* readSnapshotRows(isRequested: (key: string) => boolean): ReadSteps<ForeignReplay | undefined> {
+function* loadReplayFromSnapshot(
+  isRequested: (key: string) => boolean,
+): ReadSteps<ForeignReplay | undefined> {
   const loader = new SnapshotLoader(isRequested);
   for (let position = 0; ; ) {
     const chunk = yield { position, length: SCAN_CHUNK_BYTES };

@@ -20,17 +20,17 @@ const COMMAND_LOG_TYPE = 0;
 export function maskHashicorpSecrets<Entry extends EntryContent>(entry: Entry): Entry {
   const payload = entry.foreign?.payload;
   if (payload?.shownKind !== 'command') return entry;
-  // For a split command, `whole` is the reassembled command in the last entry, and null in the earlier ones.
-  const { whole, timeMs } = payload;
-  if (whole === null) return createMaskedEntry(entry, SECRET_MASK, () => payload);
-  const data = whole ?? entry.command;
+  // For a split command, `completeCommand` is set in the last entry, and null in the earlier ones.
+  const { completeCommand, timeMs } = payload;
+  if (completeCommand === null) return createMaskedEntry(entry, SECRET_MASK, () => payload);
+  const data = completeCommand ?? entry.command;
   // Consul's peering messages contain secrets. Their description is safe, because it gives only their size.
   if (isProtobufCommand(data))
     return createMaskedEntry(entry, concatBytes([data.subarray(0, 1), SECRET_MASK]), () => payload);
   const masked = maskMessage(data);
   const decode = () =>
     masked === data ? payload : decodeHashicorpPayload({ type: COMMAND_LOG_TYPE, data: masked, timeMs });
-  return createMaskedEntry(entry, whole === undefined ? masked : SECRET_MASK, decode);
+  return createMaskedEntry(entry, completeCommand === undefined ? masked : SECRET_MASK, decode);
 }
 
 /** Masks a message that consists of a type byte and MessagePack fields. Returns `data` itself if nothing is masked. */
@@ -38,7 +38,7 @@ function maskMessage(data: Uint8Array): Uint8Array {
   const body = data.subarray(1);
   const fields = decodeMsgpack(body);
   if (fields === undefined || measureMsgpack(body) !== body.length) return data;
-  // Consul's configuration entries wrap their fields in a byte string, after the entry's kind.
+  // A Consul config entry is one byte string that contains the config's kind and then the fields.
   const isWrapped = fields instanceof Uint8Array;
   const fieldBytes = isWrapped ? fields.subarray(measureMsgpack(fields)) : body;
   const masked = maskFields(fieldBytes, isWrapped ? decodeMsgpack(fieldBytes) : fields);
@@ -52,16 +52,19 @@ function maskMessage(data: Uint8Array): Uint8Array {
 
 function maskFields(bytes: Uint8Array, fields: MsgpackValue | undefined): Uint8Array {
   const pieces: Uint8Array[] = [];
-  let copiedUntil = 0;
+  let copiedUpToOffset = 0;
   for (const secret of fields === undefined ? [] : findSecrets(fields)) {
     const secretOffset = secret.byteOffset - bytes.byteOffset;
     pieces.push(
-      bytes.subarray(copiedUntil, secretOffset - measureStringHeader(bytes, secretOffset, secret.length)),
+      bytes.subarray(
+        copiedUpToOffset,
+        secretOffset - measureStringHeader(bytes, secretOffset, secret.length),
+      ),
       encodeMsgpackString(SECRET_MASK),
     );
-    copiedUntil = secretOffset + secret.length;
+    copiedUpToOffset = secretOffset + secret.length;
   }
-  return pieces.length === 0 ? bytes : concatBytes([...pieces, bytes.subarray(copiedUntil)]);
+  return pieces.length === 0 ? bytes : concatBytes([...pieces, bytes.subarray(copiedUpToOffset)]);
 }
 
 /** Finds the secret values in a message, in order. They are views of the message's bytes. */
@@ -70,19 +73,19 @@ function findSecrets(value: MsgpackValue, path = '', name = ''): readonly Uint8A
     return isSecretValue(value, path, name) || hasSecretsInside(value, path) ? [value] : [];
   if (isMsgpackMap(value)) {
     const key = value.get('Key');
-    return [...value].flatMap(([field, each]) =>
-      // In the key-value store, the key names the value.
+    return [...value].flatMap(([field, child]) =>
+      // In the key-value store, judge a `Value` by the name of its `Key`.
       findSecrets(
-        each,
+        child,
         `${path}.${field}`,
         field === 'Value' && key instanceof Uint8Array ? decodeUtf8(key) : field,
       ),
     );
   }
-  return Array.isArray(value) ? value.flatMap((each) => findSecrets(each, path, name)) : [];
+  return Array.isArray(value) ? value.flatMap((child) => findSecrets(child, path, name)) : [];
 }
 
-/** Whether a byte string is itself MessagePack with secrets in it, as in some of Consul's configuration entries. */
+/** Whether a byte string is itself MessagePack with secrets in it, as in some of Consul's config entries. */
 function hasSecretsInside(value: Uint8Array, path: string): boolean {
   const fields = decodeMsgpack(value);
   return (
@@ -105,8 +108,8 @@ function measureStringHeader(bytes: Uint8Array, offset: number, length: number):
 /** Encodes a MessagePack fixstr (0xa0) or str32 (0xdb). */
 function encodeMsgpackString(bytes: Uint8Array): Uint8Array {
   if (bytes.length < 32) return concatBytes([Uint8Array.of(0xa0 + bytes.length), bytes]);
-  const head = new Uint8Array(5);
-  head[0] = 0xdb;
-  new DataView(head.buffer).setUint32(1, bytes.length);
-  return concatBytes([head, bytes]);
+  const header = new Uint8Array(5);
+  header[0] = 0xdb;
+  new DataView(header.buffer).setUint32(1, bytes.length);
+  return concatBytes([header, bytes]);
 }

@@ -11,13 +11,13 @@ import { ConsulReplay } from './consul/replay.ts';
 import { KeyReplay } from './key-replay.ts';
 import { getMessageType } from './message.ts';
 import { decodeNomadVariable } from './nomad/describe-command.ts';
-import { ProgramReplay } from './program-replay.ts';
+import { HashicorpReplay } from './program-replay.ts';
 
 /**
- * A decoded row with its size in bytes and a function that applies it, or else the number of bytes needed to decode
- * it.
+ * Either a decoded row, with its size in bytes and a function that applies it, or the number of bytes needed to
+ * decode it. A number that does not exceed the available bytes means that the row is damaged.
  */
-type RowResult = { readonly length: number; readonly apply: () => void } | number;
+type RowOrNeededBytes = { readonly length: number; readonly apply: () => void } | number;
 
 /** The Protocol Buffers tag of a length-delimited field 1, which is the key in a Vault row. */
 const VAULT_KEY_TAG = 0x0a;
@@ -33,7 +33,8 @@ export class SnapshotLoader {
   #consulReplay: ConsulReplay | undefined;
   #pendingBytes: Uint8Array = EMPTY_BYTES;
   #neededBytes = 1;
-  #decodeRow: ((bytes: Uint8Array) => RowResult) | undefined;
+  /** The row decoder for the snapshot's format; undefined until the format has been detected. */
+  #decodeRow: ((bytes: Uint8Array) => RowOrNeededBytes) | undefined;
   #isDamaged = false;
 
   constructor(isRequested: (key: string) => boolean) {
@@ -43,30 +44,32 @@ export class SnapshotLoader {
 
   /** A replay that starts from the loaded state; undefined if the snapshot is incomplete or damaged. */
   get replay(): ForeignReplay | undefined {
-    const isComplete = this.#decodeRow !== undefined && !this.#isDamaged && this.#pendingBytes.length === 0;
-    return isComplete
-      ? new ProgramReplay(this.#options, { consul: this.#consulReplay, keys: this.#keyReplay })
+    const isFullyLoaded =
+      this.#decodeRow !== undefined && !this.#isDamaged && this.#pendingBytes.length === 0;
+    return isFullyLoaded
+      ? new HashicorpReplay(this.#options, { consulReplay: this.#consulReplay, keyReplay: this.#keyReplay })
       : undefined;
   }
 
   feed(chunk: Uint8Array): void {
-    let rest = this.#pendingBytes.length === 0 ? chunk : concatBytes([this.#pendingBytes, chunk]);
-    while (rest.length >= this.#neededBytes && !this.#isDamaged) {
-      const row = this.#decodeRow?.(rest) ?? this.#detectFormat(rest);
+    let unparsed = this.#pendingBytes.length === 0 ? chunk : concatBytes([this.#pendingBytes, chunk]);
+    while (unparsed.length >= this.#neededBytes && !this.#isDamaged) {
+      const row = this.#decodeRow?.(unparsed) ?? this.#detectFormat(unparsed);
       if (typeof row === 'number') {
         this.#neededBytes = row;
         // A row that cannot be decoded although enough bytes are present is damaged.
-        this.#isDamaged = row <= rest.length;
+        this.#isDamaged = row <= unparsed.length;
       } else {
         row.apply();
-        rest = rest.subarray(row.length);
+        unparsed = unparsed.subarray(row.length);
         this.#neededBytes = 1;
       }
     }
-    this.#pendingBytes = this.#isDamaged ? EMPTY_BYTES : rest;
+    this.#pendingBytes = this.#isDamaged ? EMPTY_BYTES : unparsed;
   }
 
-  #detectFormat(bytes: Uint8Array): RowResult {
+  /** Selects `#decodeRow` from the start of the snapshot, and decodes the header or Vault's first row. */
+  #detectFormat(bytes: Uint8Array): RowOrNeededBytes {
     const varintBytes = bytes.findIndex((byte) => byte < 0x80) + 1;
     if (varintBytes === 0 || varintBytes === bytes.length) return bytes.length + 1;
     if (bytes[varintBytes] === VAULT_KEY_TAG) {
@@ -82,7 +85,7 @@ export class SnapshotLoader {
     return { length: header.length, apply: () => {} };
   }
 
-  #decodeMsgpackRow(bytes: Uint8Array): RowResult {
+  #decodeMsgpackRow(bytes: Uint8Array): RowOrNeededBytes {
     const body = bytes.subarray(1);
     const decoded = decodeMsgpackWithLength(body);
     if (decoded === undefined) return 1 + measureMsgpack(body);
@@ -95,17 +98,20 @@ export class SnapshotLoader {
   #restoreRow(type: number, fields: MsgpackValue): void {
     if (this.#consulReplay !== undefined) return this.#consulReplay.restore({ type, fields });
     const variable = decodeNomadVariable(fields);
-    if (variable !== undefined) this.#keyReplay.restore(variable.key, variable.bytes, variable.index);
+    if (variable !== undefined) this.#keyReplay.restore(variable.key, variable.bytes, variable.modifyIndex);
   }
 
-  #decodeVaultRow(bytes: Uint8Array): RowResult {
+  #decodeVaultRow(bytes: Uint8Array): RowOrNeededBytes {
     const varintBytes = bytes.findIndex((byte) => byte < 0x80) + 1;
     if (varintBytes === 0) return bytes.length + 1;
-    const rowBytes = bytes.subarray(0, varintBytes).reduceRight((sum, byte) => sum * 128 + (byte & 127), 0);
-    const length = varintBytes + rowBytes;
+    const messageBytes = bytes
+      .subarray(0, varintBytes)
+      .reduceRight((sum, byte) => sum * 128 + (byte & 127), 0);
+    const length = varintBytes + messageBytes;
     if (length > bytes.length) return length;
-    const entry = ProtoMessage.decode(bytes.subarray(varintBytes, length));
-    const apply = () => entry && this.#keyReplay.restore(entry.getString(1), entry.getBytes(2), 0n);
-    return entry === undefined ? 0 : { length, apply };
+    const row = ProtoMessage.decode(bytes.subarray(varintBytes, length));
+    // In a Vault row, key = 1 and value = 2.
+    const apply = () => row && this.#keyReplay.restore(row.getString(1), row.getBytes(2), 0n);
+    return row === undefined ? 0 : { length, apply };
   }
 }

@@ -10,22 +10,24 @@ import type { ServerFiles, StateReport } from '../log-format.ts';
 import { formatServerList } from './entry-decoder.ts';
 
 /**
- * `TERM-INDEX-MILLISECONDS`: a directory with the state after the entry at INDEX. Directories with other names are
- * unfinished snapshots.
+ * Matches a snapshot directory, `TERM-INDEX-MILLISECONDS`, which holds the state after the entry at INDEX.
+ * Directories with other names are unfinished snapshots.
  */
 const SNAPSHOT_NAME_PATTERN = /^(\d+)-(\d+)-\d+$/;
 
 /** The snapshot or database that a server loads on startup, before it replays the later entries. */
-export interface SavedState {
+export interface StartupState {
   /** The result for each snapshot or database that was checked, by path relative to the log directory. */
   readonly reports: ReadonlyMap<string, StateReport>;
   /** The path of the intact state, relative to the data directory; undefined if there is none. */
   readonly path: string | undefined;
   /** The index of the last entry applied to the state; undefined if there is no intact state. */
   readonly index: bigint | undefined;
-  /** Whether the server would try to load a state and exit because none is intact. */
+  /** Whether the server would exit at startup, because it has a state but none that is intact. */
   readonly preventsStart: boolean;
-  /** `ID at ADDRESS` for each server, separated by commas; undefined if unknown. */
+  /**
+   * The cluster's servers according to the state, each as `ID at ADDRESS`, separated by commas; undefined if unknown.
+   */
   readonly servers?: string | undefined;
 }
 
@@ -36,7 +38,7 @@ export function parseSnapshotIndex(name: string): bigint | undefined {
 
 /** What `meta.json` records about the `state.bin` next to it. */
 interface SnapshotMeta {
-  readonly bytes: number;
+  readonly stateBytes: number;
   /** CRC-64, in base64. */
   readonly crc: string;
   readonly servers: string;
@@ -67,7 +69,7 @@ export async function listHashicorpSnapshots(
  * Checks the snapshots as a starting server does, which loads the newest intact one. The server ignores snapshots
  * without a readable `meta.json`.
  */
-export async function checkSnapshots(raftDirectory: string, files: ServerFiles): Promise<SavedState> {
+export async function checkSnapshots(raftDirectory: string, files: ServerFiles): Promise<StartupState> {
   const directory = `${raftDirectory}/snapshots`;
   const reports = new Map<string, StateReport>();
   let preventsStart = false;
@@ -97,12 +99,14 @@ export async function findSnapshotProblem(
   files: ServerFiles,
   meta?: SnapshotMeta,
 ): Promise<string | undefined> {
-  const { bytes, crc } = meta ?? (await files.read(`${path}/meta.json`, readSnapshotMeta)) ?? {};
-  if (bytes === undefined) return 'its meta.json is missing or damaged';
-  const state = await files.read(`${path}/state.bin`, computeStateChecksum);
-  if (state === undefined) return 'its state.bin is missing';
-  if (state.bytes !== bytes) return `its state.bin has ${state.bytes} bytes instead of ${bytes}`;
-  return state.crc === crc ? undefined : 'the checksum of its state.bin does not match';
+  const { stateBytes, crc: expectedCrc } =
+    meta ?? (await files.read(`${path}/meta.json`, readSnapshotMeta)) ?? {};
+  if (stateBytes === undefined) return 'its meta.json is missing or damaged';
+  const actual = await files.read(`${path}/state.bin`, computeStateChecksum);
+  if (actual === undefined) return 'its state.bin is missing';
+  if (actual.stateBytes !== stateBytes)
+    return `its state.bin has ${actual.stateBytes} bytes instead of ${stateBytes}`;
+  return actual.crc === expectedCrc ? undefined : 'the checksum of its state.bin does not match';
 }
 
 function* readSnapshotMeta(fileBytes: number): ReadSteps<SnapshotMeta | undefined> {
@@ -117,7 +121,7 @@ function* readSnapshotMeta(fileBytes: number): ReadSteps<SnapshotMeta | undefine
     const { Servers: servers }: { Servers?: unknown } = configuration ?? {};
     const serverList = Array.isArray(servers) ? servers : [];
     return {
-      bytes,
+      stateBytes: bytes,
       crc,
       servers: formatServerList(serverList.map(({ ID: id, Address: address }) => ({ id, address }))),
     };
@@ -127,7 +131,7 @@ function* readSnapshotMeta(fileBytes: number): ReadSteps<SnapshotMeta | undefine
   }
 }
 
-function* computeStateChecksum(): ReadSteps<Pick<SnapshotMeta, 'bytes' | 'crc'>> {
+function* computeStateChecksum(): ReadSteps<Pick<SnapshotMeta, 'stateBytes' | 'crc'>> {
   const crc64 = new Crc64();
   let bytes = 0;
   for (;;) {
@@ -138,5 +142,5 @@ function* computeStateChecksum(): ReadSteps<Pick<SnapshotMeta, 'bytes' | 'crc'>>
   }
   const crcBytes = new DataView(new ArrayBuffer(8));
   crcBytes.setBigUint64(0, crc64.value);
-  return { bytes, crc: btoa(String.fromCharCode(...new Uint8Array(crcBytes.buffer))) };
+  return { stateBytes: bytes, crc: btoa(String.fromCharCode(...new Uint8Array(crcBytes.buffer))) };
 }

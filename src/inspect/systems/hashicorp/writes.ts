@@ -6,10 +6,10 @@ const OPERATIONS_WITH_VALUE: ReadonlySet<string> = new Set(['put', 'set', 'cas',
 /** Returns the keys that a Consul, Nomad or Vault entry writes, and its client, for statistics. */
 export function extractHashicorpWrites({ foreign }: LogEntry): EntryWrites {
   const { shownKind: kind = 'unknown', client, changes = [] } = foreign?.payload ?? {};
-  return { kind, client, changes: changes.map(toWrite) };
+  return { kind, client, changes: changes.map(toKeyWrite) };
 }
 
-function toWrite({ op, key, group, value, bytes, isRead }: RequestedChange) {
+function toKeyWrite({ op, key, group, value, bytes, isRead }: RequestedChange) {
   return {
     op,
     key,

@@ -27,5 +27,5 @@ it('reports that a log is indexed, that its file is gone, and that it is back', 
   await keepIndexed(indexer, onEvent, { signal: ending.signal, pollMs: 1 });
 
   expect(events).toEqual(['indexed', 'failed', 'indexed']);
-  expect(indexer.index.rowCount).toBe(10);
+  expect(indexer.rows.rowCount).toBe(10);
 });

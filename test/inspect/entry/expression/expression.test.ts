@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { EntryValues, WHERE_SUBJECT } from '../../../../src/inspect/entry/expression/entry-values.ts';
+import { EntryValues, WHERE_CONTEXT } from '../../../../src/inspect/entry/expression/entry-values.ts';
 import { Expression } from '../../../../src/inspect/entry/expression/expression.ts';
 import { RaftError } from '../../../../src/lib/errors.ts';
 import { decodeFrameUnchecked, encodeFrames } from '../../../../src/logfmt/frame.ts';
 import { scaled } from '../../../support/scale.ts';
 import { entriesOf } from '../../entries.ts';
 
-const compile = (text: string) => Expression.compile<EntryValues>(text, WHERE_SUBJECT);
+const compile = (text: string) => Expression.compile<EntryValues>(text, WHERE_CONTEXT);
 const frame = decodeFrameUnchecked(encodeFrames(entriesOf([[3, 'put greeting hello']], 7)), 0, 0);
 
 /** Whether a condition holds for one entry: `put greeting hello`, index 7, term 3. */

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { createLogSource } from '../../../../src/inspect/source/create-source.ts';
 import { checkStateFile } from '../../../../src/inspect/source/foreign/state-file.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
-import type { VerifySummary } from '../../../../src/inspect/source/log-source.ts';
+import type { VerifyOutcome } from '../../../../src/inspect/source/log-source.ts';
 import { requirePresent } from '../../../../src/lib/assert.ts';
 import { WalWriter } from '../../../support/etcd-wal.ts';
 import { TempDir } from '../../temp-dir.ts';
@@ -16,7 +16,7 @@ const STATE = 'member/snap/db';
 const RECORD = 8136;
 const SNAPSHOT = 'member/snap/0000000000000002-0000000000000029.snap';
 
-async function verdictOn(directory: string): Promise<VerifySummary> {
+async function verdictOn(directory: string): Promise<VerifyOutcome> {
   const reports = createLogSource(await locateAnyLog(directory)).verify();
   for (;;) {
     const { done, value } = await reports.next();

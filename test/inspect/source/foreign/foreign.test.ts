@@ -10,7 +10,7 @@ import { diffLogs } from '../../../../src/inspect/report/diff.ts';
 import { chooseRecoverySource } from '../../../../src/inspect/report/recovery-source.ts';
 import { computeLogStats } from '../../../../src/inspect/report/stats.ts';
 import { createLogSource } from '../../../../src/inspect/source/create-source.ts';
-import { followLog } from '../../../../src/inspect/source/follow.ts';
+import { tailLog } from '../../../../src/inspect/source/follow.ts';
 import { ForeignIndexer } from '../../../../src/inspect/source/foreign/indexer.ts';
 import { verifyForeignLog } from '../../../../src/inspect/source/foreign/source.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
@@ -68,7 +68,7 @@ describe('the log of a deposed leader of etcd', () => {
   it('shows them in the inspector too', async () => {
     const indexer = new ForeignIndexer(await locateAnyLog(join(FIXTURES, 'etcd/deposed')));
     await indexer.update();
-    const rows = Array.from({ length: indexer.index.rowCount }, (_, row) => indexer.index.getRow(row));
+    const rows = Array.from({ length: indexer.rows.rowCount }, (_, row) => indexer.rows.getRow(row));
     const overwritten = rows.filter((row) => row.type === 'entry' && row.isOverwritten === true);
     expect(
       (await readRowContents(overwritten, new SecretMasker(true))).map(
@@ -177,7 +177,7 @@ it('a log of etcd is followed while it is written', async () => {
   /** The records up to here hold 11 entries, and with the next piece 16. */
   await file.write(whole, 0, 1544, 0);
   const stop = new AbortController();
-  const events = followLog(await locateAnyLog(dir.path), { signal: stop.signal, pollMs: 5 });
+  const events = tailLog(await locateAnyLog(dir.path), { signal: stop.signal, pollMs: 5 });
   const next = async (count: number) => {
     const indexes: string[] = [];
     while (indexes.length < count) {
@@ -264,7 +264,7 @@ describe('a log of etcd in several files', () => {
     const second = join(dir.path, 'wal', FILES[1]);
     const bytes = readFileSync(second);
     await rm(second);
-    const events = followLog(await locateAnyLog(dir.path), { pollMs: 5 });
+    const events = tailLog(await locateAnyLog(dir.path), { pollMs: 5 });
     const next = async () => {
       const { value } = await events.next();
       return value?.type === 'item' && value.item.type === 'entry' ? value.item.frame.index : undefined;

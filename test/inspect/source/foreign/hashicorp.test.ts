@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { dumpLog } from '../../../../src/inspect/entry/output-rows.ts';
 import { createLogSource } from '../../../../src/inspect/source/create-source.ts';
-import { followLog } from '../../../../src/inspect/source/follow.ts';
+import { tailLog } from '../../../../src/inspect/source/follow.ts';
 import { createServerFiles } from '../../../../src/inspect/source/foreign/server-files.ts';
 import { verifyForeignLog } from '../../../../src/inspect/source/foreign/source.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
-import type { VerifySummary } from '../../../../src/inspect/source/log-source.ts';
+import type { VerifyOutcome } from '../../../../src/inspect/source/log-source.ts';
 import { suggestServerReplacement } from '../../../../src/inspect/systems/hashicorp/advice.ts';
 import { diagnoseHashicorpStartup } from '../../../../src/inspect/systems/hashicorp/diagnose-startup.ts';
 import { SegmentWriter, segmentFile } from '../../../support/raft-wal.ts';
@@ -69,7 +69,7 @@ describe('a log in raft/wal', () => {
     await using dir = await TempDir.make();
     await dir.write(`wal/${segmentFile(1, 0)}`, first);
     const path = await dir.write(`wal/${segmentFile(4, 1)}`, second.file().subarray(0, 40));
-    const events = followLog(await locateAnyLog(dir.path), { pollMs: 5 });
+    const events = tailLog(await locateAnyLog(dir.path), { pollMs: 5 });
     const next = async (count: number) => {
       const found: string[] = [];
       while (found.length < count) {
@@ -100,7 +100,7 @@ describe('whether a server would start', () => {
     let step = await reports.next();
     while (step.done !== true) step = await reports.next();
     await dir[Symbol.asyncDispose]();
-    const { ok, failure, advice, states = [] }: VerifySummary = step.value;
+    const { ok, failure, advice, states = [] }: VerifyOutcome = step.value;
     const text = advice.join('\n').replaceAll(dir.path, 'DIR');
     return {
       ok,
@@ -303,7 +303,7 @@ describe('whether a server would start', () => {
       id: undefined,
       isOnlyServer: true,
       dataDirectory: 'DIR',
-      dataDirectoryNames: ['raft', 'vault.db'],
+      existingFileNames: ['raft', 'vault.db'],
     };
     expect(suggestServerReplacement('Vault', { ...names, localStatePath: 'vault.db' })).toEqual([
       'It is the only server, so go on with vault.db, which has its data. With Vault stopped:',

@@ -84,7 +84,7 @@ describe('the keys of etcd', () => {
   it('after an entry are those that the log leads to', async () => {
     const { index, items } = await readKeyState(await sourceIn('etcd/kubernetes'), {
       at: 35n,
-      isWanted: all,
+      needsValue: all,
     });
     expect(index).toBe(35n);
     expect(textsOf(items).filter(([key]) => key?.startsWith('config/'))).toEqual([
@@ -95,9 +95,9 @@ describe('the keys of etcd', () => {
 
   it('are the same in the log, beside it and in a backup', async () => {
     const source = await sourceIn('etcd/kubernetes');
-    const last = textsOf((await readKeyState(source, { isWanted: all })).items);
+    const last = textsOf((await readKeyState(source, { needsValue: all })).items);
     // The state beside the log is that after entry 61, so this replays the log from its beginning.
-    const before = textsOf((await readKeyState(source, { at: 60n, isWanted: all })).items);
+    const before = textsOf((await readKeyState(source, { at: 60n, needsValue: all })).items);
     const saved = await readStateFileKeys(join(FIXTURES, 'etcd/kubernetes/member/snap/db'), all);
     expect(before).toEqual(last.filter(([key]) => key !== 'end'));
     expect(textsOf(saved?.items ?? [])).toEqual(last);
@@ -108,7 +108,7 @@ describe('the keys of etcd', () => {
 
   it('are unknown where the log begins with a restored state that is not there', async () => {
     const source = await sourceIn('etcd/restored');
-    await expect(readKeyState(source, { isWanted: all })).rejects.toMatchObject({ code: 'unsupported' });
+    await expect(readKeyState(source, { needsValue: all })).rejects.toMatchObject({ code: 'unsupported' });
   });
 });
 
@@ -136,7 +136,7 @@ it('behind damage, no write is said to have failed because of what is missing', 
 it('in a compacted log of Consul, a condition on a key that no entry has shown counts as true', () => {
   const replay = new KeyReplay({ isComplete: false, isRequested: () => true });
   const apply = (index: bigint, change: RequestedChange) => {
-    const payload = { kind: 'foreign', shownKind: 'command', words: '', changes: [change] } as const;
+    const payload = { kind: 'foreign', shownKind: 'command', description: '', changes: [change] } as const;
     const foreign = new ForeignDetails(() => payload, 0);
     return replay.apply({ offset: 0, index, term: 1n, command: new Uint8Array(), foreign });
   };

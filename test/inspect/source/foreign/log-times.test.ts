@@ -16,7 +16,7 @@ it('an entry without a time has that of one close by, or is only known to be lat
   expect(times.estimateTime(6n)).toEqual({ timeMs: 9_000, precision: 'about' });
   expect(times.estimateTime(10n)).toEqual({ timeMs: 19_000, precision: 'after' });
   expect(times.estimateTime(20n)).toEqual({ timeMs: 900_000, precision: 'after' });
-  expect(times.findLastEntryBy(10_000, 20n)).toEqual({ index: 5n, latestPossibleIndex: 7n });
+  expect(times.findLastEntryAt(10_000, 20n)).toEqual({ index: 5n, latestPossibleIndex: 7n });
 });
 
 it('selects the entries that may have been written in a span of time', () => {
@@ -25,17 +25,17 @@ it('selects the entries that may have been written in a span of time', () => {
   times.addHint(5n, { timeMs: 9_000, precision: 'about' });
   times.addHint(8n, { timeMs: 19_000, precision: 'about' });
 
-  expect(times.findRange(10_000, 15_000)).toEqual({
+  expect(times.findIndexRange(10_000, 15_000)).toEqual({
     from: 6n,
     to: 7n,
     earlierHintMs: 9_000,
     laterHintMs: 19_000,
   });
   // A member that started at 1,000 can have written entry 3 at any time since.
-  expect(times.findRange(5_000, 60_000)).toEqual({ from: 1n, to: undefined });
+  expect(times.findIndexRange(5_000, 60_000)).toEqual({ from: 1n, to: undefined });
   // Nothing in a file is newer than the file.
   times.addFileEnd(3n, 4_000);
-  expect(times.findRange(5_000, 60_000)).toMatchObject({ from: 4n });
+  expect(times.findIndexRange(5_000, 60_000)).toMatchObject({ from: 4n });
 });
 
 it('forgets what replaced entries said', () => {
@@ -50,9 +50,9 @@ it('does not tell the state at a time if only the start of a member is known bef
   const times = new LogTimes();
   times.addHint(2n, { timeMs: 1_000, precision: 'after' });
   times.addHint(90n, { timeMs: 9_000_000, precision: 'after' });
-  expect(times.findLastEntryBy(500_000, 99n)).toBeUndefined();
-  expect(times.findLastEntryBy(9_500_000, 99n)).toBeUndefined();
+  expect(times.findLastEntryAt(500_000, 99n)).toBeUndefined();
+  expect(times.findLastEntryAt(9_500_000, 99n)).toBeUndefined();
   // All of the file was written before.
   times.addFileEnd(99n, 9_400_000);
-  expect(times.findLastEntryBy(9_500_000, 99n)).toEqual({ index: 99n });
+  expect(times.findLastEntryAt(9_500_000, 99n)).toEqual({ index: 99n });
 });

@@ -33,7 +33,7 @@ it('the inspector shows and finds the key of a command in several entries, also 
   await dir.write(`raft/wal/${segmentFile(3, 1)}`, second);
   const indexer = new ForeignIndexer(await locateAnyLog(dir.path));
   await indexer.update();
-  const rows = [0, 1, 2, 3].map((row) => indexer.index.getRow(row));
+  const rows = [0, 1, 2, 3].map((row) => indexer.rows.getRow(row));
   const contents = await readRowContents(rows, new SecretMasker(false));
   expect(contents.map((content) => content.type === 'entry' && content.preview)).toEqual([
     'part 1 of 2 of a command',
@@ -42,7 +42,7 @@ it('the inspector shows and finds the key of a command in several entries, also 
     COMMAND,
   ]);
   const search = { pattern: 'large', direction: 'forward', fromRow: -1 } as const;
-  expect(await findNearestMatch(indexer.index, search, { signal: new AbortController().signal })).toBe(2);
+  expect(await findNearestMatch(indexer.rows, search, { signal: new AbortController().signal })).toBe(2);
 });
 
 it('an entry of raft-boltdb is read together with the earlier parts of its command', () => {
@@ -56,6 +56,6 @@ it('an entry of raft-boltdb is read together with the earlier parts of its comma
     ]);
   const [one, two] = [record(0, COMMAND.slice(0, 20)), record(1, COMMAND.slice(20))];
   expect(decodeBoltEntry(two)?.index).toBe(2n);
-  expect(RAFT_BOLTDB.decodeEntry(two, 0, [one])?.foreign?.payload.words).toBe(COMMAND);
-  expect(RAFT_BOLTDB.decodeEntry(two, 0)?.foreign?.payload.words).toBe('part 2 of 2 of a command');
+  expect(RAFT_BOLTDB.decodeEntry(two, 0, [one])?.foreign?.payload.description).toBe(COMMAND);
+  expect(RAFT_BOLTDB.decodeEntry(two, 0)?.foreign?.payload.description).toBe('part 2 of 2 of a command');
 });

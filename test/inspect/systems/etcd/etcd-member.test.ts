@@ -32,9 +32,9 @@ it('whatever is damaged in the files of a member, there is a verdict', async () 
     const name = names[nextInteger(prng, 0, names.length - 1)] ?? '';
     const files = new Map([...whole, [name, damaged(whole.get(name) ?? new Uint8Array(), prng)]]);
     const budget = { bytesLeft: 20_000_000 };
-    const { states, advice, failure } = await diagnoseEtcdStartup(LOG, inMemory(files, budget));
+    const { stateReports, advice, failure } = await diagnoseEtcdStartup(LOG, inMemory(files, budget));
     expect(budget.bytesLeft, where).toBeGreaterThan(0);
-    const isOk = failure === undefined && [...states.values()].every(({ ok }) => ok);
+    const isOk = failure === undefined && [...stateReports.values()].every(({ ok }) => ok);
     expect(isOk || advice.length > 0 || failure !== undefined, where).toBe(true);
   }
 });

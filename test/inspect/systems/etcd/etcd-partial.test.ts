@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { createLogSource } from '../../../../src/inspect/source/create-source.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
-import { EtcdEffects } from '../../../../src/inspect/systems/etcd/replay/effects.ts';
+import { EtcdEffectReplay } from '../../../../src/inspect/systems/etcd/replay/effects.ts';
 import type { LogEntry } from '../../../../src/inspect/systems/foreign-entry.ts';
 import type { ForeignChange, ForeignEffect } from '../../../../src/inspect/systems/foreign-replay.ts';
 import { decodeUtf8 } from '../../../../src/lib/bytes.ts';
@@ -20,17 +20,17 @@ async function entriesIn(name: string): Promise<readonly LogEntry[]> {
 function mistakesIn(told: ForeignEffect, truth: ForeignEffect): readonly string[] {
   const wrong = told.changes.filter((change) => isWrong(change, truth)).map(({ key }) => `${key} is wrong`);
   const missing = truth.changes
-    .filter(({ key }) => !told.changes.some((change) => change.covers?.(key) ?? change.key === key))
+    .filter(({ key }) => !told.changes.some((change) => change.includesKey?.(key) ?? change.key === key))
     .map(({ key }) => `${key} is missing`);
   const isRefused = told.refusal !== undefined && truth.refusal === undefined;
   return [...wrong, ...missing, ...(isRefused ? ['it was not refused'] : [])];
 }
 
 function isWrong(
-  { key, before, after, isOutcomeUnknown, assumption, covers }: ForeignChange,
+  { key, before, after, isOutcomeUnknown, assumption, includesKey }: ForeignChange,
   { changes }: ForeignEffect,
 ): boolean {
-  if (isOutcomeUnknown === true || covers !== undefined) return false;
+  if (isOutcomeUnknown === true || includesKey !== undefined) return false;
   const real = changes.find((change) => change.key === key);
   if (real === undefined) return assumption === undefined;
   return (before !== null && !isSame(before, real.before)) || !isSame(after, real.after);
@@ -42,8 +42,8 @@ function isSame(a: Uint8Array | null, b: Uint8Array | null): boolean {
 
 it.each([5, 40, 200, 412, 700, 1000])('without the entries up to %i, nothing false is said', async (last) => {
   const isWanted = () => true;
-  const whole = EtcdEffects.create({ isComplete: true, isRequested: isWanted });
-  const partial = EtcdEffects.create({ isComplete: false, isRequested: isWanted });
+  const whole = EtcdEffectReplay.create({ isComplete: true, isRequested: isWanted });
+  const partial = EtcdEffectReplay.create({ isComplete: false, isRequested: isWanted });
   const mistakes: string[] = [];
   let sureCount = 0;
   for (const entry of await entriesIn('mixed')) {
@@ -54,7 +54,7 @@ it.each([5, 40, 200, 412, 700, 1000])('without the entries up to %i, nothing fal
       ({ isOutcomeUnknown, assumption }) => !isOutcomeUnknown && assumption === undefined,
     ).length;
     // The keys on a lease are only known if they were written since.
-    if (!entry.foreign?.payload.words.startsWith('revoke lease'))
+    if (!entry.foreign?.payload.description.startsWith('revoke lease'))
       mistakes.push(...mistakesIn(told, truth).map((mistake) => `${entry.index}: ${mistake}`));
   }
   expect(mistakes).toEqual([]);

@@ -9,7 +9,7 @@ import { AuthStore } from '../../../../src/inspect/systems/etcd/replay/permissio
 import { EtcdReplay } from '../../../../src/inspect/systems/etcd/replay/replay.ts';
 import {
   decodeEtcdRequest,
-  NO_KEY,
+  EMPTY_KEY,
   type Operation,
   type OtherRequest,
   toBinaryKey,
@@ -74,7 +74,7 @@ const PUT = {
   key: KEY,
   value: Buffer.from('x'),
   lease: 0n,
-  readsPrevious: false,
+  returnsPreviousValue: false,
   keepsValue: false,
   keepsLease: false,
 } as const;
@@ -82,7 +82,7 @@ const PUT = {
 it('without the first entries, the revision of a change is the one that the next client gives', () => {
   const store = new PartialKeyStore();
   const isAsRead = (value: bigint) =>
-    store.evaluateCondition({ target: 'modRevision', operator: '=', value, key: KEY, end: NO_KEY });
+    store.evaluateCondition({ target: 'modRevision', operator: '=', value, key: KEY, end: EMPTY_KEY });
   expect(isAsRead(50n)).toBe('assumed');
   expect(store.put(KEY, Buffer.from('x'), 7n)).toMatchObject({ revisionBefore: 50 });
   // Nobody can have read it before it was changed.
@@ -136,7 +136,7 @@ it('a transaction that reads a compacted or a later revision changes nothing', (
   const readAt = (revision: bigint): Operation => ({
     type: 'transaction',
     compare: [],
-    success: [PUT, { type: 'range', key: KEY, end: NO_KEY, revision }],
+    success: [PUT, { type: 'range', key: KEY, end: EMPTY_KEY, revision }],
     failure: [],
   });
   const compactThree: OtherRequest = { type: 'other', field: 7, data: Buffer.of(0x08, 3) };

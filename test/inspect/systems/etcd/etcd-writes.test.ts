@@ -12,7 +12,7 @@ it.each(['kubernetes', 'mixed', 'member-1', 'overwritten/m3'])(
   'the changes in %s are those that the whole entries have',
   async (name) => {
     const source = createLogSource(await locateAnyLog(join(FIXTURES, name)));
-    const writesOf = await source.createWriteDecoder();
+    const writesOf = await source.createWritesExtractor();
     const [counted, whole]: unknown[][] = [[], []];
     for await (const { item } of source.read()) {
       if (item.type !== 'entry') continue;

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { ETCD } from '../../../../src/inspect/systems/etcd/format.ts';
+import { ETCD_LOG_FORMAT } from '../../../../src/inspect/systems/etcd/format.ts';
 import { decodeRecordHead } from '../../../../src/inspect/systems/etcd/wal-record.ts';
 import type { LogEntry } from '../../../../src/inspect/systems/foreign-entry.ts';
 import { requirePresent } from '../../../../src/lib/assert.ts';
@@ -29,7 +29,7 @@ describe.each(['member-1', 'member-4'])("the log of etcd's %s", (member) => {
     .map((line) => JSON.parse(line));
 
   it('has the entries that etcd reads, and the same member, cluster, term, vote and commit index', () => {
-    const { entries, problems, reader } = readForeign(ETCD, bytes, FILE);
+    const { entries, problems, reader } = readForeign(ETCD_LOG_FORMAT, bytes, FILE);
     const found = entries.map(({ index, term, command }) => ({
       index: Number(index),
       term: Number(term),
@@ -50,14 +50,14 @@ describe.each(['member-1', 'member-4'])("the log of etcd's %s", (member) => {
   it('loses nothing but the damaged record if a byte is wrong, wherever it is', () => {
     const seed = Number(process.env.SEED ?? Date.now());
     const prng = createPrng(seed);
-    const { entries } = readForeign(ETCD, bytes, FILE);
+    const { entries } = readForeign(ETCD_LOG_FORMAT, bytes, FILE);
     const records = recordsIn(bytes);
     for (let flip = 0; flip < scaled(250, 10_000); flip++) {
       const record = requirePresent(records[nextInteger(prng, 0, records.length - 1)], 'record');
       const at = nextInteger(prng, record.offset, record.end - 1);
       const damaged = Uint8Array.from(bytes);
       damaged[at] = (damaged[at] ?? 0) ^ (1 << nextInteger(prng, 0, 7));
-      const found = readForeign(ETCD, damaged, FILE);
+      const found = readForeign(ETCD_LOG_FORMAT, damaged, FILE);
       const where = `SEED=${seed}, byte ${at}`;
       const others = entries.filter(({ offset }) => offset !== record.offset);
       expect(found.entries.filter(({ offset }) => offset !== record.offset).map(textOf), where).toEqual(
@@ -82,8 +82,12 @@ function recordsIn(bytes: Uint8Array): readonly RecordPlace[] {
   for (let offset = 0; ; ) {
     const head = decodeRecordHead(bytes, offset);
     if (head === undefined) return records;
-    records.push({ offset, dataEnd: offset + head.dataOffset + head.dataBytes, end: offset + head.bytes });
-    offset += head.bytes;
+    records.push({
+      offset,
+      dataEnd: offset + head.dataOffset + head.dataBytes,
+      end: offset + head.recordBytes,
+    });
+    offset += head.recordBytes;
   }
 }
 
@@ -99,7 +103,7 @@ it('a write that did not reach all sectors is no damage: etcd removes it', () =>
     const bytes = new WalWriter().begin().put(1, 1).put(2, 1, valueBytes).file();
     for (let sector = 512; sector < 3_072; sector += 512) {
       const torn = Uint8Array.from(bytes).fill(0, sector, sector + 512);
-      const { entries, problems } = readForeign(ETCD, torn, FILE);
+      const { entries, problems } = readForeign(ETCD_LOG_FORMAT, torn, FILE);
       expect(entries.map(({ index }) => index)).toEqual([1n]);
       expect(problems.map(({ kind, offset, fatal }) => ({ kind, offset, fatal }))).toEqual([
         { kind: 'torn-tail', offset: lastAt, fatal: false },
@@ -113,7 +117,7 @@ it('much damage does not take much longer to read', () => {
   for (let index = 1; index <= 4_000; index++) writer.put(index, 1, 1_000);
   const bytes = writer.file();
   for (const { offset } of recordsIn(bytes).slice(2)) if (offset % 16 === 0) bytes[offset + 500] = 0;
-  const { entries, problems, bytesRead } = readForeign(ETCD, bytes, FILE);
+  const { entries, problems, bytesRead } = readForeign(ETCD_LOG_FORMAT, bytes, FILE);
   expect(entries.length + problems.length).toBeGreaterThan(2_000);
   expect(bytesRead).toBeLessThan(20 * bytes.length);
 });

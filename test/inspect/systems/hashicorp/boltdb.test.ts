@@ -34,7 +34,7 @@ describe.each(['server-1', 'server-4'])('the log of hashicorp/raft on %s', (serv
   it('describes its configurations', () => {
     const { entries } = readForeign(RAFT_BOLTDB, bytes);
     const configurations = entries.filter(({ foreign }) => foreign?.payload.shownKind === 'configuration');
-    expect(configurations.map(({ foreign }) => foreign?.payload.words).at(-1)).toBe(
+    expect(configurations.map(({ foreign }) => foreign?.payload.description).at(-1)).toBe(
       'voter server-1 at 10.0.0.1:8300, voter server-2 at 10.0.0.2:8300, voter server-3 at 10.0.0.3:8300',
     );
   });
@@ -43,7 +43,7 @@ describe.each(['server-1', 'server-4'])('the log of hashicorp/raft on %s', (serv
 it('shows the commands of Consul in words, and the keys that they change', () => {
   const { entries } = readForeign(RAFT_BOLTDB, readFileSync(join(FIXTURES, 'consul.db')));
   const payloads = entries.flatMap(({ foreign }) => foreign?.payload ?? []);
-  expect(payloads.slice(6).map(({ words }) => words)).toEqual([
+  expect(payloads.slice(6).map(({ description }) => description)).toEqual([
     'KV: set "config/1" = "value1"',
     'KV: set "config/2" = "value2"',
     'KV: set "config/3" = "value3"',
@@ -54,14 +54,14 @@ it('shows the commands of Consul in words, and the keys that they change', () =>
     { op: 'set', key: 'txn/a', value: 'a' },
     { op: 'delete', key: 'config/1', value: '' },
   ]);
-  expect(payloads[4]?.words).toMatch(/^register: \{"Address":"127.0.0.1"/);
+  expect(payloads[4]?.description).toMatch(/^register: \{"Address":"127.0.0.1"/);
 });
 
 it('shows the paths that Vault writes', () => {
   // The entry of `vault kv put`, with an encrypted value.
   const command =
     'CmkIAhoybG9naWNhbC8zNGIyNWEzNy0zNmUyLWMwZTEtYTM4OS00YzgyYTE5OTBhYWYvYXBwLzIiMQAAAAEC3Sp3HZA0Jx8OHCurqUswoyRdY4Z3i792PPvZG41NPrJG7APooVUeObL9sms=';
-  expect(summarizeCommand(Buffer.from(command, 'base64')).words).toBe(
+  expect(summarizeCommand(Buffer.from(command, 'base64')).description).toBe(
     'put "logical/34b25a37-36e2-c0e1-a389-4c82a1990aaf/app/2" = 49 bytes',
   );
 });

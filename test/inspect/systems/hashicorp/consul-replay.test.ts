@@ -9,7 +9,7 @@ import { createLogSource } from '../../../../src/inspect/source/create-source.ts
 import type { ForeignKeyChange } from '../../../../src/inspect/source/foreign/key-history.ts';
 import { readStateFileKeys } from '../../../../src/inspect/source/foreign/state-file.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
-import { ProgramReplay } from '../../../../src/inspect/systems/hashicorp/program-replay.ts';
+import { HashicorpReplay } from '../../../../src/inspect/systems/hashicorp/program-replay.ts';
 import { toBytes } from '../../../../src/lib/bytes.ts';
 import { collect, TempDir } from '../../temp-dir.ts';
 
@@ -46,16 +46,16 @@ describe('the keys of Consul', () => {
     await cp(CONSUL, dir.path, { recursive: true });
     await rm(join(dir.path, 'raft/snapshots'), { recursive: true });
 
-    expect(asConsul(await readKeyState(await sourceIn(CONSUL), { isWanted: all }))).toEqual(expected);
-    expect(asConsul(await readKeyState(await sourceIn(dir.path), { isWanted: all }))).toEqual(expected);
+    expect(asConsul(await readKeyState(await sourceIn(CONSUL), { needsValue: all }))).toEqual(expected);
+    expect(asConsul(await readKeyState(await sourceIn(dir.path), { needsValue: all }))).toEqual(expected);
   });
 
   it('are the same in a snapshot and after the entry that it ends with', async () => {
     const source = await sourceIn(CONSUL);
     await using dir = await TempDir.make();
     await cp(join(CONSUL, 'raft/raft.db'), join(dir.path, 'raft.db'));
-    const replayed = await readKeyState(await sourceIn(dir.path), { at: 24n, isWanted: all });
-    const saved = asConsul(await readKeyState(source, { at: 24n, isWanted: all }));
+    const replayed = await readKeyState(await sourceIn(dir.path), { at: 24n, needsValue: all });
+    const saved = asConsul(await readKeyState(source, { at: 24n, needsValue: all }));
 
     expect(saved).toEqual(asConsul(replayed));
     expect(saved).toContainEqual(expect.objectContaining({ Key: 'locks/deploy', LockIndex: 1 }));
@@ -63,7 +63,8 @@ describe('the keys of Consul', () => {
 
   it('are known where a snapshot and the log meet, if the first entries are gone', async () => {
     const source = await sourceIn(join(FIXTURES, 'consul'));
-    const stateAt = async (at?: bigint) => asConsul(await readKeyState(source, { at, isWanted: all })).length;
+    const stateAt = async (at?: bigint) =>
+      asConsul(await readKeyState(source, { at, needsValue: all })).length;
 
     expect(await stateAt()).toBe(90);
     expect(await stateAt(90n)).toBe(79);
@@ -127,7 +128,7 @@ describe('the history of a key in Consul', () => {
   });
 
   it('does not guess what the missing first entries decide', async () => {
-    const replay = new ProgramReplay({ isComplete: false, isRequested: all });
+    const replay = new HashicorpReplay({ isComplete: false, isRequested: all });
     const words: Record<string, string> = {};
     for await (const { item } of (await sourceIn(CONSUL)).read()) {
       if (item.type === 'problem' || item.frame.index < 16n) continue;

@@ -12,7 +12,7 @@ it('the messages of Consul for peerings, which are in Protocol Buffers, are mask
     new ChunkAssembler().toEntry(log, { offset: 0, recordBytes: 1 }),
   );
   expect(decodeUtf8(command)).toBe('#(masked)');
-  expect(foreign?.payload.words).toBe('set peering: 12 bytes');
+  expect(foreign?.payload.description).toBe('set peering: 12 bytes');
 });
 
 it.each([

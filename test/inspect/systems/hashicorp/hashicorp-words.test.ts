@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ChunkAssembler } from '../../../../src/inspect/systems/hashicorp/chunk-assembler.ts';
 import { summarizeCommand } from '../../../../src/inspect/systems/hashicorp/describe-entry.ts';
-import { decodeGoTimeMs, type RaftLog } from '../../../../src/inspect/systems/hashicorp/raft-log.ts';
+import { decodeGoTimeMs, type HashicorpEntry } from '../../../../src/inspect/systems/hashicorp/raft-log.ts';
 import { EMPTY_BYTES } from '../../../../src/lib/bytes.ts';
 
 /** A map of MessagePack with one field, whose value is nil. */
@@ -25,12 +25,12 @@ describe('the time of an entry of Consul, as Go writes it', () => {
 });
 
 it('names the newest messages of Consul and Nomad, and those of Consul without a datacenter', () => {
-  expect(message(17, 'Tokens').words).toMatch(/^set ACL tokens: /);
-  expect(message(43, 'ManualIPs').words).toMatch(/^update virtual IP: /);
-  expect(message(0x80 + 62, 'Region').words).toMatch(/^wrapped root keys: /);
-  expect(message(77, 'Region').words).toMatch(/^delete host volume claims: /);
-  expect(message(70, 'Region').words).toMatch(/^message 70: /);
-  expect(message(3, 'Other').words).toMatch(/^message 3: /);
+  expect(message(17, 'Tokens').description).toMatch(/^set ACL tokens: /);
+  expect(message(43, 'ManualIPs').description).toMatch(/^update virtual IP: /);
+  expect(message(0x80 + 62, 'Region').description).toMatch(/^wrapped root keys: /);
+  expect(message(77, 'Region').description).toMatch(/^delete host volume claims: /);
+  expect(message(70, 'Region').description).toMatch(/^message 70: /);
+  expect(message(3, 'Other').description).toMatch(/^message 3: /);
 });
 
 it('knows the commands of Vault that change no key', () => {
@@ -44,7 +44,7 @@ it('knows the commands of Vault that change no key', () => {
 describe('a command in several entries', () => {
   const command = Buffer.from('{"op":"set","key":"large","value":"v"}');
   /** ChunkInfo of go-raftchunking: the number of the command, of the part (if it is not 0), and how many there are. */
-  const part = (index: number, number: number, term = 2n): RaftLog => ({
+  const part = (index: number, number: number, term = 2n): HashicorpEntry => ({
     index: BigInt(index),
     term,
     type: 0,
@@ -53,7 +53,7 @@ describe('a command in several entries', () => {
     timeMs: undefined,
   });
   const place = { offset: 0, recordBytes: 1 };
-  const payloadsOf = (logs: readonly RaftLog[]) => {
+  const payloadsOf = (logs: readonly HashicorpEntry[]) => {
     const parts = new ChunkAssembler();
     return logs.map((log) => parts.toEntry(log, place).foreign?.payload);
   };
@@ -61,7 +61,7 @@ describe('a command in several entries', () => {
   it('is described by the last of them', () => {
     const other = { ...part(2, 0), data: Buffer.from('other'), extensions: EMPTY_BYTES };
     const payloads = payloadsOf([part(1, 0), other, part(3, 1), part(4, 2)]);
-    expect(payloads.map((payload) => payload?.words)).toEqual([
+    expect(payloads.map((payload) => payload?.description)).toEqual([
       'part 1 of 3 of a command',
       'other',
       'part 2 of 3 of a command',
@@ -72,6 +72,6 @@ describe('a command in several entries', () => {
 
   it('is never carried out if the term changes before its last part', () => {
     const payloads = payloadsOf([part(1, 0), part(2, 1), part(3, 2, 3n)]);
-    expect(payloads.at(-1)?.words).toBe('part 3 of 3 of a command');
+    expect(payloads.at(-1)?.description).toBe('part 3 of 3 of a command');
   });
 });

@@ -3,7 +3,7 @@
 
 import { decodeUtf8, encodeUtf8, startsWith, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { FieldReader, ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
-import { decodeKubernetesTime, flattenKubernetesObject } from './kubernetes-fields.ts';
+import { decodeKubernetesTimeMs, flattenKubernetesObject } from './kubernetes-fields.ts';
 
 /**
  * The prefix of a protobuf-encoded object. A runtime.Unknown envelope follows (type = 1, object = 2). Custom
@@ -22,7 +22,10 @@ export interface KubernetesObject {
    * metadata.
    */
   readonly summaryFields: ReadonlyMap<string, string>;
-  /** All values by dotted path, except `managedFields`. For JSON, only the metadata. */
+  /**
+   * All values by dotted path, except `managedFields`. For JSON, only the metadata, because the rest is in
+   * `summaryFields`.
+   */
   readonly valuesByPath: ReadonlyMap<string, string>;
 }
 
@@ -35,8 +38,8 @@ export function decodeKubernetesObject(value: Uint8Array): KubernetesObject | un
 
 function decodeEncryptedHeader(value: Uint8Array): KubernetesObject {
   const head = decodeUtf8(value.subarray(ENCRYPTED_PREFIX.length, ENCRYPTED_PREFIX.length + 200));
-  const [keyDescription = ''] = /^(?:[\w.-]+:){0,3}/.exec(head) ?? [];
-  const summaryFields = new Map([['key', keyDescription.slice(0, -1)]]);
+  const [encryptionKeyDescription = ''] = /^(?:[\w.-]+:){0,3}/.exec(head) ?? [];
+  const summaryFields = new Map([['key', encryptionKeyDescription.slice(0, -1)]]);
   return { kind: 'encrypted by Kubernetes', summaryFields, valuesByPath: summaryFields };
 }
 
@@ -67,9 +70,9 @@ export function describeObjectDiff(before: KubernetesObject, after: KubernetesOb
   if (summaryChanges.length > 0) return summaryChanges.join(', ');
   const allChanges = listDifferences(before.valuesByPath, after.valuesByPath);
   const nonTimeChanges = allChanges.filter((change) => !TIMESTAMP_PATTERN.test(change));
-  const listed = (nonTimeChanges.length > 0 ? nonTimeChanges : allChanges).slice(0, LISTED_CHANGES_MAX);
+  const shownChanges = (nonTimeChanges.length > 0 ? nonTimeChanges : allChanges).slice(0, LISTED_CHANGES_MAX);
   const omittedCount = Math.max(0, nonTimeChanges.length - LISTED_CHANGES_MAX);
-  const descriptions = listed.map((each) => each.replace(/^(?:metadata|spec|status)\./, ''));
+  const descriptions = shownChanges.map((each) => each.replace(/^(?:metadata|spec|status)\./, ''));
   return [...descriptions, ...(omittedCount > 0 ? [`and ${omittedCount} more`] : [])].join(', ');
 }
 
@@ -100,7 +103,7 @@ export function summarizeKubernetesObject({ kind, summaryFields }: KubernetesObj
  * Returns the time at which a Lease or an Event was written, in epoch milliseconds. Returns undefined for other
  * values.
  */
-export function findKubernetesWriteTime(value: Uint8Array): number | undefined {
+export function findKubernetesWriteTimeMs(value: Uint8Array): number | undefined {
   if (!startsWith(value, PROTOBUF_PREFIX)) return undefined;
   // Decode only the type, which comes first, because most values are of other kinds.
   const envelope = new FieldReader(value, PROTOBUF_PREFIX.length);
@@ -126,7 +129,7 @@ function decodeProtobufObject(bytes: Uint8Array): KubernetesObject | undefined {
   const kind = envelope?.getMessage(1)?.getString(2);
   const object = envelope?.getMessage(2);
   if (kind === undefined || object === undefined) return undefined;
-  return createObject(kind, SUMMARY_EXTRACTORS[kind]?.(object) ?? {}, () =>
+  return createKubernetesObject(kind, SUMMARY_EXTRACTORS[kind]?.(object) ?? {}, () =>
     flattenKubernetesObject(kind, object),
   );
 }
@@ -154,11 +157,11 @@ function parseJsonResource(value: Uint8Array): JsonResource | undefined {
 function decodeCustomResource(value: Uint8Array): KubernetesObject | undefined {
   const json = parseJsonResource(value);
   if (json === undefined) return undefined;
-  const { kind, apiVersion, metadata, ...rest } = json;
+  const { kind, apiVersion, metadata, ...otherFields } = json;
   const { managedFields: _, ...shownMetadata } = metadata ?? {};
-  return createObject(
+  return createKubernetesObject(
     kind,
-    flattenJson(rest),
+    flattenJson(otherFields),
     () => new Map(Object.entries(flattenJson({ metadata: shownMetadata }))),
   );
 }
@@ -174,12 +177,12 @@ function flattenJson(tree: object, path = ''): Readonly<Record<string, string>> 
   );
 }
 
-function createObject(
+function createKubernetesObject(
   kind: string,
-  fields: Readonly<Record<string, string | undefined>>,
+  summaryFields: Readonly<Record<string, string | undefined>>,
   buildValuesByPath: () => KubernetesObject['valuesByPath'],
 ): KubernetesObject {
-  const nonEmptyFields = Object.entries(fields).flatMap(([name, value]) =>
+  const nonEmptyFields = Object.entries(summaryFields).flatMap(([name, value]) =>
     value ? [[name, value] as const] : [],
   );
   return {
@@ -197,8 +200,8 @@ function createObject(
  * Kubernetes node renews its Lease every 10 s.
  */
 const TIME_EXTRACTORS: Readonly<Record<string, (object: ProtoMessage) => number | undefined>> = {
-  Lease: (lease) => decodeKubernetesTime(lease.getMessage(2)?.getMessage(4)),
-  Event: (event) => decodeKubernetesTime(event.getMessage(7)),
+  Lease: (lease) => decodeKubernetesTimeMs(lease.getMessage(2)?.getMessage(4)),
+  Event: (event) => decodeKubernetesTimeMs(event.getMessage(7)),
 };
 
 type SummaryExtractor = (object: ProtoMessage) => Readonly<Record<string, string | undefined>>;

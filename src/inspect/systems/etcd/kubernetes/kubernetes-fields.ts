@@ -8,7 +8,7 @@ import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 /**
  * The fields of the common types, numbered as in k8s.io/api (generated.proto). A field is written `number:name`, with
  * `(Type)` for a message. `*` marks a list, `?` a boolean, and `-` a field to omit. Unlisted fields are shown by
- * number. The types `Time`, `Map` and `Quantities` are built into `addBytes`.
+ * number. The types `Time`, `Map` and `Quantities` are built into `flattenBytesField`.
  */
 const SCHEMAS: Readonly<Record<string, string>> = {
   Object: '1:metadata(Meta)',
@@ -98,8 +98,8 @@ const SCHEMAS: Readonly<Record<string, string>> = {
   NamespaceStatus: '1:phase',
 };
 
-/** The nesting limit. Deeper messages are shown as bytes; no real Kubernetes object has any. */
-const DEPTH_MAX = 40;
+/** Deeper messages are not decoded. No real Kubernetes object is nested this deeply. */
+const NESTING_DEPTH_MAX = 40;
 
 interface FieldSchema {
   readonly name: string;
@@ -127,7 +127,7 @@ function getFieldSchemas(type: string): ReadonlyMap<number, FieldSchema> {
 /** Returns the values of an object by path, such as `spec.containers.web.image`. */
 export function flattenKubernetesObject(kind: string, object: ProtoMessage): ReadonlyMap<string, string> {
   const valuesByPath = new Map<string, string>();
-  addMessage(valuesByPath, object, { type: kind in SCHEMAS ? kind : 'Object', path: '', depth: 0 });
+  flattenMessage(valuesByPath, object, { type: kind in SCHEMAS ? kind : 'Object', path: '', depth: 0 });
   return valuesByPath;
 }
 
@@ -137,7 +137,7 @@ interface FieldContext {
   readonly depth: number;
 }
 
-function addMessage(
+function flattenMessage(
   valuesByPath: Map<string, string>,
   message: ProtoMessage,
   { type = '', path, depth }: FieldContext,
@@ -147,16 +147,16 @@ function addMessage(
     const { name, modifier, type: messageType } = fields.get(fieldNumber) ?? { name: String(fieldNumber) };
     if (name === '-') continue;
     const values = message.getValues(fieldNumber);
-    const elementNames = modifier === '*' || values.length > 1 ? nameListElements(values) : undefined;
+    const elementNames = modifier === '*' || values.length > 1 ? buildElementNames(values) : undefined;
     values.forEach((value, i) => {
       const context = {
         type: messageType,
         path: `${path}${name}${elementNames === undefined ? '' : `.${elementNames[i]}`}`,
         depth,
       };
-      if (typeof value !== 'bigint') addBytes(valuesByPath, value, context);
+      if (typeof value !== 'bigint') flattenBytesField(valuesByPath, value, context);
       else if (modifier === '?') valuesByPath.set(context.path, String(value !== 0n));
-      // Hide zeros in unlisted fields: most of them are simply unset.
+      // Hide zeros in fields that the schema does not list: most of them are simply unset.
       else if (fields.has(fieldNumber) || value !== 0n)
         valuesByPath.set(context.path, String(BigInt.asIntN(64, value)));
     });
@@ -167,7 +167,7 @@ function addMessage(
  * Returns a path segment for each list element: its name if all names are usable and unique, otherwise its position.
  * With names, inserting an element does not change the paths of the others.
  */
-function nameListElements(values: readonly (bigint | Uint8Array)[]): readonly string[] {
+function buildElementNames(values: readonly (bigint | Uint8Array)[]): readonly string[] {
   const names = values.map((value) =>
     typeof value === 'bigint' ? '' : (ProtoMessage.decode(value)?.getString(1) ?? ''),
   );
@@ -176,17 +176,17 @@ function nameListElements(values: readonly (bigint | Uint8Array)[]): readonly st
   return areUsableNames ? names : names.map((_, i) => String(i));
 }
 
-function addBytes(
+function flattenBytesField(
   valuesByPath: Map<string, string>,
   bytes: Uint8Array,
   { type, path, depth }: FieldContext,
 ): void {
   if (bytes.length === 0) return;
-  const message = depth < DEPTH_MAX ? ProtoMessage.decode(bytes) : undefined;
+  const message = depth < NESTING_DEPTH_MAX ? ProtoMessage.decode(bytes) : undefined;
   const text = toPrintableText(bytes);
   if (type === 'Time') {
-    const time = decodeKubernetesTime(message);
-    if (time !== undefined) valuesByPath.set(path, new Date(time).toISOString());
+    const timeMs = decodeKubernetesTimeMs(message);
+    if (timeMs !== undefined) valuesByPath.set(path, new Date(timeMs).toISOString());
   } else if (type === 'Map' || type === 'Quantities') {
     const value = type === 'Map' ? message?.getBytes(2) : message?.getMessage(2)?.getBytes(1);
     valuesByPath.set(
@@ -194,8 +194,8 @@ function addBytes(
       toPrintableText(value ?? bytes) ?? pluralize(bytes.length, 'byte'),
     );
   } else if (message !== undefined && (type !== undefined || text === undefined || text.startsWith('\n')))
-    // A message whose first field is a string starts with the tag 0x0a, a newline, so it can pass for text.
-    addMessage(valuesByPath, message, { type, path: `${path}.`, depth: depth + 1 });
+    // Prefer a message over text that starts with a newline: 0x0a is also the tag of a string in field 1.
+    flattenMessage(valuesByPath, message, { type, path: `${path}.`, depth: depth + 1 });
   else valuesByPath.set(path, text ?? pluralize(bytes.length, 'byte'));
 }
 
@@ -208,7 +208,7 @@ function toPrintableText(bytes: Uint8Array): string | undefined {
  * Decodes a meta/v1.Time (seconds = 1, nanoseconds = 2) to epoch milliseconds. Returns undefined if it is unset or
  * out of range.
  */
-export function decodeKubernetesTime(time: ProtoMessage | undefined): number | undefined {
+export function decodeKubernetesTimeMs(time: ProtoMessage | undefined): number | undefined {
   const seconds = Number(time?.getUint64(1) ?? 0n);
   // A value beyond the year 9999 is not a real timestamp.
   if (time === undefined || seconds === 0 || seconds > EPOCH_SECONDS_MAX) return undefined;

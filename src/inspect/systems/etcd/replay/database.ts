@@ -15,7 +15,7 @@ import { decodeUint64BE, RevisionCounter } from './revisions.ts';
 
 const SHA256_BYTES = 32;
 
-/** A backup is a whole number of sectors plus a 32-byte hash, which is how it is recognized (etcdutl: hasChecksum). */
+/** A backup is recognized by its size: a multiple of the sector size, plus a 32-byte hash (etcdutl: hasChecksum). */
 const SECTOR_BYTES = 512;
 
 /**
@@ -26,7 +26,7 @@ const REREADS_MAX = 3;
 const REREAD_FILE_BYTES_MAX = 64 * 1024 * 1024;
 
 /** The maximum number of page problems to report. */
-const PROBLEMS_MAX = 5;
+const PAGE_PROBLEMS_MAX = 5;
 
 /** The buckets other than `key` whose values are protobuf messages. etcd decodes them at startup. */
 const PROTOBUF_BUCKETS: ReadonlySet<string> = new Set(['lease', 'authUsers', 'authRoles']);
@@ -35,7 +35,7 @@ const PROTOBUF_BUCKETS: ReadonlySet<string> = new Set(['lease', 'authUsers', 'au
  * The result of checking a member's database, `member/snap/db`, or a backup, which is the database followed by its
  * SHA-256.
  */
-export interface EtcdState extends StateReport {
+export interface EtcdDatabaseReport extends StateReport {
   /** Whether etcd can open the database. */
   readonly isReadable: boolean;
   /** The index of the last log entry applied to the database; 0 if it is not recorded. */
@@ -45,7 +45,7 @@ export interface EtcdState extends StateReport {
 
 /** The result of walking all pages of the database. */
 interface DatabaseContents {
-  readonly meta: BoltMeta | undefined;
+  readonly boltMeta: BoltMeta | undefined;
   readonly problems: readonly string[];
   readonly revisions: RevisionCounter;
   readonly consistentIndex: number;
@@ -53,23 +53,23 @@ interface DatabaseContents {
 }
 
 /** Runs the checks that etcd makes when it opens its database, and verifies the hash of a backup. */
-export function* checkEtcdDatabase(fileBytes: number): ReadSteps<EtcdState> {
+export function* checkEtcdDatabase(fileBytes: number): ReadSteps<EtcdDatabaseReport> {
   const isBackup = fileBytes % SECTOR_BYTES === SHA256_BYTES;
   const databaseBytes = fileBytes - (isBackup ? SHA256_BYTES : 0);
-  let contents = yield* readAhead(padLikeMmap(readContents()));
+  let contents = yield* readAhead(padLikeMmap(readDatabaseContents()));
   let isBeingWritten = yield* wasModifiedDuringRead(contents);
   for (
     let rereads = 0;
     isBeingWritten && rereads < REREADS_MAX && fileBytes <= REREAD_FILE_BYTES_MAX;
     rereads++
   ) {
-    contents = yield* readAhead(padLikeMmap(readContents()));
+    contents = yield* readAhead(padLikeMmap(readDatabaseContents()));
     isBeingWritten = yield* wasModifiedDuringRead(contents);
   }
-  const { meta, revisions, consistentIndex, members } = contents;
-  const problemsInPages = isBeingWritten ? [] : contents.problems.slice(0, PROBLEMS_MAX);
+  const { boltMeta, revisions, consistentIndex, members } = contents;
+  const problemsInPages = isBeingWritten ? [] : contents.problems.slice(0, PAGE_PROBLEMS_MAX);
   const problems = [...problemsInPages];
-  const expectedBytes = meta === undefined ? 0 : meta.pageCount * meta.pageSize;
+  const expectedBytes = boltMeta === undefined ? 0 : boltMeta.pageCount * boltMeta.pageSize;
   // Probe the last byte, because the file may have grown since its size was taken.
   if (expectedBytes > databaseBytes && (yield { position: expectedBytes - 1, length: 1 }).length === 0)
     problems.push(`${expectedBytes - databaseBytes} bytes are missing at its end`);
@@ -104,7 +104,7 @@ function createFact(name: string, value: number | string) {
   return { name, value: String(value) };
 }
 
-function* readContents(): ReadSteps<DatabaseContents> {
+function* readDatabaseContents(): ReadSteps<DatabaseContents> {
   const problems: string[] = [];
   const onDamage = (page: number, reason: string) => {
     problems.push(`page ${page} is damaged: ${reason}`);
@@ -123,12 +123,12 @@ function* readContents(): ReadSteps<DatabaseContents> {
     yield* readBucket(root, database.meta, { onItems, onDamage }, visitedPages);
   }
   if (database === undefined) problems.push('both copies of its metadata are damaged: "invalid database"');
-  const metaValues = new Map<string, Uint8Array>();
+  const metaBucketValues = new Map<string, Uint8Array>();
   const members: ForeignMember[] = [];
   for (const name of database?.buckets.keys() ?? []) {
     if (name === 'key') continue;
     yield* checkBucket(name, ({ key, value }) => {
-      if (name === 'meta') metaValues.set(decodeUtf8(key), value);
+      if (name === 'meta') metaBucketValues.set(decodeUtf8(key), value);
       if (name === 'members')
         members.push({ id: decodeUtf8(key), ...parseMemberAttributes(decodeUtf8(value)) });
       const isValid = !PROTOBUF_BUCKETS.has(name) || ProtoMessage.decode(value) !== undefined;
@@ -136,20 +136,20 @@ function* readContents(): ReadSteps<DatabaseContents> {
     });
   }
   const revisions = new RevisionCounter({
-    compacted: decodeUint64BE(metaValues.get('finishedCompactRev')),
-    scheduled: decodeUint64BE(metaValues.get('scheduledCompactRev')),
+    compacted: decodeUint64BE(metaBucketValues.get('finishedCompactRev')),
+    scheduled: decodeUint64BE(metaBucketValues.get('scheduledCompactRev')),
   });
   yield* checkBucket('key', (item) => revisions.addRecord(item));
-  const consistentIndex = decodeUint64BE(metaValues.get('consistent_index'));
-  return { meta: database?.meta, problems, revisions, consistentIndex, members };
+  const consistentIndex = decodeUint64BE(metaBucketValues.get('consistent_index'));
+  return { boltMeta: database?.meta, problems, revisions, consistentIndex, members };
 }
 
 /**
- * Whether etcd committed a transaction since `meta` was read. etcd reuses freed pages, so the pages read may belong
- * to different transactions.
+ * Whether etcd committed a transaction since `boltMeta` was read. etcd reuses freed pages, so the pages read may
+ * belong to different transactions.
  */
-function* wasModifiedDuringRead({ meta }: DatabaseContents): ReadSteps<boolean> {
-  return (yield* readBoltMeta())?.transactionId !== meta?.transactionId;
+function* wasModifiedDuringRead({ boltMeta }: DatabaseContents): ReadSteps<boolean> {
+  return (yield* readBoltMeta())?.transactionId !== boltMeta?.transactionId;
 }
 
 function* hasValidHash(databaseBytes: number): ReadSteps<boolean> {

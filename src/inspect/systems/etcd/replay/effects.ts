@@ -27,16 +27,14 @@ import { AuthStore } from './permissions.ts';
 import { EtcdReplay } from './replay.ts';
 
 /** Replays an etcd log and describes the effect of each entry in the terms that etcd and Kubernetes operators use. */
-export class EtcdEffects implements ForeignReplay {
+export class EtcdEffectReplay implements ForeignReplay {
   readonly #replay: EtcdReplay;
   readonly #origins = new RequestOrigins();
   readonly #clock = new EtcdClock();
   readonly #isRequested: (key: BinaryKey) => boolean;
 
-  /**
-   * Whether the start of the log is missing. The revision of a change is then known only from the key's next change.
-   */
-  get #isPartial(): boolean {
+  /** Without the start of the log, the revision of a change is known only from the key's next change. */
+  get #isLogStartMissing(): boolean {
     return this.#replay.keys instanceof PartialKeyStore;
   }
 
@@ -45,9 +43,9 @@ export class EtcdEffects implements ForeignReplay {
     this.#isRequested = isRequested;
   }
 
-  static create({ isComplete, isRequested }: ForeignReplayOptions): EtcdEffects {
-    const isRequestedKey = (key: BinaryKey) => isRequested(formatKey(key));
-    return new EtcdEffects(
+  static create({ isComplete, isRequested }: ForeignReplayOptions): EtcdEffectReplay {
+    const isRequestedKey = (key: BinaryKey) => isRequested(decodeKeyText(key));
+    return new EtcdEffectReplay(
       isComplete
         ? new EtcdReplay({ keys: new KeyStore(isRequestedKey), permissions: new AuthStore() })
         : new EtcdReplay({ keys: new PartialKeyStore(isRequestedKey) }),
@@ -66,15 +64,15 @@ export class EtcdEffects implements ForeignReplay {
     const { changes, refusal, revokedLease } = this.#replay.apply(request);
     const reasonSuffix =
       revokedLease === undefined ? '' : `, because the lease ${formatEtcdId(revokedLease)} ended`;
-    const member = this.#origins.findMemberName(header);
+    const receivingMemberName = this.#origins.findMemberName(header);
     return {
       changes: changes
         .filter(({ key, covers }) => covers !== undefined || this.#isRequested(key))
         .map((change) => toForeignChange(change, reasonSuffix)),
-      revision: changes.length === 0 || this.#isPartial ? undefined : this.#replay.keys.revision,
+      revision: changes.length === 0 || this.#isLogStartMissing ? undefined : this.#replay.keys.revision,
       refusal,
       user: header.user === '' ? undefined : header.user,
-      member,
+      member: receivingMemberName,
       time,
     };
   }
@@ -86,11 +84,11 @@ export class EtcdEffects implements ForeignReplay {
       const { value, modRevision } = item;
       const object = decodeKubernetesObject(value);
       yield {
-        key: formatKey(key),
+        key: decodeKeyText(key),
         value,
         revision: modRevision,
         words: object && summarizeKubernetesObject(object),
-        isSecret: isKubernetesSecret(formatKey(key), value),
+        isSecret: isKubernetesSecret(decodeKeyText(key), value),
       };
     }
   }
@@ -99,7 +97,7 @@ export class EtcdEffects implements ForeignReplay {
 /** etcd's notation for the range of all keys: both ends are a single zero byte. */
 const ALL_KEYS = { key: toBinaryKey(Uint8Array.of(0)), end: toBinaryKey(Uint8Array.of(0)) };
 
-function formatKey(key: BinaryKey): string {
+function decodeKeyText(key: BinaryKey): string {
   return decodeUtf8(toKeyBytes(key));
 }
 
@@ -107,16 +105,16 @@ function toForeignChange(change: StoreChange, reasonSuffix: string): ForeignChan
   const { key, before, after, revisionBefore, isUnknown = false, assumption, covers } = change;
   const [oldValue, newValue] = [before?.value ?? null, after?.value ?? null];
   return {
-    key: formatKey(key),
+    key: decodeKeyText(key),
     before: oldValue === UNKNOWN_VALUE ? null : oldValue,
     after: newValue === UNKNOWN_VALUE ? null : newValue,
     revisionBefore,
     assumption,
     ...(isUnknown || newValue === UNKNOWN_VALUE ? { isOutcomeUnknown: true } : {}),
-    ...(covers === undefined ? {} : { covers: (text) => covers(toBinaryKey(encodeUtf8(text))) }),
+    ...(covers === undefined ? {} : { includesKey: (keyText) => covers(toBinaryKey(encodeUtf8(keyText))) }),
     get isSecret() {
       return [oldValue, newValue].some(
-        (value) => value !== null && isKubernetesSecret(formatKey(key), value),
+        (value) => value !== null && isKubernetesSecret(decodeKeyText(key), value),
       );
     },
     // Describe lazily: only a few changes are shown, and decoding an object is slow.
@@ -124,8 +122,8 @@ function toForeignChange(change: StoreChange, reasonSuffix: string): ForeignChan
       if (isUnknown) return { text: '', suffix: UNKNOWN_CHANGE_TEXT };
       const object = newValue === null ? undefined : decodeKubernetesObject(newValue);
       const program = newValue === null ? undefined : findKubernetesWriter(newValue);
-      const words = `${describeChange(oldValue, newValue, object)}${reasonSuffix}`;
-      return { text: words, isCreation: oldValue === null && newValue !== UNKNOWN_VALUE, program };
+      const description = `${describeChange(oldValue, newValue, object)}${reasonSuffix}`;
+      return { text: description, isCreation: oldValue === null && newValue !== UNKNOWN_VALUE, program };
     },
   };
 }

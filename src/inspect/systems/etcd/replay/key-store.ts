@@ -2,7 +2,7 @@ import { compareBytes } from '../../../../lib/bytes.ts';
 import { compareBigInts } from '../../../../lib/math.ts';
 import { SortedKeys } from '../../../../lib/sorted-keys.ts';
 import { copyOrFingerprint } from '../../foreign-replay.ts';
-import { type BinaryKey, type Compare, isKeyInRange, type KeyRange, NO_KEY } from '../request.ts';
+import { type BinaryKey, type Compare, EMPTY_KEY, isKeyInRange, type KeyRange } from '../request.ts';
 
 export interface StoredKey {
   readonly value: Uint8Array;
@@ -17,8 +17,8 @@ export interface StoredKey {
 }
 
 /**
- * A boolean that may be uncertain because the start of the log is missing. `assumed` means probably true: the client
- * had observed it, and no later entry shows a change.
+ * A boolean that may be uncertain because the start of the log is missing. `assumed` means probably true: the
+ * client's request presupposes it, and no available entry contradicts it.
  */
 export type Certainty = boolean | 'assumed' | 'unknown';
 
@@ -31,11 +31,11 @@ export interface StoreChange {
   readonly revisionBefore?: number | undefined;
   /** An assumption that the change depends on and the log cannot confirm, as a clause such as `it existed`. */
   readonly assumption?: string | undefined;
-  /** Whether it is unknown if the change took place. If so, `after` is meaningless. */
+  /** Set if the log does not show whether the change took place. `after` is then meaningless. */
   readonly isUnknown?: boolean;
   /**
-   * Set only for a range delete, if the range may contain keys that appear nowhere in the log: tests whether a key is
-   * one of those.
+   * Set only for a range delete that may remove keys which appear nowhere in the log. Tests whether a key is one of
+   * them.
    */
   readonly covers?: (key: BinaryKey) => boolean;
 }
@@ -44,11 +44,11 @@ export interface StoreChange {
 export const UNKNOWN_VALUE: Uint8Array = new Uint8Array(0);
 
 /** The values that transaction conditions compare against for a key that does not exist. */
-const MISSING_KEY = { createRevision: 0, modRevision: 0, version: 0, lease: 0n };
+const NONEXISTENT_KEY_FIELDS = { createRevision: 0, modRevision: 0, version: 0, lease: 0n };
 
 /**
  * An in-memory model of etcd's key space at one revision, with the leases that keys are attached to. A range whose
- * `end` is `NO_KEY` is a single key. `PartialKeyStore` extends it for logs whose start is missing.
+ * `end` is `EMPTY_KEY` is a single key. `PartialKeyStore` extends it for logs whose start is missing.
  */
 export class KeyStore {
   revision = 1;
@@ -57,11 +57,14 @@ export class KeyStore {
   readonly #items = new Map<BinaryKey, StoredKey>();
   readonly #sortedKeys = new SortedKeys();
   readonly #keysByLease = new Map<bigint, Set<BinaryKey>>();
-  readonly #isRequested: (key: BinaryKey) => boolean;
+  readonly #needsFullValue: (key: BinaryKey) => boolean;
 
-  /** `isRequested` selects the keys whose values are stored in full. Other long values are reduced to a fingerprint. */
-  constructor(isRequested: (key: BinaryKey) => boolean = () => true) {
-    this.#isRequested = isRequested;
+  /**
+   * `needsFullValue` selects the keys whose values are stored in full. Other long values are reduced to a
+   * fingerprint.
+   */
+  constructor(needsFullValue: (key: BinaryKey) => boolean = () => true) {
+    this.#needsFullValue = needsFullValue;
   }
 
   get size(): number {
@@ -81,7 +84,7 @@ export class KeyStore {
 
   /** Yields the keys in a range, in sorted order. */
   *listKeysInRange(range: KeyRange): Generator<BinaryKey> {
-    if (range.end === NO_KEY) {
+    if (range.end === EMPTY_KEY) {
       if (this.#items.has(range.key)) yield range.key;
       return;
     }
@@ -99,19 +102,19 @@ export class KeyStore {
     const { target, operator, value, key } = condition;
     const items = this.#listItemsInRange(condition);
     if (target === 'value') {
-      const expected = this.#retainValue(key, value);
+      const expected = this.#toStoredForm(key, value);
       return (
         items.length > 0 &&
         items.every((item) => matchesComparison(compareBytes(item.value, expected), operator))
       );
     }
-    return (items.length === 0 ? [MISSING_KEY] : items).every((item) =>
+    return (items.length === 0 ? [NONEXISTENT_KEY_FIELDS] : items).every((item) =>
       matchesComparison(compareBigInts(BigInt.asIntN(64, BigInt(item[target])), value), operator),
     );
   }
 
   #listItemsInRange(range: KeyRange): readonly StoredKey[] {
-    if (range.end !== NO_KEY)
+    if (range.end !== EMPTY_KEY)
       return [...this.listKeysInRange(range)].flatMap((key) => this.#items.get(key) ?? []);
     // Fast path: nearly all conditions test a single key.
     const item = this.#items.get(range.key);
@@ -121,7 +124,7 @@ export class KeyStore {
   put(key: BinaryKey, value: Uint8Array, lease: bigint, revision: number): StoreChange {
     const before = this.#items.get(key);
     const after = {
-      value: value === before?.value ? value : this.#retainValue(key, value),
+      value: value === before?.value ? value : this.#toStoredForm(key, value),
       createRevision: before?.createRevision ?? revision,
       modRevision: revision,
       version: (before?.version ?? 0) + 1,
@@ -173,7 +176,7 @@ export class KeyStore {
   }
 
   /** Whether a client can read at `revision`. 0n means the latest revision. */
-  canRead(revision: bigint): Certainty {
+  canReadAtRevision(revision: bigint): Certainty {
     return revision === 0n || (revision >= this.#compactedRevision && revision <= this.revision);
   }
 
@@ -197,8 +200,8 @@ export class KeyStore {
     return keys;
   }
 
-  #retainValue(key: BinaryKey, value: Uint8Array): Uint8Array {
-    return value === UNKNOWN_VALUE ? value : copyOrFingerprint(value, this.#isRequested(key));
+  #toStoredForm(key: BinaryKey, value: Uint8Array): Uint8Array {
+    return value === UNKNOWN_VALUE ? value : copyOrFingerprint(value, this.#needsFullValue(key));
   }
 }
 

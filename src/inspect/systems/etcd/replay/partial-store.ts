@@ -1,8 +1,8 @@
-import { type BinaryKey, type Compare, isKeyInRange, type KeyRange, NO_KEY } from '../request.ts';
+import { type BinaryKey, type Compare, EMPTY_KEY, isKeyInRange, type KeyRange } from '../request.ts';
 import { type Certainty, KeyStore, type StoreChange, UNKNOWN_VALUE } from './key-store.ts';
 
 /** A placeholder for a key whose value and revisions are unknown. */
-const UNKNOWN_KEY = { value: UNKNOWN_VALUE, createRevision: 0, modRevision: 0, version: 0, lease: 0n };
+const UNKNOWN_KEY_STATE = { value: UNKNOWN_VALUE, createRevision: 0, modRevision: 0, version: 0, lease: 0n };
 
 /** How many deleted ranges are remembered. Keys in older ranges become unknown again. */
 const DELETED_RANGES_MAX = 1_000;
@@ -10,40 +10,40 @@ const DELETED_RANGES_MAX = 1_000;
 /**
  * A key store for an etcd log whose first entries are missing.
  *
- * Nothing is known about a key until an entry names it. However, a client that compares a key's revision has read
- * that revision, so the condition can fail only if the key has changed since.
+ * Nothing is known about a key until an entry names it. However, if a condition expects a key to have some revision,
+ * the client must have read that revision. The condition can therefore fail only if the key has changed since.
  *
  * The revision that a change creates is unknown. A key's `modRevision` therefore holds the revision from before its
  * last change, which is a lower bound.
  */
 export class PartialKeyStore extends KeyStore {
   /** For each key, the revision that the current request's conditions expect it to have. */
-  readonly #comparedRevisions = new Map<BinaryKey, number>();
+  readonly #expectedRevisions = new Map<BinaryKey, number>();
   readonly #deletedKeys = new Set<BinaryKey>();
-  /** Keys whose state has become unknown. This overrides a deleted range. */
+  /** Keys whose state has become unknown, even if they lie in one of `#deletedRanges`. */
   readonly #unknownKeys = new Set<BinaryKey>();
   /** Keys whose last change depends on an assumption that the log cannot confirm. */
   readonly #assumedKeys = new Set<BinaryKey>();
   /** Whether each lease exists, for the leases granted or revoked in the available entries. */
-  readonly #leaseExists = new Map<bigint, boolean>();
+  readonly #isLeaseAliveById = new Map<bigint, boolean>();
   #deletedRanges: readonly KeyRange[] = [];
 
   override beginRequest(): void {
-    if (this.#comparedRevisions.size > 0) this.#comparedRevisions.clear();
+    if (this.#expectedRevisions.size > 0) this.#expectedRevisions.clear();
   }
 
   override has(key: BinaryKey): Certainty {
     if (this.get(key) !== undefined) return this.#assumedKeys.has(key) ? 'assumed' : true;
-    return this.#isDeleted(key, this.#deletedRanges) ? false : 'assumed';
+    return this.#isKnownDeleted(key, this.#deletedRanges) ? false : 'assumed';
   }
 
-  #isDeleted(key: BinaryKey, deletedRanges: readonly KeyRange[]): boolean {
+  #isKnownDeleted(key: BinaryKey, deletedRanges: readonly KeyRange[]): boolean {
     if (this.#deletedKeys.has(key)) return true;
     return !this.#unknownKeys.has(key) && deletedRanges.some((range) => isKeyInRange(key, range));
   }
 
   override *listKeysInRange(range: KeyRange): Generator<BinaryKey> {
-    if (range.end === NO_KEY) {
+    if (range.end === EMPTY_KEY) {
       if (this.has(range.key) !== false) yield range.key;
       return;
     }
@@ -52,9 +52,9 @@ export class PartialKeyStore extends KeyStore {
   }
 
   override evaluateCondition(condition: Compare): Certainty {
-    // An `end` of `NO_KEY` means that the condition tests a single key.
+    // An `end` of `EMPTY_KEY` means that the condition tests a single key.
     const { key, end, target, operator, value } = condition;
-    if (end !== NO_KEY) return 'unknown';
+    if (end !== EMPTY_KEY) return 'unknown';
     const exists = this.has(key);
     if (exists === false) return super.evaluateCondition(condition);
     const item = this.get(key);
@@ -68,10 +68,11 @@ export class PartialKeyStore extends KeyStore {
     if (operator === '<') return value <= lowerBound ? false : 'unknown';
     if (value < lowerBound) return operator !== '=';
     if (target !== 'modRevision' || operator !== '=') return 'unknown';
-    const lastComparedRevision = item?.modRevision ?? -1;
-    if (Number(value) <= lastComparedRevision) return false;
-    this.#comparedRevisions.set(key, Number(value));
-    return lastComparedRevision > 0 ? true : 'assumed';
+    const supersededRevision = item?.modRevision ?? -1;
+    // The key has changed since the client read this revision.
+    if (Number(value) <= supersededRevision) return false;
+    this.#expectedRevisions.set(key, Number(value));
+    return supersededRevision > 0 ? true : 'assumed';
   }
 
   override put(key: BinaryKey, value: Uint8Array, lease: bigint): StoreChange {
@@ -86,14 +87,14 @@ export class PartialKeyStore extends KeyStore {
     const { before, revisionBefore } = this.#takePreviousState(key);
     super.delete(key);
     this.#deletedKeys.add(key);
-    const isCertain = before !== UNKNOWN_KEY || revisionBefore !== undefined;
+    const isCertain = before !== UNKNOWN_KEY_STATE || revisionBefore !== undefined;
     const assumption = isCertain ? undefined : 'it existed';
     return { key, before, after: undefined, revisionBefore: revisionBefore, assumption };
   }
 
   override deleteRange(range: KeyRange): readonly StoreChange[] {
     const changes = super.deleteRange(range);
-    if (range.end === NO_KEY) return changes;
+    if (range.end === EMPTY_KEY) return changes;
     const unseenKeysChange = this.#createUnseenKeysChange(range);
     this.#deletedRanges = [...this.#deletedRanges, range].slice(-DELETED_RANGES_MAX);
     return [{ ...unseenKeysChange, assumption: 'it existed' }, ...changes];
@@ -111,7 +112,7 @@ export class PartialKeyStore extends KeyStore {
     isAffected: (key: BinaryKey) => boolean,
   ): readonly StoreChange[] {
     const changes = super.markRangeUnknown(range, isAffected);
-    return range.end === NO_KEY
+    return range.end === EMPTY_KEY
       ? changes
       : [{ ...this.#createUnseenKeysChange(range), isUnknown: true }, ...changes];
   }
@@ -127,46 +128,46 @@ export class PartialKeyStore extends KeyStore {
   #createUnseenKeysChange(range: KeyRange): StoreChange {
     const deletedRanges = this.#deletedRanges;
     const covers = (key: BinaryKey) =>
-      isKeyInRange(key, range) && this.get(key) === undefined && !this.#isDeleted(key, deletedRanges);
-    return { key: range.key, before: UNKNOWN_KEY, after: undefined, covers };
+      isKeyInRange(key, range) && this.get(key) === undefined && !this.#isKnownDeleted(key, deletedRanges);
+    return { key: range.key, before: UNKNOWN_KEY_STATE, after: undefined, covers };
   }
 
   /**
-   * Returns a key's state before a change, and its revision according to the request's condition. Clears what was
-   * tracked about the key.
+   * Returns a key's state before a change, and the revision that the request's condition expects it to have. Also
+   * removes the key from the sets of deleted, unknown and assumed keys.
    */
   #takePreviousState(
     key: BinaryKey,
   ): Pick<StoreChange, 'before'> & { readonly revisionBefore: number | undefined } {
     const exists = this.has(key);
     const item = this.get(key);
-    const comparedRevision = this.#comparedRevisions.get(key);
+    const expectedRevision = this.#expectedRevisions.get(key);
     // The key's last change may have been only assumed. A client that has since read a newer revision confirms it.
-    const isConfirmed = comparedRevision !== undefined && (item?.modRevision ?? 0) > 0;
+    const isConfirmed = expectedRevision !== undefined && (item?.modRevision ?? 0) > 0;
     const isKnown = exists === true || isConfirmed;
-    const revisionBefore = isKnown || item === undefined ? comparedRevision : undefined;
-    for (const keys of [this.#comparedRevisions, this.#deletedKeys, this.#unknownKeys, this.#assumedKeys])
+    const revisionBefore = isKnown || item === undefined ? expectedRevision : undefined;
+    for (const keys of [this.#expectedRevisions, this.#deletedKeys, this.#unknownKeys, this.#assumedKeys])
       keys.delete(key);
-    if (exists === false || comparedRevision === 0)
+    if (exists === false || expectedRevision === 0)
       return { before: undefined, revisionBefore: revisionBefore };
-    return { before: isKnown ? item : UNKNOWN_KEY, revisionBefore: revisionBefore };
+    return { before: isKnown ? item : UNKNOWN_KEY_STATE, revisionBefore: revisionBefore };
   }
 
   override hasLease(id: bigint): Certainty {
-    return this.#leaseExists.get(id) ?? 'assumed';
+    return this.#isLeaseAliveById.get(id) ?? 'assumed';
   }
 
   override grantLease(id: bigint): void {
     super.grantLease(id);
-    this.#leaseExists.set(id, true);
+    this.#isLeaseAliveById.set(id, true);
   }
 
   override revokeLease(id: bigint): readonly BinaryKey[] {
-    this.#leaseExists.set(id, false);
+    this.#isLeaseAliveById.set(id, false);
     return super.revokeLease(id);
   }
 
-  override canRead(revision: bigint): Certainty {
+  override canReadAtRevision(revision: bigint): Certainty {
     return revision === 0n || 'assumed';
   }
 }

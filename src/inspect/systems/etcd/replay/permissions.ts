@@ -1,9 +1,9 @@
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import {
   type BinaryKey,
+  EMPTY_KEY,
   isKeyInRange,
   type KeyRange,
-  NO_KEY,
   OPEN_END,
   type Operation,
   type RequestHeader,
@@ -24,7 +24,7 @@ interface Permission extends KeyRange {
 /** A kind of access that a request needs on a key range. */
 type RequiredAccess = readonly [Access, KeyRange];
 
-type Leases = Pick<KeyStore, 'listLeaseKeys'>;
+type LeaseLookup = Pick<KeyStore, 'listLeaseKeys'>;
 
 /** The access that each value of authpb.Permission_Type grants. */
 const ACCESS_BY_PERMISSION_TYPE: readonly (readonly Access[])[] = [['read'], ['write'], ['read', 'write']];
@@ -34,8 +34,8 @@ const ACCESS_BY_PERMISSION_TYPE: readonly (readonly Access[])[] = [['read'], ['w
  * change increments an auth revision, and requests authenticated at an older revision are refused.
  */
 export class AuthStore {
-  #isEnabled = false;
-  #revision = 1;
+  #isAuthEnabled = false;
+  #authRevision = 1;
   readonly #permissionsByRole = new Map<string, readonly Permission[]>();
   readonly #rolesByUser = new Map<string, ReadonlySet<string>>();
 
@@ -46,14 +46,14 @@ export class AuthStore {
   applyAuthRequest(field: number, data: Uint8Array, header: RequestHeader): void {
     const request = ProtoMessage.decode(data);
     if (request === undefined || !this.#isAdministrator(header)) return;
-    if (field === 1000) this.#isEnabled = this.#rolesByUser.get(ROOT)?.has(ROOT) === true;
-    else if (this.#apply(field, request)) this.#revision++;
+    if (field === 1000) this.#isAuthEnabled = this.#rolesByUser.get(ROOT)?.has(ROOT) === true;
+    else if (this.#applyAuthChange(field, request)) this.#authRevision++;
   }
 
   /** Restores a setting from the `auth` bucket of etcd's database. */
   restoreSetting(name: string, value: Uint8Array): void {
-    if (name === 'authEnabled') this.#isEnabled = value[0] === 1;
-    if (name === 'authRevision') this.#revision = decodeUint64BE(value);
+    if (name === 'authEnabled') this.#isAuthEnabled = value[0] === 1;
+    if (name === 'authRevision') this.#authRevision = decodeUint64BE(value);
   }
 
   /** Restores a user from an encoded authpb.User. */
@@ -70,32 +70,37 @@ export class AuthStore {
   }
 
   /** Returns the reason why an operation is refused, as a clause, or undefined if it is permitted. */
-  findRefusal(operation: Operation, header: RequestHeader, leases: Leases): string | undefined {
-    return this.#checkAccess(() => listRequiredAccesses(operation, leases), header);
+  findRefusal(operation: Operation, header: RequestHeader, leases: LeaseLookup): string | undefined {
+    return this.#findAccessRefusal(() => listRequiredAccesses(operation, leases), header);
   }
 
   /** Returns the reason why the user may not revoke a lease with these keys, or undefined if that is permitted. */
   findRevokeRefusal(keys: readonly BinaryKey[], header: RequestHeader): string | undefined {
     if (keys.length === 0 || this.#isAdministrator(header)) return undefined;
-    return this.#checkAccess(() => keys.map(toWriteAccess), header);
+    return this.#findAccessRefusal(() => keys.map(toWriteAccess), header);
   }
 
-  #checkAccess(listAccesses: () => readonly RequiredAccess[], header: RequestHeader): string | undefined {
-    if (!this.#isEnabled) return undefined;
+  #findAccessRefusal(
+    listAccesses: () => readonly RequiredAccess[],
+    header: RequestHeader,
+  ): string | undefined {
+    if (!this.#isAuthEnabled) return undefined;
     if (header.authRevision === 0) return 'the client did not log in';
-    if (header.authRevision < this.#revision) return 'users or roles had just changed';
+    if (header.authRevision < this.#authRevision) return 'users or roles had just changed';
     const roles = this.#rolesByUser.get(header.user);
     if (roles === undefined) return `there is no user ${header.user}`;
     if (roles.has(ROOT)) return undefined;
     const permissions = [...roles].flatMap((role) => this.#permissionsByRole.get(role) ?? []);
-    const forbidden = listAccesses().find(([access, range]) => !isRangePermitted(permissions, access, range));
-    if (forbidden === undefined) return undefined;
-    const [access, { key }] = forbidden;
+    const deniedAccess = listAccesses().find(
+      ([access, range]) => !isRangePermitted(permissions, access, range),
+    );
+    if (deniedAccess === undefined) return undefined;
+    const [access, { key }] = deniedAccess;
     return `${header.user} may not ${access} ${JSON.stringify(Buffer.from(key, 'latin1').toString())}`;
   }
 
   #isAdministrator({ user }: RequestHeader): boolean {
-    return !this.#isEnabled || this.#rolesByUser.get(user)?.has(ROOT) === true;
+    return !this.#isAuthEnabled || this.#rolesByUser.get(user)?.has(ROOT) === true;
   }
 
   /**
@@ -103,60 +108,64 @@ export class AuthStore {
    * 1011 disables authentication; 1100 adds a user, 1101 deletes one, 1103 changes a password, 1104 grants a role,
    * 1105 revokes one; 1200 adds a role, 1201 deletes one, 1203 grants a permission, 1204 revokes one.
    */
-  #apply(field: number, request: ProtoMessage): boolean {
-    const name = request.getString(1);
+  #applyAuthChange(field: number, request: ProtoMessage): boolean {
+    const userOrRoleName = request.getString(1);
     const role = request.getString(2);
-    const roles = this.#rolesByUser.get(name);
-    const permissions = this.#permissionsByRole.get(name);
+    const currentRoles = this.#rolesByUser.get(userOrRoleName);
+    const permissions = this.#permissionsByRole.get(userOrRoleName);
     // etcd refuses to remove root access, because nobody could administer the cluster afterwards.
     const removesRootAccess =
-      name === ROOT && (field === 1101 || field === 1201 || (field === 1105 && role === ROOT));
-    if (this.#isEnabled && removesRootAccess) return false;
+      userOrRoleName === ROOT && (field === 1101 || field === 1201 || (field === 1105 && role === ROOT));
+    if (this.#isAuthEnabled && removesRootAccess) return false;
     switch (field) {
       case 1011: {
-        const wasEnabled = this.#isEnabled;
-        this.#isEnabled = false;
+        const wasEnabled = this.#isAuthEnabled;
+        this.#isAuthEnabled = false;
         return wasEnabled;
       }
       case 1100:
-        if (roles !== undefined || name === '') return false;
-        this.#rolesByUser.set(name, new Set());
+        if (currentRoles !== undefined || userOrRoleName === '') return false;
+        this.#rolesByUser.set(userOrRoleName, new Set());
         return true;
       case 1101:
-        return this.#rolesByUser.delete(name);
+        return this.#rolesByUser.delete(userOrRoleName);
       case 1103:
-        return roles !== undefined;
+        return currentRoles !== undefined;
       case 1104:
-        if (roles === undefined || roles.has(role) || (role !== ROOT && !this.#permissionsByRole.has(role)))
+        if (
+          currentRoles === undefined ||
+          currentRoles.has(role) ||
+          (role !== ROOT && !this.#permissionsByRole.has(role))
+        )
           return false;
-        this.#rolesByUser.set(name, new Set([...roles, role]));
+        this.#rolesByUser.set(userOrRoleName, new Set([...currentRoles, role]));
         return true;
       case 1105:
-        if (roles?.has(role) !== true) return false;
-        this.#rolesByUser.set(name, new Set([...roles].filter((each) => each !== role)));
+        if (currentRoles?.has(role) !== true) return false;
+        this.#rolesByUser.set(userOrRoleName, new Set([...currentRoles].filter((each) => each !== role)));
         return true;
       case 1200:
-        if (permissions !== undefined || name === '') return false;
-        this.#permissionsByRole.set(name, []);
+        if (permissions !== undefined || userOrRoleName === '') return false;
+        this.#permissionsByRole.set(userOrRoleName, []);
         return true;
       case 1201:
         for (const [user, userRoles] of this.#rolesByUser)
-          this.#rolesByUser.set(user, new Set([...userRoles].filter((each) => each !== name)));
-        return this.#permissionsByRole.delete(name);
+          this.#rolesByUser.set(user, new Set([...userRoles].filter((each) => each !== userOrRoleName)));
+        return this.#permissionsByRole.delete(userOrRoleName);
       case 1203: {
         const granted = request.getMessage(2);
         if (permissions === undefined || granted === undefined) return false;
         const permission = decodePermission(granted);
         const { key, end } = permission;
-        if (key === NO_KEY || (end !== NO_KEY && end !== OPEN_END && end <= key)) return false;
+        if (key === EMPTY_KEY || (end !== EMPTY_KEY && end !== OPEN_END && end <= key)) return false;
         // etcd replaces only the first permission with this key, and only if its range is the same, so duplicates can
         // remain.
-        const firstMatch = permissions.find((each) => each.key >= key);
+        const firstAtOrAfterKey = permissions.find((each) => each.key >= key);
         const otherPermissions = permissions.filter(
-          (each) => each !== firstMatch || createOtherRangeFilter(permission)(each),
+          (each) => each !== firstAtOrAfterKey || createOtherRangeFilter(permission)(each),
         );
         this.#permissionsByRole.set(
-          name,
+          userOrRoleName,
           [...otherPermissions, permission].sort((a, b) => (a.key === b.key ? 0 : a.key < b.key ? -1 : 1)),
         );
         return true;
@@ -165,7 +174,7 @@ export class AuthStore {
         const revoked = { key: toBinaryKey(request.getBytes(2)), end: toBinaryKey(request.getBytes(3)) };
         const otherPermissions = permissions?.filter(createOtherRangeFilter(revoked)) ?? [];
         if (permissions === undefined || otherPermissions.length === permissions.length) return false;
-        this.#permissionsByRole.set(name, otherPermissions);
+        this.#permissionsByRole.set(userOrRoleName, otherPermissions);
         return true;
       }
       default:
@@ -186,20 +195,20 @@ function createOtherRangeFilter({ key, end }: KeyRange): (permission: Permission
 }
 
 function toWriteAccess(key: BinaryKey): RequiredAccess {
-  return ['write', { key, end: NO_KEY }];
+  return ['write', { key, end: EMPTY_KEY }];
 }
 
 /** Lists the accesses that an operation needs. For a transaction, this includes the branch that is not taken. */
-function listRequiredAccesses(operation: Operation, leases: Leases): readonly RequiredAccess[] {
+function listRequiredAccesses(operation: Operation, leases: LeaseLookup): readonly RequiredAccess[] {
   switch (operation.type) {
     case 'put': {
-      const { key, lease, readsPrevious } = operation;
+      const { key, lease, returnsPreviousValue } = operation;
       // Attaching a key to a lease requires write access to all keys of that lease.
       const writes = [key, ...leases.listLeaseKeys(lease)].map(toWriteAccess);
-      return readsPrevious ? [...writes, ['read', { key, end: NO_KEY }]] : writes;
+      return returnsPreviousValue ? [...writes, ['read', { key, end: EMPTY_KEY }]] : writes;
     }
     case 'delete':
-      return operation.readsPrevious
+      return operation.returnsPreviousValue
         ? [
             ['read', operation],
             ['write', operation],
@@ -216,7 +225,7 @@ function listRequiredAccesses(operation: Operation, leases: Leases): readonly Re
 }
 
 /**
- * Whether the permissions together grant `access` to the entire range. A range whose `end` is `NO_KEY` is a single
+ * Whether the permissions together grant `access` to the entire range. A range whose `end` is `EMPTY_KEY` is a single
  * key.
  */
 function isRangePermitted(
@@ -224,19 +233,19 @@ function isRangePermitted(
   access: Access,
   { key, end }: KeyRange,
 ): boolean {
-  const rangeEnd = end === NO_KEY ? (`${key}\0` as BinaryKey) : end;
-  let cursor: BinaryKey = key;
+  const rangeEnd = end === EMPTY_KEY ? (`${key}\0` as BinaryKey) : end;
+  let firstUncheckedKey: BinaryKey = key;
   for (;;) {
     const coveredUntil = permissions
-      .filter((each) => each.access.includes(access) && isKeyInRange(cursor, each))
-      .map((each) => (each.end === NO_KEY ? (`${each.key}\0` as BinaryKey) : each.end))
+      .filter((each) => each.access.includes(access) && isKeyInRange(firstUncheckedKey, each))
+      .map((each) => (each.end === EMPTY_KEY ? (`${each.key}\0` as BinaryKey) : each.end))
       .reduce<BinaryKey | undefined>(
         (a, b) => (a === undefined || isEarlierRangeEnd(a, b) ? b : a),
         undefined,
       );
     if (coveredUntil === undefined) return false;
     if (!isEarlierRangeEnd(coveredUntil, rangeEnd)) return true;
-    cursor = coveredUntil;
+    firstUncheckedKey = coveredUntil;
   }
 }
 

@@ -15,7 +15,7 @@ import type { AuthStore } from './permissions.ts';
 export interface EtcdApplyResult {
   /** The key changes in order; empty if no key changed. */
   readonly changes: readonly StoreChange[];
-  /** Why the request did not make its intended change, as a clause. */
+  /** Why the request did not make its intended change, as a clause such as `its lease had ended`. */
   readonly refusal?: string;
   /** The ID of the lease whose revocation or expiry deleted the keys. */
   readonly revokedLease?: bigint;
@@ -24,7 +24,10 @@ export interface EtcdApplyResult {
 /** The operations that a request executes, with nested transactions flattened. */
 interface ChosenBranch {
   readonly operations: readonly Operation[];
-  /** Whether the transaction's conditions held. It can be `assumed` or `unknown` if the start of the log is missing. */
+  /**
+   * Whether the conditions held. `assumed` or `unknown` if the start of the log is missing and this or a nested
+   * transaction is uncertain.
+   */
   readonly conditionsHold: Certainty;
   /** The operations that ran instead if an assumed condition was in fact false. */
   readonly fallbackOperations?: readonly Operation[];
@@ -35,17 +38,16 @@ interface Precondition {
   readonly isMet: Certainty;
   /** Why the request is refused if the precondition is not met. */
   readonly refusal: string;
-  /** The precondition as a clause, reported as an assumption if the log cannot confirm it. */
+  /**
+   * The precondition as a clause, such as `the key existed`. Reported as an assumption if the log cannot confirm it.
+   */
   readonly assumption: string;
 }
 
-/**
- * How the conditions of a transaction combine: the result is the first of these values that any condition has,
- * otherwise true.
- */
+/** The AND of several conditions is the first of these values that any of them has, or true if all are true. */
 const CONJUNCTION_PRECEDENCE: readonly Certainty[] = [false, 'unknown', 'assumed'];
 
-const CONDITION_HELD = 'its condition held';
+const CONDITION_ASSUMPTION = 'its condition held';
 
 const NO_CHANGES: EtcdApplyResult = { changes: [] };
 
@@ -65,6 +67,7 @@ export class EtcdReplay {
   apply({ header, operation }: EtcdRequest): EtcdApplyResult {
     if (
       this.#hasAlarm(CORRUPT_ALARM) &&
+      // A CORRUPT alarm blocks key operations, compactions and lease changes, but no other request.
       !(operation.type === 'other' && !COMPACTION_AND_LEASE_FIELDS.has(operation.field))
     )
       return createRefusedResult('a member had raised a CORRUPT alarm');
@@ -84,10 +87,12 @@ export class EtcdReplay {
     }: ChosenBranch = operation.type === 'transaction'
       ? this.#chooseBranch(operation)
       : { operations: [operation], conditionsHold: true };
+    // Either branch may have run, so every key that one of them writes becomes unknown.
     if (conditionsHold === 'unknown')
       return { changes: [...operations, ...fallbackOperations].flatMap((step) => this.#markUnknown(step)) };
     const preconditions = operations.flatMap((step) => this.#listPreconditions(step));
     const unmetPrecondition = preconditions.find((precondition) => precondition.isMet === false);
+    // The chosen branch fails. If it was only assumed, the other branch may have run instead.
     if (unmetPrecondition !== undefined) {
       const uncertainChanges = fallbackOperations.flatMap((step) => this.#markUnknown(step));
       return uncertainChanges.length === 0
@@ -96,7 +101,7 @@ export class EtcdReplay {
     }
     const assumption =
       conditionsHold === 'assumed'
-        ? CONDITION_HELD
+        ? CONDITION_ASSUMPTION
         : preconditions.find(({ isMet }) => isMet !== true)?.assumption;
     const revision = this.keys.revision + 1;
     const changes = operations.flatMap((step) => this.#execute(step, revision));
@@ -115,8 +120,9 @@ export class EtcdReplay {
    * if the outcome is unknown.
    */
   #chooseBranch({ compare, success, failure }: Transaction): ChosenBranch {
-    const results = compare.map((condition) => this.keys.evaluateCondition(condition));
-    const conditionsHold = CONJUNCTION_PRECEDENCE.find((certainty) => results.includes(certainty)) ?? true;
+    const conditionResults = compare.map((condition) => this.keys.evaluateCondition(condition));
+    const conditionsHold =
+      CONJUNCTION_PRECEDENCE.find((certainty) => conditionResults.includes(certainty)) ?? true;
     const branch =
       conditionsHold === 'unknown' ? [...success, ...failure] : conditionsHold === false ? failure : success;
     const nestedBranches = branch.map(
@@ -140,7 +146,7 @@ export class EtcdReplay {
   #listPreconditions(operation: Operation): readonly Precondition[] {
     if (operation.type === 'range') {
       const refusal = `it reads revision ${operation.revision}, which was compacted or did not exist yet`;
-      const isReadable = this.keys.canRead(operation.revision);
+      const isReadable = this.keys.canReadAtRevision(operation.revision);
       return [{ isMet: isReadable, refusal, assumption: `revision ${operation.revision} could be read` }];
     }
     if (operation.type !== 'put') return [];
@@ -173,17 +179,17 @@ export class EtcdReplay {
         this.#markUnknown(step, knownChanges),
       );
     if (operation.type === 'range') return [];
-    const isUnchanged = (key: BinaryKey) => !knownChanges.some((change) => change.key === key);
-    if (operation.type === 'delete') return this.keys.markRangeUnknown(operation, isUnchanged);
-    return isUnchanged(operation.key) ? [this.keys.markUnknown(operation.key)] : [];
+    const isNotInKnownChanges = (key: BinaryKey) => !knownChanges.some((change) => change.key === key);
+    if (operation.type === 'delete') return this.keys.markRangeUnknown(operation, isNotInKnownChanges);
+    return isNotInKnownChanges(operation.key) ? [this.keys.markUnknown(operation.key)] : [];
   }
 
   #put({ key, value, lease, keepsValue, keepsLease }: Put, revision: number): StoreChange {
-    const before = this.keys.get(key);
+    const existing = this.keys.get(key);
     return this.keys.put(
       key,
-      keepsValue ? (before?.value ?? UNKNOWN_VALUE) : value,
-      keepsLease && before !== undefined ? before.lease : lease,
+      keepsValue ? (existing?.value ?? UNKNOWN_VALUE) : value,
+      keepsLease && existing !== undefined ? existing.lease : lease,
       revision,
     );
   }
@@ -198,7 +204,8 @@ export class EtcdReplay {
     if (field === 7) this.keys.compact(Number(BigInt.asIntN(64, request.getUint64(1))));
     else if (field === 8) {
       if (this.#hasAlarm(NO_SPACE_ALARM)) return createRefusedResult('no space (NOSPACE alarm)');
-      if (BigInt.asIntN(64, request.getUint64(1)) <= LEASE_SECONDS_MAX)
+      // etcdserverpb.LeaseGrantRequest: TTL = 1, ID = 2.
+      if (BigInt.asIntN(64, request.getUint64(1)) <= LEASE_TTL_SECONDS_MAX)
         this.keys.grantLease(request.getUint64(2));
     } else if (field === 9) return this.#revokeLease(request.getUint64(1), header);
     else if (field === 10) this.setAlarm(request.getUint64(1), request.getUint64(2), request.getUint64(3));
@@ -215,15 +222,15 @@ export class EtcdReplay {
   }
 
   /** Raises or clears an alarm. The parameters are the fields of etcdserverpb.AlarmRequest. */
-  setAlarm(action: bigint, member: bigint, alarm: bigint): void {
-    const members = this.#alarms.get(alarm) ?? new Set();
-    this.#alarms.set(alarm, members);
-    if (action === ALARM_ACTIVATE) members.add(member);
-    if (action === ALARM_DEACTIVATE) members.delete(member);
+  setAlarm(action: bigint, memberId: bigint, alarmType: bigint): void {
+    const members = this.#alarms.get(alarmType) ?? new Set();
+    this.#alarms.set(alarmType, members);
+    if (action === ALARM_ACTIVATE) members.add(memberId);
+    if (action === ALARM_DEACTIVATE) members.delete(memberId);
   }
 
-  #hasAlarm(alarm: bigint): boolean {
-    return (this.#alarms.get(alarm)?.size ?? 0) > 0;
+  #hasAlarm(alarmType: bigint): boolean {
+    return (this.#alarms.get(alarmType)?.size ?? 0) > 0;
   }
 }
 
@@ -233,7 +240,7 @@ export class EtcdReplay {
 const COMPACTION_AND_LEASE_FIELDS: ReadonlySet<number> = new Set([7, 8, 9]);
 
 /** The longest TTL that etcd grants (lease.MaxLeaseTTL). */
-const LEASE_SECONDS_MAX = 9_000_000_000n;
+const LEASE_TTL_SECONDS_MAX = 9_000_000_000n;
 
 const NO_SPACE_ALARM = 1n;
 const CORRUPT_ALARM = 2n;

@@ -12,8 +12,8 @@ const UNDERSCORE = 0x5f;
 const TOMBSTONE_MARKER = 0x74;
 
 /**
- * Validates the records of the `key` bucket, and tracks the latest revision and the number of live keys. It starts
- * from the revisions of the last finished (`compacted`) and the last requested (`scheduled`) compaction.
+ * Validates the records of the `key` bucket, and tracks the latest revision and the number of live keys. The
+ * constructor takes the revisions of the last finished (`compacted`) and the last requested (`scheduled`) compaction.
  */
 export class RevisionCounter {
   /** The revision of the last change or compaction. */
@@ -33,10 +33,10 @@ export class RevisionCounter {
       return 'has a key that is no revision';
     const revision = decodeUint64BE(key);
     this.lastRevision = Math.max(this.lastRevision, revision);
-    const version = decodeVersion(value);
+    const version = decodeKeyVersion(value);
     if (version === undefined) return `revision ${revision} cannot be decoded`;
-    // A compaction leaves one record for each key that existed at that time. After it, each new key starts with
-    // version 1.
+    // A compaction leaves one record for each key that existed at that time. Among the later records, version 1 marks
+    // the creation of a key.
     const isDelete = isTombstone(key);
     if (revision <= this.#compactedRevision) this.liveKeyCount += isDelete || version === 0 ? 0 : 1;
     else if (isDelete) this.liveKeyCount--;
@@ -46,12 +46,12 @@ export class RevisionCounter {
 }
 
 /** Whether a record key marks a delete. */
-export function isTombstone(key: Uint8Array): boolean {
-  return key[REVISION_KEY_BYTES] === TOMBSTONE_MARKER;
+export function isTombstone(recordKey: Uint8Array): boolean {
+  return recordKey[REVISION_KEY_BYTES] === TOMBSTONE_MARKER;
 }
 
 /** Returns the `version` (field 4) of an mvccpb.KeyValue, or undefined if the message cannot be decoded. */
-function decodeVersion(value: Uint8Array): number | undefined {
+function decodeKeyVersion(value: Uint8Array): number | undefined {
   const reader = new FieldReader(value);
   let version = 0;
   for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {

@@ -5,8 +5,8 @@ import { FieldReader, ProtoMessage } from '../../../../logfmt/containers/protobu
 import { readAhead } from '../../../../logfmt/read-ahead.ts';
 import type { ReadSteps } from '../../../../logfmt/window.ts';
 import type { SavedReplay } from '../../foreign-replay.ts';
-import { type BinaryKey, NO_KEY, toBinaryKey } from '../request.ts';
-import { EtcdEffects } from './effects.ts';
+import { type BinaryKey, EMPTY_KEY, toBinaryKey } from '../request.ts';
+import { EtcdEffectReplay } from './effects.ts';
 import { KeyStore, type StoredKey } from './key-store.ts';
 import { AuthStore } from './permissions.ts';
 import { ALARM_ACTIVATE, EtcdReplay } from './replay.ts';
@@ -22,11 +22,11 @@ const REREADS_MAX = 5;
 export function* readSavedKeys(isRequested: (key: string) => boolean): ReadSteps<SavedReplay | undefined> {
   for (let rereads = 0; rereads <= REREADS_MAX; rereads++) {
     const metaBefore = yield* readBoltMeta();
-    const saved = yield* readAhead(
+    const savedReplay = yield* readAhead(
       readDatabase((key) => isRequested(decodeUtf8(Buffer.from(key, 'latin1')))),
     );
     const metaAfter = yield* readBoltMeta();
-    if (metaBefore?.transactionId === metaAfter?.transactionId) return saved;
+    if (metaBefore?.transactionId === metaAfter?.transactionId) return savedReplay;
   }
   return undefined;
 }
@@ -54,6 +54,7 @@ function* readDatabase(isRequested: (key: BinaryKey) => boolean): ReadSteps<Save
     },
     lease: ({ key }) => keys.grantLease(decodeLeaseId(key)),
     key: ({ key, value }) => {
+      // In this bucket, `key` is a revision. The client's key is inside `value`.
       const [name, stored] = decodeKeyValue(value);
       keys.revision = Math.max(keys.revision, decodeUint64BE(key));
       if (isTombstone(key)) keys.delete(name);
@@ -76,7 +77,7 @@ function* readDatabase(isRequested: (key: BinaryKey) => boolean): ReadSteps<Save
   keys.revision = Math.max(keys.revision, compactedRevision);
   if (compactedRevision > 0) keys.compact(compactedRevision);
   return {
-    replay: new EtcdEffects(replay, isRequested),
+    replay: new EtcdEffectReplay(replay, isRequested),
     index: BigInt(metaValues.get('consistent_index') ?? 0),
     term: BigInt(metaValues.get('term') ?? 0),
   };
@@ -90,7 +91,14 @@ function decodeLeaseId(key: Uint8Array): bigint {
 /** Decodes an mvccpb.KeyValue. */
 function decodeKeyValue(bytes: Uint8Array): readonly [BinaryKey, StoredKey] {
   const reader = new FieldReader(bytes);
-  let [key, createRevision, modRevision, version, value, lease] = [NO_KEY, 0, 0, 0, bytes.subarray(0, 0), 0n];
+  let [key, createRevision, modRevision, version, value, lease] = [
+    EMPTY_KEY,
+    0,
+    0,
+    0,
+    bytes.subarray(0, 0),
+    0n,
+  ];
   for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
     if (field === 1) key = toBinaryKey(reader.readBytes());
     else if (field === 2) createRevision = reader.readNumber();

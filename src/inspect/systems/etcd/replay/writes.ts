@@ -3,40 +3,42 @@ import { FieldReader } from '../../../../logfmt/containers/protobuf.ts';
 import type { EntryWrites, ForeignMember, KeyWrite, LogEntry, WritesExtractor } from '../../foreign-entry.ts';
 import { findResourcePrefix } from '../describe-entry.ts';
 import { findKubernetesWriter } from '../kubernetes-writer.ts';
-import { decodeEtcdRequest, decodeLegacyRequestId } from '../request.ts';
+import { decodeEtcdRequest, decodeNonV3RequestId } from '../request.ts';
 import { RequestOrigins } from '../request-id.ts';
 
 /**
- * Creates a function that extracts the writes and the client of each etcd entry. The client is the authenticated
- * user, otherwise the program or node that the Kubernetes object names, otherwise the member that received the
- * request. Most entries are writes, so these are decoded only as far as needed.
+ * Creates a function that extracts the writes and the client of each etcd entry. The client is the first of these
+ * that is known: the authenticated user, the program or node named in the Kubernetes object, the member that received
+ * the request. For speed, writes are decoded only as far as needed.
  */
 export function createEtcdWritesExtractor(members: readonly ForeignMember[]): WritesExtractor {
   const origins = new RequestOrigins();
   for (const member of members) origins.addMember(member);
   return (entry) => {
-    const request = new WriteRequest(entry.command);
-    if (!request.isWrite) return extractOtherWrites(entry, origins);
-    const { changes, firstValue } = request;
+    const request = new PartialRequest(entry.command);
+    if (!request.isWrite) return extractFromOtherEntry(entry, origins);
+    const { changes, firstPutValue } = request;
     const client =
-      request.user || (firstValue && findKubernetesWriter(firstValue)) || describeOrigin(origins, request.id);
+      request.user ||
+      (firstPutValue && findKubernetesWriter(firstPutValue)) ||
+      describeReceivingMember(origins, request.id);
     return { kind: 'command', client, changes };
   };
 }
 
-/** Handles an entry that is not a put, a delete or a transaction. */
-function extractOtherWrites({ command, foreign }: LogEntry, origins: RequestOrigins): EntryWrites {
+/** Returns the kind, client and changes of an entry that is not a put, a delete or a transaction. */
+function extractFromOtherEntry({ command, foreign }: LogEntry, origins: RequestOrigins): EntryWrites {
   const { shownKind: kind = 'unknown', member, changes = [] } = foreign?.payload ?? {};
   if (member !== undefined) origins.addMember(member);
   const header = decodeEtcdRequest(command)?.header;
   return {
     kind,
-    client: header?.user || describeOrigin(origins, header?.id ?? decodeLegacyRequestId(command)),
+    client: header?.user || describeReceivingMember(origins, header?.id ?? decodeNonV3RequestId(command)),
     changes,
   };
 }
 
-function describeOrigin(origins: RequestOrigins, id: bigint): string | undefined {
+function describeReceivingMember(origins: RequestOrigins, id: bigint): string | undefined {
   const member = origins.findMemberName({ id });
   return member && `via ${member}`;
 }
@@ -48,13 +50,14 @@ function describeOrigin(origins: RequestOrigins, id: bigint): string | undefined
 const PUT_FIELD = 2;
 const DELETE_FIELD = 3;
 const TRANSACTION_FIELD = 4;
+/** The field number of the header in etcdserverpb.InternalRaftRequest. */
 const HEADER_FIELD = 100;
 
 /** A minimal decoding of a request: only its writes and its sender. `decodeEtcdRequest` is the full decoder. */
-class WriteRequest {
+class PartialRequest {
   readonly changes: KeyWrite[] = [];
   /** The value of the first put in the request. */
-  firstValue: Uint8Array | undefined;
+  firstPutValue: Uint8Array | undefined;
   user = '';
   id = 0n;
   readonly isWrite: boolean;
@@ -108,7 +111,7 @@ class WriteRequest {
       else if (field === 5) keepsValue = put.readNumber() !== 0;
       else put.skip();
     }
-    this.firstValue ??= value;
+    this.firstPutValue ??= value;
     const valueBytes = keepsValue ? undefined : (value?.length ?? 0);
     this.changes.push({ op: 'put', key, group: findResourcePrefix(key), valueBytes });
   }
@@ -119,6 +122,7 @@ class WriteRequest {
     for (let field = range.readTag(); field !== 0; field = range.readTag()) {
       if (field === 1) key = readKey(range);
       else {
+        // Field 2 is `range_end`.
         if (field === 2) isRange = true;
         range.skip();
       }

@@ -10,19 +10,19 @@ interface CatalogNode {
 }
 
 interface HealthCheck {
-  /** The ID of the checked service; empty for a node check. */
-  readonly service: string;
+  /** Empty for a node check. */
+  readonly serviceId: string;
   readonly isCritical: boolean;
 }
 
 export interface ConsulSession {
   readonly name: string;
   readonly node: string;
-  readonly checks: readonly string[];
+  readonly checkIds: readonly string[];
   readonly behavior: SessionBehavior;
 }
 
-/** Called for each session that is invalidated. `reason` is a clause. */
+/** Called for each session that is invalidated. `reason` is a clause such as `the node was deregistered`. */
 type SessionEndHandler = (id: string, session: RowLookup<ConsulSession>, reason: string) => void;
 
 /** The check through which Consul notices that a node has failed. */
@@ -66,14 +66,16 @@ export class ConsulCatalog {
   }
 
   setNode(name: string, id: string): string | undefined {
-    const node = this.#nodes.get(toTableKey(name));
-    if (id !== '' && node?.id !== id) {
-      const health = this.#checks.get(toTableKey(name, NODE_HEALTH_CHECK));
-      if (node && node.id !== '' && health?.isCritical === false) return 'another node has this name';
+    const nodeWithSameName = this.#nodes.get(toTableKey(name));
+    if (id !== '' && nodeWithSameName?.id !== id) {
+      const healthCheck = this.#checks.get(toTableKey(name, NODE_HEALTH_CHECK));
+      // A healthy node keeps its name against a node with another ID.
+      if (nodeWithSameName && nodeWithSameName.id !== '' && healthCheck?.isCritical === false)
+        return 'another node has this name';
       const nodeWithSameId = this.#nodes.listByPrefix('').find(([, each]) => each.id === id);
       if (nodeWithSameId !== undefined) this.removeNode(nodeWithSameId[1].name);
     }
-    this.#nodes.set(toTableKey(name), { id: id || (node?.id ?? ''), name });
+    this.#nodes.set(toTableKey(name), { id: id || (nodeWithSameName?.id ?? ''), name });
     return undefined;
   }
 
@@ -89,8 +91,8 @@ export class ConsulCatalog {
     if (service !== '' && this.#services.get(toTableKey(node, service)) === null)
       return 'its service was not registered';
     const status = getTextField(check, 'Status') || CRITICAL;
-    if (status === CRITICAL) this.#invalidateCheckSessions(node, id, `check "${id}" was critical`);
-    this.#checks.set(toTableKey(node, id), { service, isCritical: status === CRITICAL });
+    if (status === CRITICAL) this.#invalidateSessionsForCheck(node, id, `check "${id}" was critical`);
+    this.#checks.set(toTableKey(node, id), { serviceId: service, isCritical: status === CRITICAL });
     return undefined;
   }
 
@@ -115,9 +117,9 @@ export class ConsulCatalog {
   }
 
   removeService(node: string, id: string): void {
-    for (const [key, { service }] of this.#checks.listByPrefix(toTableKey(node, ''))) {
-      if (service.toLowerCase() !== id.toLowerCase()) continue;
-      this.#invalidateCheckSessions(
+    for (const [key, { serviceId }] of this.#checks.listByPrefix(toTableKey(node, ''))) {
+      if (serviceId.toLowerCase() !== id.toLowerCase()) continue;
+      this.#invalidateSessionsForCheck(
         node,
         key.slice(toTableKey(node, '').length),
         `service "${id}" was deregistered`,
@@ -129,14 +131,14 @@ export class ConsulCatalog {
 
   removeCheck(node: string, id: string): void {
     if (this.#checks.get(toTableKey(node, id)) === null) return;
-    this.#invalidateCheckSessions(node, id, `check "${id}" was deregistered`);
+    this.#invalidateSessionsForCheck(node, id, `check "${id}" was deregistered`);
     this.#checks.set(toTableKey(node, id), null);
   }
 
   createSession(request: MsgpackMap): string | undefined {
     const session = decodeSession(request);
     if (this.#nodes.get(toTableKey(session.node)) === null) return 'its node was not registered';
-    const checks = session.checks.map((id) => this.#checks.get(toTableKey(session.node, id)));
+    const checks = session.checkIds.map((id) => this.#checks.get(toTableKey(session.node, id)));
     if (checks.some((check) => check === null || check?.isCritical === true))
       return 'one of its checks was critical or missing';
     this.#sessions.set(getTextField(request, 'ID'), session);
@@ -144,8 +146,8 @@ export class ConsulCatalog {
   }
 
   /** Restores a session from a snapshot. */
-  restoreSession(saved: MsgpackMap): void {
-    this.#sessions.set(getTextField(saved, 'ID'), decodeSession(saved));
+  restoreSession(fields: MsgpackMap): void {
+    this.#sessions.set(getTextField(fields, 'ID'), decodeSession(fields));
   }
 
   invalidateSession(id: string, reason: string): void {
@@ -160,9 +162,9 @@ export class ConsulCatalog {
     this.#sessions.set(id, null);
   }
 
-  #invalidateCheckSessions(node: string, check: string, reason: string): void {
+  #invalidateSessionsForCheck(node: string, checkId: string, reason: string): void {
     const dependsOnCheck = (session: ConsulSession) =>
-      toTableKey(session.node) === toTableKey(node) && session.checks.includes(check.toLowerCase());
+      toTableKey(session.node) === toTableKey(node) && session.checkIds.includes(checkId.toLowerCase());
     for (const [id, session] of this.#sessions.listByPrefix(''))
       if (dependsOnCheck(session)) this.invalidateSession(id, reason);
   }
@@ -184,7 +186,7 @@ function decodeSession(fields: MsgpackMap): ConsulSession {
   return {
     name: getTextField(fields, 'Name'),
     node: getTextField(fields, 'Node'),
-    checks: checks.map((check) =>
+    checkIds: checks.map((check) =>
       (isMsgpackMap(check) ? getTextField(check, 'ID') : formatMsgpackValue(check)).toLowerCase(),
     ),
     behavior: getTextField(fields, 'Behavior') === 'delete' ? 'delete' : 'release',

@@ -42,18 +42,18 @@ export function summarizeConsulCommand(data: Uint8Array): CommandSummary | undef
   const message = decodeMsgpackCommand(data);
   if (message === undefined) {
     if (!isProtobufCommand(data)) return undefined;
-    return { program: 'Consul', words: `${name}: ${formatByteCount(data.subarray(1))}`, changes: [] };
+    return { program: 'Consul', description: `${name}: ${formatByteCount(data.subarray(1))}`, changes: [] };
   }
   const { fields } = message;
   if (fields === null)
-    return type === CHECKPOINT_TYPE ? { program: 'Consul', words: name, changes: [] } : undefined;
+    return type === CHECKPOINT_TYPE ? { program: 'Consul', description: name, changes: [] } : undefined;
   if (isConsulMessage(fields)) {
-    const command = summarizeMessage('Consul', name, { fields, changes: listKeyChanges(fields) });
+    const summary = summarizeMessage('Consul', name, { fields, changes: listKeyChanges(fields) });
     const node = findNodeName(fields);
-    return node === undefined ? command : { ...command, client: node };
+    return node === undefined ? summary : { ...summary, client: node };
   }
   // Another program built on hashicorp/raft may also write a type byte followed by MessagePack.
-  return { words: `message ${type}: ${formatMsgpackValue(fields)}`, changes: listKeyChanges(fields) };
+  return { description: `message ${type}: ${formatMsgpackValue(fields)}`, changes: listKeyChanges(fields) };
 }
 
 /** Decodes a Consul request. Returns undefined if the command is from another program or is in Protocol Buffers. */
@@ -81,7 +81,7 @@ function isConsulMessage(fields: MsgpackValue): boolean {
   );
 }
 
-/** Finds the node that registers something or owns a session. That node's agent is the client. */
+/** Finds the name of the node in a message or in its session. That node counts as the client. */
 function findNodeName(fields: MsgpackValue): string | undefined {
   if (!isMsgpackMap(fields)) return undefined;
   const session = fields.get('Session');
@@ -104,16 +104,16 @@ function listKeyChanges(fields: MsgpackValue): readonly RequestedChange[] {
     if (!isMsgpackMap(kvEntry)) return [];
     const op = formatMsgpackValue(operation.get('Op') ?? operation.get('Verb') ?? null);
     const key = formatMsgpackValue(kvEntry.get('Key'));
-    const covers = (other: string) => other.startsWith(key);
-    const bytes = kvEntry.get('Value');
-    const value = formatMsgpackValue(bytes);
+    const covers = (candidateKey: string) => candidateKey.startsWith(key);
+    const rawValue = kvEntry.get('Value');
+    const value = formatMsgpackValue(rawValue);
     return [
       {
         op,
         key,
         value,
-        ...buildBytesField(bytes),
-        ...(op === 'delete-tree' ? { covers } : {}),
+        ...buildBytesField(rawValue),
+        ...(op === 'delete-tree' ? { includesKey: covers } : {}),
         ...(READ_VERB_PATTERN.test(op) ? { isRead: true } : {}),
       },
     ];

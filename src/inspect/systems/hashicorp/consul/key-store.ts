@@ -33,11 +33,11 @@ export interface KeyEvent {
   /** Set for a lock or unlock if the log does not show who held the lock, and so whether the operation succeeded. */
   readonly isLockUncertain?: boolean;
   /**
-   * Set only for a bulk delete, if it may include keys that appear nowhere in the log: tests whether a key is one of
-   * those.
+   * Set only for a `delete-tree` that may include keys which appear nowhere in the log: tests whether a key is one of
+   * them.
    */
-  readonly covers?: (key: string) => boolean;
-  /** An assumption that the change depends on and the log cannot confirm, as a clause. */
+  readonly includesKey?: (key: string) => boolean;
+  /** An assumption that the change depends on and the log cannot confirm, as a clause such as `its condition held`. */
   readonly assumption?: string;
 }
 
@@ -51,10 +51,10 @@ const CONDITIONAL_OPERATIONS: ReadonlySet<string> = new Set([
   'check-not-exists',
 ]);
 
-const CONDITION_FALSE = 'its condition was false';
-const KEY_MISSING = 'the key did not exist';
+const CONDITION_FALSE_REASON = 'its condition was false';
+const KEY_MISSING_REASON = 'the key did not exist';
 
-/** What happens to the keys that a session has locked when it is invalidated; undefined if unknown. */
+/** What happens to a session's locked keys when the session is invalidated; undefined if unknown. */
 export type SessionBehavior = 'release' | 'delete' | undefined;
 
 /** A model of Consul's key-value store (agent/consul/state/kvs.go). */
@@ -62,9 +62,10 @@ export class ConsulKeyStore {
   readonly #items: Table<ConsulItem>;
   /** The locks that sessions hold, keyed by `SESSION/KEY`. */
   readonly #locks: Table<object>;
+  /** Whether every key is known. False if the start of the log is missing. */
   readonly #isComplete: boolean;
   readonly #isRequested: (key: string) => boolean;
-  #events = new Map<string, KeyEvent>();
+  #eventsByKey = new Map<string, KeyEvent>();
   /** Whether the current entry has a condition on a key whose state is unknown. */
   #isConditionAssumed = false;
 
@@ -81,59 +82,63 @@ export class ConsulKeyStore {
 
   /** Returns and clears the events of the current entry, one per key. */
   takeEvents(): readonly KeyEvent[] {
-    const events = [...this.#events.values()];
-    if (events.length > 0) this.#events = new Map();
+    const events = [...this.#eventsByKey.values()];
+    if (events.length > 0) this.#eventsByKey = new Map();
     if (!this.#isConditionAssumed) return events;
     this.#isConditionAssumed = false;
-    for (const { key, after, covers } of events)
-      if (covers === undefined) this.#store(key, after ? { ...after, isAssumed: true } : undefined);
+    // The entry may have failed, so mark its writes as assumed and its deletes as unknown.
+    for (const { key, after, includesKey } of events)
+      if (includesKey === undefined) this.#store(key, after ? { ...after, isAssumed: true } : undefined);
     return events.map((event) => ({ ...event, assumption: 'its condition held' }));
   }
 
   /** Discards the events of an entry that failed. */
   dropEvents(): readonly KeyEvent[] {
-    this.#events = new Map();
+    this.#eventsByKey = new Map();
     this.#isConditionAssumed = false;
     return [];
   }
 
   /** Restores a key from a snapshot. */
-  restore(entry: MsgpackMap): void {
-    this.#store(getTextField(entry, 'Key'), {
-      ...this.#decodeItem(entry),
-      session: getTextField(entry, 'Session'),
-      modifyIndex: getUint64Field(entry, 'ModifyIndex'),
+  restore(kvEntry: MsgpackMap): void {
+    this.#store(getTextField(kvEntry, 'Key'), {
+      ...this.#decodeItem(kvEntry),
+      session: getTextField(kvEntry, 'Session'),
+      modifyIndex: getUint64Field(kvEntry, 'ModifyIndex'),
     });
   }
 
-  /** Applies an operation to a key. Returns the reason if it fails. */
+  /**
+   * Applies an operation to a key. `kvEntry` is Consul's `DirEnt`: the key with its value and metadata. Returns the
+   * reason if the operation fails.
+   */
   apply(
     op: string,
-    entry: MsgpackMap,
+    kvEntry: MsgpackMap,
     { index, hasSession, isSessionTracked }: OperationContext,
   ): string | undefined {
-    const key = getTextField(entry, 'Key');
-    const session = getTextField(entry, 'Session');
-    const expectedIndex = getUint64Field(entry, 'ModifyIndex');
-    const before = this.#getConfirmed(key, expectedIndex);
-    // Assume that an unknown key was as the client expected, because the client had read it.
+    const key = getTextField(kvEntry, 'Key');
+    const session = getTextField(kvEntry, 'Session');
+    const expectedIndex = getUint64Field(kvEntry, 'ModifyIndex');
+    const before = this.#confirmOrForget(key, expectedIndex);
+    // If the key's state is unknown, assume that `expectedIndex` matches: the client took it from a read of the key.
     const isIndexMismatch = before !== undefined && (before?.modifyIndex ?? 0n) !== expectedIndex;
     this.#isConditionAssumed ||= before === undefined && CONDITIONAL_OPERATIONS.has(op);
-    const holder = before === null ? '' : before?.session;
-    const requested = { ...this.#decodeItem(entry), modifyIndex: index };
+    const lockHolder = before === null ? '' : before?.session;
+    const newItem = { ...this.#decodeItem(kvEntry), modifyIndex: index };
     switch (op) {
       case 'set':
-        this.#put(key, { ...requested, session: holder });
+        this.#put(key, { ...newItem, session: lockHolder });
         return undefined;
       case 'cas':
-        if (isIndexMismatch) return CONDITION_FALSE;
-        this.#put(key, { ...requested, session: holder });
+        if (isIndexMismatch) return CONDITION_FALSE_REASON;
+        this.#put(key, { ...newItem, session: lockHolder });
         return undefined;
       case 'delete':
         this.#delete(key);
         return undefined;
       case 'delete-cas':
-        if (before !== null && isIndexMismatch) return CONDITION_FALSE;
+        if (before !== null && isIndexMismatch) return CONDITION_FALSE_REASON;
         this.#delete(key);
         return undefined;
       case 'delete-tree':
@@ -141,33 +146,35 @@ export class ConsulKeyStore {
         return undefined;
       case 'lock': {
         if (hasSession === false || session === '') return 'its session did not exist';
-        const isHeldByOther = holder !== undefined && holder !== '' && holder !== session;
-        if (isHeldByOther && isSessionTracked(holder)) return 'another session holds the lock';
-        const lockIndex = (before?.lockIndex ?? 0n) + (holder === session ? 0n : 1n);
+        const isHeldByOther = lockHolder !== undefined && lockHolder !== '' && lockHolder !== session;
+        if (isHeldByOther && isSessionTracked(lockHolder)) return 'another session holds the lock';
+        const lockIndex = (before?.lockIndex ?? 0n) + (lockHolder === session ? 0n : 1n);
         this.#put(
           key,
-          { ...requested, session, lockIndex },
-          { isLockUncertain: holder === undefined || isHeldByOther },
+          { ...newItem, session, lockIndex },
+          { isLockUncertain: lockHolder === undefined || isHeldByOther },
         );
         return undefined;
       }
       case 'unlock':
-        if (before === null) return KEY_MISSING;
-        if (holder !== undefined && holder !== session) return 'its session does not hold the lock';
+        if (before === null) return KEY_MISSING_REASON;
+        if (lockHolder !== undefined && lockHolder !== session) return 'its session does not hold the lock';
         this.#put(
           key,
-          { ...requested, session: '', lockIndex: before?.lockIndex ?? 0n },
-          { isLockUncertain: holder === undefined },
+          { ...newItem, session: '', lockIndex: before?.lockIndex ?? 0n },
+          { isLockUncertain: lockHolder === undefined },
         );
         return undefined;
       case 'get':
-        return before === null ? KEY_MISSING : undefined;
+        return before === null ? KEY_MISSING_REASON : undefined;
       case 'check-index':
-        return before === null || isIndexMismatch ? CONDITION_FALSE : undefined;
+        return before === null || isIndexMismatch ? CONDITION_FALSE_REASON : undefined;
       case 'check-session':
-        return before === null || (holder !== undefined && holder !== session) ? CONDITION_FALSE : undefined;
+        return before === null || (lockHolder !== undefined && lockHolder !== session)
+          ? CONDITION_FALSE_REASON
+          : undefined;
       case 'check-not-exists':
-        return before ? CONDITION_FALSE : undefined;
+        return before ? CONDITION_FALSE_REASON : undefined;
       default:
         return undefined;
     }
@@ -178,8 +185,8 @@ export class ConsulKeyStore {
     for (const [lockKey] of this.#locks.listByPrefix(`${session}/`)) {
       const key = lockKey.slice(session.length + 1);
       const before = this.#items.get(key);
-      const holder = before === null ? '' : before?.session;
-      if (holder !== undefined && holder !== session) continue;
+      const lockHolder = before === null ? '' : before?.session;
+      if (lockHolder !== undefined && lockHolder !== session) continue;
       if (behavior === 'release' && before)
         this.#put(key, { ...before, session: '', modifyIndex: index }, { cause });
       else if (behavior === 'delete' && before) this.#delete(key, cause);
@@ -187,15 +194,15 @@ export class ConsulKeyStore {
     }
   }
 
-  #decodeItem(entry: MsgpackMap) {
-    const value = entry.get('Value');
+  #decodeItem(kvEntry: MsgpackMap) {
+    const value = kvEntry.get('Value');
     return {
       value: copyOrFingerprint(
         value instanceof Uint8Array ? value : EMPTY_BYTES,
-        this.#isRequested(getTextField(entry, 'Key')),
+        this.#isRequested(getTextField(kvEntry, 'Key')),
       ),
-      flags: getUint64Field(entry, 'Flags'),
-      lockIndex: getUint64Field(entry, 'LockIndex'),
+      flags: getUint64Field(kvEntry, 'Flags'),
+      lockIndex: getUint64Field(kvEntry, 'LockIndex'),
     };
   }
 
@@ -203,7 +210,7 @@ export class ConsulKeyStore {
    * Returns a key's item. If its last change is only assumed, the key becomes unknown, unless `expectedIndex` is the
    * index of that change, which proves that a client has seen it.
    */
-  #getConfirmed(key: string, expectedIndex: bigint): RowLookup<ConsulItem> {
+  #confirmOrForget(key: string, expectedIndex: bigint): RowLookup<ConsulItem> {
     const item = this.#items.get(key);
     if (item?.isAssumed === true && item.modifyIndex !== expectedIndex) this.#store(key, undefined);
     return this.#items.get(key);
@@ -224,21 +231,24 @@ export class ConsulKeyStore {
     for (const [key] of this.#items.listByPrefix(prefix)) this.#delete(key);
     if (this.#isComplete) return;
     const covers = this.#items.markPrefixDeleted(prefix);
-    this.#events.set(`${prefix}*`, { key: prefix, before: undefined, after: null, covers });
+    this.#eventsByKey.set(`${prefix}*`, { key: prefix, before: undefined, after: null, includesKey: covers });
   }
 
   #recordChange(event: KeyEvent): void {
     const { key, after, isLockUncertain } = event;
-    const earlier = this.#events.get(key);
-    this.#events.set(key, earlier === undefined ? event : { ...event, before: earlier.before });
+    const earlierEvent = this.#eventsByKey.get(key);
+    this.#eventsByKey.set(
+      key,
+      earlierEvent === undefined ? event : { ...event, before: earlierEvent.before },
+    );
     this.#store(key, isLockUncertain ? undefined : after);
     // The session may have acquired the lock, so its invalidation may affect this key.
     if (isLockUncertain && after?.session) this.#locks.set(`${after.session}/${key}`, after);
   }
 
   #store(key: string, item: RowLookup<ConsulItem>): void {
-    const holder = this.#items.get(key)?.session;
-    if (holder) this.#locks.set(`${holder}/${key}`, null);
+    const previousHolder = this.#items.get(key)?.session;
+    if (previousHolder) this.#locks.set(`${previousHolder}/${key}`, null);
     if (item?.session) this.#locks.set(`${item.session}/${key}`, item);
     this.#items.set(key, item);
   }
@@ -248,7 +258,7 @@ interface OperationContext {
   readonly index: bigint;
   /** Whether the operation's session exists; undefined if unknown. */
   readonly hasSession: boolean | undefined;
-  /** Whether the replay tracks a session, and so would have seen it end. */
+  /** Whether the replay knows the state of a session, and so would have seen it end. */
   readonly isSessionTracked: (session: string) => boolean;
 }
 

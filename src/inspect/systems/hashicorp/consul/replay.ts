@@ -19,11 +19,11 @@ import { type RowLookup, UndoJournal } from './tables.ts';
  * The message types that change keys, or the catalog (nodes, services and checks) that sessions depend on. A snapshot
  * uses the same types for its rows.
  */
-const REGISTER = 0;
-const DEREGISTER = 1;
-const KV = 2;
-const SESSION = 3;
-const TRANSACTION = 8;
+const REGISTER_TYPE = 0;
+const DEREGISTER_TYPE = 1;
+const KV_TYPE = 2;
+const SESSION_TYPE = 3;
+const TRANSACTION_TYPE = 8;
 
 /** Why a successful single-key request changed nothing, by operation. */
 const NO_EFFECT_REASONS: Readonly<Record<string, string>> = {
@@ -38,7 +38,7 @@ export class ConsulReplay {
   readonly #journal = new UndoJournal();
   readonly #keys: ConsulKeyStore;
   readonly #catalog: ConsulCatalog;
-  #index = 0n;
+  #currentIndex = 0n;
   /** Whether the current entry has a condition on the catalog, which this replay cannot evaluate. */
   #hasCatalogCondition = false;
 
@@ -46,12 +46,12 @@ export class ConsulReplay {
     this.#keys = new ConsulKeyStore(this.#journal, isComplete, isRequested);
     this.#catalog = new ConsulCatalog(this.#journal, isComplete, (id, session, reason) => {
       const cause = `${describeSession(id, session)} ended: ${reason}`;
-      this.#keys.releaseSessionLocks(id, session?.behavior, { index: this.#index, cause });
+      this.#keys.releaseSessionLocks(id, session?.behavior, { index: this.#currentIndex, cause });
     });
   }
 
   apply({ type, fields }: MsgpackCommand, index: bigint): ForeignEffect {
-    this.#index = index;
+    this.#currentIndex = index;
     this.#hasCatalogCondition = false;
     const failure = isMsgpackMap(fields) ? this.#applyRequest(type, fields) : undefined;
     // A failed request is rolled back completely.
@@ -61,16 +61,16 @@ export class ConsulReplay {
     if (failure !== undefined) return { changes: [], refusal: failure };
     if (events.length > 0) return { changes: events.map((event) => this.#toForeignChange(event)) };
     const refusal =
-      type === KV && isMsgpackMap(fields) ? NO_EFFECT_REASONS[getTextField(fields, 'Op')] : undefined;
+      type === KV_TYPE && isMsgpackMap(fields) ? NO_EFFECT_REASONS[getTextField(fields, 'Op')] : undefined;
     return { changes: [], ...(refusal === undefined ? {} : { refusal }) };
   }
 
   /** Restores one row of a snapshot. */
   restore({ type, fields }: MsgpackCommand): void {
     if (!isMsgpackMap(fields)) return;
-    if (type === REGISTER) this.#catalog.register(fields);
-    if (type === KV) this.#keys.restore(fields);
-    if (type === SESSION) this.#catalog.restoreSession(fields);
+    if (type === REGISTER_TYPE) this.#catalog.register(fields);
+    if (type === KV_TYPE) this.#keys.restore(fields);
+    if (type === SESSION_TYPE) this.#catalog.restoreSession(fields);
     this.#journal.commit();
   }
 
@@ -89,22 +89,23 @@ export class ConsulReplay {
       };
   }
 
+  /** Returns the reason if the request fails, otherwise undefined. So do the other `#apply` methods. */
   #applyRequest(type: number, fields: MsgpackMap): string | undefined {
-    if (type === REGISTER) return this.#catalog.register(fields);
-    if (type === DEREGISTER) this.#catalog.deregister(fields);
-    if (type === KV) return this.#applyKeyOperation(getTextField(fields, 'Op'), fields);
-    if (type === SESSION) return this.#applySessionRequest(fields);
-    return type === TRANSACTION ? this.#applyTransaction(fields) : undefined;
+    if (type === REGISTER_TYPE) return this.#catalog.register(fields);
+    if (type === DEREGISTER_TYPE) this.#catalog.deregister(fields);
+    if (type === KV_TYPE) return this.#applyKeyOperation(getTextField(fields, 'Op'), fields);
+    if (type === SESSION_TYPE) return this.#applySessionRequest(fields);
+    return type === TRANSACTION_TYPE ? this.#applyTransaction(fields) : undefined;
   }
 
   #applyKeyOperation(op: string, request: MsgpackMap): string | undefined {
     // `DirEnt` is Consul's name for a key with its value and metadata.
-    const entry = getMapField(request, 'DirEnt');
-    if (entry === undefined) return undefined;
-    const session = this.#catalog.getSession(getTextField(entry, 'Session'));
+    const kvEntry = getMapField(request, 'DirEnt');
+    if (kvEntry === undefined) return undefined;
+    const session = this.#catalog.getSession(getTextField(kvEntry, 'Session'));
     const hasSession = session === undefined ? undefined : session !== null;
     const isSessionTracked = (id: string) => this.#catalog.getSession(id) !== undefined;
-    return this.#keys.apply(op, entry, { index: this.#index, hasSession, isSessionTracked });
+    return this.#keys.apply(op, kvEntry, { index: this.#currentIndex, hasSession, isSessionTracked });
   }
 
   #applySessionRequest(request: MsgpackMap): string | undefined {
@@ -118,6 +119,7 @@ export class ConsulReplay {
   #applyTransaction(request: MsgpackMap): string | undefined {
     const steps = getListField(request, 'Ops').filter(isMsgpackMap);
     for (const step of steps) {
+      // A step has one non-empty field, named after its kind: `KV`, `Node`, `Service`, `Check` or `Session`.
       const kind = [...step.keys()].find((name) => getMapField(step, name) !== undefined) ?? '';
       const operation = getMapField(step, kind);
       const failure = operation && this.#applyTransactionStep(kind, operation);
@@ -137,27 +139,27 @@ export class ConsulReplay {
     this.#hasCatalogCondition ||= verb.endsWith('cas') || verb === 'get';
     const isDelete = verb.startsWith('delete');
     const isSet = verb === 'set' || verb === 'cas';
-    const object = getMapField(operation, kind);
-    if (object === undefined) return undefined;
-    const node = getTextField(kind === 'Service' ? operation : object, 'Node');
-    if (kind === 'Session' && isDelete) this.#catalog.deleteSession(getTextField(object, 'ID'));
-    if (kind === 'Node' && isSet) return this.#catalog.setNode(node, getTextField(object, 'ID'));
+    const target = getMapField(operation, kind);
+    if (target === undefined) return undefined;
+    const node = getTextField(kind === 'Service' ? operation : target, 'Node');
+    if (kind === 'Session' && isDelete) this.#catalog.deleteSession(getTextField(target, 'ID'));
+    if (kind === 'Node' && isSet) return this.#catalog.setNode(node, getTextField(target, 'ID'));
     if (kind === 'Node' && isDelete) this.#catalog.removeNode(node);
-    if (kind === 'Service' && isSet) this.#catalog.setService(node, getTextField(object, 'ID'));
-    if (kind === 'Service' && isDelete) this.#catalog.removeService(node, getTextField(object, 'ID'));
-    if (kind === 'Check' && isSet) return this.#catalog.setCheck(object);
-    if (kind === 'Check' && isDelete) this.#catalog.removeCheck(node, getTextField(object, 'CheckID'));
+    if (kind === 'Service' && isSet) this.#catalog.setService(node, getTextField(target, 'ID'));
+    if (kind === 'Service' && isDelete) this.#catalog.removeService(node, getTextField(target, 'ID'));
+    if (kind === 'Check' && isSet) return this.#catalog.setCheck(target);
+    if (kind === 'Check' && isDelete) this.#catalog.removeCheck(node, getTextField(target, 'CheckID'));
     return undefined;
   }
 
   #toForeignChange(event: KeyEvent): ForeignChange {
-    const { key, before, after, covers, assumption } = event;
-    const holder = after?.session ?? '';
-    const session = this.#catalog.getSession(holder);
-    const condition = this.#hasCatalogCondition ? 'if its condition on the catalog held' : '';
+    const { key, before, after, includesKey, assumption } = event;
+    const lockHolder = after?.session ?? '';
+    const session = this.#catalog.getSession(lockHolder);
+    const conditionText = this.#hasCatalogCondition ? 'if its condition on the catalog held' : '';
     const describe = () => {
-      const { suffix, ...rest } = describeKeyEvent(event, () => describeSession(holder, session));
-      return { ...rest, suffix: [suffix, condition].filter(Boolean).join(', ') };
+      const { suffix, ...rest } = describeKeyEvent(event, () => describeSession(lockHolder, session));
+      return { ...rest, suffix: [suffix, conditionText].filter(Boolean).join(', ') };
     };
     return {
       key,
@@ -169,7 +171,7 @@ export class ConsulReplay {
         return [before, after].some((item) => item != null && isSecretKeyValue(key, item.value));
       },
       describe,
-      ...(covers === undefined ? {} : { covers }),
+      ...(includesKey === undefined ? {} : { includesKey }),
     };
   }
 }
@@ -179,8 +181,8 @@ function isSecretKeyValue(key: string, value: Uint8Array): boolean {
 }
 
 /**
- * Describes what an entry did to a key. `describeHolder` names the session that acquired its lock. An item is null if
- * the key does not exist, and undefined if its state is unknown.
+ * Describes what an entry did to a key. `describeHolder` names the session that acquired its lock. The event's
+ * `before` and `after` are null if the key does not exist, and undefined if its state is unknown.
  */
 function describeKeyEvent(event: KeyEvent, describeHolder: () => string): Omit<ChangeDescription, 'program'> {
   const { before, after, cause, assumption } = event;
@@ -221,8 +223,8 @@ function describeLockChange(
   after: ConsulItem,
   describeHolder: () => string,
 ): string {
-  const holder = before?.session ?? '';
-  if (holder === (after.session ?? '') && !isLockUncertain) return '';
+  const previousHolder = before?.session ?? '';
+  if (previousHolder === (after.session ?? '') && !isLockUncertain) return '';
   const lockText = after.session ? `locked by ${describeHolder()}` : 'released';
   if (!isLockUncertain) return lockText;
   return after.session ? `${lockText}, if it was free` : `${lockText}, if its session held the lock`;

@@ -50,6 +50,7 @@ export class Table<Row extends object> {
   set(key: string, row: RowLookup<Row>): void {
     const before = this.#rows.get(key);
     this.#journal.record(() => this.#put(key, before));
+    // A complete table needs no null rows, because a key without a row does not exist.
     this.#put(key, this.#isComplete ? (row ?? undefined) : row);
   }
 
@@ -65,17 +66,17 @@ export class Table<Row extends object> {
   }
 
   /**
-   * Records that all rows under a prefix were deleted, including unknown ones. Returns a function that tests whether
-   * a key is one of those unknown rows. The function is valid until the next change.
+   * Records that the rows under a prefix were deleted, including unknown ones; the caller must delete the known rows
+   * itself. Returns a function, valid until the next change, that tests whether a key is one of those unknown rows.
    */
   markPrefixDeleted(prefix: string): (key: string) => boolean {
-    const earlierCount = this.#deletedPrefixes.length;
+    const earlierPrefixCount = this.#deletedPrefixes.length;
     const unknownKeys = [...this.#unknownKeys].filter((key) => key.startsWith(prefix));
     for (const key of unknownKeys) this.#unknownKeys.delete(key);
     this.#deletedPrefixes.push(prefix);
     this.#journal.record(() => this.#deletedPrefixes.pop());
     const wasDeletedEarlier = (key: string) =>
-      this.#deletedPrefixes.slice(0, earlierCount).some((each) => key.startsWith(each));
+      this.#deletedPrefixes.slice(0, earlierPrefixCount).some((each) => key.startsWith(each));
     return (key) =>
       key.startsWith(prefix) &&
       !this.#rows.has(key) &&

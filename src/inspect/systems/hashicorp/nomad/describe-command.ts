@@ -25,21 +25,22 @@ const CONDITIONAL_OPERATIONS: ReadonlySet<string> = new Set(['cas', 'delete-cas'
 function listKeyChanges(fields: MsgpackMap): readonly RequestedChange[] {
   const variable = decodeNomadVariable(fields.get('Var'));
   if (variable === undefined) return [];
-  const { key, bytes, index } = variable;
+  const { key, bytes, modifyIndex } = variable;
   const op = formatMsgpackValue(fields.get('Op'));
-  return [{ op, key, value: '', bytes, ...(CONDITIONAL_OPERATIONS.has(op) ? { ifIndex: index } : {}) }];
+  return [{ op, key, value: '', bytes, ...(CONDITIONAL_OPERATIONS.has(op) ? { ifIndex: modifyIndex } : {}) }];
 }
 
 /** Decodes a variable in a request or a snapshot. Its value is encrypted. */
 export function decodeNomadVariable(
   fields: MsgpackValue | undefined,
-): { readonly key: string; readonly bytes: Uint8Array; readonly index: bigint } | undefined {
+): { readonly key: string; readonly bytes: Uint8Array; readonly modifyIndex: bigint } | undefined {
   if (!isMsgpackMap(fields) || !fields.has('Path') || !fields.has('KeyID')) return undefined;
   const [data, modifyIndex] = [fields.get('Data'), fields.get('ModifyIndex')];
   return {
     key: formatMsgpackValue(fields.get('Path')),
     bytes: data instanceof Uint8Array ? data : EMPTY_BYTES,
-    index: typeof modifyIndex === 'number' || typeof modifyIndex === 'bigint' ? BigInt(modifyIndex) : 0n,
+    modifyIndex:
+      typeof modifyIndex === 'number' || typeof modifyIndex === 'bigint' ? BigInt(modifyIndex) : 0n,
   };
 }
 

@@ -10,20 +10,20 @@ import { readAhead } from '../../../../logfmt/read-ahead.ts';
 import type { ReadSteps } from '../../../../logfmt/window.ts';
 import type { SavedReplay } from '../../foreign-replay.ts';
 import {
+  type DatabaseDiskUsage,
   findFact,
   type ServerFiles,
   type StateFormat,
   type StateReport,
-  type StateSpace,
 } from '../../log-format.ts';
 import { suggestServerReplacement } from '../advice.ts';
 import { formatServerList } from '../entry-decoder.ts';
 import { KeyReplay } from '../key-replay.ts';
-import type { SavedState } from '../snapshots.ts';
+import type { StartupState } from '../snapshots.ts';
 
 export const VAULT_DATABASE_FILE = 'vault.db';
 
-const BUCKETS = ['config', 'data'] as const;
+const VAULT_BUCKET_NAMES = ['config', 'data'] as const;
 
 /** How many times reading may restart because Vault wrote to the file. */
 const REREADS_MAX = 5;
@@ -31,7 +31,7 @@ const REREADS_MAX = 5;
 /** The maximum number of problems in a report. */
 const PROBLEMS_MAX = 5;
 
-interface VaultState extends StateReport {
+interface VaultDatabaseReport extends StateReport {
   /** The index of the last entry applied to the database. */
   readonly index: bigint;
   readonly term: bigint;
@@ -42,18 +42,19 @@ interface VaultState extends StateReport {
 /** The format of Vault's database. Its values are encrypted, so only its structure can be checked. */
 export const VAULT_STATE: StateFormat = {
   system: 'Vault',
-  isState: (buckets) => BUCKETS.every((name) => buckets.includes(name)),
+  isState: (buckets) => VAULT_BUCKET_NAMES.every((name) => buckets.includes(name)),
   check: checkVaultDatabase,
-  readSpace: readVaultSpace,
+  readSpace: readVaultDiskUsage,
   readKeys: readVaultKeys,
   suggestRepair: (quotedPath, dataDirectoryNames) => {
+    // Strip `/vault.db` from the path but keep its shell quotes.
     const [, directory, closingQuote = ''] = /^(.*)\/vault\.db('?)$/.exec(quotedPath) ?? [];
     const dataDirectory = quotedPath === VAULT_DATABASE_FILE ? '.' : directory && directory + closingQuote;
     return suggestServerReplacement('Vault', {
       id: undefined,
       isOnlyServer: false,
       dataDirectory,
-      dataDirectoryNames,
+      existingFileNames: dataDirectoryNames,
       localStatePath: undefined,
     });
   },
@@ -69,7 +70,7 @@ export const VAULT_STATE: StateFormat = {
           id: undefined,
           isOnlyServer: true,
           dataDirectory: quoteShellArg(files.directory),
-          dataDirectoryNames,
+          existingFileNames: dataDirectoryNames,
         };
         return suggestServerReplacement('Vault', { ...server, localStatePath });
       }
@@ -83,7 +84,11 @@ export const VAULT_STATE: StateFormat = {
         const dataDirectoryNames = await files.list('.');
         return [
           problem,
-          ...suggestServerReplacement('Vault', { ...server, dataDirectoryNames, localStatePath: undefined }),
+          ...suggestServerReplacement('Vault', {
+            ...server,
+            existingFileNames: dataDirectoryNames,
+            localStatePath: undefined,
+          }),
         ];
       }
       return [
@@ -94,7 +99,7 @@ export const VAULT_STATE: StateFormat = {
   },
 };
 
-export async function readVaultState(dataDirectory: string, files: ServerFiles): Promise<SavedState> {
+export async function readVaultState(dataDirectory: string, files: ServerFiles): Promise<StartupState> {
   const path = `${dataDirectory}/${VAULT_DATABASE_FILE}`;
   const report = await files.read(path, function* (fileBytes) {
     // Vault treats an empty file as a new database.
@@ -116,55 +121,57 @@ export async function readVaultState(dataDirectory: string, files: ServerFiles):
 export function* readVaultKeys(isRequested: (key: string) => boolean): ReadSteps<SavedReplay | undefined> {
   for (let rereads = 0; rereads <= REREADS_MAX; rereads++) {
     const replay = new KeyReplay({ isComplete: true, isRequested });
-    const state = yield* readAhead(
+    const report = yield* readAhead(
       readDatabase(({ key, value }) => replay.restore(decodeUtf8(key), value, 0n)),
     );
-    const wasModifiedDuringRead = (yield* readBoltMeta())?.transactionId !== state.transaction;
+    const wasModifiedDuringRead = (yield* readBoltMeta())?.transactionId !== report.transactionId;
     if (!wasModifiedDuringRead)
-      return state.ok ? { replay, index: state.index, term: state.term } : undefined;
+      return report.ok ? { replay, index: report.index, term: report.term } : undefined;
   }
   return undefined;
 }
 
-function* checkVaultDatabase(): ReadSteps<VaultState> {
+function* checkVaultDatabase(): ReadSteps<VaultDatabaseReport> {
   for (let rereads = 0; ; rereads++) {
-    const state = yield* readDatabase();
-    const wasModifiedDuringRead = !state.ok && (yield* readBoltMeta())?.transactionId !== state.transaction;
-    if (!wasModifiedDuringRead) return state;
-    // A running Vault reuses freed pages, which can make them look damaged.
-    if (rereads === REREADS_MAX) return { ...state, ok: true, problems: [] };
+    const report = yield* readDatabase();
+    const wasModifiedDuringRead =
+      !report.ok && (yield* readBoltMeta())?.transactionId !== report.transactionId;
+    if (!wasModifiedDuringRead) return report;
+    // A running Vault reuses freed pages, which can make them look damaged. If it never pauses, assume that the file
+    // is intact.
+    if (rereads === REREADS_MAX) return { ...report, ok: true, problems: [] };
   }
 }
 
 function* readDatabase(
-  onItem?: (item: BoltItem) => void,
-): ReadSteps<VaultState & { readonly transaction: number | undefined }> {
+  onDataItem?: (item: BoltItem) => void,
+): ReadSteps<VaultDatabaseReport & { readonly transactionId: number | undefined }> {
   const problems: string[] = [];
   const onDamage = (page: number) => {
     problems.push(`page ${page} is damaged`);
   };
   const database = yield* readBuckets(onDamage);
   if (database === undefined) problems.push('both copies of its metadata are damaged');
-  const config = new Map<string, Uint8Array>();
+  const configValues = new Map<string, Uint8Array>();
   let keyCount = 0;
-  for (const name of BUCKETS) {
+  for (const name of VAULT_BUCKET_NAMES) {
     const root = database?.buckets.get(name);
     const onItems = (items: readonly BoltItem[]) => {
       if (name === 'data') {
         keyCount += items.length;
-        for (const item of onItem === undefined ? [] : items) onItem?.(item);
-      } else for (const { key, value } of items) config.set(decodeUtf8(key), value);
+        for (const item of onDataItem === undefined ? [] : items) onDataItem?.(item);
+      } else for (const { key, value } of items) configValues.set(decodeUtf8(key), value);
     };
     if (database !== undefined && root !== undefined)
       yield* readBucket(root, database.meta, { onItems, onDamage });
   }
   // Vault's `IndexValue` message: term = 1, index = 2.
-  const latestIndexes = ProtoMessage.decode(config.get('latest_indexes') ?? EMPTY_BYTES);
+  const latestIndexes = ProtoMessage.decode(configValues.get('latest_indexes') ?? EMPTY_BYTES);
   const [term, index] = [latestIndexes?.getUint64(1) ?? 0n, latestIndexes?.getUint64(2) ?? 0n];
   // Vault's `ConfigurationValue` message: servers = 2, each with id = 2 and address = 3.
-  const servers = (ProtoMessage.decode(config.get('latest_config') ?? EMPTY_BYTES)?.getMessages(2) ?? []).map(
-    (server) => ({ id: server.getString(2), address: server.getString(3) }),
-  );
+  const servers = (
+    ProtoMessage.decode(configValues.get('latest_config') ?? EMPTY_BYTES)?.getMessages(2) ?? []
+  ).map((server) => ({ id: server.getString(2), address: server.getString(3) }));
   return {
     ok: problems.length === 0,
     facts: [
@@ -176,7 +183,7 @@ function* readDatabase(
     index,
     term,
     servers: formatServerList(servers),
-    transaction: database?.meta.transactionId,
+    transactionId: database?.meta.transactionId,
   };
 }
 
@@ -184,23 +191,23 @@ function* readDatabase(
  * Breaks down the space used by `vault.db`. The file has no old versions of keys, because the secrets engines store
  * those as separate keys.
  */
-function* readVaultSpace(fileBytes: number): ReadSteps<StateSpace | undefined> {
+function* readVaultDiskUsage(fileBytes: number): ReadSteps<DatabaseDiskUsage | undefined> {
   let keyBytes = 0;
-  const usage = yield* readPageUsage(fileBytes, (_, items) => {
+  const pageUsage = yield* readPageUsage(fileBytes, (_, items) => {
     for (const { key, value } of items) keyBytes += key.length + value.length;
   });
-  if (usage === undefined) return undefined;
+  if (pageUsage === undefined) return undefined;
   return {
-    isExact: usage.isExact,
+    isExact: pageUsage.isExact,
     parts: [
       { name: 'currentKeys', bytes: keyBytes },
-      { name: 'pageOverhead', bytes: Math.max(0, usage.usedBytes - keyBytes) },
+      { name: 'pageOverhead', bytes: Math.max(0, pageUsage.usedBytes - keyBytes) },
       {
         name: 'freePages',
-        bytes: usage.freeBytes,
+        bytes: pageUsage.freeBytes,
         freedBy: 'bbolt compact -o compacted.db vault.db   # while Vault is stopped',
       },
-      { name: 'unusedEnd', bytes: usage.preallocatedBytes },
+      { name: 'unusedEnd', bytes: pageUsage.preallocatedBytes },
     ],
   };
 }

@@ -3,10 +3,13 @@ import type { RequestedChange } from '../../foreign-entry.ts';
 import { type CommandSummary, formatTextOrSize, quote } from '../command-summary.ts';
 
 /** The names of the operations that change a key, by Vault's `op_type`. */
-const WRITE_OPERATIONS: Readonly<Record<number, string>> = { 1: 'delete', 2: 'put' };
+const WRITE_NAMES_BY_TYPE: Readonly<Record<number, string>> = { 1: 'delete', 2: 'put' };
 
-/** The names of the operations that change no key. A transaction logs its reads so that they can be verified again. */
-const OTHER_OPERATIONS: Readonly<Record<number, string>> = { 4: 'a snapshot was restored', 8: 'get' };
+/**
+ * The names of the operations that change no key. A transaction logs its reads (`get`) so that they can be verified
+ * again.
+ */
+const OTHER_NAMES_BY_TYPE: Readonly<Record<number, string>> = { 4: 'a snapshot was restored', 8: 'get' };
 
 /** The log verification checkpoint: a one-byte message without operations. */
 const CHECKPOINT_BYTE = 16;
@@ -20,33 +23,33 @@ const MOUNT_PREFIX_PATTERN = /^(?:logical|auth)\/[^/]+\//;
  */
 export function summarizeVaultCommand(data: Uint8Array): CommandSummary | undefined {
   if (data.length === 1 && data[0] === CHECKPOINT_BYTE)
-    return { program: 'Vault', words: 'checkpoint to verify the log', changes: [] };
+    return { program: 'Vault', description: 'checkpoint to verify the log', changes: [] };
   const operations = (ProtoMessage.decode(data)?.getMessages(1) ?? []).map((operation) => ({
     type: Number(operation.getUint64(1)),
     key: operation.getString(3),
     value: operation.getBytes(4),
-    text: operation.getString(4),
+    valueText: operation.getString(4),
   }));
   const isVaultOperation = ({ type, key }: { readonly type: number; readonly key: string }) =>
     key === ''
-      ? type in OTHER_OPERATIONS
-      : (type in WRITE_OPERATIONS || type in OTHER_OPERATIONS) && /^[\x20-\x7e]+$/.test(key);
+      ? type in OTHER_NAMES_BY_TYPE
+      : (type in WRITE_NAMES_BY_TYPE || type in OTHER_NAMES_BY_TYPE) && /^[\x20-\x7e]+$/.test(key);
   if (operations.length === 0 || !operations.every(isVaultOperation)) return undefined;
   const descriptions = operations.map(({ type, key, value }) =>
     [
-      WRITE_OPERATIONS[type] ?? OTHER_OPERATIONS[type],
+      WRITE_NAMES_BY_TYPE[type] ?? OTHER_NAMES_BY_TYPE[type],
       key === '' ? '' : quote(key),
       value.length === 0 ? '' : `= ${formatTextOrSize(value)}`,
     ]
       .filter((word) => word !== '')
       .join(' '),
   );
-  const changes = operations.flatMap(({ type, key, value, text }): readonly RequestedChange[] => {
-    const op = WRITE_OPERATIONS[type];
-    return op === undefined ? [] : [{ op, key, value: text, ...(op === 'put' ? { bytes: value } : {}) }];
+  const changes = operations.flatMap(({ type, key, value, valueText }): readonly RequestedChange[] => {
+    const op = WRITE_NAMES_BY_TYPE[type];
+    return op === undefined ? [] : [{ op, key, value: valueText, ...(op === 'put' ? { bytes: value } : {}) }];
   });
   // The mount that a key belongs to is reported as the client that wrote it.
   const mount = MOUNT_PREFIX_PATTERN.exec(changes[0]?.key ?? '')?.[0];
   const clientField = mount === undefined ? {} : { client: mount };
-  return { program: 'Vault', words: descriptions.join('; '), changes, ...clientField };
+  return { program: 'Vault', description: descriptions.join('; '), changes, ...clientField };
 }

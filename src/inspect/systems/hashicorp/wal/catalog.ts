@@ -14,7 +14,7 @@ export const CATALOG_FILE = 'wal-meta.db';
 const REREADS_MAX = 20;
 
 /** A segment listed in the catalog. The server deletes segment files that are not listed. */
-export interface ListedSegment {
+export interface CatalogSegment {
   readonly id: number;
   readonly firstIndex: number;
   /**
@@ -25,13 +25,13 @@ export interface ListedSegment {
 }
 
 export interface WalCatalog {
-  /** The segments in order; empty before the first start. */
-  readonly segments: readonly ListedSegment[];
+  /** The segments in order; empty before the server's first start. */
+  readonly segments: readonly CatalogSegment[];
   /**
    * hashicorp/raft's stable store: the term and the vote, under that library's key names. Numbers are little-endian
    * here.
    */
-  readonly stableValues: ReadonlyMap<string, Uint8Array>;
+  readonly stableStoreValues: ReadonlyMap<string, Uint8Array>;
 }
 
 /**
@@ -58,23 +58,27 @@ export function* readWalCatalog(): ReadSteps<WalCatalog | undefined> {
     const segments = parseSegmentList(values.get('m'));
     return isDamaged || !buckets.has('wal-meta') || segments === undefined
       ? undefined
-      : { segments, stableValues: values };
+      : { segments, stableStoreValues: values };
   }
   return undefined;
 }
 
-function parseSegmentList(json: Uint8Array | undefined): readonly ListedSegment[] | undefined {
+function parseSegmentList(json: Uint8Array | undefined): readonly CatalogSegment[] | undefined {
   if (json === undefined) return [];
   try {
-    const { Segments: listed }: { Segments?: unknown } = JSON.parse(tryDecodeUtf8(json) ?? '');
-    return Array.isArray(listed) ? listed.map(toListedSegment) : undefined;
+    const { Segments: segments }: { Segments?: unknown } = JSON.parse(tryDecodeUtf8(json) ?? '');
+    return Array.isArray(segments) ? segments.map(toCatalogSegment) : undefined;
   } catch {
     // The caller reports the file as damaged.
     return undefined;
   }
 }
 
-function toListedSegment(segment: { ID?: unknown; BaseIndex?: unknown; SealTime?: unknown }): ListedSegment {
+function toCatalogSegment(segment: {
+  ID?: unknown;
+  BaseIndex?: unknown;
+  SealTime?: unknown;
+}): CatalogSegment {
   return {
     id: Number(segment.ID),
     firstIndex: Number(segment.BaseIndex),
@@ -83,7 +87,10 @@ function toListedSegment(segment: { ID?: unknown; BaseIndex?: unknown; SealTime?
   };
 }
 
-/** Returns why a server would not open its log even if the existing segments are intact, or undefined if it would. */
+/**
+ * Returns why a server would not open its log although its segment files are intact: the catalog is missing or
+ * damaged, or a sealed segment is missing. Otherwise returns undefined.
+ */
 export async function findWalOpenFailure(files: ServerFiles): Promise<string | undefined> {
   // List the files first, because the server adds a segment to the catalog before it creates the file.
   const names = await files.list('.');

@@ -1,10 +1,10 @@
-import { decodeGoTimeMs, type RaftLog } from '../raft-log.ts';
+import { decodeGoTimeMs, type HashicorpEntry } from '../raft-log.ts';
 
 /**
  * Decodes a raft-wal entry: index, term and type as varints, length-prefixed data and extensions, and a time in Go's
  * binary form. Returns undefined if the bytes are not an entry.
  */
-export function decodeRaftWalEntry(bytes: Uint8Array): RaftLog | undefined {
+export function decodeRaftWalEntry(bytes: Uint8Array): HashicorpEntry | undefined {
   let offset = 0;
   let isValid = true;
   const readVarint = () => {

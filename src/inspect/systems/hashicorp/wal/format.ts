@@ -2,7 +2,7 @@ import type { ForeignFormat } from '../../log-format.ts';
 import { PEERS_JSON_RECOVERY } from '../advice.ts';
 import { ChunkAssembler } from '../chunk-assembler.ts';
 import { diagnoseHashicorpStartup } from '../diagnose-startup.ts';
-import { ProgramReplay } from '../program-replay.ts';
+import { HashicorpReplay } from '../program-replay.ts';
 import { listSavedStates } from '../saved-keys.ts';
 import { maskHashicorpSecrets } from '../secrets.ts';
 import { parseSnapshotIndex } from '../snapshots.ts';
@@ -37,14 +37,14 @@ export const RAFT_WAL: ForeignFormat = {
     const assembler = new ChunkAssembler();
     const decodeRecord = (record: Uint8Array) => {
       const frame = decodeWalFrame(record, offset);
-      const log = frame && decodeRaftWalEntry(frame.data);
-      return log && assembler.toEntry(log, { offset, recordBytes: frame.frameBytes });
+      const storedEntry = frame && decodeRaftWalEntry(frame.data);
+      return storedEntry && assembler.toEntry(storedEntry, { offset, recordBytes: frame.frameBytes });
     };
     return [...earlierChunks, bytes].map(decodeRecord).at(-1);
   },
   maskSecrets: maskHashicorpSecrets,
   createWritesExtractor: () => extractHashicorpWrites,
-  createReplay: (options) => new ProgramReplay(options),
+  createReplay: (options) => new HashicorpReplay(options),
   listSavedStates: async (files) => await listSavedStates('..', files),
   state: { path: '../../vault.db', format: VAULT_STATE },
   quorumLossRecovery: PEERS_JSON_RECOVERY,

@@ -3,18 +3,20 @@ import { crc32c } from '../../../../logfmt/crc.ts';
 import type { FileWindow, ReadSteps } from '../../../../logfmt/window.ts';
 
 /**
- * The layout of a raft-wal segment (https://github.com/hashicorp/raft-wal), which is little-endian.
+ * The size of the header of a raft-wal segment (https://github.com/hashicorp/raft-wal). Segments are little-endian.
  *
  * The header has four uint64 fields: a magic number, the index of the first entry, the segment ID and the encoding of
  * the entries. Frames follow. Each has a type (one byte), three zeros, the length of its data (uint32), and the data,
  * padded to a multiple of 8 bytes.
  *
- * A batch of frames that were written together ends with a commit frame. Its length field holds the CRC-32C of
- * everything since the previous commit frame, which for the first batch includes the header.
+ * A batch of frames that were written together ends with a commit frame (unrelated to Raft's commit). Its length
+ * field holds the CRC-32C of everything since the previous commit frame, which for the first batch includes the
+ * header.
  */
 const SEGMENT_HEADER_BYTES = 32;
 const FRAME_HEADER_BYTES = 8;
 const ENTRY_FRAME = 1;
+/** The frame type of a sealed segment's table of entry offsets. The reader only includes it in the checksum. */
 const INDEX_FRAME = 2;
 const COMMIT_FRAME = 3;
 
@@ -40,7 +42,7 @@ export interface WalFrame {
 
 /** Frames that were written together, and share one checksum. */
 export interface WalBatch {
-  readonly entries: readonly WalFrame[];
+  readonly entryFrames: readonly WalFrame[];
   readonly endOffset: number;
   readonly crc: number;
   /** Whether `crc`, the stored checksum, matches the frames. */
@@ -58,10 +60,10 @@ export function* readWalBatch(
 ): ReadSteps<WalBatch | undefined> {
   const entries: WalFrame[] = [];
   let offset = startOffset;
-  let crc = 0;
+  let computedCrc = 0;
   if (startOffset === 0) {
     if (!(yield* window.load(0, SEGMENT_HEADER_BYTES))) return undefined;
-    crc = crc32c(window.bytes.subarray(0, SEGMENT_HEADER_BYTES));
+    computedCrc = crc32c(window.bytes.subarray(0, SEGMENT_HEADER_BYTES));
     offset = SEGMENT_HEADER_BYTES;
   }
   while (budget.bytesLeft > 0 && (yield* window.load(offset, FRAME_HEADER_BYTES))) {
@@ -70,27 +72,30 @@ export function* readWalBatch(
     const lengthOrCrc = getUint32(window.bytes, windowOffset + 4);
     if (type === COMMIT_FRAME)
       return {
-        entries,
+        entryFrames: entries,
         endOffset: offset + FRAME_HEADER_BYTES,
         crc: lengthOrCrc,
-        isIntact: lengthOrCrc === crc,
+        isIntact: lengthOrCrc === computedCrc,
       };
     const frameBytes = computePaddedFrameBytes(lengthOrCrc);
-    const isFrame = (type === ENTRY_FRAME || type === INDEX_FRAME) && frameBytes <= FRAME_BYTES_MAX;
-    if (!isFrame || !(yield* window.load(offset, frameBytes))) return undefined;
+    const isValidFrame = (type === ENTRY_FRAME || type === INDEX_FRAME) && frameBytes <= FRAME_BYTES_MAX;
+    if (!isValidFrame || !(yield* window.load(offset, frameBytes))) return undefined;
     budget.bytesLeft -= frameBytes;
     const frame = window.bytes.subarray(
       offset - window.chunkOffset,
       offset - window.chunkOffset + frameBytes,
     );
-    crc = crc32c(frame, crc);
+    computedCrc = crc32c(frame, computedCrc);
     if (type === ENTRY_FRAME) entries.push({ offset, frameBytes: frameBytes, data: getFrameData(frame) });
     offset += frameBytes;
   }
   return undefined;
 }
 
-/** Decodes the entry frame at the start of `bytes`. Returns undefined if there is none or it is incomplete. */
+/**
+ * Decodes the entry frame at the start of `bytes`, which is at `offset` in its file. Returns undefined if there is
+ * none or it is incomplete.
+ */
 export function decodeWalFrame(bytes: Uint8Array, offset: number): WalFrame | undefined {
   const length = measureWalFrame(bytes);
   if (getUint32(bytes, 0) !== ENTRY_FRAME || length > bytes.length) return undefined;

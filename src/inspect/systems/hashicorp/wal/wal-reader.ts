@@ -6,8 +6,8 @@ import { FileWindow, type ReadSteps } from '../../../../logfmt/window.ts';
 import type {
   ForeignFact,
   ForeignFile,
+  ForeignLogVisitor,
   ForeignReader,
-  ForeignVisitor,
   ServerFiles,
 } from '../../log-format.ts';
 import { EntryDecoder } from '../entry-decoder.ts';
@@ -16,7 +16,7 @@ import { CATALOG_FILE, readWalCatalog, type WalCatalog } from './catalog.ts';
 import { decodeRaftWalEntry } from './entry.ts';
 import { parseWalSegmentName, readWalBatch, type WalBatch } from './segment.ts';
 
-/** Frames (the records in a segment) start at multiples of this offset. */
+/** Frames (the records in a segment) start at offsets that are multiples of this. */
 const FRAME_ALIGNMENT_BYTES = 8;
 
 interface ReadProgress {
@@ -33,14 +33,14 @@ export class RaftWalReader implements ForeignReader {
   // hashicorp/raft does not store its commit index.
   readonly committedThrough = 0n;
   readonly catalog = { name: CATALOG_FILE, read: () => this.#readCatalog() } as const;
-  readonly #visitor: ForeignVisitor;
+  readonly #visitor: ForeignLogVisitor;
   readonly #decoder = new EntryDecoder();
-  #catalog: WalCatalog | undefined;
+  #loadedCatalog: WalCatalog | undefined;
   #progress: ReadProgress = { lastEntry: undefined, isGapAllowed: true };
   /** Where reading resumes if the same file is read again. */
-  #resumeAt = { name: '', offset: 0, progress: this.#progress };
+  #resumePoint = { name: '', offset: 0, progress: this.#progress };
 
-  constructor(visitor: ForeignVisitor) {
+  constructor(visitor: ForeignLogVisitor) {
     this.#visitor = visitor;
   }
 
@@ -49,33 +49,36 @@ export class RaftWalReader implements ForeignReader {
       bytes.length === 8 ? new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(0, true) : undefined;
     return [
       ...this.#decoder.facts,
-      ...listStableStoreFacts(this.#catalog?.stableValues ?? new Map(), decodeUint64LE),
+      ...listStableStoreFacts(this.#loadedCatalog?.stableStoreValues ?? new Map(), decodeUint64LE),
     ];
   }
 
   *#readCatalog(): ReadSteps<void> {
-    this.#catalog = yield* readWalCatalog();
+    this.#loadedCatalog = yield* readWalCatalog();
   }
 
   *read(file: ForeignFile): ReadSteps<void> {
-    const id = parseWalSegmentName(file.name)?.id;
+    const segmentId = parseWalSegmentName(file.name)?.id;
     // A segment that the catalog does not list is left over from a crash. The server deletes it on startup.
-    if (id !== undefined && this.#catalog?.segments.some((segment) => BigInt(segment.id) === id) === false)
+    if (
+      segmentId !== undefined &&
+      this.#loadedCatalog?.segments.some((segment) => BigInt(segment.id) === segmentId) === false
+    )
       return;
-    if (this.#resumeAt.name === file.name) this.#progress = this.#resumeAt.progress;
-    else this.#resumeAt = { name: file.name, offset: 0, progress: this.#progress };
+    if (this.#resumePoint.name === file.name) this.#progress = this.#resumePoint.progress;
+    else this.#resumePoint = { name: file.name, offset: 0, progress: this.#progress };
     let window = new FileWindow(file.fileBytes, SCAN_CHUNK_BYTES);
     // Limits the work on files crafted to look like many long batches.
     const budget = { bytesLeft: 16 * file.fileBytes + 64 * SCAN_CHUNK_BYTES };
     // The offset at which the file's trailing zeros begin. It is computed only once: scanning the rest of the file is
     // slow, and a busy server would have written more every time.
     let dataEnd: number | undefined;
-    for (let offset = this.#resumeAt.offset; offset < window.fileBytes; ) {
+    for (let offset = this.#resumePoint.offset; offset < window.fileBytes; ) {
       const batch = yield* readWalBatch(window, offset, budget);
       if (batch?.isIntact === true) {
         this.#acceptBatch(batch);
         offset = batch.endOffset;
-        this.#resumeAt = { name: file.name, offset, progress: this.#progress };
+        this.#resumePoint = { name: file.name, offset, progress: this.#progress };
         continue;
       }
       dataEnd ??= yield* findDataEnd(window, offset);
@@ -90,7 +93,7 @@ export class RaftWalReader implements ForeignReader {
         budget,
       });
       // The server may have been writing this batch during the read. If another batch follows, this one is complete
-      // by now.
+      // by now, so read it again.
       window = new FileWindow(file.fileBytes, SCAN_CHUNK_BYTES);
       if (nextOffset !== undefined && (yield* readWalBatch(window, offset, budget))?.isIntact === true)
         continue;
@@ -104,21 +107,21 @@ export class RaftWalReader implements ForeignReader {
     }
   }
 
-  #acceptBatch({ entries }: WalBatch): void {
-    for (const { offset, frameBytes, data } of entries) {
-      const log = decodeRaftWalEntry(data);
+  #acceptBatch({ entryFrames }: WalBatch): void {
+    for (const { offset, frameBytes, data } of entryFrames) {
+      const entry = decodeRaftWalEntry(data);
       const { lastEntry, isGapAllowed } = this.#progress;
-      const isAfterGap = log !== undefined && lastEntry !== undefined && log.index > lastEntry.index + 1n;
-      if (log === undefined) {
+      const isAfterGap = entry !== undefined && lastEntry !== undefined && entry.index > lastEntry.index + 1n;
+      if (entry === undefined) {
         const detail = 'an entry cannot be decoded';
         this.#report({ kind: 'checksum-mismatch', offset, end: offset + frameBytes, detail, fatal: true });
       } else if (isAfterGap && !isGapAllowed) {
-        const detail = `index ${log.index} follows ${lastEntry.index}: the file with the entries between is missing`;
+        const detail = `index ${entry.index} follows ${lastEntry.index}: the file with the entries between is missing`;
         this.#report({ kind: 'index-gap', offset, end: offset, detail, fatal: true });
       }
-      this.#progress = { lastEntry: log ?? lastEntry, isGapAllowed: log === undefined };
-      if (log !== undefined)
-        this.#visitor.onEntry(this.#decoder.decode(log, { offset, recordBytes: frameBytes }));
+      this.#progress = { lastEntry: entry ?? lastEntry, isGapAllowed: entry === undefined };
+      if (entry !== undefined)
+        this.#visitor.onEntry(this.#decoder.decode(entry, { offset, recordBytes: frameBytes }));
     }
   }
 
@@ -130,15 +133,15 @@ export class RaftWalReader implements ForeignReader {
     { isLast }: ForeignFile,
     damage: Pick<ProblemRange, 'offset' | 'end'> & { readonly isTail: boolean },
   ): void {
-    const index = (this.#progress.lastEntry?.index ?? 0n) + 1n;
+    const firstDamagedIndex = (this.#progress.lastEntry?.index ?? 0n) + 1n;
     const { isTail, ...range } = damage;
     this.#progress = { ...this.#progress, isGapAllowed: true };
     if (isTail && isLast) {
-      const detail = `the last write did not finish or is damaged. Its entries, from ${index} on, are dropped at the next start`;
+      const detail = `the last write did not finish or is damaged. Its entries, from ${firstDamagedIndex} on, are dropped at the next start`;
       this.#report({ kind: 'torn-tail', ...range, detail, fatal: false });
       return;
     }
-    const detail = `the checksum of the entries that were written together from ${index} on does not match`;
+    const detail = `the checksum of the entries that were written together from ${firstDamagedIndex} on does not match`;
     this.#report({ kind: 'checksum-mismatch', ...range, detail, fatal: true });
   }
 
@@ -155,7 +158,10 @@ interface BatchSearch {
   readonly budget: { bytesLeft: number };
 }
 
-/** Finds the offset of the next intact batch. A batch's checksum matches only from its true start. */
+/**
+ * Finds the offset of the next intact batch by trying each aligned offset. Only the real start of a batch gives a
+ * matching checksum.
+ */
 function* findNextBatch(
   window: FileWindow,
   { fromOffset, dataEnd, budget }: BatchSearch,
