@@ -6,7 +6,7 @@ import { OtherClusterError } from '../client/other-cluster-error.ts';
 import { getExitCode } from '../lib/errors.ts';
 import { classifyDiskError } from '../lib/fs-errors.ts';
 import { formatJsonLine } from '../lib/text/json-line.ts';
-import { DEFAULT_CLUSTER_DIR, withProgramName } from '../operate/local/names.ts';
+import { DEFAULT_CLUSTER_DIR, substituteProgramName } from '../operate/local/names.ts';
 import {
   getServerVariable,
   parseClusterFlags,
@@ -211,7 +211,7 @@ export abstract class BaseCommand extends Command {
 
   /** Rewrites the `raft` commands in `text` to use the same program name and cluster flags as the running command. */
   protected makePasteable(text: string): string {
-    return withProgramName(repeatClusterFlags(text, this.#clusterFlags));
+    return substituteProgramName(repeatClusterFlags(text, this.#clusterFlags));
   }
 
   async #explainOtherCluster(error: unknown): Promise<unknown> {

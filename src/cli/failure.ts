@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { getExitCode, type LeaderHint, RaftError, type RaftErrorCode } from '../lib/errors.ts';
-import { withProgramName } from '../operate/local/names.ts';
+import { substituteProgramName } from '../operate/local/names.ts';
 import { escapeLinesIfTty } from './io/terminal.ts';
 
 /** The error of a failed command, as it is reported to the user. */
@@ -52,7 +52,7 @@ export function toFailureJson(failure: Failure): unknown {
 
 /** Renders the failure for standard error. On a terminal, control characters from keys and values are escaped. */
 export function renderFailure(failure: Failure): string {
-  const suggestions = failure.suggestions.map((suggestion) => `  ${withProgramName(suggestion)}\n`);
+  const suggestions = failure.suggestions.map((suggestion) => `  ${substituteProgramName(suggestion)}\n`);
   return escapeLinesIfTty(`Error: ${failure.message}\n${suggestions.join('')}`, process.stderr);
 }
 

@@ -25,10 +25,13 @@ import type { TargetCluster } from './target-cluster.ts';
 
 const RETRY_MS = 250;
 
-export interface StopOptions {
-  /** Reserves the stop for this long, in milliseconds. */
+export interface StopPermitOptions {
+  /** How long to reserve the stop. Undefined only checks, and makes no reservation. */
   readonly reserveMs?: number | undefined;
-  /** Whether to share an existing reservation of the same node that `owner` holds. Default: never. */
+  /**
+   * Whether this request may share an existing reservation of the same node, given that reservation's owner. Default:
+   * never.
+   */
   readonly canShareWith?: (owner: string) => boolean;
   /** A prefix for the owner name of the reservation. */
   readonly ownerPrefix?: string;
@@ -48,35 +51,35 @@ export interface StopPermit {
   readonly index: number | null;
 }
 
-interface StopRequest extends Omit<StopPermit, 'index'> {
+interface StopContext extends Omit<StopPermit, 'index'> {
   readonly targetCluster: TargetCluster;
   readonly client: RaftClient;
 }
 
 /**
- * Resolves with a permit if the cluster keeps its majority without the node. Errors: `quorum-at-risk` with the
- * reason, `usage`.
+ * Resolves with a permit if the cluster keeps its majority without the node. Throws `quorum-at-risk` with the reason
+ * if it does not, or `usage`.
  */
 export async function requestStopPermit(
   targetCluster: TargetCluster,
   nodeNameOrId: string,
-  options: StopOptions = {},
+  options: StopPermitOptions = {},
 ): Promise<StopPermit> {
   const { waitMs = 0, ownerPrefix = '', signal, onWait } = options;
-  const startedMs = performance.now();
+  const startedAtMs = performance.now();
   // A unique owner name makes retries idempotent: a repeated request gets the reservation of the first one.
   const owner = `${ownerPrefix}${hostname()}:${process.pid}:${randomBytes(2).toString('hex')}`;
   let lastReason: string | undefined;
   for (;;) {
     try {
-      return await runStopRequest(targetCluster, nodeNameOrId, (request) =>
-        checkAndReserve(request, owner, options),
+      return await runWithStopContext(targetCluster, nodeNameOrId, (context) =>
+        checkAndReserve(context, owner, options),
       );
     } catch (error) {
       const { code, message } = toRaftError(error);
       const isDenied = code === 'quorum-at-risk';
       const retryLimitMs = isDenied ? waitMs : Math.max(waitMs, 2 * CLIENT_TIMEOUT_MS);
-      if ((!isDenied && !isOutage(error)) || performance.now() - startedMs >= retryLimitMs) throw error;
+      if ((!isDenied && !isOutage(error)) || performance.now() - startedAtMs >= retryLimitMs) throw error;
       if (message !== lastReason) onWait?.(message);
       lastReason = message;
       await delay(RETRY_MS, undefined, { signal });
@@ -89,14 +92,14 @@ export function releaseStopReservations(
   targetCluster: TargetCluster,
   nodeNameOrId: string,
 ): Promise<StopPermit> {
-  return runStopRequest(targetCluster, nodeNameOrId, async ({ client, id, name }) => {
+  return runWithStopContext(targetCluster, nodeNameOrId, async ({ client, id, name }) => {
     const firstHolder = (await fetchReservations(client)).get(id);
     let holder = firstHolder;
     while (holder !== undefined) {
       const { index } = await client.command(JSON.stringify({ op: 'release', lease: holder.lease }));
       const nextHolder = (await fetchReservations(client)).get(id);
-      // A lease id is a log index, so a lower one means a shared reservation from before this release: release it
-      // too. A higher one belongs to a script that was waiting for this release.
+      // A lease id is a log index. A holder whose lease predates this release shared the reservation, so release it
+      // too. A later lease belongs to a script that was waiting for this release.
       holder = nextHolder !== undefined && nextHolder.lease < index ? nextHolder : undefined;
     }
     return { id, name, index: firstHolder?.lease ?? null };
@@ -109,22 +112,22 @@ export async function releaseStopPermit(
   { id, index }: StopPermit,
 ): Promise<void> {
   if (index === null) return;
-  await runStopRequest(targetCluster, id, ({ client }) =>
+  await runWithStopContext(targetCluster, id, ({ client }) =>
     client.command(JSON.stringify({ op: 'release', lease: index })),
   );
 }
 
 /** Resolves the node's id and name, and runs `action` with a client that is closed afterwards. */
-async function runStopRequest<T>(
+async function runWithStopContext<T>(
   targetCluster: TargetCluster,
   nodeNameOrId: string,
-  action: (request: StopRequest) => Promise<T>,
+  action: (request: StopContext) => Promise<T>,
 ): Promise<T> {
-  const view = await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS);
+  const clusterView = await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS);
   // If no node responded, `requireLeader` throws the error that explains it.
-  if (view.source === undefined) requireLeader(view);
-  const { id, name } = requireKnownNode(view, nodeNameOrId);
-  const client = createClient(toClientOptions(view));
+  if (clusterView.source === undefined) requireLeader(clusterView);
+  const { id, name } = requireKnownNode(clusterView, nodeNameOrId);
+  const client = createClient(toClientOptions(clusterView));
   try {
     return await action({ targetCluster, client, id, name: name ?? id });
   } finally {
@@ -133,23 +136,23 @@ async function runStopRequest<T>(
 }
 
 /**
- * Checks locally first, then reserves at the leader. This process sees more than the leader, such as the links
- * between followers, but only the leader can order concurrent requests.
+ * Checks the stop against this process's own observation, then reserves it at the leader. The observation shows more
+ * than the leader knows, such as the links between followers, but only the leader can order concurrent requests.
  */
 async function checkAndReserve(
-  { targetCluster, client, id, name }: StopRequest,
+  { targetCluster, client, id, name }: StopContext,
   owner: string,
-  { reserveMs: ttlMs, canShareWith }: StopOptions,
+  { reserveMs: ttlMs, canShareWith }: StopPermitOptions,
 ): Promise<StopPermit> {
   const observation = await observeCluster(targetCluster);
   const hasLocks = (observation.leader?.stats.locks?.count ?? 0) > 0;
   const reservations = hasLocks ? await fetchReservations(client) : new Map<string, LockHolder>();
-  const reason = findStopBlocker(observation, id, { reserved: [...reservations.keys()] });
+  const blocker = findStopBlocker(observation, id, { reserved: [...reservations.keys()] });
   const listOtherNames = (ids: Iterable<string>) =>
     [...new Set(ids)]
       .filter((each) => each !== id)
       .map((each) => observation.nodes.find((node) => node.id === each)?.name ?? each);
-  if (reason !== undefined) throw createStopDeniedError(name, reason, listOtherNames(reservations.keys()));
+  if (blocker !== undefined) throw createStopDeniedError(name, blocker, listOtherNames(reservations.keys()));
   if (ttlMs === undefined) return { id, name, index: null };
   const holder = reservations.get(id);
   const isShared = holder !== undefined && canShareWith?.(holder.owner) === true;

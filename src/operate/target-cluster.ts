@@ -7,9 +7,9 @@ import type { Cluster } from './local/cluster-format.ts';
  * its addresses.
  */
 export interface TargetCluster extends ClusterEndpoints {
-  /** The local cluster; undefined if the cluster was given by its addresses. */
-  readonly cluster: Cluster | undefined;
-  /** Set for a cluster of another system, such as etcd, which is polled with that system's protocol. */
+  /** Undefined if the cluster was given by its addresses. */
+  readonly localCluster: Cluster | undefined;
+  /** The poller for a cluster of another system, such as etcd. Undefined for a native cluster. */
   readonly watcher?: ClusterPoller | undefined;
 }
 
@@ -22,5 +22,5 @@ export interface ClusterPoller {
 
 export function toTargetCluster(cluster: Cluster): TargetCluster {
   const { clusterId, credentials } = cluster;
-  return { servers: cluster.nodes.map(({ url }) => url), cluster, clusterId, credentials };
+  return { servers: cluster.nodes.map(({ url }) => url), localCluster: cluster, clusterId, credentials };
 }

@@ -16,8 +16,8 @@ import { nodeId } from '../raft/model/brands.ts';
 import type { TargetCluster } from './target-cluster.ts';
 
 /**
- * Transfers leadership to the named voter, or to the one with the most complete log, and returns the new leader.
- * Errors: `usage` if the node has no vote, `unreachable` if it is down.
+ * Transfers leadership to the named voter, or, if none is named, to the one with the most complete log. Returns the
+ * new leader. Throws `usage` if the node is not a voter, and `unreachable` if it is down.
  */
 export async function transferLeadership(
   targetCluster: TargetCluster,

@@ -87,7 +87,7 @@ for (const [name, create] of [
 
 /** What `raft status` says when all nodes that are equal have reported the odd one. */
 async function firstDifference(servers: readonly string[]): Promise<Problem | undefined> {
-  const found = { servers, cluster: undefined, credentials: undefined };
+  const found = { servers, localCluster: undefined, credentials: undefined };
   for await (const { problems } of watchCluster({ ...found, intervalMs: 100 })) {
     const problem = problems.find(({ code, nodes }) => code === 'states-differ' && nodes.length === 1);
     if (problem !== undefined) return problem;

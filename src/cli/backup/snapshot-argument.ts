@@ -59,9 +59,9 @@ export async function loadSnapshotArgument(
   if (pointInTime instanceof Date) rejectFutureTime(pointInTime.getTime());
   const timeNote = describeTimeFlags({ at });
   if (timeNote !== undefined) note(timeNote);
-  const { getLastBackupIndex, withBackup } = await import('../../operate/backup/directory.ts');
+  const { getLastBackupIndex, withBackupListing } = await import('../../operate/backup/directory.ts');
   const { findBackupIndexAt, restoreStateAt } = await import('../../operate/backup/state-at.ts');
-  const { snapshot, last } = await withBackup(path, async (backup) => {
+  const { snapshot, last } = await withBackupListing(path, async (backup) => {
     const last = getLastBackupIndex(backup);
     const targetIndex =
       pointInTime instanceof Date

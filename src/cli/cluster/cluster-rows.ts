@@ -2,7 +2,7 @@
 
 import type { LinkFaults } from '../../lib/link-faults.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
-import { type ClusterDocument, renderRemovedNodes } from '../../operate/local/cluster-status.ts';
+import { type LocalClusterStatus, renderRemovedNodes } from '../../operate/local/cluster-status.ts';
 import { type Column, renderTable } from '../io/table.ts';
 
 /**
@@ -10,7 +10,7 @@ import { type Column, renderTable } from '../io/table.ts';
  * `rolesTitle`.
  */
 export function renderClusterTable(
-  document: ClusterDocument,
+  document: LocalClusterStatus,
   roles?: ReadonlyMap<string, string>,
   rolesTitle = 'role',
 ): string {

@@ -20,7 +20,8 @@ export async function findCluster(flags: ServerFlags): Promise<TargetCluster> {
   const servers =
     flags.server ??
     (serverVariable === undefined ? undefined : parseServerVariable(serverVariable, getDefaultScheme(tls)));
-  if (servers !== undefined) return { servers, cluster: undefined, credentials: await loadCredentials(tls) };
+  if (servers !== undefined)
+    return { servers, localCluster: undefined, credentials: await loadCredentials(tls) };
   const cluster = await requireCluster(
     flags.dir,
     'Or choose another one: --dir DIR, or --server URL if it has no cluster directory.',

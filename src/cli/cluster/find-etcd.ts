@@ -3,7 +3,7 @@
 import * as Flags from '@oclif/core/flags';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { getDefaultScheme } from '../../lib/node-url.ts';
-import type { MemberTls } from '../../operate/etcd/member-client.ts';
+import type { MemberTlsOptions } from '../../operate/etcd/member-client.ts';
 import { readCluster } from '../../operate/local/cluster-file.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import type { TargetCluster } from '../../operate/target-cluster.ts';
@@ -78,7 +78,7 @@ export async function findAnyCluster(flags: EtcdFlags): Promise<TargetCluster> {
       ),
     },
   });
-  return { servers: urls, cluster: undefined, credentials: undefined, watcher };
+  return { servers: urls, localCluster: undefined, credentials: undefined, watcher };
 }
 
 const ETCD_FLAGS = ['cacert', 'cert', 'key', 'user'] as const;
@@ -119,7 +119,7 @@ async function resolveEndpoints(
 async function loadEtcdTls(
   flags: EtcdFlags,
   pemFiles: Readonly<Record<'cacert' | 'cert' | 'key', string | undefined>>,
-): Promise<MemberTls> {
+): Promise<MemberTlsOptions> {
   if (flags.tls !== undefined && Object.values(pemFiles).every((file) => file === undefined))
     return loadNativeTls(flags);
   const cacert = pemFiles.cacert ?? getEtcdVariable('cacert');
@@ -134,7 +134,7 @@ async function loadEtcdTls(
 }
 
 /** Loads the certificates from `--tls` or `RAFT_TLS`. */
-async function loadNativeTls(flags: EtcdFlags): Promise<MemberTls> {
+async function loadNativeTls(flags: EtcdFlags): Promise<MemberTlsOptions> {
   const credentials = await loadCredentials(flags.tls ?? getTlsVariable());
   const { ca, cert, key } = credentials?.identity.pem ?? {};
   return { ca, cert, key };

@@ -9,7 +9,7 @@ import { formatBytes } from '../../lib/text/format.ts';
 import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
-import { withProgramName } from '../../operate/local/names.ts';
+import { substituteProgramName } from '../../operate/local/names.ts';
 import { formatFactName } from './log-lines.ts';
 
 const BAR_CHARACTERS = 30;
@@ -36,7 +36,7 @@ export function renderLogStats(stats: LogStats, columns?: number): string {
   const damage =
     problems === 0
       ? ''
-      : `\n${pluralize(problems, 'damaged range')}: ${withProgramName(`raft log verify ${quoteShellArg(log)}`)}`;
+      : `\n${pluralize(problems, 'damaged range')}: ${substituteProgramName(`raft log verify ${quoteShellArg(log)}`)}`;
   return [
     `${log}: ${pluralize(entries, 'entry', 'entries')}, ${formatBytes(bytes, 'binary')} in ${files}${range}${damage}`,
     renderChart(

@@ -3,7 +3,7 @@ import { pluralize } from '../../lib/text/pluralize.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { isTlsNode } from '../../operate/local/cluster-tls.ts';
 import { formatDirFlag, formatDirFlagIfNeeded } from '../../operate/local/names.ts';
-import { CLUSTER_DEFAULTS, type ClusterRequest, getNodePort } from '../../operate/local/prepare.ts';
+import { CLUSTER_DEFAULTS, type ClusterUpOptions, getNodePort } from '../../operate/local/prepare.ts';
 
 /**
  * Describes the flags of `raft cluster up` that are ignored because the cluster already exists, and suggests commands
@@ -11,7 +11,7 @@ import { CLUSTER_DEFAULTS, type ClusterRequest, getNodePort } from '../../operat
  */
 export function describeIgnoredFlags(
   { dir, nodes, initialPeers, machine }: Cluster,
-  { count, basePort }: Pick<ClusterRequest, 'count' | 'basePort'>,
+  { count, basePort }: Pick<ClusterUpOptions, 'count' | 'basePort'>,
 ): string | undefined {
   // Accept the initial size too, so that the command that created the cluster stays valid after nodes are added or
   // removed.

@@ -1,6 +1,6 @@
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
-import { NodeNames } from '../../operate/local/node-names.ts';
+import { NodeNameResolver } from '../../operate/local/node-names.ts';
 import { readRecentLines } from '../../operate/local/output.ts';
 import { parseTimeNear } from '../flags/time-flag.ts';
 import { findLog, type ResolvedLog } from '../log/find-log.ts';
@@ -8,7 +8,7 @@ import { withLocalTime } from './output-line.ts';
 
 /** Gives `raft top` access to the process output and the Raft log of each node of a local cluster. */
 export function createNodeLookup({ dir }: Cluster) {
-  const nodeNames = new NodeNames(dir);
+  const nodeNames = new NodeNameResolver(dir);
   // Read the cluster directory on every call, because nodes may have been added.
   const selectByName = async (name: string) => selectNodes(await requireCluster(dir), [name]);
   return {

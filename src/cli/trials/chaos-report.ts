@@ -11,7 +11,7 @@ import {
   type NodeState,
   readProgramArgs,
   signalNode,
-  waitForState,
+  waitForProcessState,
 } from '../../operate/local/node-process.ts';
 import { waitForResponses } from '../../operate/local/readiness.ts';
 import { type ChaosReport, FINAL_CHECK_CLIENT } from '../../testing/chaos/chaos.ts';
@@ -106,7 +106,7 @@ export async function createChaosActions(cluster: Cluster): Promise<ChaosActions
   ): Promise<void> => {
     await Promise.all(nodes.map((node) => signalNode(node, signal)));
     for (const node of nodes) {
-      if (await waitForState(node, STATE_AFTER_SIGNAL[signal], STATE_WAIT_MS)) continue;
+      if (await waitForProcessState(node, STATE_AFTER_SIGNAL[signal], STATE_WAIT_MS)) continue;
       throw new RaftError('unexpected', `${node.name} is not ${STATE_AFTER_SIGNAL[signal]} after ${signal}.`);
     }
   };

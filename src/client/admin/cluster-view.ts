@@ -22,7 +22,7 @@ export interface ClusterEndpoints {
   /** Base URLs, at least one. */
   readonly servers: readonly string[];
   /** The nodes that the directory of a local cluster lists; undefined if the cluster was given by its addresses. */
-  readonly cluster: { readonly nodes: readonly KnownNode[] } | undefined;
+  readonly localCluster: { readonly nodes: readonly KnownNode[] } | undefined;
   /** The expected cluster id. Default: that of the first node that responds. */
   readonly clusterId?: string | undefined;
   /** Undefined without TLS. */
@@ -70,7 +70,7 @@ export async function fetchClusterView(
     const reports = await fetchAllReports(targetCluster);
     const rejection = findClientRejection(reports);
     const view = {
-      ...buildClusterView(reports.map(toStatusResponse), targetCluster.cluster?.nodes ?? []),
+      ...buildClusterView(reports.map(toStatusResponse), targetCluster.localCluster?.nodes ?? []),
       refusal: rejection?.error,
       credentials: targetCluster.credentials,
     };

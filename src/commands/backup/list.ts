@@ -3,7 +3,7 @@ import { renderBackupContents } from '../../cli/backup/backup-lines.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { getExitCode } from '../../lib/errors.ts';
 import { readBackupContents } from '../../operate/backup/contents.ts';
-import { withBackup } from '../../operate/backup/directory.ts';
+import { withBackupListing } from '../../operate/backup/directory.ts';
 
 export class BackupList extends BaseCommand {
   static override summary = 'Show which times a backup can restore, and which are missing.';
@@ -18,7 +18,7 @@ backup verify. The exit code is 65 if no snapshot is intact.`;
 
   async run(): Promise<void> {
     const { args } = await this.parse(BackupList);
-    const contents = await withBackup(args.backup, readBackupContents);
+    const contents = await withBackupListing(args.backup, readBackupContents);
     this.printResult(contents, () => renderBackupContents(contents));
     if (contents.ranges.length === 0) this.exit(getExitCode('damaged'));
   }

@@ -3,7 +3,7 @@ import { renderBackupVerdict } from '../../cli/backup/backup-lines.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withProgressBar } from '../../cli/io/progress-bar.ts';
 import { getExitCode } from '../../lib/errors.ts';
-import { withBackup } from '../../operate/backup/directory.ts';
+import { withBackupListing } from '../../operate/backup/directory.ts';
 import { verifyBackup } from '../../operate/backup/verify.ts';
 
 export class BackupVerify extends BaseCommand {
@@ -21,7 +21,7 @@ missing, but are no damage.`;
   async run(): Promise<void> {
     const { args } = await this.parse(BackupVerify);
     const result = await withProgressBar('Replaying', (bar) =>
-      withBackup(args.backup, (backup) => verifyBackup(backup, bar.update)),
+      withBackupListing(args.backup, (backup) => verifyBackup(backup, bar.update)),
     );
     this.printResult(result, () => renderBackupVerdict(result));
     if (!result.ok) this.exit(getExitCode('damaged'));

@@ -8,7 +8,7 @@ import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { MEMBERS_MAX, MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { markEstablished, requireCluster } from '../../operate/local/cluster-file.ts';
 import type { ClusterNode } from '../../operate/local/cluster-format.ts';
-import { readClusterDocument } from '../../operate/local/cluster-status.ts';
+import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
 import { joinNode } from '../../operate/local/join-node.ts';
 
 export class ClusterAdd extends MembershipCommand {
@@ -62,7 +62,7 @@ another terminal, it shows their output and stops them with the others.`;
       } as const;
       added.push(await joinNode(current, options));
     }
-    const document = await readClusterDocument(cluster, added);
+    const document = await readLocalClusterStatus(cluster, added);
     // The table's column `part` shows whether each new node is a voter or a learner.
     this.printResult(document, () =>
       renderClusterTable(document, new Map(added.map(({ id }) => [id, suffrage])), 'part'),

@@ -1,7 +1,7 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
-import { readClusterDocument } from '../../operate/local/cluster-status.ts';
+import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
 import { stopNodes } from '../../operate/local/stop-nodes.ts';
 
 export class ClusterDown extends BaseCommand {
@@ -18,7 +18,7 @@ export class ClusterDown extends BaseCommand {
     const { flags } = await this.parse(ClusterDown);
     const cluster = await requireCluster(flags.dir);
     await stopNodes(cluster.nodes);
-    const document = await readClusterDocument(cluster, cluster.nodes);
+    const document = await readLocalClusterStatus(cluster, cluster.nodes);
     this.printResult(document, () =>
       this.makePasteable('All nodes have stopped. To continue with their data: raft cluster up'),
     );

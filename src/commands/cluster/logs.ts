@@ -4,13 +4,8 @@ import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { optionalNodesArgument, splitNodeNames } from '../../cli/node/arguments.ts';
 import { formatOutputLine } from '../../cli/node/output-line.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
-import { NodeNames } from '../../operate/local/node-names.ts';
-import {
-  followOutputs,
-  type OutputLine,
-  OutputReader,
-  sortOutputByTime,
-} from '../../operate/local/output.ts';
+import { NodeNameResolver } from '../../operate/local/node-names.ts';
+import { type OutputLine, OutputTailer, sortOutputByTime, tailOutputs } from '../../operate/local/output.ts';
 
 const DEFAULT_LINES = 20;
 const LINES_MAX = 100_000;
@@ -47,25 +42,25 @@ export class ClusterLogs extends BaseCommand {
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ClusterLogs);
     const cluster = await requireCluster(flags.dir);
-    const nodeNames = new NodeNames(cluster.dir);
-    const readers = new Map<string, OutputReader>();
+    const nodeNames = new NodeNameResolver(cluster.dir);
+    const readers = new Map<string, OutputTailer>();
     const nodes = selectNodes(cluster, splitNodeNames(argv));
     this.#nameWidth = Math.max(...nodes.map(({ name }) => name.length));
     const recentLines: OutputLine[] = [];
     for (const node of nodes) {
-      const reader = new OutputReader(node.outputPath);
+      const reader = new OutputTailer(node.outputPath);
       readers.set(node.name, reader);
-      for (const line of await reader.skipToLast(flags.lines ?? DEFAULT_LINES))
+      for (const line of await reader.readLastAndSeekToEnd(flags.lines ?? DEFAULT_LINES))
         recentLines.push({ node: node.name, line });
     }
     for (const line of sortOutputByTime(recentLines)) await this.#printLine(line, nodeNames);
     if (!flags.follow) return;
     // Never aborted: following lasts until a signal ends the process.
     const { signal } = new AbortController();
-    for await (const line of followOutputs(readers, signal)) await this.#printLine(line, nodeNames);
+    for await (const line of tailOutputs(readers, signal)) await this.#printLine(line, nodeNames);
   }
 
-  async #printLine(outputLine: OutputLine, nodeNames: NodeNames): Promise<void> {
+  async #printLine(outputLine: OutputLine, nodeNames: NodeNameResolver): Promise<void> {
     const text = await nodeNames.replaceIds(outputLine.line);
     if (this.jsonEnabled()) await this.writeJson({ ...outputLine, text });
     else await this.write(`${formatOutputLine(outputLine.node, text, this.#nameWidth)}\n`);

@@ -10,8 +10,8 @@ import { MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
 import { removeNodeFiles } from '../../operate/local/join-node.ts';
-import { dropNodesFromCluster } from '../../operate/local/node-list.ts';
-import { waitForState } from '../../operate/local/node-process.ts';
+import { removeFromClusterFile } from '../../operate/local/node-list.ts';
+import { waitForProcessState } from '../../operate/local/node-process.ts';
 import { stopNodes } from '../../operate/local/stop-nodes.ts';
 import { toTargetCluster } from '../../operate/target-cluster.ts';
 import { nodeId } from '../../raft/model/brands.ts';
@@ -45,11 +45,11 @@ you add --purge, but the cluster cannot use it again.`;
     const cluster = await requireCluster(flags.dir);
     const nodes = selectNodes(cluster, splitNodeNames(argv));
     const configurationIndex = await this.#removeMembers(cluster, nodes, flags.force);
-    await Promise.all(nodes.map((node) => waitForState(node, 'stopped', SELF_STOP_TIMEOUT_MS)));
+    await Promise.all(nodes.map((node) => waitForProcessState(node, 'stopped', SELF_STOP_TIMEOUT_MS)));
     // A node that cannot reach the others never learns of its removal, so stop it explicitly.
     await stopNodes(nodes);
     const ids = nodes.map(({ id }) => id);
-    await dropNodesFromCluster(cluster, ids);
+    await removeFromClusterFile(cluster, ids);
     if (flags.purge) for (const node of nodes) await removeNodeFiles(node);
     const removed = nodes.map(({ id, name, dataDir }) => ({
       id,

@@ -4,7 +4,7 @@ import { dirFlags, secondsFlag } from '../../cli/flags/flags.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { optionalNodesArgument, splitNodeNames } from '../../cli/node/arguments.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
-import { readClusterDocument } from '../../operate/local/cluster-status.ts';
+import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
 import { runRollingRestart } from '../../operate/local/rolling-restart.ts';
 
 const DEFAULT_TIMEOUT_MS = 30_000;
@@ -53,7 +53,7 @@ last. The nodes start with this program, so this also upgrades them.`;
       if (!(error instanceof Error && error.name === 'AbortError')) throw error;
     }
     if (signal.aborted) this.exit(this.#interruptedExitCode);
-    const document = await readClusterDocument(cluster, nodes);
+    const document = await readLocalClusterStatus(cluster, nodes);
     this.printResult(document, () => renderClusterTable(document));
   }
 

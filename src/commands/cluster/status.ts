@@ -2,7 +2,7 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { renderClusterTable, renderNetworkFaults } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
-import { readClusterDocument } from '../../operate/local/cluster-status.ts';
+import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
 import { readLinkFaults } from '../../operate/local/link-faults.ts';
 
 export class ClusterStatus extends BaseCommand {
@@ -18,7 +18,7 @@ export class ClusterStatus extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(ClusterStatus);
     const cluster = await requireCluster(flags.dir);
-    const document = await readClusterDocument(cluster, cluster.nodes);
+    const document = await readLocalClusterStatus(cluster, cluster.nodes);
     const linkFaults = await readLinkFaults(cluster);
     this.printResult({ ...document, network: linkFaults }, () =>
       [

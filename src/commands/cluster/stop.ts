@@ -3,7 +3,7 @@ import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { optionalNodesArgument, splitNodeNames } from '../../cli/node/arguments.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
-import { readClusterDocument } from '../../operate/local/cluster-status.ts';
+import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
 import { STOP_GRACE_MS, stopNodes } from '../../operate/local/stop-nodes.ts';
 
 export class ClusterStop extends BaseCommand {
@@ -26,7 +26,7 @@ export class ClusterStop extends BaseCommand {
     const cluster = await requireCluster(flags.dir);
     const nodes = selectNodes(cluster, splitNodeNames(argv));
     await stopNodes(nodes);
-    const document = await readClusterDocument(cluster, nodes);
+    const document = await readLocalClusterStatus(cluster, nodes);
     this.printResult(document, () => renderClusterTable(document));
   }
 }

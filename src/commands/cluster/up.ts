@@ -16,7 +16,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { markEstablished, requireCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
-import { readClusterDocument } from '../../operate/local/cluster-status.ts';
+import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
 import {
   describeExit,
   type LaunchedNode,
@@ -26,8 +26,12 @@ import {
   stopChildren,
 } from '../../operate/local/launch.ts';
 import { clearLinkFaults } from '../../operate/local/link-faults.ts';
-import { DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded, withProgramName } from '../../operate/local/names.ts';
-import { NodeNames } from '../../operate/local/node-names.ts';
+import {
+  DEFAULT_CLUSTER_DIR,
+  formatDirFlagIfNeeded,
+  substituteProgramName,
+} from '../../operate/local/names.ts';
+import { NodeNameResolver } from '../../operate/local/node-names.ts';
 import { CLUSTER_DEFAULTS, prepareCluster } from '../../operate/local/prepare.ts';
 import { type ReadyCluster, waitForLeader } from '../../operate/local/readiness.ts';
 import { superviseCluster } from '../../operate/local/supervise.ts';
@@ -149,7 +153,7 @@ nodes keep running.`;
     { leader, notFollowing: nodesNotFollowing }: ReadyCluster,
     launchMode: LaunchMode,
   ): Promise<void> {
-    const document = await readClusterDocument(cluster, cluster.nodes);
+    const document = await readLocalClusterStatus(cluster, cluster.nodes);
     const running = document.nodes.filter(({ state }) => state !== 'stopped');
     const isNotFollowing = ({ id }: Pick<ClusterNode, 'id'>) =>
       nodesNotFollowing.some((node) => node.id === id);
@@ -169,7 +173,7 @@ nodes keep running.`;
   }
 
   async #stayInForeground(cluster: Cluster, children: readonly LaunchedNode[]): Promise<void> {
-    const nodeNames = new NodeNames(cluster.dir);
+    const nodeNames = new NodeNameResolver(cluster.dir);
     const stoppedCleanly = await superviseCluster(cluster, children, {
       stopSignal: this.#stopController.signal,
       onLine: async (line) => {
@@ -190,7 +194,7 @@ nodes keep running.`;
   async #reportExit({ dir }: Cluster, node: ClusterNode, exit: ProcessExit): Promise<void> {
     if (exit.code === 0) {
       const establishedNode = { ...node, established: true };
-      const [row] = (await readClusterDocument(await requireCluster(dir), [establishedNode])).nodes;
+      const [row] = (await readLocalClusterStatus(await requireCluster(dir), [establishedNode])).nodes;
       if (row?.removed === true) {
         this.note(`${node.name} was removed from the cluster, and has stopped.`);
         return;
@@ -232,7 +236,7 @@ function formatNextSteps({ dir, nodes, machine }: Cluster, launchMode: LaunchMod
   ];
   return [
     isDetached ? 'The nodes run in the background. Next:' : 'Next, in another terminal:',
-    ...commands.map((command) => `  ${withProgramName(command)}`),
+    ...commands.map((command) => `  ${substituteProgramName(command)}`),
     ...(isDetached ? [] : ['Ctrl-C stops all nodes and keeps their data.', '']),
   ].join('\n');
 }

@@ -16,9 +16,9 @@ import { moveDataAside } from '../../node/recovery/move-data-aside.ts';
 import { prepareRejoin, removeStoppedMember, requireCanRejoin } from '../../node/recovery/rejoin.ts';
 import { readStartupSettings } from '../../node/startup-settings.ts';
 import { editCluster, readCluster, requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
-import { readClusterDocument } from '../../operate/local/cluster-status.ts';
+import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
 import { getLocalCertificatePath, isTlsNode } from '../../operate/local/cluster-tls.ts';
-import { startMember } from '../../operate/local/join-node.ts';
+import { startAndJoin } from '../../operate/local/join-node.ts';
 import { stopNodes } from '../../operate/local/stop-nodes.ts';
 import { toTargetCluster } from '../../operate/target-cluster.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
@@ -76,12 +76,12 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
       ...current,
       nodes: current.nodes.map((each) => (each.id === node.id ? resetNode : each)),
     }));
-    await startMember(updatedCluster, resetNode, {
+    await startAndJoin(updatedCluster, resetNode, {
       joins: suffrage,
       timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS,
       withProgress: this.withProgress,
     });
-    const document = await readClusterDocument(updatedCluster, [resetNode]);
+    const document = await readLocalClusterStatus(updatedCluster, [resetNode]);
     this.printResult(document, () => renderClusterTable(document, new Map([[node.id, suffrage]]), 'part'));
   }
 
@@ -113,7 +113,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
         },
       );
     }
-    const targetCluster = { servers, cluster: undefined, credentials };
+    const targetCluster = { servers, localCluster: undefined, credentials };
     const { withProgress } = this;
     const { oldDataDir: oldDataDir } = await prepareRejoin({
       dataDir,

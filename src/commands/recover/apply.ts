@@ -17,7 +17,7 @@ import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { findNodeProcess } from '../../operate/local/node-process.ts';
 import type { Survivor } from '../../operate/recovery/read-survivor.ts';
 import { recoverNode } from '../../operate/recovery/recover-node.ts';
-import { isContradictory, type RecoveryPlan } from '../../operate/recovery/recovery-plan.ts';
+import { hasCommittedConflict, type RecoveryPlan } from '../../operate/recovery/recovery-plan.ts';
 
 export class RecoverApply extends BaseCommand {
   static override summary = 'Start a new cluster from the best surviving node.';
@@ -112,7 +112,7 @@ refused.`;
 function describeDataLoss(plan: RecoveryPlan): string | undefined {
   const { survivors, safeThrough, committedThrough } = plan;
   const [{ name, lastIndex }] = survivors;
-  if (isContradictory(plan))
+  if (hasCommittedConflict(plan))
     return `The logs contradict each other, so ${name} lacks entries that were committed.`;
   if (committedThrough <= safeThrough) return undefined;
   return `${name} ${lastIndex > safeThrough ? 'may lack' : 'lacks'} entries that were committed: ${safeThrough + 1n} to ${committedThrough}.`;

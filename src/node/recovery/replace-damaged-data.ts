@@ -54,7 +54,7 @@ async function retryRejoin(
   logger.warn(`${damageError.message} This node will copy everything again from the others.`);
   let hasLoggedWait = false;
   const credentials = options.tls === undefined ? undefined : new Credentials(options.tls.files);
-  const targetCluster = { servers, cluster: undefined, credentials };
+  const targetCluster = { servers, localCluster: undefined, credentials };
   const deadlineAtMs = performance.now() + LEADER_WAIT_MS;
   while (!signal.aborted) {
     try {

@@ -1,7 +1,7 @@
 import { RaftError } from '../../lib/errors.ts';
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
-import { type Backup, getLastBackupIndex, listRestoreChains, type RestoreChain } from './directory.ts';
-import { catchDamage, readBackupSnapshotInfo, readEntriesHeader } from './files.ts';
+import { type BackupListing, getLastBackupIndex, listRestoreChains, type RestoreChain } from './directory.ts';
+import { readBackupSnapshotInfo, readEntriesHeader, returnIfDamaged } from './files.ts';
 import { sumFileSizes } from './maintenance.ts';
 
 export interface RestorePoint {
@@ -17,21 +17,22 @@ export interface BackupContents {
   readonly clusterId: string | null;
   /** The ranges that can be restored. Entries are missing between consecutive ranges. */
   readonly ranges: readonly { readonly from: RestorePoint; readonly to: RestorePoint }[];
-  /** The highest index in any file. If it is past the end of the last range, an earlier file is missing. */
+  /** The highest index in any file. If it is past the end of the last range, the entries in between are missing. */
   readonly lastIndex: number;
   /** The log index of each snapshot. */
   readonly snapshots: readonly number[];
+  /** The number of snapshot files and entries files. `bytes` is their total size. */
   readonly files: number;
   readonly bytes: number;
 }
 
 /** Summarizes what a backup can restore. Reads only the first snapshot and the last file header of each range. */
-export async function readBackupContents(backup: Backup): Promise<BackupContents> {
+export async function readBackupContents(backup: BackupListing): Promise<BackupContents> {
   const { dir, snapshots, entriesFiles } = backup;
   const ranges: { from: RestorePoint; to: RestorePoint }[] = [];
   let clusterId: string | null = null;
   for (const chain of listRestoreChains(backup)) {
-    const info = await readBackupSnapshotInfo(chain.snapshot).catch(catchDamage);
+    const info = await readBackupSnapshotInfo(chain.snapshot).catch(returnIfDamaged);
     // Start over without the damaged snapshot: a later one may still restore part of this range.
     if (info instanceof RaftError)
       return await readBackupContents({
@@ -56,12 +57,15 @@ export async function readBackupContents(backup: Backup): Promise<BackupContents
   };
 }
 
+/**
+ * Returns the latest entry timestamp of a chain, or `snapshotTimeMs` if no entry has one. Null if a file is damaged.
+ */
 async function readLastEntryTime(
-  { files }: RestoreChain,
+  { entriesFiles }: RestoreChain,
   snapshotTimeMs: number | null,
 ): Promise<number | null> {
-  for (const file of files.toReversed()) {
-    const header = await readEntriesHeader(file).catch(catchDamage);
+  for (const file of entriesFiles.toReversed()) {
+    const header = await readEntriesHeader(file).catch(returnIfDamaged);
     if (header instanceof RaftError) return null;
     // `timesMs` holds the earliest and the latest timestamp in the file.
     if (header.timesMs !== null) return header.timesMs[1];

@@ -22,7 +22,7 @@ export interface EntriesFile {
 }
 
 /** The files of a backup, as their names describe them, sorted by index. */
-export interface Backup {
+export interface BackupListing {
   readonly dir: string;
   readonly snapshots: readonly BackupSnapshotFile[];
   readonly entriesFiles: readonly EntriesFile[];
@@ -31,14 +31,20 @@ export interface Backup {
    * shows whether the snapshot belongs to that log. Backups written by release 0.2.0 have none.
    */
   readonly anchors: readonly BackupSnapshotFile[];
-  /** The last start marker gives the index of the oldest snapshot that must exist. */
+  /**
+   * Start markers: empty files that record where the backup begins. The last one has the index of the oldest snapshot
+   * that must exist.
+   */
   readonly startMarkers: readonly { readonly path: string; readonly index: number }[];
-  /** Gap markers: ranges of entries that the backup never received. It resumed with a snapshot at `last`. */
+  /**
+   * Gap markers: ranges of entries that the backup never received. After each gap, the backup resumed with a snapshot
+   * at `last`.
+   */
   readonly gaps: readonly Omit<EntriesFile, 'isMerged'>[];
   /** The incarnations (random ids of data directories) of all nodes that the backup has seen in the cluster. */
   readonly incarnations: readonly string[];
   /** Paths of temporary files that are being written, or were left behind by a killed process. */
-  readonly unfinishedPaths: readonly string[];
+  readonly temporaryPaths: readonly string[];
 }
 
 /**
@@ -47,17 +53,17 @@ export interface Backup {
  */
 export interface RestoreChain {
   readonly snapshot: BackupSnapshotFile;
-  readonly files: readonly EntriesFile[];
+  readonly entriesFiles: readonly EntriesFile[];
   readonly last: number;
 }
 
-const SNAPSHOT_NAME = /^(\d{20})\.snapshot$/;
-const ENTRIES_NAME = /^(\d{20})-(\d{20})(\.merged)?\.entries\.gz$/;
-const ANCHOR_NAME = /^(\d{20})\.anchor$/;
-const START_NAME = /^(\d{20})\.start$/;
-const GAP_NAME = /^(\d{20})-(\d{20})\.gap$/;
-const INCARNATION_NAME = /^(.+)\.incarnation$/;
-const UNFINISHED_NAME = /\.(snapshot|entries\.gz|anchor|start|gap|incarnation)\.[0-9a-f]{8}\.new$/;
+const SNAPSHOT_NAME_PATTERN = /^(\d{20})\.snapshot$/;
+const ENTRIES_NAME_PATTERN = /^(\d{20})-(\d{20})(\.merged)?\.entries\.gz$/;
+const ANCHOR_NAME_PATTERN = /^(\d{20})\.anchor$/;
+const START_MARKER_PATTERN = /^(\d{20})\.start$/;
+const GAP_MARKER_PATTERN = /^(\d{20})-(\d{20})\.gap$/;
+const INCARNATION_MARKER_PATTERN = /^(.+)\.incarnation$/;
+const TEMPORARY_NAME_PATTERN = /\.(snapshot|entries\.gz|anchor|start|gap|incarnation)\.[0-9a-f]{8}\.new$/;
 
 /** How many times to list a directory that keeps changing. */
 const LISTINGS_MAX = 5;
@@ -103,13 +109,13 @@ async function listUntilStable(dir: string): Promise<string[]> {
   for (let listings = 1; listings < LISTINGS_MAX; listings++) {
     const previous = names;
     names = await listFileNames(dir);
-    if (names.length === previous.length && names.every((name, at) => name === previous[at])) break;
+    if (names.length === previous.length && names.every((name, i) => name === previous[i])) break;
   }
   return names.sort();
 }
 
 /** Lists the backup files in `dir`, ignoring all other files. Throws if the directory cannot be read. */
-export async function listBackup(dir: string): Promise<Backup> {
+export async function listBackup(dir: string): Promise<BackupListing> {
   const names = await listUntilStable(dir);
   const matchNames = (pattern: RegExp) =>
     names.map((name) => pattern.exec(name)).filter((match) => match !== null);
@@ -117,27 +123,27 @@ export async function listBackup(dir: string): Promise<Backup> {
     matchNames(pattern).map(([name, index]) => ({ path: join(dir, name), index: Number(index) }));
   return {
     dir,
-    snapshots: listIndexedFiles(SNAPSHOT_NAME),
-    entriesFiles: matchNames(ENTRIES_NAME).map(([name, first, last, merged]) => ({
+    snapshots: listIndexedFiles(SNAPSHOT_NAME_PATTERN),
+    entriesFiles: matchNames(ENTRIES_NAME_PATTERN).map(([name, first, last, merged]) => ({
       path: join(dir, name),
       first: Number(first),
       last: Number(last),
       isMerged: merged !== undefined,
     })),
-    anchors: listIndexedFiles(ANCHOR_NAME),
-    startMarkers: listIndexedFiles(START_NAME),
-    gaps: matchNames(GAP_NAME).map(([name, first, last]) => ({
+    anchors: listIndexedFiles(ANCHOR_NAME_PATTERN),
+    startMarkers: listIndexedFiles(START_MARKER_PATTERN),
+    gaps: matchNames(GAP_MARKER_PATTERN).map(([name, first, last]) => ({
       path: join(dir, name),
       first: Number(first),
       last: Number(last),
     })),
-    incarnations: matchNames(INCARNATION_NAME).map(([, name = '']) => name),
-    unfinishedPaths: matchNames(UNFINISHED_NAME).map(({ input }) => join(dir, input)),
+    incarnations: matchNames(INCARNATION_MARKER_PATTERN).map(([, name = '']) => name),
+    temporaryPaths: matchNames(TEMPORARY_NAME_PATTERN).map(({ input }) => join(dir, input)),
   };
 }
 
 /** Like `listBackup`, but throws `no-such-file` if the backup has no snapshot. */
-async function requireBackup(dir: string): Promise<Backup> {
+async function requireBackup(dir: string): Promise<BackupListing> {
   const backup = await listBackup(dir);
   if (backup.snapshots.length > 0) return backup;
   throw new RaftError(
@@ -153,7 +159,10 @@ async function requireBackup(dir: string): Promise<Backup> {
  * Lists a backup and passes it to `read`. Retries if a running backup has deleted a file that `read` needed. Throws
  * `no-such-file` if the backup has no snapshot.
  */
-export async function withBackup<T>(dir: string, read: (backup: Backup) => Promise<T>): Promise<T> {
+export async function withBackupListing<T>(
+  dir: string,
+  read: (backup: BackupListing) => Promise<T>,
+): Promise<T> {
   for (let backup = await requireBackup(dir); ; ) {
     try {
       return await read(backup);
@@ -162,30 +171,38 @@ export async function withBackup<T>(dir: string, read: (backup: Backup) => Promi
       const previousFiles = [...backup.snapshots, ...backup.entriesFiles];
       backup = await requireBackup(dir);
       const remainingPaths = new Set([...backup.snapshots, ...backup.entriesFiles].map(({ path }) => path));
+      // No file has been deleted since the last listing, so a retry would fail in the same way.
       if (previousFiles.every(({ path }) => remainingPaths.has(path))) throw error;
     }
   }
 }
 
 /**
- * Throws `configuration` unless `dir` is empty or a backup. Snapshots alone do not count: a node's own snapshots have
- * the same names, and `--keep` would delete them.
+ * Throws `configuration` unless `dir` is empty or a backup. A directory with only snapshots is not taken for a
+ * backup: a node's own snapshots have the same names, and `--keep` would delete them.
  */
 export async function requireBackupOrEmpty(dir: string): Promise<void> {
   const names = await listFileNames(dir);
   if (
-    names.some((name) => [INCARNATION_NAME, START_NAME, ENTRIES_NAME].some((pattern) => pattern.test(name)))
+    names.some((name) =>
+      [INCARNATION_MARKER_PATTERN, START_MARKER_PATTERN, ENTRIES_NAME_PATTERN].some((pattern) =>
+        pattern.test(name),
+      ),
+    )
   )
     return;
   // A new volume can contain lost+found and hidden files.
-  if (names.every((name) => name === 'lost+found' || name.startsWith('.') || UNFINISHED_NAME.test(name)))
+  if (
+    names.every((name) => name === 'lost+found' || name.startsWith('.') || TEMPORARY_NAME_PATTERN.test(name))
+  )
     return;
   throw new RaftError('configuration', `${dir} is not empty, and it is not a backup.`, {
     suggestions: ['Choose a new or empty directory.'],
   });
 }
 
-export function withoutBackupFile(backup: Backup, file: object): Backup {
+/** Returns the listing without one snapshot or entries file. Deletes nothing on disk. */
+export function withoutBackupFile(backup: BackupListing, file: object): BackupListing {
   const isOther = (other: object) => other !== file;
   return {
     ...backup,
@@ -195,7 +212,7 @@ export function withoutBackupFile(backup: Backup, file: object): Backup {
 }
 
 /** Returns the highest log index in any file of the backup. */
-export function getLastBackupIndex({ snapshots, entriesFiles }: Backup): number {
+export function getLastBackupIndex({ snapshots, entriesFiles }: BackupListing): number {
   return entriesFiles.reduce((highest, { last }) => Math.max(highest, last), snapshots.at(-1)?.index ?? 0);
 }
 
@@ -205,22 +222,22 @@ export function getLastBackupIndex({ snapshots, entriesFiles }: Backup): number 
  */
 export function buildRestoreChain(
   snapshot: BackupSnapshotFile,
-  { entriesFiles }: Pick<Backup, 'entriesFiles'>,
+  { entriesFiles }: Pick<BackupListing, 'entriesFiles'>,
 ): RestoreChain {
   const files: EntriesFile[] = [];
   const getLastIndex = (file: EntriesFile | undefined) => file?.last ?? snapshot.index;
   for (const file of entriesFiles) {
     if (file.first > getLastIndex(files.at(-1)) + 1) break;
     if (file.last <= getLastIndex(files.at(-1))) continue;
-    // Drop the previous file if this one makes it unnecessary.
+    // Drop the previous file if this one covers all the entries that it added to the chain.
     if (file.first <= getLastIndex(files.at(-2)) + 1) files.pop();
     files.push(file);
   }
-  return { snapshot, files, last: getLastIndex(files.at(-1)) };
+  return { snapshot, entriesFiles: files, last: getLastIndex(files.at(-1)) };
 }
 
 /** Returns the backup's restore chains, oldest first. Entries are missing between consecutive chains. */
-export function listRestoreChains(backup: Backup): readonly RestoreChain[] {
+export function listRestoreChains(backup: BackupListing): readonly RestoreChain[] {
   const chains: RestoreChain[] = [];
   for (const snapshot of backup.snapshots)
     if (snapshot.index > (chains.at(-1)?.last ?? -1)) chains.push(buildRestoreChain(snapshot, backup));

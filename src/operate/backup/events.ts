@@ -1,15 +1,16 @@
 /** An event that `raft backup` reports. With `--json`, each event is one line. */
 export type BackupEvent =
   /**
-   * `snapshot`: a snapshot at `index` was saved. `following`: the backup has caught up with the cluster. `stopped`:
-   * it has finished. For the last two, the backup is complete up to `index`.
+   * - `snapshot`: a snapshot at `index` was saved.
+   * - `following`: the backup has caught up with the cluster, and is complete up to `index`.
+   * - `stopped`: the backup has finished, and is complete up to `index`.
    */
   | { readonly type: 'snapshot' | 'following' | 'stopped'; readonly index: number }
   /** Entries were missed, so the state cannot be restored at any index in the range `from` to `to`. */
   | { readonly type: 'gap'; readonly from: number; readonly to: number }
   // `waiting`: the cluster is unavailable. `damaged`: the latest state cannot be restored from the files.
   | { readonly type: 'waiting' | 'snapshot-failed' | 'damaged'; readonly reason: string }
-  // Announces the retention period at the start.
+  // Announces the retention period when the backup starts.
   | { readonly type: 'keeping'; readonly keepMs: number }
   /** Old files were deleted. The backup now starts with the state at `index` and `timeMs`. */
   | {

@@ -26,8 +26,8 @@ import {
   listBackup,
 } from './directory.ts';
 
-const FORMAT = 'raft-backup';
-const VERSION = 1;
+const ENTRIES_FORMAT_NAME = 'raft-backup';
+const ENTRIES_FORMAT_VERSION = 1;
 const LINE_FEED = 0x0a;
 
 /**
@@ -53,6 +53,7 @@ export interface EntriesHeader {
   readonly stateHash: number | undefined;
 }
 
+/** The content of one entries file. */
 export interface EntryBatch extends Omit<EntriesHeader, 'timesMs'> {
   /** The decoded entries. Never empty. */
   readonly entries: readonly Entry[];
@@ -60,7 +61,7 @@ export interface EntryBatch extends Omit<EntriesHeader, 'timesMs'> {
   readonly frames: Uint8Array;
 }
 
-export function getEntryTime({ command }: Entry): number | undefined {
+export function getEntryTimeMs({ command }: Entry): number | undefined {
   return getPayloadTime(decodePayload(command));
 }
 
@@ -85,7 +86,7 @@ export async function writeEntriesFile(
     timesMs: computeTimeRange(entries),
     stateHash,
   };
-  const line = `${JSON.stringify({ format: FORMAT, version: VERSION, ...header })}\n`;
+  const line = `${JSON.stringify({ format: ENTRIES_FORMAT_NAME, version: ENTRIES_FORMAT_VERSION, ...header })}\n`;
   const gzipMembers = [line, frames].map((part) => promisify(gzip)(part, { level: constants.Z_BEST_SPEED }));
   await writeBackupFile(
     getEntriesPath(dir, { first: index + 1, last: getLastPosition(batch).index, isMerged }),
@@ -100,7 +101,7 @@ export async function readEntriesFile(file: EntriesFile): Promise<EntryBatch> {
   const isComplete =
     stopReason === 'complete' &&
     entries.at(-1)?.index === file.last &&
-    entries.every(({ index }, at) => index === file.first + at);
+    entries.every(({ index }, i) => index === file.first + i);
   if (!isComplete) throw createDamagedFileError(file, 'does not have the entries of its name');
   return { ...header, entries, frames };
 }
@@ -110,21 +111,21 @@ export async function readEntriesHeader(file: EntriesFile): Promise<EntriesHeade
 }
 
 /**
- * Streams a snapshot into the backup. Its index is known only once it has arrived, so the file is named last. The
- * file is discarded if `accept` throws. Throws `unreachable` if the snapshot arrives damaged, and any error from
- * `chunks`.
+ * Streams a snapshot into the backup, and writes the start marker if there is none. The file gets its name last,
+ * because the index is known only once the snapshot has arrived. The file is discarded if `validate` throws. Throws
+ * `unreachable` if the snapshot arrives damaged, and any error from `chunks`.
  */
 export async function writeBackupSnapshot(
   dir: string,
   chunks: AsyncIterable<Uint8Array>,
-  accept?: (info: SnapshotInfo) => Promise<void>,
+  validate?: (info: SnapshotInfo) => Promise<void>,
 ): Promise<SnapshotInfo> {
   let info: SnapshotInfo | undefined;
   await writeBackupFile(getBackupSnapshotPath(dir, 0), chunks, {
     async choosePath(temporaryPath) {
       info = await verifySnapshotFile(temporaryPath);
       if (info === undefined) throw new RaftError('unreachable', 'The snapshot arrived damaged.');
-      await accept?.(info);
+      await validate?.(info);
       const path = getBackupSnapshotPath(dir, info.index);
       // Move a damaged file of the same name aside, or it would be kept instead of the new one.
       if (existsSync(path) && (await verifySnapshotFile(path))?.index !== info.index)
@@ -174,20 +175,20 @@ export function createDamagedFileError({ path }: { readonly path: string }, prob
 }
 
 /** A `catch` handler that returns a `damaged` error and rethrows all others. */
-export function catchDamage(error: unknown): RaftError {
+export function returnIfDamaged(error: unknown): RaftError {
   if (error instanceof RaftError && error.code === 'damaged') return error;
   throw error;
 }
 
 /** A `catch` handler that returns a `damaged` or `no-such-file` error and rethrows all others. */
-export function catchDamagedOrMissing(error: unknown): RaftError {
-  return error instanceof RaftError && error.code === 'no-such-file' ? error : catchDamage(error);
+export function returnIfDamagedOrMissing(error: unknown): RaftError {
+  return error instanceof RaftError && error.code === 'no-such-file' ? error : returnIfDamaged(error);
 }
 
 function computeTimeRange(entries: readonly Entry[]): EntriesHeader['timesMs'] {
   let [min, max] = [Number.POSITIVE_INFINITY, 0];
   for (const entry of entries) {
-    const timeMs = getEntryTime(entry);
+    const timeMs = getEntryTimeMs(entry);
     min = Math.min(min, timeMs ?? min);
     max = Math.max(max, timeMs ?? max);
   }
@@ -201,13 +202,15 @@ async function decompressEntriesFile(
   const compressed = await buffer(createReadStream(file.path, { end: bytesMax })).catch(
     rethrowAsReadError(file),
   );
+  // `Z_SYNC_FLUSH` accepts truncated input, as when only the header is read.
   const finishFlush = bytesMax === undefined ? constants.Z_FINISH : constants.Z_SYNC_FLUSH;
   const bytes = await promisify(gunzip)(compressed, { finishFlush }).catch(() => Buffer.alloc(0));
-  const lineEnd = bytes.indexOf(LINE_FEED) + 1;
-  const header = tryParseJsonBytes(bytes.subarray(0, lineEnd));
-  if (getField(header, 'format') !== FORMAT) throw createDamagedFileError(file, 'is damaged');
-  if (getField(header, 'version') !== VERSION) throw createOtherVersionError(`Could not read ${file.path}`);
-  return { header: header as EntriesHeader, frames: bytes.subarray(lineEnd) };
+  const framesOffset = bytes.indexOf(LINE_FEED) + 1;
+  const header = tryParseJsonBytes(bytes.subarray(0, framesOffset));
+  if (getField(header, 'format') !== ENTRIES_FORMAT_NAME) throw createDamagedFileError(file, 'is damaged');
+  if (getField(header, 'version') !== ENTRIES_FORMAT_VERSION)
+    throw createOtherVersionError(`Could not read ${file.path}`);
+  return { header: header as EntriesHeader, frames: bytes.subarray(framesOffset) };
 }
 
 async function writeBackupFile(

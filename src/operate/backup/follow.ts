@@ -12,7 +12,7 @@ import { deleteLeftovers, isSnapshotDue, mergeSmallFiles } from './maintenance.t
 import { Retention } from './retention.ts';
 import { BackupSource } from './source.ts';
 import { findRestoreProblem } from './state-at.ts';
-import { BackupWriter, catchOutage } from './writer.ts';
+import { BackupWriter, returnIfOutage } from './writer.ts';
 
 /** How often new entries are fetched. It is short enough that, if one node fails, another is tried within a second. */
 const POLL_MS = 400;
@@ -37,13 +37,14 @@ export interface BackupOptions {
 }
 
 /**
- * Saves a snapshot of a cluster and then every committed entry. Waits through outages, and resolves only if the
- * latest state can be restored. Throws `no-leader` if no node responds at the start, `damaged`, and the errors of
- * `BackupWriter`.
+ * Saves a snapshot of a cluster and then every committed entry, until `stopSignal` is aborted. Retries during
+ * outages. Before it returns, checks that the latest state can be restored. Throws `no-leader` if no node responds at
+ * the start, `damaged`, and the errors of `BackupWriter`.
  */
 export async function runBackup(targetCluster: TargetCluster, options: BackupOptions): Promise<void> {
   const { dir, keepMs, isOnce, report } = options;
   const view = await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS);
+  // `isOnce` needs the leader's commit index. Otherwise the status of any responding node will do.
   const { clusterId, commitIndex } = (isOnce === true ? undefined : view.source) ?? requireLeader(view);
   await makeDirectories(dir).catch((cause: unknown) => {
     throw createWriteError(dir, cause);
@@ -71,9 +72,9 @@ class BackupRunner {
   #stepQueue: Promise<unknown> = Promise.resolve();
   #hasPruned = false;
   /** Start time of the last step, or -Infinity if it failed. */
-  #lastStepStartMs = Number.NEGATIVE_INFINITY;
-  #lastSuccessMs = performance.now();
-  #lastTestRestoreMs = Number.NEGATIVE_INFINITY;
+  #lastStepStartedAtMs = Number.NEGATIVE_INFINITY;
+  #lastSuccessAtMs = performance.now();
+  #lastTestRestoreAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(source: BackupSource, options: BackupOptions) {
     const { dir, keepMs, report } = options;
@@ -84,7 +85,8 @@ class BackupRunner {
   }
 
   /**
-   * Runs the fetch and maintenance loops concurrently, because a large snapshot takes long. If one fails, both stop.
+   * Runs the fetch and maintenance loops concurrently, so that a long snapshot download does not delay new entries.
+   * If one loop fails, both stop.
    */
   async run(): Promise<void> {
     const loopExited = new AbortController();
@@ -103,25 +105,25 @@ class BackupRunner {
 
   async finish(): Promise<void> {
     await this.#ensureRestorable({ testsRestore: true });
-    this.#options.report({ type: 'stopped', index: this.#writer.index });
+    this.#options.report({ type: 'stopped', index: this.#writer.lastSavedIndex });
   }
 
   async #runFetchLoop(stopSignal: AbortSignal): Promise<void> {
     const { report } = this.#options;
     // Fetch one last time after `stopSignal` is aborted.
-    for (let isLast = false; !isLast; ) {
-      isLast = stopSignal.aborted;
-      const startMs = performance.now();
-      const result = await this.#step();
+    for (let isFinalFetch = false; !isFinalFetch; ) {
+      isFinalFetch = stopSignal.aborted;
+      const startedAtMs = performance.now();
+      const result = await this.#enqueueStep();
       if (result === 'more') continue;
       if (result === 'current') {
-        if (this.#state !== 'following') report({ type: 'following', index: this.#writer.index });
+        if (this.#state !== 'following') report({ type: 'following', index: this.#writer.lastSavedIndex });
         this.#state = 'following';
-      } else if (this.#state !== 'waiting' && performance.now() - this.#lastSuccessMs >= OUTAGE_GRACE_MS) {
+      } else if (this.#state !== 'waiting' && performance.now() - this.#lastSuccessAtMs >= OUTAGE_GRACE_MS) {
         report({ type: 'waiting', reason: result.message });
         this.#state = 'waiting';
       }
-      await sleep(startMs + POLL_MS - performance.now(), stopSignal);
+      await sleep(startedAtMs + POLL_MS - performance.now(), stopSignal);
     }
   }
 
@@ -130,8 +132,8 @@ class BackupRunner {
    */
   async #catchUp(index: number): Promise<void> {
     for (let failingSinceMs: number | undefined; ; ) {
-      const result = await this.#step();
-      if (result === 'current' && this.#writer.index >= index) return;
+      const result = await this.#enqueueStep();
+      if (result === 'current' && this.#writer.lastSavedIndex >= index) return;
       failingSinceMs = result === 'more' ? undefined : (failingSinceMs ?? performance.now());
       if (failingSinceMs === undefined) continue;
       if (performance.now() - failingSinceMs >= OUTAGE_GRACE_MS)
@@ -143,32 +145,33 @@ class BackupRunner {
   }
 
   /**
-   * Saves the next page of entries. Returns `more` if further entries are waiting, `current` if the backup has caught
-   * up, or the error of an outage. Steps are queued, because a snapshot calls `#catchUp` while the fetch loop runs.
+   * Queues a step, which saves the next page of entries. Returns `more` if further entries are waiting, `current` if
+   * the backup has caught up, or the error of an outage. The queue is needed because a snapshot calls `#catchUp`
+   * while the fetch loop runs.
    */
-  #step(): Promise<'more' | 'current' | RaftError> {
+  #enqueueStep(): Promise<'more' | 'current' | RaftError> {
     const step = this.#stepQueue.then(() =>
-      this.#advance()
+      this.#saveNextPage()
         .catch(async (error: unknown) => {
           if (toRaftError(error).code !== 'disk-full') throw error;
           await this.#prune();
-          return await this.#advance();
+          return await this.#saveNextPage();
         })
-        .catch(catchOutage),
+        .catch(returnIfOutage),
     );
     this.#stepQueue = step;
     return step;
   }
 
-  async #advance(): Promise<'more' | 'current'> {
-    const startMs = performance.now();
+  async #saveNextPage(): Promise<'more' | 'current'> {
+    const startedAtMs = performance.now();
     // After an outage, or if this process was suspended, the cluster or the directory may have been replaced.
-    const isContinuous = startMs - this.#lastStepStartMs < OUTAGE_GRACE_MS;
-    this.#lastStepStartMs = Number.NEGATIVE_INFINITY;
-    if (!isContinuous) await this.#writer.checkCluster();
+    const followsRecentStep = startedAtMs - this.#lastStepStartedAtMs < OUTAGE_GRACE_MS;
+    this.#lastStepStartedAtMs = Number.NEGATIVE_INFINITY;
+    if (!followsRecentStep) await this.#writer.checkCluster();
     if (!this.#hasPruned) await this.#prune();
-    const result = await this.#writer.advance();
-    [this.#lastStepStartMs, this.#lastSuccessMs] = [startMs, performance.now()];
+    const result = await this.#writer.saveNextPage();
+    [this.#lastStepStartedAtMs, this.#lastSuccessAtMs] = [startedAtMs, performance.now()];
     return result;
   }
 
@@ -176,8 +179,8 @@ class BackupRunner {
     const pauseMs = Math.min(MAINTENANCE_INTERVAL_MS, (this.#options.keepMs ?? Number.POSITIVE_INFINITY) / 2);
     while (this.#state !== 'following' && !stopSignal.aborted) await sleep(POLL_MS, stopSignal);
     for (; !stopSignal.aborted; await sleep(pauseMs, stopSignal)) {
-      const testsRestore = performance.now() - this.#lastTestRestoreMs >= TEST_RESTORE_INTERVAL_MS;
-      const outage = await this.#writer.checkCluster().catch(catchOutage);
+      const testsRestore = performance.now() - this.#lastTestRestoreAtMs >= TEST_RESTORE_INTERVAL_MS;
+      const outage = await this.#writer.checkCluster().catch(returnIfOutage);
       if (outage === undefined) await this.#runMaintenance({ testsRestore });
     }
   }
@@ -189,7 +192,7 @@ class BackupRunner {
       await this.#ensureRestorable({ testsRestore });
       if (await isSnapshotDue(dir, Date.now(), keepMs)) await this.#addSnapshot();
     } catch (error) {
-      const outage = catchOutage(error);
+      const outage = returnIfOutage(error);
       if (isOnce === true) throw outage;
       report({ type: 'snapshot-failed', reason: outage.message });
     }
@@ -198,7 +201,10 @@ class BackupRunner {
 
   async #prune(): Promise<void> {
     this.#hasPruned = true;
-    await this.#retention?.prune({ clusterMs: await this.#source.readClock(), localMs: Date.now() });
+    await this.#retention?.prune({
+      clusterNowMs: await this.#source.readEarliestClockMs(),
+      localNowMs: Date.now(),
+    });
     await deleteLeftovers(this.#options.dir, Date.now());
   }
 
@@ -212,29 +218,29 @@ class BackupRunner {
    */
   async #ensureRestorable({ testsRestore }: { readonly testsRestore: boolean }): Promise<void> {
     const { dir, report } = this.#options;
-    await this.#writer.refetchLostEntries().catch(catchOutage);
-    const problem = await this.#findProblem(testsRestore);
+    await this.#writer.refetchLostEntries().catch(returnIfOutage);
+    const problem = await this.#findLatestStateProblem(testsRestore);
     if (problem !== undefined) {
       report({ type: 'damaged', reason: problem });
       await this.#addSnapshot();
-      const remainingProblem = await this.#findProblem(testsRestore);
+      const remainingProblem = await this.#findLatestStateProblem(testsRestore);
       if (remainingProblem !== undefined)
         throw new RaftError('damaged', `The last state cannot be restored: ${remainingProblem}`, {
           suggestions: [`raft backup verify ${quoteShellArg(dir)}   # shows what can be restored`],
         });
     }
-    if (testsRestore) this.#lastTestRestoreMs = performance.now();
+    if (testsRestore) this.#lastTestRestoreAtMs = performance.now();
   }
 
-  async #findProblem(testsRestore: boolean): Promise<string | undefined> {
-    this.#writer.requireDirectory();
-    const savedIndex = this.#writer.index;
+  async #findLatestStateProblem(testsRestore: boolean): Promise<string | undefined> {
+    this.#writer.throwIfDirectoryGone();
+    const savedIndex = this.#writer.lastSavedIndex;
     const backup = await listBackup(this.#options.dir);
-    const newest = backup.snapshots.at(-1);
-    if (newest === undefined) return `${backup.dir} has no snapshot.`;
-    const { last } = buildRestoreChain(newest, backup);
+    const newestSnapshot = backup.snapshots.at(-1);
+    if (newestSnapshot === undefined) return `${backup.dir} has no snapshot.`;
+    const { last } = buildRestoreChain(newestSnapshot, backup);
     if (last < Math.max(savedIndex, getLastBackupIndex(backup)))
       return `The file with entry ${last + 1} is missing.`;
-    return testsRestore ? (await findRestoreProblem(backup, newest, last))?.message : undefined;
+    return testsRestore ? (await findRestoreProblem(backup, newestSnapshot, last))?.message : undefined;
   }
 }

@@ -10,9 +10,9 @@ const NEW_DIRECTORY_ADVICE =
   'Choose a new directory. A cluster that was restored or recovered needs one, too.';
 
 /**
- * Requires at least one node that the backup has seen before, and records the new ones. A cluster that was deleted
- * and recreated has the same id, but its nodes have new incarnations (random ids of their data directories). Pass
- * `isProven` to skip the check if a matching log entry has already identified the cluster.
+ * Checks that at least one responding node is known to the backup, and records the new nodes. Nodes are known by
+ * their incarnations (random ids of their data directories), because a cluster that was deleted and recreated has the
+ * same cluster id. Pass `isProven` to skip the check if a matching log entry has already identified the cluster.
  *
  * Returns the path of one of the marker files that record an incarnation. Throws `configuration`, or `unreachable` if
  * a known node may be among those that do not respond.
@@ -28,6 +28,7 @@ export async function verifyAndRecordNodes(
   const newIncarnations = statuses
     .map(({ incarnation }) => encodeURIComponent(incarnation))
     .filter((name) => !incarnations.includes(name));
+  // The backup has data, but knows none of the responding nodes.
   if (!isProven && snapshots.length + entriesFiles.length > 0 && newIncarnations.length === statuses.length) {
     if (view.source?.members.some(({ id }) => !statuses.some((status) => status.id === id)))
       throw new RaftError(

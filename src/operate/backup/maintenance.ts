@@ -7,17 +7,17 @@ import { RaftError } from '../../lib/errors.ts';
 import { sum } from '../../lib/math.ts';
 import { HOUR_MS } from '../../lib/time.ts';
 import {
-  type Backup,
+  type BackupListing,
   buildRestoreChain,
   type EntriesFile,
   listBackup,
   listRestoreChains,
 } from './directory.ts';
-import { catchDamagedOrMissing, type EntryBatch, readEntriesFile, writeEntriesFile } from './files.ts';
+import { type EntryBatch, readEntriesFile, returnIfDamagedOrMissing, writeEntriesFile } from './files.ts';
 
 /**
- * How long a superseded file is retained. Anyone who copies the backup directory within this time gets either the
- * file or its replacement.
+ * How long a superseded or temporary file is retained. Anyone who copies the backup directory within this time gets
+ * either the file or its replacement.
  */
 const DELETION_DELAY_MS = HOUR_MS;
 
@@ -30,11 +30,11 @@ const MERGE_BYTES_MAX = 16 * 1024 * 1024;
 const SMALL_FILE_BYTES = 64 * 1024;
 
 /**
- * A restore replays everything since the last snapshot, so a new one is due after this time, or after
- * `SNAPSHOT_LOG_BYTES_MIN` of entry files.
+ * A restore replays everything since the last snapshot, so a new one is due after this time. It is also due once the
+ * entries files since then exceed both `SNAPSHOT_TRIGGER_BYTES_MIN` and the size of that snapshot.
  */
 const SNAPSHOT_AGE_MS_MAX = 24 * HOUR_MS;
-const SNAPSHOT_LOG_BYTES_MIN = 64 * 1024 * 1024;
+const SNAPSHOT_TRIGGER_BYTES_MIN = 64 * 1024 * 1024;
 
 /** Whether a new snapshot is due, judging by the age of the newest one and the size of the entries after it. */
 export async function isSnapshotDue(
@@ -43,13 +43,13 @@ export async function isSnapshotDue(
   keepMs = Number.POSITIVE_INFINITY,
 ): Promise<boolean> {
   const backup = await listBackup(dir);
-  const newest = backup.snapshots.at(-1);
-  if (newest === undefined) return true;
-  const { files } = buildRestoreChain(newest, backup);
-  if (files.length === 0) return false;
-  const { size, mtimeMs } = await statOrEmpty(newest.path);
+  const newestSnapshot = backup.snapshots.at(-1);
+  if (newestSnapshot === undefined) return true;
+  const { entriesFiles } = buildRestoreChain(newestSnapshot, backup);
+  if (entriesFiles.length === 0) return false;
+  const { size, mtimeMs } = await statOrEmpty(newestSnapshot.path);
   if (nowMs - mtimeMs >= Math.min(SNAPSHOT_AGE_MS_MAX, keepMs / 2)) return true;
-  return (await sumFileSizes(files)) >= Math.max(SNAPSHOT_LOG_BYTES_MIN, size);
+  return (await sumFileSizes(entriesFiles)) >= Math.max(SNAPSHOT_TRIGGER_BYTES_MIN, size);
 }
 
 export async function sumFileSizes(files: readonly { readonly path: string }[]): Promise<number> {
@@ -64,17 +64,21 @@ export async function sumFileSizes(files: readonly { readonly path: string }[]):
  */
 export async function deleteLeftovers(dir: string, nowMs: number): Promise<void> {
   const backup = await listBackup(dir);
-  for (const path of backup.unfinishedPaths)
+  for (const path of backup.temporaryPaths)
     if (await isOlderThan(path, nowMs - DELETION_DELAY_MS)) await rm(path, { force: true });
   await deleteSupersededFiles(backup, nowMs - DELETION_DELAY_MS);
 }
 
 export async function mergeSmallFiles(dir: string): Promise<void> {
-  for (const { files } of listRestoreChains(await listBackup(dir)))
-    await mergeConsecutiveSmallFiles(dir, files);
+  for (const { entriesFiles } of listRestoreChains(await listBackup(dir)))
+    await mergeConsecutiveSmallFiles(dir, entriesFiles);
 }
 
-async function deleteSupersededFiles({ entriesFiles }: Backup, cutoffMs: number): Promise<void> {
+/**
+ * Deletes each entries file whose range lies within another file, if that covering file is intact and older than
+ * `cutoffAtMs`.
+ */
+async function deleteSupersededFiles({ entriesFiles }: BackupListing, cutoffAtMs: number): Promise<void> {
   let coveringFile: EntriesFile | undefined;
   let canDelete: boolean | undefined;
   for (const file of entriesFiles.toSorted((a, b) => a.first - b.first || b.last - a.last)) {
@@ -82,18 +86,18 @@ async function deleteSupersededFiles({ entriesFiles }: Backup, cutoffMs: number)
       [coveringFile, canDelete] = [file, undefined];
     else {
       canDelete ??=
-        (await isOlderThan(coveringFile.path, cutoffMs)) && (await isIntact(readEntriesFile(coveringFile)));
+        (await isOlderThan(coveringFile.path, cutoffAtMs)) && (await isIntact(readEntriesFile(coveringFile)));
       if (canDelete) await rm(file.path, { force: true });
     }
   }
 }
 
-/** Merges groups of consecutive small files. The last group stays unmerged until it is full or has ended. */
+/** Merges groups of consecutive small files. A trailing group that is not full yet stays unmerged. */
 async function mergeConsecutiveSmallFiles(dir: string, files: readonly EntriesFile[]): Promise<void> {
   const group: EntriesFile[] = [];
   const flush = async (): Promise<void> => {
     const smallFiles = group.splice(0);
-    if (smallFiles.length > 1) await mergeFiles(dir, smallFiles).catch(catchDamagedOrMissing);
+    if (smallFiles.length > 1) await mergeFiles(dir, smallFiles).catch(returnIfDamagedOrMissing);
   };
   for (const file of files) {
     const isSmall = !file.isMerged && (await statOrEmpty(file.path)).size < SMALL_FILE_BYTES;
@@ -127,11 +131,11 @@ async function mergeFiles(dir: string, files: readonly EntriesFile[]): Promise<v
 }
 
 async function isIntact(readAttempt: Promise<unknown>): Promise<boolean> {
-  return !((await readAttempt.catch(catchDamagedOrMissing)) instanceof RaftError);
+  return !((await readAttempt.catch(returnIfDamagedOrMissing)) instanceof RaftError);
 }
 
-async function isOlderThan(path: string, cutoffMs: number): Promise<boolean> {
-  return (await statOrEmpty(path)).mtimeMs <= cutoffMs;
+async function isOlderThan(path: string, cutoffAtMs: number): Promise<boolean> {
+  return (await statOrEmpty(path)).mtimeMs <= cutoffAtMs;
 }
 
 /** Returns a file's size and modification time. A missing file counts as empty and new. */

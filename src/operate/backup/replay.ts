@@ -6,7 +6,7 @@ import { decodeConfigurationEntry } from '../../raft/model/entry.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
 import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
 import type { EntriesFile } from './directory.ts';
-import { createDamagedFileError, type EntryBatch, getEntryTime } from './files.ts';
+import { createDamagedFileError, type EntryBatch, getEntryTimeMs } from './files.ts';
 
 /**
  * Replays a backup's entries on top of a snapshot. For state machines other than the key-value store, it tracks only
@@ -14,16 +14,16 @@ import { createDamagedFileError, type EntryBatch, getEntryTime } from './files.t
  */
 export class BackupReplay {
   readonly #startSnapshot: Snapshot;
-  readonly #replay: Replay | undefined;
+  readonly #kvReplay: Replay | undefined;
   #info: SnapshotInfo;
-  #isConfirmed = true;
+  #isHashVerified = true;
 
   constructor(startSnapshot: Snapshot) {
     this.#startSnapshot = startSnapshot;
     this.#info = startSnapshot.info;
     // `Replay` keeps its own copy of the values of the keys that it is told to track. Pass the empty key, which never
     // exists, so that it keeps none.
-    this.#replay = isKvSnapshot(decodeSessionSnapshot(startSnapshot.state).machineSnapshot)
+    this.#kvReplay = isKvSnapshot(decodeSessionSnapshot(startSnapshot.state).machineSnapshot)
       ? new Replay(startSnapshot, '')
       : undefined;
   }
@@ -32,27 +32,28 @@ export class BackupReplay {
     return this.#info;
   }
 
-  get hash(): number | undefined {
-    return this.#replay?.hash;
+  get stateHash(): number | undefined {
+    return this.#kvReplay?.hash;
   }
 
   /**
-   * Whether the state after the last applied entry has been checked against a state hash that a node reported. Always
-   * true for state machines that are not replayed.
+   * Whether the state after the last applied entry has been checked against a state hash that a node reported. Also
+   * true before any entry is applied, and for state machines that are not replayed.
    */
-  get isConfirmed(): boolean {
-    return this.#isConfirmed || this.#replay === undefined;
+  get isHashVerified(): boolean {
+    return this.#isHashVerified || this.#kvReplay === undefined;
   }
 
   /**
-   * Applies the file's next entries, up to `throughIndex`. `after` is the position of the entry before the file's
-   * first. Returns whether the resulting state was compared with a node's state hash. Throws `damaged` if the file
-   * belongs to another history.
+   * Applies the entries of the file that follow the current position, up to `throughIndex`. `after` is the position
+   * of the entry before the file's first. Returns whether the resulting state was compared with a node's state hash.
+   * Throws `damaged` if the file belongs to another history.
    */
   apply(file: EntriesFile, { after, entries, stateHash }: EntryBatch, throughIndex = file.last): boolean {
     const { clusterId, index, term } = this.#info;
     if (after.clusterId !== clusterId)
       throw createDamagedFileError(file, `belongs to another cluster, ${after.clusterId}`);
+    // The file must agree on the term at the current position, which is either within the file or just before it.
     if ((entries[index - file.first] ?? after).term !== term)
       throw createDamagedFileError(file, `does not follow entry ${index} of term ${term}`);
     for (const entry of entries.slice(index - after.index, throughIndex - after.index)) {
@@ -61,8 +62,8 @@ export class BackupReplay {
           file,
           `does not follow entry ${this.#info.index} of term ${this.#info.term}`,
         );
-      this.#isConfirmed = false;
-      this.#replay?.apply({
+      this.#isHashVerified = false;
+      this.#kvReplay?.apply({
         offset: 0,
         index: BigInt(entry.index),
         term: BigInt(entry.term),
@@ -73,27 +74,28 @@ export class BackupReplay {
         ...this.#info,
         index: entry.index,
         term: entry.term,
-        timeMs: getEntryTime(entry) ?? this.#info.timeMs,
+        timeMs: getEntryTimeMs(entry) ?? this.#info.timeMs,
         ...(configuration && { configuration: { index: entry.index, configuration } }),
       };
     }
     // The entries may have raised the cluster's feature level beyond what this release supports.
-    if ((this.#replay?.level ?? 0) > LEVEL_MAX) throw createOtherVersionError(`Could not apply ${file.path}`);
-    if (throughIndex < file.last || stateHash === undefined || this.hash === undefined) return false;
-    if (this.hash !== stateHash)
+    if ((this.#kvReplay?.level ?? 0) > LEVEL_MAX)
+      throw createOtherVersionError(`Could not apply ${file.path}`);
+    if (throughIndex < file.last || stateHash === undefined || this.stateHash === undefined) return false;
+    if (this.stateHash !== stateHash)
       throw createDamagedFileError(file, `leads to another state than a node had after entry ${file.last}`);
-    this.#isConfirmed = true;
+    this.#isHashVerified = true;
     return true;
   }
 
   /**
-   * Returns the current state as a snapshot. Throws `unsupported` if that needs entries of a state machine other than
-   * the key-value store.
+   * Returns the current state as a snapshot. Throws `unsupported` if entries were applied and the state machine is
+   * not the key-value store.
    */
   toSnapshot(): Snapshot {
     const { index } = this.#startSnapshot.info;
     if (this.#info.index === index) return this.#startSnapshot;
-    if (this.#replay === undefined)
+    if (this.#kvReplay === undefined)
       throw new RaftError(
         'unsupported',
         'This backup is not of the key-value store, so only its snapshots can be restored.',
@@ -101,7 +103,7 @@ export class BackupReplay {
           suggestions: [`The nearest one: --index ${index}`],
         },
       );
-    const state = this.#replay.serializeState();
-    return { info: { ...this.#info, level: this.#replay.level }, state, bytes: state.length };
+    const state = this.#kvReplay.serializeState();
+    return { info: { ...this.#info, level: this.#kvReplay.level }, state, bytes: state.length };
   }
 }

@@ -36,8 +36,8 @@ export interface KeyComparison {
   /** Whether any key in the snapshot or the cluster has the prefix. */
   readonly hasKeys: boolean;
   /**
-   * Whether the snapshot is not an earlier state of the live cluster. The id alone does not show this: a recreated
-   * cluster can have the same id.
+   * Whether the snapshot comes from another cluster or history, and so is not an earlier state of the live cluster.
+   * The cluster id alone cannot show this: a recreated cluster can have the same id.
    */
   readonly isOtherCluster: boolean;
 }
@@ -55,8 +55,9 @@ export async function fetchLiveState(targetCluster: TargetCluster, timeoutMs: nu
   });
 }
 
-export function compareKeys(saved: Snapshot, live: Snapshot, prefix: string): KeyComparison {
-  const [savedState, liveState] = [decodeKvState(saved), decodeKvState(live)];
+/** Compares the keys with `prefix` in a backup's snapshot with those in the live cluster. */
+export function compareKeys(backupSnapshot: Snapshot, liveSnapshot: Snapshot, prefix: string): KeyComparison {
+  const [savedState, liveState] = [decodeKvState(backupSnapshot), decodeKvState(liveSnapshot)];
   if (savedState === undefined)
     throw new RaftError('unsupported', 'This is not a backup of the key-value store.');
   if (liveState === undefined) throw createNotKvStoreError();
@@ -68,22 +69,24 @@ export function compareKeys(saved: Snapshot, live: Snapshot, prefix: string): Ke
     savedItems.set(key, item);
     if (key.startsWith(prefix)) differences.set(key, { key, now: null, index: null, restored: value });
   }
-  const savedCount = differences.size;
-  let isOtherCluster = saved.info.clusterId !== live.info.clusterId || saved.info.index > live.info.index;
+  const savedPrefixKeyCount = differences.size;
+  let isOtherCluster =
+    backupSnapshot.info.clusterId !== liveSnapshot.info.clusterId ||
+    backupSnapshot.info.index > liveSnapshot.info.index;
   for (const { key, value, index } of liveState.items) {
     const item = savedItems.get(key);
     // Within one history, a key that has not been written since the snapshot must be identical in the snapshot.
-    isOtherCluster ||= index <= saved.info.index && (item?.index !== index || item.value !== value);
+    isOtherCluster ||= index <= backupSnapshot.info.index && (item?.index !== index || item.value !== value);
     if (!key.startsWith(prefix)) continue;
     if (item?.value === value) differences.delete(key);
     else differences.set(key, { key, now: value, index, restored: item?.value ?? null });
   }
-  const sorted = [...differences.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
+  const sortedDifferences = [...differences.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
   return {
-    hasKeys: savedCount > 0 || sorted.length > 0,
+    hasKeys: savedPrefixKeyCount > 0 || sortedDifferences.length > 0,
     isOtherCluster,
-    changes: sorted.filter(({ key }) => !keysWithLease.has(key)),
-    leasedKeys: sorted.map(({ key }) => key).filter((key) => keysWithLease.has(key)),
+    changes: sortedDifferences.filter(({ key }) => !keysWithLease.has(key)),
+    leasedKeys: sortedDifferences.map(({ key }) => key).filter((key) => keysWithLease.has(key)),
   };
 }
 
@@ -133,10 +136,10 @@ export async function sendRestoreTransaction(
   const result = await client.transaction(transaction);
   if (result.applied) return result;
   const [first, ...others] = result.failed.flatMap((condition) => ('key' in condition ? condition.key : []));
-  const more = others.length === 0 ? '' : ` and ${pluralize(others.length, 'other')}`;
+  const othersSuffix = others.length === 0 ? '' : ` and ${pluralize(others.length, 'other')}`;
   throw new RaftError(
     'answered-no',
-    `The key ${JSON.stringify(first)}${more} changed meanwhile. The restore changed nothing.`,
+    `The key ${JSON.stringify(first)}${othersSuffix} changed meanwhile. The restore changed nothing.`,
     { suggestions: ['Try again.'] },
   );
 }

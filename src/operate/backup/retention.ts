@@ -2,7 +2,7 @@ import { rename, rm } from 'node:fs/promises';
 import { RaftError } from '../../lib/errors.ts';
 import { syncDirectory } from '../../lib/sys/atomic-write.ts';
 import {
-  type Backup,
+  type BackupListing,
   type BackupSnapshotFile,
   buildRestoreChain,
   getStartMarkerPath,
@@ -10,11 +10,11 @@ import {
 } from './directory.ts';
 import type { BackupReporter } from './events.ts';
 import {
-  catchDamagedOrMissing,
-  getEntryTime,
+  getEntryTimeMs,
   readAnchor,
   readBackupSnapshotInfo,
   readEntriesHeader,
+  returnIfDamagedOrMissing,
   writeMarker,
 } from './files.ts';
 import { statOrEmpty, sumFileSizes } from './maintenance.ts';
@@ -24,23 +24,23 @@ import { findRestoreProblem } from './state-at.ts';
 const CLOCK_SKEW_TOLERANCE_MS = 60_000;
 
 /** The current Unix time in milliseconds, on two clocks. */
-export interface Clocks {
+export interface ClockReadings {
   /** This host's time, to compare with file times. */
-  readonly localMs: number;
+  readonly localNowMs: number;
   /** The cluster's time, to compare with entry timestamps. NaN if unknown, in which case nothing expires. */
-  readonly clusterMs: number;
+  readonly clusterNowMs: number;
 }
 
 /**
- * Deletes history that has expired according to both the file times and the entry timestamps. Either alone can be
- * wrong.
+ * Deletes history that has expired according to both the file times and the entry timestamps. Both must agree,
+ * because either clock can be wrong.
  */
 export class Retention {
   readonly #dir: string;
   readonly #keepMs: number;
   readonly #report: BackupReporter;
   /** Index of the newest snapshot for which a clock disagreement was reported. */
-  #reportedIndex = 0;
+  #skewReportedIndex = 0;
 
   constructor(dir: string, keepMs: number, report: BackupReporter) {
     this.#dir = dir;
@@ -49,13 +49,13 @@ export class Retention {
   }
 
   /** Deletes everything before the newest expired snapshot that can be restored. */
-  async prune(clocks: Clocks): Promise<void> {
+  async prune(clocks: ClockReadings): Promise<void> {
     const backup = await listBackup(this.#dir);
     for (const baseSnapshot of backup.snapshots.toReversed()) {
       const expiredFiles = findFilesBefore(backup, baseSnapshot);
       if (expiredFiles.length === 0) return;
-      const timeMs = await readSnapshotTime(backup, baseSnapshot);
-      if (timeMs === null || !(await this.#isExpired(baseSnapshot, timeMs, clocks))) continue;
+      const snapshotTimeMs = await readSnapshotTime(backup, baseSnapshot);
+      if (snapshotTimeMs === null || !(await this.#isExpired(baseSnapshot, snapshotTimeMs, clocks))) continue;
       if (await this.#hasRecentFile(backup, baseSnapshot, clocks)) continue;
       // Replay one more entry, to prove that the snapshot matches the entries that are retained.
       const nextIndex = Math.min(baseSnapshot.index + 1, buildRestoreChain(baseSnapshot, backup).last);
@@ -65,43 +65,52 @@ export class Retention {
       // never reported as lost.
       await moveStartMarker(backup, baseSnapshot.index);
       for (const { path } of expiredFiles) await rm(path, { force: true });
-      this.#report({ type: 'deleted', index: baseSnapshot.index, timeMs, files: expiredFiles.length, bytes });
+      this.#report({
+        type: 'deleted',
+        index: baseSnapshot.index,
+        timeMs: snapshotTimeMs,
+        files: expiredFiles.length,
+        bytes,
+      });
       return;
     }
   }
 
+  /**
+   * Whether a snapshot has expired by both its file time and its entry timestamp. Reports `kept` if the two disagree.
+   */
   async #isExpired(
     { path, index }: BackupSnapshotFile,
-    timeMs: number,
-    { localMs, clusterMs }: Clocks,
+    snapshotTimeMs: number,
+    { localNowMs, clusterNowMs }: ClockReadings,
   ): Promise<boolean> {
-    const fileAgeMs = Math.max(0, Math.round(localMs - (await statOrEmpty(path)).mtimeMs));
+    const fileAgeMs = Math.max(0, Math.round(localNowMs - (await statOrEmpty(path)).mtimeMs));
     // Use the earlier clock, so that one clock jumping forward cannot expire an entry, whatever the file time is.
-    const entryAgeMs = Math.max(0, Math.min(clusterMs, localMs) - timeMs);
-    const [lowerMs, higherMs] = [Math.min(fileAgeMs, entryAgeMs), Math.max(fileAgeMs, entryAgeMs)];
-    if (lowerMs >= this.#keepMs) return true;
+    const entryAgeMs = Math.max(0, Math.min(clusterNowMs, localNowMs) - snapshotTimeMs);
+    const [minAgeMs, maxAgeMs] = [Math.min(fileAgeMs, entryAgeMs), Math.max(fileAgeMs, entryAgeMs)];
+    if (minAgeMs >= this.#keepMs) return true;
     if (
-      higherMs >= this.#keepMs &&
-      higherMs - lowerMs > CLOCK_SKEW_TOLERANCE_MS &&
-      index > this.#reportedIndex
+      maxAgeMs >= this.#keepMs &&
+      maxAgeMs - minAgeMs > CLOCK_SKEW_TOLERANCE_MS &&
+      index > this.#skewReportedIndex
     ) {
-      this.#reportedIndex = index;
+      this.#skewReportedIndex = index;
       this.#report({ type: 'kept', index, fileAgeMs, entryAgeMs });
     }
     return false;
   }
 
   /**
-   * Whether any file before `baseSnapshot` is still within the retention period. If the backup runs on the leader's
-   * host, file times and entry timestamps come from one clock. If that clock was behind for a while, `baseSnapshot`
-   * looks expired by both.
+   * Whether any file before `baseSnapshot` is still within the retention period. This catches a `baseSnapshot` that
+   * only looks expired: if the backup runs on the leader's host and that host's clock was behind for a while, the
+   * file time and the entry timestamp are both too old.
    */
   async #hasRecentFile(
-    backup: Backup,
+    backup: BackupListing,
     baseSnapshot: BackupSnapshotFile,
-    { localMs }: Clocks,
+    { localNowMs }: ClockReadings,
   ): Promise<boolean> {
-    const isRecent = (timeMs: number) => localMs - timeMs < this.#keepMs;
+    const isRecent = (timeMs: number) => localNowMs - timeMs < this.#keepMs;
     for (const file of backup.snapshots) {
       if (file.index >= baseSnapshot.index || !isRecent((await statOrEmpty(file.path)).mtimeMs)) continue;
       if (isRecent((await readSnapshotTime(backup, file)) ?? 0)) return true;
@@ -109,7 +118,7 @@ export class Retention {
     for (const file of backup.entriesFiles) {
       if (file.last > baseSnapshot.index || !isRecent((await statOrEmpty(file.path)).mtimeMs)) continue;
       // Check the entry timestamps too, because a merged file is newer than its entries.
-      const header = await readEntriesHeader(file).catch(catchDamagedOrMissing);
+      const header = await readEntriesHeader(file).catch(returnIfDamagedOrMissing);
       if (!(header instanceof RaftError) && isRecent(header.timesMs?.[1] ?? 0)) return true;
     }
     return false;
@@ -117,7 +126,7 @@ export class Retention {
 }
 
 function findFilesBefore(
-  { snapshots, anchors, startMarkers, entriesFiles, gaps }: Backup,
+  { snapshots, anchors, startMarkers, entriesFiles, gaps }: BackupListing,
   baseSnapshot: BackupSnapshotFile,
 ): readonly { readonly path: string }[] {
   return [
@@ -130,13 +139,17 @@ function findFilesBefore(
 }
 
 /**
- * Returns a snapshot's time, or null if unknown. Prefers its anchor, the saved copy of its last entries: the snapshot
- * itself records the highest timestamp in the log, which stays in the future after a single wrong clock.
+ * Returns a snapshot's time, or null if unknown. Prefers the timestamp in its anchor (the saved copy of its last
+ * entries). The snapshot itself records the highest timestamp in the log, which stays too high once a leader's clock
+ * has been ahead.
  */
-async function readSnapshotTime({ dir }: Backup, snapshot: BackupSnapshotFile): Promise<number | null> {
-  const [timestamped] = await readAnchor(dir, snapshot.index);
-  if (timestamped !== undefined) return getEntryTime(timestamped) ?? null;
-  const info = await readBackupSnapshotInfo(snapshot).catch(catchDamagedOrMissing);
+async function readSnapshotTime(
+  { dir }: BackupListing,
+  snapshot: BackupSnapshotFile,
+): Promise<number | null> {
+  const [timestampedEntry] = await readAnchor(dir, snapshot.index);
+  if (timestampedEntry !== undefined) return getEntryTimeMs(timestampedEntry) ?? null;
+  const info = await readBackupSnapshotInfo(snapshot).catch(returnIfDamagedOrMissing);
   return info instanceof RaftError ? null : info.timeMs;
 }
 
@@ -144,7 +157,7 @@ async function readSnapshotTime({ dir }: Backup, snapshot: BackupSnapshotFile): 
  * Moves the start marker to `index`. Renames it if possible, because a full disk may have no room even for an empty
  * file.
  */
-async function moveStartMarker({ dir, startMarkers }: Backup, index: number): Promise<void> {
+async function moveStartMarker({ dir, startMarkers }: BackupListing, index: number): Promise<void> {
   const [marker, path] = [startMarkers.at(-1), getStartMarkerPath(dir, index)];
   if (marker === undefined) return await writeMarker(path);
   if (marker.index < index) await rename(marker.path, path).catch(() => writeMarker(path));

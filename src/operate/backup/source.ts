@@ -12,7 +12,7 @@ import { ExpectedCluster, HttpAgents } from '../../net/http/agents.ts';
 import type { Entry } from '../../raft/model/entry.ts';
 import type { TargetCluster } from '../target-cluster.ts';
 import { createDivergedHistoryError } from './identity.ts';
-import { findTail } from './resume-point.ts';
+import { sliceFromLastTimestamp } from './resume-point.ts';
 
 /**
  * How long a node may send nothing before the next one is tried. The timeout doubles if no node can serve the
@@ -49,8 +49,8 @@ export class BackupSource {
   readonly #agents: HttpAgents;
   #servers: string[];
   #readTimeoutMs: number = READ_TIMEOUT_MS.min;
-  /** The highest commit index that any node has reported. */
-  #commitIndex = 0;
+  /** The highest commit index that any node has reported. `refreshMembers` lowers it after a rollback. */
+  #highestCommitIndex = 0;
   /** Since when reads have failed with `compacted` while some node was unreachable. */
   #compactedSinceMs: number | undefined;
 
@@ -67,12 +67,15 @@ export class BackupSource {
 
   /**
    * Fetches a page of entries starting at `from`, from a node that has at least the entries up to
-   * `required.throughIndex`. The page is empty if there are no more. Throws `compacted` if no responding node has
-   * them.
+   * `requirements.throughIndex`. The page is empty if there are no more entries. Throws `compacted` if no responding
+   * node still has the entry at `from`.
    */
-  async read(from: number, required: PageRequirements = { throughIndex: from - 1 }): Promise<FetchedLog> {
+  async readPage(
+    from: number,
+    requirements: PageRequirements = { throughIndex: from - 1 },
+  ): Promise<FetchedLog> {
     for (;;) {
-      const result = await this.#tryEachNode(from, required);
+      const result = await this.#tryEachNode(from, requirements);
       if (!Array.isArray(result)) {
         this.#compactedSinceMs = undefined;
         return result;
@@ -93,8 +96,8 @@ export class BackupSource {
   async readAfter(tail: readonly Entry[]): Promise<FetchedLog | undefined> {
     const from = tail[0]?.index;
     if (from === undefined) return undefined;
-    const page = await this.read(from, { throughIndex: from + tail.length - 1, tail }).catch(
-      ignoreUnavailable,
+    const page = await this.readPage(from, { throughIndex: from + tail.length - 1, tail }).catch(
+      ignoreCompactedOrUnsupported,
     );
     return (
       page && {
@@ -111,19 +114,19 @@ export class BackupSource {
    */
   async readTail(throughIndex: number): Promise<readonly Entry[]> {
     for (let from = throughIndex; from > 0; from--) {
-      const page = await this.read(from, { throughIndex }).catch(ignoreUnavailable);
+      const page = await this.readPage(from, { throughIndex }).catch(ignoreCompactedOrUnsupported);
       if (page === undefined) break;
-      const tail = findTail(page.entries.slice(0, throughIndex - from + 1));
+      const tail = sliceFromLastTimestamp(page.entries.slice(0, throughIndex - from + 1));
       if (tail.length > 0) return tail;
     }
     return [];
   }
 
   /**
-   * Returns the earliest time on the nodes' clocks. One node would not be an independent check, because it may share
-   * its host's clock with the backup. NaN if no node responds.
+   * Returns the earliest time on the nodes' clocks, or NaN if no node responds. All nodes are asked, because a single
+   * one may share its clock with the host of the backup.
    */
-  async readClock(): Promise<number> {
+  async readEarliestClockMs(): Promise<number> {
     const request = { from: INDEX_BEYOND_ANY_LOG, idleTimeoutMs: CLOCK_READ_TIMEOUT_MS };
     const pages = await Promise.all(
       this.#servers.map((server) => fetchLog(this.#agents, { server, ...request }).catch(() => undefined)),
@@ -132,21 +135,24 @@ export class BackupSource {
     return times.length === 0 ? Number.NaN : Math.min(...times);
   }
 
-  async #tryEachNode(from: number, required: PageRequirements): Promise<FetchedLog | RaftError[]> {
+  /** Returns the first usable page, or the failure of each node. A node that fails moves to the end of the list. */
+  async #tryEachNode(from: number, requirements: PageRequirements): Promise<FetchedLog | RaftError[]> {
     const failures: RaftError[] = [];
     for (const server of [...this.#servers]) {
-      const startMs = performance.now();
+      const startedAtMs = performance.now();
       const page = await fetchLog(this.#agents, { server, from, idleTimeoutMs: this.#readTimeoutMs }).catch(
         toRaftError,
       );
       const failure =
-        page instanceof RaftError ? page : this.#checkStaleness(server, page, from, required.throughIndex);
+        page instanceof RaftError
+          ? page
+          : this.#checkStaleness(server, page, from, requirements.throughIndex);
       if (failure !== undefined) {
         failures.push(failure);
         this.#servers = [...this.#servers.filter((other) => other !== server), server];
       }
-      if (page instanceof RaftError || !isPageUsable(page, required, failure !== undefined)) continue;
-      if (performance.now() - startMs < READ_TIMEOUT_MS.min) this.#readTimeoutMs = READ_TIMEOUT_MS.min;
+      if (page instanceof RaftError || !isPageUsable(page, requirements, failure !== undefined)) continue;
+      if (performance.now() - startedAtMs < READ_TIMEOUT_MS.min) this.#readTimeoutMs = READ_TIMEOUT_MS.min;
       return page;
     }
     if (failures.some(({ code }) => code === 'unreachable'))
@@ -164,9 +170,9 @@ export class BackupSource {
     const view = await fetchClusterView({ ...this.#targetCluster, servers }, 0);
     if (view.leader === undefined) return view;
     this.#servers = rankServers(view);
-    // The cluster may have been rolled back to an index that the backup has not passed yet, so lower the expected
-    // commit index.
-    this.#commitIndex = Math.min(this.#commitIndex, view.leader.lastIndex);
+    // The cluster may have been rolled back, though not behind the backup's position. Do not require entries that the
+    // leader no longer has.
+    this.#highestCommitIndex = Math.min(this.#highestCommitIndex, view.leader.lastIndex);
     return view;
   }
 
@@ -174,6 +180,7 @@ export class BackupSource {
     this.#agents.destroy();
   }
 
+  /** Returns an error if the node has no leader or lacks required entries. Also records its commit index. */
   #checkStaleness(
     server: string,
     { entries, commitIndex }: FetchedLog,
@@ -181,8 +188,8 @@ export class BackupSource {
     throughIndex: number,
   ): RaftError | undefined {
     if (commitIndex === null) return new RaftError('no-leader', `${server} knows no leader.`);
-    const requiredIndex = Math.max(this.#commitIndex, throughIndex);
-    this.#commitIndex = Math.max(this.#commitIndex, commitIndex);
+    const requiredIndex = Math.max(this.#highestCommitIndex, throughIndex);
+    this.#highestCommitIndex = Math.max(this.#highestCommitIndex, commitIndex);
     const availableIndex = Math.min(commitIndex, from - 1 + entries.length);
     return availableIndex < requiredIndex
       ? new RaftError('unreachable', `${server} does not have entry ${requiredIndex} yet.`)
@@ -199,21 +206,21 @@ function isPageUsable(
   { throughIndex, tail = [] }: PageRequirements,
   isStale: boolean,
 ): boolean {
-  const differing = tail.find(({ term, command }, at) => {
-    const nodeEntry = entries[at];
+  const mismatchedEntry = tail.find(({ term, command }, i) => {
+    const nodeEntry = entries[i];
     return nodeEntry !== undefined && (nodeEntry.term !== term || !areBytesEqual(nodeEntry.command, command));
   });
-  if (differing === undefined) return !isStale || (entries.at(-1)?.index ?? 0) > throughIndex;
+  if (mismatchedEntry === undefined) return !isStale || (entries.at(-1)?.index ?? 0) > throughIndex;
   // A mismatch from a node without a leader proves nothing: the node may be left over from an earlier cluster.
   if (commitIndex === null) return false;
-  throw createDivergedHistoryError(`its entry ${differing.index} differs`);
+  throw createDivergedHistoryError(`its entry ${mismatchedEntry.index} differs`);
 }
 
 /**
  * A `catch` handler that ignores errors meaning that the nodes have compacted the entries, or that their release
  * cannot serve entries.
  */
-function ignoreUnavailable(error: unknown): undefined {
+function ignoreCompactedOrUnsupported(error: unknown): undefined {
   const { code } = toRaftError(error);
   if (code !== 'compacted' && code !== 'unsupported') throw error;
 }
@@ -232,7 +239,8 @@ function rankServers({ answers, known }: ClusterView): string[] {
 }
 
 /**
- * Picks the most informative failure. A node's rejection counts as final only if no other node is merely unavailable.
+ * Picks the most informative failure. Any other error, such as a rejection, is reported only if no node is merely
+ * unavailable.
  */
 function pickFailureToReport(failures: readonly RaftError[]): RaftError {
   const findByCode = (code: string) => failures.find((failure) => failure.code === code);

@@ -7,7 +7,7 @@ import { formatZonedTime } from '../../lib/sys/format-time.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import {
-  type Backup,
+  type BackupListing,
   type BackupSnapshotFile,
   buildRestoreChain,
   type EntriesFile,
@@ -17,13 +17,13 @@ import {
   withoutBackupFile,
 } from './directory.ts';
 import {
-  catchDamage,
-  catchDamagedOrMissing,
-  getEntryTime,
+  getEntryTimeMs,
   readBackupSnapshot,
   readBackupSnapshotInfo,
   readEntriesFile,
   readEntriesHeader,
+  returnIfDamaged,
+  returnIfDamagedOrMissing,
 } from './files.ts';
 import { BackupReplay } from './replay.ts';
 
@@ -31,21 +31,24 @@ import { BackupReplay } from './replay.ts';
  * Returns the state after entry `index`. If a file is damaged, falls back to an older snapshot, or to other files
  * with the same entries. Throws `compacted` if the backup does not cover the index, or `damaged`.
  */
-export function restoreStateAt(backup: Backup, index: number): Promise<Snapshot> {
+export function restoreStateAt(backup: BackupListing, index: number): Promise<Snapshot> {
   return replayTo(backup, index, (replay) => replay.toSnapshot());
 }
 
 /** Test-restores the state after entry `index` from the snapshot `base`. Returns the error, or undefined on success. */
 export function findRestoreProblem(
-  backup: Backup,
-  base: BackupSnapshotFile,
+  backup: BackupListing,
+  baseSnapshot: BackupSnapshotFile,
   index: number,
 ): Promise<RaftError | undefined> {
-  return replayTo({ ...backup, snapshots: [base] }, index, () => undefined).catch(catchDamagedOrMissing);
+  return replayTo({ ...backup, snapshots: [baseSnapshot] }, index, () => undefined).catch(
+    returnIfDamagedOrMissing,
+  );
 }
 
+/** Replays up to `index` and returns the result of `getResult`. If a file is damaged, tries again without it. */
 async function replayTo<T>(
-  backup: Backup,
+  backup: BackupListing,
   index: number,
   getResult: (replay: BackupReplay) => T,
 ): Promise<T> {
@@ -58,16 +61,16 @@ async function replayTo<T>(
     let currentFile: object = chain.snapshot;
     try {
       const replay = new BackupReplay(await readBackupSnapshot(chain.snapshot));
-      for (const file of chain.files) {
+      for (const file of chain.entriesFiles) {
         if (replay.info.index === index) break;
         currentFile = file;
         replay.apply(file, await readEntriesFile(file), Math.min(index, file.last));
       }
       const result = getResult(replay);
-      await confirmReplay(replay, chain);
+      await replayToNextHash(replay, chain);
       return result;
     } catch (error) {
-      const damageError = catchDamage(error);
+      const damageError = returnIfDamaged(error);
       firstDamageError ??= withVerifyAdvice(backup, damageError);
       remainingBackup = withoutBackupFile(remainingBackup, currentFile);
     }
@@ -76,13 +79,14 @@ async function replayTo<T>(
 
 /**
  * Continues the replay up to the next state hash that a node recorded, if the files reach one. In a backup written by
- * 0.2.0, the entries after a snapshot can come from a diverged log, and only that hash reveals it. Throws `damaged`.
+ * release 0.2.0, the entries after a snapshot can come from a diverged log, and only that hash reveals it. Throws
+ * `damaged`.
  */
-async function confirmReplay(replay: BackupReplay, { files }: RestoreChain): Promise<void> {
-  for (const file of files.filter(({ last }) => last > replay.info.index)) {
-    const content = replay.isConfirmed ? undefined : await readEntriesFile(file).catch(catchDamage);
-    if (content === undefined || content instanceof RaftError) return;
-    replay.apply(file, content);
+async function replayToNextHash(replay: BackupReplay, { entriesFiles }: RestoreChain): Promise<void> {
+  for (const file of entriesFiles.filter(({ last }) => last > replay.info.index)) {
+    const batch = replay.isHashVerified ? undefined : await readEntriesFile(file).catch(returnIfDamaged);
+    if (batch === undefined || batch instanceof RaftError) return;
+    replay.apply(file, batch);
   }
 }
 
@@ -91,11 +95,11 @@ async function confirmReplay(replay: BackupReplay, { files }: RestoreChain): Pro
  * no entry is later. Throws `compacted` if entries are missing at that time, `damaged` if they may be in a damaged
  * file, and `usage` if the clock was set back across that time.
  */
-export async function findBackupIndexAt(backup: Backup, timeMs: number): Promise<number> {
+export async function findBackupIndexAt(backup: BackupListing, timeMs: number): Promise<number> {
   let firstDamageError: RaftError | undefined;
   for (let remainingBackup = backup; ; ) {
     const search = new TimeSearch(timeMs);
-    const failure = await searchChains(
+    const failure = await feedTimestamps(
       search,
       listRestoreChains(remainingBackup),
       getLastBackupIndex(backup),
@@ -114,22 +118,22 @@ export async function findBackupIndexAt(backup: Backup, timeMs: number): Promise
 }
 
 /** Feeds the entry timestamps of all chains to `search`. Stops at the first damaged file and returns it. */
-async function searchChains(
+async function feedTimestamps(
   search: TimeSearch,
   chains: readonly RestoreChain[],
   lastIndex: number,
 ): Promise<{ file: object; error: RaftError } | undefined> {
-  for (const { snapshot, files, last } of chains) {
-    const info = await readBackupSnapshotInfo(snapshot).catch(catchDamage);
+  for (const { snapshot, entriesFiles, last } of chains) {
+    const info = await readBackupSnapshotInfo(snapshot).catch(returnIfDamaged);
     if (info instanceof RaftError) return { file: snapshot, error: info };
     search.resumeAfterSnapshot(info.timeMs ?? 0);
     let observedThroughIndex = snapshot.index;
-    for (const file of files) {
-      const times = await readEntryTimes(file, search).catch(catchDamage);
+    for (const file of entriesFiles) {
+      const times = await readEntryTimes(file, search).catch(returnIfDamaged);
       if (times instanceof RaftError) return { file, error: times };
-      for (const [index, entryMs] of times) {
+      for (const [index, entryTimeMs] of times) {
         if (index <= observedThroughIndex) continue;
-        search.observe(BigInt(index), entryMs);
+        search.observe(BigInt(index), entryTimeMs);
         observedThroughIndex = index;
       }
     }
@@ -142,7 +146,8 @@ type EntryTime = readonly [index: number, timeMs: number];
 
 /**
  * Returns the timestamps in `file` that the search needs: at least those where the log crosses the target time. Reads
- * only the header if its time range shows that the file has no crossing.
+ * only the header if its time range shows that the file has no crossing. `timesMs` is that range, as [earliest,
+ * latest].
  */
 async function readEntryTimes(
   file: EntriesFile,
@@ -152,19 +157,19 @@ async function readEntryTimes(
   if (timesMs === null || (isPastTarget && timesMs[0] > timeMs)) return [];
   if (timesMs[1] <= timeMs) return [[file.last, timesMs[1]]];
   return (await readEntriesFile(file)).entries.flatMap((entry): EntryTime[] => {
-    const entryMs = getEntryTime(entry);
-    return entryMs === undefined ? [] : [[entry.index, entryMs]];
+    const entryTimeMs = getEntryTimeMs(entry);
+    return entryTimeMs === undefined ? [] : [[entry.index, entryTimeMs]];
   });
 }
 
-function withVerifyAdvice({ dir }: Backup, { message }: RaftError): RaftError {
+function withVerifyAdvice({ dir }: BackupListing, { message }: RaftError): RaftError {
   return new RaftError('damaged', message, {
     suggestions: [`raft backup verify ${quoteShellArg(dir)}   # shows what can be restored`],
   });
 }
 
-function createNotInBackupError({ dir }: Backup, when: string): RaftError {
-  return new RaftError('compacted', `${dir} does not have the state ${when}.`, {
+function createNotInBackupError({ dir }: BackupListing, pointDescription: string): RaftError {
+  return new RaftError('compacted', `${dir} does not have the state ${pointDescription}.`, {
     suggestions: [`raft backup list ${quoteShellArg(dir)}   # shows what can be restored`],
   });
 }

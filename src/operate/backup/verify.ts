@@ -1,7 +1,7 @@
 import type { RaftError } from '../../lib/errors.ts';
 import { type BackupContents, type RestorePoint, toRestorePoint } from './contents.ts';
 import {
-  type Backup,
+  type BackupListing,
   type BackupSnapshotFile,
   type EntriesFile,
   getBackupSnapshotPath,
@@ -9,10 +9,10 @@ import {
   listBackup,
 } from './directory.ts';
 import {
-  catchDamagedOrMissing,
   createDamagedFileError,
   readBackupSnapshot,
   readEntriesFile,
+  returnIfDamagedOrMissing,
 } from './files.ts';
 import { sumFileSizes } from './maintenance.ts';
 import { BackupReplay } from './replay.ts';
@@ -36,14 +36,14 @@ type ProgressCallback = (doneBytes: number, totalBytes: number) => void;
  * needed one of them.
  */
 export function verifyBackup(
-  backup: Backup,
+  backup: BackupListing,
   onProgress: ProgressCallback = () => {},
 ): Promise<BackupVerifyResult> {
   return new BackupVerifier(backup).run(onProgress);
 }
 
 class BackupVerifier {
-  readonly #backup: Backup;
+  readonly #backup: BackupListing;
   /** Snapshots that the replay has not reached yet. */
   readonly #pendingSnapshots: BackupSnapshotFile[];
   readonly #unusableFiles = new Set<object>();
@@ -52,10 +52,10 @@ class BackupVerifier {
   /** The replay in progress. Undefined after a state mismatch, until the next snapshot. */
   #replay: BackupReplay | undefined;
   #clusterId: string | null = null;
-  #hashesMatched = 0;
+  #matchedHashCount = 0;
   #missingFileError: RaftError | undefined;
 
-  constructor(backup: Backup) {
+  constructor(backup: BackupListing) {
     this.#backup = backup;
     this.#pendingSnapshots = [...backup.snapshots];
   }
@@ -71,7 +71,7 @@ class BackupVerifier {
     }
     for (const file of this.#pendingSnapshots.splice(0))
       await this.#runCheck(file, () => this.#checkSnapshot(file));
-    this.#extendRange();
+    this.#extendLastRange();
     const lastIndex = getLastBackupIndex(this.#backup);
     if (this.#missingFileError !== undefined && this.#ranges.at(-1)?.to.index !== lastIndex)
       throw this.#missingFileError;
@@ -89,32 +89,33 @@ class BackupVerifier {
       bytes: await sumFileSizes(files),
       ok: problems.length === 0,
       problems,
-      hashes: this.#hashesMatched,
+      hashes: this.#matchedHashCount,
     };
   }
 
+  /** Runs `check`. If `file` turns out to be damaged or missing, records that and marks the file as unusable. */
   async #runCheck(file: object, check: () => Promise<void>): Promise<void> {
     try {
       await check();
     } catch (error) {
       this.#unusableFiles.add(file);
-      const fileError = catchDamagedOrMissing(error);
+      const fileError = returnIfDamagedOrMissing(error);
       if (fileError.code === 'no-such-file') this.#missingFileError = fileError;
       else this.#problems.push(fileError.message);
     }
   }
 
   async #checkEntries(file: EntriesFile): Promise<void> {
-    const content = await readEntriesFile(file);
+    const batch = await readEntriesFile(file);
     const applyThrough = (index: number): void => {
       const replay = this.#replay;
       // Skip if there is no replay, it has already reached `index`, or entries are missing before this file.
       if (replay === undefined || replay.info.index >= index || replay.info.index + 1 < file.first) return;
       this.#replay = undefined;
       // `#replay` stays unset if `apply` throws on a state mismatch.
-      if (replay.apply(file, content, index)) this.#hashesMatched++;
+      if (replay.apply(file, batch, index)) this.#matchedHashCount++;
       this.#replay = replay;
-      if (replay.isConfirmed) this.#extendRange();
+      if (replay.isHashVerified) this.#extendLastRange();
     };
     for (const snapshot of this.#pendingSnapshots.filter(({ index }) => index <= file.last)) {
       applyThrough(snapshot.index);
@@ -125,30 +126,31 @@ class BackupVerifier {
   }
 
   async #checkSnapshot(file: BackupSnapshotFile): Promise<void> {
-    const fromSnapshot = new BackupReplay(await readBackupSnapshot(file));
-    const { clusterId, index, timeMs } = fromSnapshot.info;
+    const snapshotState = new BackupReplay(await readBackupSnapshot(file));
+    const { clusterId, index, timeMs } = snapshotState.info;
     this.#clusterId ??= clusterId;
     if (clusterId !== this.#clusterId)
       throw createDamagedFileError(file, `belongs to another cluster, ${clusterId}`);
-    const fromEntries = this.#replay?.info.index === index ? this.#replay : undefined;
-    if (fromEntries?.hash !== undefined) {
-      if (fromSnapshot.hash !== fromEntries.hash) {
-        if (!fromEntries.isConfirmed) this.#replay = undefined;
+    const replayedState = this.#replay?.info.index === index ? this.#replay : undefined;
+    if (replayedState?.stateHash !== undefined) {
+      if (snapshotState.stateHash !== replayedState.stateHash) {
+        // Unless a node's hash has confirmed the replayed state, it may be the wrong one of the two.
+        if (!replayedState.isHashVerified) this.#replay = undefined;
         throw createDamagedFileError(file, 'has another state than the entries before it lead to');
       }
-      this.#hashesMatched++;
+      this.#matchedHashCount++;
     }
-    this.#extendRange();
+    this.#extendLastRange();
     const restorePoint = toRestorePoint(index, timeMs);
     if (this.#ranges.at(-1)?.to.index !== index) this.#ranges.push({ from: restorePoint, to: restorePoint });
-    this.#replay = fromSnapshot;
+    this.#replay = snapshotState;
   }
 
   /**
-   * Extends the last restorable range to the replay's position. Called only once a hash comparison has passed, or if
-   * none follows.
+   * Extends the last restorable range to the replay's position. Call it only after the state has matched a hash, or
+   * if no further hash can check it.
    */
-  #extendRange(): void {
+  #extendLastRange(): void {
     const [range, info] = [this.#ranges.at(-1), this.#replay?.info];
     if (range !== undefined && info !== undefined && info.index > range.to.index)
       range.to = toRestorePoint(info.index, info.timeMs);
@@ -166,7 +168,7 @@ function describeMissingFiles({
   entriesFiles,
   startMarkers,
   gaps,
-}: Backup): readonly string[] {
+}: BackupListing): readonly string[] {
   const startIndex = (startMarkers.at(-1) ?? snapshots[0])?.index ?? 0;
   const problems = [startIndex, ...gaps.map(({ last }) => last)]
     .filter(

@@ -12,7 +12,7 @@ import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
 import { buildRestoreChain, getGapMarkerPath, getLastBackupIndex, listBackup } from './directory.ts';
 import type { BackupReporter } from './events.ts';
 import {
-  catchDamagedOrMissing,
+  returnIfDamagedOrMissing,
   writeAnchor,
   writeBackupSnapshot,
   writeEntriesFile,
@@ -59,11 +59,11 @@ export class BackupWriter {
   }
 
   /** The last saved index, or 0 if there is none. */
-  get index(): number {
+  get lastSavedIndex(): number {
     return this.#resumePoint?.index ?? 0;
   }
 
-  requireDirectory(): void {
+  throwIfDirectoryGone(): void {
     if (this.#markerPath === undefined || existsSync(this.#markerPath)) return;
     throw new RaftError(
       'no-such-file',
@@ -74,31 +74,34 @@ export class BackupWriter {
     );
   }
 
-  /** Reloads the resume point if the directory is ahead of it: another process may have continued the backup. */
-  async #loadResumePoint(): Promise<void> {
-    this.requireDirectory();
+  /**
+   * Reloads the resume point if the directory is ahead of it: another process may have continued the backup. Throws
+   * `configuration` if the backup has another cluster id.
+   */
+  async #reloadAndCheckResumePoint(): Promise<void> {
+    this.throwIfDirectoryGone();
     const backup = await listBackup(this.#dir);
-    if (getLastBackupIndex(backup) <= this.index) return;
+    if (getLastBackupIndex(backup) <= this.lastSavedIndex) return;
     const resumePoint = await readResumePoint(backup, getLastBackupIndex(backup));
     const { clusterId } = this.#source;
     if (resumePoint.clusterId !== clusterId)
       throw createOtherClusterBackupError(this.#dir, `its id is ${resumePoint.clusterId}, not ${clusterId}`);
-    if (resumePoint.index > this.index) this.#resumePoint = resumePoint;
+    if (resumePoint.index > this.lastSavedIndex) this.#resumePoint = resumePoint;
   }
 
   /** Checks that the cluster is the one being backed up and has the same history, and records its nodes. */
   async checkCluster(): Promise<void> {
-    await this.#loadResumePoint();
+    await this.#reloadAndCheckResumePoint();
     const resumePoint = this.#resumePoint;
     const view = await this.#source.refreshMembers();
     if (resumePoint !== undefined && isClusterBehind(view, resumePoint))
       throw createDivergedHistoryError(
         `it does not have entry ${resumePoint.index} of term ${resumePoint.term}`,
       );
-    const historyMatch = resumePoint && (await this.#hasSameHistory(resumePoint).catch(catchOutage));
-    this.requireDirectory();
-    // Check the nodes before throwing an outage, because a recreated cluster without a leader also looks like one. A
-    // matching history has already identified the cluster, so it may then have only unknown nodes.
+    const historyMatch = resumePoint && (await this.#canProveSameHistory(resumePoint).catch(returnIfOutage));
+    this.throwIfDirectoryGone();
+    // Check the nodes before throwing an outage error, because a recreated cluster without a leader also looks like
+    // an outage. If the history matches, the cluster is identified, and all its nodes may be new.
     this.#markerPath = await verifyAndRecordNodes(this.#dir, view, { isProven: historyMatch === true });
     if (historyMatch instanceof RaftError) throw historyMatch;
   }
@@ -107,7 +110,7 @@ export class BackupWriter {
    * Whether the cluster's log proves that it has the backup's history. False if that cannot be proven. Throws
    * `configuration` if the histories differ.
    */
-  async #hasSameHistory({ index, tail, snapshot }: ResumePoint): Promise<boolean> {
+  async #canProveSameHistory({ index, tail, snapshot }: ResumePoint): Promise<boolean> {
     if (tail.length > 0) return (await this.#source.readAfter(tail)) !== undefined;
     if (snapshot !== undefined && !canTailPrecedeSnapshot(await this.#source.readTail(index), snapshot))
       throw createDivergedHistoryError(`its entry ${index} differs`);
@@ -118,44 +121,45 @@ export class BackupWriter {
    * Saves the next page of entries, or a snapshot if no page provably continues the backup. Returns `current` if the
    * backup has caught up, or `more` if the caller should call again at once. Must not be called concurrently.
    */
-  async advance(): Promise<'more' | 'current'> {
-    this.requireDirectory();
-    const after = this.#resumePoint;
-    if (after !== undefined && (await this.#isStillIdle(after))) return 'current';
-    const page = after && (await this.#source.readAfter(after.tail));
-    if (after === undefined || page === undefined) return await this.#continueWithSnapshot(after);
+  async saveNextPage(): Promise<'more' | 'current'> {
+    this.throwIfDirectoryGone();
+    const resumePoint = this.#resumePoint;
+    if (resumePoint !== undefined && (await this.#isStillIdle(resumePoint))) return 'current';
+    const page = resumePoint && (await this.#source.readAfter(resumePoint.tail));
+    if (resumePoint === undefined || page === undefined) return await this.#continueWithSnapshot(resumePoint);
     if (page.entries.length === 0) {
-      this.#idleResumePoint = after;
+      this.#idleResumePoint = resumePoint;
       return 'current';
     }
-    this.requireDirectory();
-    await writeEntriesFile(this.#dir, { ...page, after });
-    this.#resumePoint = advanceResumePoint(after, page.entries);
-    return countBytes(after.tail) + page.frames.length >= LOG_PAGE_BYTES_MAX ? 'more' : 'current';
+    this.throwIfDirectoryGone();
+    await writeEntriesFile(this.#dir, { ...page, after: resumePoint });
+    this.#resumePoint = advanceResumePoint(resumePoint, page.entries);
+    return sumCommandBytes(resumePoint.tail) + page.frames.length >= LOG_PAGE_BYTES_MAX ? 'more' : 'current';
   }
 
   /**
-   * Whether an idle cluster still has no new entries. This shortcut applies only if comparing histories is expensive:
-   * the tail is large, or there is none and a snapshot would be needed.
+   * Whether a cluster that was idle at the last poll still has no new entries. Always false if comparing histories is
+   * cheap. It is expensive if the tail is large, or if there is none and a snapshot would be needed.
    */
   async #isStillIdle(resumePoint: ResumePoint): Promise<boolean> {
     const isComparisonCheap =
-      resumePoint.tail.length > 0 && countBytes(resumePoint.tail) <= POLLED_TAIL_BYTES_MAX;
+      resumePoint.tail.length > 0 && sumCommandBytes(resumePoint.tail) <= POLLED_TAIL_BYTES_MAX;
     if (resumePoint !== this.#idleResumePoint || isComparisonCheap) return false;
     try {
-      return (await this.#source.read(resumePoint.index + 1)).entries.length === 0;
+      return (await this.#source.readPage(resumePoint.index + 1)).entries.length === 0;
     } catch (error) {
       if (toRaftError(error).code === 'compacted') return false;
       throw error;
     }
   }
 
-  async #continueWithSnapshot(after: ResumePoint | undefined): Promise<'more' | 'current'> {
+  /** Starts or continues the backup with a new snapshot, and records the skipped entries as a gap. */
+  async #continueWithSnapshot(resumePoint: ResumePoint | undefined): Promise<'more' | 'current'> {
     const { snapshot, tail } = await this.#downloadSnapshot(async (info) => {
       await this.checkCluster();
-      if (after !== undefined && !canSnapshotFollow(info, after))
+      if (resumePoint !== undefined && !canSnapshotFollow(info, resumePoint))
         throw createDivergedHistoryError(
-          `its state after index ${info.index} cannot follow entry ${after.index}`,
+          `its state after index ${info.index} cannot follow entry ${resumePoint.index}`,
         );
     });
     const { clusterId, index, term } = snapshot;
@@ -180,8 +184,8 @@ export class BackupWriter {
   }
 
   /**
-   * Saves a snapshot, concurrently with `advance`. The snapshot is accepted only after `catchUp` has saved the
-   * entries that lead up to it.
+   * Saves a snapshot. May run concurrently with `saveNextPage`. The snapshot is accepted only after `catchUp` has
+   * saved the entries that lead up to it.
    */
   async addSnapshot(catchUp: (index: number) => Promise<void>): Promise<void> {
     const { snapshot, tail } = await this.#downloadSnapshot(async ({ index }) => {
@@ -192,17 +196,17 @@ export class BackupWriter {
   }
 
   /**
-   * Downloads and saves a snapshot. `verifyHistory` must prove that the cluster has the backup's history. The
-   * cluster's tail then proves the same for the snapshot.
+   * Downloads and saves a snapshot. `verifyHistory` must throw unless the cluster has the backup's history. The
+   * snapshot is then checked against the cluster's log at its index.
    */
   async #downloadSnapshot(
     verifyHistory: (info: SnapshotInfo) => Promise<void>,
   ): Promise<{ snapshot: SnapshotInfo; tail: readonly Entry[] }> {
-    this.requireDirectory();
+    this.throwIfDirectoryGone();
     let tail: readonly Entry[] = [];
     const snapshot = await writeBackupSnapshot(this.#dir, this.#source.downloadSnapshot(), async (info) => {
       // Retry, so that a short outage does not waste a long download.
-      tail = await retryOutages(async () => {
+      tail = await retryOnOutage(async () => {
         await verifyHistory(info);
         return await this.#source.readTail(info.index);
       });
@@ -222,42 +226,44 @@ export class BackupWriter {
       const backup = await listBackup(this.#dir);
       const newestSnapshot = backup.snapshots.at(-1);
       const restorableThroughIndex = newestSnapshot && buildRestoreChain(newestSnapshot, backup).last;
-      if (restorableThroughIndex === undefined || restorableThroughIndex >= this.index) return;
-      const after = await readResumePoint(backup, restorableThroughIndex).catch(catchDamagedOrMissing);
-      if (after instanceof RaftError) return;
-      const page = await this.#source.readAfter(after.tail);
+      if (restorableThroughIndex === undefined || restorableThroughIndex >= this.lastSavedIndex) return;
+      const resumePoint = await readResumePoint(backup, restorableThroughIndex).catch(
+        returnIfDamagedOrMissing,
+      );
+      if (resumePoint instanceof RaftError) return;
+      const page = await this.#source.readAfter(resumePoint.tail);
       if (page === undefined || page.entries.length === 0) return;
       // Check the cluster again, because the page must also match the files after it.
       await this.checkCluster();
-      await writeEntriesFile(this.#dir, { ...page, after });
+      await writeEntriesFile(this.#dir, { ...page, after: resumePoint });
     }
   }
 }
 
 /**
- * Whether a fresh snapshot can continue the backup. It contains every acknowledged write, so within one history it is
- * never behind the resume point.
+ * Whether a fresh snapshot can continue the backup. Such a snapshot contains every acknowledged write, so within one
+ * history it is never behind the resume point.
  */
 function canSnapshotFollow(info: SnapshotInfo, { index, term, snapshot }: ResumePoint): boolean {
   if (info.index !== index) return info.index > index && info.term >= term;
   return info.term === term && (snapshot === undefined || snapshot.timeMs === info.timeMs);
 }
 
-async function retryOutages<T>(action: () => Promise<T>): Promise<T> {
+async function retryOnOutage<T>(action: () => Promise<T>): Promise<T> {
   for (let attempts = 1; attempts < OUTAGE_ATTEMPTS_MAX; attempts++) {
-    const result = await action().catch(catchOutage);
+    const result = await action().catch(returnIfOutage);
     if (!(result instanceof RaftError)) return result;
     await delay(OUTAGE_RETRY_MS);
   }
   return await action();
 }
 
-function countBytes(entries: readonly Entry[]): number {
+function sumCommandBytes(entries: readonly Entry[]): number {
   return sum(entries.map(({ command }) => command.length));
 }
 
 /** A `catch` handler that returns an outage error and rethrows all others. */
-export function catchOutage(error: unknown): RaftError {
+export function returnIfOutage(error: unknown): RaftError {
   if (isOutage(error)) return error;
   throw error;
 }

@@ -8,13 +8,13 @@ export interface Availability {
   readonly voterCount: number;
   readonly quorum: number;
   /** Voters that follow the leader. */
-  readonly serving: readonly EtcdMember[];
+  readonly servingVoters: readonly EtcdMember[];
   /** How many serving voters can fail without stopping writes. */
   readonly toleratedFailures: number;
   /** Followers that do not hear from each other, which limits who can be elected if the leader fails. */
   readonly disconnectedFollowers: readonly EtcdMember[];
   /** Voters that certainly take no part in writes: they are down, or running without following the leader. */
-  readonly notServing: readonly EtcdMember[];
+  readonly notServingVoters: readonly EtcdMember[];
 }
 
 export function computeAvailability(observation: EtcdObservation): Availability {
@@ -25,17 +25,17 @@ export function computeAvailability(observation: EtcdObservation): Availability 
   const disconnectedFollowers = serving.filter(
     (member) => member.isMissingPeerTraffic && member !== observation.leader,
   );
-  // Followers that are disconnected from each other cannot vote for each other, so only one of them counts. A single
-  // such follower does not count at all.
+  // Followers that are disconnected from each other cannot vote for each other, so exclude all but one of them. If
+  // there is only one such follower, exclude it.
   const excludedCount =
     disconnectedFollowers.length === 0 ? 0 : Math.max(1, disconnectedFollowers.length - 1);
   return {
     voterCount,
     quorum,
-    serving,
+    servingVoters: serving,
     toleratedFailures: Math.max(0, serving.length - excludedCount - quorum),
     disconnectedFollowers: disconnectedFollowers,
-    notServing: votingMembers.filter((member) => isKnownNotServing(member, observation)),
+    notServingVoters: votingMembers.filter((member) => isKnownNotServing(member, observation)),
   };
 }
 
@@ -43,8 +43,8 @@ export function computeAvailability(observation: EtcdObservation): Availability 
 export function classifyEtcdWrites(observation: EtcdObservation): ClusterOverview['writes'] {
   // etcd rejects most writes while an alarm is active.
   if (observation.alarms.length > 0 || observation.members.some(isAtQuota)) return 'refused';
-  const { voterCount, quorum, serving, notServing } = computeAvailability(observation);
-  if (serving.length >= quorum) return 'accepted';
+  const { voterCount, quorum, servingVoters, notServingVoters } = computeAvailability(observation);
+  if (servingVoters.length >= quorum) return 'accepted';
   const { members } = observation;
   // No member was identified, and the given addresses may be only a minority.
   if (members.every(({ id }) => id === null)) return 'unknown';
@@ -52,12 +52,12 @@ export function classifyEtcdWrites(observation: EtcdObservation): ClusterOvervie
   const refusesConnections = ({ probeFailure, clientUrls }: EtcdMember) =>
     probeFailure?.type === 'refused' && clientUrls.length > 0;
   if (members.length > 0 && members.every(refusesConnections)) return 'refused';
-  return notServing.length > voterCount - quorum ? 'refused' : 'unknown';
+  return notServingVoters.length > voterCount - quorum ? 'refused' : 'unknown';
 }
 
 /**
- * Whether a member is down. A refused client connection is not enough: its peers must have lost it too. A member that
- * accepts connections but does not respond is paused or hung, which its peers do not notice.
+ * Whether a member is down: it has never started, it does not respond, or it refuses connections and its peers have
+ * lost it too. No response counts by itself, because peers do not notice a paused or hung process.
  */
 export function isDown({ probeFailure, isConnected, hasStarted }: EtcdMember): boolean {
   if (!hasStarted || probeFailure?.type === 'silent') return true;
@@ -65,13 +65,14 @@ export function isDown({ probeFailure, isConnected, hasStarted }: EtcdMember): b
 }
 
 /** Whether a member is connected to its peers although this host gets no response from it. */
-export function isOutOfReach({ probeFailure, isConnected }: EtcdMember): boolean {
+export function isUpButUnreachable({ probeFailure, isConnected }: EtcdMember): boolean {
   return probeFailure !== undefined && probeFailure.type !== 'silent' && isConnected === true;
 }
 
+/** Whether a member takes part in writes: there is a working leader, and the member is that leader or follows it. */
 function isServing(member: EtcdMember, { leader, hasLeader }: EtcdObservation): boolean {
   if (!hasLeader || (leader !== null && isDown(leader))) return false;
-  if (!isMemberRunning(member)) return isOutOfReach(member);
+  if (!isMemberRunning(member)) return isUpButUnreachable(member);
   const { facts } = member;
   // The peers receive nothing from this follower, so its acknowledgements do not reach the leader.
   if (member !== leader && member.isHeard === false) return false;

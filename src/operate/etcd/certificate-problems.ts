@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { isCertificateProblem } from '../../net/http/tls-problem.ts';
 import type { ProbeFailure } from '../health/observation.ts';
-import type { MemberTls } from './member-client.ts';
+import type { MemberTlsOptions } from './member-client.ts';
 
 const CLIENT_AUTH_OID = '1.3.6.1.5.5.7.3.2';
 
@@ -9,7 +9,7 @@ const CLIENT_AUTH_OID = '1.3.6.1.5.5.7.3.2';
  * Returns what is wrong with this client's certificate as a clause, or undefined if no defect is visible. etcd does
  * not report why it rejects one.
  */
-export function diagnoseClientCertificate({ cert, ca }: MemberTls): string | undefined {
+export function diagnoseClientCertificate({ cert, ca }: MemberTlsOptions): string | undefined {
   if (typeof cert !== 'string') return undefined;
   const certificate = new X509Certificate(cert);
   const expiresAtMs = Date.parse(certificate.validTo);

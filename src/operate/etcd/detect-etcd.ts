@@ -6,65 +6,66 @@ import { decodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
-import { MemberClient, type MemberTls } from './member-client.ts';
+import { MemberClient, type MemberTlsOptions } from './member-client.ts';
 import { parsePrometheusText } from './metrics.ts';
 import { ETCD_REQUESTS } from './requests.ts';
 
-const TIMEOUT_MS = 1_000;
+const PROBE_TIMEOUT_MS = 1_000;
 
 /** etcd's registered port. If nothing responds, it is the only hint that the program is etcd. */
 const ETCD_PORT = '2379';
 
 /** What Consul, Nomad or Vault reports about itself without a token, and the commands of its CLI that show more. */
 interface HashicorpStatus {
-  readonly sentence: string;
+  readonly description: string;
   readonly commands: readonly string[];
 }
 
 /**
- * Returns the addresses to use if etcd responds at one of them, otherwise undefined. The first conclusive response
- * decides, because all members run the same program.
+ * Returns the URLs to use if etcd responds at one of them, or if nothing responds and all use etcd's port. Otherwise
+ * returns undefined. The first conclusive response decides, because all members run the same program.
  *
  * Throws `not-permitted` if the server requires a client certificate and none was given, `unreachable` if it speaks
  * only gRPC, and `unsupported`, with their state, if only Consul, Nomad or Vault respond.
  */
 export async function detectEtcd(
   urls: readonly string[],
-  tls: MemberTls,
+  tls: MemberTlsOptions,
 ): Promise<readonly string[] | undefined> {
   // Skip certificate verification: the program's name is not a secret, and the CA may not be known yet.
-  const client = new MemberClient({ ...tls, rejectUnauthorized: false });
+  const unverifiedClient = new MemberClient({ ...tls, rejectUnauthorized: false });
   let hasResponse = false;
   let grpcUrl: string | undefined;
   const verifyingClient = new MemberClient(tls);
   const hashicorpStatuses = new Map<string, HashicorpStatus>();
   const probes = urls.map(async (url) => {
-    const firstProbe = await probeVersion(client, url);
+    const firstResult = await probeVersion(unverifiedClient, url);
     // etcd closes a plain HTTP connection to a TLS port without a response, whereas our own nodes respond.
-    const needsHttps = firstProbe === 'closed' && url.startsWith('http:');
-    const probe = needsHttps ? await probeVersion(client, toHttpsUrl(url)) : firstProbe;
+    const needsHttps = firstResult === 'closed' && url.startsWith('http:');
+    const probeResult = needsHttps ? await probeVersion(unverifiedClient, toHttpsUrl(url)) : firstResult;
     // With TLS 1.3, a server rejects a client without a certificate only after the connection is established.
-    if (probe === 'closed' && tls.cert === undefined) return 'certificate' as const;
-    hasResponse ||= probe !== undefined;
-    if (probe === 'grpc') grpcUrl = url;
-    if (probe === 'other') {
+    // `certificate` means that one is required.
+    if (probeResult === 'closed' && tls.cert === undefined) return 'certificate' as const;
+    hasResponse ||= probeResult !== undefined;
+    if (probeResult === 'grpc') grpcUrl = url;
+    if (probeResult === 'other') {
       const probeUrl = needsHttps ? toHttpsUrl(url) : url;
       const createGetter = (sender: MemberClient) => (path: string) =>
-        sender.send(probeUrl, { ...ETCD_REQUESTS.version, path }, { timeoutMs: TIMEOUT_MS });
+        sender.send(probeUrl, { ...ETCD_REQUESTS.version, path }, { timeoutMs: PROBE_TIMEOUT_MS });
       const status = await probeHashicorpServer(
         probeUrl,
-        createGetter(client),
+        createGetter(unverifiedClient),
         createGetter(verifyingClient),
       );
       if (status !== undefined) hashicorpStatuses.set(url, status);
     }
     // Reject an inconclusive probe, so that `Promise.any` waits for another address.
-    if (typeof probe !== 'boolean') throw new Error('no answer');
+    if (typeof probeResult !== 'boolean') throw new Error('no answer');
     // `node` means one of our own nodes; a list of URLs means etcd.
-    return !probe ? ('node' as const) : needsHttps ? urls.map(toHttpsUrl) : urls;
+    return !probeResult ? ('node' as const) : needsHttps ? urls.map(toHttpsUrl) : urls;
   });
   const detected = await Promise.any(probes).catch(() => undefined);
-  client.close();
+  unverifiedClient.close();
   verifyingClient.close();
   if (detected === 'node') return undefined;
   if (detected === undefined && hashicorpStatuses.size > 0)
@@ -93,12 +94,12 @@ function createUnsupportedProgramError(
   urls: readonly string[],
   hashicorpStatuses: ReadonlyMap<string, HashicorpStatus>,
 ): RaftError {
-  const sentences = urls.map(
-    (url) => hashicorpStatuses.get(url)?.sentence ?? `The state of ${url} is unknown.`,
+  const descriptions = urls.map(
+    (url) => hashicorpStatuses.get(url)?.description ?? `The state of ${url} is unknown.`,
   );
   return new RaftError(
     'unsupported',
-    `${sentences.join(' ')} raft does not diagnose this program while it runs.`,
+    `${descriptions.join(' ')} raft does not diagnose this program while it runs.`,
     {
       suggestions: urls.flatMap((url) => hashicorpStatuses.get(url)?.commands ?? []),
     },
@@ -106,20 +107,24 @@ function createUnsupportedProgramError(
 }
 
 /**
- * Requests `/version`. Returns true for etcd, false for any other JSON response (as from our own nodes), `other` for
- * a program that does not respond with JSON, `grpc` for one that speaks only HTTP/2, `closed` if the server closed
- * the connection after the request, and undefined if nothing responds.
+ * Requests `/version` to identify the program. Returns:
+ * - true for etcd
+ * - false for any other JSON response, as from our own nodes
+ * - `other` for a program that does not respond with JSON
+ * - `grpc` for one that speaks only HTTP/2
+ * - `closed` if the server closed the connection after the request
+ * - undefined if nothing responds
  */
 async function probeVersion(
   client: MemberClient,
   url: string,
 ): Promise<boolean | 'closed' | 'grpc' | 'other' | undefined> {
-  const exchange = await client.send(url, ETCD_REQUESTS.version, { timeoutMs: TIMEOUT_MS });
+  const exchange = await client.send(url, ETCD_REQUESTS.version, { timeoutMs: PROBE_TIMEOUT_MS });
   if (exchange.type === 'answered') {
     const json = tryParseJsonBytes(exchange.body);
     if (json !== undefined) return getField(json, 'etcdserver') !== undefined;
     // An address from `--listen-metrics-urls` does not serve `/version`.
-    const metrics = await client.send(url, ETCD_REQUESTS.metrics, { timeoutMs: TIMEOUT_MS });
+    const metrics = await client.send(url, ETCD_REQUESTS.metrics, { timeoutMs: PROBE_TIMEOUT_MS });
     if (metrics.type === 'failed') return undefined;
     return parsePrometheusText(decodeUtf8(metrics.body)) === undefined ? 'other' : true;
   }
@@ -144,7 +149,7 @@ async function probeHashicorpServer(
   if (program === undefined || program === 'etcd') return undefined;
   const address = quoteShellArg(url);
   const buildStatus = (state: string, ...commands: string[]) => ({
-    sentence: `${program} at ${url} ${state}.`,
+    description: `${program} at ${url} ${state}.`,
     commands,
   });
   const statusExchange = await getVerified(program === 'Vault' ? '/v1/sys/seal-status' : '/v1/status/leader');

@@ -49,8 +49,8 @@ const findExpiringEtcdCertificates: EtcdRule = ({ atMs, members }) =>
     const { validity } = member.pollResult;
     if (validity === undefined || !shouldWarnOfExpiry(validity, atMs)) return [];
     const days = Math.floor((validity.endsMs - atMs) / DAY_MS);
-    const when = days < 1 ? 'today' : `in ${pluralize(days, 'day')}`;
-    const message = `The certificate of ${member.name} expires ${when}.`;
+    const expiryPhrase = days < 1 ? 'today' : `in ${pluralize(days, 'day')}`;
+    const message = `The certificate of ${member.name} expires ${expiryPhrase}.`;
     const text = `Renew it, and put the new one in the place of the old: etcd reads it again for each connection.`;
     return [{ code: 'certificate-expires', nodes: [member], message, suggestions: [{ text }] }];
   });
@@ -59,7 +59,7 @@ const findExpiringEtcdCertificates: EtcdRule = ({ atMs, members }) =>
  * Reports members that are known only from peer metrics: the member list is unavailable, and the user did not give
  * their addresses.
  */
-const findUnseenMembers: EtcdRule = ({ unknownPeerCount, members }) => {
+const findMembersWithoutAddress: EtcdRule = ({ unknownPeerCount, members }) => {
   if (unknownPeerCount === 0) return [];
   const message = `The cluster has ${pluralize(unknownPeerCount, 'more member')}, whose ${unknownPeerCount === 1 ? 'address is' : 'addresses are'} not known: ${formatNodeNames(members.filter(isMemberRunning))} does not give the list.`;
   const text = 'Give the addresses of all members with --endpoints or --server.';
@@ -88,7 +88,7 @@ const RULES: readonly EtcdRule[] = [
   ({ members }) => findClockSkew({ nodes: members }),
   findExpiringEtcdCertificates,
   findFragmentedDatabases,
-  findUnseenMembers,
+  findMembersWithoutAddress,
   findRemovedMembers,
   findUnlistedAddresses,
 ];
@@ -101,7 +101,7 @@ export function diagnoseEtcd(
   etcdctl: EtcdRuleContext['etcdctl'],
 ): readonly Problem[] {
   const applyRule = (rule: EtcdRule, explained: ReadonlySet<EtcdMember>) =>
-    rule(observation, { explained, etcdctl });
+    rule(observation, { explainedMembers: explained, etcdctl });
   // `isLocal` is false because `raft cluster` cannot start or stop etcd members.
   return runRules(RULES, observation.members, applyRule, { isLocal: false });
 }

@@ -9,7 +9,7 @@ import { diagnoseClientCertificate, suggestServerCertificateFix } from './certif
 import { addRootUser, type EtcdctlOptions, formatEtcdctlCommand } from './etcdctl.ts';
 import { collectEtcdEvents } from './events.ts';
 import { EtcdLogin } from './login.ts';
-import { MemberClient, type MemberTls } from './member-client.ts';
+import { MemberClient, type MemberTlsOptions } from './member-client.ts';
 import {
   buildEtcdObservation,
   type EtcdObservation,
@@ -41,7 +41,7 @@ const LOGIN_NEEDS_LEADER_REASON = 'it cannot log in anybody without a leader';
 
 export interface EtcdTarget {
   readonly urls: readonly string[];
-  readonly tls?: MemberTls;
+  readonly tls?: MemberTlsOptions;
   /** The etcd user to log in as. Each login appends an entry to the cluster's log. */
   readonly credentials?: { readonly name: string; readonly password: string } | undefined;
   readonly etcdctl: EtcdctlOptions;
@@ -57,6 +57,7 @@ export class EtcdWatcher {
   /** Incremented whenever the members' data may have changed, so that their data hashes are fetched again. */
   #hashGeneration = 0;
   #lastObservation: EtcdObservation | undefined;
+  /** When this watcher last saw the leader change. Undefined if it has seen no change. */
   #leaderSinceMs: number | undefined;
 
   constructor(target: EtcdTarget) {
@@ -67,7 +68,7 @@ export class EtcdWatcher {
   }
 
   async poll(waitMs: number): Promise<ClusterOverview> {
-    if (this.#lastObservation === undefined) await this.#collectBaseline(waitMs);
+    if (this.#lastObservation === undefined) await this.#runFirstPoll(waitMs);
     else {
       await this.#pollAll(waitMs, METRICS_INTERVAL_MS);
       // Poll the responsive members again for evidence: which are still connected to the failed member, and whether
@@ -78,7 +79,7 @@ export class EtcdWatcher {
         await this.#pollResponsive(0);
       }
     }
-    const observation = this.#observe();
+    const observation = this.#buildObservation();
     this.#throwIfForbidden();
     const events = collectEtcdEvents(observation, this.#lastObservation);
     this.#recordObservation(observation);
@@ -87,12 +88,12 @@ export class EtcdWatcher {
       events,
     };
     const { etcdctl } = this.#target;
-    const needsRoot = this.#listResponses().some(({ refusal }) => refusal === ROOT_ONLY_REASON);
+    const needsRoot = this.#listSuccessfulPolls().some(({ refusal }) => refusal === ROOT_ONLY_REASON);
     const overview = buildEtcdOverview(observation, pollHistory, (members, command) =>
       formatEtcdctlCommand(needsRoot ? addRootUser(etcdctl) : etcdctl, members, command),
     );
     const { system } = overview;
-    const loginCount = this.#login?.count ?? 0;
+    const loginCount = this.#login?.loginCount ?? 0;
     if (system === undefined || loginCount === 0) return overview;
     const title = `${system.title}. Logging in has written ${pluralize(loginCount, 'entry', 'entries')} to its log.`;
     return { ...overview, system: { ...system, title } };
@@ -102,15 +103,16 @@ export class EtcdWatcher {
     this.#client.close();
   }
 
-  async #collectBaseline(waitMs: number): Promise<void> {
+  /** Polls twice, because some facts need two readings, and then waits briefly if an election is under way. */
+  async #runFirstPoll(waitMs: number): Promise<void> {
     await this.#pollAll(waitMs, 0);
-    if (this.#listResponses().length === 0) return;
-    // It takes longer to see whether followers hear from each other, because they exchange only keep-alives.
-    const hasFollowers = this.#observe().members.filter(isMemberRunning).length > 2;
-    await delay(hasFollowers ? KEEP_ALIVE_WINDOW_MS : SECOND_READING_DELAY_MS);
+    if (this.#listSuccessfulPolls().length === 0) return;
+    // With two or more followers, wait longer to see whether they hear from each other: they exchange only keep-alives.
+    const hasSeveralFollowers = this.#buildObservation().members.filter(isMemberRunning).length > 2;
+    await delay(hasSeveralFollowers ? KEEP_ALIVE_WINDOW_MS : SECOND_READING_DELAY_MS);
     await this.#pollResponsive(0);
-    const deadlineMs = performance.now() + ELECTION_WAIT_MS;
-    while (this.#isElecting() && performance.now() < deadlineMs) {
+    const deadlineAtMs = performance.now() + ELECTION_WAIT_MS;
+    while (this.#isElecting() && performance.now() < deadlineAtMs) {
       await delay(ELECTION_POLL_MS);
       await this.#pollResponsive(0);
     }
@@ -125,13 +127,13 @@ export class EtcdWatcher {
       const facts = members.find((member) => member.id === id)?.facts;
       return facts?.hasLeader === true && (facts.leaderId ?? leader?.id) === leader?.id;
     };
-    const current = this.#observe();
+    const current = this.#buildObservation();
     return current.members.some(({ id }) => isHealthy(previous, id) && !isHealthy(current, id));
   }
 
   /** Whether a new leader is likely soon: there is none, and a majority of voters is up. */
   #isElecting(): boolean {
-    const { members, hasLeader, leader } = this.#observe();
+    const { members, hasLeader, leader } = this.#buildObservation();
     const voters = members.filter(({ isLearner }) => !isLearner);
     const upCount = voters.filter((member) => !isDown(member)).length;
     const isLeaderless = !hasLeader || (leader !== null && isDown(leader));
@@ -143,20 +145,20 @@ export class EtcdWatcher {
    * younger than `metricsMaxAgeMs` are reused; 0 always fetches them.
    */
   async #pollAll(waitMs: number, metricsMaxAgeMs: number): Promise<void> {
-    const sinceMs = performance.now();
+    const startedAtMs = performance.now();
     const { urls } = this.#target;
-    await this.#pollAddresses(urls, { waitMs, freshSinceMs: sinceMs, metricsMaxAgeMs });
-    const { members } = this.#observe();
+    await this.#pollAddresses(urls, { waitMs, freshSinceMs: startedAtMs, metricsMaxAgeMs });
+    const { members } = this.#buildObservation();
     const advertisedUrls = members.flatMap(({ pollResult, clientUrls }) =>
       pollResult === undefined || !urls.includes(pollResult.url) ? clientUrls : [],
     );
-    await this.#pollAddresses(advertisedUrls, { waitMs, freshSinceMs: sinceMs, metricsMaxAgeMs });
+    await this.#pollAddresses(advertisedUrls, { waitMs, freshSinceMs: startedAtMs, metricsMaxAgeMs });
     this.#poller.retainOnly([...urls, ...advertisedUrls]);
   }
 
   /** Polls only the addresses that responded last time. The others would time out again. */
   async #pollResponsive(metricsMaxAgeMs: number): Promise<void> {
-    const urls = this.#listResponses().map(({ url }) => url);
+    const urls = this.#listSuccessfulPolls().map(({ url }) => url);
     await this.#pollAddresses(urls, {
       waitMs: RESPONSE_TIMEOUT_MS,
       freshSinceMs: performance.now(),
@@ -202,11 +204,11 @@ export class EtcdWatcher {
     };
   }
 
-  #listResponses(): readonly MemberPollResult[] {
+  #listSuccessfulPolls(): readonly MemberPollResult[] {
     return this.#poller.listLastResponses().filter(({ failure }) => failure === undefined);
   }
 
-  #observe(): EtcdObservation {
+  #buildObservation(): EtcdObservation {
     return buildEtcdObservation(this.#poller.listWithLateness(), Date.now());
   }
 
@@ -214,15 +216,15 @@ export class EtcdWatcher {
   #throwIfForbidden(): void {
     const results = this.#poller.listLastResponses();
     const hasNoData = results.every(({ status, readings }) => status === undefined && readings.length === 0);
-    const rejected = results.find(
+    const rejectedPoll = results.find(
       ({ refusal, failure }) => refusal !== undefined || failure?.type === 'forbidden',
     );
-    if (!hasNoData || rejected === undefined) return;
-    const reason = rejected.refusal ?? rejected.failure?.reason ?? '';
+    if (!hasNoData || rejectedPoll === undefined) return;
+    const reason = rejectedPoll.refusal ?? rejectedPoll.failure?.reason ?? '';
     const { tls = {}, etcdctl } = this.#target;
     const certificateProblem =
       reason === CERTIFICATE_REJECTED_REASON ? diagnoseClientCertificate(tls) : undefined;
-    const why =
+    const fullReason =
       certificateProblem === undefined
         ? reason
         : `${reason} (${etcdctl.flags.cert ?? 'that of ETCDCTL_CERT'}): ${certificateProblem}`;
@@ -230,13 +232,17 @@ export class EtcdWatcher {
       (reason === LOGIN_NEEDS_LEADER_REASON
         ? 'Start the members that are down, then try again.'
         : undefined) ??
-      suggestServerCertificateFix(rejected.failure, stripScheme(rejected.url)) ??
+      suggestServerCertificateFix(rejectedPoll.failure, stripScheme(rejectedPoll.url)) ??
       (certificateProblem === undefined
         ? 'Give the same as to etcdctl: --cacert FILE, --cert FILE and --key FILE, or --user NAME.'
         : 'Give another one: --cert FILE --key FILE');
-    throw new RaftError('not-permitted', `The state of this etcd is not known. ${rejected.url}: ${why}.`, {
-      suggestions: [advice],
-    });
+    throw new RaftError(
+      'not-permitted',
+      `The state of this etcd is not known. ${rejectedPoll.url}: ${fullReason}.`,
+      {
+        suggestions: [advice],
+      },
+    );
   }
 
   #recordObservation(observation: EtcdObservation): void {
@@ -249,7 +255,10 @@ export class EtcdWatcher {
   }
 }
 
-/** Returns a string that changes whenever the members' data hashes can change: with the membership or a revision. */
+/**
+ * Returns a string that changes whenever the members' data hashes may have changed: when the membership or a revision
+ * changes.
+ */
 function computeDataFingerprint({ members }: EtcdObservation): string {
   return JSON.stringify(
     members.map(({ id, name, isLearner, facts }) => [id, name, isLearner, facts?.revision]),

@@ -10,8 +10,9 @@ export interface EtcdctlOptions {
 }
 
 /**
- * Formats an `etcdctl` command that can be pasted. `etcdctl` exits if both a flag and its environment variable are
- * set, so such a variable is overridden instead.
+ * Formats an `etcdctl` command that can be pasted into a shell. `etcdctl` exits if both a flag and its environment
+ * variable are set, so a setting that comes from the environment is written as a variable assignment instead of a
+ * flag.
  */
 export function formatEtcdctlCommand(
   { flags, flagsFromEnvironment }: EtcdctlOptions,
@@ -45,7 +46,8 @@ function toEnvironmentVariable(name: string): string {
 }
 
 /**
- * Returns the URL for `etcdctl`. With `--listen-client-http-urls`, a member serves HTTP and gRPC on different ports.
+ * Returns a member's gRPC URL, for `etcdctl`. It can differ from the polled URL: with `--listen-client-http-urls`, a
+ * member serves HTTP and gRPC on different ports.
  */
 function getGrpcEndpoint({ url, clientUrls }: EtcdMember): string {
   if (clientUrls.includes(url)) return url;

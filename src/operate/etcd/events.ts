@@ -2,17 +2,20 @@ import type { ClusterEvent } from '../health/overview.ts';
 import { getGauge } from './metrics.ts';
 import type { EtcdMember, EtcdObservation } from './observation.ts';
 
-/** Returns the members' process starts, and any change of leader since the previous poll, newest first. */
+/**
+ * Returns an event for each member's process start, and one for any change of leader since the previous poll, newest
+ * first.
+ */
 export function collectEtcdEvents(
   current: EtcdObservation,
   previous: EtcdObservation | undefined,
 ): readonly ClusterEvent[] {
   const { atMs, leader, members } = current;
   const events = members.flatMap((member): readonly ClusterEvent[] => {
-    const startedMs = getStartTimeMs(member);
+    const startedAtMs = getStartTimeMs(member);
     // `leaderlessMs` is the time from the start until the member found a leader. etcd does not report it, so use 0.
     const details = { type: 'started', message: 'started', leaderlessMs: 0 } as const;
-    return startedMs === undefined ? [] : [{ atMs: startedMs, node: member.name, ...details }];
+    return startedAtMs === undefined ? [] : [{ atMs: startedAtMs, node: member.name, ...details }];
   });
   if (previous !== undefined && leader !== null && leader.id !== previous.leader?.id) {
     const term = Math.max(0, ...members.map(({ facts }) => facts?.term ?? 0));

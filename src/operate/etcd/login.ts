@@ -4,7 +4,7 @@ import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import type { MemberClient } from './member-client.ts';
 import { buildLoginRequest } from './requests.ts';
 
-const TIMEOUT_MS = 2_500;
+const LOGIN_TIMEOUT_MS = 2_500;
 
 /** Minimum time between login attempts. Each may append a log entry, even if no response arrives. */
 const RETRY_INTERVAL_MS = 5_000;
@@ -17,7 +17,7 @@ export class EtcdLogin {
   #token: string | undefined;
   #loginCount = 0;
   #pendingLogin: Promise<void> | undefined;
-  #lastAttemptMs = Number.NEGATIVE_INFINITY;
+  #lastAttemptAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     client: Pick<MemberClient, 'send'>,
@@ -35,16 +35,19 @@ export class EtcdLogin {
   }
 
   /** The number of successful logins, each of which appended an entry to the cluster's log. */
-  get count(): number {
+  get loginCount(): number {
     return this.#loginCount;
   }
 
-  /** Replaces `rejectedToken` with a new token. Throws `not-permitted` if the name or password is rejected. */
+  /**
+   * Tries to replace `rejectedToken` with a new token. The token stays the same if the last attempt was too recent,
+   * or no member can authenticate. Throws `not-permitted` if the name or password is rejected.
+   */
   async renew(rejectedToken: string | undefined): Promise<void> {
     // Already renewed: every member rejects the old token, but one login is enough.
     if (this.#token !== rejectedToken) return;
-    if (this.#pendingLogin === undefined && performance.now() - this.#lastAttemptMs >= RETRY_INTERVAL_MS) {
-      this.#lastAttemptMs = performance.now();
+    if (this.#pendingLogin === undefined && performance.now() - this.#lastAttemptAtMs >= RETRY_INTERVAL_MS) {
+      this.#lastAttemptAtMs = performance.now();
       this.#pendingLogin = this.#authenticate().finally(() => {
         this.#pendingLogin = undefined;
       });
@@ -56,7 +59,7 @@ export class EtcdLogin {
     const { name, password } = this.#credentials;
     const request = buildLoginRequest(name, password);
     for (const url of this.#urls) {
-      const exchange = await this.#client.send(url, request, { timeoutMs: TIMEOUT_MS });
+      const exchange = await this.#client.send(url, request, { timeoutMs: LOGIN_TIMEOUT_MS });
       // Try the next member: one without a leader cannot authenticate.
       if (exchange.type === 'failed' || exchange.status >= 500) continue;
       const json = tryParseJsonBytes(exchange.body);
@@ -67,8 +70,8 @@ export class EtcdLogin {
         return;
       }
       const reason = String(getField(json, 'message') ?? decodeUtf8(exchange.body).trim().slice(0, 500));
-      const why = reason === '' ? `HTTP status ${exchange.status}` : reason;
-      throw new RaftError('not-permitted', `${url} does not log in ${name}: ${why}.`);
+      const explanation = reason === '' ? `HTTP status ${exchange.status}` : reason;
+      throw new RaftError('not-permitted', `${url} does not log in ${name}: ${explanation}.`);
     }
   }
 }

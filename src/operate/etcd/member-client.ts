@@ -9,7 +9,7 @@ import type { Validity } from '../../net/tls/validity.ts';
 import type { MemberRequest } from './requests.ts';
 
 /** TLS options, with certificates in PEM. Without `ca`, the system's certificate authorities are trusted. */
-export type MemberTls = Pick<AgentOptions, 'ca' | 'cert' | 'key' | 'rejectUnauthorized'>;
+export type MemberTlsOptions = Pick<AgentOptions, 'ca' | 'cert' | 'key' | 'rejectUnauthorized'>;
 
 /**
  * Interval at which TLS connections are reopened. Only a new handshake shows that a certificate was renewed or has
@@ -30,10 +30,10 @@ interface MemberConnection {
  * a response.
  */
 export class MemberClient {
-  readonly #tls: MemberTls;
+  readonly #tls: MemberTlsOptions;
   readonly #connections = new Map<string, MemberConnection>();
 
-  constructor(tls: MemberTls = {}) {
+  constructor(tls: MemberTlsOptions = {}) {
     this.#tls = tls;
   }
 
@@ -45,6 +45,7 @@ export class MemberClient {
   ): Promise<ExchangeResult> {
     const connection = this.#getConnection(url);
     const { agent, validity, reconnectedAtMs } = connection;
+    // Force a new handshake by closing the idle sockets. Only TLS connections have a `validity`.
     if (validity !== undefined && performance.now() - reconnectedAtMs >= HANDSHAKE_INTERVAL_MS) {
       connection.reconnectedAtMs = performance.now();
       for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy();
@@ -58,7 +59,7 @@ export class MemberClient {
       timeoutMs,
       responseBytesMax: bytesMax,
     };
-    // `cluster` is undefined because only our own nodes check a cluster id.
+    // `expectedCluster` is undefined because only our own nodes check a cluster id.
     const exchange = await sendHttpRequest(
       { findAgent: () => agent, expectedCluster: undefined },
       url,
@@ -84,7 +85,7 @@ export class MemberClient {
     const existing = this.#connections.get(url);
     if (existing !== undefined) return existing;
     const options = { keepAlive: true, lookup: lookUpHost };
-    const checkIdentity = (host: string, certificate: PeerCertificate): Error | undefined => {
+    const recordAndCheckCertificate = (host: string, certificate: PeerCertificate): Error | undefined => {
       const { valid_from, valid_to } = certificate;
       connection.validity = { startsMs: Date.parse(valid_from), endsMs: Date.parse(valid_to) };
       return checkServerIdentity(host, certificate);
@@ -93,7 +94,12 @@ export class MemberClient {
       reconnectedAtMs: performance.now(),
       agent: url.startsWith('https:')
         ? // Disable session resumption, which would skip the certificate check.
-          new Agent({ ...options, ...this.#tls, checkServerIdentity: checkIdentity, maxCachedSessions: 0 })
+          new Agent({
+            ...options,
+            ...this.#tls,
+            checkServerIdentity: recordAndCheckCertificate,
+            maxCachedSessions: 0,
+          })
         : new PlainAgent(options),
     };
     this.#connections.set(url, connection);

@@ -54,7 +54,7 @@ export function collectGauges(metrics: Metrics | undefined): Readonly<Record<str
   return Object.fromEntries(gauges);
 }
 
-/** Returns a label of an info metric, such as a version. */
+/** Returns the current value of a label of an info metric, such as a version. */
 export function getMetricLabel(metrics: Metrics | undefined, name: string, label: string): string | null {
   // Samples for earlier versions remain, with the value 0.
   return metrics?.get(name)?.find(({ value }) => value > 0)?.labels[label] ?? null;
@@ -66,14 +66,19 @@ export function computeCounterIncrease(
   current: MetricsReading | undefined,
   name: string,
 ): number | null {
-  const [from, to] = [getGauge(previous?.metrics, name), getGauge(current?.metrics, name)];
-  return from === null || to === null || to < from ? null : to - from;
+  const [previousValue, currentValue] = [getGauge(previous?.metrics, name), getGauge(current?.metrics, name)];
+  return previousValue === null || currentValue === null || currentValue < previousValue
+    ? null
+    : currentValue - previousValue;
 }
 
 /** A histogram of `count` measured durations. */
 export interface DurationHistogram {
   readonly count: number;
-  /** Returns the bounds, in milliseconds, of the bucket that contains a quantile such as 0.5. */
+  /**
+   * Returns the bounds, in milliseconds, of the bucket that contains a quantile such as 0.5. Undefined without
+   * samples.
+   */
   readonly findQuantileBucket: (quantile: number) => readonly [fromMs: number, toMs: number] | undefined;
 }
 
@@ -93,18 +98,18 @@ export function computeHistogram(
   const previousBuckets = getBuckets(previous);
   // Prometheus buckets are cumulative: each counts all samples up to its bound `le`, in seconds.
   const buckets = getBuckets(current).map(({ labels, value }) => ({
-    limitMs: labels.le === '+Inf' ? Number.POSITIVE_INFINITY : 1000 * Number(labels.le),
+    upperBoundMs: labels.le === '+Inf' ? Number.POSITIVE_INFINITY : 1000 * Number(labels.le),
     count: value - (previousBuckets.find((each) => each.labels.le === labels.le)?.value ?? 0),
   }));
   // A negative count means that the process restarted between the two readings.
-  const isRestarted = buckets.some(({ count }) => count < 0);
-  const count = isRestarted ? 0 : (buckets.at(-1)?.count ?? 0);
+  const hasRestarted = buckets.some(({ count }) => count < 0);
+  const count = hasRestarted ? 0 : (buckets.at(-1)?.count ?? 0);
   return {
     count,
     findQuantileBucket: (quantile) => {
-      const position = count === 0 ? -1 : buckets.findIndex((bucket) => bucket.count >= quantile * count);
-      const bucket = buckets[position];
-      return bucket && [buckets[position - 1]?.limitMs ?? 0, bucket.limitMs];
+      const bucketIndex = count === 0 ? -1 : buckets.findIndex((bucket) => bucket.count >= quantile * count);
+      const bucket = buckets[bucketIndex];
+      return bucket && [buckets[bucketIndex - 1]?.upperBoundMs ?? 0, bucket.upperBoundMs];
     },
   };
 }

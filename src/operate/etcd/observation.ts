@@ -7,7 +7,7 @@ import type { Validity } from '../../net/tls/validity.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
 import type { ClockOffset, ObservedNode, ProbeFailure } from '../health/observation.ts';
 import { getGauge, getMetricLabel, type Metrics, type MetricsReading } from './metrics.ts';
-import type { Alarm, EtcdStatus, ListedMember } from './responses.ts';
+import type { EtcdAlarm, EtcdStatus, ListedMember } from './responses.ts';
 import { parseAlarms } from './responses.ts';
 import { hasHeardFromPeer, isMissingKeepAlives } from './traffic.ts';
 
@@ -37,7 +37,7 @@ export interface MemberPollResult {
   readonly refusal?: string | undefined;
   readonly members?: readonly ListedMember[] | undefined;
   /** Alarms from `/health`, for members that withhold their status. */
-  readonly alarms?: readonly Alarm[] | undefined;
+  readonly alarms?: readonly EtcdAlarm[] | undefined;
   /** The scrapes of `/metrics` from the last minute, newest last. */
   readonly readings: readonly MetricsReading[];
   readonly hash?: DataHash | undefined;
@@ -49,7 +49,7 @@ export interface MemberPollResult {
 /** Facts about a running member, from its status or else its metrics. A value is null if neither has it. */
 export interface MemberFacts {
   readonly version: string | null;
-  /** The lowest version among all members. */
+  /** The cluster-wide version, as this member reports it: the lowest version among all members. */
   readonly clusterVersion: string | null;
   readonly hasLeader: boolean;
   readonly leaderId: string | null;
@@ -75,7 +75,10 @@ export interface EtcdMember extends ObservedNode {
   readonly clientUrls: readonly string[];
   /** Whether responding members receive messages from this one; null if unknown. */
   readonly isHeard: boolean | null;
-  /** Like `isHeard`, but also false if all peers report that they have no active connection to this member. */
+  /**
+   * The same as `isHeard` if that is known. Otherwise false if all peers report no active connection to this member,
+   * and null if not.
+   */
   readonly isConnected: boolean | null;
   /** Whether this member receives nothing from at least one running peer. */
   readonly isMissingPeerTraffic: boolean;
@@ -113,16 +116,19 @@ export interface EtcdObservation {
   readonly leader: EtcdMember | null;
   /** Whether some member follows a leader, even if it does not report which. */
   readonly hasLeader: boolean;
-  readonly alarms: readonly Alarm[];
+  readonly alarms: readonly EtcdAlarm[];
   /** The number of members known only from peer metrics, without a list entry or an address. */
   readonly unknownPeerCount: number;
   /** Responses of members that were removed but do not know it yet. */
-  readonly removed: readonly MemberPollResult[];
-  /** Responses of members that have the same cluster id but another leader, and a majority by their own member list. */
-  readonly splitOff: readonly MemberPollResult[];
-  /** Given addresses that do not respond and are not in the member list. */
-  readonly unlisted: readonly MemberPollResult[];
-  /** Responses from given addresses that belong to other clusters. */
+  readonly removedResults: readonly MemberPollResult[];
+  /**
+   * Responses from the smaller side of a split brain: members with the same cluster id but another leader, which are
+   * a majority of their own member list.
+   */
+  readonly splitBrainResults: readonly MemberPollResult[];
+  /** Addresses that the user gave, but that do not respond and are not in the member list. */
+  readonly unlistedResults: readonly MemberPollResult[];
+  /** Responses from addresses that the user gave, but that belong to other clusters. */
   readonly otherClusterResults: readonly MemberPollResult[];
 }
 
@@ -130,7 +136,7 @@ export interface EtcdObservation {
  * For this long after a member's last response, the traffic that its peers report from it may predate its exit, and
  * so does not prove that it runs.
  */
-const RECENTLY_GONE_MS = 10_000;
+const STALE_TRAFFIC_WINDOW_MS = 10_000;
 
 export function buildEtcdObservation(
   pollResults: readonly MemberPollResult[],
@@ -140,9 +146,10 @@ export function buildEtcdObservation(
   const isOtherCluster = ({ status }: MemberPollResult) =>
     status !== undefined && status.clusterId !== clusterId;
   const clusterResults = pollResults.filter((pollResult) => !isOtherCluster(pollResult));
-  const splitOff = findMajorityGroups(clusterResults).slice(1).flat();
+  // The largest group counts as the cluster. Any further group has split off from it.
+  const splitBrainResults = findMajorityGroups(clusterResults).slice(1).flat();
   const memberList = findNewestMemberList(
-    clusterResults.filter((pollResult) => !splitOff.includes(pollResult)),
+    clusterResults.filter((pollResult) => !splitBrainResults.includes(pollResult)),
   );
   const identified = clusterResults.flatMap((pollResult) => {
     const id = getMemberId(pollResult);
@@ -155,28 +162,29 @@ export function buildEtcdObservation(
   const ids = new Set([...memberList, ...running].map(({ id }) => id));
   const activePeerSamples = metrics.flatMap((each) => each.get('etcd_network_active_peers') ?? []);
   const peerIds = new Set(activePeerSamples.flatMap(({ labels }) => labels.Remote ?? []));
-  // If there is a member list, unlisted peers were removed: metrics retain them until the process exits.
+  // If there is a member list, a peer that appears only in the metrics was removed: metrics retain it until the
+  // process exits.
   const unknownPeerCount = memberList.length > 0 ? 0 : [...peerIds].filter((id) => !ids.has(id)).length;
-  const mainGroup = running.filter(({ pollResult }) => !splitOff.includes(pollResult));
+  const mainGroup = running.filter(({ pollResult }) => !splitBrainResults.includes(pollResult));
   const leaderId = findLeaderId(mainGroup.map(({ id, pollResult }) => collectMemberFacts(id, pollResult)));
   const members = [...ids].map((id): EtcdMember => {
-    const entry = memberList.find((each) => each.id === id);
+    const listEntry = memberList.find((each) => each.id === id);
     const pollResult = running.find((each) => each.id === id)?.pollResult;
-    const clientUrls = entry?.clientUrls ?? [];
-    const url = pollResult?.url ?? clientUrls[0] ?? entry?.peerUrls[0] ?? '';
+    const clientUrls = listEntry?.clientUrls ?? [];
+    const url = pollResult?.url ?? clientUrls[0] ?? listEntry?.peerUrls[0] ?? '';
     const incomingLinks = activePeerSamples.filter(({ labels }) => labels.Remote === id);
-    const hasStarted = entry === undefined || entry.name !== '' || pollResult !== undefined;
+    const hasStarted = listEntry === undefined || listEntry.name !== '' || pollResult !== undefined;
     const failure =
       pollResult === undefined ? classifyMissingMember(clientUrls, clusterResults, hasStarted) : undefined;
     const answeredAtMs = (pollResult ?? clusterResults.find((each) => clientUrls.includes(each.url)))
       ?.answeredAtMs;
     const isRecentlyGone =
-      pollResult === undefined && atMs - (answeredAtMs ?? Number.NEGATIVE_INFINITY) < RECENTLY_GONE_MS;
-    const heard = isHeardByPeers(running, id, leaderId);
-    const isHeard = heard === true && isRecentlyGone ? null : heard;
+      pollResult === undefined && atMs - (answeredAtMs ?? Number.NEGATIVE_INFINITY) < STALE_TRAFFIC_WINDOW_MS;
+    const isHeardPerMetrics = isHeardByPeers(running, id, leaderId);
+    const isHeard = isHeardPerMetrics === true && isRecentlyGone ? null : isHeardPerMetrics;
     return {
       id,
-      name: entry?.name || stripScheme(url),
+      name: listEntry?.name || stripScheme(url),
       url,
       state:
         failure === undefined ? 'running' : isHeard === true ? 'unreachable' : classifyMemberState(failure),
@@ -187,9 +195,9 @@ export function buildEtcdObservation(
       clock: pollResult?.clock,
       facts: pollResult === undefined ? null : collectMemberFacts(id, pollResult),
       pollResult,
-      isLearner: entry?.isLearner ?? pollResult?.status?.isLearner ?? isLearner(pollResult),
+      isLearner: listEntry?.isLearner ?? pollResult?.status?.isLearner ?? isLearnerInMetrics(pollResult),
       hasStarted,
-      peerUrls: entry?.peerUrls ?? [],
+      peerUrls: listEntry?.peerUrls ?? [],
       clientUrls,
       isHeard,
       isConnected:
@@ -220,12 +228,13 @@ export function buildEtcdObservation(
     alarms: dedupeAlarms(
       running.flatMap(({ pollResult }) => pollResult.alarms ?? parseAlarms(pollResult.status?.errors ?? [])),
     ),
+    // Each unidentified address may be one of the unknown peers, so do not count it twice.
     unknownPeerCount: Math.max(0, unknownPeerCount - unidentified.length),
-    removed: identified
+    removedResults: identified
       .filter(isRemoved)
-      .flatMap(({ pollResult }) => (splitOff.includes(pollResult) ? [] : pollResult)),
-    splitOff,
-    unlisted: clusterResults.filter((pollResult) => isUnlisted(pollResult, memberList)),
+      .flatMap(({ pollResult }) => (splitBrainResults.includes(pollResult) ? [] : pollResult)),
+    splitBrainResults,
+    unlistedResults: clusterResults.filter((pollResult) => isUnlisted(pollResult, memberList)),
     otherClusterResults: pollResults.filter(isOtherCluster),
   };
 }
@@ -261,8 +270,8 @@ function findMajorityGroups(
       const group = pollResults.filter(({ status }) => leaderIdByMember.get(status?.id) === leaderId);
       const memberList = group.find(({ members }) => members !== undefined)?.members ?? [];
       const voters = memberList.filter(({ isLearner }) => !isLearner);
-      const votes = voters.filter(({ id }) => leaderIdByMember.get(id) === leaderId).length;
-      return votes >= getQuorumSize(voters.length) ? [{ group, votes }] : [];
+      const supporterCount = voters.filter(({ id }) => leaderIdByMember.get(id) === leaderId).length;
+      return supporterCount >= getQuorumSize(voters.length) ? [{ group, votes: supporterCount }] : [];
     })
     .sort((a, b) => b.votes - a.votes)
     .map(({ group }) => group);
@@ -275,15 +284,15 @@ function isHeardByPeers(
   leaderId: string | null,
 ): boolean | null {
   const others = running.filter((each) => each.id !== id);
-  const heard = others.map(({ pollResult }) => hasHeardFromPeer(pollResult.readings, id, leaderId));
-  return heard.includes(true) ? true : heard.includes(false) ? false : null;
+  const heardByEachPeer = others.map(({ pollResult }) => hasHeardFromPeer(pollResult.readings, id, leaderId));
+  return heardByEachPeer.includes(true) ? true : heardByEachPeer.includes(false) ? false : null;
 }
 
 function getMemberId({ status, readings }: MemberPollResult): string | null {
   return status?.id ?? getMetricLabel(readings.at(-1)?.metrics, 'etcd_server_id', 'server_id');
 }
 
-function isLearner(pollResult: MemberPollResult | undefined): boolean {
+function isLearnerInMetrics(pollResult: MemberPollResult | undefined): boolean {
   return getGauge(pollResult?.readings.at(-1)?.metrics, 'etcd_server_is_learner') === 1;
 }
 
@@ -311,7 +320,10 @@ function getIdIfLeader(id: string, metrics: Metrics | undefined): string | null 
   return getGauge(metrics, 'etcd_server_is_leader') === 1 ? id : null;
 }
 
-/** Returns the leader named in the highest term. A partitioned leader may still name itself in an earlier term. */
+/**
+ * Returns the leader that the member with the highest term reports. A partitioned leader may still report itself in
+ * an earlier term.
+ */
 function findLeaderId(facts: readonly MemberFacts[]): string | null {
   const withLeader = facts.filter(({ leaderId }) => leaderId !== null);
   const [first] = withLeader.toSorted(
@@ -321,8 +333,8 @@ function findLeaderId(facts: readonly MemberFacts[]): string | null {
 }
 
 /**
- * Whether a member that is still named as leader has stepped down, or is about to: without any peer connection, it
- * steps down within an election timeout.
+ * Whether a member that others still report as leader has stepped down, or is about to: without any peer connection,
+ * it steps down within an election timeout.
  */
 function hasLostLeadership(
   { id, facts, pollResult, isConnected }: EtcdMember,
@@ -331,8 +343,8 @@ function hasLostLeadership(
   if (facts === null) return false;
   // Also check the leader's own connections: one direction is enough for it to keep leading.
   const outgoingLinks = pollResult?.readings.at(-1)?.metrics.get('etcd_network_active_peers') ?? [];
-  const isAlone = isConnected === false && outgoingLinks.every(({ value }) => value === 0);
-  return facts.leaderId !== id || (isAlone && members.filter(({ isLearner }) => !isLearner).length > 1);
+  const isIsolated = isConnected === false && outgoingLinks.every(({ value }) => value === 0);
+  return facts.leaderId !== id || (isIsolated && members.filter(({ isLearner }) => !isLearner).length > 1);
 }
 
 /** Returns why a listed member did not respond. */
@@ -345,10 +357,13 @@ function classifyMissingMember(
   const resultsAtUrls = pollResults.filter(({ url }) => clientUrls.includes(url));
   const failure = resultsAtUrls.find((pollResult) => pollResult.failure !== undefined)?.failure;
   if (failure !== undefined) return failure;
-  const [other] = resultsAtUrls;
+  const [otherMemberResult] = resultsAtUrls;
   // Many members advertise http://localhost:2379, which leads to whichever member runs on this host.
-  if (other !== undefined)
-    return { type: 'stranger', reason: `another member answers at its address ${stripScheme(other.url)}` };
+  if (otherMemberResult !== undefined)
+    return {
+      type: 'stranger',
+      reason: `another member answers at its address ${stripScheme(otherMemberResult.url)}`,
+    };
   return { type: 'unresolved', reason: 'it announces no address for clients' };
 }
 
@@ -389,6 +404,6 @@ function classifyMemberState({ type }: ProbeFailure): ObservedNode['state'] {
   }
 }
 
-function dedupeAlarms(alarms: readonly Alarm[]): readonly Alarm[] {
+function dedupeAlarms(alarms: readonly EtcdAlarm[]): readonly EtcdAlarm[] {
   return [...new Map(alarms.map((alarm) => [`${alarm.type} ${alarm.memberId}`, alarm])).values()];
 }

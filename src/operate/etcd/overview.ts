@@ -2,12 +2,16 @@
 // Fields that etcd has no equivalent for are null.
 
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/overview.ts';
-import { classifyEtcdWrites, computeAvailability, isDown, isOutOfReach } from './availability.ts';
+import { classifyEtcdWrites, computeAvailability, isDown, isUpButUnreachable } from './availability.ts';
 import { diagnoseEtcd } from './diagnose.ts';
 import { collectGauges, computeCounterIncrease, getGauge } from './metrics.ts';
 import { type EtcdMember, type EtcdObservation, isMemberRunning } from './observation.ts';
 import type { EtcdRuleContext } from './rule.ts';
-import { computeFsyncHistogram, findMedianRoundTrip, getLastTwoReadings } from './rules/performance-rules.ts';
+import {
+  computeFsyncHistogram,
+  findMedianRoundTripBucket,
+  getLastTwoReadings,
+} from './rules/performance-rules.ts';
 
 /** What is known from earlier polls of the cluster. */
 export interface PollHistory {
@@ -25,7 +29,7 @@ export function buildEtcdOverview(
   const writes = classifyEtcdWrites(observation);
   const { quorum, toleratedFailures } = computeAvailability(observation);
   const activeVoters = members.filter(
-    (member) => !member.isLearner && (isMemberRunning(member) || isOutOfReach(member)),
+    (member) => !member.isLearner && (isMemberRunning(member) || isUpButUnreachable(member)),
   );
   return {
     atMs,
@@ -83,7 +87,7 @@ function buildMemberOverview(member: EtcdMember, { leader }: EtcdObservation): N
     answeredAtMs,
     version: facts?.version ?? null,
     role: facts === null ? null : isLeader ? 'leader' : facts.hasLeader ? 'follower' : 'candidate',
-    // Voter or learner; null for an address whose member is unidentified.
+    // `part` is the suffrage: voter or learner. Null for an address whose member is unidentified.
     part: id === null ? null : isLearner ? 'learner' : 'voter',
     term: facts?.term ?? null,
     // etcd does not report entries beyond the commit index.
@@ -99,7 +103,7 @@ function buildMemberOverview(member: EtcdMember, { leader }: EtcdObservation): N
     // Each latency is the upper bound of the histogram bucket that contains the quantile.
     diskP50Ms: toFiniteOrNull(fsyncHistogram?.findQuantileBucket(0.5)?.[1]),
     diskP99Ms: toFiniteOrNull(fsyncHistogram?.findQuantileBucket(0.99)?.[1]),
-    roundTripMs: member === leader ? null : toFiniteOrNull(findMedianRoundTrip(leader, member)?.[1]),
+    roundTripMs: member === leader ? null : toFiniteOrNull(findMedianRoundTripBucket(leader, member)?.[1]),
     loopDelayMs: null,
     cpu:
       cpuSeconds === null || !previous || !current

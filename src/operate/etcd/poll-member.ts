@@ -34,7 +34,7 @@ export async function pollMember(
   previous: MemberPollResult | undefined,
   options: PollMemberOptions,
 ): Promise<MemberPollResult> {
-  const sentMs = performance.now();
+  const sentAtMs = performance.now();
   const statusExchange = await client.send(url, ETCD_REQUESTS.status, options);
   if (statusExchange.type === 'failed')
     return {
@@ -45,7 +45,7 @@ export async function pollMember(
     };
   const status =
     statusExchange.status === 200 ? parseEtcdStatus(tryParseJsonBytes(statusExchange.body)) : undefined;
-  const isCorrupt = parseAlarms(status?.errors ?? []).some(({ type }) => type === 'CORRUPT');
+  const hasCorruptAlarm = parseAlarms(status?.errors ?? []).some(({ type }) => type === 'CORRUPT');
   const isHashCurrent =
     previous?.hash?.generation === options.hashGeneration && previous.status?.id === status?.id;
   const result: MemberPollResult = {
@@ -54,20 +54,22 @@ export async function pollMember(
     refusal: status === undefined ? describeStatusRefusal(statusExchange) : undefined,
     members: previous?.members,
     alarms: previous?.alarms,
-    hash: isCorrupt && isHashCurrent ? previous.hash : undefined,
+    hash: hasCorruptAlarm && isHashCurrent ? previous.hash : undefined,
     readings: previous?.readings ?? [],
     validity: client.getCertificateValidity(url),
-    clock: estimateOffsetFromDate(statusExchange, sentMs),
+    clock: estimateOffsetFromDate(statusExchange, sentAtMs),
   };
-  const lastReadingMs = result.readings.at(-1)?.atMs ?? Number.NEGATIVE_INFINITY;
-  if (sentMs - lastReadingMs < options.metricsMaxAgeMs) return result;
+  const lastReadingAtMs = result.readings.at(-1)?.atMs ?? Number.NEGATIVE_INFINITY;
+  if (sentAtMs - lastReadingAtMs < options.metricsMaxAgeMs) return result;
   const [membersExchange, metricsExchange, healthExchange] = await Promise.all([
     client.send(url, ETCD_REQUESTS.members, options),
     client.send(url, ETCD_REQUESTS.metrics, options),
     status === undefined ? client.send(url, ETCD_REQUESTS.health, options) : undefined,
   ]);
   const hashExchange =
-    isCorrupt && result.hash === undefined ? await client.send(url, ETCD_REQUESTS.hash, options) : undefined;
+    hasCorruptAlarm && result.hash === undefined
+      ? await client.send(url, ETCD_REQUESTS.hash, options)
+      : undefined;
   return {
     ...result,
     members:
@@ -85,11 +87,14 @@ export async function pollMember(
   };
 }
 
-/** Whether a member requires a login or a new token, and has the leader that a login needs. */
+/**
+ * Whether to log in now: the member requires a login or a new token, and it has a leader, without which a login
+ * fails.
+ */
 export function needsLogin({ refusal, readings }: MemberPollResult, token: string | undefined): boolean {
-  const isRequired =
+  const isLoginRequired =
     refusal === INVALID_TOKEN_REASON || (refusal === ROOT_ONLY_REASON && token === undefined);
-  return isRequired && getGauge(readings.at(-1)?.metrics, 'etcd_server_has_leader') !== 0;
+  return isLoginRequired && getGauge(readings.at(-1)?.metrics, 'etcd_server_has_leader') !== 0;
 }
 
 /** The reason given when a member rejects this client's certificate. */
@@ -134,16 +139,16 @@ function parseDataHash(body: Uint8Array): Omit<DataHash, 'generation'> {
  * Estimates a member's clock offset from the `Date` header. The header has a resolution of one second, so this
  * assumes the middle of that second and adds 500 ms to the error.
  */
-function estimateOffsetFromDate(exchange: ExchangeResult, sentMs: number): MemberPollResult['clock'] {
-  const atMs = exchange.type === 'answered' ? Date.parse(exchange.headers.date ?? '') : Number.NaN;
-  if (Number.isNaN(atMs)) return undefined;
-  const { aheadMs, errorMs } = estimateClockOffset(atMs + 500, sentMs, performance.now());
+function estimateOffsetFromDate(exchange: ExchangeResult, sentAtMs: number): MemberPollResult['clock'] {
+  const serverTimeMs = exchange.type === 'answered' ? Date.parse(exchange.headers.date ?? '') : Number.NaN;
+  if (Number.isNaN(serverTimeMs)) return undefined;
+  const { aheadMs, errorMs } = estimateClockOffset(serverTimeMs + 500, sentAtMs, performance.now());
   return { aheadMs, errorMs: errorMs + 500 };
 }
 
 /**
- * Classifies a failed request. With TLS 1.3, a server rejects a client certificate only after the connection is
- * established.
+ * Classifies a failed request. A connection that closes after the request was sent counts as `forbidden`: with TLS
+ * 1.3, a server rejects a client certificate only after the connection is established.
  */
 function classifyRequestFailure(
   url: string,

@@ -11,10 +11,10 @@ export interface MemberRequest {
 const KIB = 1024;
 
 /**
- * Every request sent to a member, apart from the login. None appends to the member's log. This was measured, because
- * an endpoint's name does not show it: `POST /v3/maintenance/alarm` and `POST /v3/auth/status` do append, and the
- * latter crashes all 3.4 members of a cluster that is being upgraded. So add no request unchecked; a test compares
- * the log before and after.
+ * Every request sent to a member, apart from the login. None appends to the member's log; a test compares the log
+ * before and after. Check any new request in the same way, because an endpoint's name does not show it: `POST
+ * /v3/maintenance/alarm` and `POST /v3/auth/status` do append, and the latter crashes all 3.4 members of a cluster
+ * that is being upgraded.
  */
 export const ETCD_REQUESTS = {
   version: { method: 'GET', path: '/version', bytesMax: 64 * KIB },

@@ -43,13 +43,13 @@ export function parseEtcdStatus(json: unknown): EtcdStatus | undefined {
     clusterId: toHexId(getField(header, 'cluster_id')) ?? '',
     version,
     leaderId: toHexId(getField(json, 'leader')),
-    term: toNumber(getField(json, 'raftTerm')),
-    revision: toNumber(getField(header, 'revision')),
-    commitIndex: toNumber(getField(json, 'raftIndex')),
-    appliedIndex: toNumber(getField(json, 'raftAppliedIndex')),
+    term: toNumberOrZero(getField(json, 'raftTerm')),
+    revision: toNumberOrZero(getField(header, 'revision')),
+    commitIndex: toNumberOrZero(getField(json, 'raftIndex')),
+    appliedIndex: toNumberOrZero(getField(json, 'raftAppliedIndex')),
     isLearner: getField(json, 'isLearner') === true,
-    dbBytes: toNumber(getField(json, 'dbSize')),
-    dbBytesInUse: toNumber(getField(json, 'dbSizeInUse')),
+    dbBytes: toNumberOrZero(getField(json, 'dbSize')),
+    dbBytesInUse: toNumberOrZero(getField(json, 'dbSizeInUse')),
     errors: toStringList(getField(json, 'errors')),
   };
 }
@@ -72,13 +72,13 @@ export function parseMemberList(json: unknown): readonly ListedMember[] | undefi
 }
 
 /** An etcd alarm (`NOSPACE` or `CORRUPT`) and, if known, the member that raised it. */
-export interface Alarm {
+export interface EtcdAlarm {
   readonly type: string;
   readonly memberId: string | null;
 }
 
 /** Parses the alarms from the `errors` of a status, or from the `reason` of `/health`. */
-export function parseAlarms(texts: readonly string[]): readonly Alarm[] {
+export function parseAlarms(texts: readonly string[]): readonly EtcdAlarm[] {
   return texts.flatMap((text) => {
     const [, id, type] = /(?:memberID:(\d+) )?\balarm[: ]([A-Z]+)/i.exec(text) ?? [];
     return type === undefined ? [] : [{ type, memberId: toHexId(id) }];
@@ -91,7 +91,7 @@ function toHexId(decimal: unknown): string | null {
   return BigInt(decimal).toString(16);
 }
 
-function toNumber(value: unknown): number {
+function toNumberOrZero(value: unknown): number {
   const number = typeof value === 'string' || typeof value === 'number' ? Number(value) : 0;
   return Number.isFinite(number) ? number : 0;
 }

@@ -6,7 +6,7 @@ export interface EtcdRuleContext {
    * Members that an earlier rule has reported. Later rules skip them, so that the effects of one cause are not
    * reported again.
    */
-  readonly explained: ReadonlySet<EtcdMember>;
+  readonly explainedMembers: ReadonlySet<EtcdMember>;
   /** Formats a ready-to-paste `etcdctl` command whose endpoints are `members`. */
   readonly etcdctl: (members: readonly EtcdMember[], command: string) => string;
 }

@@ -4,7 +4,8 @@
 import { getGauge, type MetricsReading } from './metrics.ts';
 
 /**
- * A window that contains several heartbeats, which a leader and its followers exchange ten times a second by default.
+ * A time span that contains several heartbeats, which a leader and its followers exchange ten times a second by
+ * default.
  */
 const HEARTBEAT_WINDOW_MS = 900;
 
@@ -24,9 +25,8 @@ export const KEEP_ALIVE_WINDOW_MS = 2 * KEEP_ALIVE_INTERVAL_MS + 2 * JITTER_MS;
 const RECEIVED_BYTES_METRIC = 'etcd_network_peer_received_bytes_total';
 
 /**
- * Whether a member has received messages from `peer` since an earlier reading. Null if unknown, as between two
- * followers, which need not exchange any. `etcd_network_active_peers` cannot be used: it stays 1 if the peer's host
- * loses power.
+ * Whether a member has recently received messages from `peerId`. Null if unknown, as between two followers, which
+ * need not exchange any. `etcd_network_active_peers` cannot be used: it stays 1 if the peer's host loses power.
  */
 export function hasHeardFromPeer(
   readings: readonly MetricsReading[],
@@ -34,7 +34,9 @@ export function hasHeardFromPeer(
   leaderId: string | null,
 ): boolean | null {
   const received = measureReceivedBytes(readings, peerId, HEARTBEAT_WINDOW_MS);
+  // Null without a measurement, and true if any bytes arrived.
   if (received === null || received.bytes > 0) return received && true;
+  // No bytes arrived. That proves something only between a leader and its follower.
   const wasLeader = [received.before, received.now].every(
     ({ metrics }) => getGauge(metrics, 'etcd_server_is_leader') === 1,
   );
@@ -73,16 +75,17 @@ export function hasNoPeerTraffic(readings: readonly MetricsReading[]): boolean {
  */
 function hasRunSince(readings: readonly MetricsReading[], sinceMs: number): boolean {
   // Allow 500 ms, because the members are not all scraped at the same instant.
-  const first = readings.findLast(({ atMs }) => atMs <= sinceMs + 500);
-  const [earlierStartTime, latestStartTime] = [first, readings.at(-1)].map((each) =>
+  const readingAtStart = readings.findLast(({ atMs }) => atMs <= sinceMs + 500);
+  const [earlierStartTime, latestStartTime] = [readingAtStart, readings.at(-1)].map((each) =>
     getGauge(each?.metrics, 'process_start_time_seconds'),
   );
-  return first !== undefined && earlierStartTime === latestStartTime;
+  return readingAtStart !== undefined && earlierStartTime === latestStartTime;
 }
 
 /**
- * Returns the bytes received from `peer` since the newest reading that is at least `ageMs` old. Null if there is no
- * such reading, or after a restart. Keep-alives are counted under peer `0`.
+ * Returns the bytes received from `peerId` between two readings: `now`, the latest, and `before`, the newest that is
+ * at least `minAgeMs` older. Null if there is no such reading, or after a restart. Keep-alives are counted under the
+ * peer id `0`.
  */
 function measureReceivedBytes(readings: readonly MetricsReading[], peerId: string, minAgeMs: number) {
   const now = readings.at(-1);

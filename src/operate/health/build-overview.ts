@@ -21,12 +21,12 @@ import { hasWriteQuorum, isNewlyElected, isQuorumKeepingUp } from './write-quoru
  * commands are suggested.
  */
 export function buildOverview(observation: Observation, context: SuggestionContext): ClusterOverview {
-  const { atMs, leader, silentLeader, membershipSource, nodes } = observation;
+  const { atMs, leader, unresponsiveLeader, membershipSource, nodes } = observation;
   const locks = leader?.stats.locks;
   const events = mergeNodeEvents(nodes);
   return {
     atMs,
-    leader: leader?.status.id ?? silentLeader?.id ?? null,
+    leader: leader?.status.id ?? unresponsiveLeader?.id ?? null,
     leaderForMs: leader?.stats.leaderForMs ?? null,
     canWrite: classifyWrites(observation) === 'accepted',
     writes: classifyWrites(observation),
@@ -47,7 +47,7 @@ export function buildOverview(observation: Observation, context: SuggestionConte
 }
 
 function classifyWrites(observation: Observation): ClusterOverview['writes'] {
-  const { leader, silentLeader, membershipSource, nodes } = observation;
+  const { leader, unresponsiveLeader, membershipSource, nodes } = observation;
   if (leader !== null) {
     if (isStateFull(leader) || !hasWriteQuorum(observation)) return 'refused';
     const { commitIndex, lastIndex } = leader.status;
@@ -56,12 +56,12 @@ function classifyWrites(observation: Observation): ClusterOverview['writes'] {
       commitIndex < lastIndex && isNewlyElected(leader) && countFrequentElections(observation) > 0;
     return isQuorumKeepingUp(observation) && !mayBeDeposed ? 'accepted' : 'unknown';
   }
-  // Only processes on this host can be known to be stopped or paused.
+  // Only a process on this host can be known to be stopped or paused; any other may just be unreachable.
   const areAllDown = nodes.every(
     ({ probeFailure }) => probeFailure?.type === 'stopped' || probeFailure?.type === 'paused',
   );
   const isUnknown =
-    silentLeader !== null ||
+    unresponsiveLeader !== null ||
     nodes.some(({ state }) => state === 'incompatible') ||
     (membershipSource === null && !areAllDown) ||
     listUnreachableMajority(observation).length > 0;
@@ -75,7 +75,7 @@ function buildNodeOverview(node: ObservedNode, { leader, membershipSource }: Obs
   const peer = leader?.stats.peers.find((each) => each.id === id);
   const isLeader = leader !== null && leader.status.id === id;
   // A match index of 0 means that the leader has not reached the node yet.
-  const lastIndex = report?.status.lastIndex ?? (member?.matchIndex || null);
+  const knownLastIndex = report?.status.lastIndex ?? (member?.matchIndex || null);
   const { disk, loopDelay } = report?.stats.latencies ?? {};
   return {
     id,
@@ -87,7 +87,8 @@ function buildNodeOverview(node: ObservedNode, { leader, membershipSource }: Obs
     answeredAtMs,
     version: report?.status.version ?? null,
     role: report?.status.role ?? null,
-    // Voter or learner. A node that is not a member was removed, unless it has never had a configuration.
+    // `part` is the membership status. A node that is not a member was removed, unless it has never had a
+    // configuration.
     part:
       id === null || membershipSource === null
         ? null
@@ -97,7 +98,9 @@ function buildNodeOverview(node: ObservedNode, { leader, membershipSource }: Obs
     commitIndex: report?.status.commitIndex ?? null,
     lastApplied: report?.status.lastApplied ?? null,
     lagEntries:
-      leader === null || lastIndex === null ? null : Math.max(0, leader.status.lastIndex - lastIndex),
+      leader === null || knownLastIndex === null
+        ? null
+        : Math.max(0, leader.status.lastIndex - knownLastIndex),
     lagMs: isLeader ? 0 : (peer?.lagMs ?? null),
     lastContactMs: isLeader ? 0 : (peer?.lastContactMs ?? null),
     diskP50Ms: disk?.recent.p50Ms ?? null,
@@ -112,14 +115,14 @@ function buildNodeOverview(node: ObservedNode, { leader, membershipSource }: Obs
 }
 
 /**
- * Merges the nodes' per-second metrics of the last minute, during which several nodes may have led. A leader's
- * metrics are lost when it exits, so the seconds in which it led are null.
+ * Merges the nodes' per-second metrics of the last minute, during which several nodes may have led. A node's metrics
+ * are lost when it exits, so a second is null if its leader has since stopped or restarted.
  */
 function buildRecentHistory(
   nodes: readonly ObservedNode[],
   { atMs, events }: Pick<ClusterOverview, 'atMs' | 'events'>,
 ): ClusterOverview['history'] {
-  const writes = combineSeries(
+  const writesPerSecond = combineSeries(
     nodes,
     ({ commandsPerSecond }) => commandsPerSecond,
     (a, b) => a + b,
@@ -131,11 +134,11 @@ function buildRecentHistory(
       events.some((event) => event.type === 'started' && event.node === node && event.atMs > fromMs)
     );
   });
-  const lacksMetricsAt = (secondMs: number): boolean =>
-    periodsWithoutMetrics.some(({ fromMs, toMs }) => secondMs > fromMs && secondMs - SECOND_MS < toMs);
+  const lacksMetricsAt = (secondEndMs: number): boolean =>
+    periodsWithoutMetrics.some(({ fromMs, toMs }) => secondEndMs > fromMs && secondEndMs - SECOND_MS < toMs);
   return {
-    writesPerSecond: writes.map((value, i) =>
-      value === 0 && lacksMetricsAt(atMs - (writes.length - 1 - i) * SECOND_MS) ? null : value,
+    writesPerSecond: writesPerSecond.map((value, i) =>
+      value === 0 && lacksMetricsAt(atMs - (writesPerSecond.length - 1 - i) * SECOND_MS) ? null : value,
     ),
     commitP99Ms: combineSeries(nodes, ({ commitP99Ms }) => commitP99Ms, Math.max),
   };

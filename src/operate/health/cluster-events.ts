@@ -4,11 +4,11 @@ import type { ObservedNode } from './observation.ts';
 import type { ClusterEvent } from './overview.ts';
 
 /** Maximum number of events in a `ClusterOverview`. */
-export const EVENTS_MAX = 50;
+export const OVERVIEW_EVENTS_MAX = 50;
 
 /**
- * Merges the recent events of all nodes, newest first. Every node reports a new leader or configuration, but it is
- * listed once.
+ * Merges the recent events of all nodes, newest first. A new leader or configuration is listed only once, although
+ * every node reports it.
  */
 export function mergeNodeEvents(nodes: readonly ObservedNode[]): readonly ClusterEvent[] {
   const getName = (id: string): string => nodes.find((node) => node.id === id)?.name ?? id;
@@ -32,6 +32,7 @@ export function mergeNodeEvents(nodes: readonly ObservedNode[]): readonly Cluste
   );
   const listedMessages = new Set<string>();
   const isFirstOccurrence = ({ type, message, term }: ClusterEvent): boolean => {
+    // Only configuration events and elections (the events with a term) can be duplicates.
     if (type !== 'configuration' && term === undefined) return true;
     const isNew = !listedMessages.has(message);
     listedMessages.add(message);
@@ -40,7 +41,7 @@ export function mergeNodeEvents(nodes: readonly ObservedNode[]): readonly Cluste
   return events
     .sort((a, b) => a.atMs - b.atMs)
     .filter(isFirstOccurrence)
-    .slice(-EVENTS_MAX)
+    .slice(-OVERVIEW_EVENTS_MAX)
     .reverse();
 }
 
@@ -48,12 +49,12 @@ export function mergeNodeEvents(nodes: readonly ObservedNode[]): readonly Cluste
 const CLOCK_TOLERANCE_MS = 1_000;
 
 /**
- * Returns how long no peer had heard from a node when it restarted at `startedMs`. Undefined if no peer knew an
+ * Returns how long no peer had heard from a node when it restarted at `startedAtMs`. Undefined if no peer knew an
  * earlier process of that node.
  */
 function estimateDowntimeMs(
   { id }: ObservedNode,
-  startedMs: number,
+  startedAtMs: number,
   nodes: readonly ObservedNode[],
 ): number | undefined {
   const lastHeardTimesMs = nodes.flatMap(({ report }) => {
@@ -62,10 +63,10 @@ function estimateDowntimeMs(
     if (report === null || lastMs == null || lastAwayMs === undefined) return [];
     const returnedAtMs = report.stats.atMs - lastMs;
     // Ignore an earlier restart: this peer has not heard from the new process yet.
-    return returnedAtMs < startedMs - CLOCK_TOLERANCE_MS ? [] : [returnedAtMs - lastAwayMs];
+    return returnedAtMs < startedAtMs - CLOCK_TOLERANCE_MS ? [] : [returnedAtMs - lastAwayMs];
   });
-  const awayMs = startedMs - Math.max(...lastHeardTimesMs);
-  return Number.isFinite(awayMs) && awayMs > 0 ? awayMs : undefined;
+  const downtimeMs = startedAtMs - Math.max(...lastHeardTimesMs);
+  return Number.isFinite(downtimeMs) && downtimeMs > 0 ? downtimeMs : undefined;
 }
 
 /**
@@ -74,8 +75,8 @@ function estimateDowntimeMs(
  */
 function shouldListEvent(event: ServiceEvent, earlierEvents: readonly ServiceEvent[]): boolean {
   if (event.type !== 'role' || event.role !== 'pre-candidate') return true;
-  const last = earlierEvents.findLast(({ type }) => type === 'leader' || type === 'role');
-  return last?.type === 'leader';
+  const lastLeaderOrRoleEvent = earlierEvents.findLast(({ type }) => type === 'leader' || type === 'role');
+  return lastLeaderOrRoleEvent?.type === 'leader';
 }
 
 function toClusterEventType({ type }: ServiceEvent): ClusterEvent['type'] {

@@ -17,7 +17,8 @@ export function getNodeLabelById({ nodes }: Pick<ClusterOverview, 'nodes'>, id: 
 }
 
 /**
- * Returns a short label for a node's role, or for why it has none. `leaderId` is the leader that a majority follows.
+ * Returns a short label for a node's role or, if it is not running normally, for its state. `leaderId` is the leader
+ * that a majority follows.
  */
 export function formatNodeRole(node: NodeOverview, leaderId: string | null): string {
   const { state, role, part, id } = node;

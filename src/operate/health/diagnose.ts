@@ -1,4 +1,4 @@
-import type { Rule } from './finding.ts';
+import type { HealthRule } from './finding.ts';
 import type { Observation } from './observation.ts';
 import type { Problem } from './overview.ts';
 import {
@@ -46,10 +46,10 @@ import { findRestartLoopsWhileDown, findRestartLoopsWhileUp } from './rules/rest
 import { runRules, type SuggestionContext } from './rules/run-rules.ts';
 
 /**
- * All health rules. Order matters: causes come before their effects, and many rules skip nodes that an earlier rule
- * has explained.
+ * All health rules. Order matters: causes come before their effects, and many rules skip nodes for which an earlier
+ * rule has reported a problem.
  */
-const RULES: readonly Rule[] = [
+const RULES: readonly HealthRule[] = [
   findIncompatibleNodes,
   findOtherClusters,
   findOtherPrograms,

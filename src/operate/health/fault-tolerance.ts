@@ -11,10 +11,12 @@ import { STUCK_WRITE_MS } from './slow-writes.ts';
 import { canVote } from './voter-groups.ts';
 import { canAcknowledgeWrites } from './write-quorum.ts';
 
-/** A voter that could become leader. `followers` holds its own id and those of the voters that accept its messages. */
+/**
+ * A voter that could become leader. `supporterIds` holds its own id and those of the voters that accept its messages.
+ */
 export interface PotentialLeader {
   readonly id: string;
-  readonly followers: ReadonlySet<string>;
+  readonly supporterIds: ReadonlySet<string>;
 }
 
 /**
@@ -57,8 +59,8 @@ export function canTransferLeadership(observation: Observation): boolean {
 }
 
 /**
- * Lists the voters that could lead. Only those that follow the leader have all committed entries, but other running
- * nodes can still vote.
+ * Lists the voters that could lead. Only a healthy voter that follows the leader qualifies, because only it has all
+ * committed entries. A running voter that is cut off from the leader can still vote for one.
  */
 function listPotentialLeaders(observation: Observation): readonly PotentialLeader[] {
   const { leader, nodes } = observation;
@@ -92,10 +94,10 @@ function listPotentialLeaders(observation: Observation): readonly PotentialLeade
   return ableToVote
     .filter(({ isHealthyFollower }) => isHealthyFollower)
     .map(({ id, node }) => {
-      const followers = ableToVote.filter(
+      const supporters = ableToVote.filter(
         (other) => canRequestVote(node, other.node) ?? other.isHealthyFollower,
       );
-      return { id, followers: new Set(followers.map((other) => other.id)) };
+      return { id, supporterIds: new Set(supporters.map((other) => other.id)) };
     });
 }
 
@@ -125,9 +127,9 @@ export function computeFaultTolerance(
 ): number {
   const spareVoteCounts = candidates.map((candidate) => countSpareVotes(candidate, new Set(), voterSets));
   for (let failureCount = 1; ; failureCount++) {
-    // A candidate with at least `failureCount` spare votes is stopped only if it fails itself. If there are more such
-    // candidates than failures, one of them survives, so skip the search.
-    const resilientCount = spareVoteCounts.filter((margin) => margin >= failureCount).length;
+    // A candidate with at least `failureCount` spare votes loses its majority only if it fails itself. If there are
+    // more such candidates than failures, one of them survives, so skip the search.
+    const resilientCount = spareVoteCounts.filter((spareVotes) => spareVotes >= failureCount).length;
     if (resilientCount <= failureCount && canFailuresPreventElection(candidates, voterSets, failureCount))
       return failureCount - 1;
   }
@@ -140,41 +142,42 @@ function canFailuresPreventElection(
   failureCount: number,
 ): boolean {
   const triedSets = new Set<string>();
-  const search = (failedIds: ReadonlySet<string>): boolean => {
+  const canPreventElection = (failedIds: ReadonlySet<string>): boolean => {
     const key = [...failedIds].sort().join();
     if (triedSets.has(key)) return false;
     triedSets.add(key);
     if (triedSets.size > FAILURE_SETS_MAX) return true;
     const failuresLeft = failureCount - failedIds.size;
-    const viable = candidates
+    const viableCandidates = candidates
       .map((candidate) => ({ candidate, spareVotes: countSpareVotes(candidate, failedIds, voterSets) }))
       .filter(({ spareVotes }) => spareVotes >= 0)
       .sort((a, b) => a.spareVotes - b.spareVotes);
-    const [weakest] = viable;
+    const [weakest] = viableCandidates;
     if (weakest === undefined) return true;
     // These candidates keep a majority whichever other voters fail, so an election is prevented only if they all fail
     // themselves.
-    const resilientIds = viable
+    const resilientIds = viableCandidates
       .filter(({ spareVotes }) => spareVotes >= failuresLeft)
       .map(({ candidate }) => candidate.id);
     if (resilientIds.length > failuresLeft) return false;
-    if (resilientIds.length > 0) return search(new Set([...failedIds, ...resilientIds]));
-    return [...weakest.candidate.followers].some(
-      (id) => !failedIds.has(id) && search(new Set([...failedIds, id])),
+    if (resilientIds.length > 0) return canPreventElection(new Set([...failedIds, ...resilientIds]));
+    // The weakest candidate must lose a supporter, so try each of them as the next failure.
+    return [...weakest.candidate.supporterIds].some(
+      (id) => !failedIds.has(id) && canPreventElection(new Set([...failedIds, id])),
     );
   };
-  return search(new Set());
+  return canPreventElection(new Set());
 }
 
-/** Returns how many more followers a candidate can lose and keep a majority. Negative if it cannot lead. */
+/** Returns how many more supporters a candidate can lose and keep a majority. Negative if it cannot lead. */
 function countSpareVotes(
-  { id, followers }: PotentialLeader,
+  { id, supporterIds }: PotentialLeader,
   failedIds: ReadonlySet<string>,
   voterSets: readonly (readonly MemberStatus[])[],
 ): number {
   if (failedIds.has(id)) return -1;
   const spareVotesPerSet = voterSets.map((voters) => {
-    const remainingVoters = voters.filter((voter) => followers.has(voter.id) && !failedIds.has(voter.id));
+    const remainingVoters = voters.filter((voter) => supporterIds.has(voter.id) && !failedIds.has(voter.id));
     return remainingVoters.length - getQuorumSize(voters.length);
   });
   return Math.min(...spareVotesPerSet);

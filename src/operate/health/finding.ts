@@ -10,7 +10,10 @@ import type { Problem } from './overview.ts';
  * Finds one kind of problem in an observation. `explained` holds the nodes for which an earlier rule found a problem,
  * which may be the cause of this one.
  */
-export type Rule = (observation: Observation, explained: ReadonlySet<ObservedNode>) => readonly Finding[];
+export type HealthRule = (
+  observation: Observation,
+  explained: ReadonlySet<ObservedNode>,
+) => readonly Finding[];
 
 /** A problem as a rule returns it, before formatting. The best suggestion comes first. */
 export interface Finding extends Omit<Problem, 'nodes' | 'suggestions'> {
@@ -21,15 +24,16 @@ export interface Finding extends Omit<Problem, 'nodes' | 'suggestions'> {
 /**
  * A next step for the user, in one of four forms:
  * - `raft`: arguments of a `raft` command.
- * - `local`: arguments of a `raft` command that works only on a local cluster. Other clusters get the text in `else`.
- * - `authority`: arguments of a `raft` command to which the certificate directory is appended. Without one, `else` is
- *   shown.
+ * - `localClusterArgs`: arguments of a `raft` command that works only on a local cluster. Other clusters get
+ *   `fallbackText`.
+ * - `authority`: arguments of a `raft` command to which the directory of the certificate authority is appended. If
+ *   that is unknown, `fallbackText` is shown.
  * - `text`: shown as it is.
  */
 export type Suggestion =
   | { readonly raft: string }
-  | { readonly local: string; readonly else: string }
-  | { readonly authority: string; readonly else: string }
+  | { readonly localClusterArgs: string; readonly fallbackText: string }
+  | { readonly authority: string; readonly fallbackText: string }
   | { readonly text: string };
 
 /** Whether a node has reported that its data is damaged or gone. */
@@ -38,8 +42,8 @@ export function hasDamagedData({ probeFailure }: ObservedNode): boolean {
 }
 
 /**
- * Returns why a probe (a request for a node's report) was rejected. Releases up to 0.2.0 send no structured cause, so
- * it is then parsed from the reason text.
+ * Returns why TLS, a certificate or a token was rejected in a probe (a request for a node's report). Releases up to
+ * 0.2.0 send no structured cause, so it is then parsed from the reason text.
  */
 export function findDenial(failure: ProbeFailure | undefined): Denial | undefined {
   return failure && (failure.denial ?? parseLegacyDenial(failure.reason));
@@ -59,19 +63,19 @@ export function suggestRestarts(nodes: readonly ObservedNode[]): readonly Sugges
   // Unresponsive and unreachable nodes may still be running, and a restart could destroy evidence of the cause.
   const unresponsive = others.filter(({ probeFailure }) => probeFailure?.type === 'silent');
   const unreachable = others.filter(({ probeFailure }) => probeFailure?.type === 'unreachable');
-  const rest = others.filter(
+  const notListening = others.filter(
     (node) => ![stopped, unresolved, unresponsive, unreachable].flat().includes(node),
   );
   return [
     ...suggestIfAny(paused, (nodeArguments) => ({
-      local: `cluster resume ${nodeArguments}`,
-      else: `kill -CONT PID   # on the machine of ${formatNodeNames(paused)}`,
+      localClusterArgs: `cluster resume ${nodeArguments}`,
+      fallbackText: `kill -CONT PID   # on the machine of ${formatNodeNames(paused)}`,
     })),
     ...suggestIfAny(stopped, (nodeArguments) => ({
-      local: `cluster start ${nodeArguments}`,
-      else: formatRestartAdvice(stopped),
+      localClusterArgs: `cluster start ${nodeArguments}`,
+      fallbackText: formatRestartAdvice(stopped),
     })),
-    ...suggestIfAny(rest, () => ({ text: formatRestartAdvice(rest) })),
+    ...suggestIfAny(notListening, () => ({ text: formatRestartAdvice(notListening) })),
     ...suggestIfAny(unresponsive, () => ({
       text: `Check on the machine of ${formatNodeNames(unresponsive)} whether the process is paused, short of CPU, or waits for its disk.`,
     })),

@@ -2,11 +2,11 @@ import type { BlockedLink } from '../../lib/link-faults.ts';
 import type { ProbeResult } from './observation.ts';
 
 /** Time for a node to notice that a partition has healed. It sends a hello (a handshake) to each peer every second. */
-const HEALING_MS = 2_500;
+const HEAL_DETECTION_MS = 2_500;
 
 /**
- * Hides the status of links that the user has just unblocked. Until a node's next hello, it still reports such a link
- * as broken.
+ * Hides the status of links that the user has just unblocked, because a node reports such a link as broken until its
+ * next hello.
  */
 export class HealedLinkFilter {
   #blockedLinks: readonly BlockedLink[] = [];
@@ -27,7 +27,7 @@ export class HealedLinkFilter {
     this.#blockedLinks = blockedLinks;
     this.#recentlyHealed = [
       ...this.#recentlyHealed.filter(({ untilMs }) => untilMs > nowMs),
-      ...justHealed.map((link) => ({ ...link, untilMs: nowMs + HEALING_MS })),
+      ...justHealed.map((link) => ({ ...link, untilMs: nowMs + HEAL_DETECTION_MS })),
     ];
     if (this.#recentlyHealed.length === 0) return results;
     const urlsById = new Map(

@@ -9,8 +9,8 @@ export interface Leadership {
 }
 
 /**
- * Derives the leadership periods from cluster events, oldest first. A period ends when the leader steps down, its
- * successor loses contact with it, or another leader is elected.
+ * Derives the leadership periods from cluster events, oldest first. A period ends when the leader steps down, another
+ * leader is elected, or its successor (any node, if there is no successor yet) loses contact with it.
  */
 export function listLeaderships({
   atMs,

@@ -4,7 +4,7 @@
 import type { Observation, ObservedNode } from './observation.ts';
 import type { CutLink } from './overview.ts';
 
-/** A link is broken after this long without a response, which is three hellos. */
+/** A link is broken after this long without a response, the time for three hellos. */
 const LINK_TIMEOUT_MS = 3_000;
 
 /**
@@ -42,18 +42,18 @@ export function listCutLinks({ nodes, userCuts }: Observation): readonly CutLink
 function isLinkUp(
   from: ObservedNode,
   to: ObservedNode,
-  key: 'reachedMs' | 'acceptedMs',
+  successAgeField: 'reachedMs' | 'acceptedMs',
 ): boolean | undefined {
   const link = from.report?.stats.links?.find(({ id }) => id === to.id);
   if (link === undefined || from.isLate || to.isLate) return undefined;
-  const sinceSuccessMs = link[key];
+  const sinceSuccessMs = link[successAgeField];
   if (sinceSuccessMs !== null && sinceSuccessMs < LINK_TIMEOUT_MS) return true;
   // `greetedForMs` is how long `from` has been sending hellos to `to`. Until the timeout, silence proves nothing.
-  return link.greetedForMs < LINK_TIMEOUT_MS || !isWarmedUp(to) ? undefined : false;
+  return link.greetedForMs < LINK_TIMEOUT_MS || !hasRunLongEnough(to) ? undefined : false;
 }
 
 /** Whether a node has run long enough since its start or last pause for its peers to have heard from it. */
-export function isWarmedUp({ report }: ObservedNode): boolean {
+export function hasRunLongEnough({ report }: ObservedNode): boolean {
   if (report === null) return true;
   const { links, uptimeMs } = report.stats;
   return Math.max(...(links?.map(({ greetedForMs }) => greetedForMs) ?? [uptimeMs])) >= LINK_TIMEOUT_MS;

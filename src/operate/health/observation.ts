@@ -28,10 +28,11 @@ export interface ProbeResult {
 }
 
 /**
- * Why a probe returned no report. Among the types of `NodeProbeFailure`, `silent` means that the node accepts
- * connections but does not respond, and `stranger` that the responder is not the expected node. In addition,
- * `stopped` means that the node's process belongs on this host and is not running, and `foreign` that a node of
- * another cluster responds at its address.
+ * Why a probe returned no report. The less obvious types are:
+ * - `silent`: the node accepts connections but does not respond.
+ * - `stranger`: the responder is not the expected node.
+ * - `stopped`: the node's process belongs on this host and is not running.
+ * - `foreign`: a node of another cluster responds at its address.
  */
 export interface ProbeFailure {
   readonly type: NodeProbeFailure['type'] | 'stopped' | 'foreign';
@@ -43,7 +44,7 @@ export interface ProbeFailure {
   readonly isDamaged?: boolean;
   /** The id of the node that responded instead of the expected one. */
   readonly responderId?: string;
-  /** Whether the node that responded instead has never had a leader. */
+  /** Whether the node that responded instead has never committed an entry. */
   readonly isResponderNew?: boolean;
   /** Known fixes. For a node that exited with an error, these are the suggestions of that error. */
   readonly suggestions?: readonly string[];
@@ -77,7 +78,7 @@ export interface ObservedNode {
   readonly clock: ClockOffset | undefined;
 }
 
-export type RunningNode = ObservedNode & { readonly report: NodeReport };
+export type NodeWithReport = ObservedNode & { readonly report: NodeReport };
 
 /** How far a node's clock is ahead of a reference clock that all measurements share, in milliseconds. */
 export interface ClockOffset {
@@ -86,7 +87,8 @@ export interface ClockOffset {
   readonly errorMs: number;
 }
 
-export function isRunning(node: ObservedNode): node is RunningNode {
+/** Whether the node's report is available, directly or relayed by a peer. */
+export function isRunning(node: ObservedNode): node is NodeWithReport {
   return node.report !== null;
 }
 
@@ -97,7 +99,7 @@ export interface Observation {
   /** The report of the leader that a majority follows. */
   readonly leader: NodeReport | null;
   /** A leader that a majority still hears from, but whose report is unavailable. */
-  readonly silentLeader: ObservedNode | null;
+  readonly unresponsiveLeader: ObservedNode | null;
   /** The status from which the membership is taken: the leader's, or else the one with the newest configuration. */
   readonly membershipSource: NodeStatus | null;
   readonly peerProbes: readonly PeerProbe[];
@@ -107,11 +109,11 @@ export interface Observation {
   readonly userCuts: readonly BlockedLink[];
   /** The last error of each local node that is in a restart loop, by node id. */
   readonly lastErrors: ReadonlyMap<string, string>;
-  readonly copies: readonly NodeCopy[];
+  readonly duplicateProcesses: readonly DuplicateProcess[];
 }
 
 /** A second process that runs with the id of `node`, at another address. */
-export interface NodeCopy {
+export interface DuplicateProcess {
   readonly node: ObservedNode;
   readonly url: string;
 }
@@ -120,7 +122,7 @@ export interface NodeCopy {
 export interface ObservationContext {
   /** The nodes that the local cluster's directory lists, which identifies those that do not respond. */
   readonly knownNodes: readonly KnownNode[];
-  /** The expected cluster id. Defaults to the cluster that most responding nodes belong to. */
+  /** The expected cluster id. Defaults to the cluster whose configuration contains the most probed addresses. */
   readonly clusterId?: string | undefined;
   readonly peerProbes?: readonly PeerProbe[];
   readonly isCutByUser?: boolean;
@@ -142,11 +144,11 @@ export function buildObservation(
   const peerProbes = (context.peerProbes ?? []).map(({ from, to, response }) => ({
     from,
     to,
-    response: checkNodeId(checkClusterId(response, clusterId), to),
+    response: rejectOtherNode(rejectOtherCluster(response, clusterId), to),
   }));
   const directResults = results.map((each) => ({
     ...each,
-    response: checkClusterId(each.response, clusterId),
+    response: rejectOtherCluster(each.response, clusterId),
   }));
   const relayedReports = new Map(
     peerProbes.flatMap(({ to, response }) =>
@@ -158,7 +160,7 @@ export function buildObservation(
     ...peerProbes.map(({ response }) => response),
   ].flatMap((response) => (response.type === 'report' ? response.report.status.members : []));
   const nodes = new Map<string, ObservedNode>();
-  const copies: NodeCopy[] = [];
+  const copies: DuplicateProcess[] = [];
   const newestStatus = findNewestConfigStatus(
     directResults.flatMap(({ response }) => (response.type === 'report' ? response.report.status : [])),
   );
@@ -181,8 +183,8 @@ export function buildObservation(
     const name = report?.status.name || knownNodes.find((node) => node.id === id)?.name || stripScheme(url);
     const existing = nodes.get(id ?? url);
     if (existing?.report != null) {
-      // Only a different pid means a copy: a moved node is gone from its old address, and one process can have
-      // several addresses.
+      // Only a different pid means a second process: a moved node is gone from its old address, and one process can
+      // have several addresses.
       if (directReport !== null && directReport.status.pid !== existing.report.status.pid)
         copies.push({ node: existing, url });
       continue;
@@ -208,7 +210,7 @@ export function buildObservation(
   const leader = findLeaderWithQuorum(statuses, outOfReachIds);
   const membershipSource = leader ?? findNewestConfigStatus(statuses) ?? null;
   for (const { id, url } of membershipSource?.members ?? []) {
-    // Two members may be configured with the same address. List the one that was not found there, too.
+    // Two members may be configured with the same address. Also list the one that did not respond there.
     const nodeAtUrl = [...nodes.values()].find((node) => node.url === url);
     if (nodes.has(id) || url === null || nodeAtUrl === undefined) continue;
     const name = knownNodes.find((node) => node.id === id)?.name ?? `node ${id}`;
@@ -222,20 +224,20 @@ export function buildObservation(
   return {
     atMs,
     nodes: [...nodes.values()].sort(compareNodes),
-    silentLeader: leader === undefined ? (silentLeader ?? null) : null,
+    unresponsiveLeader: leader === undefined ? (silentLeader ?? null) : null,
     leader: reports.find(({ status }) => status === leader) ?? null,
     membershipSource,
     peerProbes,
     isCutByUser,
     userCuts,
     lastErrors,
-    copies,
+    duplicateProcesses: copies,
   };
 }
 
 /**
  * Turns a response into a failure if it came from another member's address and the same process also responds at its
- * configured one. That happens if this host resolves both host names to one node.
+ * own configured address. That happens if this host resolves both host names to one node.
  */
 function rejectMisroutedResults(
   results: readonly ProbeResult[],
@@ -263,8 +265,9 @@ function rejectMisroutedResults(
 }
 
 /**
- * Whether a node may be healthy and merely unreachable from this host. The leader's view of it predates the probe, so
- * no peer probe may have failed either. A node whose certificate is rejected keeps its existing connections.
+ * Whether a node without a report may be healthy and merely unreachable from this host. False if a peer probe has
+ * failed too, because that is more recent than the leader's view of the node. True if its certificate is rejected,
+ * because it keeps its existing connections.
  */
 function mayBeOnlyOutOfReach(
   { id, report, probeFailure }: ObservedNode,
@@ -320,7 +323,7 @@ function inferClusterId(results: readonly ProbeResult[]): string | undefined {
 }
 
 /** Turns a report into a failure if it is from a node other than `id`. */
-function checkNodeId(response: ProbeResult['response'], id: string): ProbeResult['response'] {
+function rejectOtherNode(response: ProbeResult['response'], id: string): ProbeResult['response'] {
   return response.type === 'report' && response.report.status.id !== id
     ? toAddressTakenFailure(response.report)
     : response;
@@ -335,7 +338,7 @@ function toAddressTakenFailure({ status }: NodeReport): ProbeFailure {
 }
 
 /** Turns a report into a failure if it is from another cluster. */
-function checkClusterId(
+function rejectOtherCluster(
   response: ProbeResult['response'],
   clusterId: string | undefined,
 ): ProbeResult['response'] {
@@ -368,9 +371,11 @@ function classifyNodeState(
   }
 }
 
-/** Estimates a node's clock offset from one request. `sentMs` and `receivedMs` are times on this program's clock. */
-export function estimateClockOffset(nodeTimeMs: number, sentMs: number, receivedMs: number): ClockOffset {
-  return { aheadMs: nodeTimeMs - (sentMs + receivedMs) / 2, errorMs: (receivedMs - sentMs) / 2 };
+/**
+ * Estimates a node's clock offset from one request. `sentAtMs` and `receivedAtMs` are times on this program's clock.
+ */
+export function estimateClockOffset(nodeTimeMs: number, sentAtMs: number, receivedAtMs: number): ClockOffset {
+  return { aheadMs: nodeTimeMs - (sentAtMs + receivedAtMs) / 2, errorMs: (receivedAtMs - sentAtMs) / 2 };
 }
 
 /** Returns the smallest difference between two clocks that the measurement errors allow. */

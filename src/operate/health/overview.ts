@@ -16,8 +16,8 @@ export interface ClusterOverview {
   /** Shorthand for `writes === 'accepted'`. */
   readonly canWrite: boolean;
   /**
-   * Whether writes are accepted, refused or `unknown`. It is unknown if the nodes that could tell do not respond,
-   * such as a leader that its followers still hear from.
+   * Whether writes are possible. `unknown` if the nodes that could show it do not respond to this host, such as a
+   * leader that its followers still hear from.
    */
   readonly writes: 'accepted' | 'refused' | 'unknown';
   /** Whether enough voters are running and connected to elect a leader. */
@@ -110,8 +110,8 @@ export interface NodeOverview {
 }
 
 /**
- * The progress of an upgrade. The feature level versions the rules of the replicated state, and can be raised once
- * all members support the new level (see `LEVEL_MAX`).
+ * The progress of an upgrade. The feature level selects the rules by which entries are applied, and can be raised
+ * once all members support the new level (see `LEVEL_MAX`).
  */
 export interface UpgradeProgress {
   /** The cluster's feature level; null if no node responds. */
@@ -129,11 +129,15 @@ export type ProblemCode =
   // Nodes run the first release (data format 1), which cannot work with later ones.
   | 'first-release'
   | 'other-cluster'
+  // Another program or node responds at a member's address.
   | 'other-program'
+  // A node has the wrong address for the leader.
   | 'wrong-address'
   | 'certificate-refused'
   | 'node-moved'
+  // Two processes run with the same node id.
   | 'node-copied'
+  // This host gets no response from a node, which may still be running.
   | 'out-of-reach'
   // The leader does not respond to this host, but its followers still hear from it.
   | 'leader-silent'
@@ -161,11 +165,13 @@ export type ProblemCode =
   // A membership change cannot finish.
   | 'change-stuck'
   | 'frequent-elections'
+  // A node runs but is not a member.
   | 'not-added'
   | 'states-differ'
   | 'clock-differs'
   | 'certificate-expires'
   | 'quota-near'
+  // An etcd database needs defragmenting.
   | 'unused-space'
   | 'versions-differ'
   | 'learner-ready';
@@ -185,8 +191,9 @@ export interface ClusterEvent {
   /** The name of the node that the event is about. */
   readonly node: string;
   /**
-   * `answers`: this host saw the node exit, stop responding or respond again. `fault`: a fault that a test injected,
-   * only in recordings of tests.
+   * The kind of event. `answers`: this host saw the node exit, stop responding or respond again. `role`: a node
+   * became leader, stepped down or lost contact with its leader. `fault`: a test injected a fault; only in recordings
+   * of tests.
    */
   readonly type: 'started' | 'answers' | 'role' | 'configuration' | 'slow' | 'other' | 'fault';
   readonly message: string;

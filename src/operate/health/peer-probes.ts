@@ -1,6 +1,6 @@
 import type { Observation, ObservedNode } from './observation.ts';
 
-/** A request that one member fetch the report of another, which tests the link between them. */
+/** A request to one member to fetch another member's report, which tests the link between them. */
 export interface PeerProbeRequest {
   /** The address of the member `from`. */
   readonly url: string;
@@ -20,15 +20,15 @@ const PROBERS_PER_NODE_MAX = 2;
 export function planPeerProbes({
   nodes,
   leader,
-  silentLeader,
+  unresponsiveLeader,
   membershipSource,
 }: Observation): readonly PeerProbeRequest[] {
   const members = nodes.filter(
     ({ id }) => membershipSource?.members.some((member) => member.id === id) === true,
   );
   const responding = members.filter(({ probeFailure }) => probeFailure === undefined);
-  // `silentLeader` is a leader that its followers hear from but whose report is unavailable.
-  if (leader === null && silentLeader === null)
+  // `unresponsiveLeader` is a leader that its followers hear from but whose report is unavailable.
+  if (leader === null && unresponsiveLeader === null)
     return responding.flatMap((from) => members.flatMap((to) => buildProbeRequest(from, to)));
   const isUnheardByLeader = ({ id }: ObservedNode): boolean =>
     leader?.status.members.some((member) => member.id === id && member.isHeard === false) === true;

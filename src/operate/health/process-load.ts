@@ -9,14 +9,14 @@ const LOOP_DELAY_P99_MS = 200;
 const BUSY_CPU_CORES = 0.8;
 
 /** A leader is overloaded if this many proposals are pending. */
-export const OVERLOAD_PROPOSALS = 200;
+export const OVERLOAD_PENDING_PROPOSALS = 200;
 
 export function isEventLoopDelayed({ stats }: NodeReport): boolean {
   const { p50Ms, p99Ms } = stats.latencies.loopDelay.recent;
   return (p50Ms ?? 0) >= LOOP_DELAY_P50_MS || (p99Ms ?? 0) >= LOOP_DELAY_P99_MS;
 }
 
-/** A process that stalls this long is unreliable: its peers elect a new leader in less time. */
+/** A process that stalls this long is unreliable: its peers would elect a new leader before it resumes. */
 const STALL_MS = 500;
 
 export function isStalling({ stats }: NodeReport): boolean {
@@ -27,6 +27,6 @@ export function isCpuSaturated({ stats }: NodeReport): boolean {
   return (stats.process?.cpu ?? 0) >= BUSY_CPU_CORES;
 }
 
-export function isBusy(report: NodeReport): boolean {
-  return isCpuSaturated(report) || report.stats.queues.proposals >= OVERLOAD_PROPOSALS;
+export function isProcessBusy(report: NodeReport): boolean {
+  return isCpuSaturated(report) || report.stats.queues.proposals >= OVERLOAD_PENDING_PROPOSALS;
 }

@@ -3,10 +3,10 @@
 import type { NodeReport } from '../../client/protocol/schema.ts';
 
 /**
- * A disk is slow if its median write takes this long, or one write takes `STUCK_WRITE_MS`. The median needs
- * `SAMPLES_MIN` samples, or fewer that add up to `SAMPLED_TIME_MS_MIN`.
+ * A disk is slow if its median write takes this long, or one write takes `STUCK_WRITE_MS`. The median counts only if
+ * there are `SAMPLES_MIN` writes, or fewer that together take `SAMPLED_TIME_MS_MIN`.
  */
-const SLOW_DISK_MS = 40;
+const SLOW_MEDIAN_WRITE_MS = 40;
 const SAMPLES_MIN = 4;
 const SAMPLED_TIME_MS_MIN = 400;
 export const STUCK_WRITE_MS = 1_000;
@@ -23,10 +23,11 @@ const LARGE_COMMAND_BYTES = 50_000;
 
 /** The duration of a node's slow disk writes, and whether their size explains it. */
 export interface SlowWrites {
+  /** The median duration of a write, or the age of the write in progress if that is greater. */
   readonly tookMs: number;
   /**
-   * Average sizes, if they explain the duration. Undefined if writes are small, or for a node of release 0.1.0, which
-   * does not report sizes.
+   * The average size of a disk write and of a command, if size explains the slowness. Otherwise undefined, as it is
+   * for a node of release 0.1.0, which does not report sizes.
    */
   readonly largeWriteSizes: { readonly writeBytes: number; readonly commandBytes: number } | undefined;
 }
@@ -37,13 +38,13 @@ export function detectSlowWrites({ stats }: NodeReport): SlowWrites | undefined 
   // A process that is short of CPU time also measures slow writes, so raise the thresholds with its event loop delay.
   const cpuDelayThresholdMs = 4 * (latencies.loopDelay.recent.p50Ms ?? 0);
   // `writingForMs` is how long the write in progress has taken so far.
-  const isStuck = writingForMs >= Math.max(STUCK_WRITE_MS, cpuDelayThresholdMs);
+  const isWriteStuck = writingForMs >= Math.max(STUCK_WRITE_MS, cpuDelayThresholdMs);
   const hasEnoughSamples = count >= SAMPLES_MIN || count * (p50Ms ?? 0) >= SAMPLED_TIME_MS_MIN;
   const isMedianSlow =
     uptimeMs >= STARTUP_GRACE_MS &&
     hasEnoughSamples &&
-    (p50Ms ?? 0) >= Math.max(SLOW_DISK_MS, cpuDelayThresholdMs);
-  if (!isStuck && !isMedianSlow) return undefined;
+    (p50Ms ?? 0) >= Math.max(SLOW_MEDIAN_WRITE_MS, cpuDelayThresholdMs);
+  if (!isWriteStuck && !isMedianSlow) return undefined;
   const tookMs = Math.round(Math.max(p50Ms ?? 0, writingForMs));
   if (writes === undefined || writes.count === 0) return { tookMs, largeWriteSizes: undefined };
   const writeBytes = writes.bytes / writes.count;

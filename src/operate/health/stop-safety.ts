@@ -19,42 +19,43 @@ export interface UnavailableNodes {
   readonly unready?: readonly string[];
 }
 
-/** Returns a sentence that explains why stopping node `id` could cost the quorum, or undefined if it is safe. */
+/** Returns a sentence that explains why stopping a node could cost the quorum, or undefined if it is safe. */
 export function findStopBlocker(
   observation: Observation,
-  id: string,
+  idToStop: string,
   { reserved, unready = [] }: UnavailableNodes,
 ): string | undefined {
   const { leader, nodes } = observation;
   if (leader === null) return 'No leader answers, so it is not known which nodes have all data.';
   const observationWithoutLostLogs = markLostLogsAsDown(observation);
   const reliableIds = listReliableVoters(observationWithoutLostLogs);
-  const describeAbsence = (voterId: string, node: ObservedNode | undefined): string | undefined => {
+  const describeUnavailability = (voterId: string, node: ObservedNode | undefined): string | undefined => {
     if (reserved.includes(voterId)) return 'is reserved to stop';
     if (node?.report == null) return 'does not answer';
     const lagMs =
       voterId === leader.status.id ? 0 : leader.stats.peers.find((peer) => peer.id === voterId)?.lagMs;
+    // An unknown lag counts as still catching up.
     if ((lagMs ?? CATCHING_UP_LAG_MS) >= CATCHING_UP_LAG_MS || unready.includes(voterId))
       return 'has not confirmed the latest entries';
     return reliableIds.includes(voterId) ? undefined : 'is not healthy';
   };
   const voterSets = getVoterSets(leader.status.members);
-  const absenceById = new Map<string, string>();
-  for (const voter of voterSets.flat().filter((each) => each.id !== id)) {
+  const reasonById = new Map<string, string>();
+  for (const voter of voterSets.flat().filter((each) => each.id !== idToStop)) {
     const node = nodes.find((each) => each.id === voter.id);
-    const absence = describeAbsence(voter.id, node);
-    if (absence !== undefined) absenceById.set(voter.id, `${node?.name ?? voter.id} ${absence}`);
+    const reason = describeUnavailability(voter.id, node);
+    if (reason !== undefined) reasonById.set(voter.id, `${node?.name ?? voter.id} ${reason}`);
   }
-  const unavailableIds = new Set([id, ...absenceById.keys()]);
+  const unavailableIds = new Set([idToStop, ...reasonById.keys()]);
   if (canSurviveWithout(observationWithoutLostLogs, unavailableIds)) return undefined;
-  const reasons = absenceById.size === 0 ? '' : `: ${[...absenceById.values()].join(', ')}`;
+  const reasonsText = reasonById.size === 0 ? '' : `: ${[...reasonById.values()].join(', ')}`;
   for (const voters of voterSets) {
     const [remainingCount, quorumSize] = [
       voters.filter((voter) => !unavailableIds.has(voter.id)).length,
       getQuorumSize(voters.length),
     ];
     if (remainingCount < quorumSize)
-      return `That would leave ${remainingCount} of ${voters.length} voters, and a majority is ${quorumSize}${reasons}.`;
+      return `That would leave ${remainingCount} of ${voters.length} voters, and a majority is ${quorumSize}${reasonsText}.`;
   }
-  return `The voters that would be left are not known to reach each other${reasons}.`;
+  return `The voters that would be left are not known to reach each other${reasonsText}.`;
 }

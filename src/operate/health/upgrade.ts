@@ -17,9 +17,9 @@ export function computeUpgradeProgress({ nodes, membershipSource }: Observation)
   const levelMax = Math.max(...statuses.map(getLevelMax));
   const isMember = ({ id }: ObservedNode) =>
     membershipSource?.members.some((member) => member.id === id) === true;
-  const isHoldingBack = ({ report }: ObservedNode) =>
+  const blocksUpgrade = ({ report }: ObservedNode) =>
     report === null || getLevelMax(report.status) < levelMax;
-  const heldBackBy = level === levelMax ? [] : nodes.filter((node) => isMember(node) && isHoldingBack(node));
+  const heldBackBy = level === levelMax ? [] : nodes.filter((node) => isMember(node) && blocksUpgrade(node));
   return { level, levelMax, heldBackBy: heldBackBy.map(({ name }) => name) };
 }
 
@@ -39,29 +39,32 @@ export function isUpgrading({
   return groupNamesByVersion(nodes).size > 1 || (leader !== null && upgrade.level !== upgrade.levelMax);
 }
 
-/** Returns lines that show each node's version and what the upgrade still needs, possibly ending with a command. */
+/**
+ * Returns lines that show each node's version and what the upgrade is waiting for. The last line may be a command to
+ * run.
+ */
 export function describeUpgrade({
   nodes,
   upgrade,
   leader,
 }: Pick<ClusterOverview, 'nodes' | 'upgrade' | 'leader'>): readonly string[] {
   const { level, levelMax, heldBackBy } = upgrade;
-  const versions = [...groupNamesByVersion(nodes)];
-  if (versions.length === 0) return [];
-  const unresponsive = nodes
+  const namesByVersion = [...groupNamesByVersion(nodes)];
+  if (namesByVersion.length === 0) return [];
+  const unresponsiveNames = nodes
     .filter(({ version, part }) => version === null && part !== 'removed')
     .map(getNodeLabel);
   const versionText = [
-    versions.length === 1
-      ? `Version ${versions[0]?.[0]}`
-      : `Versions: ${versions.map(([version, names]) => `${version} on ${names.join(', ')}`).join('; ')}`,
-    ...(unresponsive.length === 0 ? [] : [`unknown on ${unresponsive.join(', ')}`]),
+    namesByVersion.length === 1
+      ? `Version ${namesByVersion[0]?.[0]}`
+      : `Versions: ${namesByVersion.map(([version, names]) => `${version} on ${names.join(', ')}`).join('; ')}`,
+    ...(unresponsiveNames.length === 0 ? [] : [`unknown on ${unresponsiveNames.join(', ')}`]),
   ].join('; ');
   // New features cannot be enabled without a leader.
   if (level === levelMax || leader === null) return [`${versionText}.`];
   if (heldBackBy.length > 0) {
-    const notUpgraded = heldBackBy.filter((name) => !unresponsive.includes(name));
-    const unknownVersion = heldBackBy.filter((name) => unresponsive.includes(name));
+    const notUpgraded = heldBackBy.filter((name) => !unresponsiveNames.includes(name));
+    const unknownVersion = heldBackBy.filter((name) => unresponsiveNames.includes(name));
     const conditions = [
       ...(notUpgraded.length === 0
         ? []
@@ -73,16 +76,17 @@ export function describeUpgrade({
     return [`${versionText}. New features stay off until ${conditions.join(' and ')}.`];
   }
   return [
-    // Happens after an upgrade, or in a new cluster whose first leader failed before all members had started.
+    // Every member supports the new level. This happens after an upgrade, or in a new cluster whose first leader
+    // failed before all members had started.
     `${versionText}. Its new features are still off:`,
     '  raft upgrade finish   # turns them on; cannot be undone',
   ];
 }
 
 function groupNamesByVersion(nodes: readonly NodeOverview[]): ReadonlyMap<string, readonly string[]> {
-  const versions = new Map<string, readonly string[]>();
+  const namesByVersion = new Map<string, readonly string[]>();
   for (const node of nodes)
     if (node.version !== null)
-      versions.set(node.version, [...(versions.get(node.version) ?? []), getNodeLabel(node)]);
-  return versions;
+      namesByVersion.set(node.version, [...(namesByVersion.get(node.version) ?? []), getNodeLabel(node)]);
+  return namesByVersion;
 }

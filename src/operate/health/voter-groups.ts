@@ -9,28 +9,32 @@ import type { Observation, ObservedNode } from './observation.ts';
 /** A peer counts as cut off after this long without contact, which is several election timeouts. */
 const CUT_OFF_MS = 2_000;
 
-function canRequestVote(from: ObservedNode, to: ObservedNode, observation: Observation): boolean {
-  const accepted = isAcceptedBy(from, to);
-  if (accepted === undefined) return mayReach(from, to, observation) && mayReach(to, from, observation);
-  // Also check the probes: `accepted` is stale if the link was blocked a moment ago.
-  return accepted && mayReach(from, to, observation);
+function canRequestVote(candidate: ObservedNode, voter: ObservedNode, observation: Observation): boolean {
+  const acceptsCandidate = isAcceptedBy(candidate, voter);
+  if (acceptsCandidate === undefined)
+    return mayReach(candidate, voter, observation) && mayReach(voter, candidate, observation);
+  // The voter's acceptance is stale if the link was blocked a moment ago, so also check the probes.
+  return acceptsCandidate && mayReach(candidate, voter, observation);
 }
 
 /**
- * Whether `from` can reach `to`, as far as is known. A peer probe (a request from one to the other) decides, if there
- * is one. Nodes of releases up to 0.1.0 do not report links, so their last contact with `to` is used instead. That
- * works only after they have been leaderless for a while, because followers hear from no node but the leader.
+ * Whether `from` can reach `to`; true if nothing shows otherwise. A peer probe (a test request from one to the other)
+ * decides, if there is one.
+ *
+ * Nodes of releases up to 0.1.0 do not report links, so their last contact with `to` is used. That is meaningful only
+ * after a while without a leader, because a follower hears only from the leader.
  */
 function mayReach(from: ObservedNode, to: ObservedNode, { peerProbes }: Observation): boolean {
   if (from === to) return true;
   const peerProbe = peerProbes.find((each) => each.from === from.id && each.to === to.id);
   if (peerProbe !== undefined) return peerProbe.response.type === 'report';
-  if (from.report?.stats.links !== undefined || getLeaderlessMs(from) < CUT_OFF_MS) return true;
+  if (from.report?.stats.links !== undefined || getLeaderlessDurationMs(from) < CUT_OFF_MS) return true;
   const peerStats = from.report?.stats.peers.find(({ id }) => id === to.id);
   return peerStats !== undefined && peerStats.lastContactMs < CUT_OFF_MS;
 }
 
-function getLeaderlessMs({ report }: ObservedNode): number {
+/** Returns the time since the node started or changed its role, or 0 if it has since learned of a leader. */
+function getLeaderlessDurationMs({ report }: ObservedNode): number {
   if (report === null) return 0;
   const lastRoleEvent = report.stats.events.findLast(
     ({ type }) => type === 'role' || type === 'leader' || type === 'started',
@@ -54,8 +58,8 @@ export function hasLostData({ report }: ObservedNode): boolean {
 }
 
 /**
- * Returns a group of voters that one of them can request votes from, including itself: a majority if there is one,
- * otherwise the largest. Only this group can have a leader.
+ * Returns the voters that some candidate can request votes from, including the candidate: the first such group that
+ * is a majority, or else the largest one.
  */
 export function findLargestVoterGroup(observation: Observation): readonly ObservedNode[] {
   const { membershipSource, nodes } = observation;

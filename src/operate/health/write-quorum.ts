@@ -8,7 +8,9 @@ import type { Observation, ObservedNode } from './observation.ts';
 import { STUCK_WRITE_MS } from './slow-writes.ts';
 import { canVote } from './voter-groups.ts';
 
-/** A leader that is short of CPU time may take this long to read a follower's messages. */
+/**
+ * How long a follower may seem silent only because a leader that is short of CPU time has not read its messages yet.
+ */
 const CONTACT_GRACE_MS = 2_000;
 
 /**
@@ -26,25 +28,24 @@ export function canAcknowledgeWrites(
     node?.report != null && (isLeaderNew || (peer?.lastContactMs ?? CONTACT_GRACE_MS) < CONTACT_GRACE_MS);
   // `isHeard` is whether the leader has recently heard from this member.
   const isOutOfContact = isHeard === false && !isWithinGracePeriod;
-  if (isOutOfContact || (node?.report != null && isRefusingWrites(node.report))) return false;
+  if (isOutOfContact || (node?.report != null && isDiskUnwritable(node.report))) return false;
   const lagMs = peer?.lagMs ?? 0;
   if (lagMs >= CLIENT_TIMEOUT_MS || isReplicationStuck(id, leader)) return false;
   if (node?.report != null) {
     const { leaderId } = node.report.status;
     return (leaderId === leader.status.id || (isLeaderNew && leaderId === null)) && canVote(node);
   }
-  // A busy node may respond to the leader but not to this command.
+  // The node did not respond to our query. It may only be busy, so rely on whether the leader hears from it.
   return isHeard === true && node?.state !== 'stopped' && node?.state !== 'paused';
 }
 
-function isRefusingWrites({ stats: { disk, writingForMs } }: NodeReport): boolean {
+function isDiskUnwritable({ stats: { disk, writingForMs } }: NodeReport): boolean {
   return disk.isAlmostFull || disk.failure !== undefined || writingForMs >= CLIENT_TIMEOUT_MS;
 }
 
 /**
- * Whether a member has acknowledged no entry since the election, although every leader starts by appending one; its
- * `lagMs` is then null. This happens if only short messages reach the member, over a connection that was already
- * open.
+ * Whether a member has acknowledged no entry since the election (its `lagMs` is null), although every leader starts
+ * by appending one. This happens if only short messages reach the member, over a connection that was already open.
  */
 export function isReplicationStuck(id: string, leader: NodeReport): boolean {
   return !isNewlyElected(leader) && leader.stats.peers.find((peer) => peer.id === id)?.lagMs === null;
@@ -54,10 +55,10 @@ export function isReplicationStuck(id: string, leader: NodeReport): boolean {
  * Time for a new leader and its followers to hear from each other. Until then, the majority that elected the leader
  * is assumed to follow it.
  */
-const NEW_LEADER_MS = 2_000;
+const NEW_LEADER_GRACE_MS = 2_000;
 
 export function isNewlyElected({ stats }: NodeReport): boolean {
-  return stats.leaderForMs !== null && stats.leaderForMs < NEW_LEADER_MS;
+  return stats.leaderForMs !== null && stats.leaderForMs < NEW_LEADER_GRACE_MS;
 }
 
 /** Whether a majority can acknowledge writes. A joint configuration (§6) needs a majority of both C_old and C_new. */
@@ -65,7 +66,7 @@ export function hasWriteQuorum(observation: Observation): boolean {
   return hasQuorumMatching(observation, () => true);
 }
 
-/** An entry that a follower has lacked for this long may never reach it. */
+/** A replication lag this long suggests that the entry may never reach the follower. */
 const STALLED_LAG_MS = 2_000;
 
 /** Whether a majority is acknowledging entries without delay. If not, a disk or link may be either slow or hung. */
@@ -77,6 +78,7 @@ export function isQuorumKeepingUp(observation: Observation): boolean {
   });
 }
 
+/** Whether a majority of each voter set can acknowledge writes and also satisfies `isEligible`. */
 function hasQuorumMatching(
   { leader, nodes }: Observation,
   isEligible: (node: ObservedNode | undefined) => boolean,

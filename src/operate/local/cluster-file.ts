@@ -19,7 +19,7 @@ import {
   encodeClusterFile,
   getNodePaths,
 } from './cluster-format.ts';
-import { withClusterCredentials } from './cluster-tls.ts';
+import { ensureClusterCredentials } from './cluster-tls.ts';
 import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR } from './names.ts';
 
 /** How long to wait for another command that is editing `cluster.json`. */
@@ -27,7 +27,7 @@ const EDIT_LOCK_TIMEOUT_MS = 5_000;
 const EDIT_POLL_MS = 20;
 
 /** Matches the temporary file of a `cluster.json` write. A killed process can leave one behind, which is harmless. */
-const TEMPORARY_NAME = /^cluster\.json\..+\.new$/;
+const TEMPORARY_FILE_PATTERN = /^cluster\.json\..+\.new$/;
 
 /** Settings for a new cluster: one node for each port, on the loopback address. */
 export interface ClusterPlan {
@@ -43,10 +43,10 @@ export interface ClusterPlan {
  */
 export async function readCluster(directory: string): Promise<Cluster | undefined> {
   const dir = resolve(directory);
-  const bytes = await readFile(join(dir, CLUSTER_FILE)).catch(ignoreIfMissing);
-  if (bytes !== undefined) return withClusterCredentials(decodeClusterFile(bytes, dir));
-  const names = await readdir(dir).catch(ignoreIfMissing);
-  const unrelatedFile = names?.find((name) => !TEMPORARY_NAME.test(name));
+  const bytes = await readFile(join(dir, CLUSTER_FILE)).catch(throwUnlessMissing);
+  if (bytes !== undefined) return ensureClusterCredentials(decodeClusterFile(bytes, dir));
+  const names = await readdir(dir).catch(throwUnlessMissing);
+  const unrelatedFile = names?.find((name) => !TEMPORARY_FILE_PATTERN.test(name));
   if (unrelatedFile === undefined) return undefined;
   throw new RaftError(
     'configuration',
@@ -56,8 +56,8 @@ export async function readCluster(directory: string): Promise<Cluster | undefine
 }
 
 /**
- * Creates a cluster's directory and `cluster.json`. Throws `already-running` if another command creates it
- * concurrently, `not-permitted` or `cannot-create`.
+ * Creates a cluster's directory and `cluster.json`. Throws `already-running` if another command created the cluster
+ * first, and `not-permitted` or `cannot-create` if writing fails.
  */
 export async function createCluster(directory: string, plan: ClusterPlan): Promise<Cluster> {
   const cluster = buildCluster(resolve(directory), plan);
@@ -79,7 +79,7 @@ export async function createCluster(directory: string, plan: ClusterPlan): Promi
       { suggestions: ['Choose a directory that you can write to: --dir DIR'], cause },
     );
   }
-  return withClusterCredentials(cluster);
+  return ensureClusterCredentials(cluster);
 }
 
 /**
@@ -92,13 +92,13 @@ export async function editCluster(
 ): Promise<Cluster> {
   const lock = await lockForEdit(dir);
   try {
-    const before = await withClusterCredentials(
+    const before = await ensureClusterCredentials(
       decodeClusterFile(await readFile(join(dir, CLUSTER_FILE)), dir),
     );
     const after = await edit(before);
     if (after !== before)
       await writeFileAtomic(join(dir, CLUSTER_FILE), [encodeClusterFile(after)], { overwrite: true });
-    return after === before ? before : await withClusterCredentials(after);
+    return after === before ? before : await ensureClusterCredentials(after);
   } finally {
     await lock.release();
   }
@@ -110,7 +110,8 @@ export async function editCluster(
  */
 export function markEstablished(cluster: Pick<Cluster, 'dir'>): Promise<Cluster> {
   return editCluster(cluster, async (before) => {
-    const isNewlyEstablished = (node: ClusterNode): boolean => !node.established && hasData(node);
+    const isNewlyEstablished = (node: ClusterNode): boolean =>
+      !node.established && isDataDirInitialized(node);
     if (!before.nodes.some(isNewlyEstablished)) return before;
     const nodes = before.nodes.map((node) =>
       isNewlyEstablished(node) ? { ...node, established: true } : node,
@@ -119,8 +120,8 @@ export function markEstablished(cluster: Pick<Cluster, 'dir'>): Promise<Cluster>
   });
 }
 
-/** Whether the data directory is initialized. A node writes `node.json` as the last step of that. */
-function hasData(node: ClusterNode): boolean {
+/** A node writes `node.json` as the last step of initializing its data directory. */
+function isDataDirInitialized(node: ClusterNode): boolean {
   return existsSync(join(node.dataDir, 'node.json'));
 }
 
@@ -137,19 +138,19 @@ export function selectNodes(cluster: Cluster, names: readonly string[]): readonl
   return [...new Set(selected)];
 }
 
-/** Returns a random id above 2^63, so that a tool that rounds ids to doubles fails at once. */
+/** Returns a random id of at least 2^63, so that a tool that rounds ids to doubles fails visibly. */
 export function generateNodeId(): string {
   return (randomBytes(8).readBigUInt64LE() | (1n << 63n)).toString();
 }
 
 async function lockForEdit(dir: string): Promise<HeldLock> {
-  const deadlineMs = performance.now() + EDIT_LOCK_TIMEOUT_MS;
+  const deadlineAtMs = performance.now() + EDIT_LOCK_TIMEOUT_MS;
   for (;;) {
     try {
       return await acquireLock(dir, createSystemProcessTable(), { id: CLUSTER_FILE });
     } catch (error) {
-      const isBusy = error instanceof RaftError && error.code === 'already-running';
-      if (!isBusy || performance.now() > deadlineMs) throw error;
+      const isLockHeld = error instanceof RaftError && error.code === 'already-running';
+      if (!isLockHeld || performance.now() > deadlineAtMs) throw error;
     }
     await delay(EDIT_POLL_MS);
   }
@@ -165,7 +166,7 @@ function buildCluster(dir: string, { machine, ports, tls = false }: ClusterPlan)
   return { dir, clusterId: randomUUID(), machine, initialPeers, nodes, removed: [] };
 }
 
-function ignoreIfMissing(error: unknown): undefined {
+function throwUnlessMissing(error: unknown): undefined {
   if (getSystemErrorCode(error) === 'ENOENT') return undefined;
   const code = isPermissionError(error) ? 'not-permitted' : 'configuration';
   throw new RaftError(code, `Could not read the cluster directory: ${describeSystemError(error)}.`, {

@@ -1,3 +1,5 @@
+// The types of a local cluster, and their encoding in `cluster.json`.
+
 import { join, relative, resolve } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
 import { isObjectOrArray } from '../../lib/json.ts';
@@ -19,8 +21,8 @@ export interface Cluster {
   /** The state machine that the nodes run, as given to `--machine`. */
   readonly machine: string;
   /**
-   * The members at creation, including any removed since. Initial nodes are always started with these `--peers`,
-   * because their data directories reject any others.
+   * The members at creation, including any that were removed since. The initial nodes always get this list as
+   * `--peers`, because a node refuses to start with a different list than its data directory was created with.
    */
   readonly initialPeers: readonly ClusterPeer[];
   /** The current nodes: initial ones, and those that joined later. */
@@ -112,7 +114,7 @@ function parseStoredCluster(text: string, dir: string): StoredCluster {
     if (isStoredCluster(value)) return value;
     reason = 'it is damaged, or from another version of raft';
   } catch {
-    // The error thrown below reports invalid JSON.
+    // `reason` already says that the text is not JSON.
   }
   throw new RaftError('configuration', `Could not use ${join(dir, CLUSTER_FILE)}: ${reason}.`, {
     suggestions: ['Restore the file from a copy, or choose another directory: --dir DIR'],
@@ -127,7 +129,7 @@ function isStoredCluster(value: unknown): value is StoredCluster {
     typeof clusterId === 'string' &&
     typeof machine === 'string' &&
     Array.isArray(initialPeers) &&
-    initialPeers.every(isPeer) &&
+    initialPeers.every(isClusterPeer) &&
     Array.isArray(nodes) &&
     nodes.length > 0 &&
     nodes.length <= MEMBERS_MAX &&
@@ -143,7 +145,7 @@ function isStoredNode(value: unknown): value is StoredNode {
   if (!isObjectOrArray(value)) return false;
   const { name, dataDir, established, joins = null } = value;
   return (
-    isPeer(value) &&
+    isClusterPeer(value) &&
     typeof name === 'string' &&
     isNodeName(name) &&
     typeof dataDir === 'string' &&
@@ -152,7 +154,7 @@ function isStoredNode(value: unknown): value is StoredNode {
   );
 }
 
-function isPeer(value: unknown): value is ClusterPeer {
+function isClusterPeer(value: unknown): value is ClusterPeer {
   if (!isObjectOrArray(value)) return false;
   const { id, url } = value;
   return (

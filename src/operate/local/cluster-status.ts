@@ -6,7 +6,7 @@ import { formatDirFlagIfNeeded } from './names.ts';
 import { findNodeProcess, type NodeState } from './node-process.ts';
 
 /** A node in `raft cluster status --json`. */
-interface ClusterRow {
+interface ClusterNodeRow {
   readonly id: string;
   readonly name: string;
   /** The node's address, even if the node is stopped. */
@@ -23,23 +23,23 @@ interface ClusterRow {
 }
 
 /** The output of `raft cluster status --json`. */
-export interface ClusterDocument {
+export interface LocalClusterStatus {
   readonly dir: string;
-  readonly nodes: readonly ClusterRow[];
+  readonly nodes: readonly ClusterNodeRow[];
 }
 
 /** Reads the process state of `nodes`. Queries the running nodes to learn whether the stopped ones were removed. */
-export async function readClusterDocument(
+export async function readLocalClusterStatus(
   cluster: Cluster,
   nodes: readonly ClusterNode[],
-): Promise<ClusterDocument> {
-  const rows = await Promise.all(nodes.map((node) => readClusterRow(node)));
+): Promise<LocalClusterStatus> {
+  const rows = await Promise.all(nodes.map((node) => readNodeRow(node)));
   const stopped = nodes.filter((_, position) => rows[position]?.state === 'stopped');
   const removedIds = stopped.length === 0 ? [] : await findRemovedNodeIds(stopped, cluster);
   return { dir: cluster.dir, nodes: rows.map((row) => ({ ...row, removed: removedIds.includes(row.id) })) };
 }
 
-/** Tells the user how to clean up removed nodes that are still in the cluster directory. */
+/** Returns two lines: that the named nodes were removed, and the command that drops them from the cluster directory. */
 export function renderRemovedNodes(names: readonly string[], dir: string): readonly string[] {
   if (names.length === 0) return [];
   return [
@@ -48,12 +48,23 @@ export function renderRemovedNodes(names: readonly string[], dir: string): reado
   ];
 }
 
-async function readClusterRow(node: ClusterNode): Promise<Omit<ClusterRow, 'removed'>> {
-  const process = await findNodeProcess(node);
+async function readNodeRow(node: ClusterNode): Promise<Omit<ClusterNodeRow, 'removed'>> {
+  const nodeProcess = await findNodeProcess(node);
   const { id, name, dataDir, outputPath } = node;
   const { pid, url } =
-    process.state === 'stopped' ? { pid: null, url: node.url } : { ...process.identity, url: process.url };
-  return { id, name, url, pid, state: process.state, dataDir, log: join(dataDir, 'log'), output: outputPath };
+    nodeProcess.state === 'stopped'
+      ? { pid: null, url: node.url }
+      : { ...nodeProcess.identity, url: nodeProcess.url };
+  return {
+    id,
+    name,
+    url,
+    pid,
+    state: nodeProcess.state,
+    dataDir,
+    log: join(dataDir, 'log'),
+    output: outputPath,
+  };
 }
 
 /**
@@ -65,7 +76,7 @@ async function findRemovedNodeIds(
   cluster: Cluster,
 ): Promise<readonly string[]> {
   const processes = await Promise.all(cluster.nodes.map((node) => findNodeProcess(node)));
-  const urls = processes.flatMap((process) => (process.state === 'running' ? process.url : []));
+  const urls = processes.flatMap((nodeProcess) => (nodeProcess.state === 'running' ? nodeProcess.url : []));
   const leader = findLeaderWithQuorum(
     (await fetchNodeStatuses(urls, cluster)).filter((status) => status !== undefined),
   );

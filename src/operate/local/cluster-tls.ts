@@ -20,8 +20,11 @@ export function getLocalCertificatePath(
   return join(dir, TLS_DIR, `node-${id}.pem`);
 }
 
-/** Adds the admin credentials if the cluster uses TLS, after issuing any missing certificates. */
-export async function withClusterCredentials(cluster: Cluster): Promise<Cluster> {
+/**
+ * Returns the cluster with its admin credentials, after issuing any missing certificates. A cluster without TLS is
+ * returned unchanged.
+ */
+export async function ensureClusterCredentials(cluster: Cluster): Promise<Cluster> {
   if (!cluster.nodes.some(isTlsNode)) return cluster;
   await issueMissingCertificates(cluster);
   const { Credentials } = await import('../../net/tls/credentials.ts');

@@ -5,15 +5,12 @@ import { createListenError } from '../../net/http/listen-error.ts';
 const HOST = '127.0.0.1';
 
 /**
- * The ports to choose from; `before` is exclusive. The range stays below the ephemeral ports (32768 and above), or an
+ * The ports to choose from; `end` is exclusive. The range stays below the ephemeral ports (32768 and above), or an
  * outgoing connection could take the port of a stopped node.
  */
-const PORT_RANGE = { from: 10_240, before: 32_768 } as const;
+const PORT_RANGE = { start: 10_240, end: 32_768 } as const;
 
-/**
- * Whether a loopback port is currently free. Throws if listening fails for any other reason than that the port is in
- * use.
- */
+/** Whether a loopback port is currently free. Throws on any listen error other than `EADDRINUSE`. */
 export function isPortFree(port: number): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const server = createServer();
@@ -29,7 +26,7 @@ export function isPortFree(port: number): Promise<boolean> {
 export async function findFreePorts(count: number): Promise<readonly number[]> {
   const ports = new Set<number>();
   while (ports.size < count) {
-    const port = randomInt(PORT_RANGE.from, PORT_RANGE.before);
+    const port = randomInt(PORT_RANGE.start, PORT_RANGE.end);
     if (await isPortFree(port)) ports.add(port);
   }
   return [...ports];

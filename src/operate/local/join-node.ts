@@ -7,7 +7,7 @@ import { toTargetCluster } from '../target-cluster.ts';
 import { markEstablished } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { type LaunchedNode, launchNodes } from './launch.ts';
-import { addNodeToCluster, dropNodesFromCluster, type NewNode } from './node-list.ts';
+import { addToClusterFile, type NewNode, removeFromClusterFile } from './node-list.ts';
 import { getRotatedOutputPath } from './output.ts';
 import { waitForJoin } from './readiness.ts';
 import { stopNodes } from './stop-nodes.ts';
@@ -22,14 +22,14 @@ interface JoinOptions extends Pick<NewNode, 'joins'> {
 
 /**
  * Creates a node in a local cluster, starts it, and waits until it is a member. On failure the node is deleted,
- * unless it may still become a member. Errors: `no-leader`, those of `addNodeToCluster` and `launchNodes`, and the cluster's
- * rejection of the node.
+ * unless it may still become a member. Throws `no-leader`, the errors of `addToClusterFile` and `launchNodes`, or the
+ * error with which the cluster rejected the node.
  */
 export async function joinNode(cluster: Cluster, options: NewNode & JoinOptions): Promise<ClusterNode> {
   requireLeader(await fetchClusterView(toTargetCluster(cluster), LEADER_WAIT_MS));
-  const { cluster: updatedCluster, node } = await addNodeToCluster(cluster, options);
+  const { cluster: updatedCluster, node } = await addToClusterFile(cluster, options);
   try {
-    await startMember(updatedCluster, node, options);
+    await startAndJoin(updatedCluster, node, options);
     return node;
   } catch (thrown) {
     throw await rollBackJoin(updatedCluster, node, toRaftError(thrown));
@@ -37,7 +37,7 @@ export async function joinNode(cluster: Cluster, options: NewNode & JoinOptions)
 }
 
 /** Starts a node of a local cluster that has no data yet, and waits until it is a member. */
-export async function startMember(cluster: Cluster, node: ClusterNode, options: JoinOptions): Promise<void> {
+export async function startAndJoin(cluster: Cluster, node: ClusterNode, options: JoinOptions): Promise<void> {
   try {
     const [child] = await launchNodes(cluster, [node], 'detached');
     if (child !== undefined) await waitForMembership(cluster, child, options);
@@ -51,15 +51,15 @@ async function waitForMembership(
   child: LaunchedNode,
   { joins, timeoutMs, withProgress }: JoinOptions,
 ): Promise<void> {
-  const isMember = async (): Promise<boolean> => {
+  const hasJoined = async (): Promise<boolean> => {
     const { leader } = await fetchClusterView(toTargetCluster(cluster), 0);
-    const suffrage = leader?.members.find(({ id }) => id === child.node.id)?.part;
-    return suffrage === joins && leader?.configuration.phase === 'stable';
+    const memberRole = leader?.members.find(({ id }) => id === child.node.id)?.part;
+    return memberRole === joins && leader?.configuration.phase === 'stable';
   };
   const view = await fetchClusterView(toTargetCluster(cluster), 0);
   const client = createClient(toTargetCluster(cluster));
   try {
-    await withProgress(client, view, () => waitForJoin(child, isMember, timeoutMs));
+    await withProgress(client, view, () => waitForJoin(child, hasJoined, timeoutMs));
   } finally {
     client.close();
   }
@@ -83,7 +83,7 @@ async function rollBackJoin(cluster: Cluster, node: ClusterNode, error: RaftErro
     return new RaftError(code, message, { suggestions, cause: error });
   }
   await stopNodes([node]);
-  await dropNodesFromCluster(cluster, [node.id]);
+  await removeFromClusterFile(cluster, [node.id]);
   await removeNodeFiles(node);
   return new RaftError(code, `${message}\n${node.name} was deleted again. The members are unchanged.`, {
     suggestions: ['raft config get'],

@@ -17,8 +17,8 @@ export type LaunchMode =
   /** The node ignores Ctrl-C, and stops when the command exits, even by SIGKILL. */
   | 'supervised'
   /**
-   * The node keeps running when the command exits, and also when an enclosing `raft lock` stops the command's
-   * processes.
+   * The node keeps running when the command exits, even if the command runs under `raft lock`, which stops the other
+   * processes that it started.
    */
   | 'detached';
 
@@ -54,7 +54,7 @@ export async function launchNodes(
   const { execa } = await import('execa');
   const outputs: OutputFile[] = [];
   try {
-    for (const node of nodes) outputs.push(await openOutput(node));
+    for (const node of nodes) outputs.push(await openOutputFile(node));
     return outputs.map((output) => {
       const args = [...getProgramArgs(output.node), ...buildNodeArgs(cluster, output.node, mode)];
       return spawnNode(execa, output, { args, mode: mode, credentials: cluster.credentials });
@@ -73,7 +73,7 @@ interface OutputFile {
   readonly startOffset: number;
 }
 
-interface LaunchOptions extends Pick<LaunchedNode, 'credentials'> {
+interface SpawnOptions extends Pick<LaunchedNode, 'credentials'> {
   readonly args: readonly string[];
   readonly mode: LaunchMode;
 }
@@ -81,13 +81,13 @@ interface LaunchOptions extends Pick<LaunchedNode, 'credentials'> {
 function spawnNode(
   execa: typeof Execa,
   { node, file, startOffset }: OutputFile,
-  { args, mode: mode, credentials }: LaunchOptions,
+  { args, mode: mode, credentials }: SpawnOptions,
 ): LaunchedNode {
   // execa passes a file stream's descriptor to the child, which then writes directly to the file.
   const stream = file.createWriteStream();
   const subprocess = execa(process.execPath, args, {
-    // Nothing is written to this pipe. It closes when this process exits, even if killed. `'ignore'` would need
-    // /dev/null, which a bare root directory does not have.
+    // Nothing is written to this pipe: the node sees it close when this process exits or is killed. `'ignore'` would
+    // need /dev/null, which a minimal root file system may lack.
     stdin: 'pipe',
     stdout: stream,
     stderr: stream,
@@ -95,7 +95,8 @@ function spawnNode(
     reject: false,
     cleanup: false,
     detached: mode === 'detached',
-    // `raft lock` finds the processes of its command by this variable, so overwrite it.
+    // `raft lock` stops the processes that inherited its value of this variable. A detached node must not be one of
+    // them.
     env: mode === 'detached' ? { [JOB_VARIABLE]: NO_JOB } : {},
   });
   if (mode === 'detached') {
@@ -113,7 +114,7 @@ function spawnNode(
   };
 }
 
-async function openOutput(node: ClusterNode): Promise<OutputFile> {
+async function openOutputFile(node: ClusterNode): Promise<OutputFile> {
   try {
     await precreateFileIfRoot(node.outputPath);
     const file = await open(node.outputPath, 'a');
@@ -146,7 +147,7 @@ export function describeExit(exit: ProcessExit): string {
   return `ended with exit code ${exit.code ?? 'unknown'}`;
 }
 
-/** Returns the Node.js arguments that run this same program for a node of the cluster. */
+/** Returns the Node.js options and script path with which a node of the cluster runs the currently running program. */
 export function getCurrentProgramArgs({ nodes }: Cluster): readonly string[] {
   const script = requirePresent(process.argv[1], 'the file that Node was started with');
   return [...process.execArgv, formatV8PoolOption(nodes.length), script];
@@ -183,8 +184,8 @@ function buildNodeArgs(cluster: Cluster, node: ClusterNode, mode: LaunchMode): r
 }
 
 /**
- * Returns `--peers` with the initial members for an initial node, or `--join` for a later one, which reads its
- * members from its log.
+ * Returns `--listen`, plus `--peers` for an initial member or `--join` for a node that was added later. Such a node
+ * reads the membership from its log.
  */
 function buildMembershipArgs({ initialPeers, nodes }: Cluster, node: ClusterNode): readonly string[] {
   const listenArgs = ['--listen', new URL(node.url).host];

@@ -22,7 +22,7 @@ export async function setLinkFaults({ dir }: Pick<Cluster, 'dir'>, faults: LinkF
   await delay(2 * LINK_FAULTS_POLL_MS);
 }
 
-/** Removes all network faults without waiting for the nodes to notice, for use while no node is running. */
+/** Removes all network faults. Unlike `setLinkFaults`, does not wait for the nodes to notice. */
 export async function clearLinkFaults({ dir }: Pick<Cluster, 'dir'>): Promise<void> {
   await rm(join(dir, NETWORK_FILE), { force: true });
 }

@@ -25,10 +25,10 @@ export const JOB_VARIABLE = 'RAFT_LOCK_JOB';
 /** The value of `JOB_VARIABLE` for a process that is not part of a job, even if its parent is. */
 export const NO_JOB = 'none';
 
-/** Returns how the user invokes this program: `raft`, or `npx raft` if it may not be on the PATH. */
+/** Returns how the user invokes this program: `npx raft` if it was started through npx, otherwise `raft`. */
 function getProgramName(): string {
-  const { npm_lifecycle_event: event, npm_lifecycle_script: script } = process.env;
-  return event === 'npx' && /^['"]?raft\b/.test(script ?? '') ? 'npx raft' : 'raft';
+  const { npm_lifecycle_event: npmEvent, npm_lifecycle_script: npmScript } = process.env;
+  return npmEvent === 'npx' && /^['"]?raft\b/.test(npmScript ?? '') ? 'npx raft' : 'raft';
 }
 
 /**
@@ -39,8 +39,8 @@ export const COMMAND_START_PATTERN = '(?<=^ *|: |\\| |&& (?:[A-Z_]+=\\S+ )?)';
 
 const PROGRAM_NAME_PATTERN = new RegExp(`${COMMAND_START_PATTERN}raft (?=[a-z-])`, 'gm');
 
-/** Replaces `raft` with the result of `getProgramName` in commands that the user may paste. */
-export function withProgramName(text: string): string {
+/** Replaces `raft` with `npx raft` in the commands in `text`, if this program was started through npx. */
+export function substituteProgramName(text: string): string {
   const name = getProgramName();
   return name === 'raft' ? text : text.replaceAll(PROGRAM_NAME_PATTERN, `${name} `);
 }

@@ -7,19 +7,18 @@ import { toTargetCluster } from '../target-cluster.ts';
 import { transferLeadership } from '../transfer-leadership.ts';
 import { markEstablished, requireCluster, selectNodes } from './cluster-file.ts';
 import type { Cluster } from './cluster-format.ts';
-import { type ClusterDocument, readClusterDocument, renderRemovedNodes } from './cluster-status.ts';
+import { type LocalClusterStatus, readLocalClusterStatus, renderRemovedNodes } from './cluster-status.ts';
 import { isPortFree } from './free-ports.ts';
 import { launchNodes } from './launch.ts';
-import { findNodeProcess, signalNode, waitForState } from './node-process.ts';
+import { findNodeProcess, signalNode, waitForProcessState } from './node-process.ts';
 import { createPortInUseError, getNodePort } from './prepare.ts';
 import { waitForResponses } from './readiness.ts';
 import { stopNodes } from './stop-nodes.ts';
 
-/** How long to wait for a signal to take effect. */
-const STATE_WAIT_MS = 5_000;
+const SIGNAL_TIMEOUT_MS = 5_000;
 
 /** The actions that `raft top` can perform on a node. Each resolves with a sentence that describes the result. */
-export interface TopActions {
+export interface TopNodeActions {
   stop(name: string): Promise<string>;
   start(name: string): Promise<string>;
   kill(name: string): Promise<string>;
@@ -34,11 +33,11 @@ export interface TopActions {
 export async function startStoppedNodes(
   dir: string | undefined,
   names: readonly string[],
-): Promise<ClusterDocument> {
+): Promise<LocalClusterStatus> {
   // Record which nodes have data, so that a node that later finds its directory empty knows that it lost data.
   const cluster = await markEstablished(await requireCluster(dir));
   const nodes = selectNodes(cluster, names);
-  const rows = (await readClusterDocument(cluster, nodes)).nodes;
+  const rows = (await readLocalClusterStatus(cluster, nodes)).nodes;
   const removedNames = rows.filter((row) => row.removed).map(({ name }) => name);
   if (names.length > 0 && removedNames.length > 0) {
     const [message = '', ...suggestions] = renderRemovedNodes(removedNames, cluster.dir);
@@ -48,10 +47,10 @@ export async function startStoppedNodes(
     (_, position) => rows[position]?.state === 'stopped' && !rows[position].removed,
   );
   // A port that is in use must not keep the other nodes from starting.
-  const isPortFreeAt = await Promise.all(toStart.map((node) => isPortFree(getNodePort(node))));
+  const isPortFreeByPosition = await Promise.all(toStart.map((node) => isPortFree(getNodePort(node))));
   const children = await launchNodes(
     cluster,
-    toStart.filter((_, position) => isPortFreeAt[position]),
+    toStart.filter((_, position) => isPortFreeByPosition[position]),
     'detached',
   );
   try {
@@ -59,10 +58,10 @@ export async function startStoppedNodes(
   } finally {
     await markEstablished(cluster);
   }
-  const [blocked] = toStart.filter((_, position) => isPortFreeAt[position] === false);
-  if (blocked !== undefined)
-    throw createPortInUseError(getNodePort(blocked), `${blocked.name} was not started`);
-  return await readClusterDocument(cluster, nodes);
+  const [nodeWithPortInUse] = toStart.filter((_, position) => isPortFreeByPosition[position] === false);
+  if (nodeWithPortInUse !== undefined)
+    throw createPortInUseError(getNodePort(nodeWithPortInUse), `${nodeWithPortInUse.name} was not started`);
+  return await readLocalClusterStatus(cluster, nodes);
 }
 
 const STATE_AFTER_SIGNAL = { SIGKILL: 'stopped', SIGSTOP: 'paused', SIGCONT: 'running' } as const;
@@ -72,7 +71,7 @@ export async function signalNodes(
   dir: string | undefined,
   names: readonly string[],
   signal: keyof typeof STATE_AFTER_SIGNAL,
-): Promise<ClusterDocument> {
+): Promise<LocalClusterStatus> {
   const cluster = await requireCluster(dir);
   const nodes = selectNodes(cluster, names);
   for (const node of nodes) {
@@ -84,7 +83,7 @@ export async function signalNodes(
   const expectedState = STATE_AFTER_SIGNAL[signal];
   for (const node of nodes) {
     await signalNode(node, signal);
-    if (await waitForState(node, expectedState, STATE_WAIT_MS)) {
+    if (await waitForProcessState(node, expectedState, SIGNAL_TIMEOUT_MS)) {
       // A killed process cannot log its own death, so append the line on its behalf.
       const logger = createLineLogger('text', (line) => appendFileSync(node.outputPath, line));
       if (signal === 'SIGKILL') logger.info(`${node.name} was killed by ${signal}`);
@@ -92,16 +91,16 @@ export async function signalNodes(
     }
     throw new RaftError(
       'unexpected',
-      `${node.name} is not ${expectedState} ${STATE_WAIT_MS / 1000} s after ${signal}.`,
+      `${node.name} is not ${expectedState} ${SIGNAL_TIMEOUT_MS / 1000} s after ${signal}.`,
       { suggestions: ['raft cluster status   # shows its state'] },
     );
   }
-  return await readClusterDocument(cluster, nodes);
+  return await readLocalClusterStatus(cluster, nodes);
 }
 
 /** Creates the actions that `raft top` can perform on the nodes of a local cluster. */
-export function createTopActions({ dir }: Cluster): TopActions {
-  // Each action reads the directory again, because nodes may have been added.
+export function createTopActions({ dir }: Cluster): TopNodeActions {
+  // Each action rereads `cluster.json`, because nodes may have been added.
   return {
     async stop(name) {
       await stopNodes(selectNodes(await requireCluster(dir), [name]));

@@ -1,3 +1,5 @@
+// Adds nodes to `cluster.json` and removes them. The Raft membership is changed elsewhere.
+
 import { readdir } from 'node:fs/promises';
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
@@ -19,11 +21,10 @@ export interface NewNode {
 const PORT_MAX = 65_535;
 
 /**
- * Adds a node to `cluster.json`, with an id, name, port and data directory that no node of this directory has had.
- * Throws `usage` if the name is invalid or taken or the cluster is full, and `cannot-create` if files with that name
- * exist.
+ * Adds a node to `cluster.json`, with a new id and an unused name, port and data directory. Throws `usage` if the
+ * name is invalid or taken or the cluster is full, and `cannot-create` if files with that name exist.
  */
-export async function addNodeToCluster(
+export async function addToClusterFile(
   cluster: Cluster,
   { name, joins }: NewNode,
 ): Promise<{ readonly cluster: Cluster; readonly node: ClusterNode }> {
@@ -33,7 +34,7 @@ export async function addNodeToCluster(
       throw new RaftError('usage', `A cluster has at most ${MEMBERS_MAX} members.`);
     const usedNames = await listUsedNames(current);
     const chosenName = name ?? chooseNextName(usedNames);
-    assertNameFree(current, chosenName, usedNames);
+    assertNameUsable(current, chosenName, usedNames);
     const scheme = current.nodes.some(isTlsNode) ? 'https' : 'http';
     const url = `${scheme}://127.0.0.1:${await chooseNextPort(current)}`;
     const node = {
@@ -53,7 +54,7 @@ export async function addNodeToCluster(
  * Removes the nodes with these ids from `cluster.json`. Does nothing if no node would remain, because a cluster
  * directory needs one.
  */
-export function dropNodesFromCluster(cluster: Cluster, ids: readonly string[]): Promise<Cluster> {
+export function removeFromClusterFile(cluster: Cluster, ids: readonly string[]): Promise<Cluster> {
   return editCluster(cluster, async (current) => {
     const nodes = current.nodes.filter(({ id }) => !ids.includes(id));
     if (nodes.length === 0) return current;
@@ -64,7 +65,10 @@ export function dropNodesFromCluster(cluster: Cluster, ids: readonly string[]): 
   });
 }
 
-/** Returns the names taken by current nodes, and by files that removed nodes left behind. */
+/**
+ * Returns the names of the current nodes and of all files in the cluster directory, which include those that removed
+ * nodes left behind.
+ */
 async function listUsedNames({ dir, nodes }: Cluster): Promise<readonly string[]> {
   const fileNames = (await readdir(dir)).map((name) => name.replace(/\.out(\.old)?$/, ''));
   return [...nodes.map(({ name }) => name), ...fileNames];
@@ -75,7 +79,7 @@ function chooseNextName(names: readonly string[]): string {
   return `node${Math.max(0, ...numbers) + 1}`;
 }
 
-function assertNameFree(cluster: Cluster, name: string, usedNames: readonly string[]): void {
+function assertNameUsable(cluster: Cluster, name: string, usedNames: readonly string[]): void {
   // A number would be mistaken for an id, and `NAME.log` for a node's log.
   if (!isNodeName(name) || /^[\d.]+$/.test(name) || name.endsWith('.log')) {
     throw new RaftError('usage', `"${name}" is not a valid node name.`, {

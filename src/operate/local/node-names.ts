@@ -1,13 +1,19 @@
 import { readCluster } from './cluster-file.ts';
 
-/** Matches `node ID` or `ID, ID`, unless it is part of a path or of a command to paste. */
+/**
+ * Matches a node id or a comma-separated list of ids, with an optional `node ` prefix, except within a path or a
+ * command's arguments.
+ */
 const NODE_IDS_PATTERN = /(?<![\w/.=-]|--[\w-]+ )(?:node )?(\d{19,20}(?:, \d{19,20})*)(?![\w=-]|\.\w)/gi;
 
 /** Replaces node ids with names in the output of nodes, for human readers. Programs get the output unchanged. */
-export class NodeNames {
+export class NodeNameResolver {
   readonly #dir: string;
-  /** Node names by id. The value is undefined for an id that never belonged to this cluster directory. */
-  readonly #names = new Map<string, string | undefined>();
+  /**
+   * The value is undefined for an id that was looked up but is not in `cluster.json`, so that it causes no further
+   * reload.
+   */
+  readonly #nameById = new Map<string, string | undefined>();
 
   constructor(dir: string) {
     this.#dir = dir;
@@ -17,7 +23,7 @@ export class NodeNames {
     const ids = [...line.matchAll(NODE_IDS_PATTERN)].flatMap(([, idList = '']) => idList.split(', '));
     if (ids.length === 0) return line;
     // Reload on an unknown id. A node is always in `cluster.json` before its id appears in any output.
-    if (ids.some((id) => !this.#names.has(id))) await this.#loadNames(ids);
+    if (ids.some((id) => !this.#nameById.has(id))) await this.#loadNames(ids);
     const withNames = line.replaceAll(
       NODE_IDS_PATTERN,
       (text, idList: string) => this.#formatNames(idList.split(', ')) ?? text,
@@ -28,15 +34,15 @@ export class NodeNames {
 
   /** Returns the sorted names of `ids` as a list, or undefined if none of them is known. */
   #formatNames(ids: readonly string[]): string | undefined {
-    if (ids.every((id) => this.#names.get(id) === undefined)) return undefined;
-    const names = ids.map((id) => this.#names.get(id) ?? id);
+    if (ids.every((id) => this.#nameById.get(id) === undefined)) return undefined;
+    const names = ids.map((id) => this.#nameById.get(id) ?? id);
     return names.sort((a, b) => a.localeCompare(b, 'en', { numeric: true })).join(', ');
   }
 
   async #loadNames(ids: readonly string[]): Promise<void> {
     const cluster = await readCluster(this.#dir).catch(() => undefined);
-    for (const id of ids) this.#names.set(id, undefined);
+    for (const id of ids) this.#nameById.set(id, undefined);
     for (const { id, name } of [...(cluster?.removed ?? []), ...(cluster?.nodes ?? [])])
-      this.#names.set(id, name);
+      this.#nameById.set(id, name);
   }
 }

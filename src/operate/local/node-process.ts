@@ -29,7 +29,7 @@ export type NodeProcess =
       readonly identity: ProcessIdentity;
       /** The URL that the process listens on. It may differ from `cluster.json` if the node was started by hand. */
       readonly url: string;
-      /** Why the node is not listening yet, as recorded in its lock file. See `LockDetails`. */
+      /** Why the node is not listening yet: the `waits` field of its lock file. */
       readonly waitReason?: string | undefined;
     };
 
@@ -52,12 +52,13 @@ export async function findNodeProcess(
   node: ClusterNode,
   source = createHostProcessSource(),
 ): Promise<NodeProcess> {
-  const holder = await source.readLock(node.dataDir);
-  if (holder === undefined || holder.id !== node.id || !isRunning(holder, source))
+  const lockHolder = await source.readLock(node.dataDir);
+  if (lockHolder === undefined || lockHolder.id !== node.id || !isRunning(lockHolder, source))
     return { state: 'stopped' };
-  const runState = (await readRunState(holder.pid)) ?? (isRunning(holder, source) ? 'running' : 'gone');
+  const runState =
+    (await readRunState(lockHolder.pid)) ?? (isRunning(lockHolder, source) ? 'running' : 'gone');
   if (runState === 'gone') return { state: 'stopped' };
-  const { pid, startTime, bootId, url = node.url, waits: waitReason } = holder;
+  const { pid, startTime, bootId, url = node.url, waits: waitReason } = lockHolder;
   return { state: runState, identity: { pid, startTime, bootId }, url, waitReason };
 }
 
@@ -95,7 +96,7 @@ function probeNodeId(url: string): Promise<string | undefined> {
 }
 
 /** Waits until the node's process is in `state`. Returns false on timeout. */
-export async function waitForState(
+export async function waitForProcessState(
   node: ClusterNode,
   state: NodeState,
   timeoutMs: number,
@@ -114,7 +115,7 @@ export async function waitForProcessExit(
   return (await pollUntil(async () => !isRunning(identity, source) || undefined, timeoutMs)) === true;
 }
 
-/** Returns false if the process does not exist. Throws `not-permitted`. */
+/** Sends a signal. Returns false if the process does not exist, and throws `not-permitted` on any other failure. */
 function sendSignal(pid: number, signal: NodeSignal): boolean {
   try {
     return process.kill(pid, signal);
@@ -128,7 +129,7 @@ function sendSignal(pid: number, signal: NodeSignal): boolean {
 }
 
 /**
- * Returns the Node.js arguments of the program that a node is running, which may be another version than this one.
+ * Returns the Node.js options and script path of a running node, which may run a different version than this command.
  * Undefined if the node is not running, or if the system has no /proc.
  */
 export async function readProgramArgs(node: ClusterNode): Promise<readonly string[] | undefined> {
@@ -136,8 +137,8 @@ export async function readProgramArgs(node: ClusterNode): Promise<readonly strin
   if (nodeProcess.state === 'stopped') return undefined;
   const text = await readFile(`/proc/${nodeProcess.identity.pid}/cmdline`, 'utf8').catch(() => '');
   const [, ...args] = text.split('\0');
-  const subcommandIndex = args.findIndex((arg, i) => arg === 'node' && args[i + 1] === 'run');
-  return subcommandIndex > 0 ? args.slice(0, subcommandIndex) : undefined;
+  const subcommandPosition = args.findIndex((arg, i) => arg === 'node' && args[i + 1] === 'run');
+  return subcommandPosition > 0 ? args.slice(0, subcommandPosition) : undefined;
 }
 
 /**
@@ -154,7 +155,8 @@ async function readRunState(pid: number): Promise<'running' | 'paused' | 'gone' 
 }
 
 /**
- * Reads the state letter from /proc. It follows the command name, which may contain spaces and parentheses (proc(5)).
+ * Reads the state letter from /proc/PID/stat. The letter comes after the last `)`, because the command name before it
+ * may contain spaces and parentheses (proc(5)).
  */
 async function readStateFromProc(pid: number): Promise<string | undefined> {
   const stat = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => undefined);

@@ -1,4 +1,4 @@
-// Reads, follows and rotates the output files of local nodes.
+// Reads, tails and rotates the output files of local nodes.
 
 import { copyFileSync, fstatSync, truncateSync } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
@@ -10,14 +10,14 @@ import type { ClusterNode } from './cluster-format.ts';
 const OUTPUT_BYTES_MAX = 4 * 1024 * 1024;
 
 const NEWLINE = 0x0a;
-const FOLLOW_POLL_MS = 100;
+const TAIL_POLL_MS = 100;
 
 export function getRotatedOutputPath(path: string): string {
   return `${path}.old`;
 }
 
 /**
- * Keeps this process's output file below `bytesMax` by copying it to the rotated file and truncating it. It is not
+ * Once this process's output file has reached `bytesMax`, copies it to the rotated file and truncates it. It is not
  * renamed, because this process and its readers have it open.
  */
 export function rotateOutputIfFull(
@@ -36,7 +36,7 @@ export async function readLastLines(
   count: number,
   startOffset = 0,
 ): Promise<readonly string[]> {
-  return takeLastLines((await readFrom(path, startOffset)).bytes, count);
+  return takeLastLines((await readToEnd(path, startOffset)).bytes, count);
 }
 
 const RECENT_BYTES = 64 * 1024;
@@ -48,6 +48,7 @@ export async function readRecentLines(path: string): Promise<readonly string[]> 
     () => 0,
   );
   const startOffset = Math.max(0, size - RECENT_BYTES);
+  // Drop the first line if reading may have started in the middle of it.
   return (await readLastLines(path, Number.POSITIVE_INFINITY, startOffset)).slice(startOffset === 0 ? 0 : 1);
 }
 
@@ -61,7 +62,7 @@ function takeLastLines(bytes: Buffer, count: number): readonly string[] {
  * Reads a file from `position` to its end. Starts from 0 if the file is shorter than that, because its writer has
  * then truncated it.
  */
-async function readFrom(
+async function readToEnd(
   path: string,
   position: number,
 ): Promise<{ readonly startOffset: number; readonly bytes: Buffer }> {
@@ -81,7 +82,7 @@ async function readFrom(
 }
 
 /** Reads lines from a file as it grows, like `tail -f`. */
-export class OutputReader {
+export class OutputTailer {
   readonly #path: string;
   #position = 0;
 
@@ -89,16 +90,16 @@ export class OutputReader {
     this.#path = path;
   }
 
-  /** Returns the last `count` lines, and continues reading after them. */
-  async skipToLast(count: number): Promise<readonly string[]> {
-    const { bytes } = await readFrom(this.#path, 0);
+  /** Returns the last `count` lines, and moves the read position to the end of the file. */
+  async readLastAndSeekToEnd(count: number): Promise<readonly string[]> {
+    const { bytes } = await readToEnd(this.#path, 0);
     this.#position = bytes.length;
     return takeLastLines(bytes, count);
   }
 
   /** Returns the complete lines added since the last call. */
-  async read(): Promise<readonly string[]> {
-    const { startOffset, bytes } = await readFrom(this.#path, this.#position);
+  async readNewLines(): Promise<readonly string[]> {
+    const { startOffset, bytes } = await readToEnd(this.#path, this.#position);
     const complete = bytes.subarray(0, bytes.lastIndexOf(NEWLINE) + 1);
     this.#position = startOffset + complete.length;
     return takeLastLines(complete, Number.POSITIVE_INFINITY);
@@ -133,25 +134,25 @@ export function sortOutputByTime(lines: readonly OutputLine[]): readonly OutputL
 /**
  * Yields the output of several nodes as it is written. After `signal` aborts, yields the remaining lines and returns.
  */
-export async function* followOutputs(
-  readers: ReadonlyMap<string, OutputReader>,
+export async function* tailOutputs(
+  readers: ReadonlyMap<string, OutputTailer>,
   signal: AbortSignal,
 ): AsyncGenerator<OutputLine> {
   for (let isLastPoll = false; !isLastPoll; ) {
     isLastPoll = signal.aborted;
     const newLines: OutputLine[] = [];
     for (const [node, reader] of readers) {
-      for (const line of await reader.read()) newLines.push({ node, line });
+      for (const line of await reader.readNewLines()) newLines.push({ node, line });
     }
     yield* sortOutputByTime(newLines);
-    if (!isLastPoll) await sleep(FOLLOW_POLL_MS, signal);
+    if (!isLastPoll) await sleep(TAIL_POLL_MS, signal);
   }
 }
 
 /** How many lines to search for the last error: enough for the message and the suggestions after it. */
 const ERROR_LINES_MAX = 8;
 
-export interface LastError {
+export interface NodeExitError {
   /** The first sentence of the error message, without the full stop. */
   readonly reason: string;
   /** The suggestions that the node printed with the error, one line each. */
@@ -166,13 +167,13 @@ export interface LastError {
  */
 export async function readLastError({
   outputPath,
-}: Pick<ClusterNode, 'outputPath'>): Promise<LastError | undefined> {
+}: Pick<ClusterNode, 'outputPath'>): Promise<NodeExitError | undefined> {
   const lines = await readLastLines(outputPath, ERROR_LINES_MAX).catch(() => []);
-  const errorIndex = lines.findLastIndex((line) => line.startsWith('Error: '));
-  const linesAfterError = lines.slice(errorIndex + 1);
+  const errorPosition = lines.findLastIndex((line) => line.startsWith('Error: '));
+  const linesAfterError = lines.slice(errorPosition + 1);
   // Suggestions are indented. Any other line after the error comes from a later run.
-  if (errorIndex === -1 || !linesAfterError.every((line) => line.startsWith('  '))) return undefined;
-  const [reason = ''] = (lines[errorIndex] ?? '').slice('Error: '.length).split(/\.(?: |$)/);
+  if (errorPosition === -1 || !linesAfterError.every((line) => line.startsWith('  '))) return undefined;
+  const [reason = ''] = (lines[errorPosition] ?? '').slice('Error: '.length).split(/\.(?: |$)/);
   const suggestions = linesAfterError.map((line) => line.trim());
   return { reason, suggestions, isDamaged: hasRepairSuggestion(suggestions) };
 }

@@ -8,10 +8,10 @@ export async function pollUntil<T>(
   timeoutMs: number,
   pollMs: number = POLL_MS,
 ): Promise<T | undefined> {
-  const deadlineMs = performance.now() + timeoutMs;
+  const deadlineAtMs = performance.now() + timeoutMs;
   for (;;) {
     const result = await check();
-    if (result !== undefined || performance.now() > deadlineMs) return result;
+    if (result !== undefined || performance.now() > deadlineAtMs) return result;
     await delay(pollMs);
   }
 }

@@ -5,12 +5,12 @@ import { isTlsNode } from './cluster-tls.ts';
 import { findFreePorts, isPortFree } from './free-ports.ts';
 import { findNodeProcess, type ProcessSource } from './node-process.ts';
 
-/** The flags of `raft cluster up`. An existing cluster keeps its nodes and ports regardless of them. */
-export interface ClusterRequest {
+/** The flags of `raft cluster up`. `count` and `basePort` are ignored if the cluster already exists. */
+export interface ClusterUpOptions {
   readonly dir: string;
   /** Number of nodes, 1 to `MEMBERS_MAX`. */
   readonly count: number | undefined;
-  /** The first node's port; the others follow. 0 chooses free ports. */
+  /** The first node's port; the other nodes get the next ones. 0 chooses random free ports. */
   readonly basePort: number | undefined;
   /** The state machine that the nodes run. */
   readonly machine: string | undefined;
@@ -26,10 +26,10 @@ const PORT_MAX = 65_535;
 
 /**
  * Reads or creates a cluster, and checks that its nodes can start. Throws `already-running`, `address-in-use`, or
- * `configuration` if the directory contains unrelated files or a different cluster.
+ * `configuration` if the directory contains unrelated files or a cluster that contradicts the flags.
  */
 export async function prepareCluster(
-  request: ClusterRequest,
+  request: ClusterUpOptions,
   processSource?: ProcessSource,
 ): Promise<Cluster> {
   const existing = await readCluster(request.dir);
@@ -38,13 +38,13 @@ export async function prepareCluster(
     throw new RaftError('configuration', `${existing.dir} already has a cluster.`, {
       suggestions: ['Choose a new directory: --dir DIR --base-port 0'],
     });
-  assertSameCluster(existing, request);
+  assertFlagsMatchCluster(existing, request);
   await assertNoNodeRunning(existing, processSource);
   await assertPortsFree(existing.nodes.map(getNodePort), 'Start the other nodes: raft cluster start');
   return existing;
 }
 
-async function createNewCluster(request: ClusterRequest): Promise<Cluster> {
+async function createNewCluster(request: ClusterUpOptions): Promise<Cluster> {
   const {
     dir,
     count = CLUSTER_DEFAULTS.count,
@@ -71,7 +71,7 @@ async function choosePorts(count: number, basePort: number): Promise<readonly nu
  * Throws `configuration` for flags that would be misleading to ignore: a different state machine, or `--tls` for a
  * cluster without TLS.
  */
-function assertSameCluster(cluster: Cluster, { machine, tls }: ClusterRequest): void {
+function assertFlagsMatchCluster(cluster: Cluster, { machine, tls }: ClusterUpOptions): void {
   const createMismatchError = (mismatch: string): RaftError =>
     new RaftError('configuration', `The cluster in ${cluster.dir} ${mismatch}.`, {
       suggestions: [
@@ -108,15 +108,13 @@ async function assertPortsFree(ports: readonly number[], ...suggestions: readonl
   if (takenPort !== undefined) throw createPortInUseError(takenPort, 'no node was started', ...suggestions);
 }
 
-/**
- * Creates an `address-in-use` error. `effect` is a clause that states the consequence, such as `no node was started`.
- */
+/** Creates an `address-in-use` error. `consequence` is a clause such as `no node was started`. */
 export function createPortInUseError(
   port: number,
-  effect: string,
+  consequence: string,
   ...suggestions: readonly string[]
 ): RaftError {
-  return new RaftError('address-in-use', `Port ${port} on 127.0.0.1 is in use: ${effect}.`, {
+  return new RaftError('address-in-use', `Port ${port} on 127.0.0.1 is in use: ${consequence}.`, {
     suggestions: [`ss -ltnp 'sport = :${port}'   # shows the process that uses it`, ...suggestions],
   });
 }

@@ -8,20 +8,20 @@ import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { ClusterNode } from './cluster-format.ts';
 import { describeExit, type LaunchedNode, type ProcessExit } from './launch.ts';
-import { NodeNames } from './node-names.ts';
+import { NodeNameResolver } from './node-names.ts';
 import { readLastLines } from './output.ts';
 import { pollUntil } from './poll-until.ts';
 
 interface StartOptions {
   readonly timeoutMs: number;
   readonly timeoutCode: RaftErrorCode;
-  /** How many processes may fail. `onFailure` is called for each. Default: 0. */
+  /** How many processes may exit early without failing the start. `onFailure` is called for each. Default: 0. */
   readonly failuresMax?: number;
   readonly onFailure?: (reason: RaftError) => void;
 }
 
 interface WaitOptions<T> extends StartOptions {
-  /** Returns a result that is still acceptable after the timeout, if there is one. */
+  /** Called on timeout. Returns a partial result to accept instead of throwing, if there is one. */
   readonly getFallback?: () => T | undefined;
 }
 
@@ -37,8 +37,8 @@ export interface ReadyCluster {
 }
 
 /**
- * Waits until newly launched nodes agree on a leader. If all of them have run before, a minority may fail, and
- * `onFailure` gets each reason. Throws the errors of `pollStartup`, or the reason of `signal`.
+ * Waits until newly launched nodes agree on a leader. If the cluster has run before, a minority may fail to start or
+ * to follow, and `onFailure` is called for each. Throws the errors of `pollStartup`, or the abort reason of `signal`.
  */
 export async function waitForLeader(
   children: readonly LaunchedNode[],
@@ -53,7 +53,7 @@ export async function waitForLeader(
     latestAgreement !== undefined && latestAgreement.notFollowing.length <= failuresMax
       ? latestAgreement
       : undefined;
-  const check = async (running: readonly LaunchedNode[]) => {
+  const pollForAgreement = async (running: readonly LaunchedNode[]) => {
     signal.throwIfAborted();
     const statuses = await fetchChildStatuses(running);
     // Fail at once: waiting does not fix a rejected certificate.
@@ -61,13 +61,13 @@ export async function waitForLeader(
     if (rejected.length > failuresMax && rejected[0] !== undefined)
       throw await createNotFollowingError(rejected[0]);
     latestAgreement = findLeaderAgreement(statuses);
-    // Keep waiting for nodes that do not follow yet, unless their certificates were rejected: they may only need more
-    // time.
+    // A node that does not follow yet may only need more time. Finish early only if every such node has a certificate
+    // error.
     return latestAgreement?.notFollowing.every(({ certificateError }) => certificateError !== undefined)
       ? getAcceptableAgreement()
       : undefined;
   };
-  const { leader, notFollowing } = await pollStartup(children, check, {
+  const { leader, notFollowing } = await pollStartup(children, pollForAgreement, {
     ...DEFAULT_START_OPTIONS,
     failuresMax,
     onFailure,
@@ -135,14 +135,15 @@ async function pollStartup<T>(
   }: WaitOptions<T> = DEFAULT_START_OPTIONS,
 ): Promise<T> {
   const exits = new Map<LaunchedNode, ProcessExit>();
-  const reported = new Set<LaunchedNode>();
+  const reportedFailures = new Set<LaunchedNode>();
   for (const child of children) void child.exited.then((exit) => exits.set(child, exit));
-  const checkAll = async (): Promise<T | undefined> => {
-    // Exit code 0 is not a failure while other nodes run: a node that was removed from the cluster exits with it.
+  const checkExitsThenPoll = async (): Promise<T | undefined> => {
+    // A node that was removed from the cluster exits with code 0, so that code is a failure only if all nodes have
+    // exited.
     const failures = [...exits].filter(([, exit]) => exit.code !== 0 || exits.size === children.length);
     for (const [child, exit] of failures) {
-      if (reported.has(child)) continue;
-      reported.add(child);
+      if (reportedFailures.has(child)) continue;
+      reportedFailures.add(child);
       const reason = await createEarlyExitError(child, exit);
       const isFatal = failures.length > failuresMax || FATAL_EXIT_CODES.includes(exit.code);
       if (isFatal) throw reason;
@@ -150,7 +151,7 @@ async function pollStartup<T>(
     }
     return check(children.filter((child) => !exits.has(child)));
   };
-  const result = (await pollUntil(checkAll, timeoutMs, POLL_MS)) ?? getFallback();
+  const result = (await pollUntil(checkExitsThenPoll, timeoutMs, POLL_MS)) ?? getFallback();
   if (result !== undefined) return result;
   const names = children.map(({ node }) => node.name).join(', ');
   const output = await Promise.all(children.map(formatLastOutput));
@@ -163,8 +164,8 @@ async function pollStartup<T>(
 interface ChildStatus {
   readonly child: LaunchedNode;
   /**
-   * Undefined if there is no response, or if it came from another process, which another command may have just
-   * started.
+   * Undefined if there is no response, or if it came from a different pid, such as a node that another command has
+   * just started on that port.
    */
   readonly status: NodeStatus | undefined;
   /** The error if the node and this command do not accept each other's certificates. */
@@ -177,8 +178,8 @@ async function fetchChildStatuses(children: readonly LaunchedNode[]): Promise<re
   return children.map((child, position) => {
     const report = reports[position];
     const status = report?.type === 'status' && report.status.pid === child.pid ? report.status : undefined;
-    const isRefused = report?.type === 'no-status' && report.error.code === 'not-permitted';
-    return { child, status, certificateError: isRefused ? report.error : undefined };
+    const isCertificateRejected = report?.type === 'no-status' && report.error.code === 'not-permitted';
+    return { child, status, certificateError: isCertificateRejected ? report.error : undefined };
   });
 }
 
@@ -193,7 +194,10 @@ async function createNotFollowingError({ child, certificateError }: ChildStatus)
   });
 }
 
-/** Exit codes that would affect every node: a usage error (2), or the nodes are already running (73). */
+/**
+ * Exit codes that are never tolerated, because the cause affects every node: a usage error (2), or the nodes are
+ * already running (73).
+ */
 const FATAL_EXIT_CODES: readonly ProcessExit['code'][] = [2, 73];
 
 async function createEarlyExitError(child: LaunchedNode, exit: ProcessExit): Promise<RaftError> {
@@ -208,7 +212,7 @@ async function createEarlyExitError(child: LaunchedNode, exit: ProcessExit): Pro
 /** Formats the last lines that a launched node printed, excluding earlier runs, for an error message. */
 async function formatLastOutput({ node, outputStartOffset }: LaunchedNode): Promise<string> {
   const lines = await readLastLines(node.outputPath, OUTPUT_LINES_SHOWN, outputStartOffset);
-  const names = new NodeNames(dirname(node.outputPath));
+  const names = new NodeNameResolver(dirname(node.outputPath));
   const namedLines = await Promise.all(lines.map((line) => names.replaceIds(line)));
   return namedLines.map((line) => `\n  ${node.name} | ${line}`).join('');
 }

@@ -3,7 +3,12 @@ import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import { releaseStopPermit, requestStopPermit, type StopOptions, type StopPermit } from '../stop-permit.ts';
+import {
+  releaseStopPermit,
+  requestStopPermit,
+  type StopPermit,
+  type StopPermitOptions,
+} from '../stop-permit.ts';
 import { toTargetCluster } from '../target-cluster.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { startStoppedNodes } from './node-actions.ts';
@@ -13,29 +18,27 @@ import { stopNodes } from './stop-nodes.ts';
 /** With fewer voters, stopping any one of them loses the quorum. */
 const VOTERS_MIN = 3;
 
-/**
- * A node is stopped only with a permit, which is backed by a reservation in the cluster that keeps others from
- * stopping nodes unsafely. If this command dies, the reservation expires after this time.
- */
+/** Lifetime of a reservation (the exclusive permission to stop a node), so that it expires if this command dies. */
 const RESERVATION_TTL_MS = 120_000;
 
 /** Marks the reservations that are held by a rolling restart. */
 const OWNER_PREFIX = 'restart:';
 
 /**
- * Restarts members one at a time with this program's version, and yields each once it has caught up. Unresponsive
- * members go first, and the leader last. After `signal` aborts, no further node is stopped, but one that is already
- * stopped is started again. Errors: `quorum-at-risk` if a member cannot be stopped safely within `waitMs`,
- * `unreachable` if one does not catch up.
+ * Restarts members one at a time with this program's version, and yields each once it has caught up. After `signal`
+ * aborts, no further node is stopped, but one that is already stopped is started again.
+ *
+ * Throws `quorum-at-risk` if a member cannot be stopped safely within `timeoutMs`, and `unreachable` if one does not
+ * catch up.
  */
 export async function* runRollingRestart(
   cluster: Cluster,
   nodes: readonly ClusterNode[],
-  waitMs: number,
+  timeoutMs: number,
   signal: AbortSignal,
 ): AsyncGenerator<ClusterNode, void> {
-  const view = await fetchClusterView(toTargetCluster(cluster), CLIENT_TIMEOUT_MS);
-  const { id: leaderId, members } = requireLeader(view);
+  const clusterView = await fetchClusterView(toTargetCluster(cluster), CLIENT_TIMEOUT_MS);
+  const { id: leaderId, members } = requireLeader(clusterView);
   const voters = members.filter(({ part }) => part !== 'learner');
   if (voters.length < VOTERS_MIN && nodes.some(({ id }) => voters.some((voter) => voter.id === id)))
     throw new RaftError(
@@ -45,28 +48,33 @@ export async function* runRollingRestart(
         suggestions: ['raft cluster stop && raft cluster start   # if that is acceptable'],
       },
     );
+  // Unresponsive members go first (0), then responsive followers (1), and the leader last (2).
   const getRestartRank = (id: string) =>
-    Number(view.answers.some(({ status }) => status?.id === id)) + Number(id === leaderId);
+    Number(clusterView.answers.some(({ status }) => status?.id === id)) + Number(id === leaderId);
   const restartOrder = members.toSorted((a, b) => getRestartRank(a.id) - getRestartRank(b.id));
   for (const node of restartOrder.flatMap((member) => nodes.filter(({ id }) => id === member.id))) {
     signal.throwIfAborted();
-    const permit = await reserveStop(cluster, node, { waitMs, signal });
+    const permit = await acquireStopPermit(cluster, node, { waitMs: timeoutMs, signal });
     try {
       signal.throwIfAborted();
       await stopNodes([node]);
       await startStoppedNodes(cluster.dir, [node.name]);
       signal.throwIfAborted();
     } catch (error) {
-      // If returning the permit fails too, the reservation expires on its own.
+      // If releasing the permit fails too, the reservation expires on its own.
       await releaseStopPermit(toTargetCluster(cluster), permit).catch(() => {});
       throw error;
     }
-    await waitForCatchUp(cluster, node, waitMs);
+    await waitForCatchUp(cluster, node, timeoutMs);
     yield node;
   }
 }
 
-function reserveStop(cluster: Cluster, { id }: ClusterNode, options: StopOptions): Promise<StopPermit> {
+function acquireStopPermit(
+  cluster: Cluster,
+  { id }: ClusterNode,
+  options: StopPermitOptions,
+): Promise<StopPermit> {
   const targetCluster = toTargetCluster(cluster);
   return requestStopPermit(targetCluster, id, {
     ...options,
@@ -82,7 +90,12 @@ function reserveStop(cluster: Cluster, { id }: ClusterNode, options: StopOptions
   });
 }
 
-async function waitForCatchUp(cluster: Cluster, { name, url }: ClusterNode, waitMs: number): Promise<void> {
+/** Waits until a restarted node knows a leader, and has applied the entries that were committed when the wait began. */
+async function waitForCatchUp(
+  cluster: Cluster,
+  { name, url }: ClusterNode,
+  timeoutMs: number,
+): Promise<void> {
   let targetIndex: number | undefined;
   const check = async () => {
     targetIndex ??= (await fetchClusterView(toTargetCluster(cluster), 0)).leader?.commitIndex;
@@ -91,10 +104,10 @@ async function waitForCatchUp(cluster: Cluster, { name, url }: ClusterNode, wait
       ? status
       : undefined;
   };
-  if ((await pollUntil(check, waitMs)) !== undefined) return;
+  if ((await pollUntil(check, timeoutMs)) !== undefined) return;
   throw new RaftError(
     'unreachable',
-    `${name} has not caught up within ${waitMs / 1_000} s. No further node was restarted.`,
+    `${name} has not caught up within ${timeoutMs / 1_000} s. No further node was restarted.`,
     {
       suggestions: ['raft status', `raft cluster logs ${quoteShellArg(name)}`],
     },

@@ -3,7 +3,7 @@ import type { ClusterNode } from './cluster-format.ts';
 import { findNodeProcess, type ProcessSource, signalNode, waitForProcessExit } from './node-process.ts';
 
 export type StopResult =
-  // The node was not running.
+  // The node was already stopped, so no signal was sent.
   | 'was-stopped'
   // The node exited after SIGTERM.
   | 'stopped'

@@ -4,7 +4,7 @@ import { readCluster } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { type LaunchedNode, type ProcessExit, stopChildren } from './launch.ts';
 import { findNodeProcess } from './node-process.ts';
-import { followOutputs, type OutputLine, OutputReader } from './output.ts';
+import { type OutputLine, OutputTailer, tailOutputs } from './output.ts';
 import { stopNodes } from './stop-nodes.ts';
 
 export interface SuperviseOptions {
@@ -28,10 +28,10 @@ export async function superviseCluster(
   options: SuperviseOptions,
 ): Promise<boolean> {
   const { stopSignal } = options;
-  const outputDone = new AbortController();
-  const readers = new Map(cluster.nodes.map((node) => [node.name, new OutputReader(node.outputPath)]));
-  await Promise.all([...readers.values()].map((reader) => reader.skipToLast(0)));
-  const forwarding = forwardLines(followOutputs(readers, outputDone.signal), options);
+  const stopTailing = new AbortController();
+  const tailers = new Map(cluster.nodes.map((node) => [node.name, new OutputTailer(node.outputPath)]));
+  await Promise.all([...tailers.values()].map((tailer) => tailer.readLastAndSeekToEnd(0)));
+  const forwarding = forwardLines(tailOutputs(tailers, stopTailing.signal), options);
   for (const { node, exited } of children)
     void exited.then((exit) => (stopSignal.aborted ? undefined : options.onExit(node, exit)));
   let lastRunning: readonly ClusterNode[] = cluster.nodes;
@@ -39,7 +39,7 @@ export async function superviseCluster(
     while (!stopSignal.aborted) {
       const { nodes } = (await readCluster(cluster.dir)) ?? cluster;
       for (const { name, outputPath } of nodes)
-        if (!readers.has(name)) readers.set(name, new OutputReader(outputPath));
+        if (!tailers.has(name)) tailers.set(name, new OutputTailer(outputPath));
       const processes = await Promise.all(nodes.map((node) => findNodeProcess(node)));
       const running = nodes.filter((_, position) => processes[position]?.state !== 'stopped');
       if (running.length === 0) return await wereStoppedCleanly(lastRunning, children);
@@ -49,9 +49,9 @@ export async function superviseCluster(
     return true;
   } finally {
     await stopNodes((await readCluster(cluster.dir))?.nodes ?? []);
-    // New processes may not hold their locks yet, so `stopNodes` does not find them.
+    // Also stop the children directly: `stopNodes` misses a new process that does not hold its lock yet.
     await stopChildren(children);
-    outputDone.abort();
+    stopTailing.abort();
     await forwarding;
   }
 }

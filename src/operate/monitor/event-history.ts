@@ -1,4 +1,4 @@
-import { EVENTS_MAX } from '../health/cluster-events.ts';
+import { OVERVIEW_EVENTS_MAX } from '../health/cluster-events.ts';
 import { getNodeLabel } from '../health/describe-overview.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/overview.ts';
 import { findPhaseStart } from './timeline/phase.ts';
@@ -13,35 +13,39 @@ const RETAINED_EVENTS_MAX = 1_000;
  */
 export class ClusterEventHistory {
   #eventsByKey = new Map<string, ClusterEvent>();
-  #previous: ClusterOverview | undefined;
+  #previousOverview: ClusterOverview | undefined;
 
   /** Merges in the events of `overview`, and returns the most recent events, newest first. */
   update(overview: ClusterOverview): readonly ClusterEvent[] {
     for (const event of overview.events) {
       const key = getEventKey(event);
+      // Several nodes may report the same event. Keep the earliest time.
       const atMs = Math.min(event.atMs, this.#eventsByKey.get(key)?.atMs ?? event.atMs);
       this.#eventsByKey.set(key, { ...event, atMs });
     }
     for (const node of overview.nodes) this.#recordStateChange(node, overview);
-    this.#previous = overview;
+    this.#previousOverview = overview;
     const events = [...this.#eventsByKey]
       .sort(([, a], [, b]) => b.atMs - a.atMs)
       .slice(0, RETAINED_EVENTS_MAX);
     this.#eventsByKey = new Map(events);
-    return events.slice(0, EVENTS_MAX).map(([, event]) => event);
+    return events.slice(0, OVERVIEW_EVENTS_MAX).map(([, event]) => event);
   }
 
-  /** Records an event that only an outside observer can see: a node has stopped responding, or responds again. */
+  /**
+   * Records an event that only an outside observer can see: a node went down, was paused, stopped responding or
+   * responds again.
+   */
   #recordStateChange(node: NodeOverview, overview: ClusterOverview): void {
-    const previous = this.#previous?.nodes.find(({ id, url }) =>
+    const previousNode = this.#previousOverview?.nodes.find(({ id, url }) =>
       node.id === null ? url === node.url : id === node.id,
     );
-    if (previous === undefined || previous.state === node.state) return;
-    const message = describeStateChange(previous, node);
+    if (previousNode === undefined || previousNode.state === node.state) return;
+    const message = describeStateChange(previousNode, node);
     if (message === undefined) return;
     const name = getNodeLabel(node);
     const { atMs } = overview;
-    const wasRunning = previous.state === 'running';
+    const wasRunning = previousNode.state === 'running';
     const unresponsiveEvent = [...this.#eventsByKey.values()].find(
       (event) =>
         event.node === name &&
@@ -51,8 +55,10 @@ export class ClusterEventHistory {
     // A node that was unresponsive just before it went down gets one event, dated at the start of the silence.
     if (unresponsiveEvent !== undefined && node.state === 'stopped')
       this.#eventsByKey.delete(getEventKey(unresponsiveEvent));
-    const sinceMs = wasRunning ? (findPhaseStart(node, overview) ?? atMs) : (unresponsiveEvent?.atMs ?? atMs);
-    const event: ClusterEvent = { atMs: Math.min(sinceMs, atMs), node: name, type: 'answers', message };
+    const changedAtMs = wasRunning
+      ? (findPhaseStart(node, overview) ?? atMs)
+      : (unresponsiveEvent?.atMs ?? atMs);
+    const event: ClusterEvent = { atMs: Math.min(changedAtMs, atMs), node: name, type: 'answers', message };
     this.#eventsByKey.set(getEventKey(event), event);
   }
 }

@@ -31,7 +31,10 @@ import { ClusterEventHistory } from './event-history.ts';
 import { computeLastMinuteHistory } from './timeline/cells.ts';
 import { Timeline } from './timeline/timeline.ts';
 
-/** A node that takes longer than this to respond counts as unresponsive. Until then, its previous response is used. */
+/**
+ * A node that takes longer than this to respond counts as unresponsive. While a request is pending, the node's
+ * previous response is used.
+ */
 const RESPONSE_TIMEOUT_MS = 2_500;
 
 /** The first poll waits for every response. */
@@ -53,8 +56,8 @@ interface DirectView {
 }
 
 /**
- * Polls the cluster once and returns its overview. Throws `not-permitted` if no node returns a report and a
- * certificate was rejected, the node's or this client's.
+ * Polls the cluster once and returns its overview. Throws `not-permitted` if no node returns a report, and either
+ * side rejected the other's certificate.
  */
 export async function fetchClusterOverview(options: TargetCluster): Promise<ClusterOverview> {
   const poller = options.watcher ?? new NativeClusterPoller(options);
@@ -80,14 +83,14 @@ export async function* watchCluster(options: WatchClusterOptions): AsyncGenerato
   const timeline = new Timeline({ intervalMs });
   try {
     for (let waitMs = FIRST_POLL_WAIT_MS; signal?.aborted !== true; waitMs = POLL_WAIT_MS) {
-      const polled = await poller.poll(waitMs);
-      const overview = { ...polled, events: eventHistory.update(polled) };
+      const polledOverview = await poller.poll(waitMs);
+      const overview = { ...polledOverview, events: eventHistory.update(polledOverview) };
       timeline.add(overview);
-      const startedMs = performance.now();
-      const problems = problemDebouncer.update(overview.problems, startedMs);
+      const polledAtMs = performance.now();
+      const problems = problemDebouncer.update(overview.problems, polledAtMs);
       // Take the history from the timeline built here: a node loses its own history when it exits.
       yield { ...overview, problems, history: computeLastMinuteHistory(timeline, overview) };
-      const sleepMs = Math.max(0, intervalMs - (performance.now() - startedMs));
+      const sleepMs = Math.max(0, intervalMs - (performance.now() - polledAtMs));
       await sleep(sleepMs, signal);
     }
   } finally {
@@ -95,10 +98,13 @@ export async function* watchCluster(options: WatchClusterOptions): AsyncGenerato
   }
 }
 
-/** Polls a cluster of our own nodes, as opposed to etcd. A probe is a request for a node's report. */
+/**
+ * Polls a cluster of native nodes, as opposed to etcd, Consul, Nomad or Vault. A probe is a request for a node's
+ * report.
+ */
 class NativeClusterPoller implements ClusterPoller {
   readonly #options: TargetCluster;
-  readonly #probe: NodeProbe;
+  readonly #probeClient: NodeProbe;
   /** The last response from each URL. */
   readonly #responses = new Poller<ProbeResult>();
   /**
@@ -108,7 +114,7 @@ class NativeClusterPoller implements ClusterPoller {
   readonly #peerProbes = new Poller<PeerProbe | undefined>();
   readonly #healedLinkFilter = new HealedLinkFilter();
   /** When the current poll started, on the monotonic clock. */
-  #pollStartedMs = 0;
+  #pollStartedAtMs = 0;
   /** When each address last answered with a report, in milliseconds since 1970. */
   readonly #lastReportAtMs = new Map<string, number>();
   /** The name and address of each node by id, including nodes that no longer respond. */
@@ -116,22 +122,23 @@ class NativeClusterPoller implements ClusterPoller {
 
   constructor(options: TargetCluster) {
     this.#options = options;
-    this.#probe = new NodeProbe(options.credentials);
-    for (const { id, name, url } of options.cluster?.nodes ?? []) this.#knownNodes.set(id, { id, name, url });
+    this.#probeClient = new NodeProbe(options.credentials);
+    for (const { id, name, url } of options.localCluster?.nodes ?? [])
+      this.#knownNodes.set(id, { id, name, url });
   }
 
   async poll(waitMs: number): Promise<ClusterOverview> {
-    const { cluster } = this.#options;
+    const { localCluster } = this.#options;
     return buildOverview(await this.observe(waitMs), {
-      isLocal: cluster !== undefined,
-      tlsDirectory: cluster && join(cluster.dir, TLS_DIR),
+      isLocal: localCluster !== undefined,
+      tlsDirectory: localCluster && join(localCluster.dir, TLS_DIR),
     });
   }
 
   async observe(waitMs: number): Promise<Observation> {
-    this.#pollStartedMs = performance.now();
+    this.#pollStartedAtMs = performance.now();
     if (waitMs > POLL_WAIT_MS) {
-      // Start the peer probes early, so that they overlap with the wait for slow nodes.
+      // This poll may wait long for slow nodes, so start the peer probes early and let them run meanwhile.
       const earlyView = await this.#observeDirectly(POLL_WAIT_MS);
       void this.#probePeers(planPeerProbes(earlyView.observation), waitMs);
     }
@@ -141,7 +148,7 @@ class NativeClusterPoller implements ClusterPoller {
       results,
       context,
       observation: directObservation,
-    } = hasLeader ? firstView : await this.#refreshResponses(firstView);
+    } = hasLeader ? firstView : await this.#reprobeResponsiveNodes(firstView);
     this.#throwIfForbidden(results);
     const peerProbes = await this.#probePeers(planPeerProbes(directObservation), waitMs);
     const lastErrors = await this.#readLastErrors(directObservation);
@@ -157,16 +164,16 @@ class NativeClusterPoller implements ClusterPoller {
       memberUrls.filter((url) => !servers.includes(url)),
       waitMs,
     );
-    // If no node lists an address any more, its node was removed.
+    // Forget addresses that no node lists any more: their nodes were removed.
     this.#responses.retainOnly([...servers, ...memberUrls]);
     return this.#buildDirectView();
   }
 
   /**
-   * Probes the responsive nodes again. Their first responses may name a leader that was just lost, or none. By the
-   * time the old leader has timed out, they may have elected a new one.
+   * Probes the responsive nodes again after no leader was found. They may have elected one while this poll was
+   * waiting for the old leader to time out.
    */
-  async #refreshResponses({ observation }: DirectView): Promise<DirectView> {
+  async #reprobeResponsiveNodes({ observation }: DirectView): Promise<DirectView> {
     const responding = observation.nodes.filter(({ probeFailure }) => probeFailure === undefined);
     await this.#probeAll(
       responding.map(({ url }) => url),
@@ -177,14 +184,14 @@ class NativeClusterPoller implements ClusterPoller {
   }
 
   async #buildDirectView(): Promise<DirectView> {
-    const { cluster, clusterId } = this.#options;
+    const { localCluster, clusterId } = this.#options;
     // Mark responses whose refresh is still pending: the node may have just been paused or partitioned, so its last
     // report may be stale.
     const responses = this.#responses.listWithLateness();
-    const userCuts = cluster === undefined ? [] : (await readLinkFaults(cluster)).cuts;
+    const userCuts = localCluster === undefined ? [] : (await readLinkFaults(localCluster)).cuts;
     const results = this.#healedLinkFilter.dropStaleLinks(responses, userCuts, performance.now());
-    // Include the cluster directory: for a node that has moved, it still lists the old address.
-    const knownNodes = [...this.#knownNodes.values(), ...(cluster?.nodes ?? [])];
+    // Also include the nodes of `cluster.json`, which still lists the old address of a node that has moved.
+    const knownNodes = [...this.#knownNodes.values(), ...(localCluster?.nodes ?? [])];
     const context = { knownNodes, clusterId, isCutByUser: userCuts.length > 0, userCuts };
     const observation = buildObservation(results, context, Date.now());
     for (const { id, name, url, report } of observation.nodes)
@@ -194,7 +201,7 @@ class NativeClusterPoller implements ClusterPoller {
   }
 
   close(): void {
-    this.#probe.close();
+    this.#probeClient.close();
   }
 
   /** Throws if no node accepts this client, because the state of the cluster is then unknown. */
@@ -204,15 +211,15 @@ class NativeClusterPoller implements ClusterPoller {
     if (forbidden !== undefined && 'error' in forbidden && hasNoReports) throw forbidden.error;
   }
 
-  /** Probes the nodes that have not responded since `sinceMs`, and waits for them for up to `waitMs`. */
-  #probeAll(urls: readonly string[], waitMs: number, sinceMs = this.#pollStartedMs): Promise<void> {
-    const response = { type: 'silent', reason: 'there was no answer yet' } as const;
+  /** Probes the nodes that have not responded since `freshSinceMs`, and waits for them for up to `waitMs`. */
+  #probeAll(urls: readonly string[], waitMs: number, freshSinceMs = this.#pollStartedAtMs): Promise<void> {
+    const pendingResponse = { type: 'silent', reason: 'there was no answer yet' } as const;
     const requests = urls.map((url) => ({
       key: url,
-      initial: { url, response },
+      initial: { url, response: pendingResponse },
       send: () => this.#probeAndTimestamp(url),
     }));
-    return this.#responses.poll(requests, { waitMs, freshSinceMs: sinceMs });
+    return this.#responses.poll(requests, { waitMs, freshSinceMs: freshSinceMs });
   }
 
   async #probeAndTimestamp(url: string): Promise<ProbeResult> {
@@ -223,27 +230,32 @@ class NativeClusterPoller implements ClusterPoller {
 
   /** Probes one address. If that fails for a node of a local cluster, inspects its process to find the reason. */
   async #probeNode(url: string): Promise<ProbeResult> {
-    const node = this.#options.cluster?.nodes.find((each) => each.url === url);
+    const node = this.#options.localCluster?.nodes.find((each) => each.url === url);
     // Check for a pause before probing, but report it only if the probe fails too. Some tools limit CPU time by
     // pausing a process repeatedly, and such a process still responds.
-    const process = node && (await findNodeProcess(node).catch(toRaftError));
-    const isPaused = process !== undefined && 'state' in process && process.state === 'paused';
-    const sentMs = performance.now();
-    const response = await this.#probe.fetchReport(url, { timeoutMs: RESPONSE_TIMEOUT_MS });
+    const processBeforeProbe = node && (await findNodeProcess(node).catch(toRaftError));
+    const isPaused =
+      processBeforeProbe !== undefined &&
+      'state' in processBeforeProbe &&
+      processBeforeProbe.state === 'paused';
+    const sentAtMs = performance.now();
+    const response = await this.#probeClient.fetchReport(url, { timeoutMs: RESPONSE_TIMEOUT_MS });
     if (response.type === 'report') {
-      const clock = estimateClockOffset(response.report.stats.atMs, sentMs, performance.now());
-      return { url, response, clock };
+      const clockOffset = estimateClockOffset(response.report.stats.atMs, sentAtMs, performance.now());
+      return { url, response, clock: clockOffset };
     }
     if (isPaused) return { url, response: { type: 'paused', reason: 'its process is paused' } };
     if (response.type !== 'refused' || node === undefined) return { url, response };
     const nodeProcess = await findNodeProcess(node).catch(toRaftError);
     if (nodeProcess instanceof RaftError) {
-      // The node's disk may be gone. Report it as stopped instead of failing: the other nodes can still serve.
+      // The node's lock file could not be read, so its disk may be gone. Report the node as stopped instead of
+      // failing the poll: the other nodes can still serve.
       const { message, suggestions } = nodeProcess;
       return { url, response: { type: 'stopped', reason: message.replace(/\.$/, ''), suggestions } };
     }
     if (nodeProcess.state === 'stopped')
       return { url, response: { type: 'stopped', ...((await readLastError(node)) ?? { reason: '' }) } };
+    // The process is running, but waits for its data to be repaired.
     if (nodeProcess.waitReason !== undefined) {
       const suggestions = [`raft log repair ${quoteShellArg(node.name)}   # shows what can be done`];
       return {
@@ -254,30 +266,32 @@ class NativeClusterPoller implements ClusterPoller {
     if (nodeProcess.url === url)
       return { url, response: { type: 'starting', reason: 'it does not listen yet' } };
     // The node listens at a new address. Its own report shows which members know that address.
-    const resultAtNewUrl = await this.#probe.fetchReport(nodeProcess.url, { timeoutMs: RESPONSE_TIMEOUT_MS });
+    const resultAtNewUrl = await this.#probeClient.fetchReport(nodeProcess.url, {
+      timeoutMs: RESPONSE_TIMEOUT_MS,
+    });
     if (resultAtNewUrl.type === 'report') return { url: nodeProcess.url, response: resultAtNewUrl };
-    const moved: ProbeFailure = { type: 'refused', reason: `it listens at ${nodeProcess.url} now` };
-    return { url, response: moved };
+    const movedFailure: ProbeFailure = { type: 'refused', reason: `it listens at ${nodeProcess.url} now` };
+    return { url, response: movedFailure };
   }
 
-  /** Has nodes probe each other, and drops the results of earlier probes that are no longer needed. */
+  /** Asks nodes to probe each other, and drops the results of earlier probes that are no longer needed. */
   async #probePeers(probes: readonly PeerProbeRequest[], waitMs: number): Promise<readonly PeerProbe[]> {
     const requests = probes.map(({ url, from, to }) => ({
       key: `${from} ${to}`,
       initial: undefined,
       send: async () => {
-        const response = await this.#probe.fetchReportVia(url, to, { timeoutMs: RESPONSE_TIMEOUT_MS });
+        const response = await this.#probeClient.fetchReportVia(url, to, { timeoutMs: RESPONSE_TIMEOUT_MS });
         return response === undefined ? undefined : { from, to, response };
       },
     }));
     this.#peerProbes.retainOnly(requests.map(({ key }) => key));
-    await this.#peerProbes.poll(requests, { waitMs, freshSinceMs: this.#pollStartedMs });
+    await this.#peerProbes.poll(requests, { waitMs, freshSinceMs: this.#pollStartedAtMs });
     return this.#peerProbes.listLastResponses().filter((probe) => probe !== undefined);
   }
 
   /** Reads the last error of each local node that restarts repeatedly, by node id. */
   async #readLastErrors(observation: Observation): Promise<ReadonlyMap<string, string>> {
-    const nodes = this.#options.cluster?.nodes ?? [];
+    const nodes = this.#options.localCluster?.nodes ?? [];
     const errors = new Map<string, string>();
     for (const restarting of listRestartingNodes(observation)) {
       const node = nodes.find(({ id }) => id === restarting.node.id);

@@ -9,14 +9,14 @@ import {
 } from './interruptions.ts';
 
 /**
- * The interval between one leader and the next. If `previous` and `successor` are both undefined, writes were
- * interrupted without a change of leader.
+ * An interval between two leaders, or, if both leaders are undefined, one in which writes were refused under the same
+ * leader.
  */
-export interface LeaderChange extends TimeSpan {
-  /** The previous leader. Undefined if there was none. */
-  readonly previous: LeadershipPeriod | undefined;
-  /** The next leader. Undefined if none has been elected since. */
-  readonly successor: LeadershipPeriod | undefined;
+export interface ServiceGap extends TimeSpan {
+  /** Undefined if the gap does not start with the loss of a leader. */
+  readonly previousLeader: LeadershipPeriod | undefined;
+  /** Undefined if the gap does not end with an election. */
+  readonly nextLeader: LeadershipPeriod | undefined;
 }
 
 /**
@@ -33,28 +33,31 @@ const FAILURE_PHRASES: Readonly<Record<NodeFailure['reason'], readonly [during: 
   'cut-off': ['was cut off', 'was cut off'],
 };
 
-/** Describes one failure: which nodes failed, for how long, and the effect on writes. */
+/**
+ * Describes one failure: which nodes failed, for how long, and the effect on writes. `gap` is the service gap that
+ * the failure caused, if any.
+ */
 export function describeNodeFailure(
   failure: NodeFailure,
-  change: LeaderChange | undefined,
+  gap: ServiceGap | undefined,
   interruptions: WriteInterruptions,
-  endMs: number,
+  recordingEndMs: number,
 ): string {
   const { names, reason, otherSideCount, fromMs, toMs } = failure;
-  const leaderName = change?.previous?.name;
+  const leaderName = gap?.previousLeader?.name;
   const [endedPhrase, ongoingPhrase] = FAILURE_PHRASES[reason];
-  const verb = toMs === undefined ? ongoingPhrase : endedPhrase;
+  const phrase = toMs === undefined ? ongoingPhrase : endedPhrase;
   const subject = joinWithAnd(names.map((name) => (name === leaderName ? `${name} (the leader)` : name)));
   const otherSideText =
     reason === 'cut-off'
       ? ` from the other ${otherSideCount === 1 ? 'node' : `${otherSideCount} nodes`}`
       : '';
   const durationText = toMs === undefined ? '' : ` for ${formatPreciseDuration(toMs - fromMs)}`;
-  const sentence = `${subject} ${names.length > 1 ? verb.replace(/^was /, 'were ') : verb}${otherSideText}${durationText}.`;
-  if (change !== undefined) return `${sentence} ${describeSuccession(change, interruptions)}`;
-  const span = { fromMs, toMs: toMs ?? endMs };
-  // Compare inclusively: one poll may show both the end of a failure and its effect.
-  const isInterrupted = [...interruptions.refused, ...interruptions.unknown].some(
+  const sentence = `${subject} ${names.length > 1 ? phrase.replace(/^was /, 'were ') : phrase}${otherSideText}${durationText}.`;
+  if (gap !== undefined) return `${sentence} ${describeGapOutcome(gap, interruptions)}`;
+  const span = { fromMs, toMs: toMs ?? recordingEndMs };
+  // Spans that only touch count as overlapping: one poll may show both the end of a failure and its effect on writes.
+  const isInterrupted = [...interruptions.refusedSpans, ...interruptions.unknownSpans].some(
     (each) => each.fromMs <= span.toMs && each.toMs >= span.fromMs,
   );
   if (isInterrupted) return sentence;
@@ -62,26 +65,33 @@ export function describeNodeFailure(
   return `${sentence} ${isPartitioned ? 'The others still accepted writes.' : 'Writes were still possible.'}`;
 }
 
-/** Describes a leader change that no failure explains. */
-export function describeLeaderChange(change: LeaderChange, interruptions: WriteInterruptions): string {
-  const { previous, successor, fromMs, toMs } = change;
-  const succession = describeSuccession(change, interruptions);
-  if (previous === undefined) return succession;
-  if (successor !== undefined && successor.name !== previous.name && toMs - fromMs < NOTICEABLE_GAP_MS)
-    return `${successor.name} took over from ${previous.name}. Writes were still possible.`;
-  const lossText = previous.nextPhase === 'no-contact' ? 'lost its majority' : 'was not the leader any more';
-  return `${previous.name} ${lossText}. ${succession}`;
+/** Describes a service gap that no node failure explains. */
+export function describeUnexplainedGap(gap: ServiceGap, interruptions: WriteInterruptions): string {
+  const { previousLeader, nextLeader, fromMs, toMs } = gap;
+  const outcomeText = describeGapOutcome(gap, interruptions);
+  if (previousLeader === undefined) return outcomeText;
+  if (
+    nextLeader !== undefined &&
+    nextLeader.name !== previousLeader.name &&
+    toMs - fromMs < NOTICEABLE_GAP_MS
+  )
+    return `${nextLeader.name} took over from ${previousLeader.name}. Writes were still possible.`;
+  const lossText =
+    previousLeader.nextPhase === 'no-contact' ? 'lost its majority' : 'was not the leader any more';
+  return `${previousLeader.name} ${lossText}. ${outcomeText}`;
 }
 
-function describeSuccession(change: LeaderChange, { refused }: WriteInterruptions): string {
-  const { previous, successor, fromMs, toMs } = change;
-  const interruption = refused.find((each) => overlaps(each, change));
-  if (previous === undefined && successor === undefined)
+/** Describes how a gap ended: which node took over, and for how long writes were refused. */
+function describeGapOutcome(gap: ServiceGap, { refusedSpans }: WriteInterruptions): string {
+  const { previousLeader, nextLeader, fromMs, toMs } = gap;
+  const interruption = refusedSpans.find((each) => overlaps(each, gap));
+  if (previousLeader === undefined && nextLeader === undefined)
     return `Nobody could write for ${formatPreciseDuration(toMs - fromMs)}.`;
-  if (successor === undefined)
+  if (nextLeader === undefined)
     return interruption === undefined ? 'No node has led since then.' : 'Since then, nobody could write.';
-  const { name } = successor;
-  const verb = previous === undefined ? 'was elected' : previous.name === name ? 'led again' : 'took over';
+  const { name } = nextLeader;
+  const verb =
+    previousLeader === undefined ? 'was elected' : previousLeader.name === name ? 'led again' : 'took over';
   if (interruption !== undefined)
     return `Nobody could write for ${formatPreciseDuration(interruption.toMs - interruption.fromMs)}, until ${name} ${verb}.`;
   return `${name} ${verb} ${toMs - fromMs < NOTICEABLE_GAP_MS ? 'at once' : `after ${formatPreciseDuration(toMs - fromMs)}`}.`;

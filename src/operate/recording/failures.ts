@@ -8,7 +8,7 @@ import type { Lane, Period } from '../monitor/timeline/timeline.ts';
 import { ELECTION_MS_MAX, type LeadershipPeriod } from './interruptions.ts';
 
 /** A phase in which a node is out of service. */
-export type AbsentPhase = Exclude<Phase, 'leader' | 'follower'>;
+export type OutagePhase = Exclude<Phase, 'leader' | 'follower'>;
 
 /** An interval during which some nodes were out of service for the same reason. Times are Unix times. */
 export interface NodeFailure {
@@ -20,7 +20,7 @@ export interface NodeFailure {
    * `no-contact`: the node ran, but did not follow the leader. `cut-off`: broken links were reported between these
    * nodes and all others.
    */
-  readonly reason: AbsentPhase | 'cut-off';
+  readonly reason: OutagePhase | 'cut-off';
   /** For a partition, the number of nodes on the other side. */
   readonly otherSideCount: number;
 }
@@ -40,7 +40,7 @@ interface Partition {
   readonly otherSideCount: number;
 }
 
-export function isAbsentPhase(phase: Phase): phase is AbsentPhase {
+export function isOutagePhase(phase: Phase): phase is OutagePhase {
   return phase !== 'leader' && phase !== 'follower';
 }
 
@@ -50,62 +50,70 @@ export function findNodeFailures(
   overviews: readonly ClusterOverview[],
   leaderships: readonly LeadershipPeriod[],
 ): readonly NodeFailure[] {
-  const absences = lanes.flatMap((lane) =>
-    findAbsences(
+  const outages = lanes.flatMap((lane) =>
+    findOutages(
       lane,
       leaderships.filter(({ name }) => name !== lane.name),
     ),
   );
-  const lostContact = absences.filter(({ reason }) => reason === 'no-contact');
-  const endMs = overviews.at(-1)?.atMs ?? 0;
+  const noContactOutages = outages.filter(({ reason }) => reason === 'no-contact');
+  const recordingEndMs = overviews.at(-1)?.atMs ?? 0;
   const partitions = findPartitions(overviews).map(({ fromMs, toMs, names, otherSideCount }): NodeFailure => {
-    // Include slightly earlier events: nodes notice a partition one by one, and the broken links are reported a
-    // little later.
+    // Include events from shortly before the partition was seen: nodes notice it one by one, and broken links are
+    // reported with a delay.
     const isAffected = (name: string, atMs: number) =>
       names.includes(name) && atMs > fromMs - ELECTION_MS_MAX && atMs <= toMs;
-    const contactLosses = lostContact.filter((absence) => isAffected(absence.names[0] ?? '', absence.fromMs));
+    const contactLosses = noContactOutages.filter((absence) =>
+      isAffected(absence.names[0] ?? '', absence.fromMs),
+    );
+    // A leadership has a `nextPhase` only if it ended during the recording.
     const lostLeaderships = leaderships.filter(
       (leadership) => leadership.nextPhase !== undefined && isAffected(leadership.name, leadership.toMs),
     );
-    const recoveryTimes = contactLosses.map((absence) => absence.toMs ?? endMs);
+    const recoveryTimes = contactLosses.map((absence) => absence.toMs ?? recordingEndMs);
     return {
       fromMs: Math.min(
         fromMs,
         ...contactLosses.map((absence) => absence.fromMs),
         ...lostLeaderships.map((leadership) => leadership.toMs),
       ),
-      toMs: toMs === endMs ? undefined : Math.max(...(recoveryTimes.length === 0 ? [toMs] : recoveryTimes)),
+      toMs:
+        toMs === recordingEndMs
+          ? undefined
+          : Math.max(...(recoveryTimes.length === 0 ? [toMs] : recoveryTimes)),
       names,
       reason: 'cut-off',
       otherSideCount,
     };
   });
-  const isExplained = ({ reason, names, fromMs }: NodeFailure) =>
+  const isPartOfPartition = ({ reason, names, fromMs }: NodeFailure) =>
     reason === 'no-contact' &&
     partitions.some(
       (partition) =>
         partition.names.includes(names[0] ?? '') &&
         fromMs >= partition.fromMs &&
-        fromMs <= (partition.toMs ?? endMs),
+        fromMs <= (partition.toMs ?? recordingEndMs),
     );
-  return [...partitions, ...groupSimultaneous(absences.filter((absence) => !isExplained(absence)))].toSorted(
-    (a, b) => a.fromMs - b.fromMs,
-  );
+  return [
+    ...partitions,
+    ...groupSimultaneous(outages.filter((outage) => !isPartOfPartition(outage))),
+  ].toSorted((a, b) => a.fromMs - b.fromMs);
 }
 
-/** Returns the intervals in which one node was out of service. `leaderships` are those of the other nodes. */
-function findAbsences(
+/** Returns the intervals in which one node was out of service, each as a failure with a single name. */
+function findOutages(
   { name, periods }: Lane,
-  leaderships: readonly LeadershipPeriod[],
+  otherLeaderships: readonly LeadershipPeriod[],
 ): readonly NodeFailure[] {
-  const streaks: (Period & { readonly phase: AbsentPhase })[][] = [];
+  // A streak is a run of consecutive outage periods. `no-contact` periods form streaks of their own.
+  const streaks: (Period & { readonly phase: OutagePhase })[][] = [];
   for (const [i, period] of periods.entries()) {
     const { phase } = period;
-    if (!isAbsentPhase(phase)) continue;
+    if (!isOutagePhase(phase)) continue;
     const [streak, previousPhase] = [streaks.at(-1), periods[i - 1]?.phase];
     const continuesStreak =
       previousPhase !== undefined &&
-      isAbsentPhase(previousPhase) &&
+      isOutagePhase(previousPhase) &&
       (previousPhase === 'no-contact') === (phase === 'no-contact');
     if (continuesStreak && streak !== undefined) streak.push({ ...period, phase });
     else streaks.push([{ ...period, phase }]);
@@ -117,7 +125,7 @@ function findAbsences(
     const span = { fromMs: first.fromMs, toMs: last.toMs };
     // Without a leader, every node loses contact. That is reported as a leader change, not as a failure of this node.
     const isBrief = span.toMs - span.fromMs < CONTACT_LOSS_MS_MIN;
-    if (reason === 'no-contact' && (isBrief || !hasLeader(leaderships, span))) return [];
+    if (reason === 'no-contact' && (isBrief || !hadLeaderDuring(otherLeaderships, span))) return [];
     const lastsUntilEnd = last.toMs === periods.at(-1)?.toMs;
     return [
       {
@@ -131,42 +139,45 @@ function findAbsences(
   });
 }
 
-/** A shorter loss of contact is ignored: an election between two polls looks as if it had started at the first one. */
+/**
+ * A shorter loss of contact is ignored: an election that falls between two polls looks like a loss of contact since
+ * the first poll.
+ */
 const CONTACT_LOSS_MS_MIN = 2_000;
 
 /** Allowance for nodes reporting a new leader at slightly different times. */
 const LEADER_REPORT_LAG_MS = 1_000;
 
 /**
- * Whether there was a leader for a significant part of an interval. Around a leader change, no node has contact with
- * one.
+ * Whether some node led for a significant part of an interval: more than half of it, or, if several leaderships
+ * overlap it, for longer than an election takes.
  */
-function hasLeader(
+function hadLeaderDuring(
   leaderships: readonly LeadershipPeriod[],
   { fromMs, toMs }: Pick<Period, 'fromMs' | 'toMs'>,
 ): boolean {
   const overlapping = leaderships.filter(
     (leadership) => leadership.fromMs <= toMs + LEADER_REPORT_LAG_MS && leadership.toMs >= fromMs,
   );
-  const ledMs = overlapping.map(
+  const overlapsMs = overlapping.map(
     (leadership) => Math.min(toMs, leadership.toMs) - Math.max(fromMs, leadership.fromMs),
   );
   const thresholdMs = overlapping.length === 1 ? (toMs - fromMs) / 2 : ELECTION_MS_MAX;
-  return Math.max(0, ...ledMs) > thresholdMs;
+  return Math.max(0, ...overlapsMs) > thresholdMs;
 }
 
 /**
- * Nodes that fail within this window, and recover within `RECOVERY_WINDOW_MS`, count as one failure. Their recoveries
- * may be seen one poll apart.
+ * Nodes form one failure if they fail within this window and recover within `RECOVERY_WINDOW_MS`, which is longer
+ * because their recoveries may be seen one poll apart.
  */
 const FAILURE_WINDOW_MS = 1_000;
 const RECOVERY_WINDOW_MS = 2_000;
 
-function groupSimultaneous(absences: readonly NodeFailure[]): readonly NodeFailure[] {
+function groupSimultaneous(outages: readonly NodeFailure[]): readonly NodeFailure[] {
   const groups: NodeFailure[] = [];
-  for (const absence of absences.toSorted((a, b) => a.fromMs - b.fromMs)) {
-    const { fromMs, toMs, names, reason } = absence;
-    const groupIndex = groups.findIndex(
+  for (const outage of outages.toSorted((a, b) => a.fromMs - b.fromMs)) {
+    const { fromMs, toMs, names, reason } = outage;
+    const groupPosition = groups.findIndex(
       (each) =>
         each.reason === reason &&
         fromMs - each.fromMs < FAILURE_WINDOW_MS &&
@@ -175,10 +186,10 @@ function groupSimultaneous(absences: readonly NodeFailure[]): readonly NodeFailu
           ? toMs === each.toMs
           : Math.abs(toMs - each.toMs) < RECOVERY_WINDOW_MS),
     );
-    const group = groups[groupIndex];
-    if (group === undefined) groups.push(absence);
+    const group = groups[groupPosition];
+    if (group === undefined) groups.push(outage);
     else
-      groups[groupIndex] = {
+      groups[groupPosition] = {
         ...group,
         names: [...group.names, ...names],
         toMs: toMs === undefined ? undefined : Math.max(toMs, group.toMs ?? toMs),
@@ -204,22 +215,25 @@ function findPartitions(overviews: readonly ClusterOverview[]): readonly Partiti
   return partitions;
 }
 
-/** Groups the names of the running nodes by which of them can reach each other, largest group first. */
+/**
+ * Groups the names of the running nodes by which of them can reach each other, largest group first. Returns no groups
+ * if no link is broken.
+ */
 function findConnectedGroups({ nodes, cutLinks = [] }: ClusterOverview): readonly (readonly string[])[] {
   if (cutLinks.length === 0) return [];
   const brokenLinks = new Set(cutLinks.map(({ from, to }) => `${from} ${to}`));
   const ungrouped = new Map(nodes.flatMap((node) => (node.state === 'running' ? [[node.id, node]] : [])));
-  const sides: string[][] = [];
+  const groups: string[][] = [];
   for (const [firstId, node] of ungrouped) {
     ungrouped.delete(firstId);
-    const side = [node];
-    for (const { id } of side)
+    const group = [node];
+    for (const { id } of group)
       for (const [otherId, otherNode] of ungrouped)
         if (!brokenLinks.has(`${id} ${otherId}`) || !brokenLinks.has(`${otherId} ${id}`)) {
           ungrouped.delete(otherId);
-          side.push(otherNode);
+          group.push(otherNode);
         }
-    sides.push(side.map(getNodeLabel));
+    groups.push(group.map(getNodeLabel));
   }
-  return sides.toSorted((a, b) => b.length - a.length);
+  return groups.toSorted((a, b) => b.length - a.length);
 }

@@ -4,13 +4,13 @@
 import { RaftError } from '../../lib/errors.ts';
 import { SECOND_MS } from '../../lib/time.ts';
 import { getField } from '../../net/http/json.ts';
-import { EVENTS_MAX } from '../health/cluster-events.ts';
+import { OVERVIEW_EVENTS_MAX } from '../health/cluster-events.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { applyJsonDelta, computeJsonDelta, type Json } from './json-delta.ts';
 
 /** The first line of a recording. */
 export interface RecordingHeader {
-  /** The usual time between two overviews. */
+  /** The polling interval: the nominal time between two overviews. */
   readonly intervalMs: number;
   /** Version of the program that wrote the recording. */
   readonly version: string;
@@ -18,18 +18,18 @@ export interface RecordingHeader {
   readonly utcOffsetMinutes: number;
 }
 
-const FORMAT = 'raft-recording';
+const FORMAT_NAME = 'raft-recording';
 const FORMAT_VERSION = 1;
 
 const HISTORY_SECONDS = 60;
 
 export function encodeRecordingHeader(header: RecordingHeader): string {
-  return toJsonLine({ format: FORMAT, formatVersion: FORMAT_VERSION, ...header });
+  return toJsonLine({ format: FORMAT_NAME, formatVersion: FORMAT_VERSION, ...header });
 }
 
 /** Parses a header line. Returns undefined if `value` is not a header. Throws `unsupported` for a newer format. */
 export function parseRecordingHeader(value: unknown): RecordingHeader | undefined {
-  if (getField(value, 'format') !== FORMAT) return undefined;
+  if (getField(value, 'format') !== FORMAT_NAME) return undefined;
   const [intervalMs, version, utcOffsetMinutes] = ['intervalMs', 'version', 'utcOffsetMinutes'].map((name) =>
     getField(value, name),
   );
@@ -53,29 +53,29 @@ export class OverviewEncoder {
     const previous = this.#previous;
     this.#previous = overview;
     if (previous === undefined) return toJsonLine(overview);
-    const change = computeJsonDelta(omitEventsAndHistory(previous), omitEventsAndHistory(overview));
-    if (change === undefined) return toJsonLine(overview);
+    const delta = computeJsonDelta(omitEventsAndHistory(previous), omitEventsAndHistory(overview));
+    if (delta === undefined) return toJsonLine(overview);
     const [previousEventKeys, currentEventKeys] = [
       new Set(previous.events.map(toEventKey)),
       new Set(overview.events.map(toEventKey)),
     ];
-    const oldestMs = overview.events.at(-1)?.atMs ?? 0;
+    const oldestEventAtMs = overview.events.at(-1)?.atMs ?? 0;
     // An earlier event may since have been revised or retracted. In that case, write all events again and set
     // `areAllEvents`, so that the decoder replaces its list.
     const wereEventsRevised = previous.events.some(
-      (event) => event.atMs > oldestMs && !currentEventKeys.has(toEventKey(event)),
+      (event) => event.atMs > oldestEventAtMs && !currentEventKeys.has(toEventKey(event)),
     );
-    const seconds = countSecondsBetween(previous, overview);
+    const elapsedSeconds = countSecondsBetween(previous, overview);
     const { writesPerSecond, commitP99Ms } = overview.history;
     return toJsonLine({
-      change,
+      change: delta,
       ...(wereEventsRevised ? { areAllEvents: true } : {}),
       events: wereEventsRevised
         ? overview.events
         : overview.events.filter((event) => !previousEventKeys.has(toEventKey(event))),
       history: {
-        writesPerSecond: seconds === 0 ? [] : writesPerSecond.slice(-seconds),
-        commitP99Ms: seconds === 0 ? [] : commitP99Ms.slice(-seconds),
+        writesPerSecond: elapsedSeconds === 0 ? [] : writesPerSecond.slice(-elapsedSeconds),
+        commitP99Ms: elapsedSeconds === 0 ? [] : commitP99Ms.slice(-elapsedSeconds),
       },
     });
   }
@@ -87,16 +87,16 @@ export class OverviewDecoder {
 
   /** Returns the next overview, or undefined if the line is damaged. */
   decode(line: unknown): ClusterOverview | undefined {
-    const change = getField(line, 'change');
-    const overview = change === undefined ? parseOverview(line) : this.#applyDelta(change, line);
+    const delta = getField(line, 'change');
+    const overview = delta === undefined ? parseOverview(line) : this.#applyDelta(delta, line);
     this.#previous = overview ?? this.#previous;
     return overview;
   }
 
-  #applyDelta(change: unknown, line: unknown): ClusterOverview | undefined {
+  #applyDelta(delta: unknown, line: unknown): ClusterOverview | undefined {
     const previous = this.#previous;
     if (previous === undefined) return undefined;
-    const patched = applyJsonDelta(omitEventsAndHistory(previous), change as Json);
+    const patched = applyJsonDelta(omitEventsAndHistory(previous), delta as Json);
     const overview = parseOverview({
       ...(patched as object),
       areAllEvents: getField(line, 'areAllEvents'),
@@ -107,16 +107,19 @@ export class OverviewDecoder {
     const { areAllEvents, events, history, ...rest } = overview as ClusterOverview & {
       readonly areAllEvents?: true;
     };
-    const seconds = countSecondsBetween(previous, overview);
-    const shiftHistory = (old: readonly (number | null)[], values: readonly (number | null)[]) => {
-      const gap = Array.from({ length: Math.min(HISTORY_SECONDS, seconds - values.length) }, () => null);
-      return [...old, ...gap, ...values].slice(-HISTORY_SECONDS);
+    const elapsedSeconds = countSecondsBetween(previous, overview);
+    const shiftHistory = (oldValues: readonly (number | null)[], newValues: readonly (number | null)[]) => {
+      const gap = Array.from(
+        { length: Math.min(HISTORY_SECONDS, elapsedSeconds - newValues.length) },
+        () => null,
+      );
+      return [...oldValues, ...gap, ...newValues].slice(-HISTORY_SECONDS);
     };
     return {
       ...rest,
       events: [...events, ...(areAllEvents === true ? [] : previous.events)]
         .toSorted((a, b) => b.atMs - a.atMs)
-        .slice(0, EVENTS_MAX),
+        .slice(0, OVERVIEW_EVENTS_MAX),
       history: {
         writesPerSecond: shiftHistory(previous.history.writesPerSecond, history.writesPerSecond),
         commitP99Ms: shiftHistory(previous.history.commitP99Ms, history.commitP99Ms),
@@ -159,6 +162,7 @@ function omitEventsAndHistory({ events: _events, history: _history, ...rest }: C
   return rest as unknown as Json;
 }
 
+/** Returns how many per-second history slots have passed between two overviews, at most `HISTORY_SECONDS`. */
 function countSecondsBetween(previous: ClusterOverview, { atMs }: ClusterOverview): number {
   const seconds = Math.floor(atMs / SECOND_MS) - Math.floor(previous.atMs / SECOND_MS);
   return Math.min(HISTORY_SECONDS, Math.max(0, seconds));

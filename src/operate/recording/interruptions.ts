@@ -1,3 +1,5 @@
+// Finds the intervals of a recording in which the cluster could not accept writes.
+
 import type { ClusterOverview } from '../health/overview.ts';
 import type { Phase } from '../monitor/timeline/phase.ts';
 import type { Lane, Period } from '../monitor/timeline/timeline.ts';
@@ -13,36 +15,37 @@ export interface TimeSpan {
  * accepted.
  */
 export interface WriteInterruptions {
-  readonly refused: readonly TimeSpan[];
-  readonly unknown: readonly TimeSpan[];
+  readonly refusedSpans: readonly TimeSpan[];
+  readonly unknownSpans: readonly TimeSpan[];
 }
 
 /** A period in which one node was the leader. */
 export interface LeadershipPeriod extends Period {
   readonly name: string;
   /**
-   * The phase that the node entered afterwards, such as follower or down. Undefined if it was the leader until the
-   * end.
+   * The phase that the node entered afterwards, such as follower or down. Undefined if the leadership did not end
+   * during the recording.
    */
   readonly nextPhase: Phase | undefined;
 }
 
-/** A time without a leader that is shorter than this goes unnoticed by users. */
+/** A gap without a leader that is shorter than this goes unnoticed by users. */
 export const NOTICEABLE_GAP_MS = 100;
 
 /** The longest that an election takes if a majority is available. */
 export const ELECTION_MS_MAX = 3_000;
 
 /**
- * Finds when writes were impossible. An overview shows only the instant of one poll, so this also uses the lanes
- * (each node's history), which show more precisely when there was no leader.
+ * Finds when writes were impossible. Overviews sample only one instant per poll, so the lanes (each node's history)
+ * supply the precise times at which there was no leader.
  */
 export function findWriteInterruptions(
   lanes: readonly Lane[],
   overviews: readonly ClusterOverview[],
 ): WriteInterruptions {
   const leaderships = findLeadershipPeriods(lanes);
-  // Ignore short unknown spans: right after a leader fails, the others still follow it, so no overview can tell yet.
+  // Ignore short unknown spans: they occur after every leader failure, while the other nodes still follow the old
+  // leader.
   const unknownSpans = findUnknownSpans(overviews).filter(
     ({ fromMs, toMs }) => toMs - fromMs > ELECTION_MS_MAX,
   );
@@ -50,10 +53,10 @@ export function findWriteInterruptions(
     (leaderlessSpan) => !unknownSpans.some((unknownSpan) => overlaps(leaderlessSpan, unknownSpan)),
   );
   return {
-    refused: mergeOverlapping([...leaderless, ...findRefusedSpans(overviews, leaderships)]).filter(
+    refusedSpans: mergeOverlapping([...leaderless, ...findRefusedSpans(overviews, leaderships)]).filter(
       ({ fromMs, toMs }) => toMs - fromMs >= NOTICEABLE_GAP_MS,
     ),
-    unknown: unknownSpans.filter((unknownSpan) => !hasWrites(unknownSpan, overviews)),
+    unknownSpans: unknownSpans.filter((unknownSpan) => !didCommitAdvance(unknownSpan, overviews)),
   };
 }
 
@@ -80,8 +83,8 @@ function findRefusedSpans(
 ): readonly TimeSpan[] {
   return overviews.flatMap(({ atMs, writes }, i) => {
     if (writes !== 'refused') return [];
-    const next = leaderships.find(({ fromMs }) => fromMs > atMs);
-    const toMs = Math.min(overviews[i + 1]?.atMs ?? atMs, next?.fromMs ?? Number.POSITIVE_INFINITY);
+    const nextLeadership = leaderships.find(({ fromMs }) => fromMs > atMs);
+    const toMs = Math.min(overviews[i + 1]?.atMs ?? atMs, nextLeadership?.fromMs ?? Number.POSITIVE_INFINITY);
     return [{ fromMs: atMs, toMs }];
   });
 }
@@ -97,8 +100,7 @@ function findUnknownSpans(overviews: readonly ClusterOverview[]): readonly TimeS
   return unknownSpans;
 }
 
-/** Whether any entry was committed during the span. */
-function hasWrites({ fromMs, toMs }: TimeSpan, overviews: readonly ClusterOverview[]): boolean {
+function didCommitAdvance({ fromMs, toMs }: TimeSpan, overviews: readonly ClusterOverview[]): boolean {
   const commitIndexes = overviews
     .filter(({ atMs }) => atMs >= fromMs && atMs <= toMs)
     .flatMap(({ nodes }) => {

@@ -2,26 +2,26 @@
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
 /**
- * Computes the delta that turns `before` into `after`. For objects, it holds the keys that differ. For equally long
- * arrays of objects, it holds the elements that differ, keyed by index. Otherwise it is the new value. Returns
- * undefined if no delta can express the change, as when a key was removed.
+ * Computes the delta that turns `before` into `after`. The delta of two objects holds the keys that differ; that of
+ * two equally long arrays of objects holds the elements that differ, keyed by position. Any other delta is simply the
+ * new value. Returns undefined if no delta can express the change, for example if a key was removed.
  */
 export function computeJsonDelta(before: Json, after: Json): Json | undefined {
   if (!isContainer(before) || !isContainer(after)) return after;
   const isArray = Array.isArray(after);
   if (isArray !== Array.isArray(before)) return undefined;
-  if (isArray && !canDiffByIndex(before, after)) return after;
-  const [unmatched, entries] = [new Map(Object.entries(before)), Object.entries(after)];
+  if (isArray && !canDiffByPosition(before, after)) return after;
+  const [unmatchedOldEntries, newEntries] = [new Map(Object.entries(before)), Object.entries(after)];
   const delta: [string, Json][] = [];
-  for (const [key, value] of entries) {
-    const oldValue = unmatched.get(key);
-    unmatched.delete(key);
+  for (const [key, value] of newEntries) {
+    const oldValue = unmatchedOldEntries.get(key);
+    unmatchedOldEntries.delete(key);
     if (oldValue !== undefined && areJsonEqual(oldValue, value)) continue;
     const childDelta = oldValue === undefined ? value : computeJsonDelta(oldValue, value);
     if (childDelta === undefined) return isArray ? after : undefined;
     delta.push([key, childDelta]);
   }
-  return unmatched.size > 0 ? undefined : Object.fromEntries(delta);
+  return unmatchedOldEntries.size > 0 ? undefined : Object.fromEntries(delta);
 }
 
 /** Applies a delta from `computeJsonDelta`. The result shares its unchanged parts with `before`. */
@@ -43,7 +43,7 @@ function isContainer(value: Json): value is Exclude<Json, null | boolean | numbe
  * Whether both values are equally long arrays of objects. Arrays of strings and numbers are short, so they are
  * replaced entirely.
  */
-function canDiffByIndex(before: Json, after: Json): boolean {
+function canDiffByPosition(before: Json, after: Json): boolean {
   return (
     Array.isArray(before) &&
     Array.isArray(after) &&

@@ -4,8 +4,8 @@ import type { ThroughputStep } from '../monitor/timeline/timeline.ts';
 import { type Lane, type Period, SILENCE_BEFORE_DOWN_MS, Timeline } from '../monitor/timeline/timeline.ts';
 
 /**
- * Builds the timeline of a recording, from its first overview on: a lane of periods for each node, and steps of write
- * throughput. Corrects the periods with information that arrived later.
+ * Builds the timeline of a recording, clipped to start at its first overview: a lane of periods for each node, and
+ * the write throughput over time. Corrects the periods with what later overviews show.
  */
 export function buildRecordedTimeline(
   intervalMs: number,
@@ -13,25 +13,25 @@ export function buildRecordedTimeline(
 ): { readonly lanes: readonly Lane[]; readonly steps: readonly ThroughputStep[] } {
   const timeline = new Timeline({ intervalMs });
   for (const overview of overviews) timeline.add(overview);
-  const firstMs = overviews[0]?.atMs ?? 0;
-  const isRecorded = ({ toMs }: Period | ThroughputStep) => toMs > firstMs;
+  const recordingStartMs = overviews[0]?.atMs ?? 0;
+  const endsAfterStart = ({ toMs }: Period | ThroughputStep) => toMs > recordingStartMs;
   const lanes = timeline.lanes.map((lane) => {
     const periods = lane.periods
-      .filter(isRecorded)
-      .map((period) => ({ ...period, fromMs: Math.max(firstMs, period.fromMs) }));
-    return { ...lane, periods: refineByLastContact(absorbBriefSilences(periods), lane, overviews) };
+      .filter(endsAfterStart)
+      .map((period) => ({ ...period, fromMs: Math.max(recordingStartMs, period.fromMs) }));
+    return { ...lane, periods: refineOutageStarts(absorbBriefSilences(periods), lane, overviews) };
   });
-  return { lanes, steps: timeline.steps.filter(isRecorded) };
+  return { lanes, steps: timeline.steps.filter(endsAfterStart) };
 }
 
 /** Merges a brief unresponsive period into the down or paused period that follows it. */
 function absorbBriefSilences(periods: readonly Period[]): readonly Period[] {
   return periods.flatMap((period, i) => {
     const [previous, next] = [periods[i - 1], periods[i + 1]];
-    const isBrief = ({ fromMs, toMs, phase }: Period) =>
+    const isBriefSilence = ({ fromMs, toMs, phase }: Period) =>
       phase === 'silent' && toMs - fromMs < SILENCE_BEFORE_DOWN_MS;
-    if (next !== undefined && isBrief(period) && isDownOrPaused(next.phase)) return [];
-    return previous !== undefined && isBrief(previous) && isDownOrPaused(period.phase)
+    if (next !== undefined && isBriefSilence(period) && isDownOrPaused(next.phase)) return [];
+    return previous !== undefined && isBriefSilence(previous) && isDownOrPaused(period.phase)
       ? [{ ...period, fromMs: previous.fromMs }]
       : [period];
   });
@@ -42,7 +42,7 @@ function isDownOrPaused(phase: Phase): boolean {
 }
 
 /** Corrects when each outage of a node started, using the time at which the next leader last heard from that node. */
-function refineByLastContact(
+function refineOutageStarts(
   periods: readonly Period[],
   { id, url }: Lane,
   overviews: readonly ClusterOverview[],
@@ -55,13 +55,14 @@ function refineByLastContact(
         atMs > period.fromMs && atMs <= period.toMs && node !== undefined && node.state !== 'running';
       return isInPeriod ? [{ atMs, lastContactMs: node.lastContactMs }] : [];
     });
-    const firstKnown = samples.find(({ lastContactMs }) => lastContactMs !== null);
-    const lastHeardMs = firstKnown === undefined ? 0 : firstKnown.atMs - (firstKnown.lastContactMs ?? 0);
-    return Math.min(samples[0]?.atMs ?? period.fromMs, Math.max(lastHeardMs, period.fromMs));
+    const firstWithContact = samples.find(({ lastContactMs }) => lastContactMs !== null);
+    const lastHeardAtMs =
+      firstWithContact === undefined ? 0 : firstWithContact.atMs - (firstWithContact.lastContactMs ?? 0);
+    return Math.min(samples[0]?.atMs ?? period.fromMs, Math.max(lastHeardAtMs, period.fromMs));
   });
   return periods.map((period, i) => {
-    const [fromMs = period.fromMs, nextMs] = [startTimes[i], startTimes[i + 1]];
+    const [fromMs = period.fromMs, nextStartMs] = [startTimes[i], startTimes[i + 1]];
     const isAdjacent = periods[i + 1]?.fromMs === period.toMs;
-    return { ...period, fromMs, toMs: isAdjacent && nextMs !== undefined ? nextMs : period.toMs };
+    return { ...period, fromMs, toMs: isAdjacent && nextStartMs !== undefined ? nextStartMs : period.toMs };
   });
 }

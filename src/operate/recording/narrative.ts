@@ -9,13 +9,13 @@ import type { ClusterOverview, NodeOverview, ProblemCode } from '../health/overv
 import { classifyPhase } from '../monitor/timeline/phase.ts';
 import type { Lane } from '../monitor/timeline/timeline.ts';
 import {
-  describeLeaderChange,
   describeNodeFailure,
+  describeUnexplainedGap,
   formatPreciseDuration,
   joinWithAnd,
-  type LeaderChange,
+  type ServiceGap,
 } from './describe-failure.ts';
-import { type AbsentPhase, findNodeFailures, isAbsentPhase, type NodeFailure } from './failures.ts';
+import { findNodeFailures, isOutagePhase, type NodeFailure, type OutagePhase } from './failures.ts';
 import {
   ELECTION_MS_MAX,
   findLeadershipPeriods,
@@ -47,23 +47,21 @@ export function buildNarrative(
   if (first === undefined || last === undefined) return [];
   const leaderships = findLeadershipPeriods(lanes);
   const interruptions = findWriteInterruptions(lanes, overviews);
-  const changes = findLeaderChanges(leaderships, interruptions, { fromMs: first.atMs, toMs: last.atMs });
-  const unexplained = new Set(changes);
-  const failures = findNodeFailures(lanes, overviews, leaderships).map((failure): SortableEvent => {
-    const change = changes.find(
-      (each) => unexplained.has(each) && didCauseChange(failure, each, lanes.length),
-    );
-    if (change !== undefined) unexplained.delete(change);
-    return { atMs: failure.fromMs, text: describeNodeFailure(failure, change, interruptions, last.atMs) };
+  const gaps = findServiceGaps(leaderships, interruptions, { fromMs: first.atMs, toMs: last.atMs });
+  const unexplainedGaps = new Set(gaps);
+  const failureEvents = findNodeFailures(lanes, overviews, leaderships).map((failure): SortableEvent => {
+    const gap = gaps.find((each) => unexplainedGaps.has(each) && didCauseGap(failure, each, lanes.length));
+    if (gap !== undefined) unexplainedGaps.delete(gap);
+    return { atMs: failure.fromMs, text: describeNodeFailure(failure, gap, interruptions, last.atMs) };
   });
   const events: readonly SortableEvent[] = [
     // Failures come first, so that at equal times the cause sorts before its effect.
-    ...failures,
-    ...[...unexplained].map((change) => ({
-      atMs: change.fromMs,
-      text: describeLeaderChange(change, interruptions),
+    ...failureEvents,
+    ...[...unexplainedGaps].map((gap) => ({
+      atMs: gap.fromMs,
+      text: describeUnexplainedGap(gap, interruptions),
     })),
-    ...interruptions.unknown.map(describeUnknownSpan),
+    ...interruptions.unknownSpans.map(describeUnknownSpan),
     ...collectClusterEvents(overviews),
     ...collectLastingProblems(overviews),
   ];
@@ -84,41 +82,48 @@ function getSortTime({ atMs, isFault }: SortableEvent): number {
   return isFault === true ? atMs - FAULT_REPORT_LAG_MS : atMs;
 }
 
-/** Returns all leader changes, plus the write interruptions during which the leader stayed the same. */
-function findLeaderChanges(
+/** Returns the gaps between leaders, plus the write interruptions during which the leader stayed the same. */
+function findServiceGaps(
   leaderships: readonly LeadershipPeriod[],
-  { refused }: WriteInterruptions,
+  { refusedSpans }: WriteInterruptions,
   recordingSpan: TimeSpan,
-): readonly LeaderChange[] {
-  const changes = [undefined, ...leaderships].flatMap((previous, i): readonly LeaderChange[] => {
+): readonly ServiceGap[] {
+  const leaderGaps = [undefined, ...leaderships].flatMap((previous, i): readonly ServiceGap[] => {
     const successor = leaderships[i];
     const span = {
       fromMs: previous?.toMs ?? recordingSpan.fromMs,
       toMs: successor?.fromMs ?? recordingSpan.toMs,
     };
-    const isChange =
+    // There is a gap before a first leader that was elected during the recording, and after each leadership that
+    // ended (one with a `nextPhase`).
+    const isLeaderGap =
       previous === undefined
         ? successor !== undefined && span.toMs > span.fromMs
         : previous.nextPhase !== undefined;
-    return isChange ? [{ ...span, previous, successor }] : [];
+    return isLeaderGap ? [{ ...span, previousLeader: previous, nextLeader: successor }] : [];
   });
-  const withoutLeaderChange = refused.filter((each) => !changes.some((change) => overlaps(each, change)));
+  const withoutLeaderChange = refusedSpans.filter((each) => !leaderGaps.some((gap) => overlaps(each, gap)));
   return [
-    ...changes,
-    ...withoutLeaderChange.map((span) => ({ ...span, previous: undefined, successor: undefined })),
+    ...leaderGaps,
+    ...withoutLeaderChange.map((span) => ({ ...span, previousLeader: undefined, nextLeader: undefined })),
   ];
 }
 
-/** Whether `failure` explains `change`: either the leader itself failed, or too few other nodes were left. */
-function didCauseChange(failure: NodeFailure, change: LeaderChange, nodeCount: number): boolean {
-  const { fromMs, toMs, previous, successor } = change;
+/**
+ * Whether `failure` explains `gap`: they start at about the same time, and either the leader or at least half of the
+ * nodes failed.
+ */
+function didCauseGap(failure: NodeFailure, gap: ServiceGap, nodeCount: number): boolean {
+  const { fromMs, toMs, previousLeader, nextLeader } = gap;
   const { names } = failure;
-  const isFirstElection = previous === undefined && successor !== undefined;
+  const isFirstElection = previousLeader === undefined && nextLeader !== undefined;
   // Recovered nodes elect a leader quickly. If the gap lasts longer than that, it has another cause too.
   const outlastsFailure = toMs - (failure.toMs ?? toMs) > ELECTION_MS_MAX;
   if (isFirstElection || outlastsFailure) return false;
-  const isLeader = previous !== undefined && names.includes(previous.name);
-  return Math.abs(fromMs - failure.fromMs) <= ELECTION_MS_MAX && (isLeader || 2 * names.length >= nodeCount);
+  const didLeaderFail = previousLeader !== undefined && names.includes(previousLeader.name);
+  return (
+    Math.abs(fromMs - failure.fromMs) <= ELECTION_MS_MAX && (didLeaderFail || 2 * names.length >= nodeCount)
+  );
 }
 
 function describeStart(first: ClusterOverview): NarrativeEvent {
@@ -127,32 +132,32 @@ function describeStart(first: ClusterOverview): NarrativeEvent {
   const text = [
     `The recording of ${pluralize(first.nodes.length, 'node')} begins.`,
     leaderSentence,
-    ...describeAbsentNodes(first),
+    ...describeOutages(first),
   ];
   return { atMs: first.atMs, text: text.join(' ') };
 }
 
 function describeEnd(last: ClusterOverview): NarrativeEvent {
   const { atMs, nodes } = last;
-  const absentSentences = describeAbsentNodes(last);
-  const behind = nodes.filter((node) => !isAbsentPhase(classifyPhase(node, last)) && isBehind(node));
+  const outageSentences = describeOutages(last);
+  const laggingNodes = nodes.filter((node) => !isOutagePhase(classifyPhase(node, last)) && isBehind(node));
   const allRunning = `All ${pluralize(nodes.length, 'node')} run`;
   const dataSentences =
-    behind.length > 0
-      ? [`${joinWithAnd(behind.map(getNodeLabel))} did not have the latest data yet.`]
-      : absentSentences.length === 0
+    laggingNodes.length > 0
+      ? [`${joinWithAnd(laggingNodes.map(getNodeLabel))} did not have the latest data yet.`]
+      : outageSentences.length === 0
         ? [`${allRunning} and have the latest data.`]
         : [];
   return {
     atMs,
-    text: ['The recording ends.', ...absentSentences, ...dataSentences, describeWriteAvailability(last)].join(
+    text: ['The recording ends.', ...outageSentences, ...dataSentences, describeWriteAvailability(last)].join(
       ' ',
     ),
   };
 }
 
 /**
- * A follower counts as behind from this lag on. Other systems, such as etcd, report their lag only in entries, so
+ * The lag at which a follower counts as behind. Systems such as etcd report lag only in entries, so
  * `LAG_THRESHOLD_ENTRIES` applies to them.
  */
 const LAG_THRESHOLD_MS = 1_000;
@@ -163,7 +168,7 @@ function isBehind({ lagMs, lagEntries }: NodeOverview): boolean {
 }
 
 /** The singular and plural phrase for each phase in which a node is out of service. */
-const ABSENT_PHRASES: Readonly<Record<AbsentPhase, readonly [one: string, several: string]>> = {
+const OUTAGE_PHRASES: Readonly<Record<OutagePhase, readonly [one: string, several: string]>> = {
   down: ['is down', 'are down'],
   paused: ['is paused', 'are paused'],
   silent: ['does not answer', 'do not answer'],
@@ -172,8 +177,8 @@ const ABSENT_PHRASES: Readonly<Record<AbsentPhase, readonly [one: string, severa
 };
 
 /** Returns one sentence for each group of nodes that is out of service. */
-function describeAbsentNodes(overview: ClusterOverview): readonly string[] {
-  return Object.entries(ABSENT_PHRASES).flatMap(([phase, [one, several]]) => {
+function describeOutages(overview: ClusterOverview): readonly string[] {
+  return Object.entries(OUTAGE_PHRASES).flatMap(([phase, [one, several]]) => {
     // Without a leader, no node has contact with one, so that is not worth mentioning.
     if (phase === 'no-contact' && overview.leader === null) return [];
     const names = overview.nodes.filter((node) => classifyPhase(node, overview) === phase).map(getNodeLabel);
@@ -216,40 +221,42 @@ const PROBLEMS_SHOWN_IN_LANES: ReadonlySet<ProblemCode> = new Set([
   'frequent-elections',
 ]);
 
-/** Shorter problems are omitted, because they explain nothing. */
+/** A problem that lasts less than this is transient, and is left out of the narrative. */
 const PROBLEM_DURATION_MS_MIN = 3_000;
 
 /** Collects the lasting problems that the lanes do not show, each at the time when it was first seen. */
 function collectLastingProblems(overviews: readonly ClusterOverview[]): readonly SortableEvent[] {
-  const eventsByKey = new Map<string, SortableEvent & { readonly untilMs: number }>();
+  const eventsByKey = new Map<string, SortableEvent & { readonly lastSeenAtMs: number }>();
   for (const { atMs, problems } of overviews)
     for (const { code, nodes, message } of problems) {
       const key = `${code} ${nodes.join()}`;
       if (!PROBLEMS_SHOWN_IN_LANES.has(code))
-        eventsByKey.set(key, { atMs, text: message, ...eventsByKey.get(key), untilMs: atMs });
+        eventsByKey.set(key, { atMs, text: message, ...eventsByKey.get(key), lastSeenAtMs: atMs });
     }
-  return [...eventsByKey.values()].filter(({ atMs, untilMs }) => untilMs - atMs >= PROBLEM_DURATION_MS_MIN);
+  return [...eventsByKey.values()].filter(
+    ({ atMs, lastSeenAtMs }) => lastSeenAtMs - atMs >= PROBLEM_DURATION_MS_MIN,
+  );
 }
 
 /** Summarizes a recording in a sentence or two, starting with whether writes were possible. */
 export function buildHeadline(lanes: readonly Lane[], overviews: readonly ClusterOverview[]): string {
-  const { refused, unknown } = findWriteInterruptions(lanes, overviews);
+  const { refusedSpans, unknownSpans } = findWriteInterruptions(lanes, overviews);
   const endMs = overviews.at(-1)?.atMs ?? 0;
   const durationText = formatDuration(endMs - (overviews[0]?.atMs ?? 0));
-  const durationsMs = refused.map(getDurationMs);
-  const longestMs = Math.max(0, ...durationsMs);
-  const totalMs = sum(durationsMs);
+  const refusedDurationsMs = refusedSpans.map(getDurationMs);
+  const longestRefusedMs = Math.max(0, ...refusedDurationsMs);
+  const totalRefusedMs = sum(refusedDurationsMs);
   const leaderChangeCount = findLeadershipPeriods(lanes).length - 1;
   const writesSentence =
-    refused.length > 0
-      ? `Nobody could write for ${formatPreciseDuration(totalMs)}${refused.length > 1 ? ` in total, at most ${formatPreciseDuration(longestMs)} at a time` : ''}.`
-      : unknown.length > 0
+    refusedSpans.length > 0
+      ? `Nobody could write for ${formatPreciseDuration(totalRefusedMs)}${refusedSpans.length > 1 ? ` in total, at most ${formatPreciseDuration(longestRefusedMs)} at a time` : ''}.`
+      : unknownSpans.length > 0
         ? `As far as is known, writes were always possible.`
         : 'Writes were always possible.';
   return [
     writesSentence,
-    ...(unknown.length > 0
-      ? [`For ${formatPreciseDuration(sum(unknown.map(getDurationMs)))}, this is unknown.`]
+    ...(unknownSpans.length > 0
+      ? [`For ${formatPreciseDuration(sum(unknownSpans.map(getDurationMs)))}, this is unknown.`]
       : []),
     ...(overviews.at(-1)?.writes === 'refused' ? ['At the end, nobody could write.'] : []),
     leaderChangeCount < 0

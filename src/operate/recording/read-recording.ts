@@ -15,12 +15,12 @@ export interface Recording {
   readonly damageWarning: string | undefined;
 }
 
-/** Enough for an overview of a thousand nodes. */
+/** Longest accepted line, which is enough for an overview of a thousand nodes. */
 const LINE_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
  * Reads a recording, or the output of `raft top --json`. Throws `damaged` if the file is neither, `unsupported` if a
- * newer version wrote it, `no-such-file`, `not-permitted` or `disk-failed`.
+ * newer version wrote it, and `no-such-file`, `not-permitted` or `disk-failed` if it cannot be read.
  */
 export async function readRecording(path: string): Promise<Recording> {
   const decoder = new OverviewDecoder();
@@ -35,6 +35,7 @@ export async function readRecording(path: string): Promise<Recording> {
         lineCount++;
         const value = tryParseJsonBytes(line);
         if (lineCount === 1) header = parseRecordingHeader(value);
+        // Skip the header. After a damaged line, only count the rest, because they are deltas that build on it.
         if (damagedLineNumber !== undefined || (lineCount === 1 && header !== undefined)) continue;
         const overview = decoder.decode(value);
         if (overview === undefined && lineCount === 1) throw createNotRecordingError(path);

@@ -1,4 +1,4 @@
-import { EVENTS_MAX } from '../health/cluster-events.ts';
+import { OVERVIEW_EVENTS_MAX } from '../health/cluster-events.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 
 /** A fault that a test injected into a cluster. */
@@ -13,12 +13,12 @@ export function withFaultEvents(
   overview: ClusterOverview,
   faults: readonly InjectedFault[],
 ): ClusterOverview {
-  const faultEvents = faults.slice(-EVENTS_MAX).map(({ atMs, description }) => ({
+  const faultEvents = faults.slice(-OVERVIEW_EVENTS_MAX).map(({ atMs, description }) => ({
     atMs,
     node: 'test',
     type: 'fault' as const,
     message: description,
   }));
   const events = [...faultEvents, ...overview.events].toSorted((a, b) => b.atMs - a.atMs);
-  return { ...overview, events: events.slice(0, EVENTS_MAX) };
+  return { ...overview, events: events.slice(0, OVERVIEW_EVENTS_MAX) };
 }

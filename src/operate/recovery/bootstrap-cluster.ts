@@ -23,8 +23,8 @@ export interface BootstrapOptions {
 }
 
 /**
- * Bootstraps a new single-node cluster from the log of one survivor. All entries of that log become committed.
- * Errors: `damaged`, and disk errors.
+ * Bootstraps a new single-node cluster from the log of one survivor. All entries of that log become committed. Throws
+ * `damaged` or a disk error.
  */
 export async function bootstrapFromSurvivor({
   survivor,
@@ -54,15 +54,18 @@ export async function bootstrapFromSurvivor({
     await copyEntries(survivor, snapshotIndex, store);
     // Make this node the only voter. Its incarnation identifies the new data directory.
     const voters = [{ id, url, incarnation: self.incarnation }];
-    const command = encodePayload({ kind: 'configuration', configuration: createConfiguration({ voters }) });
+    const configurationPayload = encodePayload({
+      kind: 'configuration',
+      configuration: createConfiguration({ voters }),
+    });
     const index = logIndex(Number(survivor.lastIndex) + 1);
-    await store.persist({ entries: [{ index, term: newTerm, command }] });
+    await store.persist({ entries: [{ index, term: newTerm, command: configurationPayload }] });
   } finally {
     await store.close();
   }
 }
 
-/** Copies the newest snapshot if it covers entries that the log no longer contains. Returns its index, or 0. */
+/** Copies the survivor's snapshot, if one is needed (see `Survivor.snapshotPath`). Returns its index, or 0. */
 async function copySnapshot(
   { name, snapshotPath }: Survivor,
   target: Pick<OpenedStore, 'store' | 'snapshots'> & { readonly clusterId: string },

@@ -32,7 +32,7 @@ export interface Survivor {
   readonly name: string;
   readonly directory: string;
   readonly identity: NodeIdentity;
-  /** Undefined if the node has no log, or if a snapshot is replacing the log. */
+  /** The log's files. Undefined if the node has no log, or was installing a snapshot that replaces the log. */
   readonly location: LogLocation | undefined;
   /** The path of the newest intact snapshot, if it contains entries that the log lacks. */
   readonly snapshotPath: string | undefined;
@@ -41,7 +41,10 @@ export interface Survivor {
   readonly lastTerm: bigint;
   /** The entries up to this index are known to be committed. */
   readonly committedThrough: bigint;
-  /** Each term with its first index (`from`), in order. Entries before the first one are in the snapshot. */
+  /**
+   * Each term with its first index (`from`), in order. The list starts at the snapshot's last entry, if there is a
+   * snapshot.
+   */
   readonly terms: readonly { readonly from: bigint; readonly term: bigint }[];
   /** The latest configuration in the log; undefined if only the initial one is known. */
   readonly configuration: Configuration | undefined;
@@ -54,11 +57,11 @@ export interface Survivor {
   /** The last index before any damage. The state can be replayed up to here. */
   readonly readableThrough: bigint;
   /**
-   * The node's hard state; undefined if it is unreadable. Its `abstainThrough`, the highest index that the node may
-   * have acknowledged and then lost, includes entries that it would truncate on startup.
+   * The node's hard state; undefined if it is unreadable. Its `abstainThrough` is the highest index that the node may
+   * have acknowledged and then lost, including a torn tail that it would truncate on startup.
    */
   readonly state: HardStateRecord | undefined;
-  /** Whether a peer has reported to the node that it has lost data. */
+  /** Whether a peer has told this node that it runs on an older copy of its data. */
   readonly isMarkedOutdated: boolean;
   /** What the node has recorded about its peers. */
   readonly peers: ReadonlyMap<NodeId, PeerRecord>;
@@ -79,42 +82,42 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
       : [installingSnapshotPath];
   const { path, info } = await findNewestIntactSnapshot(snapshotPaths);
   const snapshotIndex = BigInt(info?.index ?? 0);
-  const { logEnd, truncatedThrough, damage, ...content } = await readLogContent(location, info);
+  const { logEnd, truncatedThrough, damage, ...logContent } = await readLogContent(location, info);
   const firstIndex = location?.segments[0].firstIndex ?? 1n;
-  const state = await readRecordFile(join(directory, 'state'), decodeHardState);
+  const hardState = await tryReadAndDecode(join(directory, 'state'), decodeHardState);
   const describeMissingData = () => {
     if (firstIndex > snapshotIndex + 1n) return `no intact snapshot has the entries before ${firstIndex}`;
     if (!hasLog && snapshotPaths.length > 0 && info === undefined)
       return 'the snapshot that replaces it is damaged';
-    if (content.lastIndex < commitHint) return `it is gone, but entries up to ${commitHint} are committed`;
-    // A node creates its log before it takes part in any term.
-    return !hasLog && info === undefined && state?.currentTerm !== 0 ? 'it is gone' : undefined;
+    if (logContent.lastIndex < commitHint) return `it is gone, but entries up to ${commitHint} are committed`;
+    // A node creates its log before it enters any term, so a missing log is normal only in term 0.
+    return !hasLog && info === undefined && hardState?.currentTerm !== 0 ? 'it is gone' : undefined;
   };
   return {
     name,
     directory,
     identity,
     location,
-    ...content,
-    configuration: content.configurations.at(-1)?.configuration,
+    ...logContent,
+    configuration: logContent.configurations.at(-1)?.configuration,
     snapshotPath: firstIndex > 1n || logEnd < snapshotIndex ? path : undefined,
     isBehindSnapshot: installingSnapshotPath === undefined && logEnd < snapshotIndex,
     committedThrough: snapshotIndex > commitHint ? snapshotIndex : commitHint,
     damage: damage ?? describeMissingData(),
-    state: state && {
-      ...state,
-      abstainThrough: logIndex(Math.max(state.abstainThrough, Number(truncatedThrough))),
+    state: hardState && {
+      ...hardState,
+      abstainThrough: logIndex(Math.max(hardState.abstainThrough, Number(truncatedThrough))),
     },
-    ...(await readPeers(directory, identity)),
+    ...(await readPeersAndOutdatedMarker(directory, identity)),
   };
 }
 
-async function readPeers(
+async function readPeersAndOutdatedMarker(
   directory: string,
   identity: NodeIdentity,
 ): Promise<Pick<Survivor, 'peers' | 'isMarkedOutdated'>> {
   const peers =
-    (await readRecordFile(join(directory, 'peers'), decodePeers)) ?? new Map<NodeId, PeerRecord>();
+    (await tryReadAndDecode(join(directory, 'peers'), decodePeers)) ?? new Map<NodeId, PeerRecord>();
   const outdatedMarker = await readBytes(join(directory, 'outdated'), 0, SMALL_BODY_BYTES_MAX);
   const reporter = findOutdatedReporter(
     identity,
@@ -149,7 +152,7 @@ interface LogContent
   > {
   /** The last index of the log itself, ignoring the snapshot. */
   readonly logEnd: bigint;
-  /** The last index in a torn tail that may have been acknowledged; otherwise 0. */
+  /** The last index of the torn tail, if that tail may have been acknowledged; otherwise 0. */
   readonly truncatedThrough: bigint;
 }
 
@@ -163,7 +166,7 @@ async function readLogContent(
   let logEnd = (location?.segments[0].firstIndex ?? 1n) - 1n;
   let truncatedThrough = 0n;
   let readableThrough = lastIndex;
-  let isTorn = false;
+  let isInTornTail = false;
   let damage: string | undefined;
   const terms = snapshotInfo === undefined ? [] : [{ from: lastIndex, term: lastTerm }];
   const onScanned = ({ tornTail }: ScanResult) => {
@@ -173,10 +176,10 @@ async function readLogContent(
   for await (const { item } of location === undefined ? [] : readLog(location, { onScanned })) {
     if (item.type === 'problem') {
       if (item.problem.fatal) damage ??= item.problem.detail;
-      isTorn ||= isUnfinishedTail(item.problem);
+      isInTornTail ||= isUnfinishedTail(item.problem);
       continue;
     }
-    if (isTorn) continue;
+    if (isInTornTail) continue;
     const { index, term, command } = item.frame;
     logEnd = index;
     if (index <= lastIndex) continue;
@@ -199,7 +202,7 @@ async function readLogContent(
 }
 
 /** Reads and decodes a small file. Returns undefined if it is missing or damaged. */
-async function readRecordFile<T>(
+async function tryReadAndDecode<T>(
   path: string,
   decode: (bytes: Uint8Array) => Decoded<T>,
 ): Promise<T | undefined> {

@@ -24,7 +24,7 @@ export async function recoverNode(survivor: Survivor, url: string, clusterId: st
   });
   for (const name of (await readdir(stagingDir)).filter((each) => each !== NODE_FILE))
     await rename(join(stagingDir, name), join(directory, name));
-  // Move `node.json` last: without it, the node refuses to start from a partly moved directory.
+  // Move `node.json` last: if the move is interrupted, the missing file keeps the node from starting.
   await rename(join(stagingDir, NODE_FILE), join(directory, NODE_FILE));
   await rm(stagingDir, { recursive: true });
   return oldDataDir;

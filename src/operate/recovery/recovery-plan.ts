@@ -17,8 +17,8 @@ export interface RecoveryPlan {
   /** All survivors, the best one first. */
   readonly survivors: readonly [Survivor, ...Survivor[]];
   /**
-   * No acknowledged entry is missing up to this index. The best survivor's later entries may or may not have been
-   * acknowledged, and other entries may be lost.
+   * The index up to which the best survivor certainly has every committed entry. Its later entries may never have
+   * been committed, and committed ones may be missing.
    */
   readonly safeThrough: bigint;
   /**
@@ -31,13 +31,13 @@ export interface RecoveryPlan {
   /** Whether the `voting` survivors can elect a leader, in which case no recovery is needed. */
   readonly isMajority: boolean;
   /**
-   * Damaged survivors that would restore a majority once they are repaired from the best survivor's log. Empty if a
-   * majority exists without them, or not even with them.
+   * Damaged survivors that would restore a majority once they are repaired from the best survivor's log. Empty if no
+   * repair is needed, or if repairing them would not be enough.
    */
   readonly repairable: readonly Survivor[];
   /**
-   * Survivors that have lost data and whose logs may have diverged since. They rank last and do not count as
-   * evidence.
+   * Survivors that have lost data and whose logs may have diverged since. They rank last, and their commit indexes
+   * are not trusted.
    */
   readonly strayed: readonly Survivor[];
   /** How the logs of the survivors differ. */
@@ -45,8 +45,8 @@ export interface RecoveryPlan {
 }
 
 /**
- * Compares data directories and finds the best one: an intact log with all entries known to be committed and, as in
- * an election (§5.4.1), the highest last term and then the highest last index.
+ * Compares data directories and finds the best one. It prefers, in this order: an intact log, one with all entries
+ * known to be committed, and, as in an election (§5.4.1), the highest last term and last index.
  *
  * Throws `no-such-file`, `damaged`, or `configuration` if the directories belong to different clusters.
  */
@@ -70,18 +70,19 @@ export async function planRecovery(
   const possiblyDiverged = survivors.filter((each) =>
     (differences.conflicts > 0 ? isOutdated : mayHaveRunAlone)(each, survivors),
   );
+  // If every survivor is suspect, none can be ruled out.
   const strayed = possiblyDiverged.length < survivors.length ? possiblyDiverged : [];
   const trusted = survivors.filter((each) => !strayed.includes(each));
   const mostCommitted = findMostCommitted(trusted);
   const [best = first, ...others] = rankSurvivors(trusted);
   // Old copies of former members can form their own majority, so the winner must also have the committed entries.
-  const canElect = (voting: readonly Survivor[]) =>
+  const canElectLeader = (voting: readonly Survivor[]) =>
     voting.some(
-      (candidate) => !lacksCommitted(candidate, mostCommitted) && canWinElection(candidate, voting),
+      (candidate) => !lacksCommittedEntries(candidate, mostCommitted) && canWinElection(candidate, voting),
     );
   const voting = survivors.filter((survivor) => canVote(survivor, survivors));
   const repairable: Survivor[] = [];
-  if (!canElect(voting))
+  if (!canElectLeader(voting))
     for (const survivor of others)
       if (await canVoteAfterRepair(survivor, best, survivors)) repairable.push(survivor);
   return {
@@ -89,15 +90,15 @@ export async function planRecovery(
     safeThrough: computeSafeIndex(best, trusted),
     committedThrough: mostCommitted.committedThrough,
     voting,
-    isMajority: canElect(voting),
-    repairable: canElect([...voting, ...repairable]) ? repairable : [],
+    isMajority: canElectLeader(voting),
+    repairable: canElectLeader([...voting, ...repairable]) ? repairable : [],
     strayed,
     differences,
   };
 }
 
 /** Whether trusted logs have different committed entries. Whichever log is kept, acknowledged writes are lost. */
-export function isContradictory({ differences, strayed }: RecoveryPlan): boolean {
+export function hasCommittedConflict({ differences, strayed }: RecoveryPlan): boolean {
   return differences.conflicts > 0 && strayed.length === 0;
 }
 
@@ -112,22 +113,25 @@ function rankSurvivors(survivors: readonly Survivor[]): readonly Survivor[] {
   return survivors.toSorted(
     (a, b) =>
       Number(a.damage !== undefined) - Number(b.damage !== undefined) ||
-      Number(lacksCommitted(a, mostCommitted)) - Number(lacksCommitted(b, mostCommitted)) ||
+      Number(lacksCommittedEntries(a, mostCommitted)) - Number(lacksCommittedEntries(b, mostCommitted)) ||
       compareBigInts(b.lastTerm, a.lastTerm) ||
       compareBigInts(b.lastIndex, a.lastIndex),
   );
 }
 
 /** Whether a survivor certainly lacks an entry that `mostCommitted` knows to be committed. */
-function lacksCommitted(survivor: Survivor, mostCommitted: Survivor): boolean {
+function lacksCommittedEntries(survivor: Survivor, mostCommitted: Survivor): boolean {
   const index = minBigInt(mostCommitted.committedThrough, mostCommitted.lastIndex);
-  const [survivorRun, referenceRun] = [findTermRun(survivor, index), findTermRun(mostCommitted, index)];
-  const differs =
-    survivorRun !== undefined && referenceRun !== undefined && survivorRun.term !== referenceRun.term;
-  return survivor.lastIndex < mostCommitted.committedThrough || differs;
+  const [survivorRun, mostCommittedRun] = [findTermRun(survivor, index), findTermRun(mostCommitted, index)];
+  const hasDifferentTerm =
+    survivorRun !== undefined && mostCommittedRun !== undefined && survivorRun.term !== mostCommittedRun.term;
+  return survivor.lastIndex < mostCommitted.committedThrough || hasDifferentTerm;
 }
 
-/** Returns the index up to which a survivor certainly has the committed entries. */
+/**
+ * Returns the index up to which a survivor certainly has the committed entries. `witnesses` are the survivors whose
+ * commit indexes are trusted.
+ */
 function computeSafeIndex(survivor: Survivor, witnesses: readonly Survivor[]): bigint {
   return witnesses.map((witness) => computeSafeIndexByWitness(survivor, witness)).reduce(maxBigInt);
 }
@@ -138,7 +142,8 @@ function computeSafeIndex(survivor: Survivor, witnesses: readonly Survivor[]): b
  */
 function computeSafeIndexByWitness(survivor: Survivor, witness: Survivor): bigint {
   const upperBound = minBigInt(survivor.lastIndex, witness.committedThrough);
-  // A leader has every entry committed before its term (§5.4.3), so this case does not need the witness's log.
+  // The survivor's last entry is from a leader at least as recent as any that the witness saw. That leader had all
+  // entries that the witness knows to be committed (§5.4.3), so the logs need not be compared.
   if (
     witness.state !== undefined &&
     survivor.lastTerm >= witness.state.currentTerm &&
@@ -147,15 +152,16 @@ function computeSafeIndexByWitness(survivor: Survivor, witness: Survivor): bigin
     return upperBound;
   for (let index = minBigInt(upperBound, witness.lastIndex); ; ) {
     const survivorRun = findTermRun(survivor, index);
-    const referenceRun = findTermRun(witness, index);
-    if (survivorRun === undefined || referenceRun === undefined) return 0n;
-    if (survivorRun.term === referenceRun.term) return index;
-    index = maxBigInt(survivorRun.from, referenceRun.from) - 1n;
+    const witnessRun = findTermRun(witness, index);
+    if (survivorRun === undefined || witnessRun === undefined) return 0n;
+    if (survivorRun.term === witnessRun.term) return index;
+    index = maxBigInt(survivorRun.from, witnessRun.from) - 1n;
   }
 }
 
 /**
- * Returns the term of the entry at `index`, with that term's first index. Undefined if the entry is in the snapshot.
+ * Returns the run of same-term entries that contains `index`: the term and its first index. Undefined if the entry
+ * precedes the snapshot's last one.
  */
 function findTermRun({ terms }: Survivor, index: bigint): Survivor['terms'][number] | undefined {
   return terms.findLast(({ from }) => from <= index);

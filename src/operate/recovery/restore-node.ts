@@ -9,10 +9,10 @@ import type { Snapshot } from '../../raft/model/snapshot.ts';
 import { seedStoreWithSnapshot } from './bootstrap-cluster.ts';
 
 /**
- * Added to the snapshot's index. The old cluster kept running after the snapshot, and the fencing tokens and ETags
- * that it issued must not be reused.
+ * Added to the snapshot's index on restore. Fencing tokens and ETags are log indexes, and those that the old cluster
+ * issued after the snapshot must not be reused.
  */
-const INDEX_BUMP = 2 ** 32;
+const RESTORE_INDEX_OFFSET = 2 ** 32;
 
 export interface RestoreOptions {
   readonly snapshot: Snapshot;
@@ -23,14 +23,14 @@ export interface RestoreOptions {
 }
 
 /**
- * Creates the data directory for one member of a new cluster that starts from a snapshot. Errors: `cannot-create` if
- * the directory is not empty, and disk errors.
+ * Creates the data directory for one member of a new cluster that starts from a snapshot. Throws `cannot-create` if
+ * the directory is not empty, or a disk error.
  */
 export async function restoreNode({ snapshot, clusterId, members, node }: RestoreOptions): Promise<void> {
   const { id, name, dataDir: directory } = node;
   if ((snapshot.info.level ?? 0) > LEVEL_MAX) throw createOtherVersionError('Could not use the snapshot');
-  const index = logIndex(snapshot.info.index + INDEX_BUMP);
-  const state = buildRestoredState(snapshot.state, index);
+  const restoredIndex = logIndex(snapshot.info.index + RESTORE_INDEX_OFFSET);
+  const state = buildRestoredState(snapshot.state, restoredIndex);
   const disk = await openDataDisk(directory);
   if ((await disk.list('.')).length > 0)
     throw new RaftError('cannot-create', `${directory} is not empty.`, {
@@ -44,7 +44,11 @@ export async function restoreNode({ snapshot, clusterId, members, node }: Restor
   const hardState = { currentTerm: snapshot.info.term, votedFor: null, abstainThrough: INDEX_ZERO };
   try {
     await opened.store.persist({ hardState, entries: [] });
-    await seedStoreWithSnapshot(opened, { ...snapshot.info, index, clusterId, configuration }, state);
+    await seedStoreWithSnapshot(
+      opened,
+      { ...snapshot.info, index: restoredIndex, clusterId, configuration },
+      state,
+    );
   } finally {
     await opened.store.close();
   }

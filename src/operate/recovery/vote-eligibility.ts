@@ -17,9 +17,9 @@ import {
 import type { Survivor } from './read-survivor.ts';
 
 /**
- * Whether a node would vote if it were started. Its log must be intact, it must know its last vote, and it must have
- * every entry that it may have acknowledged, according to its own records and those of the other survivors. Entries
- * that it truncated may be on another voter instead.
+ * Whether a node would vote if it were started. It needs an intact log, a readable hard state, and no sign of data
+ * loss in its own or the other survivors' records. Entries that it truncated are no obstacle if a possible candidate
+ * has them.
  */
 export function canVote(survivor: Survivor, allSurvivors: readonly Survivor[]): boolean {
   return survivor.damage === undefined && !survivor.isBehindSnapshot && hasNoDataLoss(survivor, allSurvivors);
@@ -29,19 +29,22 @@ export function canVote(survivor: Survivor, allSurvivors: readonly Survivor[]): 
  * Whether `voters` would elect the candidate. The quorum is that of the configuration in the candidate's own log
  * (§6).
  */
-export function canWinElection(candidate: Survivor, voters: readonly Survivor[]): boolean {
-  const supporters = voters.filter(
+export function canWinElection(candidate: Survivor, votingSurvivors: readonly Survivor[]): boolean {
+  const supporters = votingSurvivors.filter(
     (voter) =>
       !hasNewerLog(voter, candidate) &&
       coversTruncatedEntries(candidate, voter) &&
-      // A voter with an empty log needs a quorum of its own configuration: see `isProvenFor` in the core.
-      (voter.lastIndex > 0n || areQuorum(voters, getSurvivorVoters(voter))),
+      // A voter with an empty log votes only if a quorum of its own configuration is present: see
+      // `isDataConfirmedFor` in the core.
+      (voter.lastIndex > 0n || isQuorumAmong(votingSurvivors, getSurvivorVoterGroups(voter))),
   );
-  return mayCampaign(candidate, voters) && areQuorum(supporters, getSurvivorVoters(candidate));
+  return (
+    mayCampaign(candidate, votingSurvivors) && isQuorumAmong(supporters, getSurvivorVoterGroups(candidate))
+  );
 }
 
 /** Whether `survivors` include a majority of each voter group. There are two groups during joint consensus. */
-function areQuorum(survivors: readonly Survivor[], voterGroups: VoterGroups): boolean {
+function isQuorumAmong(survivors: readonly Survivor[], voterGroups: VoterGroups): boolean {
   const isPresent = (id: NodeId) => survivors.some(({ identity }) => identity.id === id);
   return hasMajorities(voterGroups, isPresent);
 }
@@ -70,16 +73,18 @@ export async function canVoteAfterRepair(
 }
 
 /**
- * Whether a node lost data and was a sole voter, with no peer to check against. Its log may then have diverged from
- * the cluster's.
+ * Whether a node is outdated and is the only voter in its own configuration. It could then commit entries without a
+ * peer noticing, so its log may have diverged from the cluster's.
  */
 export function mayHaveRunAlone(survivor: Survivor, allSurvivors: readonly Survivor[]): boolean {
-  return isOutdated(survivor, allSurvivors) && isSoleVoter(getSurvivorVoters(survivor), survivor.identity.id);
+  return (
+    isOutdated(survivor, allSurvivors) && isSoleVoter(getSurvivorVoterGroups(survivor), survivor.identity.id)
+  );
 }
 
 /**
- * Whether a node is known to run on an older copy of its data, or on a new disk. A new disk shows as another
- * incarnation, which is the id of a data directory.
+ * Whether a node is known to run on an older copy of its data, or on a new disk: peers expect another incarnation
+ * (data directory id), or have seen a higher start count, term or commit index.
  */
 export function isOutdated(
   { identity, state, lastIndex, isMarkedOutdated }: Survivor,
@@ -88,7 +93,7 @@ export function isOutdated(
   if (isMarkedOutdated) return true;
   const peerRecords = allSurvivors.flatMap((other) => other.peers.get(identity.id) ?? []);
   const expectedIncarnation =
-    findMember(allSurvivors, identity.id)?.incarnation ?? peerRecords[0]?.incarnation;
+    findMemberInNewestLog(allSurvivors, identity.id)?.incarnation ?? peerRecords[0]?.incarnation;
   if (expectedIncarnation !== undefined && expectedIncarnation !== identity.incarnation) return true;
   if (state === undefined) return false;
   return peerRecords.some(
@@ -105,7 +110,7 @@ export function isOutdated(
  * possible candidate.
  */
 function hasNoDataLoss(survivor: Survivor, allSurvivors: readonly Survivor[]): boolean {
-  const holdsTruncatedEntries = (other: Survivor) =>
+  const isCandidateWithTruncatedEntries = (other: Survivor) =>
     mayCampaign(other, allSurvivors) &&
     coversTruncatedEntries(other, survivor) &&
     canVote(other, allSurvivors);
@@ -113,27 +118,27 @@ function hasNoDataLoss(survivor: Survivor, allSurvivors: readonly Survivor[]): b
   if (!isAbstaining(survivor)) return true;
   // A sole voter refuses to start after a truncation: see `restoreCore`.
   return (
-    !isSoleVoter(getSurvivorVoters(survivor), survivor.identity.id) &&
-    allSurvivors.some(holdsTruncatedEntries)
+    !isSoleVoter(getSurvivorVoterGroups(survivor), survivor.identity.id) &&
+    allSurvivors.some(isCandidateWithTruncatedEntries)
   );
 }
 
 /**
- * Whether the node has truncated entries that it may have acknowledged. This stays true even if it has them again,
- * because only a leader clears it.
+ * Whether the node has truncated entries that it may have acknowledged. Only a leader clears `abstainThrough`, so
+ * this stays true even if the log contains those indexes again.
  */
 function isAbstaining({ state }: Survivor): boolean {
   return (state?.abstainThrough ?? 0) > 0;
 }
 
 /** Returns the voters of the survivor's latest configuration, or else the initial members. */
-function getSurvivorVoters({ configuration, identity }: Survivor): VoterGroups {
+function getSurvivorVoterGroups({ configuration, identity }: Survivor): VoterGroups {
   return configuration === undefined ? [identity.peers.map(({ id }) => id)] : getVoterGroups(configuration);
 }
 
 /**
- * Whether a node may start an election. A voter may, until it knows that its removal is committed. A learner may if
- * it would deny its vote to a candidate that still counts it as a voter. See `mayCampaign` in the core.
+ * Whether a node may start an election. A voter may, until it knows that its removal is committed. A learner may only
+ * if it is blocking a candidate (see `blocksCandidate`). Mirrors `mayCampaign` in the core.
  */
 function mayCampaign(survivor: Survivor, allSurvivors: readonly Survivor[]): boolean {
   const { identity, configurations, committedThrough } = survivor;
@@ -149,14 +154,16 @@ function mayCampaign(survivor: Survivor, allSurvivors: readonly Survivor[]): boo
   return [...initialIds, ...eligibleIds].includes(identity.id) && !isAbstaining(survivor);
 }
 
-/** Whether another node would start and request this survivor's vote, and be denied because its log is older. */
+/**
+ * Whether another usable node counts this survivor as a voter, but would be denied its vote for having an older log.
+ */
 function blocksCandidate(survivor: Survivor, allSurvivors: readonly Survivor[]): boolean {
   return allSurvivors.some(
     (other) =>
       other.damage === undefined &&
       !isOutdated(other, allSurvivors) &&
       hasNewerLog(survivor, other) &&
-      getSurvivorVoters(other).flat().includes(survivor.identity.id),
+      getSurvivorVoterGroups(other).flat().includes(survivor.identity.id),
   );
 }
 
@@ -172,13 +179,14 @@ function coversTruncatedEntries(candidate: Survivor, { state }: Survivor): boole
   );
 }
 
-/** Whether the log of `one` is more up to date than that of `other` (§5.4.1). */
-function hasNewerLog(one: Pick<Survivor, 'lastTerm' | 'lastIndex'>, other: Survivor): boolean {
-  return one.lastTerm === other.lastTerm ? one.lastIndex > other.lastIndex : one.lastTerm > other.lastTerm;
+/** Whether the log of `survivor` is more up to date than that of `other` (§5.4.1). */
+function hasNewerLog(survivor: Pick<Survivor, 'lastTerm' | 'lastIndex'>, other: Survivor): boolean {
+  return survivor.lastTerm === other.lastTerm
+    ? survivor.lastIndex > other.lastIndex
+    : survivor.lastTerm > other.lastTerm;
 }
 
-/** Finds a member in the configuration of the newest log. */
-function findMember(allSurvivors: readonly Survivor[], id: NodeId): Member | undefined {
+function findMemberInNewestLog(allSurvivors: readonly Survivor[], id: NodeId): Member | undefined {
   const newest = allSurvivors.reduce((a, b) => (hasNewerLog(b, a) ? b : a));
   return newest.configuration && listAllMembers(newest.configuration).find((member) => member.id === id);
 }

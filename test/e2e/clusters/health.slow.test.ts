@@ -28,7 +28,7 @@ describe('the overview of three real nodes', () => {
     const cluster = await RealCluster.start(3);
     const leader = await cluster.leader();
     const servers = cluster.nodes.map(({ url }) => url);
-    const options = { servers, cluster: undefined, credentials: undefined };
+    const options = { servers, localCluster: undefined, credentials: undefined };
     const overviews = watchCluster({ ...options, intervalMs: 100 });
     onTestFinished(() => void overviews.return(undefined));
     const first = (code: string) => shown(overviews, ({ problems }) => problems[0]?.code === code);

@@ -12,7 +12,11 @@ it('a rejoin waits for a voter that runs but is not heard yet, and refuses witho
     requirePresent(followers[0], 'a follower'),
     requirePresent(followers[1], 'another one'),
   ];
-  const found = { servers: cluster.nodes.map(({ url }) => url), cluster: undefined, credentials: undefined };
+  const found = {
+    servers: cluster.nodes.map(({ url }) => url),
+    localCluster: undefined,
+    credentials: undefined,
+  };
   const check = () => requireCanRejoin(found, { id: returning.id, machine: null, certificate: undefined });
   const untilMissed = () =>
     eventually('the leader does not hear the voter', async () => {

@@ -89,7 +89,7 @@ async function put(keys: string, node = current): Promise<void> {
 function backUp(options: Partial<BackupOptions> = {}): Promise<string> {
   const report = (event: BackupEvent) => void events.push(event);
   return runBackup(
-    { servers: [url], cluster: undefined, credentials: undefined },
+    { servers: [url], localCluster: undefined, credentials: undefined },
     { dir, isOnce: true, stopSignal: new AbortController().signal, report, ...options },
   ).then(
     () => 'ok',

@@ -21,7 +21,7 @@ async function sourceOf(...listeners: RequestListener[]): Promise<BackupSource> 
     servers.map((url) => ({ url, status: undefined })),
     servers.map((url, at) => ({ id: String(at + 1), name: null, url })),
   );
-  const source = new BackupSource({ servers, cluster: undefined, credentials: undefined }, view);
+  const source = new BackupSource({ servers, localCluster: undefined, credentials: undefined }, view);
   onTestFinished(() => source.close());
   return source;
 }
@@ -40,7 +40,7 @@ it.each([
     asked++ < failures ? response.destroy() : response.writeHead(200, { [HEADERS.commitIndex]: 4 }).end(),
   );
   expect(
-    await source.read(5).then(
+    await source.readPage(5).then(
       () => 'served',
       (error) => error.code,
     ),
@@ -71,5 +71,5 @@ it('a backup takes the earliest clock of the nodes', async () => {
     (_, response) =>
       response.writeHead(200, { date: new Date(timeMs).toUTCString() }).end();
   const source = await sourceOf(showing(9_000), showing(5_000), (_, response) => response.destroy());
-  expect(await source.readClock()).toBe(5_000);
+  expect(await source.readEarliestClockMs()).toBe(5_000);
 });

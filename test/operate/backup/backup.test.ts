@@ -8,14 +8,14 @@ import { concatBytes, decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
 import { encodeSnapshot } from '../../../src/logfmt/snapshot.ts';
 import {
-  type Backup,
+  type BackupListing,
   getBackupSnapshotPath,
   getEntriesPath,
   getGapMarkerPath,
   getLastBackupIndex,
   listBackup,
   requireBackupOrEmpty,
-  withBackup,
+  withBackupListing,
 } from '../../../src/operate/backup/directory.ts';
 import type { BackupEvent } from '../../../src/operate/backup/events.ts';
 import {
@@ -27,7 +27,7 @@ import {
 import { deleteLeftovers, isSnapshotDue, mergeSmallFiles } from '../../../src/operate/backup/maintenance.ts';
 import { buildRestoreTransaction } from '../../../src/operate/backup/restore-keys.ts';
 import { readResumePoint } from '../../../src/operate/backup/resume-point.ts';
-import { type Clocks, Retention } from '../../../src/operate/backup/retention.ts';
+import { type ClockReadings, Retention } from '../../../src/operate/backup/retention.ts';
 import { findBackupIndexAt, restoreStateAt } from '../../../src/operate/backup/state-at.ts';
 import { verifyBackup } from '../../../src/operate/backup/verify.ts';
 import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
@@ -101,7 +101,9 @@ async function verdict() {
 }
 
 /** Deletes what is older than an hour. By default, everything is. */
-async function prune(clocks: Clocks = { localMs: Date.now() + 2 * HOUR_MS, clusterMs: Date.now() }) {
+async function prune(
+  clocks: ClockReadings = { localNowMs: Date.now() + 2 * HOUR_MS, clusterNowMs: Date.now() },
+) {
   const events: BackupEvent[] = [];
   await new Retention(dir, HOUR_MS, (event) => events.push(event)).prune(clocks);
   return events;
@@ -295,7 +297,7 @@ describe('retention', () => {
 
   it('keeps what it takes to go back as far as promised, and says what it deletes', async () => {
     await saveHistory();
-    expect((await prune({ localMs: NOW_MS, clusterMs: NOW_MS })).map(describeBackupEvent)).toEqual([
+    expect((await prune({ localNowMs: NOW_MS, clusterNowMs: NOW_MS })).map(describeBackupEvent)).toEqual([
       expect.stringMatching(/^Deleted the history before index 5 of 1970-02-11 14:50:00.*: 4 files/),
     ]);
     expect(await verdict()).toMatchObject({ ok: true, ranges: ['5-9'], files: 4 });
@@ -308,7 +310,7 @@ describe('retention', () => {
     await saveThrough(7, { timeMs: HOUR_MS });
     utimesSync(await saveSnapshot(HOUR_MS), 0, new Date(HOUR_MS));
 
-    await prune({ localMs: NOW_MS, clusterMs: NOW_MS });
+    await prune({ localNowMs: NOW_MS, clusterNowMs: NOW_MS });
 
     expect(await verdict()).toMatchObject({ ok: true, ranges: ['3-7'] });
   });
@@ -325,7 +327,7 @@ describe('retention', () => {
     ],
   ])('deletes no more if %s', async (_, skews, clocks) => {
     await saveHistory(skews);
-    expect(await prune({ localMs: NOW_MS, clusterMs: NOW_MS, ...clocks })).toMatchObject([
+    expect(await prune({ localNowMs: NOW_MS, clusterNowMs: NOW_MS, ...clocks })).toMatchObject([
       { type: 'kept', index: 7 },
       { type: 'deleted', index: 5 },
     ]);
@@ -333,7 +335,7 @@ describe('retention', () => {
 
   it('deletes nothing without the time of the cluster', async () => {
     await saveHistory();
-    expect(await prune({ localMs: NOW_MS, clusterMs: Number.NaN })).toEqual([]);
+    expect(await prune({ localNowMs: NOW_MS, clusterNowMs: Number.NaN })).toEqual([]);
   });
 
   it('goes on after a clock that was once far ahead', async () => {
@@ -355,13 +357,13 @@ describe('retention', () => {
   it.each([
     [
       'a restore',
-      async (backup: Backup) => (await restoreStateAt(backup, getLastBackupIndex(backup))).info,
+      async (backup: BackupListing) => (await restoreStateAt(backup, getLastBackupIndex(backup))).info,
       { index: 7 },
     ],
     ['a verification', verifyBackup, { ok: true, ranges: [{ to: { index: 7 } }] }],
   ])('does not disturb %s', async (_, read, result) => {
     await saveThrough(3);
-    const outcome = await withBackup<object>(dir, async (backup) => {
+    const outcome = await withBackupListing<object>(dir, async (backup) => {
       if (position.index === 3) {
         await saveThrough(5);
         await saveSnapshot();

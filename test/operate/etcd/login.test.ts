@@ -25,10 +25,10 @@ it('logs in once when all members refuse a token', async () => {
   const { login, wait } = loginWith(200);
   await Promise.all([login.renew(undefined), login.renew(undefined), login.renew(undefined)]);
   await login.renew(undefined);
-  expect([login.token, login.count]).toEqual(['token-1', 1]);
+  expect([login.token, login.loginCount]).toEqual(['token-1', 1]);
   wait();
   await Promise.all([login.renew('token-1'), login.renew('token-1')]);
-  expect([login.token, login.count]).toEqual(['token-2', 2]);
+  expect([login.token, login.loginCount]).toEqual(['token-2', 2]);
 });
 
 it('logs in later if there is no leader yet', async () => {

@@ -20,7 +20,7 @@ function candidatesOf(
   const all = Array.from({ length: count }, (_, i) => i);
   return all.map((from) => ({
     id: String(from),
-    followers: new Set(all.filter((to) => from === to || works(from, to)).map(String)),
+    supporterIds: new Set(all.filter((to) => from === to || works(from, to)).map(String)),
   }));
 }
 
@@ -29,11 +29,11 @@ function byTrial(candidates: readonly PotentialLeader[], members: readonly Membe
   let fewest = members.length;
   for (let bits = 0; bits < 2 ** members.length; bits++) {
     const runs = (id: string): boolean => ((bits >> Number(id)) & 1) === 0;
-    const leads = ({ id, followers }: PotentialLeader): boolean =>
+    const leads = ({ id, supporterIds }: PotentialLeader): boolean =>
       runs(id) &&
       getVoterSets(members).every(
         (voters) =>
-          voters.filter((voter) => runs(voter.id) && followers.has(voter.id)).length >=
+          voters.filter((voter) => runs(voter.id) && supporterIds.has(voter.id)).length >=
           getQuorumSize(voters.length),
       );
     if (!candidates.some(leads)) fewest = Math.min(fewest, members.filter(({ id }) => !runs(id)).length);

@@ -10,7 +10,7 @@ import {
   selectNodes,
 } from '../../../src/operate/local/cluster-file.ts';
 import { CLUSTER_FILE, formatDirFlagIfNeeded } from '../../../src/operate/local/names.ts';
-import { addNodeToCluster, dropNodesFromCluster } from '../../../src/operate/local/node-list.ts';
+import { addToClusterFile, removeFromClusterFile } from '../../../src/operate/local/node-list.ts';
 import { parseNodeId } from '../../../src/raft/model/brands.ts';
 
 const PLAN = { machine: 'kv', ports: [7600, 7601, 7602] };
@@ -86,8 +86,8 @@ describe('a cluster directory', () => {
     const made = await createCluster(dir, PLAN);
     const initial = made.nodes.map(({ id, url }) => ({ id, url }));
 
-    const { node } = await addNodeToCluster(made, { name: undefined, joins: 'learner' });
-    await dropNodesFromCluster(made, [requirePresent(made.nodes[0], 'node1').id]);
+    const { node } = await addToClusterFile(made, { name: undefined, joins: 'learner' });
+    await removeFromClusterFile(made, [requirePresent(made.nodes[0], 'node1').id]);
 
     const found = requirePresent(await readCluster(dir), 'the cluster');
     expect(found.initialPeers).toEqual(initial);
@@ -105,8 +105,8 @@ describe('a cluster directory', () => {
     await mkdir(join(dir, 'node7'));
     await writeFile(join(dir, 'node8.out.old'), '');
 
-    expect((await addNodeToCluster(made, { name: undefined, joins: 'voter' })).node.name).toBe('node9');
-    expect((await addNodeToCluster(made, { name: 'reader', joins: 'voter' })).node.name).toBe('reader');
+    expect((await addToClusterFile(made, { name: undefined, joins: 'voter' })).node.name).toBe('node9');
+    expect((await addToClusterFile(made, { name: 'reader', joins: 'voter' })).node.name).toBe('reader');
     const refused: readonly (readonly [string, string])[] = [
       ['node7', 'cannot-create'],
       ['reader', 'usage'],
@@ -115,14 +115,14 @@ describe('a cluster directory', () => {
       ['node10.log', 'usage'],
     ];
     for (const [name, code] of refused)
-      await expect(addNodeToCluster(made, { name, joins: 'voter' }), name).rejects.toMatchObject({ code });
+      await expect(addToClusterFile(made, { name, joins: 'voter' }), name).rejects.toMatchObject({ code });
   });
 
   it('loses no concurrent edit', async () => {
     const made = await createCluster(dir, PLAN);
 
     await Promise.all(
-      Array.from({ length: 5 }, () => addNodeToCluster(made, { name: undefined, joins: 'voter' })),
+      Array.from({ length: 5 }, () => addToClusterFile(made, { name: undefined, joins: 'voter' })),
     );
 
     const { nodes } = requirePresent(await readCluster(dir), 'the cluster');
@@ -134,7 +134,7 @@ describe('a cluster directory', () => {
   it('keeps its last node', async () => {
     const made = await createCluster(dir, PLAN);
 
-    await dropNodesFromCluster(
+    await removeFromClusterFile(
       made,
       made.nodes.map(({ id }) => id),
     );

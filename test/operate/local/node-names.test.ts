@@ -3,15 +3,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { createCluster } from '../../../src/operate/local/cluster-file.ts';
-import { addNodeToCluster, dropNodesFromCluster } from '../../../src/operate/local/node-list.ts';
-import { NodeNames } from '../../../src/operate/local/node-names.ts';
+import { addToClusterFile, removeFromClusterFile } from '../../../src/operate/local/node-list.ts';
+import { NodeNameResolver } from '../../../src/operate/local/node-names.ts';
 
 it('the output of nodes names them, also those that came later or have left', async () => {
   const parent = await mkdtemp(join(tmpdir(), 'raft-node-names-'));
   onTestFinished(() => rm(parent, { recursive: true, force: true }));
   const made = await createCluster(join(parent, 'cluster'), { machine: 'kv', ports: [7600, 7601, 7602] });
   const [one = '', two = '', three = ''] = made.nodes.map(({ id }) => id);
-  const names = new NodeNames(made.dir);
+  const names = new NodeNameResolver(made.dir);
 
   const replaced = [
     [`node1 (${one}) listens on http://127.0.0.1:7600`, 'node1 listens on http://127.0.0.1:7600'],
@@ -20,10 +20,12 @@ it('the output of nodes names them, also those that came later or have left', as
   ] as const;
   for (const [line, named] of replaced) expect(await names.replaceIds(line)).toBe(named);
 
-  const { node } = await addNodeToCluster(made, { name: 'reader', joins: 'learner' });
-  await dropNodesFromCluster(made, [one]);
+  const { node } = await addToClusterFile(made, { name: 'reader', joins: 'learner' });
+  await removeFromClusterFile(made, [one]);
   expect(await names.replaceIds(`learners ${node.id}`)).toBe('learners reader');
-  expect(await new NodeNames(made.dir).replaceIds(`voters ${one}, ${two}`)).toBe('voters node1, node2');
+  expect(await new NodeNameResolver(made.dir).replaceIds(`voters ${one}, ${two}`)).toBe(
+    'voters node1, node2',
+  );
 
   const kept = [
     `raft node run --id ${one} --data-dir DIR --peers ${one}=http://127.0.0.1:7600`,

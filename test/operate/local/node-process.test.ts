@@ -13,7 +13,7 @@ import {
   findNodeProcess,
   type ProcessSource,
   signalNode,
-  waitForState,
+  waitForProcessState,
 } from '../../../src/operate/local/node-process.ts';
 import { stopNodes } from '../../../src/operate/local/stop-nodes.ts';
 import { createSystemProcessTable } from '../../../src/raft/processes.ts';
@@ -105,10 +105,10 @@ describe('the process of a node', () => {
     await lockFor(requirePresent(child.pid, 'pid'));
 
     expect(await signalNode(node, 'SIGSTOP', source)).toMatchObject({ pid: child.pid });
-    expect(await waitForState(node, 'paused', 5_000, source)).toBe(true);
+    expect(await waitForProcessState(node, 'paused', 5_000, source)).toBe(true);
     own.close();
     expect(await signalNode(node, 'SIGCONT', source)).toMatchObject({ pid: child.pid });
-    expect(await waitForState(node, 'running', 5_000, source)).toBe(true);
+    expect(await waitForProcessState(node, 'running', 5_000, source)).toBe(true);
   });
 });
 
@@ -123,7 +123,7 @@ describe('stopping nodes', () => {
   it('resumes a paused process, so that it can stop cleanly', async () => {
     await lockFor(requirePresent(child.pid, 'pid'));
     await signalNode(node, 'SIGSTOP', source);
-    await waitForState(node, 'paused', 5_000, source);
+    await waitForProcessState(node, 'paused', 5_000, source);
 
     expect(await stopNodes([node], { graceMs: 60_000, processSource: source })).toEqual(['stopped']);
   });

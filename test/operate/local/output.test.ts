@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
-  followOutputs,
   getRotatedOutputPath,
-  OutputReader,
+  OutputTailer,
   readLastLines,
   readRecentLines,
   rotateOutputIfFull,
   sortOutputByTime,
+  tailOutputs,
 } from '../../../src/operate/local/output.ts';
 
 let directory: string;
@@ -71,36 +71,36 @@ describe('the last lines after a position', () => {
 
 describe('reading an output as it grows', () => {
   it('gives complete lines, each once, even if a character is written in parts', async () => {
-    const reader = new OutputReader(path);
-    expect(await reader.read()).toEqual([]);
+    const reader = new OutputTailer(path);
+    expect(await reader.readNewLines()).toEqual([]);
     await writeFile(path, text(lines(0, 3)));
-    expect(await reader.read()).toEqual(lines(0, 3));
+    expect(await reader.readNewLines()).toEqual(lines(0, 3));
 
     const [head, tail] = [Buffer.from('snow ☃\n').subarray(0, 6), Buffer.from('snow ☃\n').subarray(6)];
     await appendFile(path, head);
-    expect(await reader.read()).toEqual([]);
+    expect(await reader.readNewLines()).toEqual([]);
     await appendFile(path, tail);
 
-    expect(await reader.read()).toEqual(['snow ☃']);
+    expect(await reader.readNewLines()).toEqual(['snow ☃']);
   });
 
   it('continues after the lines that were skipped', async () => {
     await writeFile(path, text(lines(0, 10)));
-    const reader = new OutputReader(path);
+    const reader = new OutputTailer(path);
 
-    expect(await reader.skipToLast(2)).toEqual(lines(8, 10));
+    expect(await reader.readLastAndSeekToEnd(2)).toEqual(lines(8, 10));
     await appendFile(path, text(lines(10, 12)));
 
-    expect(await reader.read()).toEqual(lines(10, 12));
+    expect(await reader.readNewLines()).toEqual(lines(10, 12));
   });
 
   it('starts over in a file that was emptied', async () => {
     await writeFile(path, text(lines(0, 10)));
-    const reader = new OutputReader(path);
-    await reader.read();
+    const reader = new OutputTailer(path);
+    await reader.readNewLines();
     await writeFile(path, text(lines(10, 12)));
 
-    expect(await reader.read()).toEqual(lines(10, 12));
+    expect(await reader.readNewLines()).toEqual(lines(10, 12));
   });
 
   it('of several nodes ends with its signal, after all earlier lines', async () => {
@@ -109,12 +109,12 @@ describe('reading an output as it grows', () => {
     await writeFile(other, text(['two']));
     const ending = new AbortController();
     const readers = new Map([
-      ['node1', new OutputReader(path)],
-      ['node2', new OutputReader(other)],
+      ['node1', new OutputTailer(path)],
+      ['node2', new OutputTailer(other)],
     ]);
     const seen: string[] = [];
 
-    for await (const { node, line } of followOutputs(readers, ending.signal)) {
+    for await (const { node, line } of tailOutputs(readers, ending.signal)) {
       seen.push(`${node} ${line}`);
       if (line === 'two') {
         await appendFile(path, text(['three']));

@@ -8,12 +8,12 @@ import type { NodeStatus } from '../../../src/client/protocol/schema.ts';
 import { readCluster } from '../../../src/operate/local/cluster-file.ts';
 import { findFreePorts, isPortFree } from '../../../src/operate/local/free-ports.ts';
 import type { ProcessSource } from '../../../src/operate/local/node-process.ts';
-import { type ClusterRequest, prepareCluster } from '../../../src/operate/local/prepare.ts';
+import { type ClusterUpOptions, prepareCluster } from '../../../src/operate/local/prepare.ts';
 
 const NOBODY: ProcessSource = { readLock: async () => undefined, find: () => undefined };
 
 let parent: string;
-let request: ClusterRequest;
+let request: ClusterUpOptions;
 
 beforeEach(async () => {
   parent = await mkdtemp(join(tmpdir(), 'raft-prepare-'));

@@ -4,7 +4,7 @@
 import { toRaftError } from '../../../lib/errors.ts';
 import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
-import type { TopActions } from '../../../operate/local/node-actions.ts';
+import type { TopNodeActions } from '../../../operate/local/node-actions.ts';
 import { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
 import { type InspectorExit, type InspectRequest, runInspector } from '../inspector/run-inspector.ts';
 import { getTerminalSize } from '../screen/full-screen.ts';
@@ -20,7 +20,7 @@ export interface TopRequest {
   /** The usual interval between two samples. */
   readonly intervalMs: number;
   /** The actions that change the cluster. Without them, the view is read-only. */
-  readonly actions?: TopActions | undefined;
+  readonly actions?: TopNodeActions | undefined;
   /** Access to the files of the nodes; only for a local cluster. */
   readonly nodeFiles?: LocalNodeFiles | undefined;
 }

@@ -169,15 +169,17 @@ export function adjustZoom(
   return clampScale(clampScale(fittingScale + zoom) + steps) - fittingScale;
 }
 
-type TimelineStart = Pick<Timeline, 'firstMs'>;
+type TimelineStart = Pick<Timeline, 'firstOverviewAtMs'>;
 
 /** Returns the finest scale at which the time since the first overview fits in `cellCount` columns. */
 function findFittingScale(
   { atMs }: ClusterOverview,
-  { firstMs = atMs }: TimelineStart,
+  { firstOverviewAtMs = atMs }: TimelineStart,
   cellCount: number,
 ): number {
-  const fitting = COLUMN_SECONDS.findIndex((seconds) => atMs - firstMs <= seconds * 1000 * (cellCount - 1));
+  const fitting = COLUMN_SECONDS.findIndex(
+    (seconds) => atMs - firstOverviewAtMs <= seconds * 1000 * (cellCount - 1),
+  );
   return fitting === -1 ? COLUMN_SECONDS.length - 1 : fitting;
 }
 

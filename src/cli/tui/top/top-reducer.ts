@@ -24,7 +24,7 @@ export function reduceTop(
   state: TopState,
   event: TopEvent,
   overview: ClusterOverview,
-  timeline: Pick<Timeline, 'firstMs'> = { firstMs: overview.atMs },
+  timeline: Pick<Timeline, 'firstOverviewAtMs'> = { firstOverviewAtMs: overview.atMs },
 ): TopState {
   switch (event.type) {
     case 'key': {

@@ -1,11 +1,11 @@
-import type { TopActions } from '../../../operate/local/node-actions.ts';
+import type { TopNodeActions } from '../../../operate/local/node-actions.ts';
 import type { Key } from '../screen/keys.ts';
 import type { TerminalSize } from '../screen/line.ts';
 import type { SortKey } from './node-order.ts';
 
 /** An action that the user requested for a node. */
 export interface ActionRequest {
-  readonly action: keyof TopActions;
+  readonly action: keyof TopNodeActions;
   readonly nodeName: string;
 }
 

@@ -1,5 +1,5 @@
 // Health rules for the availability of etcd: lost quorum, split brain, members that are down or partitioned, and
-// stale addresses. `explained` holds the members that an earlier rule has reported.
+// stale addresses.
 
 import {
   describeMissingNodes,
@@ -8,7 +8,7 @@ import {
   formatNodeNames,
   type Suggestion,
 } from '../../health/finding.ts';
-import { classifyEtcdWrites, computeAvailability, isDown, isOutOfReach } from '../availability.ts';
+import { classifyEtcdWrites, computeAvailability, isDown, isUpButUnreachable } from '../availability.ts';
 import { suggestServerCertificateFix } from '../certificate-problems.ts';
 import { type EtcdMember, type EtcdObservation, isMemberRunning } from '../observation.ts';
 import { type EtcdRule, pickCommandTarget } from '../rule.ts';
@@ -26,7 +26,9 @@ const STARTUP_WAIT_SUGGESTION: Suggestion = {
   text: 'After a start, etcd answers only once it reaches a majority. Its log shows what prevents that, such as an expired peer certificate.',
 };
 
-/** Reports given addresses that belong to another cluster. All other rules look at one cluster only. */
+/**
+ * Reports addresses that the user gave, but that belong to another cluster. All other rules look at one cluster only.
+ */
 export const findOtherEtcdClusters: EtcdRule = ({ otherClusterResults, clusterId }) => {
   if (otherClusterResults.length === 0) return [];
   const urls = otherClusterResults.map(({ url }) => url).join(', ');
@@ -43,13 +45,15 @@ export const findOtherEtcdClusters: EtcdRule = ({ otherClusterResults, clusterId
 };
 
 /** Reports two parts of one cluster that both commit writes. Only the operator knows which part to keep. */
-export const findSplitBrain: EtcdRule = ({ splitOff, members }) => {
-  if (splitOff.length === 0) return [];
+export const findSplitBrain: EtcdRule = ({ splitBrainResults, members }) => {
+  if (splitBrainResults.length === 0) return [];
   const running = members.filter(isMemberRunning);
-  const nodes = running.filter(({ pollResult }) => splitOff.includes(pollResult));
+  const nodes = running.filter(({ pollResult }) => splitBrainResults.includes(pollResult));
   const others = formatNodeNames(running.filter((member) => !nodes.includes(member)));
   const splitOffNames =
-    nodes.length === splitOff.length ? formatNodeNames(nodes) : splitOff.map(({ url }) => url).join(', ');
+    nodes.length === splitBrainResults.length
+      ? formatNodeNames(nodes)
+      : splitBrainResults.map(({ url }) => url).join(', ');
   const message = `The cluster has split: writes to ${splitOffNames} do not reach ${others}. Each part has its own leader and member list, as after --force-new-cluster.`;
   const suggestions = [
     'Send all clients to one part. Stop the other part, and keep its data directories: they may have writes that exist nowhere else.',
@@ -61,16 +65,16 @@ export const findSplitBrain: EtcdRule = ({ splitOff, members }) => {
 /** Reports that too few voters take part in writes. */
 export const findLostEtcdQuorum: EtcdRule = (observation) => {
   const { members, alarms } = observation;
-  const { voterCount, quorum, serving } = computeAvailability(observation);
+  const { voterCount, quorum, servingVoters } = computeAvailability(observation);
   const missing = members.filter(
-    (member) => !isMemberRunning(member) && !member.isLearner && !isOutOfReach(member),
+    (member) => !isMemberRunning(member) && !member.isLearner && !isUpButUnreachable(member),
   );
-  if (serving.length >= quorum || missing.length === 0) return [];
-  const running = members.filter((member) => isMemberRunning(member) && !member.isLearner);
+  if (servingVoters.length >= quorum || missing.length === 0) return [];
+  const runningVoters = members.filter((member) => isMemberRunning(member) && !member.isLearner);
   // Enough voters are up to elect a leader.
-  if (running.length + members.filter(isOutOfReach).length >= quorum) return [];
+  if (runningVoters.length + members.filter(isUpButUnreachable).length >= quorum) return [];
   // No member has returned the member list.
-  if (running.length === 0 && members.every(({ peerUrls }) => peerUrls.length === 0)) {
+  if (runningVoters.length === 0 && members.every(({ peerUrls }) => peerUrls.length === 0)) {
     const message = `No member answers: ${describeMissingNodes(missing)}.`;
     const startupSuggestions = missing.some(({ probeFailure }) => probeFailure?.type === 'silent')
       ? [STARTUP_WAIT_SUGGESTION]
@@ -83,17 +87,18 @@ export const findLostEtcdQuorum: EtcdRule = (observation) => {
     ];
     return [{ code: 'no-quorum', nodes: missing, message, suggestions }];
   }
+  // Leave out the alarms, which stop writes for another reason.
   const isOutageCertain = classifyEtcdWrites({ ...observation, alarms: [] }) === 'refused';
-  const why = `${describeMissingNodes(missing)}, and ${quorum} of ${voterCount} voters are needed`;
+  const reason = `${describeMissingNodes(missing)}, and ${quorum} of ${voterCount} voters are needed`;
   const message = isOutageCertain
-    ? `Writes are not possible: ${why}.`
-    : `It is unknown whether writes are possible: ${why}.${describeLeaderless(running)}`;
+    ? `Writes are not possible: ${reason}.`
+    : `It is unknown whether writes are possible: ${reason}.${describeLeaderless(runningVoters)}`;
   const suggestions = [
     ...(isOutageCertain
       ? []
       : [{ text: 'Run this command on the machine of a member that does not answer here.' }]),
     ...suggestMemberRestarts(missing),
-    ...suggestIfUpgradeCrashed(observation),
+    ...suggestUpgradeCrashFix(observation),
     ...(isOutageCertain && alarms.length === 0 && missing.some(({ hasStarted }) => hasStarted)
       ? [COMPARE_DATA_SUGGESTION]
       : []),
@@ -105,16 +110,16 @@ export const findLostEtcdQuorum: EtcdRule = (observation) => {
  * Returns a sentence if none of the responding members has a leader. Members that this host cannot reach may still
  * have one.
  */
-function describeLeaderless(running: readonly EtcdMember[]): string {
-  if (running.length === 0 || running.some(({ facts }) => facts?.hasLeader === true)) return '';
-  return ` ${formatNodeNames(running)} ${running.length === 1 ? 'has' : 'have'} no leader.`;
+function describeLeaderless(runningVoters: readonly EtcdMember[]): string {
+  if (runningVoters.length === 0 || runningVoters.some(({ facts }) => facts?.hasLeader === true)) return '';
+  return ` ${formatNodeNames(runningVoters)} ${runningVoters.length === 1 ? 'has' : 'have'} no leader.`;
 }
 
 /**
  * Suggests a fix if an upgrade from 3.4 was in progress: a request that only the new version supports crashes the 3.4
  * members.
  */
-function suggestIfUpgradeCrashed({ members }: EtcdObservation): readonly Suggestion[] {
+function suggestUpgradeCrashFix({ members }: EtcdObservation): readonly Suggestion[] {
   const upgradedMember = members.filter(isMemberRunning).find(({ facts: { version, clusterVersion } }) => {
     return clusterVersion === '3.4' && version !== null && !version.startsWith('3.4.');
   });
@@ -125,12 +130,12 @@ function suggestIfUpgradeCrashed({ members }: EtcdObservation): readonly Suggest
 }
 
 /** Reports each unresponsive member that no earlier rule, such as the one for lost quorum, has explained. */
-export const findMissingMembers: EtcdRule = (observation, { explained }) => {
+export const findMissingMembers: EtcdRule = (observation, { explainedMembers }) => {
   const { members, leader } = observation;
   return members
-    .filter((member) => !isMemberRunning(member) && member.hasStarted && !explained.has(member))
+    .filter((member) => !isMemberRunning(member) && member.hasStarted && !explainedMembers.has(member))
     .map((member): Finding => {
-      if (isOutOfReach(member)) return buildOutOfReachFinding(member, member === leader);
+      if (isUpButUnreachable(member)) return buildOutOfReachFinding(member, member === leader);
       const reason = describeProbeFailure([member]);
       const isUnresponsive = member.probeFailure?.type === 'silent';
       // The other members get no response either, so the fault is not on this host.
@@ -199,17 +204,17 @@ function suggestMemberRestarts(missing: readonly EtcdMember[]): readonly Suggest
 }
 
 /** Reports running voters that do not follow the leader, or whose responses do not reach it. */
-export const findPartitionedMembers: EtcdRule = (observation, { explained }) => {
+export const findPartitionedMembers: EtcdRule = (observation, { explainedMembers }) => {
   const { leader, members } = observation;
   if (leader === null || !isMemberRunning(leader)) return [];
-  const { serving } = computeAvailability(observation);
+  const { servingVoters } = computeAvailability(observation);
   const partitioned = members.filter(
     (member) =>
       isMemberRunning(member) &&
       !member.isLearner &&
       !member.isLate &&
-      !explained.has(member) &&
-      !serving.includes(member),
+      !explainedMembers.has(member) &&
+      !servingVoters.includes(member),
   );
   if (partitioned.length === 0 || isDown(leader)) return [];
   const [runs, does, it] = partitioned.length === 1 ? ['runs', 'does', 'it'] : ['run', 'do', 'them'];
@@ -217,7 +222,7 @@ export const findPartitionedMembers: EtcdRule = (observation, { explained }) => 
     text: `iostat -x 1   # on the machine of ${formatNodeNames(partitioned)}: a disk that hangs looks the same`,
   };
   const isLostToPeers = partitioned.every(({ isConnected }) => isConnected === false);
-  // The member may be following the leader, with only its responses being lost.
+  // A member that is lost to its peers may still follow the leader, with only its responses being lost.
   const message = isLostToPeers
     ? `${formatNodeNames(partitioned)} ${runs}, but ${leader.name}, the leader, gets no answers from ${it}.`
     : `${formatNodeNames(partitioned)} ${runs}, but ${does} not follow ${leader.name}, the leader.`;
@@ -232,29 +237,29 @@ export const findPartitionedMembers: EtcdRule = (observation, { explained }) => 
 };
 
 /** Reports followers that do not hear from each other. Writes are not affected, but the next election is. */
-export const findDisconnectedFollowers: EtcdRule = (observation, { explained, etcdctl }) => {
+export const findDisconnectedFollowers: EtcdRule = (observation, { explainedMembers, etcdctl }) => {
   const { disconnectedFollowers } = computeAvailability(observation);
   const [first, second] = disconnectedFollowers;
-  if (first === undefined || disconnectedFollowers.some((member) => explained.has(member))) return [];
-  // With only one disconnected follower, the peer that it misses is probably a running member that an earlier rule
-  // has reported.
-  if (second === undefined && [...explained].some(isMemberRunning)) return [];
-  const unreachable = findMemberClosedToPeers(observation);
+  if (first === undefined || disconnectedFollowers.some((member) => explainedMembers.has(member))) return [];
+  // A single disconnected follower probably gets nothing from a running member that an earlier rule has already
+  // reported.
+  if (second === undefined && [...explainedMembers].some(isMemberRunning)) return [];
+  const closedMember = findMemberClosedToPeers(observation);
   if (
-    unreachable !== undefined &&
-    !explained.has(unreachable) &&
-    !disconnectedFollowers.includes(unreachable)
+    closedMember !== undefined &&
+    !explainedMembers.has(closedMember) &&
+    !disconnectedFollowers.includes(closedMember)
   ) {
-    const message = `The other members cannot connect to ${unreachable.name} at ${unreachable.peerUrls.join(', ')}. If the leader fails, there may be no new one.`;
+    const message = `The other members cannot connect to ${closedMember.name} at ${closedMember.peerUrls.join(', ')}. If the leader fails, there may be no new one.`;
     const updateCommand = etcdctl(
       pickCommandTarget(observation),
-      `member update ${unreachable.id} --peer-urls=URL`,
+      `member update ${closedMember.id} --peer-urls=URL`,
     );
     const suggestions = [
-      ...suggestPeerTest(first, unreachable),
-      { text: `${updateCommand}   # if ${unreachable.name} has another address` },
+      ...suggestPeerTest(first, closedMember),
+      { text: `${updateCommand}   # if ${closedMember.name} has another address` },
     ];
-    return [{ code: 'partition', nodes: [unreachable], message, suggestions }];
+    return [{ code: 'partition', nodes: [closedMember], message, suggestions }];
   }
   const message =
     second === undefined
@@ -288,24 +293,25 @@ function findMemberClosedToPeers({ members }: EtcdObservation): EtcdMember | und
 /** Reports that a quorum of voters responds but none is leader. */
 export const findMissingEtcdLeader: EtcdRule = (observation) => {
   const { members, leader, hasLeader } = observation;
-  const running = members.filter(isMemberRunning).filter(({ isLearner }) => !isLearner);
-  if (hasLeader || leader !== null || running.length < computeAvailability(observation).quorum) return [];
-  const peerTests = suggestTwoWayPeerTest(running[0], running[1]);
+  const runningVoters = members.filter(isMemberRunning).filter(({ isLearner }) => !isLearner);
+  if (hasLeader || leader !== null || runningVoters.length < computeAvailability(observation).quorum)
+    return [];
+  const peerTests = suggestTwoWayPeerTest(runningVoters[0], runningVoters[1]);
   // Also check the traffic: if packets are dropped, etcd still counts the connections as active.
-  const areDisconnected = running.every(
+  const areDisconnected = runningVoters.every(
     ({ isConnected, pollResult }) => isConnected === false || hasNoPeerTraffic(pollResult.readings),
   );
-  if (running.length > 1 && areDisconnected) {
-    const message = `Writes are not possible: ${formatNodeNames(running)} run, but get nothing from each other.`;
-    return [{ code: 'partition', nodes: running, message, suggestions: peerTests }];
+  if (runningVoters.length > 1 && areDisconnected) {
+    const message = `Writes are not possible: ${formatNodeNames(runningVoters)} run, but get nothing from each other.`;
+    return [{ code: 'partition', nodes: runningVoters, message, suggestions: peerTests }];
   }
   // A member that is blocked on its disk does not notice that its leader has stepped down.
-  const stuck = running.filter(({ facts }) => facts.hasLeader);
+  const withStaleLeader = runningVoters.filter(({ facts }) => facts.hasLeader);
   const message = 'No leader, although enough members run. Their answers do not show why.';
   const suggestions = [
     { text: 'Look again in a few seconds: an election may be in progress. If there is still no leader:' },
     {
-      text: `iostat -x 1   # on the machine of ${formatNodeNames(stuck.length > 0 ? stuck : running)}: does the disk hang?`,
+      text: `iostat -x 1   # on the machine of ${formatNodeNames(withStaleLeader.length > 0 ? withStaleLeader : runningVoters)}: does the disk hang?`,
     },
     ...peerTests,
   ];
@@ -323,10 +329,12 @@ function suggestTwoWayPeerTest(
   );
 }
 
+/** Returns two suggestions: a `curl` command that tests the connection, and a hint to read the log. */
 function suggestPeerTest(from: EtcdMember | undefined, to: EtcdMember | undefined): readonly Suggestion[] {
   const [url] = to?.peerUrls ?? [];
   if (from === undefined || to === undefined || url === undefined) return [];
-  // A healthy peer closes connections that lack a certificate or use HTTP/2, which would look like a network fault.
+  // Without these flags, a healthy peer would close the connection (no certificate, or HTTP/2), which looks like a
+  // network fault.
   const [tlsFlags, filesNote] = url.startsWith('https:')
     ? ['--http1.1 --cacert CA --cert CERT --key KEY ', ', with the files in its --peer-* flags']
     : ['', ''];
@@ -340,9 +348,9 @@ function suggestPeerTest(from: EtcdMember | undefined, to: EtcdMember | undefine
   ];
 }
 
-/** Reports members that were partitioned when they were removed, and so are still running. */
-export const findRemovedMembers: EtcdRule = ({ removed }) =>
-  removed.map(({ url }) => ({
+/** Reports removed members that are still running, because they were partitioned when they were removed. */
+export const findRemovedMembers: EtcdRule = ({ removedResults }) =>
+  removedResults.map(({ url }) => ({
     code: 'not-added',
     nodes: [],
     message: `The member at ${url} was removed from the cluster, but still runs.`,
@@ -350,11 +358,11 @@ export const findRemovedMembers: EtcdRule = ({ removed }) =>
   }));
 
 /**
- * Reports unresponsive addresses that are not in the member list, but that clients may still use. Skipped while a
- * member is missing, since they may belong to it.
+ * Reports unresponsive addresses that are not in the member list, but that clients may still use. Reports nothing
+ * while a member is missing, because the addresses may be that member's.
  */
-export const findUnlistedAddresses: EtcdRule = ({ unlisted, members }) =>
-  (members.every(isMemberRunning) ? unlisted : []).map(({ url, failure }) => ({
+export const findUnlistedAddresses: EtcdRule = ({ unlistedResults, members }) =>
+  (members.every(isMemberRunning) ? unlistedResults : []).map(({ url, failure }) => ({
     code: 'out-of-reach',
     nodes: [],
     message: `${url} is not in the member list, and gives no response: ${failure?.reason}.`,

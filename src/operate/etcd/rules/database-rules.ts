@@ -21,30 +21,32 @@ const DEFRAG_BYTES_MIN = 100e6;
 export const findFullDatabases: EtcdRule = (observation, context) => {
   const alarms = observation.alarms.filter(({ type }) => type === 'NOSPACE');
   if (alarms.length === 0) return [];
-  const disarm = { text: context.etcdctl(pickCommandTarget(observation), 'alarm disarm') };
-  const affected = observation.members.filter(({ id }) => alarms.some(({ memberId }) => memberId === id));
-  const full = observation.members
+  const disarmSuggestion = { text: context.etcdctl(pickCommandTarget(observation), 'alarm disarm') };
+  const alarmedMembers = observation.members.filter(({ id }) =>
+    alarms.some(({ memberId }) => memberId === id),
+  );
+  const stillFullMembers = observation.members
     .filter(isMemberRunning)
-    .filter((member) => getQuotaUsage(member) >= QUOTA_WARNING_RATIO);
-  const isSizeKnown = affected.filter(isMemberRunning).some((member) => getQuotaUsage(member) > 0);
-  if (full.length === 0 && isSizeKnown) {
-    const message = `Writes are still refused, although ${formatNodeNames(affected)} ${affected.length === 1 ? 'has' : 'have'} space again.`;
-    return [{ code: 'state-full', nodes: affected, message, suggestions: [disarm] }];
+    .filter((member) => getQuotaUsageRatio(member) >= QUOTA_WARNING_RATIO);
+  const isSizeKnown = alarmedMembers.filter(isMemberRunning).some((member) => getQuotaUsageRatio(member) > 0);
+  if (stillFullMembers.length === 0 && isSizeKnown) {
+    const message = `Writes are still refused, although ${formatNodeNames(alarmedMembers)} ${alarmedMembers.length === 1 ? 'has' : 'have'} space again.`;
+    return [{ code: 'state-full', nodes: alarmedMembers, message, suggestions: [disarmSuggestion] }];
   }
-  const quotaBytes = affected.find(isMemberRunning)?.facts.quotaBytes;
+  const quotaBytes = alarmedMembers.find(isMemberRunning)?.facts.quotaBytes;
   const quotaText =
     typeof quotaBytes === 'number' && quotaBytes > 0 ? ` of ${toMegabytes(quotaBytes)} MB` : '';
   // An alarm can outlive the member that raised it.
-  const affectedNames = affected.length === 0 ? 'a member' : formatNodeNames(affected);
+  const affectedNames = alarmedMembers.length === 0 ? 'a member' : formatNodeNames(alarmedMembers);
   const [database, reachedText] =
-    affected.length > 1 ? ['databases', 'have reached their'] : ['database', 'has reached its'];
+    alarmedMembers.length > 1 ? ['databases', 'have reached their'] : ['database', 'has reached its'];
   const message = `Writes are refused: the ${database} of ${affectedNames} ${reachedText} quota${quotaText}.`;
   const suggestions = [
-    ...suggestCompactAndDefrag(observation, affected, context),
-    disarm,
+    ...suggestCompactAndDefrag(observation, alarmedMembers, context),
+    disarmSuggestion,
     LARGER_QUOTA_SUGGESTION,
   ];
-  return [{ code: 'state-full', nodes: affected, message, suggestions }];
+  return [{ code: 'state-full', nodes: alarmedMembers, message, suggestions }];
 };
 
 const LARGER_QUOTA_SUGGESTION = {
@@ -55,8 +57,10 @@ const LARGER_QUOTA_SUGGESTION = {
 export const findNearlyFullDatabases: EtcdRule = (observation, context) => {
   const nearlyFull = observation.members
     .filter(isMemberRunning)
-    .filter((member) => getQuotaUsage(member) >= QUOTA_WARNING_RATIO && !context.explained.has(member))
-    .toSorted((a, b) => getQuotaUsage(b) - getQuotaUsage(a));
+    .filter(
+      (member) => getQuotaUsageRatio(member) >= QUOTA_WARNING_RATIO && !context.explainedMembers.has(member),
+    )
+    .toSorted((a, b) => getQuotaUsageRatio(b) - getQuotaUsageRatio(a));
   const [fullest] = nearlyFull;
   if (fullest === undefined || observation.alarms.length > 0) return [];
   const { dbBytes, quotaBytes } = fullest.facts;
@@ -79,7 +83,7 @@ export const findNearlyFullDatabases: EtcdRule = (observation, context) => {
 /** Suggests compacting old revisions, then defragmenting to release their space. A full etcd does neither by itself. */
 function suggestCompactAndDefrag(
   observation: EtcdObservation,
-  full: readonly EtcdMember[],
+  fullMembers: readonly EtcdMember[],
   { etcdctl }: EtcdRuleContext,
 ): Finding['suggestions'] {
   const members = listRunningLeaderLast(observation);
@@ -94,9 +98,9 @@ function suggestCompactAndDefrag(
   );
   const isCompacted = revision <= compactedRevision;
   // Send the compaction to a full member: only the member that receives it waits for it to finish.
-  const [first] = full.filter(isMemberRunning);
+  const [firstFullMember] = fullMembers.filter(isMemberRunning);
   const compactCommand = etcdctl(
-    first === undefined ? pickCommandTarget(observation) : [first],
+    firstFullMember === undefined ? pickCommandTarget(observation) : [firstFullMember],
     `compact --physical ${revision}`,
   );
   return [
@@ -106,15 +110,16 @@ function suggestCompactAndDefrag(
 }
 
 /** Reports databases that are mostly free space. Skips members that have another problem, because this one can wait. */
-export const findFragmentedDatabases: EtcdRule = (observation, { explained, etcdctl }) => {
+export const findFragmentedDatabases: EtcdRule = (observation, { explainedMembers, etcdctl }) => {
   const members = listRunningLeaderLast(observation).filter(isMemberRunning);
   const fragmented = members.filter((member) => {
     const { dbBytesInUse } = member.facts;
     const reclaimableBytes = getReclaimableBytes(member);
     return (
       reclaimableBytes >= DEFRAG_BYTES_MIN &&
+      // At least half of the file must be free. False if the size in use is unknown.
       reclaimableBytes >= (dbBytesInUse ?? reclaimableBytes + 1) &&
-      !explained.has(member)
+      !explainedMembers.has(member)
     );
   });
   const [mostFragmented] = fragmented.toSorted((a, b) => getReclaimableBytes(b) - getReclaimableBytes(a));
@@ -133,20 +138,27 @@ export const findDivergedData: EtcdRule = (observation, { etcdctl }) => {
   const outliers = findHashOutliers(observation.members.filter(isMemberRunning));
   const alarmed = observation.members.filter(({ id }) => alarms.some(({ memberId }) => memberId === id));
   const diverged = outliers.length > 0 ? outliers : alarmed;
-  const compare = { text: `${etcdctl(members, 'endpoint hashkv')}   # compares them` };
+  const compareSuggestion = { text: `${etcdctl(members, 'endpoint hashkv')}   # compares them` };
   const healthy = members.filter((each) => !diverged.includes(each));
-  const disarm = {
+  const disarmSuggestion = {
     text: `${etcdctl(healthy.slice(-1), 'alarm disarm')}   # at last: writes are accepted again`,
   };
   if (diverged.length !== 1) {
     const message = 'Reads and writes are refused: the data of the members differs.';
     const text = 'Replace the member whose hash differs from that of the majority, then turn off the alarm:';
-    return [{ code: 'states-differ', nodes: diverged, message, suggestions: [compare, { text }, disarm] }];
+    return [
+      {
+        code: 'states-differ',
+        nodes: diverged,
+        message,
+        suggestions: [compareSuggestion, { text }, disarmSuggestion],
+      },
+    ];
   }
   const [member] = diverged;
   const message = `Reads and writes are refused: the data of ${member?.name} differs from that of the others.`;
   const suggestions = [
-    compare,
+    compareSuggestion,
     { text: etcdctl(healthy.slice(-1), `member remove ${member?.id}`) },
     { text: `Stop etcd on the machine of ${member?.name}, and move its data directory away.` },
     {
@@ -156,7 +168,7 @@ export const findDivergedData: EtcdRule = (observation, { etcdctl }) => {
       ),
     },
     { text: 'Start it with the settings that this prints.' },
-    disarm,
+    disarmSuggestion,
   ];
   return [{ code: 'states-differ', nodes: diverged, message, suggestions }];
 };
@@ -172,10 +184,10 @@ function findHashOutliers(members: readonly RunningMember[]): readonly EtcdMembe
       ? []
       : [{ member, hash, comparisonKey: `${hash.generation} ${hash.revision}` }];
   });
-  const agreeing = hashed.map(({ comparisonKey, hash }) =>
+  const groupsByHash = hashed.map(({ comparisonKey, hash }) =>
     hashed.filter((each) => each.comparisonKey === comparisonKey && each.hash.value === hash.value),
   );
-  const largestGroup = agreeing.toSorted((a, b) => b.length - a.length)[0] ?? [];
+  const largestGroup = groupsByHash.toSorted((a, b) => b.length - a.length)[0] ?? [];
   if (2 * largestGroup.length <= members.length) return [];
   const outliers = hashed.filter(
     (each) => each.comparisonKey === largestGroup[0]?.comparisonKey && !largestGroup.includes(each),
@@ -183,7 +195,8 @@ function findHashOutliers(members: readonly RunningMember[]): readonly EtcdMembe
   return outliers.map(({ member }) => member);
 }
 
-function getQuotaUsage({ facts: { dbBytes, quotaBytes } }: RunningMember): number {
+/** Returns the fraction of its quota that a database uses, or 0 if that is unknown. */
+function getQuotaUsageRatio({ facts: { dbBytes, quotaBytes } }: RunningMember): number {
   return dbBytes === null || !quotaBytes ? 0 : dbBytes / quotaBytes;
 }
 

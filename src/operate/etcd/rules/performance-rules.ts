@@ -29,16 +29,17 @@ const SLOW_DISK_MS = 32;
 const FSYNC_SAMPLES_MIN = 3;
 
 /**
- * Round trip at which a link is slow. It is far below 500 ms, half the default election timeout, because every write
- * waits for a round trip.
+ * Round-trip time at which a link counts as slow. Elections are at risk only from 500 ms (half the default election
+ * timeout), but every write waits for a round trip.
  */
 const SLOW_LINK_MS = 50;
 
 /** A member is behind if it lacks this many entries. etcd compacts its log, so such a member may need a snapshot. */
-const BEHIND_ENTRIES = 1_000;
+const LAG_WARNING_ENTRIES = 1_000;
 
 /**
- * A learner within this many entries of the leader can be promoted. In a busy cluster it never has the latest writes.
+ * A learner within this many entries of the leader can be promoted. Some lag is allowed, because in a busy cluster a
+ * learner never has the latest writes.
  */
 const LEARNER_LAG_ENTRIES_MAX = 100;
 
@@ -99,7 +100,7 @@ export const findSlowEtcdDisks: EtcdRule = ({ members, leader }, { etcdctl }) =>
  * Returns the histogram bucket, in milliseconds, of the median round trip between two members. etcd records one
  * smoothed sample every 30 s.
  */
-export function findMedianRoundTrip(
+export function findMedianRoundTripBucket(
   from: EtcdMember | null,
   to: EtcdMember,
 ): readonly [number, number] | undefined {
@@ -118,11 +119,11 @@ export function findMedianRoundTrip(
  * Reports slow links between the leader and a member. Both directions must be slow, because a process pause inflates
  * only one.
  */
-export const findSlowEtcdNetwork: EtcdRule = ({ members, leader }, { explained }) => {
+export const findSlowEtcdNetwork: EtcdRule = ({ members, leader }, { explainedMembers }) => {
   if (leader === null) return [];
   return members.filter(isMemberRunning).flatMap((member): readonly Finding[] => {
-    if (member === leader || explained.has(member) || explained.has(leader)) return [];
-    const buckets = [findMedianRoundTrip(leader, member), findMedianRoundTrip(member, leader)];
+    if (member === leader || explainedMembers.has(member) || explainedMembers.has(leader)) return [];
+    const buckets = [findMedianRoundTripBucket(leader, member), findMedianRoundTripBucket(member, leader)];
     const minRoundTripMs = Math.min(...buckets.map((bucket) => bucket?.[0] ?? 0));
     if (minRoundTripMs < SLOW_LINK_MS) return [];
     const message = `The network between ${leader.name}, the leader, and ${member.name} is slow: a message and its answer take more than ${Math.round(minRoundTripMs)} ms.`;
@@ -132,11 +133,11 @@ export const findSlowEtcdNetwork: EtcdRule = ({ members, leader }, { explained }
   });
 };
 
-export const findLaggingMembers: EtcdRule = ({ members, leader }, { explained }) => {
+export const findLaggingMembers: EtcdRule = ({ members, leader }, { explainedMembers }) => {
   const leaderCommitIndex = leader?.facts?.commitIndex ?? 0;
   return members.filter(isMemberRunning).flatMap((member): readonly Finding[] => {
     const missingEntries = leaderCommitIndex - (member.facts.commitIndex ?? leaderCommitIndex);
-    if (missingEntries < BEHIND_ENTRIES || explained.has(member)) return [];
+    if (missingEntries < LAG_WARNING_ENTRIES || explainedMembers.has(member)) return [];
     const message = `${member.name} lacks ${missingEntries} entries and is catching up.`;
     const suggestion = {
       text: 'Check again: if the gap has grown, its network or disk is too slow for the load.',
@@ -145,7 +146,7 @@ export const findLaggingMembers: EtcdRule = ({ members, leader }, { explained })
   });
 };
 
-export const findPromotableLearners: EtcdRule = (observation, { explained, etcdctl }) => {
+export const findPromotableLearners: EtcdRule = (observation, { explainedMembers, etcdctl }) => {
   const { members, leader } = observation;
   const leaderCommitIndex = leader?.facts?.commitIndex;
   if (typeof leaderCommitIndex !== 'number') return [];
@@ -155,7 +156,7 @@ export const findPromotableLearners: EtcdRule = (observation, { explained, etcdc
       ({ isLearner, facts }) =>
         isLearner && leaderCommitIndex - (facts.commitIndex ?? 0) <= LEARNER_LAG_ENTRIES_MAX,
     )
-    .filter((member) => !explained.has(member))
+    .filter((member) => !explainedMembers.has(member))
     .map((member) => ({
       code: 'learner-ready',
       nodes: [member],
@@ -167,31 +168,31 @@ export const findPromotableLearners: EtcdRule = (observation, { explained, etcdc
 /** Number of elections in one minute at which they are reported as a problem. */
 const FREQUENT_ELECTIONS_PER_MINUTE = 5;
 
-/** The span of a full minute of readings, which are five seconds apart. */
+/** Readings that span this long count as a full minute, because they are five seconds apart. */
 const FULL_WINDOW_MS = 55_000;
 
-export const findFrequentEtcdElections: EtcdRule = (observation, { explained }) => {
+export const findFrequentEtcdElections: EtcdRule = (observation, { explainedMembers }) => {
   const changes = countLeaderChanges(observation);
   const message =
     changes < FREQUENT_ELECTIONS_PER_MINUTE
       ? describeElectionsSinceStart(observation)
       : `The leader changed ${changes} times in the last minute.`;
   if (message === undefined) return [];
-  const causes = [...explained];
+  const alreadyReportedMembers = [...explainedMembers];
   const text =
-    causes.length > 0
+    alreadyReportedMembers.length > 0
       ? `First solve the other problems: they may be the cause.`
       : 'Start all members with a longer --election-timeout and --heartbeat-interval if their network or machines are slow.';
   return [{ code: 'frequent-elections', nodes: [], message, suggestions: [{ text }] }];
 };
 
 /**
- * Describes frequent elections from each member's counter of leader changes since its start, which is all there is
- * until a minute has been observed. Returns undefined below one change per minute. Uses the lowest count, because a
- * member also counts reconnecting to the same leader.
+ * Describes frequent elections from each member's count of leader changes since its start. This is the fallback until
+ * a full minute has been observed. Returns undefined after that, or below one change per minute. Uses the lowest
+ * count, because a member also counts reconnecting to the same leader.
  */
 function describeElectionsSinceStart({ members, atMs }: EtcdObservation): string | undefined {
-  const counts = members.filter(isMemberRunning).map(({ name, facts, pollResult: { readings } }) => {
+  const memberCounts = members.filter(isMemberRunning).map(({ name, facts, pollResult: { readings } }) => {
     const getValue = (metric: string) => getGauge(readings.at(-1)?.metrics, metric) ?? 0;
     const leaderChangesSeen = getValue('etcd_server_leader_changes_seen_total');
     return {
@@ -202,16 +203,16 @@ function describeElectionsSinceStart({ members, atMs }: EtcdObservation): string
       hasFullWindow: (readings.at(-1)?.atMs ?? 0) - (readings[0]?.atMs ?? 0) >= FULL_WINDOW_MS,
     };
   });
-  const [lowest] = counts.toSorted((a, b) => a.changes - b.changes);
-  if (lowest === undefined || counts.some(({ hasFullWindow }) => hasFullWindow)) return undefined;
+  const [lowest] = memberCounts.toSorted((a, b) => a.changes - b.changes);
+  if (lowest === undefined || memberCounts.some(({ hasFullWindow }) => hasFullWindow)) return undefined;
   const { name, changes, minutes } = lowest;
   if (changes < Math.max(FREQUENT_ELECTIONS_PER_MINUTE, minutes)) return undefined;
   return `The leader changed ${changes} times in the ${pluralize(minutes, 'minute')} since ${name} started.`;
 }
 
 /**
- * Counts the new leaders within the last minute of readings. Each has its own term, but failed elections also raise
- * the term, so the member must have seen a leader change too.
+ * Counts the new leaders within the last minute of readings. Takes the lower of the increase in the term and in the
+ * member's counter of leader changes, because failed elections also raise the term.
  */
 function countLeaderChanges({ members }: EtcdObservation): number {
   const changesPerMember = members.filter(isMemberRunning).map(({ pollResult: { readings } }) => {

@@ -32,6 +32,7 @@ export function findOtherClusters({ nodes, leader }: Observation): readonly Find
       },
     ];
   }
+  // If no node has ever committed an entry, they probably never formed a cluster.
   const haveNeverCommitted = [first, ...others].every(
     ({ probeFailure }) => probeFailure?.isResponderNew === true,
   );
@@ -44,7 +45,8 @@ export function findOtherClusters({ nodes, leader }: Observation): readonly Find
     const advice = { text: 'Start all nodes with the same --peers, and with new data directories.' };
     return [{ code: 'other-cluster', nodes, message, suggestions: [advice] }];
   }
-  // Skip nodes whose address is merely used by a node with another id: `findOtherPrograms` reports those.
+  // Keep only nodes that respond with the expected node id. If a node with another id uses the address,
+  // `findOtherPrograms` reports it.
   const otherClusterNodes = [first, ...others].filter(
     ({ id, probeFailure }) => probeFailure?.responderId === id,
   );
@@ -65,10 +67,10 @@ const RESTORE_ONCE_SUGGESTIONS: readonly Suggestion[] = [
   { text: 'raft snapshot restore --help' },
 ];
 
-function suggestRejoin({ name }: ObservedNode, server: string): Suggestion {
+function suggestRejoin({ name }: ObservedNode, leaderUrl: string): Suggestion {
   return {
-    local: `node rejoin ${name}   # if nobody uses the other cluster: sets its data aside, and copies that of the others`,
-    else: `raft node rejoin --data-dir DIR --server ${server}   # on the machine of ${name}, if nobody uses the other cluster, once it is stopped: sets its data aside, and copies that of the others`,
+    localClusterArgs: `node rejoin ${name}   # if nobody uses the other cluster: sets its data aside, and copies that of the others`,
+    fallbackText: `raft node rejoin --data-dir DIR --server ${leaderUrl}   # on the machine of ${name}, if nobody uses the other cluster, once it is stopped: sets its data aside, and copies that of the others`,
   };
 }
 
@@ -91,7 +93,7 @@ export function findMovedNodes({ leader, nodes, peerProbes }: Observation): read
     );
     return (
       configuredUrl != null &&
-      isDifferentAddress(configuredUrl, node.url) &&
+      areCertainlyDifferent(configuredUrl, node.url) &&
       node.probeFailure === undefined &&
       hasFailedProbe
     );
@@ -115,15 +117,15 @@ export function findMovedNodes({ leader, nodes, peerProbes }: Observation): read
 }
 
 /** Whether two URLs certainly differ. A hostname and an IP address with the same port may be the same endpoint. */
-function isDifferentAddress(configuredUrl: string, url: string): boolean {
+function areCertainlyDifferent(configuredUrl: string, url: string): boolean {
   const [a, b] = [new URL(configuredUrl), new URL(url)];
   const isIpAddress = ({ hostname }: URL) => /^[\d.]+$|^\[/.test(hostname);
   return a.port !== b.port || (a.hostname !== b.hostname && isIpAddress(a) === isIpAddress(b));
 }
 
 /** Reports a second process that runs as a member, such as on an old host that came back after the node moved. */
-export function findCopiedNodes({ copies }: Observation): readonly Finding[] {
-  return copies.map(({ node, url }) => ({
+export function findCopiedNodes({ duplicateProcesses }: Observation): readonly Finding[] {
+  return duplicateProcesses.map(({ node, url }) => ({
     code: 'node-copied',
     nodes: [node],
     message: `Two processes run as ${node.name}: the members use the one at ${stripScheme(node.url)}, but another one runs at ${stripScheme(url)}.`,
@@ -154,12 +156,12 @@ export function findOtherPrograms(
 
 /** Suggests what to do if another known node answers at the address of `node`. It may have replaced `node` for good. */
 function suggestIfReplaced(node: ObservedNode, nodes: readonly ObservedNode[]): readonly Suggestion[] {
-  const other = nodes.find(({ id }) => id !== null && id === node.probeFailure?.responderId);
-  if (other === undefined || node.id === null) return [];
+  const responder = nodes.find(({ id }) => id !== null && id === node.probeFailure?.responderId);
+  if (responder === undefined || node.id === null) return [];
   // The other node also answers at its own address, so the hostname may resolve to the wrong host.
-  if (other.url !== node.url)
+  if (responder.url !== node.url)
     return [{ text: `getent hosts ${new URL(node.url).hostname}   # is this the machine of ${node.name}?` }];
-  return [{ raft: `config remove ${node.id}   # if ${other.name} has replaced it` }];
+  return [{ raft: `config remove ${node.id}   # if ${responder.name} has replaced it` }];
 }
 
 function formatPortCheckCommand({ url }: ObservedNode): string {
@@ -178,13 +180,18 @@ export function findWrongLeaderAddresses({ leader, nodes }: Observation): readon
     nodes.find(({ report }) => report === leader)?.name,
   ];
   return nodes.flatMap((node): readonly Finding[] => {
-    const usedUrl = node.report === null ? leaderUrl : findLeaderAddress(node.report);
-    if (usedUrl == null || leaderUrl == null || usedUrl === leaderUrl || !isCutOffFromLeader(node, leader))
+    const assumedLeaderUrl = node.report === null ? leaderUrl : findLeaderAddress(node.report);
+    if (
+      assumedLeaderUrl == null ||
+      leaderUrl == null ||
+      assumedLeaderUrl === leaderUrl ||
+      !isCutOffFromLeader(node, leader)
+    )
       return [];
-    const message = `${node.name} does not follow ${leaderName}, the leader: it uses the address ${usedUrl} for the leader, not ${leaderUrl}.`;
+    const message = `${node.name} does not follow ${leaderName}, the leader: it uses the address ${assumedLeaderUrl} for the leader, not ${leaderUrl}.`;
     const suggestion = {
-      local: `node rejoin ${node.name}`,
-      else: `raft node rejoin --data-dir DIR --server ${leaderUrl}   # on the machine of ${node.name}, once it is stopped`,
+      localClusterArgs: `node rejoin ${node.name}`,
+      fallbackText: `raft node rejoin --data-dir DIR --server ${leaderUrl}   # on the machine of ${node.name}, once it is stopped`,
     };
     return [{ code: 'wrong-address', nodes: [node], message, suggestions: [suggestion] }];
   });
@@ -192,31 +199,32 @@ export function findWrongLeaderAddresses({ leader, nodes }: Observation): readon
 
 /** Reports running nodes whose certificate is rejected by this host or by other members. */
 export function findRejectedCertificates(
-  { nodes, peerProbes, leader, silentLeader }: Observation,
+  { nodes, peerProbes, leader, unresponsiveLeader }: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
   return nodes
     .filter(({ report, probeFailure }) => report === null && probeFailure?.type === 'forbidden')
     .filter((node) => !explained.has(node))
     .map((node) => {
-      const refusals = peerProbes.flatMap(({ from, to, response }) =>
+      const rejections = peerProbes.flatMap(({ from, to, response }) =>
         to === node.id && response.type === 'forbidden' ? [{ from, response }] : [],
       );
-      const refusingNodes = nodes.filter(({ id }) => refusals.some(({ from }) => from === id));
+      const rejectingNodes = nodes.filter(({ id }) => rejections.some(({ from }) => from === id));
       // Trust a rejection by the leader or by several nodes. Any other single node may itself be misconfigured.
       const isConfirmed =
-        refusingNodes.length > 1 || refusingNodes.some(({ report }) => report !== null && report === leader);
+        rejectingNodes.length > 1 ||
+        rejectingNodes.some(({ report }) => report !== null && report === leader);
       const others = nodes.filter((other) => other !== node && other.report !== null);
-      const isRejectedByAll = isConfirmed && refusingNodes.length >= others.length;
+      const isRejectedByAll = isConfirmed && rejectingNodes.length >= others.length;
       const rejectedBy =
-        refusingNodes.length === 0
+        rejectingNodes.length === 0
           ? 'this machine'
           : isRejectedByAll
             ? 'the other nodes'
-            : formatNodeNames(refusingNodes);
-      const failure = refusals[0]?.response ?? node.probeFailure;
+            : formatNodeNames(rejectingNodes);
+      const failure = rejections[0]?.response ?? node.probeFailure;
       const reason = (failure?.reason ?? '').replace(/\.$/, '');
-      const name = `${node.name}${node === silentLeader ? ', the leader,' : ''}`;
+      const name = `${node.name}${node === unresponsiveLeader ? ', the leader,' : ''}`;
       return {
         code: 'certificate-refused',
         nodes: [node],
@@ -229,13 +237,13 @@ export function findRejectedCertificates(
 }
 
 /**
- * Suggests a fix for a TLS failure. `rejectedBy` is set if the rejecting side may be the one with the wrong
- * certificate.
+ * Suggests a fix for a TLS failure. `suspectRejecterName` names the side that rejected the node, if that side may be
+ * the one with the wrong certificate.
  */
 function suggestCertificateFix(
   node: ObservedNode,
   cause: DenialCause | undefined,
-  rejectedBy: string | undefined,
+  suspectRejecterName: string | undefined,
 ): Suggestion {
   if (cause === 'server-without-tls')
     return { text: `Restart it with --tls FILE, on the machine of ${node.name}.` };
@@ -243,13 +251,13 @@ function suggestCertificateFix(
     return {
       text: `Restart ${node.name} with --accept-plain, until all nodes and clients use TLS.`,
     };
-  if (rejectedBy !== undefined && (cause === 'server-untrusted' || cause === 'client-untrusted'))
+  if (suspectRejecterName !== undefined && (cause === 'server-untrusted' || cause === 'client-untrusted'))
     return {
-      text: `raft tls show FILE   # for the file of ${node.name} and that of ${rejectedBy}: they need the same authority`,
+      text: `raft tls show FILE   # for the file of ${node.name} and that of ${suspectRejecterName}: they need the same authority`,
     };
   return {
     authority: 'tls renew',
-    else: `raft tls renew   # then copy the new file of ${node.name} to its machine`,
+    fallbackText: `raft tls renew   # then copy the new file of ${node.name} to its machine`,
   };
 }
 
@@ -285,7 +293,7 @@ export function findExpiringCertificates({ nodes }: Observation): readonly Findi
   const subject = `The ${affected.length === 1 ? 'certificate' : 'certificates'} of ${formatNodeNames(affected)}`;
   const suggestion = {
     authority: 'tls renew',
-    else: 'raft tls renew   # then copy the new files over the old ones on each machine',
+    fallbackText: 'raft tls renew   # then copy the new files over the old ones on each machine',
   };
   return [
     {

@@ -1,6 +1,7 @@
 // Health rules for availability: lost quorum, nodes that are down or cut off from the leader, a missing or
 // unresponsive leader, frequent elections, and unfinished membership changes. `explained` holds the nodes that an
-// earlier rule has reported. `silentLeader` is a leader that a majority hears from but whose report is unavailable.
+// earlier rule has reported. `unresponsiveLeader` is a leader that a majority hears from but whose report is
+// unavailable.
 
 import { getVoterSets } from '../../../client/protocol/leadership.ts';
 import type { MemberStatus, NodeReport } from '../../../client/protocol/schema.ts';
@@ -15,13 +16,13 @@ import {
   type Suggestion,
   suggestRestarts,
 } from '../finding.ts';
-import { canReach, isWarmedUp } from '../links.ts';
+import { canReach, hasRunLongEnough } from '../links.ts';
 import {
   isRunning,
+  type NodeWithReport,
   type Observation,
   type ObservedNode,
   type ProbeFailure,
-  type RunningNode,
 } from '../observation.ts';
 import { detectSlowWrites } from '../slow-writes.ts';
 import { canVote, findLargestVoterGroup, isMajority } from '../voter-groups.ts';
@@ -34,15 +35,19 @@ const FREQUENT_ELECTIONS_PER_MINUTE = 5;
 /** A node that receives entries from the leader acknowledges them within this time. */
 const CONTACT_TIMEOUT_MS = 3_000;
 
-const LAST_RESORT_SUGGESTION: Suggestion = {
-  local: 'recover plan   # if their data is permanently lost',
-  else: 'raft recover plan DIR   # if their data is permanently lost',
+const RECOVER_IF_LOST_SUGGESTION: Suggestion = {
+  localClusterArgs: 'recover plan   # if their data is permanently lost',
+  fallbackText: 'raft recover plan DIR   # if their data is permanently lost',
 };
 
-/** For when nodes have lost data. It compares all logs, because each may have entries that the others lack. */
+/**
+ * For when nodes have lost data. `raft recover plan` compares all logs, because each may have entries that the others
+ * lack.
+ */
 const REPAIR_SUGGESTION: Suggestion = {
-  local: 'recover plan   # compares the data of all nodes, and shows what brings back a majority',
-  else: 'raft recover plan DIR DIR   # with copies of all data directories: shows what brings back a majority',
+  localClusterArgs: 'recover plan   # compares the data of all nodes, and shows what brings back a majority',
+  fallbackText:
+    'raft recover plan DIR DIR   # with copies of all data directories: shows what brings back a majority',
 };
 
 /** For when the nodes may be healthy and only this host is cut off. */
@@ -50,7 +55,10 @@ const OTHER_HOST_SUGGESTION: Suggestion = {
   text: 'Run this command on another machine: the network of this one may be down or slow.',
 };
 
-export const HEAL_SUGGESTION: Suggestion = { local: 'cluster heal', else: 'raft cluster heal' };
+export const HEAL_SUGGESTION: Suggestion = {
+  localClusterArgs: 'cluster heal',
+  fallbackText: 'raft cluster heal',
+};
 
 /** Probe failures that do not prove that a node is down: it may be running and serving others. */
 const INCONCLUSIVE_FAILURES: readonly ProbeFailure['type'][] = ['unreachable', 'unresolved', 'forbidden'];
@@ -69,11 +77,14 @@ export function findIncompatibleNodes({ nodes }: Observation): readonly Finding[
     'This program cannot see whether the cluster accepts writes there.';
   const nodeArguments = incompatible.map(({ name }) => name).join(' ');
   const suggestions: readonly Suggestion[] = [
-    { local: `cluster stop ${nodeArguments}`, else: `Stop ${formatNodeNames(incompatible)}.` },
+    {
+      localClusterArgs: `cluster stop ${nodeArguments}`,
+      fallbackText: `Stop ${formatNodeNames(incompatible)}.`,
+    },
     { text: 'Copy their data directories: the first release cannot open them after the next step.' },
     {
-      local: `cluster start ${nodeArguments}   # with this release`,
-      else: `Start ${formatNodeNames(incompatible)} with this release.`,
+      localClusterArgs: `cluster start ${nodeArguments}   # with this release`,
+      fallbackText: `Start ${formatNodeNames(incompatible)} with this release.`,
     },
   ];
   return [{ code: 'first-release', nodes: incompatible, message, suggestions }];
@@ -84,21 +95,21 @@ export function findLostQuorum(
   observation: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
-  const { leader, silentLeader, membershipSource, nodes, isCutByUser } = observation;
-  if (leader !== null || silentLeader !== null || nodes.some(({ state }) => state === 'incompatible'))
+  const { leader, unresponsiveLeader, membershipSource, nodes, isCutByUser } = observation;
+  if (leader !== null || unresponsiveLeader !== null || nodes.some(({ state }) => state === 'incompatible'))
     return [];
-  const missing = nodes.filter(({ report }) => report === null);
+  const nodesWithoutReport = nodes.filter(({ report }) => report === null);
   // No member responded, so the set of voters is unknown.
   if (membershipSource === null) {
-    if (missing.every((node) => explained.has(node))) return [];
+    if (nodesWithoutReport.every((node) => explained.has(node))) return [];
     // A node that has not been added yet responds, but does not know the members.
-    const subject = missing.length === nodes.length ? 'No node' : 'No other node';
-    const message = `${subject} answers: ${describeMissingNodes(missing)}.`;
+    const subject = nodesWithoutReport.length === nodes.length ? 'No node' : 'No other node';
+    const message = `${subject} answers: ${describeMissingNodes(nodesWithoutReport)}.`;
     const suggestions = [
-      ...(missing.every(mayBeOutOfReach) ? [OTHER_HOST_SUGGESTION] : []),
-      ...suggestRestarts(missing),
+      ...(nodesWithoutReport.every(mayBeOutOfReach) ? [OTHER_HOST_SUGGESTION] : []),
+      ...suggestRestarts(nodesWithoutReport),
     ];
-    return [{ code: 'no-quorum', nodes: missing, message, suggestions }];
+    return [{ code: 'no-quorum', nodes: nodesWithoutReport, message, suggestions }];
   }
   const largestGroup = findLargestVoterGroup(observation);
   if (isMajority(largestGroup, membershipSource.members) || listUnreachableMajority(observation).length > 0)
@@ -106,47 +117,51 @@ export function findLostQuorum(
   if (findOutdatedMajority(observation).length > 0) return [];
   const voters = findVoterSetWithoutQuorum(membershipSource.members, largestGroup);
   const voterNodes = nodes.filter((node) => voters.some(({ id }) => id === node.id));
-  const absent = voterNodes.filter((node) => missing.includes(node));
+  const absentVoters = voterNodes.filter((node) => nodesWithoutReport.includes(node));
   const outdated = voterNodes.filter((node) => node.report !== null && !canVote(node));
   const partitioned = voterNodes.filter((node) => canVote(node) && !largestGroup.includes(node));
-  // A firewall may block only one direction. If the partitioned nodes reach the largest group, then it is that group
-  // which cannot reach them.
+  // A firewall may block only one direction. If the partitioned nodes can reach the largest group, the broken
+  // direction is from that group to them.
   const isOneWay = partitioned.every((from) => largestGroup.every((to) => canReach(from, to) === true));
-  const [cutOff, others] = isOneWay ? [largestGroup, partitioned] : [partitioned, largestGroup];
-  // The partitioned nodes are enough for a quorum, so they must also be cut off from each other.
+  const [blockedSenders, blockedTargets] = isOneWay
+    ? [largestGroup, partitioned]
+    : [partitioned, largestGroup];
+  // If the partitioned nodes are numerous enough for a quorum, they must also be cut off from each other.
   const isSplitIntoManyGroups = partitioned.length >= getQuorumSize(voters.length);
   const partitionText =
     largestGroup.length === 1
       ? 'cannot reach each other'
       : `are cut into groups of at most ${largestGroup.length}`;
   // An earlier rule may explain them all, such as the one for nodes that have moved.
-  const areAllExplained = [...absent, ...partitioned].every((node) => explained.has(node));
+  const areAllExplained = [...absentVoters, ...partitioned].every((node) => explained.has(node));
   if (areAllExplained && outdated.length === 0) return [];
   const reasons = [
-    ...(absent.length === 0 ? [] : [describeMissingNodes(absent)]),
+    ...(absentVoters.length === 0 ? [] : [describeMissingNodes(absentVoters)]),
     ...(outdated.length === 0 ? [] : [`${formatNodeNames(outdated)} lost data and cannot vote`]),
     ...(partitioned.length === 0
       ? []
       : [
           isSplitIntoManyGroups
             ? `${formatNodeNames([...largestGroup, ...partitioned])} ${partitionText}`
-            : `${formatNodeNames(cutOff)} cannot reach ${formatNodeNames(others)}`,
+            : `${formatNodeNames(blockedSenders)} cannot reach ${formatNodeNames(blockedTargets)}`,
         ]),
   ];
   const message = `Writes are not possible: ${reasons.join(', ')}, and ${getQuorumSize(voters.length)} of ${voters.length} voters are needed.`;
-  const isOnlyPartitioned = absent.length === 0 && outdated.length === 0;
+  const isOnlyPartitioned = absentVoters.length === 0 && outdated.length === 0;
   // Suggest a repair only if all absent nodes are damaged. Otherwise a restart may restore the quorum.
-  const needsRepair = !isOnlyPartitioned && absent.every(hasDamagedData);
+  const needsRepair = !isOnlyPartitioned && absentVoters.every(hasDamagedData);
   const suggestions = [
     ...(isCutByUser && partitioned.length > 0 ? [HEAL_SUGGESTION] : []),
-    ...(needsRepair ? [REPAIR_SUGGESTION] : suggestRestarts(absent.filter((node) => !explained.has(node)))),
-    ...(isOnlyPartitioned && !isCutByUser ? [suggestConnectionTest(cutOff, others)] : []),
-    ...(isOnlyPartitioned || needsRepair ? [] : [LAST_RESORT_SUGGESTION]),
+    ...(needsRepair
+      ? [REPAIR_SUGGESTION]
+      : suggestRestarts(absentVoters.filter((node) => !explained.has(node)))),
+    ...(isOnlyPartitioned && !isCutByUser ? [suggestConnectionTest(blockedSenders, blockedTargets)] : []),
+    ...(isOnlyPartitioned || needsRepair ? [] : [RECOVER_IF_LOST_SUGGESTION]),
   ];
   return [
     {
       code: isOnlyPartitioned ? 'partition' : 'no-quorum',
-      nodes: [...absent, ...outdated, ...partitioned],
+      nodes: [...absentVoters, ...outdated, ...partitioned],
       message,
       suggestions,
     },
@@ -195,10 +210,10 @@ export function findMissingNodes(
   observation: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
-  const { leader, silentLeader, membershipSource, nodes } = observation;
+  const { leader, unresponsiveLeader, membershipSource, nodes } = observation;
   const formerLeaderId = findFormerLeaderId(observation);
   const mayHaveLeader =
-    leader !== null || silentLeader !== null || listUnreachableMajority(observation).length > 0;
+    leader !== null || unresponsiveLeader !== null || listUnreachableMajority(observation).length > 0;
   const missing = nodes.filter(
     (node) =>
       node.report === null &&
@@ -241,11 +256,11 @@ export function findPartitionedFollowers(
   const leaderProbe = peerProbes.find(
     ({ from, to }) => from === leader.status.id && to === cutOff[0]?.id,
   )?.response;
-  const why =
+  const reasonSuffix =
     leaderProbe === undefined || leaderProbe.type === 'report' || cutOff.length > 1
       ? ''
       : `: ${leaderProbe.reason}`;
-  const message = `${formatNodeNames(cutOff)} ${cutOff.length === 1 ? 'runs' : 'run'}, but ${formatNodeNames(leaderNodes)}, the leader, does not hear from ${cutOff.length === 1 ? 'it' : 'them'}${why}.`;
+  const message = `${formatNodeNames(cutOff)} ${cutOff.length === 1 ? 'runs' : 'run'}, but ${formatNodeNames(leaderNodes)}, the leader, does not hear from ${cutOff.length === 1 ? 'it' : 'them'}${reasonSuffix}.`;
   const host = cutOff.map(({ url }) => new URL(url).hostname)[0];
   const dnsSuggestion = {
     text: `getent hosts ${host}   # on the machine of ${formatNodeNames(leaderNodes)}`,
@@ -265,8 +280,8 @@ export function findPartitionedFollowers(
 }
 
 /**
- * Whether a member is running but the leader does not hear from it. True at once if the member does not follow the
- * leader, otherwise after `CONTACT_TIMEOUT_MS`.
+ * Whether a member is running but the leader does not hear from it. If the member still follows that leader, this is
+ * true only after `CONTACT_TIMEOUT_MS`.
  */
 export function isCutOffFromLeader(node: ObservedNode, leader: NodeReport): boolean {
   const { id, report } = node;
@@ -276,15 +291,16 @@ export function isCutOffFromLeader(node: ObservedNode, leader: NodeReport): bool
   const lastContactMs = leader.stats.peers.find((peer) => peer.id === id)?.lastContactMs;
   const hasLostContact =
     report.status.leaderId !== leader.status.id || (lastContactMs ?? 0) > CONTACT_TIMEOUT_MS;
-  return hasLostContact && isWarmedUp(node);
+  return hasLostContact && hasRunLongEnough(node);
 }
 
 /** Reports an election in progress, if no earlier rule explains why there is no leader. */
 export function findMissingLeader(
-  { leader, silentLeader, membershipSource }: Observation,
+  { leader, unresponsiveLeader, membershipSource }: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
-  if (leader !== null || silentLeader !== null || membershipSource === null || explained.size > 0) return [];
+  if (leader !== null || unresponsiveLeader !== null || membershipSource === null || explained.size > 0)
+    return [];
   const message = 'No leader: an election is in progress.';
   return [{ code: 'no-leader', nodes: [], message, suggestions: [{ raft: 'top' }] }];
 }
@@ -312,8 +328,8 @@ export function findFrequentElections(observation: Observation): readonly Findin
 }
 
 /**
- * Returns the id of the leader that recently failed, based on the nodes' events. Undefined if the current leader has
- * since heard from its predecessor, which was therefore a follower when it failed.
+ * Returns the id of the previous leader if it was lost within the last minute, based on the nodes' events. Undefined
+ * if the current leader has heard from it since being elected: it then failed later, as a follower.
  */
 function findFormerLeaderId({ leader, nodes }: Observation): string | undefined {
   const leaderForMs = leader?.stats.leaderForMs ?? 0;
@@ -346,7 +362,7 @@ function isMember({ id }: ObservedNode, members: readonly MemberStatus[]): boole
  * hear from it over existing connections.
  */
 export function findUnresponsiveLeader(
-  { silentLeader: node, nodes, membershipSource }: Observation,
+  { unresponsiveLeader: node, nodes, membershipSource }: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
   if (node === null || explained.has(node)) return [];
@@ -361,8 +377,8 @@ export function findUnresponsiveLeader(
       : {
           text: `curl -m 2 ${node.url.startsWith('https:') ? '-k ' : ''}${node.url}/raft/id   # from here: is there a firewall in between?`,
         };
-  const others = nodes.filter((other) => other !== node && canVote(other));
-  const lastResort: readonly Suggestion[] = isMajority(others, membershipSource?.members ?? [])
+  const otherVoters = nodes.filter((other) => other !== node && canVote(other));
+  const restartSuggestions: readonly Suggestion[] = isMajority(otherVoters, membershipSource?.members ?? [])
     ? [{ text: `If neither helps, restart ${node.name}: the others then elect another leader.` }]
     : [];
   return [
@@ -370,7 +386,7 @@ export function findUnresponsiveLeader(
       code: 'leader-silent',
       nodes: [node],
       message,
-      suggestions: [{ raft: 'leader transfer' }, checkSuggestion, ...lastResort],
+      suggestions: [{ raft: 'leader transfer' }, checkSuggestion, ...restartSuggestions],
     },
   ];
 }
@@ -381,11 +397,11 @@ export function findUnresponsiveLeader(
  */
 export function listUnreachableMajority({
   leader,
-  silentLeader,
+  unresponsiveLeader,
   membershipSource,
   nodes,
 }: Observation): readonly ObservedNode[] {
-  if (leader !== null || silentLeader !== null || membershipSource === null) return [];
+  if (leader !== null || unresponsiveLeader !== null || membershipSource === null) return [];
   const unreachable = nodes.filter(
     ({ report, probeFailure }) =>
       report === null && probeFailure !== undefined && INCONCLUSIVE_FAILURES.includes(probeFailure.type),
@@ -426,7 +442,7 @@ export function findNodesNotAdded({ nodes, leader, membershipSource }: Observati
     }));
 }
 
-function suggestAddingNode({ url, report }: RunningNode, knowsMemberAddress: boolean): Suggestion {
+function suggestAddingNode({ url, report }: NodeWithReport, knowsMemberAddress: boolean): Suggestion {
   const addCommand = `config add ${report.status.id}=${url}`;
   return knowsMemberAddress
     ? { raft: addCommand }

@@ -16,14 +16,14 @@ type NodeWithClock = ObservedNode & { readonly clock: ClockOffset };
  * may be wrong.
  */
 export function findClockSkew({ nodes }: Pick<Observation, 'nodes'>): readonly Finding[] {
-  const measured = nodes.filter((node): node is NodeWithClock => node.clock !== undefined);
-  const groups = measured.map((one) => measured.filter((other) => areInSync(one, other)));
+  const nodesWithClock = nodes.filter((node): node is NodeWithClock => node.clock !== undefined);
+  const groups = nodesWithClock.map((one) => nodesWithClock.filter((other) => areInSync(one, other)));
   const largestGroup = groups.toSorted((a, b) => b.length - a.length)[0] ?? [];
-  const outliers = measured.filter((node) => !largestGroup.includes(node));
+  const outliers = nodesWithClock.filter((node) => !largestGroup.includes(node));
   if (outliers.length === 0) return [];
-  const hasMajority = 2 * largestGroup.length > measured.length;
-  const affected = hasMajority ? outliers : measured;
-  const message = `${hasMajority ? describeSkewFromMajority(outliers, largestGroup) : describeMutualSkew(measured)}. Certificates, tokens and the times in logs depend on it.`;
+  const hasMajority = 2 * largestGroup.length > nodesWithClock.length;
+  const affected = hasMajority ? outliers : nodesWithClock;
+  const message = `${hasMajority ? describeSkewFromMajority(outliers, largestGroup) : describeMutualSkew(nodesWithClock)}. Certificates, tokens and the times in logs depend on it.`;
   return [{ code: 'clock-differs', nodes: affected, message, suggestions: [suggestClockCheck(affected)] }];
 }
 
@@ -34,10 +34,10 @@ export function findClocksRejectingCertificates({ atMs, nodes }: Observation): r
     const { cause, limitMs } = findDenial(node.probeFailure) ?? {};
     const isClockAhead = cause === 'client-expired';
     if (limitMs === undefined || (!isClockAhead && cause !== 'client-not-yet-valid')) return [];
-    // Older releases report an end only to the day and a start only to the minute, so round down for all nodes. Skip
-    // the node if this host's clock is also beyond the limit, or within a day of an end.
-    const roundedMs = limitMs - (limitMs % (isClockAhead ? DAY_MS : MINUTE_MS));
-    if (isClockAhead ? atMs > roundedMs - DAY_MS : atMs < roundedMs) return [];
+    // Older releases report an expiry only to the day and a start only to the minute, so round down for all nodes. Do
+    // not blame the node's clock if, by this host's clock, the certificate is invalid too or expires within a day.
+    const roundedLimitMs = limitMs - (limitMs % (isClockAhead ? DAY_MS : MINUTE_MS));
+    if (isClockAhead ? atMs > roundedLimitMs - DAY_MS : atMs < roundedLimitMs) return [];
     const day = new Date(limitMs).toISOString().slice(0, 10);
     const [direction, preposition] = isClockAhead ? ['ahead', 'until'] : ['behind', 'since'];
     const message = `The clock of ${node.name} is far ${direction}: it refuses a certificate that is valid ${preposition} ${day}.`;
@@ -53,18 +53,18 @@ function describeSkewFromMajority(
   outliers: readonly NodeWithClock[],
   [reference]: readonly NodeWithClock[],
 ): string {
-  const aheadMs = outliers.map(({ clock }) => clock.aheadMs - (reference?.clock.aheadMs ?? 0));
-  const [firstAheadMs = 0] = aheadMs;
-  if (aheadMs.length > 1)
+  const offsetsMs = outliers.map(({ clock }) => clock.aheadMs - (reference?.clock.aheadMs ?? 0));
+  const [firstAheadMs = 0] = offsetsMs;
+  if (offsetsMs.length > 1)
     return `The clocks of ${formatNodeNames(outliers)} differ from those of the other nodes`;
   const direction = firstAheadMs > 0 ? 'ahead of' : 'behind';
   return `The clock of ${formatNodeNames(outliers)} is ${formatDuration(Math.abs(firstAheadMs))} ${direction} those of the other nodes`;
 }
 
-function describeMutualSkew(measured: readonly NodeWithClock[]): string {
-  const aheadMs = measured.map(({ clock }) => clock.aheadMs);
-  const upTo = measured.length > 2 ? 'up to ' : '';
-  return `The clocks of ${formatNodeNames(measured)} differ by ${upTo}${formatDuration(Math.max(...aheadMs) - Math.min(...aheadMs))}`;
+function describeMutualSkew(nodesWithClock: readonly NodeWithClock[]): string {
+  const offsetsMs = nodesWithClock.map(({ clock }) => clock.aheadMs);
+  const upTo = nodesWithClock.length > 2 ? 'up to ' : '';
+  return `The clocks of ${formatNodeNames(nodesWithClock)} differ by ${upTo}${formatDuration(Math.max(...offsetsMs) - Math.min(...offsetsMs))}`;
 }
 
 function suggestClockCheck(nodes: readonly ObservedNode[]): Suggestion {

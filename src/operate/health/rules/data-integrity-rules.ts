@@ -13,7 +13,7 @@ import { isRunning, type Observation, type ObservedNode } from '../observation.t
 import { canVote, hasLostData, isMajority } from '../voter-groups.ts';
 
 /** For when the nodes with an intact log are not a majority. */
-const BACKUP_SUGGESTIONS: readonly Suggestion[] = [
+const SAVE_AND_RESTORE_SUGGESTIONS: readonly Suggestion[] = [
   { raft: 'snapshot save backup.snapshot   # before you stop any of them' },
   { text: 'Then start a new cluster from the backup: raft snapshot restore --help' },
 ];
@@ -23,12 +23,12 @@ const BACKUP_SUGGESTIONS: readonly Suggestion[] = [
  */
 export function findOutdatedMajority({ leader, nodes, membershipSource }: Observation): readonly Finding[] {
   const outdated = nodes.filter(({ report }) => report?.status.isOutdated === true);
-  const rest = nodes.filter((node) => !outdated.includes(node));
+  const otherNodes = nodes.filter((node) => !outdated.includes(node));
   if (
     leader !== null ||
     membershipSource === null ||
     outdated.length === 0 ||
-    isMajority(rest, membershipSource.members)
+    isMajority(otherNodes, membershipSource.members)
   )
     return [];
   // A witness is the peer that detected the data loss. Nodes of release 0.2.0 do not report it.
@@ -47,8 +47,9 @@ export function findOutdatedMajority({ leader, nodes, membershipSource }: Observ
           text: `Otherwise stop all nodes, including ${witnesses}, and continue from the best data that is left:`,
         },
         {
-          local: 'recover plan',
-          else: 'raft recover plan DIR DIR   # with copies of all data directories, also those of former members',
+          localClusterArgs: 'recover plan',
+          fallbackText:
+            'raft recover plan DIR DIR   # with copies of all data directories, also those of former members',
         },
         {
           text: `If the cluster was set up again on purpose, leave the data of ${witnesses} out of the plan.`,
@@ -76,8 +77,8 @@ export function findOutdatedNodes(
         message: `${node.name} does not vote: it has lost data, or was restored from an older copy.${evidence}`,
         suggestions: [
           {
-            local: `node rejoin ${node.name}`,
-            else: `raft node rejoin --data-dir DIR   # on the machine of ${node.name}`,
+            localClusterArgs: `node rejoin ${node.name}`,
+            fallbackText: `raft node rejoin --data-dir DIR   # on the machine of ${node.name}`,
           },
         ],
       };
@@ -86,7 +87,7 @@ export function findOutdatedNodes(
 
 /**
  * Returns the names of the peers that detected the data loss. A peer that joined after the restored copy was made is
- * no longer a member, so it is shown by its id.
+ * not a member according to that copy, so it is shown by its id.
  */
 function formatWitnessNames(outdated: readonly ObservedNode[], nodes: readonly ObservedNode[]): string {
   const ids = new Set(outdated.flatMap(({ report }) => report?.status.outdatedBy ?? []));
@@ -101,8 +102,8 @@ function hasLostLog({ report }: ObservedNode): boolean {
 }
 
 /**
- * Returns the observation with nodes that lost their log marked as stopped: what they acknowledge is lost when they
- * exit.
+ * Returns the observation with the nodes that lost their log marked as stopped, because the entries that they
+ * acknowledge are lost when they exit.
  */
 export function markLostLogsAsDown(observation: Observation): Observation {
   const nodes = observation.nodes.map(
@@ -131,7 +132,7 @@ export function findLostLogs({ nodes, membershipSource }: Observation): readonly
   const absent = nodes.filter((node) => node.report === null && !hasDamagedData(node));
   const suggestions = isMajority([...intact, ...absent], members)
     ? [...suggestRestarts(absent), suggestRestartToCopyLog(nodesWithoutLog, absent)]
-    : BACKUP_SUGGESTIONS;
+    : SAVE_AND_RESTORE_SUGGESTIONS;
   return [{ code: 'log-lost', nodes: nodesWithoutLog, message, suggestions }];
 }
 
@@ -149,8 +150,8 @@ function suggestRestartToCopyLog(
       ? ['', '']
       : [`once ${formatNodeNames(absent)} can vote: `, ` once ${formatNodeNames(absent)} can vote`];
   return {
-    local: `cluster stop ${nodeArguments} && raft cluster start ${nodeArguments}   # ${conditionPrefix}copies the log from the others`,
-    else:
+    localClusterArgs: `cluster stop ${nodeArguments} && raft cluster start ${nodeArguments}   # ${conditionPrefix}copies the log from the others`,
+    fallbackText:
       nodesWithoutLog.length === 1
         ? `Restart ${formatNodeNames(nodesWithoutLog)}${conditionSuffix}: it copies the log from the others.`
         : `Restart ${formatNodeNames(nodesWithoutLog)}${conditionSuffix}, one after the other: each copies the log from the others.`,
@@ -170,29 +171,30 @@ export function findDivergedStates({ nodes }: Observation): readonly Finding[] {
   // An outlier differs from all other nodes, so it has the most disagreements.
   const maxDisagreements = Math.max(...nodes.map(countDisagreements));
   const outliers = nodes.filter((node) => countDisagreements(node) === maxDisagreements);
-  // Two states were equal at index `after` and differed at `through`. Intersect these ranges.
-  const firstIndex = Math.max(...differences.map(({ after }) => after)) + 1;
-  const lastIndex = Math.min(...differences.map(({ through }) => through));
-  const [node] = outliers;
-  const hasSingleOutlier = node !== undefined && outliers.length === 1;
+  // In each difference, the two states were equal at index `after` and differed at index `through`. Intersect these
+  // ranges.
+  const firstSuspectIndex = Math.max(...differences.map(({ after }) => after)) + 1;
+  const lastSuspectIndex = Math.min(...differences.map(({ through }) => through));
+  const [outlier] = outliers;
+  const hasSingleOutlier = outlier !== undefined && outliers.length === 1;
   const subject = hasSingleOutlier
     ? `The state of ${formatNodeNames(outliers)} differs from that of the others`
     : `The states of ${formatNodeNames(outliers)} differ`;
-  const message = `${subject}: a command between entries ${firstIndex} and ${lastIndex} had a different effect.`;
-  const dump = {
-    local: `log dump ${node?.name} --from ${firstIndex} --to ${lastIndex}   # shows these commands`,
-    else: `raft log dump DIR --from ${firstIndex} --to ${lastIndex}   # shows these commands`,
+  const message = `${subject}: a command between entries ${firstSuspectIndex} and ${lastSuspectIndex} had a different effect.`;
+  const dumpSuggestion = {
+    localClusterArgs: `log dump ${outlier?.name} --from ${firstSuspectIndex} --to ${lastSuspectIndex}   # shows these commands`,
+    fallbackText: `raft log dump DIR --from ${firstSuspectIndex} --to ${lastSuspectIndex}   # shows these commands`,
   };
-  const rejoin = {
-    local: `node rejoin ${node?.name}   # copies the log again`,
-    else: `raft node rejoin --data-dir DIR   # on the machine of ${node?.name}; copies the log again`,
+  const rejoinSuggestion = {
+    localClusterArgs: `node rejoin ${outlier?.name}   # copies the log again`,
+    fallbackText: `raft node rejoin --data-dir DIR   # on the machine of ${outlier?.name}; copies the log again`,
   };
   return [
     {
       code: 'states-differ',
       nodes: outliers,
       message,
-      suggestions: hasSingleOutlier ? [dump, rejoin] : [dump],
+      suggestions: hasSingleOutlier ? [dumpSuggestion, rejoinSuggestion] : [dumpSuggestion],
     },
   ];
 }

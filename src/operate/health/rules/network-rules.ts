@@ -6,7 +6,7 @@ import { DEFAULT_TIMING } from '../../../raft/timing.ts';
 import { canReplaceLeader } from '../fault-tolerance.ts';
 import { type Finding, formatNodeNames, type Suggestion } from '../finding.ts';
 import { canReach } from '../links.ts';
-import { isRunning, type Observation, type ObservedNode, type RunningNode } from '../observation.ts';
+import { isRunning, type NodeWithReport, type Observation, type ObservedNode } from '../observation.ts';
 import { isStalling } from '../process-load.ts';
 import { STARTUP_GRACE_MS } from '../slow-writes.ts';
 import { canVote } from '../voter-groups.ts';
@@ -23,58 +23,61 @@ interface BrokenLink {
   readonly worksInReverse: boolean | undefined;
 }
 
-/** How many round trips should fit in one election timeout. Fewer than `ROUND_TRIPS_MIN` is reported as a problem. */
+/** How many round trips should fit in one election timeout. Fewer than the minimum is reported as a problem. */
 const ROUND_TRIPS_RECOMMENDED = 10;
-const ROUND_TRIPS_MIN = 5;
+const ROUND_TRIPS_PER_TIMEOUT_MIN = 5;
 
-/** A link counts as blocked after this long without contact, plus three round trips. */
+/** A link counts as blocked once the time without contact exceeds this plus three round trips. */
 const BLOCKED_LINK_SILENCE_MS = 500;
 
 /**
- * The time window over which nodes report recent latencies. A link is judged only if it has at least one sample per
- * election timeout in this window: fewer samples are messages delayed by a partition, and do not measure the network.
+ * The time window over which nodes report recent latencies. A link needs at least one sample per election timeout in
+ * this window: a few isolated samples are messages that a partition delayed, not a measure of the network.
  */
 const LATENCY_WINDOW_MS = 5_000;
 
-/** Reports members that follow the leader but cannot reach each other. This has no effect until another node fails. */
+/**
+ * Reports members that follow the leader but cannot reach each other. Such a broken link does no harm until a node
+ * fails.
+ */
 export function findBrokenLinks(observation: Observation): readonly Finding[] {
   const { leader, nodes, isCutByUser } = observation;
   if (leader === null) return [];
   const memberIds = new Set(leader.status.members.map(({ id }) => id));
-  const members = nodes.filter(
+  const healthyMembers = nodes.filter(
     (node) =>
       memberIds.has(node.id ?? '') &&
       canVote(node) &&
       !isCutOffFromLeader(node, leader) &&
       !isNodeStalling(node),
   );
-  const links = members.flatMap((from, i) =>
-    members.flatMap((to, j): readonly BrokenLink[] => {
+  const links = healthyMembers.flatMap((from, i) =>
+    healthyMembers.flatMap((to, j): readonly BrokenLink[] => {
       if (canReach(from, to) !== false) return [];
       const worksInReverse = canReach(to, from);
       // List a pair that is broken in both directions only once.
       return worksInReverse === false && j < i ? [] : [{ from, to, worksInReverse: worksInReverse }];
     }),
   );
-  const [first] = links;
-  if (first === undefined) return [];
+  const [firstLink] = links;
+  if (firstLink === undefined) return [];
   const unlistedCount = links.length - LISTED_LINKS_MAX;
   const clauses = [
     ...links.slice(0, LISTED_LINKS_MAX).map(describeBrokenLink),
     ...(unlistedCount > 0 ? [`and ${unlistedCount} more`] : []),
   ];
   const leaderName = formatNodeNames(nodes.filter(({ report }) => report === leader));
-  const risk = canReplaceLeader(observation)
+  const riskNote = canReplaceLeader(observation)
     ? ''
     : ` If ${leaderName}, the leader, fails, the others may not be able to elect another one.`;
   return [
     {
       code: 'partition',
-      nodes: members.filter((node) => links.some(({ from, to }) => from === node || to === node)),
-      message: `${clauses.join(', ')}.${risk}`,
+      nodes: healthyMembers.filter((node) => links.some(({ from, to }) => from === node || to === node)),
+      message: `${clauses.join(', ')}.${riskNote}`,
       suggestions: isCutByUser
         ? [HEAL_SUGGESTION]
-        : [suggestConnectionTest([first.from], [first.to]), suggestFirewallCheck(first)],
+        : [suggestConnectionTest([firstLink.from], [firstLink.to]), suggestFirewallCheck(firstLink)],
     },
   ];
 }
@@ -98,8 +101,11 @@ function suggestFirewallCheck({ from, to, worksInReverse }: BrokenLink): Suggest
 }
 
 /**
- * Reports latency so high that a few late messages cause an election. Without a leader, it checks all pairs of nodes
- * and names no node in the finding, because `findMissingLeader` reports nothing once an earlier rule has named one.
+ * Reports latency so high that a few late messages cause an election. `explained` holds the nodes that earlier rules
+ * have reported.
+ *
+ * Without a leader, all pairs of nodes are checked, and the finding lists no nodes: listing one would suppress the
+ * finding of `findMissingLeader`.
  */
 export function findSlowNetwork(
   { leader, nodes }: Observation,
@@ -131,27 +137,30 @@ export function findSlowLink(
   const links = running
     .filter(({ report }) => leader === null || report === leader)
     .flatMap((from) => running.filter((to) => !explained.has(to)).flatMap((to) => measureLink(from, to)))
-    .filter(({ from, count }) => count * getElectionTimeoutMs(from) >= LATENCY_WINDOW_MS);
+    .filter(({ from, sampleCount }) => sampleCount * getElectionTimeoutMs(from) >= LATENCY_WINDOW_MS);
   const timeoutMs = Math.min(...running.map(getElectionTimeoutMs));
   const slowest = links.toSorted((a, b) => b.roundTripMs - a.roundTripMs)[0];
-  if (slowest === undefined || slowest.roundTripMs * ROUND_TRIPS_MIN < timeoutMs) return undefined;
+  if (slowest === undefined || slowest.roundTripMs * ROUND_TRIPS_PER_TIMEOUT_MIN < timeoutMs)
+    return undefined;
   return { ...slowest, timeoutMs };
 }
 
 /**
- * Returns the median round trip between two nodes. Empty if the link is blocked, or if the receiver's disk or event
- * loop explains the delay.
+ * Returns the link with its median round trip, as a list of one. The list is empty if the link is blocked, or if the
+ * receiver's disk or event loop explains the delay.
  */
-function measureLink(from: RunningNode, to: RunningNode) {
+function measureLink(from: NodeWithReport, to: NodeWithReport) {
   const { roundTrip, lastContactMs = 0 } = from.report.stats.peers.find(({ id }) => id === to.id) ?? {};
   const roundTripMs = roundTrip?.p50Ms ?? 0;
-  // Skip a blocked link: its last responses arrived late.
+  // Skip a blocked link: its samples are late responses, which do not measure the network.
   if (lastContactMs > 3 * roundTripMs + BLOCKED_LINK_SILENCE_MS) return [];
   const { disk, loopDelay } = to.report.stats.latencies;
   const processingMs = (disk.recent.p99Ms ?? 0) + (loopDelay.recent.p99Ms ?? 0);
-  return roundTripMs > 3 * processingMs ? [{ from, to, roundTripMs, count: roundTrip?.count ?? 0 }] : [];
+  return roundTripMs > 3 * processingMs
+    ? [{ from, to, roundTripMs, sampleCount: roundTrip?.count ?? 0 }]
+    : [];
 }
 
-function getElectionTimeoutMs({ report }: RunningNode): number {
+function getElectionTimeoutMs({ report }: NodeWithReport): number {
   return report.stats.electionTimeoutMs ?? DEFAULT_TIMING.electionTimeoutMsMin;
 }

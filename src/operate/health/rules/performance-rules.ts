@@ -9,14 +9,19 @@ import { pluralize } from '../../../lib/text/pluralize.ts';
 import { canTransferLeadership } from '../fault-tolerance.ts';
 import { type Finding, formatNodeNames, type Suggestion } from '../finding.ts';
 import { isRunning, type Observation, type ObservedNode } from '../observation.ts';
-import { isBusy, isCpuSaturated, isEventLoopDelayed, OVERLOAD_PROPOSALS } from '../process-load.ts';
+import {
+  isCpuSaturated,
+  isEventLoopDelayed,
+  isProcessBusy,
+  OVERLOAD_PENDING_PROPOSALS,
+} from '../process-load.ts';
 import { detectSlowWrites, STARTUP_GRACE_MS, STUCK_WRITE_MS } from '../slow-writes.ts';
 import { hasWriteQuorum, isReplicationStuck } from '../write-quorum.ts';
 import { suggestConnectionTest } from './availability-rules.ts';
 
-/** A node is behind if it lacks entries older than `BEHIND_MS`, or has `BEHIND_ENTRIES` left to apply. */
-const BEHIND_MS = 2_000;
-const BEHIND_ENTRIES = 10_000;
+/** A node is behind if its replication lag, or the number of entries it has yet to apply, reaches these limits. */
+const BEHIND_LAG_MS = 2_000;
+const BEHIND_UNAPPLIED_ENTRIES = 10_000;
 
 /** An event loop delay (p99) this high suggests that the process is waiting for the CPU. */
 const CPU_WAIT_LOOP_DELAY_MS = 50;
@@ -24,7 +29,7 @@ const CPU_WAIT_LOOP_DELAY_MS = 50;
 /** Number of watches that can slow a node down. With 200, a leader's write throughput drops to a fifth. */
 const MANY_WATCHES = 100;
 
-/** Share of a core below which watches cannot be the cause of a node's delays. */
+/** CPU usage, as a fraction of one core, below which watches cannot be the cause of a node's delays. */
 const WATCH_CPU_MIN = 0.2;
 
 export function findFullDisks({ nodes }: Observation): readonly Finding[] {
@@ -52,7 +57,10 @@ export function findFailingDisks({ nodes }: Observation): readonly Finding[] {
   });
 }
 
-/** Reports nodes with a slow or hung disk. The thresholds are in `detectSlowWrites`. */
+/**
+ * Reports nodes with a slow or hung disk, as judged by `detectSlowWrites`. Writes that are slow because of their size
+ * are left to `findLargeWrites`.
+ */
 export function findSlowDisks(observation: Observation): readonly Finding[] {
   const { nodes } = observation;
   // Suggest a leadership transfer only if some node has a faster disk and another node can lead.
@@ -64,16 +72,16 @@ export function findSlowDisks(observation: Observation): readonly Finding[] {
     if (slowWrites === undefined || slowWrites.largeWriteSizes !== undefined) return [];
     const { status, stats } = node.report;
     const isLeader = status.role === 'leader';
-    const subject = `${node.name}${isLeader ? ', the leader,' : ''}`;
+    const nodeLabel = `${node.name}${isLeader ? ', the leader,' : ''}`;
     // With a delayed event loop, the write may only have been waiting for the CPU.
     const mayLackCpu = (stats.latencies.loopDelay.recent.p99Ms ?? 0) >= CPU_WAIT_LOOP_DELAY_MS;
-    const isStuck = stats.writingForMs >= STUCK_WRITE_MS;
-    const symptom = isStuck
+    const isWriteStuck = stats.writingForMs >= STUCK_WRITE_MS;
+    const symptom = isWriteStuck
       ? `has not finished a write for ${formatDuration(stats.writingForMs)}: it is very slow, or hangs`
       : `is slow: a write takes ${slowWrites.tookMs} ms`;
     const message = mayLackCpu
-      ? `A write of ${subject} takes ${slowWrites.tookMs} ms: its disk is slow, or it gets too little processor time.`
-      : `The disk of ${subject} ${symptom}.`;
+      ? `A write of ${nodeLabel} takes ${slowWrites.tookMs} ms: its disk is slow, or it gets too little processor time.`
+      : `The disk of ${nodeLabel} ${symptom}.`;
     const suggestions = [
       ...(isLeader && wouldTransferHelp ? [{ raft: 'leader transfer' }] : []),
       { text: `iostat -x 1   # on the machine of ${node.name}` },
@@ -85,19 +93,20 @@ export function findSlowDisks(observation: Observation): readonly Finding[] {
   });
 }
 
+/** Reports a leader that has too many proposals waiting, or has recently rejected requests for that reason. */
 export function findOverload(
   { leader, nodes }: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
-  const node = nodes.find(({ report }) => report !== null && report === leader);
-  if (leader === null || node === undefined || explained.has(node)) return [];
+  const leaderNode = nodes.find(({ report }) => report !== null && report === leader);
+  if (leader === null || leaderNode === undefined || explained.has(leaderNode)) return [];
   const { proposals, refused } = leader.stats.queues;
-  if (proposals < OVERLOAD_PROPOSALS && refused === 0) return [];
+  if (proposals < OVERLOAD_PENDING_PROPOSALS && refused === 0) return [];
   const commandsPerSecond = leader.stats.history.commandsPerSecond.at(-1) ?? 0;
   const refusedNote = refused === 0 ? '' : `, and ${refused} were refused in the last five seconds`;
-  const message = `Clients send more than the cluster can handle: ${proposals} commands wait on ${node.name}, which commits ${commandsPerSecond} per second${refusedNote}.`;
+  const message = `Clients send more than the cluster can handle: ${proposals} commands wait on ${leaderNode.name}, which commits ${commandsPerSecond} per second${refusedNote}.`;
   const suggestion = { text: 'Send fewer commands at a time, or combine several changes in one.' };
-  return [{ code: 'overload', nodes: [node], message, suggestions: [suggestion] }];
+  return [{ code: 'overload', nodes: [leaderNode], message, suggestions: [suggestion] }];
 }
 
 export function findCpuStarvation(
@@ -105,17 +114,18 @@ export function findCpuStarvation(
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
   // Skip if a busy leader was already reported: under load, every process on a host waits for the CPU.
-  if ([...explained].some(({ report }) => report !== null && report === leader && isBusy(report))) return [];
+  if ([...explained].some(({ report }) => report !== null && report === leader && isProcessBusy(report)))
+    return [];
   const starved = nodes.filter(isRunning).filter((node) => {
-    if (explained.has(node) || isBusy(node.report) || node.report.stats.uptimeMs < STARTUP_GRACE_MS)
+    if (explained.has(node) || isProcessBusy(node.report) || node.report.stats.uptimeMs < STARTUP_GRACE_MS)
       return false;
     return isEventLoopDelayed(node.report);
   });
   return starved.map((node) => {
     const { stats, status } = node.report;
-    const lateMs = Math.round(stats.latencies.loopDelay.recent.p99Ms ?? 0);
+    const loopDelayMs = Math.round(stats.latencies.loopDelay.recent.p99Ms ?? 0);
     const cpuPercent = Math.round(100 * (stats.process?.cpu ?? 0));
-    const message = `${node.name} is short of CPU: its timers fire up to ${lateMs} ms late, and it uses ${cpuPercent}% of a core.`;
+    const message = `${node.name} is short of CPU: its timers fire up to ${loopDelayMs} ms late, and it uses ${cpuPercent}% of a core.`;
     const suggestion = {
       text: `ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the machine of ${node.name}`,
     };
@@ -123,6 +133,9 @@ export function findCpuStarvation(
   });
 }
 
+/**
+ * Reports nodes that are receiving a snapshot, receive no entries, lag in replication, or have a long apply backlog.
+ */
 export function findLaggingNodes(
   observation: Observation,
   explained: ReadonlySet<ObservedNode>,
@@ -151,23 +164,23 @@ export function findLaggingNodes(
         },
       ];
     }
-    if (lagMs !== null && lagMs >= BEHIND_MS && missingEntries > 0) {
+    if (lagMs !== null && lagMs >= BEHIND_LAG_MS && missingEntries > 0) {
       const writesNote = hasWriteQuorum(observation) ? '' : ' Writes wait for it.';
       const message = `${node.name} is ${Math.round(lagMs / 1000)} s behind: it lacks ${pluralize(missingEntries, 'entry', 'entries')}.${writesNote}`;
-      const recheck = {
+      const recheckSuggestion = {
         text: 'Check again: if the gap has grown, its network or disk is too slow for the load.',
       };
-      return [{ code: 'node-behind', nodes: [node], message, suggestions: [recheck] }];
+      return [{ code: 'node-behind', nodes: [node], message, suggestions: [recheckSuggestion] }];
     }
-    if (stats.queues.applies < BEHIND_ENTRIES) return [];
+    if (stats.queues.applies < BEHIND_UNAPPLIED_ENTRIES) return [];
     const message = `${node.name} is still applying its log: ${stats.queues.applies} entries are left.`;
     return [{ code: 'node-behind', nodes: [node], message, suggestions: waitSuggestions }];
   });
 }
 
 /**
- * Whether a leader's state is over its size limit, so that it rejects commands that add data. False for earlier
- * releases, which do not report the size.
+ * Whether the state machine's data is over its size limit, so that a leader rejects commands that add data. False for
+ * earlier releases, which do not report the size.
  */
 export function isStateFull({ stats: { state } }: NodeReport): boolean {
   return state !== undefined && state.bytes > state.bytesMax;
@@ -191,14 +204,14 @@ function suggestMoreMemory(bytesMax: number): readonly Suggestion[] {
   if (heapOption === undefined) return [];
   return [
     {
-      local: `cluster down && NODE_OPTIONS=${heapOption} raft cluster start   # gives all nodes more memory`,
-      else: `Or start all nodes again with more memory: NODE_OPTIONS=${heapOption}`,
+      localClusterArgs: `cluster down && NODE_OPTIONS=${heapOption} raft cluster start   # gives all nodes more memory`,
+      fallbackText: `Or start all nodes again with more memory: NODE_OPTIONS=${heapOption}`,
     },
   ];
 }
 
 /**
- * Reports nodes whose disk writes are slow because the commands are large. This is one problem, because all nodes
+ * Reports nodes whose disk writes are slow because the commands are large. They share one finding, because all nodes
  * write the same commands.
  */
 export function findLargeWrites({ nodes }: Observation): readonly Finding[] {
@@ -213,8 +226,8 @@ export function findLargeWrites({ nodes }: Observation): readonly Finding[] {
     `Large commands slow down writes: they average ${formatBytes(slowest.commandBytes)}, and ${formatNodeNames(affectedNodes)} ` +
     `${affectedNodes.length === 1 ? 'writes' : 'write'} ${formatBytes(slowest.writeBytes)} at a time, which takes ${slowest.tookMs} ms.`;
   const suggestion: Suggestion = {
-    local: `log stats ${slowest.node.name}   # lists the largest commands`,
-    else: `raft log stats DIR   # on the machine of ${slowest.node.name}: lists the largest commands`,
+    localClusterArgs: `log stats ${slowest.node.name}   # lists the largest commands`,
+    fallbackText: `raft log stats DIR   # on the machine of ${slowest.node.name}: lists the largest commands`,
   };
   return [{ code: 'large-writes', nodes: affectedNodes, message, suggestions: [suggestion] }];
 }
@@ -228,13 +241,13 @@ export function findWatchOverload(
     const { stats, status } = node.report;
     // Nodes of release 0.1.0, which may run in a mixed cluster, do not report `watches`.
     const { watches = 0, latencies } = stats;
-    const cpu = stats.process?.cpu ?? 0;
+    const coreFraction = stats.process?.cpu ?? 0;
     const isSlowed = isCpuSaturated(node.report) || isEventLoopDelayed(node.report);
-    if (explained.has(node) || watches < MANY_WATCHES || cpu < WATCH_CPU_MIN || !isSlowed) return [];
-    const lateMs = Math.round(latencies.loopDelay.recent.p99Ms ?? 0);
+    if (explained.has(node) || watches < MANY_WATCHES || coreFraction < WATCH_CPU_MIN || !isSlowed) return [];
+    const loopDelayMs = Math.round(latencies.loopDelay.recent.p99Ms ?? 0);
     const message =
       `${node.name} serves ${watches} watches, and each of them slows down every write: ` +
-      `it uses ${Math.round(100 * cpu)}% of a core, and its timers fire up to ${lateMs} ms late.`;
+      `it uses ${Math.round(100 * coreFraction)}% of a core, and its timers fire up to ${loopDelayMs} ms late.`;
     const suggestions = [
       ...(status.role === 'leader' && canTransferLeadership(observation)
         ? [{ raft: 'leader transfer   # the watches stay here' }]

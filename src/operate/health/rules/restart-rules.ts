@@ -11,7 +11,10 @@ const RESTARTS_MIN = 3;
 /** A restart loop is over once the node has not restarted for this long. */
 const STABLE_AFTER_MS = 60_000;
 
-/** A restart loop is also over after this many average restart intervals: the restarts were probably manual. */
+/**
+ * A restart loop is also over once the node has not restarted for this many times its average interval between
+ * restarts. The restarts were then probably manual.
+ */
 const STABLE_AFTER_INTERVALS = 2;
 
 /** A node that has restarted `count` times in the last `withinMs`. */
@@ -29,13 +32,14 @@ export function listRestartingNodes({ nodes }: Observation): readonly Restarting
     // Take the highest count: each peer counts only the restarts since its own start. `lastMs` is the time since the
     // last restart.
     const { count, withinMs, lastMs } =
-      collectObservedRestarts(node, nodes).toSorted((a, b) => b.count - a.count)[0] ?? {};
+      collectRestartsSeenByPeers(node, nodes).toSorted((a, b) => b.count - a.count)[0] ?? {};
     if (count === undefined || withinMs == null || lastMs == null) return [];
     const stableAfterMs = Math.min(STABLE_AFTER_MS, (STABLE_AFTER_INTERVALS * withinMs) / count);
     return count < RESTARTS_MIN || lastMs > stableAfterMs ? [] : [{ node, count, withinMs }];
   });
 }
 
+/** Whether a node is running or starting, or its process is known to have exited, as opposed to being unresponsive. */
 function mayBeRestarting({ state, probeFailure }: ObservedNode): boolean {
   return (
     state === 'running' ||
@@ -45,7 +49,10 @@ function mayBeRestarting({ state, probeFailure }: ObservedNode): boolean {
   );
 }
 
-function collectObservedRestarts({ id }: ObservedNode, nodes: readonly ObservedNode[]): readonly Restarts[] {
+function collectRestartsSeenByPeers(
+  { id }: ObservedNode,
+  nodes: readonly ObservedNode[],
+): readonly Restarts[] {
   const peers = nodes.flatMap(({ report }) => report?.stats.peers ?? []);
   return peers.flatMap((peer) => (peer.id === id ? (peer.restarts ?? []) : []));
 }
@@ -72,15 +79,18 @@ function findRestartLoops(
       node.report === null
         ? `${node.name} ${describeProbeFailure([node])}. It ${restartsText}.`
         : `${node.name} ${restartsText}.${error === undefined ? '' : ` Its last error: ${error}.`}`;
-    const logs: Suggestion = {
-      local: `cluster logs ${node.name}`,
-      else: `journalctl -u raft -n 50   # on the machine of ${node.name}`,
+    const logsSuggestion: Suggestion = {
+      localClusterArgs: `cluster logs ${node.name}`,
+      fallbackText: `journalctl -u raft -n 50   # on the machine of ${node.name}`,
     };
     return {
       code: 'node-restarts',
       nodes: [node],
       message,
-      suggestions: [logs, ...(node.probeFailure?.type === 'stopped' ? suggestRestarts([node]) : [])],
+      suggestions: [
+        logsSuggestion,
+        ...(node.probeFailure?.type === 'stopped' ? suggestRestarts([node]) : []),
+      ],
     };
   });
 }

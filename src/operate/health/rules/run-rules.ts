@@ -11,9 +11,9 @@ export interface SuggestionContext {
 }
 
 /**
- * Runs health rules in order, for our own clusters or for etcd, and returns their findings as problems. `applyRule`
- * calls one rule with the nodes that earlier rules have named (`explained`), so that the rule can skip the effects of
- * a known cause.
+ * Runs health rules in order, for native clusters or for etcd, and returns their findings as problems. `applyRule`
+ * calls one rule. Its `explained` argument holds the nodes that earlier rules have reported, so that the rule can
+ * skip the symptoms of a known cause.
  */
 export function runRules<Rule, Node extends ObservedNode>(
   rules: readonly Rule[],
@@ -38,15 +38,15 @@ export function runRules<Rule, Node extends ObservedNode>(
 }
 
 /**
- * Formats one of the four forms of `Suggestion`. `local` is a command for a local cluster, `authority` a command that
- * needs the certificate directory, and `else` the text to show if that is not available.
+ * Formats a suggestion as one line. `raft` is a subcommand that always works, `local` one that needs a local cluster,
+ * and `authority` one that needs the certificate directory. `else` is the fallback text for the last two.
  */
 function formatSuggestion(suggestion: Suggestion, { isLocal, tlsDirectory }: SuggestionContext): string {
   if ('text' in suggestion) return suggestion.text;
   if ('raft' in suggestion) return `raft ${suggestion.raft}`;
   if ('authority' in suggestion)
     return tlsDirectory === undefined
-      ? suggestion.else
+      ? suggestion.fallbackText
       : `raft ${suggestion.authority} ${quoteShellArg(tlsDirectory)}`;
-  return isLocal ? `raft ${suggestion.local}` : suggestion.else;
+  return isLocal ? `raft ${suggestion.localClusterArgs}` : suggestion.fallbackText;
 }

@@ -21,24 +21,24 @@ export function computeThroughputCells(
   grid: TimeGrid,
 ): readonly ThroughputCell[] {
   const weightedRateSums = Array.from({ length: grid.count }, () => 0);
-  const knownMs = Array.from({ length: grid.count }, () => 0);
-  const latencies = Array.from({ length: grid.count }, (): number | null => null);
+  const knownRateDurationsMs = Array.from({ length: grid.count }, () => 0);
+  const maxLatenciesMs = Array.from({ length: grid.count }, (): number | null => null);
   for (const step of dropBeforeGrid(steps, grid)) {
     const { writesPerSecond, commitP99Ms } = step;
     for (const { cell, overlapMs } of splitAcrossCells(step, grid)) {
-      if (commitP99Ms !== null) latencies[cell] = Math.max(commitP99Ms, latencies[cell] ?? 0);
+      if (commitP99Ms !== null) maxLatenciesMs[cell] = Math.max(commitP99Ms, maxLatenciesMs[cell] ?? 0);
       if (writesPerSecond === null) continue;
       weightedRateSums[cell] = (weightedRateSums[cell] ?? 0) + writesPerSecond * overlapMs;
-      knownMs[cell] = (knownMs[cell] ?? 0) + overlapMs;
+      knownRateDurationsMs[cell] = (knownRateDurationsMs[cell] ?? 0) + overlapMs;
     }
   }
-  return knownMs.map((ms, cell) => ({
-    writesPerSecond: ms === 0 ? null : (weightedRateSums[cell] ?? 0) / ms,
-    commitP99Ms: latencies[cell] ?? null,
+  return knownRateDurationsMs.map((durationMs, cell) => ({
+    writesPerSecond: durationMs === 0 ? null : (weightedRateSums[cell] ?? 0) / durationMs,
+    commitP99Ms: maxLatenciesMs[cell] ?? null,
   }));
 }
 
-/** The phases (a node's state as seen from outside), from most to least important to show. */
+/** The phases (a node's state as seen from outside), most severe first. A lower rank is more severe. */
 const PHASES_BY_SEVERITY: readonly Phase[] = [
   'down',
   'paused',
@@ -59,16 +59,18 @@ export function computePhaseCells(
 ): readonly (Phase | undefined)[] {
   const { toMs, cellMs, count } = grid;
   const cells = Array.from({ length: count }, (): Phase | undefined => undefined);
-  const getRank = (phase: Phase | undefined) =>
+  const getSeverityRank = (phase: Phase | undefined) =>
     phase === undefined ? PHASES_BY_SEVERITY.length : PHASES_BY_SEVERITY.indexOf(phase);
-  const toCellPosition = (ms: number) => count - (toMs - ms) / cellMs;
+  const toCellPosition = (atMs: number) => count - (toMs - atMs) / cellMs;
   for (const { phase, ...period } of dropBeforeGrid(periods, grid)) {
-    const [from, to] = [toCellPosition(period.fromMs), toCellPosition(period.toMs)];
-    const roundsToNoCell = Math.round(from) === Math.round(to);
-    const firstCell = roundsToNoCell ? Math.floor((from + to) / 2) : Math.round(from);
-    const endCell = roundsToNoCell ? firstCell + 1 : Math.round(to);
+    const [startPosition, endPosition] = [toCellPosition(period.fromMs), toCellPosition(period.toMs)];
+    const roundsToNoCell = Math.round(startPosition) === Math.round(endPosition);
+    const firstCell = roundsToNoCell
+      ? Math.floor((startPosition + endPosition) / 2)
+      : Math.round(startPosition);
+    const endCell = roundsToNoCell ? firstCell + 1 : Math.round(endPosition);
     for (let cell = Math.max(0, firstCell); cell < Math.min(endCell, count); cell++)
-      if (getRank(phase) < getRank(cells[cell])) cells[cell] = phase;
+      if (getSeverityRank(phase) < getSeverityRank(cells[cell])) cells[cell] = phase;
   }
   return cells;
 }
@@ -94,7 +96,7 @@ interface Span {
   readonly toMs: number;
 }
 
-/** Drops the spans that end before the grid starts. */
+/** Drops the spans that end before the grid starts. The spans must be in time order. */
 function dropBeforeGrid<S extends Span>(
   spans: readonly S[],
   { toMs, cellMs, count }: TimeGrid,
@@ -106,9 +108,9 @@ function dropBeforeGrid<S extends Span>(
 /** Yields each cell that a span overlaps, with the length of the overlap. */
 function* splitAcrossCells(
   { fromMs, toMs }: Span,
-  { toMs: endMs, cellMs, count }: TimeGrid,
+  { toMs: gridEndMs, cellMs, count }: TimeGrid,
 ): Generator<{ readonly cell: number; readonly overlapMs: number }> {
-  const gridStartMs = endMs - cellMs * count;
+  const gridStartMs = gridEndMs - cellMs * count;
   const endCell = Math.min(count, Math.ceil((toMs - gridStartMs) / cellMs));
   for (let cell = Math.max(0, Math.floor((fromMs - gridStartMs) / cellMs)); cell < endCell; cell++) {
     const cellFromMs = gridStartMs + cell * cellMs;

@@ -15,7 +15,9 @@ export interface PhasePeriod {
   readonly term: number | null;
 }
 
-/** A leader hears from each healthy follower several times within this time. */
+/**
+ * A follower without contact for this long counts as `no-contact`. A leader hears from a healthy one far more often.
+ */
 const CONTACT_TIMEOUT_MS = 2_000;
 
 export function classifyPhase(node: NodeOverview, { leader }: Pick<ClusterOverview, 'leader'>): Phase {
@@ -51,23 +53,25 @@ export function isResponsivePhase(phase: Phase): boolean {
 export function findPhaseStart(node: NodeOverview, overview: ClusterOverview): number | null {
   const { atMs, leaderForMs } = overview;
   const phase = classifyPhase(node, overview);
-  const lastHeardMs = node.lastContactMs === null ? null : atMs - node.lastContactMs;
+  const lastHeardAtMs = node.lastContactMs === null ? null : atMs - node.lastContactMs;
   // Assume that an unresponsive node exited, or was partitioned, right after it was last heard from.
-  if (!isResponsivePhase(phase)) return pickLatest(lastHeardMs, node.answeredAtMs);
-  const ledSinceMs = leaderForMs === null ? null : atMs - leaderForMs;
-  if (phase === 'leader') return ledSinceMs;
-  const lastChange = overview.events.find(
+  if (!isResponsivePhase(phase)) return pickLatest(lastHeardAtMs, node.answeredAtMs);
+  const leaderElectedAtMs = leaderForMs === null ? null : atMs - leaderForMs;
+  if (phase === 'leader') return leaderElectedAtMs;
+  const lastPhaseEvent = overview.events.find(
     (event) => event.node === getNodeLabel(node) && isPhaseChange(event),
   );
-  const hasLostContact = lastChange?.type === 'role' && lastChange.term === undefined;
-  if (phase === 'no-contact') return hasLostContact ? lastChange.atMs : lastHeardMs;
-  if (lastChange === undefined) return ledSinceMs;
-  if (lastChange.type !== 'role') return lastChange.atMs;
-  // The node lost contact or stepped down, and has been following since the next election. If there was none, no
-  // event records when it resumed following.
+  // A `role` event without a term means that the node lost contact with its leader, or stepped down.
+  const hasLostContact = lastPhaseEvent?.type === 'role' && lastPhaseEvent.term === undefined;
+  if (phase === 'no-contact') return hasLostContact ? lastPhaseEvent.atMs : lastHeardAtMs;
+  if (lastPhaseEvent === undefined) return leaderElectedAtMs;
+  if (lastPhaseEvent.type !== 'role') return lastPhaseEvent.atMs;
+  // The node lost contact or stepped down, so it has been following since the next election (the next event with a
+  // term; events are newest first). Without such an election, the time is unknown.
   return (
-    overview.events.findLast(({ term, atMs: fromMs }) => term !== undefined && fromMs > lastChange.atMs)
-      ?.atMs ?? null
+    overview.events.findLast(
+      ({ term, atMs: eventAtMs }) => term !== undefined && eventAtMs > lastPhaseEvent.atMs,
+    )?.atMs ?? null
   );
 }
 

@@ -27,7 +27,7 @@ const PERIODS_MAX = 5_000;
 /** If a node is found down after being unresponsive for less than this, it counts as down for that entire time. */
 export const SILENCE_BEFORE_DOWN_MS = 3_000;
 
-/** How long a commit index below the highest one seen is ignored. See `#recordCommit`. */
+/** How long a commit index must stay below the highest one seen before it is accepted. */
 const COMMIT_REGRESSION_MS_MAX = 10_000;
 
 /** A commit index, and the time at which a node reported it. */
@@ -37,8 +37,8 @@ interface CommitSample {
 }
 
 /**
- * Decides which phase wins if candidate periods overlap. For example, a leader whose process was paused was not
- * leading.
+ * Of overlapping candidate periods, the phase listed first wins. For example, a leader whose process was paused was
+ * not leading.
  */
 const PHASES_BY_PRECEDENCE: readonly Phase[] = [
   'down',
@@ -54,27 +54,31 @@ const PHASES_BY_PRECEDENCE: readonly Phase[] = [
 export interface ThroughputStep {
   readonly fromMs: number;
   readonly toMs: number;
-  /** Derived from the commit index, which survives leader changes. Null if no node reported it. */
+  /**
+   * Derived from the growth of the commit index, which continues across leader changes. Null if no node reported it.
+   */
   readonly writesPerSecond: number | null;
   readonly commitP99Ms: number | null;
 }
 
 /**
  * The history of a cluster: a lane of phases for each node, and the write throughput. It is built from successive
- * overviews, and from what the nodes report about the time before.
+ * overviews. Times that were not observed are reconstructed from the nodes' own events.
  */
 export class Timeline {
   readonly #intervalMs: number;
   #lanes: readonly (Lane & { readonly periods: PhasePeriod[] })[] = [];
   #steps: ThroughputStep[] = [];
-  #firstMs: number | undefined;
-  #lastOverviewMs = Number.NEGATIVE_INFINITY;
-  /** The highest commit index that any node has reported, with the time of the latest report. */
+  #firstOverviewAtMs: number | undefined;
+  #lastOverviewAtMs = Number.NEGATIVE_INFINITY;
+  /**
+   * The highest commit index reported so far. Its `atMs` is that of the latest sample, even if that sample was lower.
+   */
   #highestCommit: CommitSample | undefined;
-  #highestCommitSeenMs = 0;
+  #highestCommitConfirmedAtMs = 0;
 
   constructor({ intervalMs }: { readonly intervalMs: number }) {
-    // Allow at least a second: a slow node can delay an overview by more than a short interval.
+    // Assume at least a second, so that a poll that a slow node delays does not count as an unobserved gap.
     this.#intervalMs = Math.max(intervalMs, SECOND_MS);
   }
 
@@ -87,29 +91,29 @@ export class Timeline {
   }
 
   /** The time of the first overview. Anything earlier is reconstructed from the nodes' reports. */
-  get firstMs(): number | undefined {
-    return this.#firstMs;
+  get firstOverviewAtMs(): number | undefined {
+    return this.#firstOverviewAtMs;
   }
 
   add(overview: ClusterOverview): void {
     const { atMs, nodes } = overview;
-    const previousOverviewMs = this.#lastOverviewMs;
+    const previousAtMs = this.#lastOverviewAtMs;
     // `atMs` can be earlier than the previous overview if this host's clock was set back.
     const isContinuous =
-      atMs >= previousOverviewMs && atMs - previousOverviewMs <= MISSED_INTERVALS_MAX * this.#intervalMs;
+      atMs >= previousAtMs && atMs - previousAtMs <= MISSED_INTERVALS_MAX * this.#intervalMs;
     for (const node of nodes) {
       const { periods } = this.#upsertLane(node);
-      if (isContinuous) extendPeriods(periods, node, overview, previousOverviewMs);
+      if (isContinuous) extendPeriods(periods, node, overview, previousAtMs);
       else periods.push(...reconstructPeriods(node, overview, periods.at(-1)?.toMs));
       if (periods.length > PERIODS_MAX) periods.splice(0, PERIODS_MAX / 10);
     }
     const commit = findHighestCommitSample(overview);
-    if (!isContinuous) this.#steps.push(...reconstructSteps(overview, previousOverviewMs));
-    else if (atMs > previousOverviewMs) this.#steps.push(this.#buildStep(overview, commit));
+    if (!isContinuous) this.#steps.push(...reconstructSteps(overview, previousAtMs));
+    else if (atMs > previousAtMs) this.#steps.push(this.#buildStep(overview, commit));
     if (this.#steps.length > STEPS_MAX) this.#steps = downsampleSteps(this.#steps);
     if (commit !== undefined) this.#recordCommit(commit);
-    this.#firstMs ??= atMs;
-    this.#lastOverviewMs = atMs;
+    this.#firstOverviewAtMs ??= atMs;
+    this.#lastOverviewAtMs = atMs;
   }
 
   /**
@@ -119,8 +123,8 @@ export class Timeline {
   #recordCommit(commit: CommitSample): void {
     const highest = this.#highestCommit?.index ?? 0;
     const isAccepted =
-      commit.index >= highest || commit.atMs - this.#highestCommitSeenMs > COMMIT_REGRESSION_MS_MAX;
-    if (isAccepted) this.#highestCommitSeenMs = commit.atMs;
+      commit.index >= highest || commit.atMs - this.#highestCommitConfirmedAtMs > COMMIT_REGRESSION_MS_MAX;
+    if (isAccepted) this.#highestCommitConfirmedAtMs = commit.atMs;
     this.#highestCommit = isAccepted ? commit : { ...commit, index: highest };
   }
 
@@ -142,18 +146,18 @@ export class Timeline {
   }
 
   #buildStep({ atMs, history }: ClusterOverview, commit: CommitSample | undefined): ThroughputStep {
-    const fromMs = this.#lastOverviewMs;
+    const fromMs = this.#lastOverviewAtMs;
     const previousCommit = this.#highestCommit;
     // Use the times of the responses, not of the overviews: the delay between them varies when a node is slow.
     const seconds = ((commit?.atMs ?? 0) - (previousCommit?.atMs ?? 0)) / SECOND_MS;
-    const isKnown = commit !== undefined && previousCommit !== undefined && seconds > 0;
+    const isRateKnown = commit !== undefined && previousCommit !== undefined && seconds > 0;
     const latencies = history.commitP99Ms
       .slice(-Math.max(1, Math.round((atMs - fromMs) / SECOND_MS)))
       .filter((value) => value !== null);
     return {
       fromMs,
       toMs: atMs,
-      writesPerSecond: isKnown ? Math.max(0, commit.index - previousCommit.index) / seconds : null,
+      writesPerSecond: isRateKnown ? Math.max(0, commit.index - previousCommit.index) / seconds : null,
       commitP99Ms: latencies.length === 0 ? null : Math.max(...latencies),
     };
   }
@@ -164,29 +168,26 @@ function extendPeriods(
   periods: PhasePeriod[],
   node: NodeOverview,
   overview: ClusterOverview,
-  previousOverviewMs: number,
+  previousAtMs: number,
 ): void {
   const { atMs } = overview;
   const { term } = node;
   const phase = classifyPhase(node, overview);
   const last = periods.at(-1);
-  if (
-    last?.toMs === previousOverviewMs &&
-    last.phase === phase &&
-    (phase !== 'leader' || last.term === term)
-  ) {
+  if (last?.toMs === previousAtMs && last.phase === phase && (phase !== 'leader' || last.term === term)) {
     periods[periods.length - 1] = { ...last, term: term ?? last.term, toMs: atMs };
     return;
   }
-  const sinceMs = Math.min(findPhaseStart(node, overview) ?? previousOverviewMs, atMs);
-  // Unresponsiveness is detected late, so it may replace periods that were based on the node's last responses.
-  const earliestMs = isResponsivePhase(phase)
-    ? previousOverviewMs
+  const phaseStartMs = Math.min(findPhaseStart(node, overview) ?? previousAtMs, atMs);
+  // An outage is detected late, so its period may be backdated as far as the end of the previous outage. Other phases
+  // start no earlier than the previous overview.
+  const earliestStartMs = isResponsivePhase(phase)
+    ? previousAtMs
     : (periods.findLast((period) => !isResponsivePhase(period.phase))?.toMs ?? 0);
-  const fromMs = Math.max(sinceMs, earliestMs);
+  const fromMs = Math.max(phaseStartMs, earliestStartMs);
   while ((periods.at(-1)?.fromMs ?? Number.NEGATIVE_INFINITY) >= fromMs) periods.pop();
   const preceding = periods.at(-1);
-  // A process that exits first looks unresponsive, so count a brief silence as part of the downtime.
+  // A process that has exited looks unresponsive at first, so count a brief silence as part of the downtime.
   if (
     preceding?.phase === 'silent' &&
     phase === 'down' &&
@@ -195,7 +196,7 @@ function extendPeriods(
     periods[periods.length - 1] = { ...preceding, phase, toMs: atMs };
     return;
   }
-  if (preceding !== undefined && preceding.toMs >= Math.min(previousOverviewMs, fromMs))
+  if (preceding !== undefined && preceding.toMs >= Math.min(previousAtMs, fromMs))
     periods[periods.length - 1] = { ...preceding, toMs: fromMs };
   periods.push({ fromMs, toMs: atMs, phase, term });
 }
@@ -268,22 +269,22 @@ function* listCandidatePeriods(node: NodeOverview, overview: ClusterOverview): G
   // A node's own events are available only while it responds.
   if (!isResponsivePhase(phase)) return;
   const nodeEvents = events.filter((event) => event.node === name);
-  const startedMs = nodeEvents.find(({ type }) => type === 'started')?.atMs ?? 0;
-  const ledSinceMs = leaderForMs === null ? atMs : atMs - leaderForMs;
-  for (const { fromMs, toMs } of [...leaderPeriods, { fromMs: ledSinceMs, toMs: atMs }])
-    yield { fromMs: Math.max(fromMs, startedMs), toMs, phase: 'follower', term: null };
+  const startedAtMs = nodeEvents.find(({ type }) => type === 'started')?.atMs ?? 0;
+  const leaderElectedAtMs = leaderForMs === null ? atMs : atMs - leaderForMs;
+  for (const { fromMs, toMs } of [...leaderPeriods, { fromMs: leaderElectedAtMs, toMs: atMs }])
+    yield { fromMs: Math.max(fromMs, startedAtMs), toMs, phase: 'follower', term: null };
   for (const event of nodeEvents) {
     // Recordings from earlier releases lack `leaderlessMs`, so estimate it from the next election.
-    const leaderFoundMs = leaderPeriods.find(({ fromMs }) => fromMs >= event.atMs)?.fromMs ?? atMs;
-    yield* inferAbsences({ leaderlessMs: leaderFoundMs - event.atMs, ...event });
+    const nextElectionAtMs = leaderPeriods.find(({ fromMs }) => fromMs >= event.atMs)?.fromMs ?? atMs;
+    yield* inferOutages({ leaderlessMs: nextElectionAtMs - event.atMs, ...event });
   }
 }
 
 /**
  * Yields the periods in which a node was out of service, according to one of its events: the downtime before a
- * restart (`awayMs`), a pause, or the time until it found a leader.
+ * restart (`awayMs`), a pause, or the time it spent without a leader.
  */
-function* inferAbsences(event: ClusterEvent): Generator<PhasePeriod> {
+function* inferOutages(event: ClusterEvent): Generator<PhasePeriod> {
   const { atMs, type, term, awayMs = 0, pausedMs = 0, leaderlessMs = 0 } = event;
   if (awayMs > 0) yield { fromMs: atMs - awayMs, toMs: atMs, phase: 'silent', term: null };
   if (pausedMs > 0) yield { fromMs: atMs - pausedMs, toMs: atMs, phase: 'paused', term: null };
@@ -304,14 +305,14 @@ function downsampleSteps(steps: readonly ThroughputStep[]): ThroughputStep[] {
 
 /** Merges two consecutive steps. Any unobserved gap between them is ignored, because it is too old to matter. */
 function mergeSteps(a: ThroughputStep, b: ThroughputStep): ThroughputStep {
-  const [aMs, bMs] = [a.toMs - a.fromMs, b.toMs - b.fromMs];
+  const [aDurationMs, bDurationMs] = [a.toMs - a.fromMs, b.toMs - b.fromMs];
   return {
     fromMs: a.fromMs,
     toMs: b.toMs,
     writesPerSecond:
       a.writesPerSecond === null || b.writesPerSecond === null
         ? (a.writesPerSecond ?? b.writesPerSecond)
-        : (a.writesPerSecond * aMs + b.writesPerSecond * bMs) / (aMs + bMs),
+        : (a.writesPerSecond * aDurationMs + b.writesPerSecond * bDurationMs) / (aDurationMs + bDurationMs),
     commitP99Ms:
       a.commitP99Ms === null || b.commitP99Ms === null
         ? (a.commitP99Ms ?? b.commitP99Ms)

@@ -20,16 +20,18 @@ export interface PageData {
   /** The events of the narrative, in chronological order. */
   readonly moments: readonly NarrativeEvent[];
   readonly lanes: readonly PageLane[];
-  /** The intervals in which writes were refused. `unknown` holds those for which that is not known. */
+  /** The intervals in which writes were refused. */
   readonly refused: readonly PageSpan[];
+  /** The intervals for which it is unknown whether writes were accepted. */
   readonly unknown: readonly PageSpan[];
   /** The end time and write rate of each interval between two polls. The rate is null if unknown. */
   readonly writes: readonly (readonly [toMs: number, perSecond: number | null])[];
+  /** One frame for each poll of the cluster. */
   readonly frames: readonly PageFrame[];
-  /** The distinct problem summaries. Frames refer to them by index. */
+  /** The distinct problem summaries. Frames refer to them by position. */
   readonly remarks: readonly string[];
-  /** The distinct sets of blocked links. Frames refer to them by index. */
-  readonly cuts: readonly (readonly PageCut[])[];
+  /** The distinct sets of blocked links. Frames refer to them by position. */
+  readonly cuts: readonly (readonly PageBlockedLink[])[];
 }
 
 export type PageSpan = readonly [fromMs: number, toMs: number];
@@ -42,11 +44,11 @@ export interface PageLane {
 
 export type PagePeriod = readonly [fromMs: number, toMs: number, phase: Phase, term: number | null];
 
-/** A blocked link, as two lane indexes: `from` cannot reach `to`. */
-export type PageCut = readonly [from: number, to: number];
+/** A blocked link, as two positions in `lanes`: `from` cannot reach `to`. */
+export type PageBlockedLink = readonly [from: number, to: number];
 
 /**
- * The part of one poll that the page shows. `remark` and `cuts` are indexes into `PageData.remarks` and
+ * The part of one poll that the page shows. `remark` and `cuts` are positions in `PageData.remarks` and
  * `PageData.cuts`. `nodes` is in lane order, with null for a node that did not report.
  */
 export type PageFrame = readonly [
@@ -64,10 +66,10 @@ export function buildPageData(header: RecordingHeader, overviews: readonly Clust
   const toOffsetMs = (atMs: number) => Math.min(spanMs, Math.max(0, Math.round(atMs - fromMs)));
   const toPageSpans = (spans: readonly TimeSpan[]) =>
     spans.map(({ fromMs: from, toMs }): PageSpan => [toOffsetMs(from), toOffsetMs(toMs)]);
-  const { refused, unknown } = findWriteInterruptions(lanes, overviews);
+  const { refusedSpans, unknownSpans } = findWriteInterruptions(lanes, overviews);
   const remarks = new InternTable<string>();
-  const cuts = new InternTable<readonly PageCut[]>();
-  const findLaneIndex = (id: string) => lanes.findIndex((lane) => lane.id === id);
+  const cuts = new InternTable<readonly PageBlockedLink[]>();
+  const findLanePosition = (id: string) => lanes.findIndex((lane) => lane.id === id);
   return {
     // Round to a full second, so that displayed times and durations agree.
     fromMs: header.intervalMs < SECOND_MS ? fromMs : Math.round(fromMs / SECOND_MS) * SECOND_MS,
@@ -84,14 +86,16 @@ export function buildPageData(header: RecordingHeader, overviews: readonly Clust
         term,
       ]),
     })),
-    refused: toPageSpans(refused),
-    unknown: toPageSpans(unknown),
+    refused: toPageSpans(refusedSpans),
+    unknown: toPageSpans(unknownSpans),
     writes: collectWriteRates(steps).map(([toMs, perSecond]) => [toOffsetMs(toMs), perSecond]),
     frames: overviews.map((overview) => [
       toOffsetMs(overview.atMs),
       remarks.intern(summarizeProblems(overview)),
       cuts.intern(
-        (overview.cutLinks ?? []).map(({ from, to }): PageCut => [findLaneIndex(from), findLaneIndex(to)]),
+        (overview.cutLinks ?? []).map(
+          ({ from, to }): PageBlockedLink => [findLanePosition(from), findLanePosition(to)],
+        ),
       ),
       lanes.map(({ id, url }) => {
         const node = overview.nodes.find((each) => (id === null ? each.url === url : each.id === id));
@@ -117,8 +121,8 @@ function summarizeProblems({ problems }: ClusterOverview): string {
 }
 
 /**
- * Returns the write rate of each interval. An interval in which no node responded takes the next one's rate, which is
- * the average over both.
+ * Returns the write rate of each interval. An interval without a rate takes the next known one, which was measured
+ * across the gap.
  */
 function collectWriteRates(steps: readonly ThroughputStep[]): PageData['writes'] {
   let rate: number | null = null;
@@ -131,15 +135,15 @@ function collectWriteRates(steps: readonly ThroughputStep[]): PageData['writes']
     .toReversed();
 }
 
-/** Stores each distinct value once, and assigns it an index. */
+/** Stores each distinct value once. `intern` returns its position in `values`. */
 class InternTable<T> {
-  readonly #indexes = new Map<string, number>();
+  readonly #positionByKey = new Map<string, number>();
   readonly values: T[] = [];
 
   intern(value: T): number {
     const key = JSON.stringify(value);
-    const index = this.#indexes.get(key) ?? this.values.push(value) - 1;
-    this.#indexes.set(key, index);
+    const index = this.#positionByKey.get(key) ?? this.values.push(value) - 1;
+    this.#positionByKey.set(key, index);
     return index;
   }
 }

@@ -41,7 +41,10 @@ export function renderRecordingPage(data: PageData): string {
 `;
 }
 
-/** Returns the Content Security Policy hash that allows only `text` to run, whatever else gets into the page. */
+/**
+ * Returns the Content Security Policy hash of an inline script or style. The browser blocks any other that gets into
+ * the page.
+ */
 function computeCspHash(text: string): string {
   return `'sha256-${createHash('sha256').update(text).digest('base64')}'`;
 }

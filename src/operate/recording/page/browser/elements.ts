@@ -6,7 +6,7 @@ export function requireElement<E extends Element = HTMLElement>(selector: string
   return element;
 }
 
-export function createHtml(
+export function createHtmlElement(
   tag: string,
   className: string,
   ...content: readonly (Node | string)[]
@@ -17,7 +17,7 @@ export function createHtml(
   return element;
 }
 
-export function createSvg(
+export function createSvgElement(
   tag: string,
   attributes: Attributes,
   ...content: readonly (Node | string)[]

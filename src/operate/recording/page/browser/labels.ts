@@ -25,9 +25,10 @@ export const WRITES_UNKNOWN_LABEL = 'unknown whether anybody could write';
 
 /** Formats the time of day at `offsetMs` after the start of the recording, in the recording's time zone. */
 export function formatPageTime({ fromMs, header }: PageData, offsetMs: number, fractionDigits = 0): string {
-  const roundingMs = fractionDigits === 0 ? 500 : 50;
-  const iso = toLocalIso(fromMs + offsetMs + roundingMs, header.utcOffsetMinutes);
-  return iso.slice(11, fractionDigits === 0 ? 19 : 20 + fractionDigits);
+  // Add half of the last digit shown, so that cutting the string rounds instead of truncating.
+  const halfUnitMs = fractionDigits === 0 ? 500 : 50;
+  const isoTime = toLocalIso(fromMs + offsetMs + halfUnitMs, header.utcOffsetMinutes);
+  return isoTime.slice(11, fractionDigits === 0 ? 19 : 20 + fractionDigits);
 }
 
 /** Formats the date and time zone of the recording, such as `2026-12-24 (UTC+2)`. */

@@ -2,7 +2,7 @@
 // Times are milliseconds since the start of the recording.
 
 import type { PageData, PagePeriod } from '../page-data.ts';
-import { createHtml, createSvg } from './elements.ts';
+import { createHtmlElement, createSvgElement } from './elements.ts';
 import { formatPageTime, PHASE_LABELS, WRITES_REFUSED_LABEL, WRITES_UNKNOWN_LABEL } from './labels.ts';
 
 /** Returns the position of a time on the timeline, as a CSS percentage. */
@@ -14,19 +14,24 @@ export function toTimelinePercent({ spanMs }: PageData, offsetMs: number): strin
 export function renderLaneRows(data: PageData): readonly HTMLElement[] {
   return data.lanes.map(({ periods }) => {
     const boxes = periods.map((period) => renderPeriodBox(data, period));
-    return createHtml('div', 'lane', ...boxes);
+    return createHtmlElement('div', 'lane', ...boxes);
   });
 }
 
 function renderPeriodBox(data: PageData, [fromMs, toMs, phase, term]: PagePeriod): HTMLElement {
   const text = phase === 'follower' ? '' : PHASE_LABELS[phase].name;
   // If the text does not fit, it wraps to a hidden second line.
-  const box = createHtml('div', `period ${phase}`, createHtml('i', ''), createHtml('span', '', text));
-  if (phase === 'leader' && term !== null) box.append(createHtml('span', 'term', `term ${term}`));
+  const box = createHtmlElement(
+    'div',
+    `period ${phase}`,
+    createHtmlElement('i', ''),
+    createHtmlElement('span', '', text),
+  );
+  if (phase === 'leader' && term !== null) box.append(createHtmlElement('span', 'term', `term ${term}`));
   return positionBox(data, box, fromMs, toMs);
 }
 
-/** Renders the writes per second as a bar chart, and returns it with the maximum value. */
+/** Renders the writes per second as a bar chart. `max` is the rate at the top of the chart. */
 export function renderWriteChart({ writes, spanMs }: PageData): {
   readonly chart: SVGElement;
   readonly max: number;
@@ -40,17 +45,25 @@ export function renderWriteChart({ writes, spanMs }: PageData): {
     return height === 0 ? '' : bar;
   });
   const svgAttributes = { viewBox: `0 0 ${spanMs} 100`, preserveAspectRatio: 'none', 'aria-hidden': 'true' };
-  return { chart: createSvg('svg', svgAttributes, createSvg('path', { d: barPaths.join('') })), max };
+  return {
+    chart: createSvgElement('svg', svgAttributes, createSvgElement('path', { d: barPaths.join('') })),
+    max,
+  };
 }
 
 /**
- * Marks the intervals in which writes were refused or their status is unknown. An empty, unmarked part of the chart
- * then means that no client wrote.
+ * Marks the intervals in which writes were refused, or may have been. Where the chart is empty but unmarked, writes
+ * were possible and no client sent any.
  */
 export function renderInterruptions(data: PageData): readonly HTMLElement[] {
   const renderBoxes = (spans: PageData['refused'], className: string, text: string) =>
     spans.map(([fromMs, toMs]) => {
-      const box = createHtml('div', `period ${className}`, createHtml('i', ''), createHtml('span', '', text));
+      const box = createHtmlElement(
+        'div',
+        `period ${className}`,
+        createHtmlElement('i', ''),
+        createHtmlElement('span', '', text),
+      );
       box.title = `${text} for ${((toMs - fromMs) / 1_000).toFixed(1)} s`;
       return positionBox(data, box, fromMs, toMs);
     });
@@ -62,10 +75,12 @@ export function renderInterruptions(data: PageData): readonly HTMLElement[] {
 
 /** Renders a vertical line at each time when a node became leader. */
 export function renderElectionMarks(data: PageData): readonly HTMLElement[] {
-  const startTimes = data.lanes.flatMap(({ periods }) =>
+  const electionTimesMs = data.lanes.flatMap(({ periods }) =>
     periods.flatMap(([fromMs, , phase]) => (phase === 'leader' && fromMs > 0 ? [fromMs] : [])),
   );
-  return startTimes.map((offsetMs) => positionBox(data, createHtml('div', 'election'), offsetMs, offsetMs));
+  return electionTimesMs.map((offsetMs) =>
+    positionBox(data, createHtmlElement('div', 'election'), offsetMs, offsetMs),
+  );
 }
 
 function positionBox({ spanMs }: PageData, box: HTMLElement, fromMs: number, toMs: number): HTMLElement {
@@ -89,8 +104,8 @@ export function renderTicks(data: PageData, countMax: number): readonly HTMLElem
   );
   return ticks.map((offsetMs) => {
     // The last tick may have no room for its label.
-    const hasRoom = (spanMs - offsetMs) * countMax > 0.75 * spanMs;
-    const tick = createHtml('span', '', hasRoom ? formatPageTime(data, offsetMs) : '');
+    const hasRoomForLabel = (spanMs - offsetMs) * countMax > 0.75 * spanMs;
+    const tick = createHtmlElement('span', '', hasRoomForLabel ? formatPageTime(data, offsetMs) : '');
     tick.style.left = toTimelinePercent(data, offsetMs);
     return tick;
   });

@@ -2,7 +2,7 @@
 // is `[term, lastIndex, commitIndex]`.
 
 import type { PageData, PageFrame, PagePeriod } from '../page-data.ts';
-import { createHtml } from './elements.ts';
+import { createHtmlElement } from './elements.ts';
 import { formatThousands } from './labels.ts';
 import { findLastLogStates } from './time-lookup.ts';
 
@@ -10,26 +10,27 @@ import { findLastLogStates } from './time-lookup.ts';
 const ENTRIES_SHOWN_MIN = 20;
 
 /**
- * Renders the end of each node's log, and whether the node is up to date. Compares with the commit index of the
- * previous frame, because the latest entries are always still in flight.
+ * Renders the end of each node's log, and whether the node is up to date. A node is compared with the previous
+ * frame's highest commit index, because under load the newest entries have not reached every node yet.
  */
 export function renderLogBars(
   data: PageData,
-  frameIndex: number,
+  framePosition: number,
   periods: readonly (PagePeriod | undefined)[],
 ): readonly HTMLElement[] {
   const previousCommitIndex = Math.max(
     0,
-    ...findLastLogStates(data, frameIndex - 1).map((logState) => logState?.[2] ?? 0),
+    ...findLastLogStates(data, framePosition - 1).map((logState) => logState?.[2] ?? 0),
   );
-  const logStates = findLastLogStates(data, frameIndex);
-  const startIndex = Math.min(
+  const logStates = findLastLogStates(data, framePosition);
+  const barStartIndex = Math.min(
     previousCommitIndex - ENTRIES_SHOWN_MIN,
     ...logStates.flatMap((logState) => (logState === null ? [] : logState[2] - 1)),
   );
   return data.lanes.map(({ name }, i) => {
     const [logState, phase] = [logStates[i] ?? null, periods[i]?.[2]];
-    // For a node without a leader, count only committed entries: the others may be overwritten.
+    // Use the last index (element 1) of a leader or follower. For any other node use the commit index (element 2),
+    // because its uncommitted entries may be overwritten.
     const lastIndex = logState?.[phase === 'leader' || phase === 'follower' ? 1 : 2] ?? 0;
     const missingCount = Math.max(0, previousCommitIndex - lastIndex);
     const label =
@@ -38,28 +39,28 @@ export function renderLogBars(
         : missingCount === 0
           ? 'up to date'
           : `lacks ${formatThousands(missingCount)} ${missingCount === 1 ? 'entry' : 'entries'}`;
-    return createHtml(
+    return createHtmlElement(
       'li',
       missingCount === 0 ? '' : 'behind',
-      createHtml('b', '', name),
-      renderLogBar(logState, startIndex, previousCommitIndex),
-      createHtml('span', '', label),
+      createHtmlElement('b', '', name),
+      renderLogBar(logState, barStartIndex, previousCommitIndex),
+      createHtmlElement('span', '', label),
     );
   });
 }
 
 /** Renders the part of a log between two indexes, with the committed entries filled. */
 function renderLogBar(logState: PageFrame[3][number], startIndex: number, endIndex: number): HTMLElement {
-  const renderSegment = (className: string, from: number, to: number): HTMLElement => {
-    const element = createHtml('i', className);
+  const renderBarPart = (className: string, from: number, to: number): HTMLElement => {
+    const element = createHtmlElement('i', className);
     element.style.width = `${(100 * Math.max(0, Math.min(to, endIndex) - from)) / (endIndex - startIndex)}%`;
     return element;
   };
   const [lastIndex, commitIndex] = [logState?.[1] ?? startIndex, logState?.[2] ?? startIndex];
-  return createHtml(
+  return createHtmlElement(
     'span',
     'log',
-    renderSegment('committed', startIndex, commitIndex),
-    renderSegment('open', commitIndex, lastIndex),
+    renderBarPart('committed', startIndex, commitIndex),
+    renderBarPart('open', commitIndex, lastIndex),
   );
 }

@@ -3,7 +3,7 @@
 
 import type { PageData } from '../page-data.ts';
 import { renderNodeCircle } from './circle.ts';
-import { createHtml, requireElement } from './elements.ts';
+import { createHtmlElement, requireElement } from './elements.ts';
 import {
   formatPageDate,
   formatPageTime,
@@ -21,15 +21,15 @@ import {
   toTimelinePercent,
 } from './lanes.ts';
 import { renderLogBars } from './logs.ts';
-import { describeWritesAt, findFrameIndex, findPeriodsAt } from './time-lookup.ts';
+import { describeWritesAt, findFramePosition, findPeriodsAt } from './time-lookup.ts';
 
 const data: PageData = JSON.parse(requireElement('#data').textContent ?? '');
 const { spanMs, moments, lanes, header } = data;
 
-/** Show tenths of a second if the recording polled that often, as a simulation does. */
+/** Decimals of a second to show: one if the recording polled more than once a second, as a simulation does. */
 const fractionDigits = header.intervalMs < 1_000 ? 1 : 0;
 
-const track = requireElement('#track');
+const timelineTrack = requireElement('#track');
 const cursor = requireElement('#cursor');
 const playButton = requireElement<HTMLButtonElement>('#play');
 const speedSelect = requireElement<HTMLSelectElement>('#speed');
@@ -40,11 +40,11 @@ let renderedKey = '';
 let animationId: number | undefined;
 
 const eventLinks = moments.map(({ atMs, text }) => {
-  const link = createHtml(
+  const link = createHtmlElement(
     'a',
     '',
-    createHtml('time', '', formatPageTime(data, atMs, fractionDigits)),
-    createHtml('span', '', text),
+    createHtmlElement('time', '', formatPageTime(data, atMs, fractionDigits)),
+    createHtmlElement('span', '', text),
   );
   link.setAttribute('href', `#t=${atMs / 1_000}`);
   link.addEventListener('click', () => {
@@ -63,11 +63,16 @@ function renderStaticContent(): void {
   const times = `${formatPageTime(data, 0)} to ${formatPageTime(data, spanMs)}`;
   requireElement('#about').textContent =
     `${formatPageDate(data)}, ${times}. ${nodeCountText}. Recorded by raft ${header.version}.`;
-  requireElement('#story ol').append(...eventLinks.map((link) => createHtml('li', '', link)));
+  requireElement('#story ol').append(...eventLinks.map((link) => createHtmlElement('li', '', link)));
   const { chart, max } = renderWriteChart(data);
-  requireElement('#names').append(...lanes.map(({ name }) => createHtml('span', '', name)));
+  requireElement('#names').append(...lanes.map(({ name }) => createHtmlElement('span', '', name)));
   requireElement('#names').append(
-    createHtml('span', 'writes', 'writes/s', createHtml('small', '', `up to ${formatThousands(max)}`)),
+    createHtmlElement(
+      'span',
+      'writes',
+      'writes/s',
+      createHtmlElement('small', '', `up to ${formatThousands(max)}`),
+    ),
   );
   requireElement('#lanes').append(...renderElectionMarks(data), ...renderLaneRows(data));
   requireElement('#writes').append(chart, ...renderInterruptions(data));
@@ -90,7 +95,9 @@ function renderLegend(): readonly HTMLElement[] {
     ...(data.unknown.length > 0 ? [['period unknown', WRITES_UNKNOWN_LABEL] as const] : []),
     ['idle', 'nobody wrote'],
   ];
-  return legendItems.map(([className, text]) => createHtml('li', '', createHtml('i', className), text));
+  return legendItems.map(([className, text]) =>
+    createHtmlElement('li', '', createHtmlElement('i', className), text),
+  );
 }
 
 function showTime(atMs: number): void {
@@ -98,22 +105,23 @@ function showTime(atMs: number): void {
   cursor.style.left = toTimelinePercent(data, positionMs);
   const timeText = formatPageTime(data, positionMs, fractionDigits);
   requireElement('#now').textContent = timeText;
-  const frameIndex = findFrameIndex(data, positionMs);
+  const framePosition = findFramePosition(data, positionMs);
   const periods = findPeriodsAt(data, positionMs);
   const writesText = describeWritesAt(data, positionMs);
-  const key = `${frameIndex} ${writesText} ${periods.map((period) => period?.[0]).join()}`;
-  if (key === renderedKey) return;
-  renderedKey = key;
-  const [, remarkIndex = 0, cutsIndex = 0] = data.frames[frameIndex] ?? [];
-  const text = `${writesText} ${data.remarks[remarkIndex] ?? ''}`.trim();
+  const renderKey = `${framePosition} ${writesText} ${periods.map((period) => period?.[0]).join()}`;
+  if (renderKey === renderedKey) return;
+  renderedKey = renderKey;
+  const [, problemTextId = 0, blockedLinksId = 0] = data.frames[framePosition] ?? [];
+  const text = `${writesText} ${data.remarks[problemTextId] ?? ''}`.trim();
   requireElement('#remark').textContent = text;
-  requireElement('#circle').replaceChildren(renderNodeCircle(data, periods, data.cuts[cutsIndex] ?? []));
-  requireElement('#logs ul').replaceChildren(...renderLogBars(data, frameIndex, periods));
+  requireElement('#circle').replaceChildren(renderNodeCircle(data, periods, data.cuts[blockedLinksId] ?? []));
+  requireElement('#logs ul').replaceChildren(...renderLogBars(data, framePosition, periods));
   const states = lanes.map(({ name }, i) => `${name}: ${PHASE_LABELS[periods[i]?.[2] ?? 'silent'].name}`);
-  track.setAttribute('aria-valuenow', String(Math.round(positionMs / 1_000)));
-  track.setAttribute('aria-valuetext', `${timeText}. ${states.join(', ')}. ${text}`);
-  const currentEventIndex = moments.findLastIndex((moment) => moment.atMs <= positionMs);
-  for (const [i, link] of eventLinks.entries()) link.toggleAttribute('aria-current', i === currentEventIndex);
+  timelineTrack.setAttribute('aria-valuenow', String(Math.round(positionMs / 1_000)));
+  timelineTrack.setAttribute('aria-valuetext', `${timeText}. ${states.join(', ')}. ${text}`);
+  const currentEventPosition = moments.findLastIndex((moment) => moment.atMs <= positionMs);
+  for (const [i, link] of eventLinks.entries())
+    link.toggleAttribute('aria-current', i === currentEventPosition);
 }
 
 function stopPlayback(): void {
@@ -125,35 +133,37 @@ function stopPlayback(): void {
 function startPlayback(): void {
   if (positionMs >= spanMs) showTime(0);
   playButton.textContent = 'Stop';
-  let previousMs = performance.now();
+  let previousTickAtMs = performance.now();
   const onAnimationFrame = (atMs: number) => {
-    showTime(positionMs + Math.max(0, atMs - previousMs) * Number(speedSelect.value));
-    previousMs = atMs;
+    showTime(positionMs + Math.max(0, atMs - previousTickAtMs) * Number(speedSelect.value));
+    previousTickAtMs = atMs;
     if (positionMs >= spanMs) stopPlayback();
     else animationId = requestAnimationFrame(onAnimationFrame);
   };
   animationId = requestAnimationFrame(onAnimationFrame);
 }
 
-function seek({ clientX }: PointerEvent): void {
-  const { left, width } = track.getBoundingClientRect();
+function seekToPointer({ clientX }: PointerEvent): void {
+  const { left, width } = timelineTrack.getBoundingClientRect();
   stopPlayback();
   showTime(((clientX - left) / width) * spanMs);
 }
 
 /**
- * Returns the time that a slider key seeks to: arrows move by one frame, page keys by a tenth, Home and End to the
- * ends. Undefined for other keys.
+ * Returns the time that a key press on the slider seeks to: the arrow keys move by one frame, Page Up and Page Down
+ * by a tenth of the recording, Home and End to its ends. Undefined for other keys.
  */
-function getSeekTarget(key: string): number | undefined {
-  const frameIndex = findFrameIndex(data, positionMs);
-  switch (key) {
+function getSeekTarget(keyName: string): number | undefined {
+  const framePosition = findFramePosition(data, positionMs);
+  switch (keyName) {
     case 'ArrowLeft':
     case 'ArrowDown':
-      return data.frames[frameIndex - 1]?.[0] ?? 0;
+      return data.frames[framePosition - 1]?.[0] ?? 0;
     case 'ArrowRight':
     case 'ArrowUp':
-      return data.frames[frameIndex + (data.frames[frameIndex]?.[0] === positionMs ? 1 : 0)]?.[0] ?? spanMs;
+      return (
+        data.frames[framePosition + (data.frames[framePosition]?.[0] === positionMs ? 1 : 0)]?.[0] ?? spanMs
+      );
     case 'PageDown':
       return positionMs - spanMs / 10;
     case 'PageUp':
@@ -169,28 +179,30 @@ function getSeekTarget(key: string): number | undefined {
 
 function addEventListeners(): void {
   playButton.addEventListener('click', () => (animationId === undefined ? startPlayback() : stopPlayback()));
-  track.addEventListener('pointerdown', (event) => {
-    track.setPointerCapture(event.pointerId);
-    seek(event);
+  timelineTrack.addEventListener('pointerdown', (event) => {
+    timelineTrack.setPointerCapture(event.pointerId);
+    seekToPointer(event);
   });
-  track.addEventListener('pointermove', (event) => {
-    if (track.hasPointerCapture(event.pointerId)) seek(event);
+  timelineTrack.addEventListener('pointermove', (event) => {
+    if (timelineTrack.hasPointerCapture(event.pointerId)) seekToPointer(event);
   });
-  track.addEventListener('keydown', (event) => {
-    const toMs = getSeekTarget(event.key);
-    if (toMs === undefined) return;
+  timelineTrack.addEventListener('keydown', (event) => {
+    const targetMs = getSeekTarget(event.key);
+    if (targetMs === undefined) return;
     event.preventDefault();
     stopPlayback();
-    showTime(toMs);
+    showTime(targetMs);
   });
-  window.addEventListener('hashchange', showLinkedTime);
+  window.addEventListener('hashchange', showTimeFromUrl);
   new ResizeObserver(() => {
-    requireElement('#ticks').replaceChildren(...renderTicks(data, Math.max(2, track.clientWidth / 90)));
-  }).observe(track);
+    requireElement('#ticks').replaceChildren(
+      ...renderTicks(data, Math.max(2, timelineTrack.clientWidth / 90)),
+    );
+  }).observe(timelineTrack);
 }
 
 /** Seeks to the time in the URL fragment, such as `#t=12.5`. */
-function showLinkedTime(): void {
+function showTimeFromUrl(): void {
   const seconds = Number(/^#t=([\d.]+)$/.exec(location.hash)?.[1]);
   if (Number.isFinite(seconds)) showTime(seconds * 1_000);
 }
@@ -198,4 +210,4 @@ function showLinkedTime(): void {
 renderStaticContent();
 addEventListeners();
 showTime(0);
-showLinkedTime();
+showTimeFromUrl();

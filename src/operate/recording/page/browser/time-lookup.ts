@@ -6,7 +6,7 @@ import type { PageData, PageFrame, PagePeriod } from '../page-data.ts';
 /** Returns each node's period at `offsetMs`, or undefined for a node without any. */
 export function findPeriodsAt({ lanes }: PageData, offsetMs: number): readonly (PagePeriod | undefined)[] {
   return lanes.map(
-    ({ periods }) => periods[findFirstIndex(periods, ([, toMs]) => toMs > offsetMs)] ?? periods.at(-1),
+    ({ periods }) => periods[findFirstPosition(periods, ([, toMs]) => toMs > offsetMs)] ?? periods.at(-1),
   );
 }
 
@@ -18,30 +18,30 @@ export function describeWritesAt({ refused, unknown, spanMs }: PageData, offsetM
   return unknown.some(containsTime) ? 'It is unknown whether anybody can write.' : 'Writes are accepted.';
 }
 
-/** Returns the index of the frame that covers `offsetMs`: the first one at or after it. */
-export function findFrameIndex({ frames }: PageData, offsetMs: number): number {
+/** Returns the position of the frame to show at `offsetMs`: the first one at or after that time. */
+export function findFramePosition({ frames }: PageData, offsetMs: number): number {
   return Math.min(
     frames.length - 1,
-    findFirstIndex(frames, ([frameMs]) => frameMs >= offsetMs),
+    findFirstPosition(frames, ([frameMs]) => frameMs >= offsetMs),
   );
 }
 
 /**
- * Returns the last `[term, lastIndex, commitIndex]` that each node reported up to `frameIndex`, or null if it
+ * Returns the last `[term, lastIndex, commitIndex]` that each node reported up to `framePosition`, or null if it
  * reported none.
  */
-export function findLastLogStates({ frames, lanes }: PageData, frameIndex: number): PageFrame[3] {
-  return lanes.map((_, laneIndex) => {
-    for (let i = frameIndex; i >= 0; i--) {
-      const logState = frames[i]?.[3][laneIndex];
+export function findLastLogStates({ frames, lanes }: PageData, framePosition: number): PageFrame[3] {
+  return lanes.map((_, lanePosition) => {
+    for (let i = framePosition; i >= 0; i--) {
+      const logState = frames[i]?.[3][lanePosition];
       if (logState != null) return logState;
     }
     return null;
   });
 }
 
-/** Binary search: returns the first index from which `predicate` is true. */
-function findFirstIndex<T>(items: readonly T[], predicate: (item: T) => boolean): number {
+/** Binary search: returns the first position at which `predicate` is true, or `items.length` if there is none. */
+function findFirstPosition<T>(items: readonly T[], predicate: (item: T) => boolean): number {
   let [low, high] = [0, items.length];
   while (low < high) {
     const middle = (low + high) >> 1;
