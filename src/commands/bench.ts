@@ -11,7 +11,11 @@ import {
 } from '../cli/trials/benchmark-report.ts';
 import { COMMAND_BYTES_MAX } from '../lib/limits.ts';
 import { isLoopbackUrl } from '../lib/node-url.ts';
-import { LIMIT_PROBE_MS, measureSingleConnectionLimit, runBenchmark } from '../testing/bench/benchmark.ts';
+import {
+  LIMIT_MEASUREMENT_MS,
+  measureSingleConnectionLimit,
+  runBenchmark,
+} from '../testing/bench/benchmark.ts';
 
 const DEFAULT_CONNECTIONS = 64;
 const DEFAULT_DURATION_MS = 10_000;
@@ -91,7 +95,7 @@ latency of a request includes its wait for a free connection. To measure a leade
     const leaderLossWarning = describeLeaderLoss(options, result);
     if (leaderLossWarning !== undefined) this.note(leaderLossWarning);
     // A short second run estimates the best possible throughput of one connection (`optimum` in the JSON output).
-    const probeProgress = new BenchmarkProgress(LIMIT_PROBE_MS);
+    const probeProgress = new BenchmarkProgress(LIMIT_MEASUREMENT_MS);
     const singleConnectionLimit =
       leaderLossWarning === undefined
         ? await this.#measure('Measuring one connection', probeProgress, mainProgress, () =>

@@ -28,10 +28,10 @@ export async function recordSeed(file: string, options: SimulationOptions): Prom
 }
 
 /** Converts the simulator's state to an overview: the status of all nodes at one instant, as `raft top` shows it. */
-function toClusterOverview({ cluster: { isCut }, nodes, atMs, faults }: SimView): ClusterOverview {
+function toClusterOverview({ cluster: { isLinkBlocked }, nodes, atMs, faults }: SimView): ClusterOverview {
   const userCuts = nodes.flatMap((from) =>
     nodes
-      .filter((to) => from !== to && isCut(from, to))
+      .filter((to) => from !== to && isLinkBlocked(from, to))
       .map((to) => ({ from: from.address, to: to.address })),
   );
   const known = nodes.map(({ id, address }) => ({ id, name: `node${id}`, url: address }));

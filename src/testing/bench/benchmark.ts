@@ -57,13 +57,16 @@ export interface SingleConnectionLimit {
   /** The rate if each write takes `roundTripMs` (client to leader and back) plus `majorityMs`. */
   readonly writesPerSecond: number;
   readonly roundTripMs: number;
-  /** The time until the fastest majority of nodes has an entry on disk. For followers, this includes the round trip. */
+  /**
+   * The time until the fastest majority of nodes has an entry on disk. A follower's time includes the round trip from
+   * the leader.
+   */
   readonly majorityMs: number;
 }
 
 const MICROSECONDS_PER_MS = 1_000;
 /** How long `measureSingleConnectionLimit` sends writes. */
-export const LIMIT_PROBE_MS = 3_000;
+export const LIMIT_MEASUREMENT_MS = 3_000;
 const REPORT_TIMEOUT_MS = 1_000;
 
 /** The upper bounds of the histogram buckets: 1, 2 and 5 times each power of ten, from 0.1 ms to 50 s. */
@@ -85,23 +88,23 @@ export async function runBenchmark(
   const counts = { writes: 0, reads: 0 };
   const buckets = BUCKET_BOUNDS_MS.map((upToMs) => ({ upToMs, count: 0 }));
   const errors: Record<string, number> = {};
-  const startMs = performance.now();
-  const endMs = startMs + durationMs;
+  const startedAtMs = performance.now();
+  const endsAtMs = startedAtMs + durationMs;
   let nextSequence = 0;
   const sendRequests = async (connection: LoadConnection): Promise<void> => {
     for (;;) {
       const sequence = nextSequence++;
       const scheduledAtMs =
-        ratePerSecond === undefined ? performance.now() : startMs + (sequence * 1000) / ratePerSecond;
-      if (scheduledAtMs >= endMs) return;
+        ratePerSecond === undefined ? performance.now() : startedAtMs + (sequence * 1000) / ratePerSecond;
+      if (scheduledAtMs >= endsAtMs) return;
       const waitMs = scheduledAtMs - performance.now();
       if (waitMs > 0) await sleep(waitMs);
-      if (performance.now() >= endMs) return;
+      if (performance.now() >= endsAtMs) return;
       const isRead = isReadRequest(sequence, options.readShare);
       const path = isRead ? PATHS.query : PATHS.command;
       const status = await connection.request('POST', path, buildRequestBody(sequence, isRead, options));
       const tookMs = performance.now() - scheduledAtMs;
-      const permissionError = status === getHttpStatus('not-permitted') ? connection.error : undefined;
+      const permissionError = status === getHttpStatus('not-permitted') ? connection.lastError : undefined;
       if (permissionError !== undefined) throw permissionError;
       if (status !== 200) errors[status] = (errors[status] ?? 0) + 1;
       if (status === 0) return;
@@ -119,16 +122,16 @@ export async function runBenchmark(
   } finally {
     for (const connection of openConnections) connection.close();
   }
-  const seconds = (performance.now() - startMs) / 1000;
+  const seconds = (performance.now() - startedAtMs) / 1000;
   if (counts.writes + counts.reads === 0) throw createAllFailedError(errors);
   const histogram = buckets.filter(({ count }) => count > 0);
   return { ...counts, errors, seconds, latency: summarizeLatencies(latencies), histogram };
 }
 
 /**
- * Writes briefly over one connection, then computes the limit from the leader's latency statistics. Call it after the
- * benchmark: a node that has just started is slow until the JIT has compiled its code. Returns null if the leader no
- * longer responds.
+ * Estimates the highest write rate that a single connection can reach. It writes briefly over one connection, then
+ * uses the leader's latency statistics. Call it after the benchmark: a node that has just started is slow until the
+ * JIT has compiled its code. Returns null if the writes fail or the statistics are unavailable.
  */
 export async function measureSingleConnectionLimit(
   options: BenchmarkOptions,
@@ -136,13 +139,13 @@ export async function measureSingleConnectionLimit(
 ): Promise<SingleConnectionLimit | null> {
   const { url, credentials } = options;
   const writeOnlyOptions = { ...options, readShare: 0, ratePerSecond: undefined };
-  const singleConnectionOptions = { ...writeOnlyOptions, connections: 1, durationMs: LIMIT_PROBE_MS };
-  const probeResult = await runBenchmark(singleConnectionOptions, onSuccess).catch(ignoreUnavailable);
-  if (probeResult === null) return null;
+  const singleConnectionOptions = { ...writeOnlyOptions, connections: 1, durationMs: LIMIT_MEASUREMENT_MS };
+  const writeResult = await runBenchmark(singleConnectionOptions, onSuccess).catch(ignoreWriteFailure);
+  if (writeResult === null) return null;
   const roundTripMs = await measureRoundTripMs(url, credentials);
-  const probe = new NodeProbe(credentials);
-  const response = await probe.fetchReport(url, { timeoutMs: REPORT_TIMEOUT_MS });
-  probe.close();
+  const nodeProbe = new NodeProbe(credentials);
+  const response = await nodeProbe.fetchReport(url, { timeoutMs: REPORT_TIMEOUT_MS });
+  nodeProbe.close();
   if (response.type !== 'report') return null;
   const { latencies, peers } = response.report.stats;
   const persistTimesMs = [latencies.disk.recent.p50Ms, ...peers.map(({ roundTrip }) => roundTrip.p50Ms)]
@@ -166,7 +169,7 @@ async function measureRoundTripMs(url: string, credentials: Credentials | undefi
   return samplesMs.sort((a, b) => a - b)[ROUND_TRIP_SAMPLES / 2] ?? 0;
 }
 
-function ignoreUnavailable(error: unknown): null {
+function ignoreWriteFailure(error: unknown): null {
   // A read-only client can still benchmark reads, so a rejected write is not an error here.
   if (['unreachable', 'not-permitted'].includes(toRaftError(error).code)) return null;
   throw error;
@@ -191,8 +194,8 @@ export function formatHttpStatus(status: string): string {
 }
 
 /** Whether the request with this sequence number is a read. Reads are spread evenly among the writes. */
-function isReadRequest(sequence: number, share: number): boolean {
-  return Math.floor((sequence + 1) * share) > Math.floor(sequence * share);
+function isReadRequest(sequence: number, readShare: number): boolean {
+  return Math.floor((sequence + 1) * readShare) > Math.floor(sequence * readShare);
 }
 
 function buildRequestBody(sequence: number, isRead: boolean, { keys, valueBytes }: BenchmarkOptions): string {
@@ -261,7 +264,7 @@ class LoadConnection {
   }
 
   /** The error in the body of the last response, if any. */
-  get error(): RaftError | undefined {
+  get lastError(): RaftError | undefined {
     return parseErrorBody(Buffer.from(this.#responseText.replace(/^.*?\r\n\r\n/s, ''), 'latin1'));
   }
 
@@ -271,10 +274,10 @@ class LoadConnection {
 
   #receive(text: string): void {
     this.#responseText += text;
-    const headEnd = this.#responseText.indexOf('\r\n\r\n');
-    if (headEnd === -1) return;
-    const length = /\r\ncontent-length: (\d+)\r\n/i.exec(this.#responseText)?.[1] ?? '0';
-    if (this.#responseText.length >= headEnd + 4 + Number(length))
+    const headersEnd = this.#responseText.indexOf('\r\n\r\n');
+    if (headersEnd === -1) return;
+    const contentLength = /\r\ncontent-length: (\d+)\r\n/i.exec(this.#responseText)?.[1] ?? '0';
+    if (this.#responseText.length >= headersEnd + 4 + Number(contentLength))
       this.#settlePending(Number(this.#responseText.slice('HTTP/1.1 '.length, 'HTTP/1.1 200'.length)));
   }
 

@@ -28,7 +28,7 @@ export interface ChaosOptions {
   readonly actions: ChaosActions;
   /** Stops fault injection early. The cluster is still repaired and checked. */
   readonly stopSignal: AbortSignal;
-  /** Called with a description of each fault. */
+  /** Called with a description of each fault, and once more when the faults end. */
   readonly log: (description: string) => void;
 }
 
@@ -47,7 +47,7 @@ export interface ChaosReport {
   };
   /** Whether the history is linearizable. Null if there were too many possible orders to check. */
   readonly linearizable: boolean | null;
-  /** The longest period without any acknowledged write, and the last fault before it. */
+  /** The longest period without a response to any write. `after` describes the last fault before it. */
   readonly longestGap: { readonly ms: number; readonly after: string };
   readonly locks: LockReport;
   readonly violation: ChaosViolation | null;
@@ -64,7 +64,10 @@ export interface ChaosViolation {
 
 const CLIENT_COUNT = 8;
 
-/** The client number under which the final read of all keys appears in the history. */
+/**
+ * The client number under which the final read of all keys appears in the history. The ordinary clients have the
+ * numbers below it.
+ */
 export const FINAL_CHECK_CLIENT = CLIENT_COUNT;
 
 /** Chosen so that some faults outlast a lock's lease and others do not. */
@@ -86,13 +89,13 @@ export class ChaosRun {
   readonly #options: ChaosOptions;
   readonly #prefix = `chaos/${randomUUID().slice(0, 8)}/`;
   readonly #prng = createPrng(randomUUID());
-  readonly #startedMs = performance.now();
+  readonly #startedAtMs = performance.now();
   readonly #lockWorkload: LockWorkload;
   #faultCount = 0;
   #lastFault = 'the start';
   #lastWriteAtMs = performance.now();
   #longestGap: ChaosReport['longestGap'] = { ms: 0, after: this.#lastFault };
-  /** The last fault before the latest acknowledged write, which started the current gap. */
+  /** The description of the last fault before the current gap between writes began. */
   #faultBeforeGap = this.#lastFault;
   #answeredCount = 0;
 
@@ -111,13 +114,13 @@ export class ChaosRun {
   }
 
   getProgress(): { readonly elapsedMs: number; readonly answered: number } {
-    return { elapsedMs: performance.now() - this.#startedMs, answered: this.#answeredCount };
+    return { elapsedMs: performance.now() - this.#startedAtMs, answered: this.#answeredCount };
   }
 
   /** Runs the test. Throws `no-leader` if the cluster has no leader before the first fault. */
   async run(): Promise<ChaosReport> {
     const { cluster, stopSignal, durationMs } = this.#options;
-    const members = getStableMembership(
+    const originalMembers = getStableMembership(
       requireLeader(await fetchClusterView(toTargetCluster(cluster), 5_000)),
     );
     const stopFaults = new AbortController();
@@ -134,7 +137,7 @@ export class ChaosRun {
       (error: unknown) => toRaftError(error),
     );
     clearTimeout(timer);
-    const recoveryError = await this.#recover(members);
+    const recoveryError = await this.#recover(originalMembers);
     stopClients.abort();
     await clientsDone;
     this.#closeWriteGap();
@@ -182,6 +185,7 @@ export class ChaosRun {
     if (action.type !== 'get') this.#closeWriteGap();
   }
 
+  /** Ends the current period without a response to a write, records it if it is the longest, and starts the next. */
   #closeWriteGap(): void {
     const nowMs = performance.now();
     const gapMs = Math.round(nowMs - this.#lastWriteAtMs);
@@ -191,13 +195,13 @@ export class ChaosRun {
   }
 
   /** Undoes all faults and waits for the nodes to agree on a leader. Returns the error if recovery fails. */
-  async #recover(members: Membership): Promise<RaftError | undefined> {
+  async #recover(originalMembers: Membership): Promise<RaftError | undefined> {
     const { cluster, actions, log } = this.#options;
     log('no more faults');
     const request = {
       targetCluster: toTargetCluster(cluster),
       // Restore the original members: a fault may have left a voter demoted to a learner.
-      plan: async () => members,
+      plan: async () => originalMembers,
       dependsOnCurrentMembers: true,
       isForced: false,
     };
@@ -226,11 +230,11 @@ export class ChaosRun {
     );
   }
 
-  async #buildReport(earlierError: RaftError | undefined): Promise<ChaosReport> {
+  async #buildReport(runError: RaftError | undefined): Promise<ChaosReport> {
     const { operations } = this.history;
     const writes = operations.filter(({ action }) => action.type !== 'get');
     const acknowledged = writes.filter(({ outcome }) => outcome.type === 'done');
-    const lostKeysOrError = earlierError ?? (await this.#findLostWrites(acknowledged).catch(toRaftError));
+    const lostKeysOrError = runError ?? (await this.#findLostWrites(acknowledged).catch(toRaftError));
     const livenessError = lostKeysOrError instanceof RaftError ? lostKeysOrError : undefined;
     const lostKeys = lostKeysOrError instanceof RaftError ? null : lostKeysOrError;
     const verdict = checkLinearizability(operations);
@@ -277,6 +281,7 @@ export class ChaosRun {
   async #deleteKeys(): Promise<void> {
     const client = this.#connect();
     const keys = [...(await readKeysWithPrefix(client, this.#prefix)).keys()];
+    // Wait for all deletions and discard their responses.
     for await (const _ of client.commands(keys.map((key) => JSON.stringify({ op: 'delete', key }))));
     client.close();
   }
@@ -291,10 +296,11 @@ export class ChaosRun {
   }
 }
 
+/** Returns the violation to report, if any. Safety violations take precedence over `livenessError`. */
 function findViolation(
   verdict: LinearizabilityVerdict,
   livenessError: RaftError | undefined,
-  lostKeysOrError: readonly string[],
+  lostKeys: readonly string[],
   lockViolation: string | undefined,
 ): ChaosViolation | null {
   if (verdict.type === 'violated') {
@@ -303,7 +309,7 @@ function findViolation(
     return { kind: 'safety', detail, operations };
   }
   if (lockViolation !== undefined) return { kind: 'safety', detail: lockViolation, operations: [] };
-  if (lostKeysOrError.length > 0)
+  if (lostKeys.length > 0)
     return { kind: 'safety', detail: 'Acknowledged writes are missing.', operations: [] };
   return livenessError === undefined
     ? null

@@ -52,27 +52,27 @@ export class ChaosClient {
   async run(signal: AbortSignal): Promise<void> {
     const { prng, clientNumber, prefix } = this.#options;
     while (!signal.aborted) {
-      const period = Math.floor(performance.now() / KEY_ROTATION_MS);
-      const sharedKey = `${prefix}shared/${period}-${nextInteger(prng, 1, SHARED_KEY_COUNT)}`;
+      const keyGeneration = Math.floor(performance.now() / KEY_ROTATION_MS);
+      const sharedKey = `${prefix}shared/${keyGeneration}-${nextInteger(prng, 1, SHARED_KEY_COUNT)}`;
       const value = `${clientNumber}.${++this.#valueCount}`;
       // 40% reads, 20% puts and 10% compare-and-swaps on a shared key; 30% puts of a new key.
       const choice = nextInteger(prng, 0, 9);
-      if (choice < 4) await this.#perform(sharedKey, { type: 'get' });
-      else if (choice < 6) await this.#perform(sharedKey, { type: 'put', value });
+      if (choice < 4) await this.#sendAndRecord(sharedKey, { type: 'get' });
+      else if (choice < 6) await this.#sendAndRecord(sharedKey, { type: 'put', value });
       else if (choice < 7)
-        await this.#perform(sharedKey, {
+        await this.#sendAndRecord(sharedKey, {
           type: 'cas',
           expect: this.#lastReadValues.get(sharedKey) ?? null,
           value,
         });
       // No other client writes this key, so it must still exist at the end.
-      else await this.#perform(`${prefix}own/${value}`, { type: 'put', value });
+      else await this.#sendAndRecord(`${prefix}own/${value}`, { type: 'put', value });
       await sleep(nextInteger(prng, 1, 20), signal);
     }
     this.#client.close();
   }
 
-  async #perform(key: string, action: Action): Promise<void> {
+  async #sendAndRecord(key: string, action: Action): Promise<void> {
     const recordOutcome = this.#options.history.recordCall(this.#options.clientNumber, key, action);
     const outcome = await this.#send(key, action);
     recordOutcome(outcome);
@@ -84,13 +84,13 @@ export class ChaosClient {
   /** Sends one request and returns its outcome, or undefined if it definitely had no effect. */
   async #send(key: string, action: Action): Promise<Outcome | undefined> {
     const { type, ...fields } = action;
-    const text = JSON.stringify({ op: type, key, ...fields });
+    const requestJson = JSON.stringify({ op: type, key, ...fields });
     try {
       if (type === 'get') {
-        const { found, value } = parseStoreResponse(await this.#client.query(text));
+        const { found, value } = parseStoreResponse(await this.#client.query(requestJson));
         return { type: 'read', value: found ? value : null };
       }
-      const { swapped } = parseStoreResponse((await this.#client.command(text)).response);
+      const { swapped } = parseStoreResponse((await this.#client.command(requestJson)).response);
       return type === 'cas' && !swapped ? { type: 'refused' } : { type: 'done' };
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;

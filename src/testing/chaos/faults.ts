@@ -43,17 +43,17 @@ const TRANSFER_TIMEOUT_MS = 2_000;
  */
 export async function chooseFault(context: FaultContext): Promise<ChaosFault> {
   const { cluster, actions, prng } = context;
-  const targets = await chooseNodes(context);
-  const [node] = targets;
+  const targets = await chooseTargets(context);
+  const [firstTarget] = targets;
   const names = targets.map(({ name }) => name).join(', ');
   const namesWithVerb = `${names} ${targets.length === 1 ? 'is' : 'are'}`;
   const choice = nextInteger(prng, 0, 19);
-  if (node === undefined) throw new RaftError('configuration', 'The cluster has no nodes.');
+  if (firstTarget === undefined) throw new RaftError('configuration', 'The cluster has no nodes.');
   if (choice === 0) {
     // Spare one node: a foreground `raft cluster up` exits once no node is running.
-    const others = cluster.nodes.filter((candidate) => candidate !== node);
+    const others = cluster.nodes.filter((candidate) => candidate !== firstTarget);
     return {
-      description: `all nodes but ${node.name} are killed`,
+      description: `all nodes but ${firstTarget.name} are killed`,
       inject: () => actions.kill(others),
       heal: () => actions.start(others),
     };
@@ -72,9 +72,9 @@ export async function chooseFault(context: FaultContext): Promise<ChaosFault> {
     };
   if (choice < 11)
     return {
-      description: `${node.name} loses its vote, and gets it back`,
-      inject: () => ignoreFailure(setSuffrage(cluster, node, 'learner')),
-      heal: () => ignoreFailure(setSuffrage(cluster, node, 'voter')),
+      description: `${firstTarget.name} loses its vote, and gets it back`,
+      inject: () => ignoreFailure(setSuffrage(cluster, firstTarget, 'learner')),
+      heal: () => ignoreFailure(setSuffrage(cluster, firstTarget, 'voter')),
     };
   const [description, faults] = chooseNetworkFault(context, targets, `${namesWithVerb} cut off`);
   return {
@@ -98,16 +98,16 @@ function chooseNetworkFault(
   });
   const crossesPartition = (from: ClusterNode, to: ClusterNode): boolean =>
     targets.includes(from) !== targets.includes(to);
-  const [node] = targets;
+  const [firstTarget] = targets;
   switch (nextInteger(prng, 0, 7)) {
     case 0: {
       const delayMs = nextInteger(prng, 10, 150);
       return [`the network takes ${delayMs} ms longer`, { cuts: [], delayMs }];
     }
     case 1:
-      return [`${node?.name} can only receive`, blockLinks((from) => from === node)];
+      return [`${firstTarget?.name} can only receive`, blockLinks((from) => from === firstTarget)];
     case 2:
-      return [`${node?.name} can only send`, blockLinks((_, to) => to === node)];
+      return [`${firstTarget?.name} can only send`, blockLinks((_, to) => to === firstTarget)];
     case 3: {
       const bridge = nodes.find((candidate) => !targets.includes(candidate));
       const isBlocked = (from: ClusterNode, to: ClusterNode) =>
@@ -120,16 +120,17 @@ function chooseNetworkFault(
 }
 
 /**
- * Chooses the nodes that the next fault hits. Most bugs appear when the leader fails, so the nodes take turns as the
- * first target, and leadership is usually transferred to that node beforehand.
+ * Chooses the nodes that the next fault hits; the nodes take turns as the first target. Usually also transfers
+ * leadership to that node, because most bugs appear when the leader fails.
  */
-async function chooseNodes({ cluster, prng, faultCount }: FaultContext): Promise<readonly ClusterNode[]> {
+async function chooseTargets({ cluster, prng, faultCount }: FaultContext): Promise<readonly ClusterNode[]> {
   const { nodes } = cluster;
   const firstTarget = nodes[faultCount % nodes.length];
   if (firstTarget === undefined) return [];
   if (nextInteger(prng, 0, 3) > 0)
     await ignoreFailure(transferLeadership(toTargetCluster(cluster), firstTarget.name, TRANSFER_TIMEOUT_MS));
   const others = nodes.filter((node) => node !== firstTarget);
+  // At most a minority of the nodes, but at least one.
   const count = nextInteger(prng, 1, Math.max(1, Math.floor((nodes.length - 1) / 2)));
   const rotation = nextInteger(prng, 0, others.length);
   return [firstTarget, ...[...others.slice(rotation), ...others.slice(0, rotation)].slice(0, count - 1)];

@@ -7,7 +7,7 @@ import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { pollUntil } from '../../operate/local/poll-until.ts';
 import { toTargetCluster } from '../../operate/target-cluster.ts';
 
-/** With fewer voters, the quorum needs all of them, so no node could fail. */
+/** With fewer than three voters, a quorum needs all of them, so no node could fail. */
 const VOTERS_MIN = 3;
 
 const TIMEOUT_MS = 5_000;

@@ -16,7 +16,10 @@ export type Outcome =
   /** No response arrived. The write may have been applied, or may still be applied later. */
   | { readonly type: 'unknown' };
 
-/** One client request and its outcome. Requests that definitely had no effect are not recorded. */
+/**
+ * One client request and its outcome. Requests that failed without any effect, and reads without a response, are not
+ * recorded.
+ */
 export interface Operation {
   readonly client: number;
   readonly key: string;
@@ -31,17 +34,17 @@ export interface Operation {
 /** Records the operations of concurrent clients, for the linearizability check. */
 export class History {
   readonly operations: Operation[] = [];
-  #eventCount = 0;
+  #logicalTime = 0;
 
   /**
    * Records the start of an operation. Call the returned function with the outcome, or with undefined if the
    * operation definitely had no effect.
    */
   recordCall(client: number, key: string, action: Action): (outcome: Outcome | undefined) => void {
-    const calledAt = this.#eventCount++;
+    const calledAt = this.#logicalTime++;
     return (outcome) => {
       if (outcome === undefined || (outcome.type === 'unknown' && action.type === 'get')) return;
-      const answeredAt = outcome.type === 'unknown' ? Number.POSITIVE_INFINITY : this.#eventCount++;
+      const answeredAt = outcome.type === 'unknown' ? Number.POSITIVE_INFINITY : this.#logicalTime++;
       this.operations.push({ client, key, action, outcome, calledAt, answeredAt });
     };
   }

@@ -60,8 +60,8 @@ function findShortestViolation(operations: readonly Operation[]): readonly Opera
 }
 
 /**
- * Removes operations that the search can ignore: a `cas` that found another value and wrote nothing reveals little,
- * and a write without a response matters only if a client saw its value.
+ * Removes operations that the search ignores: each `cas` that wrote nothing, which reveals little, and each write
+ * without a response on whose value no other operation depends.
  */
 function dropIrrelevant(operations: readonly Operation[]): readonly Operation[] {
   const answered = operations.filter(({ outcome }) => outcome.type === 'read' || outcome.type === 'done');
@@ -99,28 +99,28 @@ class OrderSearch {
   run(): 'linearizable' | 'violated' | 'undecided' {
     const choices: Choice[] = [];
     let candidates = this.#listCandidates();
-    const untriedCandidates: (readonly number[])[] = [];
+    const untriedByDepth: (readonly number[])[] = [];
     for (let steps = 0; steps < STEPS_MAX; steps++) {
       if (this.#unplacedAnsweredCount === 0) return 'linearizable';
       const [operationIndex, ...others] = candidates;
       if (operationIndex !== undefined) {
         choices.push({ operationIndex, previousValue: this.#currentValue });
-        untriedCandidates.push(others);
-        this.#apply(operationIndex);
-        candidates = this.#visitState() ? this.#listCandidates() : [];
+        untriedByDepth.push(others);
+        this.#placeOperation(operationIndex);
+        candidates = this.#markStateVisited() ? this.#listCandidates() : [];
         continue;
       }
       const lastChoice = choices.pop();
       if (lastChoice === undefined) return 'violated';
       this.#undo(lastChoice);
-      candidates = untriedCandidates.pop() ?? [];
+      candidates = untriedByDepth.pop() ?? [];
     }
     return 'undecided';
   }
 
   /**
-   * Returns the indexes of the operations that can take effect next. They must have been called before the earliest
-   * remaining response.
+   * Returns the indexes of the operations that can take effect next. Only those that were called before the earliest
+   * response of any unplaced operation qualify.
    */
   #listCandidates(): readonly number[] {
     let firstResponseTime = Number.POSITIVE_INFINITY;
@@ -132,27 +132,30 @@ class OrderSearch {
       firstResponseTime = Math.min(firstResponseTime, operation.answeredAt);
       calledIndexes.push(i);
     }
-    const answered: number[] = [];
-    const unanswered: number[] = [];
+    const applicableIndexes: number[] = [];
+    const unansweredIndexes: number[] = [];
     const neededValues: (string | null | undefined)[] = [];
     for (const i of calledIndexes) {
       const operation = this.#operations[i];
       if (operation === undefined) continue;
-      if (operation.outcome.type === 'unknown') unanswered.push(i);
-      else if (this.#canApply(operation)) answered.push(i);
+      if (operation.outcome.type === 'unknown') unansweredIndexes.push(i);
+      else if (this.#canApply(operation)) applicableIndexes.push(i);
       else neededValues.push(getRequiredValue(operation));
     }
     // Try a write without a response only if it can produce a value that a waiting operation needs.
-    if (neededValues.length === 0 || unanswered.length === 0) return answered;
-    const useful = new Set(
+    if (neededValues.length === 0 || unansweredIndexes.length === 0) return applicableIndexes;
+    const usefulWrites = new Set(
       findUsefulWrites(
         neededValues,
-        unanswered.flatMap((i) => this.#operations[i] ?? []),
+        unansweredIndexes.flatMap((i) => this.#operations[i] ?? []),
       ),
     );
-    const isNext = (operation: Operation | undefined): boolean =>
-      operation !== undefined && useful.has(operation) && this.#canApply(operation);
-    return [...answered, ...unanswered.filter((i) => isNext(this.#operations[i]))];
+    const isUsefulAndApplicable = (operation: Operation | undefined): boolean =>
+      operation !== undefined && usefulWrites.has(operation) && this.#canApply(operation);
+    return [
+      ...applicableIndexes,
+      ...unansweredIndexes.filter((i) => isUsefulAndApplicable(this.#operations[i])),
+    ];
   }
 
   #canApply(operation: Operation): boolean {
@@ -160,7 +163,7 @@ class OrderSearch {
     return requiredValue === undefined || requiredValue === this.#currentValue;
   }
 
-  #apply(i: number): void {
+  #placeOperation(i: number): void {
     const operation = this.#operations[i];
     if (operation === undefined) return;
     const { action, outcome } = operation;
@@ -178,7 +181,7 @@ class OrderSearch {
   }
 
   /** Marks the current state as visited. Returns false if it was visited before. */
-  #visitState(): boolean {
+  #markStateVisited(): boolean {
     let placedOutOfOrder = '';
     // Few operations are placed out of call order, so this part of the state key stays short.
     for (let i = this.#firstUnplacedIndex; i < this.#isPlaced.length; i++)
@@ -195,10 +198,11 @@ class OrderSearch {
  * assume that the other unanswered writes never happened.
  */
 function findUsefulWrites(
-  values: readonly (string | null | undefined)[],
+  requiredValues: readonly (string | null | undefined)[],
   unanswered: readonly Operation[],
 ): readonly Operation[] {
-  const neededValues = new Set(values);
+  const neededValues = new Set(requiredValues);
+  // Repeat until no value is added: a useful `cas` makes its expected value needed too.
   for (let previousSize = -1; previousSize < neededValues.size; ) {
     previousSize = neededValues.size;
     for (const operation of unanswered)

@@ -54,7 +54,7 @@ const LONG_HOLD_PROBABILITY = 0.05;
 export class LockWorkload {
   readonly #options: LockWorkloadOptions;
   readonly #counts = { taken: 0, abandoned: 0, transactions: 0, fenced: 0 };
-  #lastLock: Lock | undefined;
+  #lastAcquiredLock: Lock | undefined;
   #valueCount = 0;
   /** A description of the first violated guarantee, if any. */
   violation: string | undefined;
@@ -72,7 +72,9 @@ export class LockWorkload {
     if (clientCount === 0) return;
     await Promise.all([
       ...Array.from({ length: clientCount }, (_, i) =>
-        this.#runClient(stopSignal, (client) => this.#holdLock(client, firstClientNumber + i, stopSignal)),
+        this.#runClient(stopSignal, (client) =>
+          this.#runLockCycle(client, firstClientNumber + i, stopSignal),
+        ),
       ),
       this.#runClient(stopSignal, (client) =>
         this.#updateKeyPair(client, firstClientNumber + clientCount, []),
@@ -87,32 +89,33 @@ export class LockWorkload {
   ): Promise<void> {
     let client = this.#options.connect();
     while (!stopSignal.aborted) {
-      const result = await step(client).catch(rethrowIfUnexpected);
+      const result = await step(client).catch(requireExpectedError);
       if (result === 'died') {
         client.close();
         client = this.#options.connect();
       }
-      await this.#pause(result instanceof RaftError ? 1_000 : 200);
+      await this.#sleepUpTo(result instanceof RaftError ? 1_000 : 200);
     }
     client.close();
   }
 
-  async #holdLock(
+  /** Acquires the lock, updates the key pair, and then releases the lock or simulates a crash. */
+  async #runLockCycle(
     client: LockClient,
     clientNumber: number,
     signal: AbortSignal,
   ): Promise<'died' | undefined> {
     const { prefix, ttlMs, prng } = this.#options;
     const lock = await client.lock(`${prefix}lock`, { ttlMs, signal, owner: `client ${clientNumber}` });
-    const previousLock = this.#lastLock;
-    this.#lastLock = lock;
+    const previousLock = this.#lastAcquiredLock;
+    this.#lastAcquiredLock = lock;
     this.#counts.taken++;
     if (previousLock !== undefined)
-      await this.#checkFormerHolder(client, previousLock, lock).catch(rethrowIfUnexpected);
+      await this.#checkFormerHolder(client, previousLock, lock).catch(requireExpectedError);
     await this.#updateKeyPair(client, clientNumber, [{ lock: lock.name, token: lock.token }]).catch(
-      rethrowIfUnexpected,
+      requireExpectedError,
     );
-    await this.#pause(nextChance(prng, LONG_HOLD_PROBABILITY) ? 2 * ttlMs : 50);
+    await this.#sleepUpTo(nextChance(prng, LONG_HOLD_PROBABILITY) ? 2 * ttlMs : 50);
     if (nextChance(prng, ABANDON_PROBABILITY) && !signal.aborted) {
       this.#counts.abandoned++;
       return 'died';
@@ -121,6 +124,10 @@ export class LockWorkload {
     return undefined;
   }
 
+  /**
+   * Checks that the previous holder's lock has ended, that the fencing token has increased, and that the old token is
+   * rejected.
+   */
   async #checkFormerHolder(client: LockClient, previousLock: Lock, { name, token }: Lock): Promise<void> {
     if (previousLock.remainingMs() > 0)
       this.violation ??= `The lock was held with the tokens ${previousLock.token} and ${token} at once.`;
@@ -135,6 +142,7 @@ export class LockWorkload {
     else this.#counts.fenced++;
   }
 
+  /** Reads both keys of the current pair, then writes one new value to both in a transaction if neither has changed. */
   async #updateKeyPair(
     client: LockClient,
     clientNumber: number,
@@ -165,20 +173,20 @@ export class LockWorkload {
       recordOutcome({ type: applied ? 'done' : 'refused' });
       if (applied) this.#counts.transactions++;
     } catch (error) {
-      if (['outcome-unknown', 'session-expired'].includes(rethrowIfUnexpected(error).code))
+      if (['outcome-unknown', 'session-expired'].includes(requireExpectedError(error).code))
         recordOutcome({ type: 'unknown' });
       throw error;
     }
   }
 
-  #pause(msMax: number): Promise<void> {
+  #sleepUpTo(msMax: number): Promise<void> {
     const { clock, prng } = this.#options;
     return sleepOnClock(clock, nextInteger(prng, 1, msMax));
   }
 }
 
 /** Returns `error` if an injected fault can explain it, and rethrows it otherwise. */
-function rethrowIfUnexpected(error: unknown): RaftError {
+function requireExpectedError(error: unknown): RaftError {
   if (error instanceof RaftError && error.code !== 'unexpected') return error;
   throw error;
 }

@@ -18,7 +18,7 @@ import { isDataLoss } from '../../raft/transport/admission.ts';
 import { PeerTransport } from '../../raft/transport/peer-transport.ts';
 import { StreamWire, serveStream } from '../../raft/transport/stream-wire.ts';
 import type { Wire, WireMessage, WireReply } from '../../raft/transport/wire.ts';
-import { createSimulatedForward } from './clients/forward.ts';
+import { createSimForwarder } from './clients/forward.ts';
 import { type AppliedCommand, formatIncarnation, getNodeStatus, type SimNode } from './node.ts';
 import { type Tap, tapStore, tapTransport } from './taps.ts';
 import { SimClock } from './world/clock.ts';
@@ -85,7 +85,7 @@ export class SimCluster {
   /** The current network conditions. They may be changed at any time. */
   network: SimNetworkOptions;
   /** Whether the link from one node to another currently drops all packets. */
-  isCut: (from: SimNode, to: SimNode) => boolean = () => false;
+  isLinkBlocked: (from: SimNode, to: SimNode) => boolean = () => false;
   readonly #options: SimClusterOptions;
   readonly #prng: Prng;
   readonly #streams: SimStreams;
@@ -106,18 +106,18 @@ export class SimCluster {
       const node: SimNode = {
         id: nodeId(String(i + 1)),
         release: LEVEL_MAX,
-        levelMax: 0,
+        highestReleaseRun: 0,
         disk: this.#createDisk(() => node),
         address: `http://sim-${i + 1}`,
         hasMoved: false,
-        diskWipes: 0,
+        diskWipeCount: 0,
         dataLosses: 0,
         hasLostData: false,
         witnesses: undefined,
-        hasOldRules: false,
+        hasOldDataLossRules: false,
         refusesConnections: false,
         timing: DEFAULT_TIMING,
-        isInitial: i < (options.initialSize ?? options.size),
+        isInitialMember: i < (options.initialSize ?? options.size),
         generation: 0,
         isDiskHung: false,
         diskMsMax: undefined,
@@ -128,7 +128,7 @@ export class SimCluster {
       };
       return node;
     });
-    const initial = this.nodes.filter(({ isInitial }) => isInitial);
+    const initial = this.nodes.filter(({ isInitialMember }) => isInitialMember);
     this.initialMembers = initial.map(({ id, address }) => ({ id, url: address }));
   }
 
@@ -136,16 +136,17 @@ export class SimCluster {
   start(node: SimNode): void {
     node.generation++;
     node.failure = undefined;
-    // A release is identified by its highest feature level. `levelMax` is the newest release that the node has run.
-    node.levelMax = Math.max(node.levelMax, node.release);
+    // A release is identified by its highest feature level, so `levelMax` tracks the newest release that the node has
+    // run.
+    node.highestReleaseRun = Math.max(node.highestReleaseRun, node.release);
     const { generation } = node;
-    const filesBeforeDowngrade = node.release < node.levelMax ? node.disk.copyFiles() : undefined;
+    const filesBeforeDowngrade = node.release < node.highestReleaseRun ? node.disk.copyFiles() : undefined;
     const processTaps = this.#options.createTaps?.(node) ?? [];
     const getTaps = () => (node.generation === generation ? processTaps : []);
     const server = this.#createServer(node, node.disk.mount(), getTaps);
     node.server = server;
-    if (node.isInitial) server.setConfiguration(this.initialMembers);
-    this.#connect(server, node, getTaps);
+    if (node.isInitialMember) server.setConfiguration(this.initialMembers);
+    this.#attachNetwork(server, node, getTaps);
     server.start().catch((error: unknown) => {
       if (node.generation !== generation) return;
       const failure = toRaftError(error);
@@ -190,9 +191,9 @@ export class SimCluster {
   /** Stops a node and replaces its disk with one that contains `files`: an older copy of its data, or nothing. */
   replaceDisk(node: SimNode, files: ReadonlyMap<string, Uint8Array> = new Map()): void {
     this.powerLoss(node);
-    if (files.size === 0) node.diskWipes++;
+    if (files.size === 0) node.diskWipeCount++;
     node.dataLosses++;
-    node.hasLostData = files.size > 0 || node.isInitial;
+    node.hasLostData = files.size > 0 || node.isInitialMember;
     node.witnesses = undefined;
     this.damageDisk(node, files);
   }
@@ -254,7 +255,7 @@ export class SimCluster {
     const peers = members.map(({ id, url = '' }) => ({ id, url }));
     const { identity, ...opened } = await openStorage(disk, {
       directory: `node${node.id}`,
-      identity: { ...buildIdentity(node, this.id), peers, isJoining: !node.isInitial },
+      identity: { ...buildIdentity(node, this.id), peers, isJoining: !node.isInitialMember },
       blankDirectory: 'initialize',
       limits: this.#options.limits,
       levelMax: node.release,
@@ -262,14 +263,14 @@ export class SimCluster {
     return { ...opened, self: identity, members };
   }
 
-  #connect(server: Server, node: SimNode, getTaps: () => readonly Tap[]): void {
+  #attachNetwork(server: Server, node: SimNode, getTaps: () => readonly Tap[]): void {
     const { address, generation } = node;
     const clock = this.createNodeClock(node);
     const runId = `${node.id}.${generation}`;
-    const filter = new HelloFilter(runId, node.hasOldRules, getTaps);
+    const filter = new HelloFilter(runId, node.hasOldDataLossRules, getTaps);
     server.connect({
       open: async (networkNode) => {
-        const wire = filter.wrapWire(new StreamWire({ dial: this.#streams.dial(address), clock }));
+        const wire = filter.wrapWire(new StreamWire({ dial: this.#streams.createDialer(address), clock }));
         const transport = new PeerTransport({
           ...networkNode,
           clock,
@@ -285,7 +286,7 @@ export class SimCluster {
         this.#streams.listen(address, (accept) => serveStream(accept, receive));
         return {
           transport: tapTransport(transport, getTaps),
-          forward: createSimulatedForward({
+          forward: createSimForwarder({
             clusterId: this.id,
             from: address,
             clock,
@@ -335,11 +336,11 @@ export class SimCluster {
     if (nextChance(this.#prng, lossProbability)) return;
     const [sender, receiver] = [this.#findNode(from), this.#findNode(to)];
     // A node that is down accepts no connections, so packets to it use no bandwidth.
-    const sendMs = receiver?.server === undefined ? 0 : bytes / bytesPerMs;
-    const waitMs = this.#uplinks.send(from, sendMs, this.clock.nowMs());
-    if (sender !== undefined && receiver !== undefined && this.isCut(sender, receiver)) return;
+    const transmitMs = receiver?.server === undefined ? 0 : bytes / bytesPerMs;
+    const uplinkDelayMs = this.#uplinks.enqueue(from, transmitMs, this.clock.nowMs());
+    if (sender !== undefined && receiver !== undefined && this.isLinkBlocked(sender, receiver)) return;
     const [senderGeneration, receiverGeneration] = [sender?.generation, receiver?.generation];
-    const delayMs = waitMs + nextInteger(this.#prng, delayMsMin, delayMsMax);
+    const delayMs = uplinkDelayMs + nextInteger(this.#prng, delayMsMin, delayMsMax);
     let hasArrived = false;
     const deliver = () => {
       // A restart of either node breaks the connection.
@@ -349,7 +350,12 @@ export class SimCluster {
       )
         return;
       // A partition also drops packets that are already in flight.
-      if (sender !== undefined && receiver !== undefined && !hasArrived && this.isCut(sender, receiver))
+      if (
+        sender !== undefined &&
+        receiver !== undefined &&
+        !hasArrived &&
+        this.isLinkBlocked(sender, receiver)
+      )
         return;
       hasArrived = true;
       if (receiver?.pausedWork === undefined) onArrival();
@@ -378,6 +384,7 @@ export class SimCluster {
     return this.clock.sleep(delayMs);
   }
 
+  /** Creates the node's state machine, wrapped so that it reports every applied command. */
   #createObservedMachine(node: SimNode): BuiltInMachine {
     const machine = this.#options.createMachine(node.release, node);
     const apply = machine.apply.bind(machine);
@@ -464,10 +471,10 @@ class HelloFilter {
   wrapReceive(receive: MessageHandler): MessageHandler {
     return (wireMessage, reply) => {
       const { comparison, ...hello } = wireMessage.hello;
-      const isLoss = comparison?.run === this.#runId && isDataLoss(comparison.finding);
-      if (isLoss && !this.#hasOldRules)
+      const reportsLocalDataLoss = comparison?.run === this.#runId && isDataLoss(comparison.finding);
+      if (reportsLocalDataLoss && !this.#hasOldRules)
         for (const tap of this.#getTaps()) tap.onDataLossReported?.(hello.id, comparison.finding);
-      const filtered = isLoss && this.#hasOldRules ? { ...wireMessage, hello } : wireMessage;
+      const filtered = reportsLocalDataLoss && this.#hasOldRules ? { ...wireMessage, hello } : wireMessage;
       receive(this.#stripNewFields(filtered), (localReply) => reply(this.#stripNewFields(localReply)));
     };
   }
@@ -486,10 +493,10 @@ class Uplinks {
   /** For each address, the time when its queued packets will have been transmitted. */
   readonly #busyUntilMs = new Map<string, number>();
 
-  /** Queues a packet that takes `sendMs` to transmit. Returns the delay until it has left the sender. */
-  send(from: string, sendMs: number, nowMs: number): number {
-    const sentMs = Math.max(nowMs, this.#busyUntilMs.get(from) ?? 0) + sendMs;
-    this.#busyUntilMs.set(from, sentMs);
-    return sentMs - nowMs;
+  /** Queues a packet that takes `transmitMs` to transmit. Returns the delay until it has left the sender. */
+  enqueue(from: string, transmitMs: number, nowMs: number): number {
+    const doneAtMs = Math.max(nowMs, this.#busyUntilMs.get(from) ?? 0) + transmitMs;
+    this.#busyUntilMs.set(from, doneAtMs);
+    return doneAtMs - nowMs;
   }
 }

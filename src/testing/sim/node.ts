@@ -30,14 +30,14 @@ export interface SimNode {
    * for applying entries) that it supports.
    */
   release: number;
-  /** The highest feature level supported by any release that has run on this node. */
-  levelMax: number;
+  /** The newest `release` that has ever run on this node. */
+  highestReleaseRun: number;
   disk: FakeDisk;
   address: string;
-  /** Whether the node is told that it has moved to `address`, overriding the cluster configuration. */
+  /** Whether the node is started with `address` as an override of its address in the cluster configuration. */
   hasMoved: boolean;
   /** How often the node was given an empty disk. */
-  diskWipes: number;
+  diskWipeCount: number;
   /** How often the node's disk was replaced by an empty one or by an old copy. */
   dataLosses: number;
   /** Whether the node's disk is an old copy, or an empty replacement for an initial member's disk. */
@@ -45,12 +45,12 @@ export interface SimNode {
   /** If the node's disk is an old copy, the peers that can detect this. Otherwise undefined. */
   witnesses: readonly SimNode[] | undefined;
   /** Whether the node handles data loss as release 0.2.0 does. Takes effect at its next start. */
-  hasOldRules: boolean;
+  hasOldDataLossRules: boolean;
   /** Whether incoming connections are refused. Outgoing connections still work. */
   refusesConnections: boolean;
   timing: Timing;
   /** Whether the node is an initial member. Otherwise it waits to be added. */
-  isInitial: boolean;
+  isInitialMember: boolean;
   /**
    * Identifies the node's current process. It increases at each start and crash, and events of earlier generations
    * are dropped.
@@ -75,6 +75,6 @@ export function getNodeStatus(node: SimNode): ReturnType<Server['status']> | und
 }
 
 /** Returns the incarnation (the id of a data directory) for the node's current disk. It changes with each wipe. */
-export function formatIncarnation({ id, diskWipes }: SimNode): string {
-  return `incarnation-${id}.${diskWipes}`;
+export function formatIncarnation({ id, diskWipeCount }: SimNode): string {
+  return `incarnation-${id}.${diskWipeCount}`;
 }

@@ -31,12 +31,12 @@ export interface SimRunConfig {
  * Derives all settings of a run, except its faults, from the seed. With fixed settings, all seeds would miss the same
  * cases.
  */
-export function generateRunConfig(seed: number, size: number): SimRunConfig {
+export function generateRunConfig(seed: number, nodeCount: number): SimRunConfig {
   const prng = createPrng(`variety ${seed}`);
   const electionTimeoutMs = pickRandom(prng, [150, 250, 250, 400, 600]);
   const heartbeatMs = electionTimeoutMs / pickRandom(prng, electionTimeoutMs < 250 ? [3] : [3, 3, 4, 5, 10]);
   const timeoutFactorMax = pickRandom(prng, [1, 1, 3]);
-  const timings = Array.from({ length: size }, () => {
+  const timings = Array.from({ length: nodeCount }, () => {
     const timeoutMsMin = electionTimeoutMs * nextInteger(prng, 1, timeoutFactorMax);
     return { heartbeatMs, electionTimeoutMsMin: timeoutMsMin, electionTimeoutMsMax: 2 * timeoutMsMin };
   });
@@ -50,8 +50,8 @@ export function generateRunConfig(seed: number, size: number): SimRunConfig {
     hasUpgrades: nextChance(prng, 0.25),
     cluster: {
       seed,
-      size,
-      initialSize: Math.min(size, pickRandom(prng, [1, 2, 3, 3, 3, 3, 3, 4, size, size])),
+      size: nodeCount,
+      initialSize: Math.min(nodeCount, pickRandom(prng, [1, 2, 3, 3, 3, 3, 3, 4, nodeCount, nodeCount])),
       network: {
         delayMsMin: 0,
         delayMsMax: nextInteger(prng, 1, electionTimeoutMs / pickRandom(prng, [10, 50])),

@@ -15,12 +15,12 @@ export async function shrinkFaults(
 ): Promise<SimulationReport> {
   let smallestReport = failedReport;
   let faultNumbers = options.faults ?? failedReport.plan.map(({ number }) => number);
-  let runs = 0;
-  for (let chunkSize = Math.ceil(faultNumbers.length / 2); chunkSize >= 1 && runs < RUNS_MAX; ) {
+  let runCount = 0;
+  for (let chunkSize = Math.ceil(faultNumbers.length / 2); chunkSize >= 1 && runCount < RUNS_MAX; ) {
     let hasShrunk = false;
-    for (let start = 0; start < faultNumbers.length && runs < RUNS_MAX; ) {
+    for (let start = 0; start < faultNumbers.length && runCount < RUNS_MAX; ) {
       const remainingFaults = faultNumbers.filter((_, i) => i < start || i >= start + chunkSize);
-      onRun(++runs, faultNumbers.length);
+      onRun(++runCount, faultNumbers.length);
       const report = await simulate({ ...options, faults: remainingFaults });
       if (report.violation?.property === failedReport.violation?.property) {
         smallestReport = report;

@@ -14,7 +14,7 @@ import { checkLinearizability } from '../check/linearizability.ts';
 import { LockWorkload } from '../check/lock-workload.ts';
 import {
   chooseMinimalMajority,
-  describeNodes,
+  describeNodeStatuses,
   isFullyRecovered,
   type LivenessContext,
   needsRecovery,
@@ -78,7 +78,7 @@ export interface SimView {
   readonly nodes: readonly SimNode[];
   /** The simulated wall-clock time, in milliseconds since 1970. */
   readonly atMs: number;
-  /** The faults injected so far, each with its time and its description (`words`). */
+  /** The faults injected so far, followed by the violation if there is one. */
   readonly faults: readonly { readonly atMs: number; readonly description: string }[];
 }
 
@@ -190,7 +190,7 @@ class Simulation implements LivenessContext {
     const edgeCaseClient = new EdgeCaseClient({
       ...clientOptions,
       prng: this.#derivePrng('awkward client'),
-      model: this.#checks.model,
+      model: this.#checks.storeModel,
       onUnexpectedError: this.#onUnexpectedError,
     });
     this.#injector = new FaultInjector(
@@ -222,33 +222,33 @@ class Simulation implements LivenessContext {
   async run(): Promise<SimulationReport> {
     const { seed, durationMs } = this.#options;
     const plan = this.#start();
-    const stop = new AbortController();
-    const { model } = this.#checks;
+    const stopClients = new AbortController();
+    const { storeModel } = this.#checks;
     const watchers =
-      model === undefined
+      storeModel === undefined
         ? []
         : [
             new SimWatcher({
               cluster: this.cluster,
-              model,
+              model: storeModel,
               prng: this.#derivePrng('watch'),
               fail: this.#failSafety,
             }),
           ];
     const haveClientsFinished = this.#trackCompletion(
       Promise.all(
-        [...this.#clients, ...watchers, this.#lockWorkload].map((client) => client.run(stop.signal)),
+        [...this.#clients, ...watchers, this.#lockWorkload].map((client) => client.run(stopClients.signal)),
       ),
     );
     await this.#runUntil(durationMs, () => false);
     this.#maybeCaptureDisaster();
     await this.#checkMinimalMajority();
     await this.#checkFullRecovery();
-    stop.abort();
+    stopClients.abort();
     if (this.#phase === 'stuck')
       await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX, haveClientsFinished);
     await this.#requireProgress('progress', 'the clients end', haveClientsFinished);
-    if (model !== undefined) {
+    if (storeModel !== undefined) {
       await this.#requireProgress(
         'progress',
         'a client reads all keys',
@@ -287,23 +287,24 @@ class Simulation implements LivenessContext {
       throw new RaftError('usage', `Seed ${seed} has ${plan.length} faults, and no fault ${unknownFault}.`);
     for (const fault of plan)
       if (faults?.includes(fault.number) !== false)
-        this.cluster.clock.after(fault.atMs, () => this.#armFault(fault));
+        this.cluster.clock.after(fault.atMs, () => this.#scheduleFault(fault));
     const chooseRelease = hasUpgrades
       ? createReleaseChooser(this.#derivePrng('releases'))
       : () => NEXT_RELEASE;
     for (const [i, node] of this.cluster.nodes.entries()) {
       node.release = chooseRelease();
-      node.hasOldRules = hasUpgrades && nextChance(this.#derivePrng(`rules of ${node.id}`), 0.5);
+      node.hasOldDataLossRules = hasUpgrades && nextChance(this.#derivePrng(`rules of ${node.id}`), 0.5);
       node.timing = requirePresent(this.#config.timings[i], 'the timing of a node');
       // Start far from zero, so that a clock that jumps back never goes before 1970.
       node.wallOffsetMs = WALL_START_MS;
-      if (node.isInitial) this.cluster.start(node);
+      if (node.isInitialMember) this.cluster.start(node);
     }
     return plan;
   }
 
-  #armFault(fault: PlannedFault): void {
-    const { number, kind, moment, nodeChoice: choice } = fault;
+  /** Injects a fault that is due: at once or, if it has a `moment`, when a node reaches that moment. */
+  #scheduleFault(fault: PlannedFault): void {
+    const { number, kind, moment, targetRandom: targetRandom } = fault;
     const tryInject = (node: SimNode | undefined): void => {
       if (
         this.#phase !== 'faults' ||
@@ -319,21 +320,22 @@ class Simulation implements LivenessContext {
       );
     };
     const { activeNodes } = this.operator;
-    if (moment === undefined) return tryInject(activeNodes[choice % activeNodes.length]);
+    if (moment === undefined) return tryInject(activeNodes[targetRandom % activeNodes.length]);
     // A write consists of several disk operations, and the fault may fall between any two.
-    const delayMs = choice % 2 === 0 ? 0 : (choice >>> 1) % (1 + 3 * this.#config.cluster.diskMsMax);
+    const delayMs =
+      targetRandom % 2 === 0 ? 0 : (targetRandom >>> 1) % (1 + 3 * this.#config.cluster.diskMsMax);
     this.#momentDetector.onNext(moment, (node) => this.cluster.clock.after(delayMs, () => tryInject(node)));
   }
 
   #injectFault(
     label: string,
     node: SimNode,
-    fault: Pick<PlannedFault, 'kind' | 'forMs' | 'random'>,
+    fault: Pick<PlannedFault, 'kind' | 'durationMs' | 'random'>,
     momentSuffix = '',
   ): void {
-    const words = `node${node.id} ${ALL_FAULTS[fault.kind].description}${momentSuffix}`;
-    this.#log(`${label}: ${words}`);
-    this.#injectedFaults.push({ atMs: this.#getWallMs(), description: words });
+    const description = `node${node.id} ${ALL_FAULTS[fault.kind].description}${momentSuffix}`;
+    this.#log(`${label}: ${description}`);
+    this.#injectedFaults.push({ atMs: this.#getWallMs(), description: description });
     ALL_FAULTS[fault.kind].inject(this.#injector, node, fault);
   }
 
@@ -345,7 +347,7 @@ class Simulation implements LivenessContext {
     const prng = this.#derivePrng('disaster');
     if (!nextChance(prng, DISASTER_PROBABILITY) && this.#options.hasDisaster !== true) return;
     const survivors = this.cluster.nodes.filter(() => nextChance(prng, SURVIVOR_PROBABILITY));
-    this.#disaster = captureDisaster(this.cluster, survivors, this.#checks.allApplied);
+    this.#disaster = captureDisaster(this.cluster, survivors, this.#checks.appliedCommands);
   }
 
   async #checkDisaster(): Promise<DisasterOutcome | null> {
@@ -367,20 +369,21 @@ class Simulation implements LivenessContext {
     const prng = this.#derivePrng('majority');
     const majority = chooseMinimalMajority(this, prng);
     // Count only writes sent after this time, by which any leadership transfer to a faulty node has started.
-    const sinceMs = this.cluster.clock.nowMs() + SIM_POLL_INTERVAL_MS;
+    const countFromMs = this.cluster.clock.nowMs() + SIM_POLL_INTERVAL_MS;
     this.#phase = 'majority';
     this.#injector.heal();
     for (const node of this.operator.activeNodes.filter((each) => !majority.includes(each))) {
       const fault = {
         kind: pickRandom(prng, MINORITY_FAULT_KINDS),
-        forMs: 2 * RECOVERY_MS_MAX,
+        durationMs: 2 * RECOVERY_MS_MAX,
         random: nextUint32(prng),
       };
       this.#injectFault('outside the majority', node, fault);
       if (fault.random % 3 === 0)
         this.#injectFault('outside the majority', node, { ...fault, kind: 'transfer' });
     }
-    const hasAcceptedWrite = () => this.#clients.some(({ lastWriteSentMs }) => lastWriteSentMs >= sinceMs);
+    const hasAcceptedWrite = () =>
+      this.#clients.some(({ lastWriteSentAtMs }) => lastWriteSentAtMs >= countFromMs);
     await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX, hasAcceptedWrite);
     if (!hasAcceptedWrite()) this.operator.upgradeTooOldNodes(majority);
     // By bad luck, the clients may have spent all this time waiting for faulty nodes, so steer them to the majority.
@@ -389,6 +392,7 @@ class Simulation implements LivenessContext {
     this.cluster.avoidedNodes = [];
   }
 
+  /** Heals all faults, and checks that every member catches up and that an upgrade in progress can be finished. */
   async #checkFullRecovery(): Promise<void> {
     if (this.#violation !== undefined) return;
     const { lastApplied } = this.#checks;
@@ -397,21 +401,23 @@ class Simulation implements LivenessContext {
     this.#injector.heal();
     if (this.#options.machine !== undefined)
       this.#injector.restart(requirePresent(this.operator.activeNodes[0], 'a member'), 'kill');
-    const isDone = () => isFullyRecovered(this, lastApplied + 1);
+    const isRecovered = () => isFullyRecovered(this, lastApplied + 1);
     if (this.#config.cluster.coreLimits?.appendEntriesMax !== undefined) {
-      await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX / 2, isDone);
+      await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX / 2, isRecovered);
       // With so few entries per request, clients can write faster than a follower catches up, so stop the writes.
       if (this.#checks.lastApplied > lastApplied) this.cluster.avoidedNodes = this.cluster.nodes;
     }
-    await this.#requireProgress('recovery', 'the cluster is whole again', isDone);
+    await this.#requireProgress('recovery', 'the cluster is whole again', isRecovered);
     this.cluster.avoidedNodes = [];
     if (this.operator.activeNodes.some(({ release }) => release === NEXT_RELEASE))
-      await this.#requireProgress('progress', 'the upgrade is finished', () => this.operator.finishUpgrade());
+      await this.#requireProgress('progress', 'the upgrade is finished', () =>
+        this.operator.advanceUpgrade(),
+      );
   }
 
   /**
-   * Runs the cluster until `isDone` returns true. Reports a liveness violation at the deadline, unless `nodes` need a
-   * manual recovery.
+   * Runs the cluster until `isDone` returns true. At the deadline, reports a liveness violation, or enters the
+   * `stuck` phase if `nodes` (by default, all active nodes) need a manual recovery.
    */
   async #requireProgress(
     property: string,
@@ -426,12 +432,12 @@ class Simulation implements LivenessContext {
     if (needsRecovery(this, responsibleNodes)) {
       this.#phase = 'stuck';
       this.#needsRecovery = true;
-      this.#disaster = captureDisaster(this.cluster, responsibleNodes, this.#checks.allApplied);
+      this.#disaster = captureDisaster(this.cluster, responsibleNodes, this.#checks.appliedCommands);
     } else
       this.#fail(
         'liveness',
         property,
-        `${expectation}: not within ${RECOVERY_MS_MAX / 1_000} s. ${describeNodes(responsibleNodes)}`,
+        `${expectation}: not within ${RECOVERY_MS_MAX / 1_000} s. ${describeNodeStatuses(responsibleNodes)}`,
       );
   }
 
@@ -443,7 +449,7 @@ class Simulation implements LivenessContext {
       this.#checks.checkNodes(cluster.nodes, operator.isIdle ? operator.activeNodes : []);
       if (this.#lockWorkload.violation !== undefined) this.#failSafety('locks', this.#lockWorkload.violation);
       operator.restartStopped();
-      if (this.#phase !== 'majority') operator.changeMembers(this.#onUnexpectedError);
+      if (this.#phase !== 'majority') operator.advanceMembershipChange(this.#onUnexpectedError);
       this.#options.watch?.({
         cluster,
         nodes: operator.activeNodes,
@@ -453,6 +459,7 @@ class Simulation implements LivenessContext {
     }
   }
 
+  /** Returns a function that tells whether `work` has finished. A rejection is reported as a violation. */
   #trackCompletion(work: Promise<unknown>): () => boolean {
     let isDone = false;
     work.then(() => {
@@ -519,7 +526,7 @@ class SimWatcher {
   /**
    * The index up to which the watcher has seen all changes. Undefined if the next watch starts at the current index.
    */
-  #seenThrough: number | undefined = 0;
+  #seenThroughIndex: number | undefined = 0;
 
   constructor(options: SimWatcherOptions) {
     this.#options = options;
@@ -530,7 +537,8 @@ class SimWatcher {
     const { cluster, prng } = this.#options;
     while (!stopSignal.aborted) {
       await this.#watchRandomNode(stopSignal).catch((error: unknown) => {
-        if (toRaftError(error).code === 'compacted') this.#seenThrough = undefined;
+        if (toRaftError(error).code === 'compacted') this.#seenThroughIndex = undefined;
+        // Rethrows an error that no injected fault explains.
         else classifyFailure(error);
       });
       await cluster.clock.sleep(nextInteger(prng, 1, 200));
@@ -541,19 +549,23 @@ class SimWatcher {
     const { cluster, prng, model, fail } = this.#options;
     const node = pickRandom(prng, cluster.nodes);
     const lastIndexAtStart = model.changes.at(-1)?.index ?? 0;
-    const from = this.#seenThrough === undefined ? {} : { from: logIndex(this.#seenThrough + 1) };
+    const from = this.#seenThroughIndex === undefined ? {} : { from: logIndex(this.#seenThroughIndex + 1) };
     const selector = { type: 'prefix', prefix: this.#prefix } as const;
     const watch = await sendToNode(cluster, node, WATCH_IDLE_TIMEOUT_MS, (server) =>
       server.watch(selector, { ...from, together: true }),
     );
     try {
-      for (let pages = nextInteger(prng, 1, 15); pages > 0 && !stopSignal.aborted; pages--) {
+      for (let pagesLeft = nextInteger(prng, 1, 15); pagesLeft > 0 && !stopSignal.aborted; pagesLeft--) {
         const update = await sendToNode(cluster, node, WATCH_IDLE_TIMEOUT_MS, () => watch.next());
         if (update === undefined) return;
-        const [first] = update.changes;
-        if (this.#seenThrough === undefined && first !== undefined && first.index <= lastIndexAtStart)
-          fail('watches', `a new watch reports the old entry ${first.index}`);
-        this.#seenThrough ??= first && first.index - 1;
+        const [firstChange] = update.changes;
+        if (
+          this.#seenThroughIndex === undefined &&
+          firstChange !== undefined &&
+          firstChange.index <= lastIndexAtStart
+        )
+          fail('watches', `a new watch reports the old entry ${firstChange.index}`);
+        this.#seenThroughIndex ??= firstChange && firstChange.index - 1;
         this.#compareWithModel(update);
         await cluster.clock.sleep(nextInteger(prng, 0, 300));
       }
@@ -563,7 +575,7 @@ class SimWatcher {
   }
 
   #compareWithModel({ changes, index }: WatchNews): void {
-    const seenThrough = this.#seenThrough;
+    const seenThrough = this.#seenThroughIndex;
     if (seenThrough === undefined) return;
     const allChanges = this.#options.model.changes;
     const expected = allChanges
@@ -576,6 +588,6 @@ class SimWatcher {
         'watches',
         `after index ${seenThrough}, a watch reports [${formatChanges(changes)}], not [${formatChanges(expected)}]`,
       );
-    this.#seenThrough = Math.max(seenThrough, index);
+    this.#seenThroughIndex = Math.max(seenThrough, index);
   }
 }

@@ -45,7 +45,7 @@ export function createUserMachine(userModule: UserMachineModule, clock: Clock, s
 
 /**
  * Returns the state machine's snapshot, to show how two nodes differ. Returns undefined if the state machine has its
- * own hash, or if the snapshot is too large.
+ * own hash or no snapshots, or if the snapshot is too large.
  */
 export function captureState(machine: StateMachine): Uint8Array | undefined {
   const snapshot = machine.hash === undefined ? machine.snapshot?.() : undefined;
@@ -55,10 +55,10 @@ export function captureState(machine: StateMachine): Uint8Array | undefined {
 }
 
 /** Returns a wrapper that replaces `Date` and `Math.random` with the given sources while a wrapped function runs. */
-function createGlobalsOverride(nowMs: () => number, random: () => number) {
+function createGlobalsOverride(getWallMs: () => number, random: () => number) {
   const simulatedDate = new Proxy(Date, {
-    construct: (target, args) => Reflect.construct(target, args.length === 0 ? [nowMs()] : args),
-    get: (target, name) => (name === 'now' ? nowMs : Reflect.get(target, name)),
+    construct: (target, args) => Reflect.construct(target, args.length === 0 ? [getWallMs()] : args),
+    get: (target, name) => (name === 'now' ? getWallMs : Reflect.get(target, name)),
   });
   return <Args extends unknown[], Result>(call: (...args: Args) => Result) =>
     (...args: Args): Result => {

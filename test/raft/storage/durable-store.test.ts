@@ -31,7 +31,9 @@ async function watched(limits: Partial<typeof SMALL_LIMITS> = {}): Promise<Watch
   await store.persist({ hardState: hardStateOf(1), entries: [] });
   seen = [];
   const operations = (): readonly string[] => {
-    const lines = seen.map(({ kind, path, bytes }) => `${kind} ${path}${bytes > 0 ? ` ${bytes}` : ''}`);
+    const lines = seen.map(
+      ({ kind, path, byteCount }) => `${kind} ${path}${byteCount > 0 ? ` ${byteCount}` : ''}`,
+    );
     seen = [];
     return lines;
   };

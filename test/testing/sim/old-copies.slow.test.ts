@@ -128,10 +128,10 @@ async function runBeside(run: Run, node: SimNode): Promise<void> {
   const { cluster, prng } = run;
   const copy = cluster.startCopy(node, `${node.address}-copy`);
   const side = new Set([copy, ...halves(run, node)[0]]);
-  const { isCut } = cluster;
-  cluster.isCut = (from, to) => side.has(from) !== side.has(to);
+  const { isLinkBlocked } = cluster;
+  cluster.isLinkBlocked = (from, to) => side.has(from) !== side.has(to);
   await runFor(cluster, nextInteger(prng, 1_000, 10_000));
-  cluster.isCut = isCut;
+  cluster.isLinkBlocked = isLinkBlocked;
   await runFor(cluster, nextInteger(prng, 0, 2_000));
   cluster.powerLoss(copy);
 }
@@ -181,7 +181,7 @@ async function rejoin(cluster: SimCluster, node: SimNode): Promise<void> {
     cluster,
     cluster.nodes.filter((each) => each !== node),
   );
-  node.isInitial = false;
+  node.isInitialMember = false;
   cluster.replaceDisk(node);
   cluster.start(node);
   await changeMembers(cluster, cluster.nodes);

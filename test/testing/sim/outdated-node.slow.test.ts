@@ -125,7 +125,7 @@ describe('a healthy cluster is not stopped by', () => {
     const scenario = await withoutNode3();
     const { cluster, node, setVoters, keep } = scenario;
     await setVoters(1, 4, 3);
-    node(2).isInitial = false;
+    node(2).isInitialMember = false;
     cluster.replaceDisk(node(2));
     cluster.start(node(2));
     await setVoters(...voters);

@@ -73,14 +73,14 @@ it.each(['the same', 'the next'])(
   'a restart before the reservation does not end it under %s leader',
   async (which) => {
     const node = follower(0);
-    cluster.isCut = (from, to) => from === node || to === node;
+    cluster.isLinkBlocked = (from, to) => from === node || to === node;
     await restart(node);
     expect(await granted([node])).toBe(1);
     if (which === 'the next') {
       await outcomeOf(cluster, serverOf(leader).transferLeadership(follower(1).id));
       leader = await nextLeader(cluster, leader);
     }
-    cluster.isCut = () => false;
+    cluster.isLinkBlocked = () => false;
     await run(5_000);
     expect(reservations()).toBe(1);
 
@@ -102,7 +102,7 @@ it('the reservation of a node that is down ends when it is back', async () => {
 it('a yes for a second stop does not rest on the reservation of the first', async () => {
   const node = follower(0);
   await granted([node], 'ann');
-  cluster.isCut = (from, to) => from === node || to === node;
+  cluster.isLinkBlocked = (from, to) => from === node || to === node;
   await restart(node);
   expect(await granted([node], 'ann')).toBe(0);
 });

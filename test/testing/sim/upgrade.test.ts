@@ -118,10 +118,10 @@ describe('a cluster that is upgraded node by node', () => {
     await runUntil(cluster, SETTLE_MS_MAX, () => cluster.nodes.every(isCurrent));
     const behind = cluster.nodes.find((node) => node !== cluster.findLeader()) as SimNode;
     // The leader hears it, but it gets nothing.
-    cluster.isCut = (_, to) => to === behind;
+    cluster.isLinkBlocked = (_, to) => to === behind;
     expect(await finish()).toMatchObject({ level: NEXT_RELEASE });
     cluster.kill(behind);
-    cluster.isCut = () => false;
+    cluster.isLinkBlocked = () => false;
     for (let i = 0; i < 200; i++) await outcomeOf(cluster, serverOf(await nextLeader(cluster)).command(SET));
 
     await restart(behind, OLD_RELEASE);
@@ -163,7 +163,7 @@ describe('the check of what nodes apply', () => {
   });
   const broken = (...all: readonly AppliedCommand[]) => {
     const check = new AppliedCheck();
-    return all.map((each) => check.add(each)?.property);
+    return all.map((each) => check.check(each)?.property);
   };
 
   it('accepts a level that rises, also on a node that applies its log again', () => {

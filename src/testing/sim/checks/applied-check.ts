@@ -2,11 +2,11 @@ import { areBytesEqual } from '../../../lib/bytes.ts';
 import { getSimCommandLevel, NEXT_RELEASE } from '../faults/releases.ts';
 import type { AppliedCommand } from '../node.ts';
 
-/** How much of each state a report shows on either side of the first difference. */
+/** How many bytes of each state machine snapshot a report shows on either side of the first difference. */
 const CONTEXT_BYTES = 40;
 
-/** A violated property, with a description of the violation. */
-export interface BrokenProperty {
+/** The name of a violated property, and a description of the violation. */
+export interface PropertyViolation {
   readonly property: string;
   readonly detail: string;
 }
@@ -18,22 +18,23 @@ export interface BrokenProperty {
  * - Upgrades: the level never decreases along the log, and a command has no effect below the level that it requires.
  */
 export class AppliedCheck {
-  readonly #firstApplied = new Map<number, AppliedCommand>();
+  readonly #firstAppliedByIndex = new Map<number, AppliedCommand>();
   /** The first and last index applied at each feature level. */
-  readonly #levelRanges = new Map<number, { readonly first: number; readonly last: number }>();
+  readonly #indexRangesByLevel = new Map<number, { readonly first: number; readonly last: number }>();
 
   /** For each index, the record of the first node that applied it. */
   get firstApplications(): readonly AppliedCommand[] {
-    return [...this.#firstApplied.values()];
+    return [...this.#firstAppliedByIndex.values()];
   }
 
-  add(applied: AppliedCommand): BrokenProperty | undefined {
-    const first = this.#firstApplied.get(applied.index);
+  /** Records that a node applied a command, and returns the violation that this reveals, if any. */
+  check(applied: AppliedCommand): PropertyViolation | undefined {
+    const first = this.#firstAppliedByIndex.get(applied.index);
     if (first !== undefined) {
       const detail = describeDifference(applied, first);
       return detail === undefined ? undefined : { property: 'State Machine Safety', detail };
     }
-    this.#firstApplied.set(applied.index, applied);
+    this.#firstAppliedByIndex.set(applied.index, applied);
     const detail = this.#checkLevel(applied);
     return detail === undefined ? undefined : { property: 'upgrades', detail };
   }
@@ -46,9 +47,9 @@ export class AppliedCheck {
       escapeBytes(response).startsWith('{"ok":true')
     )
       return `${escapeBytes(command)} has an effect at index ${index}, where the level is ${level}`;
-    const { first = index, last = index } = this.#levelRanges.get(level) ?? {};
-    this.#levelRanges.set(level, { first: Math.min(first, index), last: Math.max(last, index) });
-    for (const [otherLevel, range] of this.#levelRanges) {
+    const { first = index, last = index } = this.#indexRangesByLevel.get(level) ?? {};
+    this.#indexRangesByLevel.set(level, { first: Math.min(first, index), last: Math.max(last, index) });
+    for (const [otherLevel, range] of this.#indexRangesByLevel) {
       const isInOrder = otherLevel < level ? range.last < index : otherLevel === level || range.first > index;
       if (!isInOrder)
         return `the level is ${level} at index ${index}, and ${otherLevel} from ${range.first} to ${range.last}`;
@@ -63,12 +64,12 @@ function describeDifference(current: AppliedCommand, first: AppliedCommand): str
     const restartNote = applied === first && node === current.node ? ' before its restart' : '';
     return `node${node}${restartNote}${restoredAt === undefined ? '' : ` (restored from snapshot ${restoredAt})`}`;
   };
-  const describeBoth = (describe: (applied: AppliedCommand) => string) =>
+  const describeMismatch = (describe: (applied: AppliedCommand) => string) =>
     `${describeNode(current)} ${describe(current)}, but ${describeNode(first)} ${describe(first)}`;
   if (current.level !== first.level || !areBytesEqual(current.command, first.command))
-    return `at index ${current.index}, ${describeBoth(({ command, level }) => `applies ${escapeBytes(command)} at level ${level}`)}`;
+    return `at index ${current.index}, ${describeMismatch(({ command, level }) => `applies ${escapeBytes(command)} at level ${level}`)}`;
   if (!areBytesEqual(current.response, first.response))
-    return `to the command ${escapeBytes(current.command)} at index ${current.index}, ${describeBoth(({ response }) => `responds ${escapeBytes(response)}`)}`;
+    return `to the command ${escapeBytes(current.command)} at index ${current.index}, ${describeMismatch(({ response }) => `responds ${escapeBytes(response)}`)}`;
   if (
     current.stateHash === undefined ||
     first.stateHash === undefined ||

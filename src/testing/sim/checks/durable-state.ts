@@ -14,8 +14,8 @@ export interface LogPosition {
 }
 
 /**
- * A model of what a node's store has reported as durable. Like the functions below, it shares no code with the Raft
- * core, so that it can expose the core's bugs.
+ * A model of what a node's store has reported as durable. This file avoids the Raft core's logic, so that it can
+ * expose the core's bugs.
  */
 export class DurableState {
   hardState: HardState;
@@ -44,7 +44,7 @@ export class DurableState {
     return this.getPosition(this.lastIndex);
   }
 
-  get configuration(): LoggedConfiguration {
+  get latestConfiguration(): LoggedConfiguration {
     return requirePresent(this.configurations.at(-1), 'a configuration');
   }
 
@@ -56,11 +56,11 @@ export class DurableState {
    * Whether the log contains this entry. Entries that a snapshot has replaced, whose term reads as 0, count as
    * present.
    */
-  has({ index, term }: LogPosition): boolean {
+  hasEntry({ index, term }: LogPosition): boolean {
     return index <= this.lastIndex && [0, term].includes(this.getPosition(index).term);
   }
 
-  apply({ hardState, snapshot, truncateFrom, entries }: PersistBatch): void {
+  recordDurableWrite({ hardState, snapshot, truncateFrom, entries }: PersistBatch): void {
     this.pendingWrite = undefined;
     this.hardState = hardState ?? this.hardState;
     if (snapshot !== undefined) {
@@ -96,14 +96,14 @@ export function isLogBehind(position: LogPosition, other: LogPosition): boolean 
 }
 
 /**
- * Whether the nodes that `includes` selects are a majority of the voters and, during joint consensus, also of the old
- * voters (§6).
+ * Whether the nodes that `isCounted` selects are a majority of the voters and, during joint consensus, also of the
+ * old voters (§6).
  */
 export function hasJointMajority(
   { voters, oldVoters }: Configuration,
-  includes: (id: NodeId) => boolean,
+  isCounted: (id: NodeId) => boolean,
 ): boolean {
   return [voters, oldVoters ?? voters].every(
-    (group) => 2 * group.filter(({ id }) => includes(id)).length > group.length,
+    (group) => 2 * group.filter(({ id }) => isCounted(id)).length > group.length,
   );
 }

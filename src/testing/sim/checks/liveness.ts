@@ -29,7 +29,7 @@ export function chooseMinimalMajority(
     ...[members, ...targetMemberships.slice(0, 1)].map(({ voters }) =>
       createConfiguration({ voters: voters.map(({ id }) => ({ id, url: null, incarnation: null })) }),
     ),
-    ...activeNodes.flatMap((node) => getDurableState(node)?.configuration.configuration ?? []),
+    ...activeNodes.flatMap((node) => getDurableState(node)?.latestConfiguration.configuration ?? []),
   ].filter(({ voters }) => voters.length > 0);
   const isQuorum = (nodes: readonly SimNode[]) =>
     configurations.every((each) => hasJointMajority(each, (id) => nodes.some((node) => node.id === id)));
@@ -45,9 +45,10 @@ export function chooseMinimalMajority(
 }
 
 /**
- * Whether `nodes` are unable to elect a leader for a documented reason. Either a node has truncated a possibly
- * committed entry (`abstainThrough` is its index) that no candidate provably has (docs/decisions/0004-torn-tail.md),
- * or a node is indistinguishable from one with a new disk (0017-lost-data.md).
+ * Whether `nodes` cannot elect a leader, and one of these documented limits explains it:
+ * - A node has truncated a possibly committed entry (at `abstainThrough`), and no candidate provably has it
+ *   (docs/decisions/0004-torn-tail.md).
+ * - A node is indistinguishable from one with a new disk (0017-lost-data.md).
  */
 export function needsRecovery(
   { operator, getDurableState }: LivenessContext,
@@ -59,32 +60,39 @@ export function needsRecovery(
   const hasTruncatedTail = (state: DurableState | undefined) => (state?.hardState.abstainThrough ?? 0) > 0;
   // A node that has rejoined with a new disk no longer counts as the initial member with the same id.
   const isInitialMember = (id: NodeId) =>
-    statesById.has(id) && nodes.some((node) => node.id === id && node.isInitial);
+    statesById.has(id) && nodes.some((node) => node.id === id && node.isInitialMember);
+  // An empty log looks like a wiped disk unless a majority of the initial members is present.
   const isSeeminglyWiped = (state: DurableState | undefined) =>
     state?.lastIndex === 0 &&
-    state.configuration.configuration.voters.length > 0 &&
-    !hasJointMajority(state.configuration.configuration, isInitialMember);
-  const wouldVote = (id: NodeId, { lastPosition }: DurableState): boolean => {
-    const voter = statesById.get(id);
-    if (voter === undefined || isSeeminglyWiped(voter) || isLogBehind(lastPosition, voter.lastPosition))
+    state.latestConfiguration.configuration.voters.length > 0 &&
+    !hasJointMajority(state.latestConfiguration.configuration, isInitialMember);
+  const wouldVoteFor = (id: NodeId, { lastPosition }: DurableState): boolean => {
+    const voterState = statesById.get(id);
+    if (
+      voterState === undefined ||
+      isSeeminglyWiped(voterState) ||
+      isLogBehind(lastPosition, voterState.lastPosition)
+    )
       return false;
-    if (!hasTruncatedTail(voter)) return true;
-    const canStart = !isSoleVoter(getVoterGroups(voter.configuration.configuration), id);
+    if (!hasTruncatedTail(voterState)) return true;
+    // A node with a truncated tail votes only for a log that reaches the truncated entry.
+    const canStart = !isSoleVoter(getVoterGroups(voterState.latestConfiguration.configuration), id);
     return (
-      canStart && !isLogBehind(lastPosition, { index: voter.hardState.abstainThrough, term: voter.startTerm })
+      canStart &&
+      !isLogBehind(lastPosition, { index: voterState.hardState.abstainThrough, term: voterState.startTerm })
     );
   };
   const canWin = ([candidateId, state]: [NodeId, DurableState | undefined]): boolean => {
     if (state === undefined || hasTruncatedTail(state)) return false;
-    const { configuration } = state.configuration;
+    const { configuration } = state.latestConfiguration;
     // A node campaigns if it is a voter in its own configuration, or in that of a node with an older log.
     const mayCampaign = [...statesById.values()].some(
       (other) =>
         other !== undefined &&
         (other === state || isLogBehind(other.lastPosition, state.lastPosition)) &&
-        getVoterGroups(other.configuration.configuration).flat().includes(candidateId),
+        getVoterGroups(other.latestConfiguration.configuration).flat().includes(candidateId),
     );
-    return mayCampaign && hasJointMajority(configuration, (id) => wouldVote(id, state));
+    return mayCampaign && hasJointMajority(configuration, (id) => wouldVoteFor(id, state));
   };
   return (
     [...statesById.values()].some((state) => hasTruncatedTail(state) || isSeeminglyWiped(state)) &&
@@ -101,7 +109,7 @@ export function isFullyRecovered({ cluster, operator }: LivenessContext, index: 
   return operator.isIdle && cluster.findLeader() !== undefined && operator.activeNodes.every(isCaughtUp);
 }
 
-export function describeNodes(nodes: readonly SimNode[]): string {
+export function describeNodeStatuses(nodes: readonly SimNode[]): string {
   const describe = (node: SimNode) => {
     const status = getNodeStatus(node);
     return (

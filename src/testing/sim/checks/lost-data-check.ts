@@ -9,20 +9,22 @@ import type { NodeCheck } from './node-check.ts';
 import type { ReportViolation } from './term-check.ts';
 
 /**
- * Checks the data-loss rule in both directions: a node never votes after a peer has reported its data loss, and it
- * considers itself outdated (running on older data) only if its disk really was replaced. Reports are read from the
- * wire, so a report that the node ignores still counts.
+ * Checks two rules about data loss: a node never votes after a peer has reported its data loss, and it considers
+ * itself outdated (running on older data) only if its disk really was replaced. Reports are read from the wire, so a
+ * report that the node ignores still counts.
  */
 export class LostDataCheck implements Tap {
   readonly #node: SimNode;
   readonly #nodeCheck: Pick<NodeCheck, 'durable'>;
   readonly #fail: (detail: string) => void;
   /**
-   * The report of peer `by` that this node lost data. `dataLosses` is the node's count of disk replacements at that
-   * time. `state` goes from `heard` to `promised` once the node has responded to a later request. Until then a crash
-   * may make the node forget the report, as with a vote.
+   * A peer's report that this node lost data. `dataLosses` is the node's count of disk replacements at that time.
+   * `state` goes from `heard` to `promised` once the node has responded to a later request. Until then a crash may
+   * make the node forget the report, as with a vote.
    */
-  #lossReport: { readonly by: NodeId; readonly dataLosses: number; state: 'heard' | 'promised' } | undefined;
+  #lossReport:
+    | { readonly reporterId: NodeId; readonly dataLosses: number; state: 'heard' | 'promised' }
+    | undefined;
   #knewOfLossAtLastPoll = false;
 
   constructor(node: SimNode, nodeCheck: Pick<NodeCheck, 'durable'>, fail: ReportViolation) {
@@ -42,14 +44,15 @@ export class LostDataCheck implements Tap {
   }
 
   onDataLossReported(reporterId: NodeId, finding: Finding): void {
-    const { hasLostData, isInitial, dataLosses } = this.#node;
+    const { hasLostData, isInitialMember, dataLosses } = this.#node;
     if (this.knowsOfDataLoss || !hasLostData) return;
-    // Ignore a non-member that has seen a different disk: it may be left over from a deleted cluster.
-    const { configuration } = this.#nodeCheck.durable?.configuration ?? {};
+    // A report of a replaced disk counts only if a member sent it: a non-member may be left over from a deleted
+    // cluster.
+    const { configuration } = this.#nodeCheck.durable?.latestConfiguration ?? {};
     const isMember =
       configuration !== undefined && listAllMembers(configuration).some(({ id }) => id === reporterId);
-    if (finding === 'outdated' || (finding === 'replaced' && isInitial && isMember))
-      this.#lossReport = { by: reporterId, dataLosses, state: 'heard' };
+    if (finding === 'outdated' || (finding === 'replaced' && isInitialMember && isMember))
+      this.#lossReport = { reporterId: reporterId, dataLosses, state: 'heard' };
   }
 
   onRequestReceived(request: Request): ((response: Response) => void) | undefined {
@@ -58,7 +61,9 @@ export class LostDataCheck implements Tap {
     return (response) => {
       report.state = 'promised';
       if ('candidateId' in request && 'voteGranted' in response && response.voteGranted)
-        this.#fail(`votes for node${request.candidateId} after node${report.by} has found that it lost data`);
+        this.#fail(
+          `votes for node${request.candidateId} after node${report.reporterId} has found that it lost data`,
+        );
     };
   }
 
@@ -66,7 +71,7 @@ export class LostDataCheck implements Tap {
   checkStatus({ role, isOutdated }: ServiceStatus): void {
     if (isOutdated && !this.#node.hasLostData) this.#fail('counts as outdated, but has lost no data');
     if (this.#knewOfLossAtLastPoll && role !== 'follower')
-      this.#fail(`is a ${role} after node${this.#lossReport?.by} has found that it lost data`);
+      this.#fail(`is a ${role} after node${this.#lossReport?.reporterId} has found that it lost data`);
     this.#knewOfLossAtLastPoll = this.knowsOfDataLoss;
   }
 }

@@ -29,14 +29,11 @@ export class NodeCheck implements Tap {
   leaderRequestCount = 0;
   #dataLossCountAtStart = 0;
   /** Where the node's log ended before it truncated durable entries at startup. */
-  #endBeforeTruncation: LogPosition | undefined;
+  #lastPositionBeforeTruncation: LogPosition | undefined;
   /** The last entry that the node acknowledged, and the term of the leader that received the acknowledgement. */
-  #lastAcknowledged: { readonly toTerm: number; readonly entry: LogPosition } | undefined;
-  /**
-   * The highest term in any response that the node has received: so far (`now`), and at the previous `checkStatus`
-   * (`before`).
-   */
-  #highestResponseTerm = { now: 0, before: 0 };
+  #lastAcknowledged: { readonly leaderTerm: number; readonly entry: LogPosition } | undefined;
+  /** The highest term in any response that the node has received, so far and at the previous `checkStatus`. */
+  #highestResponseTerm = { current: 0, atLastCheck: 0 };
 
   constructor(node: SimNode, termCheck: TermCheck, fail: ReportViolation) {
     this.#node = node;
@@ -44,19 +41,20 @@ export class NodeCheck implements Tap {
     this.#fail = (property, detail) => fail(property, `node${node.id} ${detail}`);
   }
 
-  get #durable(): DurableState {
+  get #requiredDurable(): DurableState {
     return requirePresent(this.durable, 'the state of a node that runs');
   }
 
   onStoreOpened(store: OpenedStore): void {
+    // Undefined at the first start and after a disk replacement: then nothing has to survive.
     const previous = this.#dataLossCountAtStart === this.#node.dataLosses ? this.durable : undefined;
     const current = new DurableState(store);
     this.durable = current;
     this.#dataLossCountAtStart = this.#node.dataLosses;
     this.#lastAcknowledged = undefined;
-    this.#highestResponseTerm = { now: 0, before: 0 };
+    this.#highestResponseTerm = { current: 0, atLastCheck: 0 };
     if (previous === undefined) {
-      this.#endBeforeTruncation = undefined;
+      this.#lastPositionBeforeTruncation = undefined;
       this.#termCheck.onDataLoss(this.#node.id);
       return;
     }
@@ -64,13 +62,14 @@ export class NodeCheck implements Tap {
     if (!this.#isVoteDurable(currentTerm, votedFor))
       this.#fail('durability', `has forgotten term ${currentTerm} or its vote`);
     const { snapshot, truncateFrom = Number.POSITIVE_INFINITY, hardState } = previous.pendingWrite ?? {};
-    if (snapshot !== undefined && current.has(snapshot)) return;
+    // A snapshot that was being installed has replaced the old log, so no entry of that log is required.
+    if (snapshot !== undefined && current.hasEntry(snapshot)) return;
     const lastRequiredEntry = previous.getPosition(Math.min(previous.lastIndex, truncateFrom - 1));
     // A node may truncate a durable entry at startup only if it records the entry's index in `abstainThrough`.
     const abstainIndex = current.hardState.abstainThrough;
-    if (!current.has(lastRequiredEntry)) this.#endBeforeTruncation = lastRequiredEntry;
+    if (!current.hasEntry(lastRequiredEntry)) this.#lastPositionBeforeTruncation = lastRequiredEntry;
     if (
-      (!current.has(lastRequiredEntry) && abstainIndex < lastRequiredEntry.index) ||
+      (!current.hasEntry(lastRequiredEntry) && abstainIndex < lastRequiredEntry.index) ||
       abstainIndex < (hardState?.abstainThrough ?? abstainThrough)
     )
       this.#fail(
@@ -80,18 +79,19 @@ export class NodeCheck implements Tap {
   }
 
   onWriteStarted(batch: PersistBatch): void {
-    const durable = this.#durable;
+    const durable = this.#requiredDurable;
     const { abstainThrough } = durable.hardState;
     durable.pendingWrite = batch;
-    if (batch.entries.length > 0 || batch.snapshot !== undefined) this.#endBeforeTruncation = undefined;
+    if (batch.entries.length > 0 || batch.snapshot !== undefined)
+      this.#lastPositionBeforeTruncation = undefined;
     if (batch.hardState?.abstainThrough === 0 && durable.lastIndex < abstainThrough)
       this.#fail('durability', `forgets that it has cut entry ${abstainThrough} before it has it again`);
     this.#termCheck.onEntries(this.#node.id, durable, batch.entries);
   }
 
   onWriteDurable(batch: PersistBatch): void {
-    this.#durable.apply(batch);
-    if (!this.#keepsAcknowledgedEntry())
+    this.#requiredDurable.recordDurableWrite(batch);
+    if (!this.#honorsLastAcknowledgement())
       this.#fail(
         'durability',
         `removes entry ${this.#lastAcknowledged?.entry.index}, which it has acknowledged`,
@@ -100,13 +100,14 @@ export class NodeCheck implements Tap {
 
   onRequestSent(_to: NodeId, { message }: Envelope<Request>): void {
     if (message.type === 'appendEntries')
-      this.#termCheck.onAppendEntriesSent(this.#node.id, this.#durable, message);
-    else if (message.type === 'requestVote') this.#checkVote(message, this.#durable.lastPosition);
+      this.#termCheck.onAppendEntriesSent(this.#node.id, this.#requiredDurable, message);
+    else if (message.type === 'requestVote') this.#checkVote(message, this.#requiredDurable.lastPosition);
   }
 
   onRequestReceived(request: Request): (response: Response) => void {
     if ('leaderId' in request) this.leaderRequestCount++;
-    const lastPositionAtRequest = request.type === 'requestVote' ? this.#durable.lastPosition : undefined;
+    const lastPositionAtRequest =
+      request.type === 'requestVote' ? this.#requiredDurable.lastPosition : undefined;
     return (response) => {
       if (
         request.type === 'requestVote' &&
@@ -125,16 +126,16 @@ export class NodeCheck implements Tap {
   }
 
   onResponseReceived(_from: NodeId, _requestId: number, { term }: Response): void {
-    this.#highestResponseTerm.now = Math.max(this.#highestResponseTerm.now, term);
+    this.#highestResponseTerm.current = Math.max(this.#highestResponseTerm.current, term);
   }
 
   /** Checks the node's status. Called periodically while the node is running and not paused. */
   checkStatus({ term, role, isOutdated, configuration }: ServiceStatus): void {
-    const { now: highestTerm, before: highestTermAtLastCheck } = this.#highestResponseTerm;
-    this.#highestResponseTerm.before = highestTerm;
+    const { current: highestTerm, atLastCheck: highestTermAtLastCheck } = this.#highestResponseTerm;
+    this.#highestResponseTerm.atLastCheck = highestTerm;
     if (term < highestTermAtLastCheck)
       this.#fail('terms', `stays in term ${term} after a response of term ${highestTermAtLastCheck}`);
-    const { pendingWrite, configuration: loggedConfiguration, hardState } = this.#durable;
+    const { pendingWrite, latestConfiguration: loggedConfiguration, hardState } = this.#requiredDurable;
     if (pendingWrite !== undefined) return;
     if (role !== 'follower' && (isOutdated || hardState.abstainThrough > 0))
       this.#fail('Election Safety', `has lost data, and is a ${role}`);
@@ -157,16 +158,16 @@ export class NodeCheck implements Tap {
     if (
       isForOtherNode &&
       isLogBehind(candidateLastPosition, lastPositionAtRequest) &&
-      isLogBehind(candidateLastPosition, this.#durable.lastPosition)
+      isLogBehind(candidateLastPosition, this.#requiredDurable.lastPosition)
     )
       this.#fail('Leader Completeness', `${voteText}, whose log is behind its own`);
     if (
-      this.#endBeforeTruncation !== undefined &&
-      isLogBehind(candidateLastPosition, this.#endBeforeTruncation)
+      this.#lastPositionBeforeTruncation !== undefined &&
+      isLogBehind(candidateLastPosition, this.#lastPositionBeforeTruncation)
     )
       this.#fail(
         'Leader Completeness',
-        `${voteText}, which lacks entry ${this.#endBeforeTruncation.index} that it has cut`,
+        `${voteText}, which lacks entry ${this.#lastPositionBeforeTruncation.index} that it has cut`,
       );
     this.#termCheck.onVote(this.#node.id, term, candidateId);
   }
@@ -177,9 +178,9 @@ export class NodeCheck implements Tap {
       request.type === 'installSnapshot'
         ? { index: request.lastIncludedIndex, term: request.lastIncludedTerm }
         : (request.entries.at(-1) ?? { index: request.prevLogIndex, term: request.prevLogTerm });
-    if (this.#lastAcknowledged?.toTerm !== term || this.#lastAcknowledged.entry.index < entry.index)
-      this.#lastAcknowledged = { toTerm: term, entry };
-    if (!this.#keepsAcknowledgedEntry())
+    if (this.#lastAcknowledged?.leaderTerm !== term || this.#lastAcknowledged.entry.index < entry.index)
+      this.#lastAcknowledged = { leaderTerm: term, entry };
+    if (!this.#honorsLastAcknowledgement())
       this.#fail(
         'durability',
         `acknowledges entry ${entry.index} of term ${entry.term}, which is not on its disk`,
@@ -191,18 +192,21 @@ export class NodeCheck implements Tap {
    * Whether the last acknowledged entry is still on disk, or the term has advanced: only a later leader may remove
    * that entry.
    */
-  #keepsAcknowledgedEntry(): boolean {
+  #honorsLastAcknowledgement(): boolean {
     const acknowledged = this.#lastAcknowledged;
     return (
       acknowledged === undefined ||
-      this.#durable.hardState.currentTerm > acknowledged.toTerm ||
-      this.#durable.has(acknowledged.entry)
+      this.#requiredDurable.hardState.currentTerm > acknowledged.leaderTerm ||
+      this.#requiredDurable.hasEntry(acknowledged.entry)
     );
   }
 
-  /** Whether the disk has `term` with this vote (any vote if `candidate` is null), or a later term. */
+  /**
+   * Whether the hard state on disk has `term` and a vote for `candidate` (any vote, or none, if it is null), or a
+   * later term.
+   */
   #isVoteDurable(term: number, candidate: NodeId | null): boolean {
-    const { currentTerm, votedFor } = this.#durable.hardState;
+    const { currentTerm, votedFor } = this.#requiredDurable.hardState;
     return currentTerm > term || (currentTerm === term && (candidate === null || votedFor === candidate));
   }
 }

@@ -14,7 +14,7 @@ export class RequestCheck {
    * The status of each unique command, keyed by its text: `sent`, `not-done` if the client was told that it had no
    * effect, or the index at which it was applied.
    */
-  readonly #uniqueCommands = new Map<string, number | 'sent' | 'not-done'>();
+  readonly #statusByCommand = new Map<string, number | 'sent' | 'not-done'>();
 
   constructor(fail: ReportViolation) {
     this.#fail = fail;
@@ -22,28 +22,28 @@ export class RequestCheck {
 
   /** Registers a command that a client is about to send and that no other request duplicates. */
   trackUnique(command: Uint8Array): void {
-    this.#uniqueCommands.set(decodeUtf8(command), 'sent');
+    this.#statusByCommand.set(decodeUtf8(command), 'sent');
   }
 
   /** Records an applied command. Call it once for each index. */
   onApplied(applied: AppliedCommand): void {
     const { index, command } = applied;
     const text = decodeUtf8(command);
-    const status = this.#uniqueCommands.get(text);
+    const status = this.#statusByCommand.get(text);
     this.#appliedByIndex.set(index, applied);
     if (status === undefined) return;
     if (status === 'not-done') this.#failRejectedButApplied(text, index);
     else if (status !== 'sent')
       this.#fail('exactly once', `${text} is applied at index ${status} and at ${index}`);
-    this.#uniqueCommands.set(text, index);
+    this.#statusByCommand.set(text, index);
   }
 
   /** Records that a client was told that its command definitely had no effect. */
   onRejected(command: Uint8Array): void {
     const text = decodeUtf8(command);
-    const status = this.#uniqueCommands.get(text);
+    const status = this.#statusByCommand.get(text);
     if (typeof status === 'number') this.#failRejectedButApplied(text, status);
-    else if (status !== undefined) this.#uniqueCommands.set(text, 'not-done');
+    else if (status !== undefined) this.#statusByCommand.set(text, 'not-done');
   }
 
   onResponse(command: Uint8Array, { index, response }: CommandResult): void {

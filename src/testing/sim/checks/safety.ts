@@ -13,7 +13,7 @@ import { type ReportViolation, TermCheck } from './term-check.ts';
 export class SafetyChecks {
   readonly requests: RequestCheck;
   /** The reference model of the key-value store. Undefined if the run uses another state machine. */
-  readonly model: StoreModel | undefined;
+  readonly storeModel: StoreModel | undefined;
   readonly #fail: ReportViolation;
   readonly #appliedCheck = new AppliedCheck();
   readonly #termCheck: TermCheck;
@@ -27,10 +27,10 @@ export class SafetyChecks {
     this.#fail = fail;
     this.#termCheck = new TermCheck(fail);
     this.requests = new RequestCheck(fail);
-    this.model = isKvStore ? new StoreModel(fail) : undefined;
+    this.storeModel = isKvStore ? new StoreModel(fail) : undefined;
   }
 
-  get allApplied(): readonly AppliedCommand[] {
+  get appliedCommands(): readonly AppliedCommand[] {
     return this.#appliedCheck.firstApplications;
   }
 
@@ -53,25 +53,25 @@ export class SafetyChecks {
   }
 
   onApplied(applied: AppliedCommand, clock: Clock): void {
-    const broken = this.#appliedCheck.add(applied);
-    if (broken !== undefined) this.#fail(broken.property, broken.detail);
+    const violation = this.#appliedCheck.check(applied);
+    if (violation !== undefined) this.#fail(violation.property, violation.detail);
     if (applied.index <= this.lastApplied) return;
     this.lastApplied = applied.index;
     this.requests.onApplied(applied);
-    this.model?.apply(applied, clock.nowMs());
+    this.storeModel?.apply(applied, clock.nowMs());
   }
 
   /**
    * Records the start of a linearizable read. Call the returned function when the read succeeds: it checks that a
-   * leader has reached a majority in between (dissertation §6.4). The check passes if the membership changed, because
-   * the relevant configuration is then unknown.
+   * majority has received a leader's request in between (dissertation §6.4). The check passes if the membership
+   * changed, because the relevant configuration is then unknown.
    */
   beginRead(): () => void {
     const nodesAtStart = [...this.#nodeChecks].map(([{ id }, check]) => ({
       id,
       check,
       requestCountAtStart: check.leaderRequestCount,
-      configurationIndexAtStart: check.durable?.configuration.index,
+      configurationIndexAtStart: check.durable?.latestConfiguration.index,
     }));
     return () => {
       const wasReached = (id: string) =>
@@ -81,13 +81,13 @@ export class SafetyChecks {
       const hasConfirmedLeader = nodesAtStart.some(
         ({ id: leaderId, check: { durable }, configurationIndexAtStart }) => {
           if (durable === undefined) return false;
-          const { configuration } = durable.configuration;
-          const isChanging =
-            durable.configuration.index !== configurationIndexAtStart ||
+          const { configuration } = durable.latestConfiguration;
+          const isMembershipChanging =
+            durable.latestConfiguration.index !== configurationIndexAtStart ||
             collectLoggedConfigurations(durable.pendingWrite?.entries ?? []).length > 0;
           // Ignore the old voters: a leader leaves a joint configuration before it writes the next one.
           return (
-            isChanging ||
+            isMembershipChanging ||
             hasJointMajority({ ...configuration, oldVoters: null }, (id) => id === leaderId || wasReached(id))
           );
         },
@@ -113,7 +113,9 @@ export class SafetyChecks {
       // The cluster's feature level may rise only when every stable member's release supports the new level.
       const { level = 0 } = status;
       const tooOldNode =
-        level > this.#highestLevel ? stableMembers.find(({ levelMax }) => levelMax < level) : undefined;
+        level > this.#highestLevel
+          ? stableMembers.find(({ highestReleaseRun }) => highestReleaseRun < level)
+          : undefined;
       this.#highestLevel = Math.max(this.#highestLevel, level);
       if (tooOldNode !== undefined)
         this.#fail('upgrades', `level ${level} was reached before node${tooOldNode.id} was upgraded`);

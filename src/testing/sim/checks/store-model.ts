@@ -40,7 +40,7 @@ export class StoreModel {
     if (result.error?.code === 'bad-command')
       return this.#fail('store', `at index ${index}, ${decodeUtf8(bytes)} is refused`);
     const shouldTakeEffect = this.#execute(index, parseCommand(decodeUtf8(bytes)), nowMs);
-    // Each type of command reports its effect in another field. `taken` means that another client holds the lock.
+    // Each type of command reports its effect in a different field. `taken` means that another client holds the lock.
     const tookEffect = result.swapped ?? result.applied ?? result.found ?? result.taken === undefined;
     if (shouldTakeEffect !== tookEffect)
       this.#fail(
@@ -52,10 +52,10 @@ export class StoreModel {
   /** Records that a client was told that its lease lasts until `untilMs`. */
   recordRenewal(lease: number, untilMs: number): void {
     this.#leaseValidUntilMs.set(lease, untilMs);
-    this.#checkExpiry(lease);
+    this.#checkNotExpiredEarly(lease);
   }
 
-  #checkExpiry(lease: number): void {
+  #checkNotExpiredEarly(lease: number): void {
     if (
       (this.#leaseExpiredAtMs.get(lease) ?? Number.POSITIVE_INFINITY) <
       (this.#leaseValidUntilMs.get(lease) ?? 0)
@@ -70,13 +70,13 @@ export class StoreModel {
       this.#leaseValidUntilMs.set(index, nowMs + command.ttlMs);
     switch (command.op) {
       case 'put':
-        return this.#set(index, command.key, command.value);
+        return this.#setOrDelete(index, command.key, command.value);
       case 'delete':
-        return this.#set(index, command.key, null);
+        return this.#setOrDelete(index, command.key, null);
       case 'cas':
         return (
           (this.#items.get(command.key)?.value ?? null) === command.expect &&
-          this.#set(index, command.key, command.value)
+          this.#setOrDelete(index, command.key, command.value)
         );
       case 'txn':
         return this.#applyTransaction(index, command);
@@ -85,7 +85,7 @@ export class StoreModel {
         return this.#fencingToken === index;
       case 'expire':
         this.#leaseExpiredAtMs.set(command.lease, nowMs);
-        this.#checkExpiry(command.lease);
+        this.#checkNotExpiredEarly(command.lease);
         return this.#removeLease(index, command.lease);
       default:
         return command.op === 'release' && this.#removeLease(index, command.lease);
@@ -94,8 +94,9 @@ export class StoreModel {
 
   #applyTransaction(index: number, { conditions = [], changes, ttlMs }: TxnCommand): boolean {
     if (!conditions.every((condition) => this.#isConditionMet(condition))) return false;
+    // With a TTL, the keys belong to a new lease whose id is `index`.
     for (const change of changes)
-      this.#set(index, change.key, change.op === 'put' ? change.value : null, ttlMs && index);
+      this.#setOrDelete(index, change.key, change.op === 'put' ? change.value : null, ttlMs && index);
     return true;
   }
 
@@ -104,16 +105,19 @@ export class StoreModel {
     return this.#items.get(condition.key)?.value === ('value' in condition ? condition.value : undefined);
   }
 
+  /** Deletes a lease's keys and removes it from the lock queue. Returns whether it had either. */
   #removeLease(index: number, leaseId: number): boolean {
     const keys = [...this.#items].filter(([, { lease }]) => lease === leaseId).map(([key]) => key);
-    for (const key of keys.sort()) this.#set(index, key, null);
+    for (const key of keys.sort()) this.#setOrDelete(index, key, null);
     const position = this.#lockQueue.indexOf(leaseId);
     this.#lockQueue = this.#lockQueue.filter((each) => each !== leaseId);
+    // The lock passes to the next lease in the queue, with a new fencing token.
     if (position === 0) this.#fencingToken = index;
     return keys.length > 0 || position !== -1;
   }
 
-  #set(index: number, key: string, value: string | null, lease?: number): boolean {
+  /** Sets a key, or deletes it if `value` is null. Returns false if there was nothing to delete. */
+  #setOrDelete(index: number, key: string, value: string | null, lease?: number): boolean {
     if (value !== null) this.#items.set(key, { value, lease });
     else if (!this.#items.delete(key)) return false;
     this.changes.push({ index, key, value });

@@ -11,7 +11,7 @@ interface TermRecord {
   /** The candidate that each voter voted for. */
   readonly votes: Map<NodeId, NodeId>;
   /** The highest index that each follower has acknowledged. */
-  readonly acknowledged: Map<NodeId, number>;
+  readonly matchIndexes: Map<NodeId, number>;
   /** The configuration that the leader started with and those that it appended, by log index. */
   readonly configurations: Map<number, LoggedConfiguration>;
   /** The leader of the term, and the index of its first entry in that term. */
@@ -21,8 +21,8 @@ interface TermRecord {
 }
 
 /**
- * Checks the properties of figure 3 that involve several nodes: that each leader was properly elected, and that it
- * commits only what it may.
+ * Checks the properties of the Raft paper's figure 3 that involve several nodes: each leader was properly elected,
+ * and commits only entries of its own term that a majority has on disk.
  */
 export class TermCheck {
   readonly #terms = new Map<number, TermRecord>();
@@ -52,8 +52,8 @@ export class TermCheck {
   }
 
   onAcknowledged(follower: NodeId, term: number, index: number): void {
-    const { acknowledged } = this.#getTermRecord(term);
-    acknowledged.set(follower, Math.max(index, acknowledged.get(follower) ?? 0));
+    const { matchIndexes } = this.#getTermRecord(term);
+    matchIndexes.set(follower, Math.max(index, matchIndexes.get(follower) ?? 0));
   }
 
   /**
@@ -91,35 +91,36 @@ export class TermCheck {
       this.#fail('commit rule', `${commitText}, which is of an earlier term`);
     const hasEntry = (node: NodeId) =>
       node === id
-        ? durable.has({ index: leaderCommit, term })
-        : (record.acknowledged.get(node) ?? 0) >= leaderCommit;
+        ? durable.hasEntry({ index: leaderCommit, term })
+        : (record.matchIndexes.get(node) ?? 0) >= leaderCommit;
     if (!this.#isQuorum(record, leaderCommit, hasEntry))
       this.#fail('commit rule', `${commitText}, which no majority has on disk`);
   }
 
   /**
-   * Checks the election of a new leader. Its vote, and the log that it had when it voted, were durable before it
-   * became leader.
+   * Checks that a new leader has its term on disk, was elected by a majority, and has all entries committed in
+   * earlier terms. `durable` suffices, because a candidate's vote and log are on disk before it becomes leader.
    */
   #checkElection(id: NodeId, durable: DurableState, term: number): void {
     const { votes, configurations } = this.#getTermRecord(term);
-    const { configuration, hardState } = durable;
-    configurations.set(configuration.index, configuration);
+    const { latestConfiguration, hardState } = durable;
+    configurations.set(latestConfiguration.index, latestConfiguration);
     if (hardState.currentTerm < term)
       this.#fail('durability', `node${id} leads term ${term} before that is on its disk`);
     if (hardState.currentTerm !== term) return;
     this.onVote(id, term, id);
-    if (!hasJointMajority(configuration.configuration, (voter) => votes.get(voter) === id))
+    if (!hasJointMajority(latestConfiguration.configuration, (voter) => votes.get(voter) === id))
       this.#fail(
         'Election Safety',
-        `node${id} leads term ${term} without a majority of configuration ${configuration.index}`,
+        `node${id} leads term ${term} without a majority of configuration ${latestConfiguration.index}`,
       );
     for (const [earlierTerm, { leader, commitIndex: index = 0 }] of this.#terms)
       if (
         earlierTerm < term &&
         leader !== undefined &&
+        // Only an index in that leader's own term is known to hold an entry of `earlierTerm`.
         index >= leader.firstIndex &&
-        !durable.has({ index, term: earlierTerm })
+        !durable.hasEntry({ index, term: earlierTerm })
       )
         this.#fail(
           'Leader Completeness',
@@ -128,22 +129,22 @@ export class TermCheck {
   }
 
   /**
-   * Whether the nodes that `includes` selects are a quorum. The leader may have used the configuration in effect at
+   * Whether the nodes that `isCounted` selects are a quorum. The leader may have used the configuration in effect at
    * `index`, or any later one.
    */
-  #isQuorum({ configurations }: TermRecord, index: number, includes: (id: NodeId) => boolean): boolean {
+  #isQuorum({ configurations }: TermRecord, index: number, isCounted: (id: NodeId) => boolean): boolean {
     const oldestConfigurationIndex = Math.max(
       ...[...configurations.keys()].filter((configurationIndex) => configurationIndex <= index),
     );
     return [...configurations.values()].some(
-      (each) => each.index >= oldestConfigurationIndex && hasJointMajority(each.configuration, includes),
+      (each) => each.index >= oldestConfigurationIndex && hasJointMajority(each.configuration, isCounted),
     );
   }
 
   #getTermRecord(term: number): TermRecord {
     const record = this.#terms.get(term) ?? {
       votes: new Map(),
-      acknowledged: new Map(),
+      matchIndexes: new Map(),
       configurations: new Map(),
     };
     this.#terms.set(term, record);

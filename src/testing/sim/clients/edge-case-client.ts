@@ -37,7 +37,7 @@ export class EdgeCaseClient {
   flood(node: SimNode, count: number): void {
     const { command, prng } = this.#options;
     for (let i = 0; i < count; i++)
-      this.#send(
+      this.#sendWithoutWaiting(
         node,
         command?.(prng) ?? this.#buildUniqueCommand((value) => ({ op: 'put', key: 'flood', value })),
       );
@@ -54,17 +54,18 @@ export class EdgeCaseClient {
     const suffix = nextChance(prng, 0.5) ? 'end' : '';
     const command = concatBytes([encodeUtf8(`put zeros ${++this.#commandCount}`), zeros, encodeUtf8(suffix)]);
     checks.requests.trackUnique(command);
-    this.#send(node, command);
+    this.#sendWithoutWaiting(node, command);
   }
 
   /**
-   * Creates a lease and renews it just as it expires. The renewal may fail, but if it succeeds, the lease must last.
+   * Creates a lease and renews it just as it expires. The renewal may fail, but if it succeeds, the lease must last
+   * for another TTL.
    */
   renewLeaseLate(node: SimNode): void {
-    this.#renewLeaseLate(node).catch(classifyFailure).catch(this.#options.onUnexpectedError);
+    this.#createAndRenewLease(node).catch(classifyFailure).catch(this.#options.onUnexpectedError);
   }
 
-  async #renewLeaseLate(node: SimNode): Promise<void> {
+  async #createAndRenewLease(node: SimNode): Promise<void> {
     const { cluster, prng, model } = this.#options;
     const ttlMs = LEASE_TTL_MS_MIN;
     const command = this.#buildUniqueCommand((value) => ({
@@ -74,15 +75,15 @@ export class EdgeCaseClient {
     }));
     const { index: lease } = await this.#request(node, (server) => server.command(command));
     await cluster.clock.sleep(ttlMs + nextInteger(prng, -EXPIRY_DELAY_MS / 2, EXPIRY_DELAY_MS));
-    const sentMs = cluster.clock.nowMs();
+    const sentAtMs = cluster.clock.nowMs();
     const query = encodeUtf8(JSON.stringify({ op: 'renew', leases: [lease] }));
     const { ended: expiredLeases } = JSON.parse(
       decodeUtf8(await this.#request(node, (server) => server.query(query, 'linearizable'))),
     );
-    if (expiredLeases?.length === 0) model?.recordRenewal(lease, sentMs + ttlMs);
+    if (expiredLeases?.length === 0) model?.recordRenewal(lease, sentAtMs + ttlMs);
   }
 
-  #send(node: SimNode, command: Uint8Array): void {
+  #sendWithoutWaiting(node: SimNode, command: Uint8Array): void {
     const { checks, onUnexpectedError } = this.#options;
     this.#request(node, async (server) => checks.requests.onResponse(command, await server.command(command)))
       .catch((error: unknown) => classifyFailure(error) === 'not-done' && checks.requests.onRejected(command))

@@ -34,7 +34,7 @@ const routesByServer = new WeakMap<Server, readonly AnyRoute[]>();
  * Creates the `Forwarder` that passes client requests to the leader. It runs the production forwarding code and routes;
  * only the HTTP encoding is skipped.
  */
-export function createSimulatedForward(options: SimForwardOptions): Forwarder {
+export function createSimForwarder(options: SimForwardOptions): Forwarder {
   return new HttpForwarder({
     ...options,
     credentials: undefined,
@@ -59,7 +59,7 @@ function simulateExchange(
     sendPacket(from, to, request.body?.length ?? 0, async () => {
       const server = findServer(to);
       const result: ExchangeResult = server?.isRunning
-        ? await serve(server, clusterId, request)
+        ? await serveRequest(server, clusterId, request)
         : { type: 'failed', sent: false, cause: 'connection', reason: 'connection refused' };
       // A node that has stopped or restarted in the meantime sends no response.
       if (findServer(to) === server) sendPacket(to, from, 0, () => settle(result));
@@ -67,7 +67,11 @@ function simulateExchange(
   });
 }
 
-async function serve(service: Server, clusterId: string, request: ExchangeRequest): Promise<ExchangeResult> {
+async function serveRequest(
+  service: Server,
+  clusterId: string,
+  request: ExchangeRequest,
+): Promise<ExchangeResult> {
   const nodeInfo = { clusterId, incarnation: '', version: '', pid: 0, machine: 'simulated' };
   const routes = routesByServer.get(service) ?? createClientRoutes({ service, node: nodeInfo });
   routesByServer.set(service, routes);

@@ -8,12 +8,12 @@ import { NEXT_RELEASE } from '../faults/releases.ts';
 import { formatIncarnation, getNodeStatus, type SimNode } from '../node.ts';
 
 /**
- * The operator's reaction times, in simulated milliseconds: to restart a stopped node, to replace a node that lost
- * data, and to give up on a request.
+ * The operator's delays, in simulated milliseconds: before it restarts a stopped node, before it replaces a node that
+ * lost data, and before it repeats a membership change that got no response.
  */
 const RESTART_DELAY_MS = 500;
 const REPLACE_DELAY_MS = 3_000;
-const REQUEST_RETRY_MS = 2_000;
+const CHANGE_RETRY_DELAY_MS = 2_000;
 
 export interface SimMembers {
   readonly voters: readonly SimNode[];
@@ -56,7 +56,7 @@ export class SimOperator {
   constructor(cluster: SimCluster, log: (text: string) => void) {
     this.#cluster = cluster;
     this.#log = log;
-    this.members = { voters: cluster.nodes.filter(({ isInitial }) => isInitial), learners: [] };
+    this.members = { voters: cluster.nodes.filter(({ isInitialMember }) => isInitialMember), learners: [] };
   }
 
   /**
@@ -67,12 +67,13 @@ export class SimOperator {
     return [...listSimMembers(this.members), ...this.#joiningNodes];
   }
 
+  /** Whether no membership change is pending. */
   get isIdle(): boolean {
     return this.targetMemberships.length === 0;
   }
 
   /** Schedules the removal of `node` from the cluster, and its return with an empty disk. */
-  replace(node: SimNode): void {
+  scheduleReplacement(node: SimNode): void {
     const { voters, learners } = this.members;
     const excludeNode = (nodes: readonly SimNode[]) => nodes.filter((each) => each !== node);
     this.damagedNode = node;
@@ -102,14 +103,14 @@ export class SimOperator {
   }
 
   /** Takes the next step towards the first of `targetMemberships`. Call it periodically. */
-  changeMembers(onUnexpectedError: (error: unknown) => void): void {
+  advanceMembershipChange(onUnexpectedError: (error: unknown) => void): void {
     const [target] = this.targetMemberships;
     const nowMs = this.#cluster.clock.nowMs();
     const leader =
       target === undefined || nowMs < this.#nextRequestAtMs ? undefined : this.#cluster.findLeader();
     const status = leader && getNodeStatus(leader);
     if (target === undefined || leader === undefined || status === undefined) return;
-    if (hasMembers(status, target) && status.configuration.index > this.#configurationIndex)
+    if (hasReachedMembership(status, target) && status.configuration.index > this.#configurationIndex)
       return this.#completeTarget(target, status);
     for (const node of listSimMembers(target)) this.#prepareMember(node, status);
     const toAddresses = (nodes: readonly SimNode[]) => nodes.map(({ id, address }) => ({ id, url: address }));
@@ -119,7 +120,7 @@ export class SimOperator {
       expectIndex: status.configuration.index,
       isForced: false,
     };
-    this.#nextRequestAtMs = nowMs + REQUEST_RETRY_MS;
+    this.#nextRequestAtMs = nowMs + CHANGE_RETRY_DELAY_MS;
     leader.server
       ?.changeConfiguration(request)
       .catch((error: unknown) => toRaftError(error).code === 'unexpected' && onUnexpectedError(error))
@@ -132,7 +133,7 @@ export class SimOperator {
    * Upgrades one node per call, then raises the cluster's feature level. A release is identified by the highest level
    * that it supports. Call it periodically until it returns true.
    */
-  finishUpgrade(): boolean {
+  advanceUpgrade(): boolean {
     const leader = this.#cluster.findLeader();
     const oldReleaseNode = this.activeNodes.find(({ release }) => release !== NEXT_RELEASE);
     if (leader === undefined) return false;
@@ -151,10 +152,14 @@ export class SimOperator {
     for (const node of nodes) if (node.release < level) this.#upgrade(node);
   }
 
+  /**
+   * Starts a new member with an empty disk, or upgrades an existing one that is too old for the cluster's feature
+   * level.
+   */
   #prepareMember(node: SimNode, { level = 0 }: ServiceStatus): void {
     if (!this.activeNodes.includes(node)) {
       this.#joiningNodes.push(node);
-      node.isInitial = false;
+      node.isInitialMember = false;
       this.#cluster.replaceDisk(node);
       this.#cluster.start(node);
     } else if (node.release < level) this.#upgrade(node);
@@ -180,7 +185,7 @@ function listSimMembers({ voters, learners }: SimMembers): readonly SimNode[] {
   return [...voters, ...learners];
 }
 
-function hasMembers({ members, configuration }: ServiceStatus, target: SimMembers): boolean {
+function hasReachedMembership({ members, configuration }: ServiceStatus, target: SimMembers): boolean {
   const hasTargetSuffrage = ({ id, part }: (typeof members)[number]) =>
     (part === 'learner' ? target.learners : target.voters).some((node) => node.id === id);
   return (

@@ -46,7 +46,7 @@ export class SimClient {
   #valueCount = 0;
   responseCount = 0;
   /** The time when the client sent its last acknowledged command; -1 if there is none. */
-  lastWriteSentMs = -1;
+  lastWriteSentAtMs = -1;
 
   constructor(clientNumber: number, options: SimClientOptions) {
     this.#clientNumber = clientNumber;
@@ -57,15 +57,15 @@ export class SimClient {
   async run(stopSignal: AbortSignal): Promise<void> {
     const { command, prng, load } = this.#options;
     while (!stopSignal.aborted) {
-      await (command === undefined ? this.#sendRandomRequest() : this.#send(command(prng)));
-      await this.#pause(load.pauseMsMax);
+      await (command === undefined ? this.#sendRandomRequest() : this.#sendWithRetries(command(prng)));
+      await this.#sleepUpTo(load.pauseMsMax);
     }
   }
 
   /** Reads every key, retrying each read until it succeeds. */
   async readAllKeys(): Promise<void> {
     for (let key = 0; key < this.#options.load.keyCount; key++)
-      while (!(await this.#read(`key/${key}`))) await this.#pause(100);
+      while (!(await this.#read(`key/${key}`))) await this.#sleepUpTo(100);
   }
 
   async #sendRandomRequest(): Promise<unknown> {
@@ -83,14 +83,20 @@ export class SimClient {
     if (choice < 17) return await this.#write(key, { type: 'delete' });
     if (choice < 18) return await this.#sendSeries();
     if (choice < 19) return await this.#resendEarlierCommand();
+    // Otherwise send a transaction on one or two keys, which usually expire with a lease.
     const changes = ['a', 'b']
       .slice(nextInteger(prng, 0, 1))
       .map((name) => ({ op: 'put', key: `brief/${name}`, value: this.#generateValue() }));
-    return await this.#send(
-      this.#encode({ op: 'txn', changes, ttlMs: nextInteger(prng, 0, 2) === 0 ? undefined : load.lockTtlMs }),
+    return await this.#sendWithRetries(
+      this.#encodeAndTrack({
+        op: 'txn',
+        changes,
+        ttlMs: nextInteger(prng, 0, 2) === 0 ? undefined : load.lockTtlMs,
+      }),
     );
   }
 
+  /** Reads a key and records the result in the history. Returns whether the read succeeded. */
   async #read(key: string): Promise<boolean> {
     const recordOutcome = this.#options.history.recordCall(this.#clientNumber, key, { type: 'get' });
     const checkRead = this.#options.checks.beginRead();
@@ -117,30 +123,33 @@ export class SimClient {
       cluster.nodes.some(({ release }) => release === NEXT_RELEASE);
     const recordOutcome = history.recordCall(this.#clientNumber, key, action);
     recordOutcome(
-      toOutcome(await this.#send(this.#encode({ op: usesSetOp ? 'set' : type, key, ...fields }))),
+      toOutcome(
+        await this.#sendWithRetries(this.#encodeAndTrack({ op: usesSetOp ? 'set' : type, key, ...fields })),
+      ),
     );
   }
 
   /** Sends a command. Half of the clients have a session, which lets them retry safely. */
-  async #send(command: Uint8Array): Promise<SendResult> {
+  async #sendWithRetries(command: Uint8Array): Promise<SendResult> {
     const { cluster, checks } = this.#options;
-    const sent = { command, place: this.#takeSessionPlace() };
-    const sentMs = cluster.clock.nowMs();
-    let sendResult = await this.#sendOnce(sent);
+    const request = { command, place: this.#takeSessionPlace() };
+    const sentAtMs = cluster.clock.nowMs();
+    let sendResult = await this.#sendOnce(request);
     for (
       let attempts = 1;
-      typeof sendResult === 'string' && sent.place !== undefined && attempts < ATTEMPTS_MAX;
+      typeof sendResult === 'string' && request.place !== undefined && attempts < ATTEMPTS_MAX;
       attempts++
     ) {
-      await this.#pause(200);
-      const retryResult = await this.#sendOnce(sent);
+      await this.#sleepUpTo(200);
+      const retryResult = await this.#sendOnce(request);
+      // A rejected retry does not rule out that an earlier attempt was applied.
       if (retryResult !== 'not-done') sendResult = retryResult;
     }
     if (sendResult === 'not-done') checks.requests.onRejected(command);
     if (typeof sendResult === 'string') return sendResult;
-    if (sent.place !== undefined) this.#earlierCommands.push(sent);
+    if (request.place !== undefined) this.#earlierCommands.push(request);
     this.responseCount++;
-    this.lastWriteSentMs = sentMs;
+    this.lastWriteSentAtMs = sentAtMs;
     return sendResult;
   }
 
@@ -148,14 +157,15 @@ export class SimClient {
     return this.#request(async (server) => {
       const result = await server.command(command, { place });
       this.#options.checks.requests.onResponse(command, result);
-      // The next release must reject `set` before it reaches the log, until the upgrade is finished. Sessions are
-      // exempt: the response may be the cached one of an earlier attempt, which the old release accepted.
-      const isRefused =
+      // Until the upgrade is finished, a node of the next release must reject `set` before it reaches the log.
+      // Sessions are exempt: the response may be the cached one of an earlier attempt, which the old release
+      // accepted.
+      const isRejectedOnApply =
         this.#options.command === undefined &&
         place === undefined &&
         decodeUtf8(result.response).startsWith('{"ok":false');
       assert(
-        !isRefused || !server.isRunning || server.status().levelMax === OLD_RELEASE,
+        !isRejectedOnApply || !server.isRunning || server.status().levelMax === OLD_RELEASE,
         'A node of the next release let in a command before the upgrade was finished',
       );
       return result;
@@ -173,7 +183,7 @@ export class SimClient {
     const { prng, checks } = this.#options;
     const acknowledgedBelow = this.#sequence + 1;
     const series = Array.from({ length: nextInteger(prng, 2, 5) }, () => ({
-      command: this.#encode({ op: 'put', key: 'series', value: this.#generateValue() }),
+      command: this.#encodeAndTrack({ op: 'put', key: 'series', value: this.#generateValue() }),
       place: this.#takeSessionPlace(acknowledgedBelow),
     }));
     const pending = series.map(({ command }) => command);
@@ -202,10 +212,10 @@ export class SimClient {
   }
 
   /**
-   * Encodes a command. A command that contains a value is unique, so it is registered to be tracked among the applied
-   * commands.
+   * Encodes a command and, unless it is a `delete`, registers it with the exactly-once check. Its value makes it
+   * unique.
    */
-  #encode(fields: { readonly op: string; readonly [name: string]: unknown }): Uint8Array {
+  #encodeAndTrack(fields: { readonly op: string; readonly [name: string]: unknown }): Uint8Array {
     const command = encodeUtf8(JSON.stringify(fields));
     if (fields.op !== 'delete') this.#options.checks.requests.trackUnique(command);
     return command;
@@ -223,7 +233,7 @@ export class SimClient {
     return sendToNode(this.#options.cluster, this.#chooseNode(), this.#options.load.timeoutMs, request);
   }
 
-  #pause(msMax: number): Promise<void> {
+  #sleepUpTo(msMax: number): Promise<void> {
     return this.#options.cluster.clock.sleep(nextInteger(this.#options.prng, 1, msMax));
   }
 }

@@ -42,7 +42,7 @@ export class MomentDetector {
     let lastLeaderTerm = 0;
     return {
       onStoreOpened: () => trigger('start'),
-      onWriteStarted: (batch) => trigger(classifyBatch(batch)),
+      onWriteStarted: (batch) => trigger(getMomentForBatch(batch)),
       onWriteDurable: ({ hardState }) => trigger(hardState?.votedFor == null ? 'synced' : 'voted'),
       onRequestReceived: ({ type }) => void (type === 'installSnapshot' && trigger('snapshot')),
       onRequestSent: (_, { message }) => {
@@ -58,7 +58,12 @@ export class MomentDetector {
   }
 }
 
-function classifyBatch({ snapshot, truncateFrom, compactThrough, hardState }: PersistBatch): CriticalMoment {
+function getMomentForBatch({
+  snapshot,
+  truncateFrom,
+  compactThrough,
+  hardState,
+}: PersistBatch): CriticalMoment {
   if (snapshot !== undefined) return 'installation';
   if (truncateFrom !== undefined) return 'truncation';
   if (compactThrough !== undefined) return 'compaction';

@@ -8,8 +8,8 @@ import type { DiskFiles } from '../world/data-directories.ts';
 import type { FaultDefinition, FaultInjector } from './fault-injector.ts';
 
 /**
- * The age of a restored disk copy, in simulated time: long enough for peers to remember what the node wrote after the
- * copy.
+ * The maximum age of a restored disk copy, in simulated time: long enough for peers to remember what the node wrote
+ * after the copy.
  */
 const COPY_AGE_MS = 3_000;
 
@@ -39,7 +39,7 @@ export const DATA_FAULTS = {
     isPossible: (injector, node) =>
       mayLoseData(injector, node) &&
       // Skip a sole initial member: with an empty disk, it would bootstrap a new cluster (docs/GUARANTEES.md).
-      !(node.isInitial && injector.cluster.initialMembers.length === 1) &&
+      !(node.isInitialMember && injector.cluster.initialMembers.length === 1) &&
       // Every peer must remember the node's data, so that it can detect the loss.
       injector.operator.activeNodes.every(
         (each) => each === node || readRememberedCommitIndex(each, node) > 0,
@@ -63,10 +63,11 @@ export const DATA_FAULTS = {
 
 /** Data losses combined with the circumstances that make them hardest to detect. */
 export const DATA_SEQUENCE_FAULTS = {
+  // Rolls a node back, and for a while keeps it from connecting to the witnesses.
   'hidden-copy': {
     description:
       'will come back with the disk that it has now, and those who know will refuse its connections',
-    isPossible: (injector, node) => mayLoseData(injector, node) && !node.hasOldRules,
+    isPossible: (injector, node) => mayLoseData(injector, node) && !node.hasOldDataLossRules,
     inject: (injector, node, { random }) => {
       const { cluster, operator } = injector;
       const { voters, learners } = operator.members;
@@ -78,8 +79,8 @@ export const DATA_SEQUENCE_FAULTS = {
         (from, to) => unawareVoters.includes(from) !== unawareVoters.includes(to),
       );
       if (random & 0x100) {
-        // Replace the other voters. The restored copy then knows neither that they were removed, nor the new members
-        // that saw its later data.
+        // In half of the cases, replace the other voters. The restored copy then knows neither that they were
+        // removed, nor the new members that saw its later data.
         const spareNodes = cluster.nodes.filter((each) => !operator.activeNodes.includes(each));
         const newVoters = cluster.nodes.filter((each) => each === node || spareNodes.includes(each));
         if (spareNodes.length > 1) operator.targetMemberships.push({ voters: newVoters, learners });
@@ -94,12 +95,13 @@ export const DATA_SEQUENCE_FAULTS = {
       });
     },
   },
+  // Writes a command that resembles a torn write, then cuts the power and sometimes corrupts the log's tail.
   zeros: {
     description: 'writes a command with sectors of zeros, and comes back after a crash',
-    isPossible: (injector, node) => injector.client.usesKvStore && mayLoseData(injector, node),
-    inject: (injector, node, { forMs, random }) => {
-      injector.client.sendZeros(node);
-      injector.after(forMs % 60, () => {
+    isPossible: (injector, node) => injector.edgeCaseClient.usesKvStore && mayLoseData(injector, node),
+    inject: (injector, node, { durationMs, random }) => {
+      injector.edgeCaseClient.sendZeros(node);
+      injector.after(durationMs % 60, () => {
         if (random % 2 === 0 && mayLoseData(injector, node))
           corruptLogTail(injector, node, {
             before: random & 2 ? 0 : (random >>> 5) % TAIL_BYTES,
@@ -112,8 +114,8 @@ export const DATA_SEQUENCE_FAULTS = {
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
 /**
- * Copies a node's disk now and restores the copy after `delayMs`. Calls `onRestored` with the witnesses of the
- * rollback.
+ * Copies a node's disk now and restores the copy after `delayMs`, unless too few peers could detect the rollback or
+ * the node may not lose data by then. Calls `onRestored` with the witnesses.
  */
 function restoreOldCopyAfter(
   injector: FaultInjector,
@@ -123,14 +125,18 @@ function restoreOldCopyAfter(
 ): void {
   const oldFiles = node.disk.copyFiles();
   const { lastIndex = 0 } = getNodeStatus(node) ?? {};
-  const { diskWipes } = node;
+  const { diskWipeCount } = node;
   injector.after(delayMs, () => {
     const others = injector.operator.activeNodes.filter((each) => each !== node);
     const witnesses = others.filter((each) => readRememberedCommitIndex(each, node) > lastIndex);
-    // A node that acts as release 0.2.0 (`hasOldRules`) can still vote with unaware peers after it was told of its
-    // rollback, so all peers must be witnesses.
-    const witnessesNeeded = node.hasOldRules ? others.length : 1;
-    if (witnesses.length < witnessesNeeded || !mayLoseData(injector, node) || node.diskWipes !== diskWipes)
+    // A node that acts as release 0.2.0 can still vote with unaware peers after it was told of its rollback, so all
+    // peers must be witnesses.
+    const witnessesNeeded = node.hasOldDataLossRules ? others.length : 1;
+    if (
+      witnesses.length < witnessesNeeded ||
+      !mayLoseData(injector, node) ||
+      node.diskWipeCount !== diskWipeCount
+    )
       return;
     injector.damageAndRestart(node, () => {
       injector.cluster.replaceDisk(node, oldFiles);

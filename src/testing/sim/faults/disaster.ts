@@ -1,5 +1,5 @@
 // Tests `raft recover` in the simulator. In a disaster, all nodes stop at once and only some disks (the "survivors")
-// are left. The recovery plan for those disks is compared with what they really can do.
+// are left. The recovery plan's predictions are compared with what happens when nodes start from those disks.
 
 import { requirePresent } from '../../../lib/assert.ts';
 import { areBytesEqual, EMPTY_BYTES, encodeUtf8 } from '../../../lib/bytes.ts';
@@ -11,7 +11,7 @@ import { recoverNode } from '../../../operate/recovery/recover-node.ts';
 import { planRecovery, type RecoveryPlan } from '../../../operate/recovery/recovery-plan.ts';
 import { NODE_FILE } from '../../../raft/storage/layout.ts';
 import { AppliedCheck } from '../checks/applied-check.ts';
-import { describeNodes } from '../checks/liveness.ts';
+import { describeNodeStatuses } from '../checks/liveness.ts';
 import type { ReportViolation } from '../checks/term-check.ts';
 import { SimOperator } from '../clients/operator.ts';
 import { SimCluster } from '../cluster.ts';
@@ -30,7 +30,7 @@ const NEW_CLUSTER_ID = 'recovered';
 /** The name under which this file reports violations. */
 const CHECKED_PROPERTY = 'recover';
 
-interface CapturedDisk extends Pick<SimNode, 'isInitial' | 'diskWipes'> {
+interface CapturedDisk extends Pick<SimNode, 'isInitialMember' | 'diskWipeCount'> {
   readonly files: DiskFiles;
   readonly survives: boolean;
 }
@@ -74,8 +74,8 @@ export function captureDisaster(
     const isUndetectableRollback = node.witnesses?.some((each) => survivors.includes(each)) === false;
     return {
       files,
-      isInitial: node.isInitial,
-      diskWipes: node.diskWipes,
+      isInitialMember: node.isInitialMember,
+      diskWipeCount: node.diskWipeCount,
       survives: hasIdentity && survivors.includes(node) && !isUndetectableRollback,
     };
   });
@@ -131,13 +131,13 @@ class RecoveryTrial {
       log: (node, text) => log(`node${node.id}: ${text}`),
     });
     for (const [i, node] of this.#cluster.nodes.entries()) {
-      const { files, isInitial, diskWipes, survives } = requirePresent(
+      const { files, isInitialMember, diskWipeCount, survives } = requirePresent(
         disaster.disks[i],
         'the disk of a node',
       );
       this.#cluster.damageDisk(node, files);
-      node.isInitial = isInitial;
-      node.diskWipes = diskWipes;
+      node.isInitialMember = isInitialMember;
+      node.diskWipeCount = diskWipeCount;
       node.timing = requirePresent(config.timings[i], 'the timing of a node');
       if (survives) this.#survivors.push(node);
     }
@@ -149,18 +149,21 @@ class RecoveryTrial {
    */
   async checkRestart({ isMajority, survivors }: RecoveryPlan): Promise<void> {
     for (const node of this.#survivors) this.#cluster.start(node);
-    const hasAcceptedWrite = await this.#acceptsWrite();
+    const hasAcceptedWrite = await this.#probeWithWrite();
     const isRunning = (id: string) =>
       this.#survivors.some((node) => node.id === id && node.failure === undefined);
-    const misjudged = survivors.find(
+    const runningDamagedSurvivor = survivors.find(
       ({ identity, damage }) => damage !== undefined && isRunning(identity.id),
     );
-    if (misjudged !== undefined)
-      this.#context.fail(CHECKED_PROPERTY, `the plan calls ${misjudged.name} damaged, but it starts`);
+    if (runningDamagedSurvivor !== undefined)
+      this.#context.fail(
+        CHECKED_PROPERTY,
+        `the plan calls ${runningDamagedSurvivor.name} damaged, but it starts`,
+      );
     else if (hasAcceptedWrite !== isMajority)
       this.#context.fail(
         CHECKED_PROPERTY,
-        `the plan calls the survivors ${isMajority ? 'a majority, but they take no' : 'no majority, but they take a'} write. ${describeNodes(this.#survivors)}`,
+        `the plan calls the survivors ${isMajority ? 'a majority, but they take no' : 'no majority, but they take a'} write. ${describeNodeStatuses(this.#survivors)}`,
       );
     else if (hasAcceptedWrite) this.#checkEntriesKept(Number.POSITIVE_INFINITY);
   }
@@ -175,39 +178,40 @@ class RecoveryTrial {
   ): Promise<void> {
     const { log, fail } = this.#context;
     const cluster = this.#cluster;
-    const seedNode = requirePresent(
+    const bootstrapNode = requirePresent(
       cluster.nodes.find(({ id }) => id === bestSurvivor.identity.id),
       'the best survivor',
     );
     log(`${bestSurvivor.name} begins a new cluster, which keeps all up to entry ${safeThrough}`);
     if (safeThrough < bestSurvivor.committedThrough)
       fail(CHECKED_PROPERTY, `the plan gives up committed entries of ${bestSurvivor.name}`);
-    await recoverNode(bestSurvivor, seedNode.address, NEW_CLUSTER_ID);
+    await recoverNode(bestSurvivor, bootstrapNode.address, NEW_CLUSTER_ID);
     cluster.id = NEW_CLUSTER_ID;
-    cluster.damageDisk(seedNode, directories.read(bestSurvivor.name));
-    cluster.start(seedNode);
-    const voters = [seedNode, ...cluster.nodes.filter((node) => node !== seedNode).slice(0, 1)];
+    cluster.damageDisk(bootstrapNode, directories.read(bestSurvivor.name));
+    cluster.start(bootstrapNode);
+    const voters = [bootstrapNode, ...cluster.nodes.filter((node) => node !== bootstrapNode).slice(0, 1)];
     const operator = new SimOperator(cluster, log);
-    operator.members = { voters: [seedNode], learners: [] };
+    operator.members = { voters: [bootstrapNode], learners: [] };
     operator.targetMemberships.push({ voters, learners: [] });
     const hasJoined = await this.#runUntil(() => {
-      operator.changeMembers((error) => fail('assertions', toRaftError(error).message));
+      operator.advanceMembershipChange((error) => fail('assertions', toRaftError(error).message));
       return operator.isIdle;
     });
-    if (hasJoined && (await this.#acceptsWrite())) this.#checkEntriesKept(Number(safeThrough));
-    else fail(CHECKED_PROPERTY, `the new cluster takes no write. ${describeNodes(voters)}`);
+    if (hasJoined && (await this.#probeWithWrite())) this.#checkEntriesKept(Number(safeThrough));
+    else fail(CHECKED_PROPERTY, `the new cluster takes no write. ${describeNodeStatuses(voters)}`);
   }
 
-  #acceptsWrite(): Promise<boolean> {
+  /** Sends a write to the leader at every poll. Returns whether one succeeded before the deadline. */
+  #probeWithWrite(): Promise<boolean> {
     const cluster = this.#cluster;
-    let isDone = false;
+    let hasSucceeded = false;
     return this.#runUntil(() => {
       sendToNode(cluster, cluster.findLeader(), RECOVERY_TIMEOUT_MS, (server) =>
         server.command(PROBE_COMMAND),
       ).then(() => {
-        isDone = true;
+        hasSucceeded = true;
       }, classifyFailure);
-      return isDone;
+      return hasSucceeded;
     });
   }
 
@@ -219,10 +223,10 @@ class RecoveryTrial {
     const { fail } = this.#context;
     const { applied } = this.#cluster;
     const promisedCommands = this.#disaster.applied.filter(({ index }) => index <= throughIndex);
-    const check = new AppliedCheck();
+    const appliedCheck = new AppliedCheck();
     for (const each of [...promisedCommands, ...applied]) {
-      const broken = check.add(each);
-      if (broken !== undefined) return fail(CHECKED_PROPERTY, broken.detail);
+      const violation = appliedCheck.check(each);
+      if (violation !== undefined) return fail(CHECKED_PROPERTY, violation.detail);
     }
     const { restoredAt = 0, restoredHash } = requirePresent(
       applied.find(({ command }) => areBytesEqual(command, PROBE_COMMAND)),
@@ -234,8 +238,10 @@ class RecoveryTrial {
         CHECKED_PROPERTY,
         `the snapshot after entry ${restoredAt} has another state than the cluster had there`,
       );
-    const indexes = new Set(applied.map(({ index }) => index));
-    const lostCommand = promisedCommands.find(({ index }) => index > restoredAt && !indexes.has(index));
+    const reappliedIndexes = new Set(applied.map(({ index }) => index));
+    const lostCommand = promisedCommands.find(
+      ({ index }) => index > restoredAt && !reappliedIndexes.has(index),
+    );
     if (lostCommand !== undefined)
       fail(CHECKED_PROPERTY, `entry ${lostCommand.index} is lost, although the plan keeps it`);
   }

@@ -7,11 +7,11 @@ import type { Tap } from '../taps.ts';
 import type { CriticalMoment } from './critical-moments.ts';
 
 /** Whether packets from one node to another are dropped. */
-type LinkFilter = (from: SimNode, to: SimNode) => boolean;
+type LinkBlocker = (from: SimNode, to: SimNode) => boolean;
 
 interface FaultParameters {
   /** How long the fault lasts. */
-  readonly forMs: number;
+  readonly durationMs: number;
   /** A random 32-bit integer from which the fault derives its remaining choices. */
   readonly random: number;
 }
@@ -30,13 +30,13 @@ export interface FaultDefinition {
 export class FaultInjector {
   readonly cluster: SimCluster;
   readonly operator: SimOperator;
-  readonly client: EdgeCaseClient;
+  readonly edgeCaseClient: EdgeCaseClient;
   readonly healthyNetwork: SimCluster['network'];
   /** For each node that receives duplicate requests, the delay of the duplicate. */
   readonly duplicateDelaysMs = new Map<SimNode, number>();
   /** Nodes with a pending disk error, crash or shutdown. `heal` restarts them. */
   readonly nodesAwaitingCrash = new Set<SimNode>();
-  readonly #linkFilters = new Set<LinkFilter>();
+  readonly #linkBlockers = new Set<LinkBlocker>();
   readonly #duplicatedRequests = new WeakSet<Request>();
   #healCount = 0;
 
@@ -48,26 +48,26 @@ export class FaultInjector {
   ) {
     this.cluster = cluster;
     this.operator = operator;
-    this.client = client;
+    this.edgeCaseClient = client;
     this.healthyNetwork = cluster.network;
-    // No rule can stop a node that runs on an old copy of its disk and reaches only peers that cannot detect this
-    // (docs/GUARANTEES.md). So block its links to all but the `witnesses`, which can, until it has been told of its
-    // loss.
-    const isHiddenFromPeer: LinkFilter = (rolledBackNode, peer) =>
+    // No rule can stop a node that runs on an old copy of its disk and reaches only peers that cannot detect the
+    // rollback (docs/GUARANTEES.md). So until the node is told of its loss, let it reach only its `witnesses`, the
+    // peers that can detect it.
+    const isHiddenFromPeer: LinkBlocker = (rolledBackNode, peer) =>
       rolledBackNode.witnesses?.includes(peer) === false &&
       rolledBackNode !== peer &&
       !knowsOfDataLoss(rolledBackNode);
-    cluster.isCut = (from, to) =>
+    cluster.isLinkBlocked = (from, to) =>
       isHiddenFromPeer(from, to) ||
       isHiddenFromPeer(to, from) ||
-      (this.#linkFilters.size > 0 && [...this.#linkFilters].some((isBlocked) => isBlocked(from, to)));
+      (this.#linkBlockers.size > 0 && [...this.#linkBlockers].some((isBlocked) => isBlocked(from, to)));
   }
 
   /** Undoes all faults, and cancels the remaining steps of multi-step faults. */
   heal(): void {
     const { cluster, operator } = this;
     this.#healCount++;
-    this.#linkFilters.clear();
+    this.#linkBlockers.clear();
     this.duplicateDelaysMs.clear();
     cluster.network = this.healthyNetwork;
     for (const node of cluster.nodes) {
@@ -109,9 +109,9 @@ export class FaultInjector {
     this.restartAfter(delayMs, node);
   }
 
-  blockLinksFor(durationMs: number, isBlocked: LinkFilter): void {
-    this.#linkFilters.add(isBlocked);
-    this.after(durationMs, () => this.#linkFilters.delete(isBlocked));
+  blockLinksFor(durationMs: number, isBlocked: LinkBlocker): void {
+    this.#linkBlockers.add(isBlocked);
+    this.after(durationMs, () => this.#linkBlockers.delete(isBlocked));
   }
 
   refuseConnectionsFor(durationMs: number, nodes: readonly SimNode[]): void {
@@ -122,16 +122,16 @@ export class FaultInjector {
   }
 
   /** Whether the node's bit is set in `random`. This splits the nodes into two random groups. */
-  isInGroup(node: SimNode, random: number): boolean {
+  isInRandomGroup(node: SimNode, random: number): boolean {
     return ((random >> this.cluster.nodes.indexOf(node)) & 1) === 1;
   }
 
   /**
-   * Cuts a node's power, calls `change` to damage its data, and restarts it. The operator replaces the node shortly
+   * Cuts a node's power, calls `damage` to damage its data, and restarts it. The operator replaces the node shortly
    * afterwards.
    */
   damageAndRestart(node: SimNode, damage: () => void): void {
-    this.operator.replace(node);
+    this.operator.scheduleReplacement(node);
     this.cluster.powerLoss(node);
     damage();
     this.cluster.start(node);

@@ -1,5 +1,5 @@
 // The catalogue of faults that the simulator can inject. Each description is printed after the name of the affected
-// node. `forMs` is a fault's duration, and `random` is an integer from which it derives its other choices.
+// node. `random` is an integer from which a fault derives its choices.
 
 import type { SimMembers } from '../clients/operator.ts';
 import { getNodeStatus, type SimNode } from '../node.ts';
@@ -11,53 +11,54 @@ import { NEXT_RELEASE, OLD_RELEASE } from './releases.ts';
 export const BASIC_FAULTS = {
   'power-loss': {
     description: 'loses power',
-    inject: (injector, node, { forMs }) => {
+    inject: (injector, node, { durationMs }) => {
       injector.cluster.powerLoss(node);
-      injector.restartAfter(forMs, node);
+      injector.restartAfter(durationMs, node);
     },
   },
   kill: {
     description: 'is killed',
-    inject: (injector, node, { forMs }) => {
+    inject: (injector, node, { durationMs }) => {
       injector.cluster.kill(node);
-      injector.restartAfter(forMs, node);
+      injector.restartAfter(durationMs, node);
     },
   },
   blackout: {
     description: 'and all others lose power',
-    inject: (injector, _, { forMs, random }) => {
+    inject: (injector, _, { durationMs, random }) => {
       for (const node of injector.operator.activeNodes) {
         injector.cluster.powerLoss(node);
-        injector.restartAfter(injector.isInGroup(node, random) ? forMs : 0, node);
+        injector.restartAfter(injector.isInRandomGroup(node, random) ? durationMs : 0, node);
       }
     },
   },
   stop: {
     description: 'is stopped cleanly',
     isPossible: (_, node) => isRunning(node),
-    inject: (injector, node, { forMs }) => {
+    inject: (injector, node, { durationMs }) => {
       void node.server?.stop();
       injector.nodesAwaitingCrash.add(node);
-      injector.after(forMs, () => injector.restart(node, 'kill'));
+      injector.after(durationMs, () => injector.restart(node, 'kill'));
     },
   },
   repeat: {
     description: 'gets its messages a second time, later',
-    inject: ({ duplicateDelaysMs, after }, node, { forMs, random }) => {
+    inject: ({ duplicateDelaysMs, after }, node, { durationMs, random }) => {
       duplicateDelaysMs.set(node, 1 + ((random >>> 1) % (random % 2 === 0 ? 100 : 2_000)));
-      after(forMs, () => duplicateDelaysMs.delete(node));
+      after(durationMs, () => duplicateDelaysMs.delete(node));
     },
   },
+  // Schedules a membership change to a random set of voters and learners.
   'other-members': {
     description: 'and others shall be the members',
     isPossible: ({ operator }) => operator.isIdle,
     inject: (injector, node, { random }) => {
       const { members, targetMemberships } = injector.operator;
       const voters = injector.cluster.nodes.filter(
-        (each) => each === node || injector.isInGroup(each, random),
+        (each) => each === node || injector.isInRandomGroup(each, random),
       );
       const learners = injector.cluster.nodes.filter(
-        (each) => !voters.includes(each) && injector.isInGroup(each, (random >> 8) & (random >> 16)),
+        (each) => !voters.includes(each) && injector.isInRandomGroup(each, (random >> 8) & (random >> 16)),
       );
       if (formatMemberIds({ voters, learners }) !== formatMemberIds(members))
         targetMemberships.push({ voters, learners });
@@ -66,98 +67,100 @@ export const BASIC_FAULTS = {
   'crash-in-write': {
     description: 'will crash during a write',
     isPossible: (_, node) => isRunning(node),
-    inject: (injector, node, { forMs, random }) => {
+    inject: (injector, node, { durationMs, random }) => {
       node.disk.scheduleInterruption({
         nth: 1 + ((random >>> 1) % 12),
         by: random % 2 === 0 ? 'powerLoss' : 'processDeath',
       });
       injector.nodesAwaitingCrash.add(node);
-      injector.after(forMs, () => injector.restart(node, 'kill'));
+      injector.after(durationMs, () => injector.restart(node, 'kill'));
     },
   },
   pause: {
     description: 'is paused',
-    inject: ({ cluster, after }, node, { forMs }) => {
+    inject: ({ cluster, after }, node, { durationMs }) => {
       const { generation } = node;
       cluster.pause(node);
-      after(forMs, () => {
+      after(durationMs, () => {
         if (node.generation === generation) cluster.resume(node);
       });
     },
   },
   isolate: {
     description: 'is cut off',
-    inject: (injector, node, { forMs }) =>
-      injector.blockLinksFor(forMs, (from, to) => from === node || to === node),
+    inject: (injector, node, { durationMs }) =>
+      injector.blockLinksFor(durationMs, (from, to) => from === node || to === node),
   },
   'one-way': {
     description: 'can only send, or only receive',
-    inject: (injector, node, { forMs, random }) =>
-      injector.blockLinksFor(forMs, (from, to) => (random % 2 === 0 ? from : to) === node),
+    inject: (injector, node, { durationMs, random }) =>
+      injector.blockLinksFor(durationMs, (from, to) => (random % 2 === 0 ? from : to) === node),
   },
   halves: {
     description: 'is cut off together with others',
-    inject: (injector, _, { forMs, random }) =>
+    inject: (injector, _, { durationMs, random }) =>
       injector.blockLinksFor(
-        forMs,
-        (from, to) => injector.isInGroup(from, random) !== injector.isInGroup(to, random),
+        durationMs,
+        (from, to) => injector.isInRandomGroup(from, random) !== injector.isInRandomGroup(to, random),
       ),
   },
   bridge: {
     description: 'is the only one that reaches both halves',
-    inject: (injector, node, { forMs, random }) =>
+    inject: (injector, node, { durationMs, random }) =>
       injector.blockLinksFor(
-        forMs,
+        durationMs,
         (from, to) =>
-          from !== node && to !== node && injector.isInGroup(from, random) !== injector.isInGroup(to, random),
+          from !== node &&
+          to !== node &&
+          injector.isInRandomGroup(from, random) !== injector.isInRandomGroup(to, random),
       ),
   },
   'bad-network': {
     description: 'and all others have a slow network that loses packets',
-    inject: ({ cluster, after, healthyNetwork }, _, { forMs, random }) => {
+    inject: ({ cluster, after, healthyNetwork }, _, { durationMs, random }) => {
       cluster.network = {
         delayMsMin: 0,
         delayMsMax: 2 + (random % 150),
         lossProbability: (random % 30) / 100,
       };
-      after(forMs, () => {
+      after(durationMs, () => {
         cluster.network = healthyNetwork;
       });
     },
   },
   'slow-disk': {
     description: 'has a slow disk',
-    inject: ({ after }, node, { forMs, random }) => {
+    inject: ({ after }, node, { durationMs, random }) => {
       node.diskMsMax = 20 + (random % 400);
-      after(forMs, () => {
+      after(durationMs, () => {
         node.diskMsMax = undefined;
       });
     },
   },
   'hung-disk': {
     description: 'has a disk that no longer answers',
-    inject: (injector, node, { forMs }) => {
+    inject: (injector, node, { durationMs }) => {
       node.isDiskHung = true;
-      injector.after(forMs, () => injector.restart(node));
+      injector.after(durationMs, () => injector.restart(node));
     },
   },
   'disk-error': {
     description: 'will have a disk error',
-    inject: (injector, node, { forMs, random }) => {
+    inject: (injector, node, { durationMs, random }) => {
       node.disk.scheduleFault({
         kind: random % 2 === 0 ? 'pwrite' : 'fdatasync',
         nth: 1 + (random % 5),
         error: 'EIO',
       });
       injector.nodesAwaitingCrash.add(node);
-      injector.after(forMs, () => injector.restart(node));
+      injector.after(durationMs, () => injector.restart(node));
     },
   },
   'full-disk': {
     description: 'has a full disk',
-    inject: (injector, node, { forMs, random }) => {
+    inject: (injector, node, { durationMs, random }) => {
       node.disk.limitSpace(node.disk.getUsedBytes() + (random % 4_096));
-      injector.after(forMs, () => {
+      injector.after(durationMs, () => {
         node.disk.limitSpace(Number.POSITIVE_INFINITY);
         if (node.failure !== undefined) injector.restart(node);
       });
@@ -169,6 +172,7 @@ export const BASIC_FAULTS = {
       node.wallOffsetMs += (random % 7_200_000) - 3_600_000;
     },
   },
+  // Transfers leadership to the node, or away from it if it is the leader.
   transfer: {
     description: 'shall lead',
     isPossible: ({ cluster }) => cluster.findLeader() !== undefined,
@@ -177,34 +181,38 @@ export const BASIC_FAULTS = {
   leave: {
     description: 'leaves the cluster, and returns',
     isPossible: mayLoseData,
-    inject: (injector, node) => injector.operator.replace(node),
+    inject: (injector, node) => injector.operator.scheduleReplacement(node),
   },
   ...DATA_FAULTS,
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
-/** The faults of runs that simulate an upgrade. */
+/** The faults of runs that simulate an upgrade. To finish an upgrade is to raise the cluster's feature level. */
 export const UPGRADE_FAULTS = {
   'other-release': {
     description: 'restarts with the other release',
-    inject: (injector, node, { forMs }) =>
-      injector.restartWithRelease(node, node.release === OLD_RELEASE ? NEXT_RELEASE : OLD_RELEASE, forMs),
+    inject: (injector, node, { durationMs }) =>
+      injector.restartWithRelease(
+        node,
+        node.release === OLD_RELEASE ? NEXT_RELEASE : OLD_RELEASE,
+        durationMs,
+      ),
   },
   'rolling-upgrade': {
     description: 'is the first to be upgraded; the others follow, and shall finish the upgrade',
-    inject: (injector, node, { forMs, random }) => {
+    inject: (injector, node, { durationMs, random }) => {
       const nodes = injector.operator.activeNodes;
       const firstPosition = nodes.indexOf(node);
       for (const [i, each] of [...nodes.slice(firstPosition), ...nodes.slice(0, firstPosition)].entries())
-        injector.after(i * forMs, () => {
+        injector.after(i * durationMs, () => {
           if (each.release !== NEXT_RELEASE) injector.restartWithRelease(each, NEXT_RELEASE, random % 500);
         });
-      injector.after(nodes.length * forMs + 1_000, () => tryFinishUpgrade(injector));
+      injector.after(nodes.length * durationMs + 1_000, () => tryFinishUpgrade(injector));
     },
   },
   'late-downgrade': {
     description: 'returns to the old release, while all others shall finish the upgrade',
-    inject: (injector, node, { forMs }) => {
-      injector.restartWithRelease(node, OLD_RELEASE, forMs);
+    inject: (injector, node, { durationMs }) => {
+      injector.restartWithRelease(node, OLD_RELEASE, durationMs);
       tryFinishUpgrade(injector);
     },
   },
@@ -223,16 +231,16 @@ export const SEQUENCE_FAULTS = {
   flood: {
     description: 'is cut off, and gets many commands that it cannot commit',
     moment: 'heartbeat',
-    inject: (injector, node, { forMs, random }) => {
-      const { cluster, client } = injector;
+    inject: (injector, node, { durationMs, random }) => {
+      const { cluster, edgeCaseClient } = injector;
       const count = 20 + (random % 200);
-      injector.blockLinksFor(2_500 + forMs, (from, to) => from === node || to === node);
-      client.flood(node, count);
+      injector.blockLinksFor(2_500 + durationMs, (from, to) => from === node || to === node);
+      edgeCaseClient.flood(node, count);
       // Send fewer commands to the next leader, so that its snapshots end within the isolated node's uncommitted
       // entries.
       for (let step = 0; step < 6; step++)
         injector.after(1_200 + 200 * step, () =>
-          client.flood(cluster.findLeader() ?? node, Math.ceil(count / 10)),
+          edgeCaseClient.flood(cluster.findLeader() ?? node, Math.ceil(count / 10)),
         );
     },
   },
@@ -249,22 +257,22 @@ export const SEQUENCE_FAULTS = {
   },
   'late-renewal': {
     description: 'has a client that renews a lease just as it runs out',
-    isPossible: ({ client }) => client.usesKvStore,
-    inject: ({ client }, node) => client.renewLeaseLate(node),
+    isPossible: ({ edgeCaseClient }) => edgeCaseClient.usesKvStore,
+    inject: ({ edgeCaseClient }, node) => edgeCaseClient.renewLeaseLate(node),
   },
   ...DATA_SEQUENCE_FAULTS,
   firewall: {
     description: 'refuses new connections',
-    inject: (injector, node, { forMs }) => injector.refuseConnectionsFor(forMs, [node]),
+    inject: (injector, node, { durationMs }) => injector.refuseConnectionsFor(durationMs, [node]),
   },
   'other-rules': {
     description: 'restarts with the other rules for lost data',
-    // Switches `hasOldRules`: whether the node handles data loss as release 0.2.0 does. Not for a node that has lost
-    // data, because only the current rules stop it from voting.
+    // Switches whether the node handles data loss as release 0.2.0 does. Not for a node that has lost data, because
+    // only the current rules stop it from voting.
     isPossible: (_, node) => !node.hasLostData,
-    inject: (injector, node, { forMs }) => {
-      node.hasOldRules = !node.hasOldRules;
-      injector.restartWithRelease(node, node.release, forMs);
+    inject: (injector, node, { durationMs }) => {
+      node.hasOldDataLossRules = !node.hasOldDataLossRules;
+      injector.restartWithRelease(node, node.release, durationMs);
     },
   },
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
@@ -280,7 +288,10 @@ export const ALL_FAULTS: Readonly<Record<FaultKind, FaultDefinition>> = {
   ...SEQUENCE_FAULTS,
 };
 
-/** Asks the leader to transfer leadership to `node`. Ignores a rejection, because the node may be down. */
+/**
+ * Asks the leader to transfer leadership to `node`, or to any other node if `node` is the leader. Ignores a
+ * rejection, because the node may be down.
+ */
 function tryTransferLeadership({ cluster }: FaultInjector, node: SimNode): void {
   const leader = cluster.findLeader();
   leader?.server?.transferLeadership(leader === node ? null : node.id).catch(() => {});

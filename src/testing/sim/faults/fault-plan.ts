@@ -7,16 +7,16 @@ export interface PlannedFault {
   /** The position in the plan, starting at 1. */
   readonly number: number;
   readonly kind: FaultKind;
-  /** The simulated time since the start of the run. The fault then lasts for `forMs`. */
+  /** The simulated time, since the start of the run, at which the fault is due. */
   readonly atMs: number;
-  readonly forMs: number;
+  readonly durationMs: number;
   /**
    * If set, the fault waits from `atMs` on, and hits the first node that reaches this point in its work, such as just
    * after a vote.
    */
   readonly moment: CriticalMoment | undefined;
   /** A random number that selects the target member or, with a `moment`, a short delay after that moment. */
-  readonly nodeChoice: number;
+  readonly targetRandom: number;
   /** A random 32-bit integer from which the fault derives its remaining choices. */
   readonly random: number;
 }
@@ -80,9 +80,9 @@ function drawFaults(
     faults.push({
       kind,
       atMs,
-      forMs,
+      durationMs: forMs,
       moment: ALL_FAULTS[kind].moment,
-      nodeChoice: nextUint32(prng),
+      targetRandom: nextUint32(prng),
       random: nextUint32(prng),
     });
   }

@@ -13,7 +13,7 @@ interface ScheduledEvent {
 /** A simulated clock. Time advances only in `run`, which jumps from one scheduled event to the next. */
 export class SimClock implements Clock {
   /** A binary min-heap: the next event is at index 0. */
-  readonly #events: ScheduledEvent[] = [];
+  readonly #eventHeap: ScheduledEvent[] = [];
   #nowMs = 0;
   #nextSequence = 0;
 
@@ -32,7 +32,7 @@ export class SimClock implements Clock {
       callback,
       isCancelled: false,
     };
-    this.#push(event);
+    this.#pushEvent(event);
     return () => {
       event.isCancelled = true;
     };
@@ -54,9 +54,9 @@ export class SimClock implements Clock {
     // Let pending promises run first: with a disk that takes no time, they have not scheduled their events yet.
     await new Promise((resolve) => setImmediate(resolve));
     while (!isDone()) {
-      const next = this.#events[0];
+      const next = this.#eventHeap[0];
       if (next === undefined || next.atMs > untilMs) break;
-      this.#pop();
+      this.#removeFirstEvent();
       if (next.isCancelled) continue;
       this.#nowMs = next.atMs;
       next.callback();
@@ -65,8 +65,8 @@ export class SimClock implements Clock {
     if (!isDone() && this.#nowMs < untilMs) this.#nowMs = untilMs;
   }
 
-  #push(event: ScheduledEvent): void {
-    const heap = this.#events;
+  #pushEvent(event: ScheduledEvent): void {
+    const heap = this.#eventHeap;
     let position = heap.length;
     heap.push(event);
     while (position > 0) {
@@ -79,8 +79,8 @@ export class SimClock implements Clock {
     heap[position] = event;
   }
 
-  #pop(): void {
-    const heap = this.#events;
+  #removeFirstEvent(): void {
+    const heap = this.#eventHeap;
     const last = heap.pop();
     if (last === undefined || heap.length === 0) return;
     let position = 0;

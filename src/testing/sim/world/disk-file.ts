@@ -74,24 +74,28 @@ export class FakeFileContent {
     applyFileChange(change, this.#pageCache);
   }
 
+  /**
+   * Returns what a crash leaves on disk: each sector, and the file size, reflects a random prefix of the unsynced
+   * changes.
+   */
   #buildSurvivingContent(prng: Prng): GrowableBytes {
     const changeCount = this.#unsyncedChanges.length;
-    const chooseSurvivingCount = createSurvivalRule(prng, changeCount);
-    const sizes = this.#listSizes();
+    const chooseSurvivingCount = createSurvivalChooser(prng, changeCount);
+    const sizes = this.#listSizeHistory();
     const surviving = this.#durable.copy();
     for (const sector of this.#findChangedSectors(Math.max(...sizes))) {
-      const start = sector * SECTOR_BYTES;
-      const content = this.#durable.copySector(start);
+      const sectorOffset = sector * SECTOR_BYTES;
+      const sectorBytes = this.#durable.copySector(sectorOffset);
       for (const change of this.#unsyncedChanges.slice(0, chooseSurvivingCount()))
-        applyToSector(change, content, start);
-      surviving.write(start, content);
+        applyToSector(change, sectorBytes, sectorOffset);
+      surviving.write(sectorOffset, sectorBytes);
     }
     surviving.truncate(sizes[chooseSurvivingCount()] ?? 0);
     return surviving;
   }
 
   /** Returns the durable size, followed by the size after each unsynced change. */
-  #listSizes(): number[] {
+  #listSizeHistory(): number[] {
     const sizes = [this.#durable.size];
     for (const change of this.#unsyncedChanges) {
       const previousSize = sizes.at(-1) ?? 0;
@@ -120,7 +124,7 @@ export class FakeFileContent {
  * Returns a function that chooses how many of `changeCount` changes reached the disk. It is called for each sector
  * and for the file size. Some power losses lose everything, some lose nothing, and most tear the writes.
  */
-function createSurvivalRule(prng: Prng, changeCount: number): () => number {
+function createSurvivalChooser(prng: Prng, changeCount: number): () => number {
   const scenario = nextInteger(prng, 0, 5);
   if (scenario === 0) return () => 0;
   if (scenario === 1) return () => changeCount;

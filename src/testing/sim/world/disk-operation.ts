@@ -20,7 +20,7 @@ export interface DiskOperation {
   readonly kind: DiskOperationKind;
   readonly path: string;
   /** The number of bytes read or written; 0 for other operations. */
-  readonly bytes: number;
+  readonly byteCount: number;
 }
 
 /** The phases of one simulated disk operation. */

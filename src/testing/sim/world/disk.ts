@@ -124,10 +124,11 @@ export class FakeDisk implements DiskDevice {
     const interruption = this.#countMutation(operation.kind);
     if (interruption !== undefined) this.#crashDuringOperation(interruption, steps);
     this.#assertMounted(mountId, operation);
-    const fault = this.#takeFault(operation.kind) ?? this.#checkSpace(steps.getGrowthBytes?.() ?? 0);
-    if (fault !== undefined) {
+    const errorCode =
+      this.#takeDueFault(operation.kind) ?? this.#findSpaceError(steps.getGrowthBytes?.() ?? 0);
+    if (errorCode !== undefined) {
       steps.fail?.(this.#prng);
-      throw createFaultError(operation, fault);
+      throw createFaultError(operation, errorCode);
     }
     const result = steps.effect();
     await this.#waitForCompletion?.(operation);
@@ -170,6 +171,7 @@ export class FakeDisk implements DiskDevice {
     directory.syncThrough(directory.changeCount);
   }
 
+  /** Counts a mutating operation. Returns the cause of the interruption that is scheduled for it, if any. */
   #countMutation(kind: DiskOperationKind): DiskInterruption['by'] | undefined {
     if (!MUTATING_OPERATIONS.has(kind)) return undefined;
     this.#mutationCount++;
@@ -198,7 +200,7 @@ export class FakeDisk implements DiskDevice {
     );
   }
 
-  #takeFault(kind: DiskOperationKind): DiskFault['error'] | undefined {
+  #takeDueFault(kind: DiskOperationKind): DiskFault['error'] | undefined {
     const matching = this.#faults.filter((fault) => fault.kind === kind);
     for (const fault of matching) fault.operationsLeft--;
     const dueFault = matching.find((fault) => fault.operationsLeft === 0);
@@ -206,7 +208,7 @@ export class FakeDisk implements DiskDevice {
     return dueFault?.error;
   }
 
-  #checkSpace(growthBytes: number): DiskFault['error'] | undefined {
+  #findSpaceError(growthBytes: number): DiskFault['error'] | undefined {
     if (growthBytes === 0 || this.#spaceBytesMax === Number.POSITIVE_INFINITY) return undefined;
     return this.getUsedBytes() + growthBytes > this.#spaceBytesMax ? 'ENOSPC' : undefined;
   }
@@ -225,14 +227,14 @@ function computeTotalSize(inode: FakeInode): number {
   return inode.inodes.reduce((sum, child) => sum + computeTotalSize(child), 0);
 }
 
-function createFaultError(operation: DiskOperation, fault: DiskFault['error']): RaftError {
+function createFaultError(operation: DiskOperation, errorCode: DiskFault['error']): RaftError {
   const subject = `Cannot ${operation.kind} ${operation.path}`;
-  switch (fault) {
+  switch (errorCode) {
     case 'ENOSPC':
       return new RaftError('disk-full', `${subject}: no space left (ENOSPC).`);
     case 'EIO':
       return new RaftError('disk-failed', `${subject}: input/output error (EIO).`);
     default:
-      return assertNever(fault, 'fault');
+      return assertNever(errorCode, 'fault');
   }
 }

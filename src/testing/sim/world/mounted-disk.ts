@@ -24,7 +24,7 @@ export class MountedDisk implements Disk {
   async open(path: string, options: { readonly create: boolean }): Promise<DiskFile | undefined> {
     const shouldCreate = options.create && this.#device.find(path) === undefined;
     const effect = (): DiskFile | undefined => {
-      const content = shouldCreate ? this.#create(path) : this.#device.find(path);
+      const content = shouldCreate ? this.#createFile(path) : this.#device.find(path);
       return content instanceof FakeFileContent
         ? new MountedFile(this.#device, this.#mountId, path, content)
         : undefined;
@@ -85,7 +85,7 @@ export class MountedDisk implements Disk {
     return this.#device.getFreeBytes();
   }
 
-  #create(path: string): FakeFileContent {
+  #createFile(path: string): FakeFileContent {
     const { parent, name } = this.#resolveParent('create', path);
     const content = new FakeFileContent();
     parent.set(name, content);
@@ -113,7 +113,7 @@ export class MountedDisk implements Disk {
   }
 
   #runOperation<T>(kind: DiskOperationKind, path: string, steps: OperationSteps<T>): Promise<T> {
-    return this.#device.runOperation(this.#mountId, { kind, path, bytes: 0 }, steps);
+    return this.#device.runOperation(this.#mountId, { kind, path, byteCount: 0 }, steps);
   }
 }
 
@@ -182,7 +182,11 @@ class MountedFile implements DiskFile {
 
   async #runOperation<T>(kind: DiskOperationKind, bytes: number, steps: OperationSteps<T>): Promise<T> {
     assert(!this.#isClosed, `${this.#path} is closed`);
-    return await this.#device.runOperation(this.#mountId, { kind, path: this.#path, bytes }, steps);
+    return await this.#device.runOperation(
+      this.#mountId,
+      { kind, path: this.#path, byteCount: bytes },
+      steps,
+    );
   }
 }
 

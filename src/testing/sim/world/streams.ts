@@ -5,7 +5,7 @@ import type { Accept, Dial, Stream, StreamEvents } from '../../../raft/transport
 export type SendPacket = (from: string, to: string, bytes: number, onArrival: () => void) => void;
 
 /** One direction of a connection. */
-interface Direction {
+interface ConnectionDirection {
   readonly to: string;
   readonly undeliveredPackets: Uint8Array[];
   /** The number of packets delivered to the receiver. */
@@ -13,12 +13,12 @@ interface Direction {
   /** The highest sequence number that has crossed the network. All packets up to it can be delivered, in order. */
   deliverableThrough: number;
   /** The receiver's event handlers; undefined until it has accepted the connection. */
-  events: StreamEvents | undefined;
+  receiver: StreamEvents | undefined;
 }
 
 interface Connection {
-  readonly outbound: Direction;
-  readonly inbound: Direction;
+  readonly toListener: ConnectionDirection;
+  readonly toDialer: ConnectionDirection;
   /**
    * `broken` means that one of the nodes has died. The other node finds out with its next packet, unless that packet
    * is lost.
@@ -44,38 +44,38 @@ export class SimStreams {
     this.#sendPacket = sendPacket;
   }
 
-  /** Calls the callback for each connection to `address`, until `disconnect` is called. */
-  listen(address: string, accept: (accept: Accept) => void): void {
-    this.#listeners.set(address, accept);
+  /** Calls `onConnection` for each connection to `address`, until `disconnect` is called. */
+  listen(address: string, onConnection: (accept: Accept) => void): void {
+    this.#listeners.set(address, onConnection);
   }
 
   /** Stops listening and breaks all connections of the node at `address`, which has died. */
   disconnect(address: string): void {
     this.#listeners.delete(address);
     for (const connection of this.#connections) {
-      const { outbound, inbound } = connection;
-      if (outbound.to === address || inbound.to === address) connection.state = 'broken';
+      const { toListener, toDialer } = connection;
+      if (toListener.to === address || toDialer.to === address) connection.state = 'broken';
     }
   }
 
   /** Returns a function that opens connections from the address `from`. */
-  dial(from: string): Dial {
+  createDialer(from: string): Dial {
     return (to, events) => {
-      const outbound: Direction = {
+      const outbound: ConnectionDirection = {
         to,
         undeliveredPackets: [],
         deliveredCount: 0,
         deliverableThrough: 0,
-        events: undefined,
+        receiver: undefined,
       };
-      const inbound: Direction = {
+      const inbound: ConnectionDirection = {
         to: from,
         undeliveredPackets: [],
         deliveredCount: 0,
         deliverableThrough: 0,
-        events,
+        receiver: events,
       };
-      const connection: Connection = { outbound, inbound, state: 'open' };
+      const connection: Connection = { toListener: outbound, toDialer: inbound, state: 'open' };
       this.#connections.add(connection);
       this.#sendPacket(from, to, 0, () => this.#accept(connection));
       return this.#createStream(connection, outbound);
@@ -83,20 +83,20 @@ export class SimStreams {
   }
 
   #accept(connection: Connection): void {
-    const listener = this.#listeners.get(connection.outbound.to);
-    if (listener === undefined || this.#isRefusing(connection.outbound.to) || connection.state !== 'open') {
+    const listener = this.#listeners.get(connection.toListener.to);
+    if (listener === undefined || this.#isRefusing(connection.toListener.to) || connection.state !== 'open') {
       this.#close(connection);
       return;
     }
     listener((events) => {
-      connection.outbound.events = events;
-      return this.#createStream(connection, connection.inbound);
+      connection.toListener.receiver = events;
+      return this.#createStream(connection, connection.toDialer);
     });
-    this.#deliver(connection, connection.outbound, connection.outbound.deliverableThrough);
+    this.#deliver(connection, connection.toListener, connection.toListener.deliverableThrough);
   }
 
-  #createStream(connection: Connection, direction: Direction): Stream {
-    const from = direction === connection.outbound ? connection.inbound.to : connection.outbound.to;
+  #createStream(connection: Connection, direction: ConnectionDirection): Stream {
+    const from = direction === connection.toListener ? connection.toDialer.to : connection.toListener.to;
     let sentCount = 0;
     return {
       waitingBytes: 0,
@@ -114,19 +114,19 @@ export class SimStreams {
   }
 
   /** Delivers all packets up to `sequence`, in order. */
-  #deliver(connection: Connection, direction: Direction, sequence: number): void {
+  #deliver(connection: Connection, direction: ConnectionDirection, sequence: number): void {
     if (connection.state === 'broken') this.#close(connection);
-    const { events, undeliveredPackets } = direction;
+    const { receiver, undeliveredPackets } = direction;
     direction.deliverableThrough = Math.max(direction.deliverableThrough, sequence);
     // Keep the packets buffered until the listener has accepted the connection.
-    if (events === undefined) return;
+    if (receiver === undefined) return;
     while (direction.deliveredCount < direction.deliverableThrough && connection.state === 'open') {
       direction.deliveredCount++;
       const bytes = undeliveredPackets.shift() ?? new Uint8Array(0);
       // Deliver each packet in two pieces, as TCP may split a write.
       const middle = bytes.length >> 1;
-      events.onData(bytes.subarray(0, middle));
-      events.onData(bytes.subarray(middle));
+      receiver.onData(bytes.subarray(0, middle));
+      receiver.onData(bytes.subarray(middle));
     }
   }
 
@@ -134,7 +134,7 @@ export class SimStreams {
     if (connection.state === 'closed') return;
     connection.state = 'closed';
     this.#connections.delete(connection);
-    for (const { events } of [connection.outbound, connection.inbound])
-      this.#clock.soon(() => events?.onClose());
+    for (const { receiver } of [connection.toListener, connection.toDialer])
+      this.#clock.soon(() => receiver?.onClose());
   }
 }
