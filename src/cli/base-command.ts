@@ -8,16 +8,16 @@ import { classifyDiskError } from '../lib/fs-errors.ts';
 import { formatJsonLine } from '../lib/text/json-line.ts';
 import { DEFAULT_CLUSTER_DIR, substituteProgramName } from '../operate/local/names.ts';
 import {
-  getServerVariable,
+  appendClusterFlags,
+  getServerEnvVar,
   parseClusterFlags,
   pickClusterFlags,
-  repeatClusterFlags,
   type ServerFlags,
 } from './cluster/cluster-flags.ts';
 import { type Failure, getRequestedExitCode, renderFailure, toFailure, toFailureJson } from './failure.ts';
 import { rejectInvalidUtf8 } from './flags/parse-values.ts';
 import { getSignalExitCode, onTerminationSignal, type TerminationSignal } from './io/signals.ts';
-import { withUsage } from './unknown-command.ts';
+import { addUsageSuggestions } from './unknown-command.ts';
 
 /** Flags or arguments by name, as oclif parses them. */
 type ParsedValues = Readonly<Record<string, unknown>>;
@@ -42,7 +42,7 @@ export abstract class BaseCommand extends Command {
   static override flags: FlagInput = {};
 
   #onSignal: (signal: TerminationSignal) => void = (signal) => process.exit(getSignalExitCode(signal));
-  #releaseSignals: () => void = () => {};
+  #removeSignalListeners: () => void = () => {};
   /** The flags that select the cluster, as the user gave them. */
   #clusterFlags: ServerFlags = {};
   /**
@@ -50,7 +50,7 @@ export abstract class BaseCommand extends Command {
    * that need a directory are dropped from suggestions.
    */
   #isSelectedByAddress = false;
-  #runsWithoutOutput = false;
+  #continuesWithoutOutput = false;
   /** Whether standard output is closed or full. Further output is dropped. */
   #isOutputClosed = false;
   /** The exit code of the failure that is being reported, or 0 if there is none. */
@@ -61,7 +61,7 @@ export abstract class BaseCommand extends Command {
   protected override async init(): Promise<void> {
     await super.init();
     // Keep one listener for the entire run: a signal could get lost while listeners are swapped.
-    this.#releaseSignals = onTerminationSignal((signal) => this.#onSignal(signal));
+    this.#removeSignalListeners = onTerminationSignal((signal) => this.#onSignal(signal));
     // oclif's listener handles only EPIPE, and throws if the terminal is gone.
     process.stdout.removeAllListeners('error').on('error', (error) => this.#handleOutputError(error));
     process.stderr.on('error', () => {});
@@ -81,16 +81,16 @@ export abstract class BaseCommand extends Command {
 
   #setClusterFlags(clusterFlags: ServerFlags): void {
     const { flags } = this.ctor;
-    const hasServerVariable = getServerVariable(clusterFlags) !== undefined;
-    // A command without a `--server` flag ignores `RAFT_SERVER`. An explicit `--dir` makes the commands that it
-    // suggests ignore the variable too.
+    const hasServerVariable = getServerEnvVar(clusterFlags) !== undefined;
+    // A command without a `--server` flag ignores `RAFT_SERVER`. Add an explicit `--dir` to the commands that it
+    // suggests, so that they ignore the variable too.
     const acceptsOnlyDir = 'dir' in flags && !('server' in flags);
     this.#clusterFlags = acceptsOnlyDir && hasServerVariable ? { dir: DEFAULT_CLUSTER_DIR } : clusterFlags;
     this.#isSelectedByAddress = clusterFlags.server !== undefined || ('server' in flags && hasServerVariable);
   }
 
   protected override async finally(error: Error | undefined): Promise<void> {
-    this.#releaseSignals();
+    this.#removeSignalListeners();
     // Exit directly, because oclif would wait for the closed standard output to be flushed.
     if (this.#isOutputClosed) process.exit(getRequestedExitCode(error) ?? this.#failureExitCode);
     await super.finally(error);
@@ -100,7 +100,9 @@ export abstract class BaseCommand extends Command {
   protected override async catch(error: unknown): Promise<never> {
     if (getRequestedExitCode(error) !== undefined) throw error;
     const explained = await this.#explainOtherCluster(error);
-    const failure = this.#withClusterFlags(withUsage(toFailure(explained), error, this.ctor));
+    const failure = this.#rewriteFailureSuggestions(
+      addUsageSuggestions(toFailure(explained), error, this.ctor),
+    );
     this.#failureExitCode = failure.exitCode;
     if (this.jsonEnabled()) this.printJson(toFailureJson(failure));
     else process.stderr.write(renderFailure(failure));
@@ -118,7 +120,7 @@ export abstract class BaseCommand extends Command {
       this.#failureExitCode = getExitCode(classifyDiskError(error));
       this.note(`Error: Could not write the output: ${error.message}.`);
     }
-    if (!this.#runsWithoutOutput) this.onOutputClosed();
+    if (!this.#continuesWithoutOutput) this.onOutputClosed();
   }
 
   /** Sets the cluster flags for suggested commands. For commands that locate their cluster without the usual flags. */
@@ -136,7 +138,7 @@ export abstract class BaseCommand extends Command {
    * completed.
    */
   protected continueWithoutOutput(): void {
-    this.#runsWithoutOutput = true;
+    this.#continuesWithoutOutput = true;
   }
 
   /** Replaces the handler for SIGINT, SIGTERM and SIGHUP. */
@@ -146,12 +148,12 @@ export abstract class BaseCommand extends Command {
 
   /** Removes the signal handlers, so that a signal kills the process without running any JavaScript. */
   protected releaseSignals(): void {
-    this.#releaseSignals();
+    this.#removeSignalListeners();
   }
 
   /**
-   * Sends a write. If a signal arrives before the response, prints `describeInterruption()`, which tells the user
-   * what may have been applied, and exits.
+   * Sends a write to the cluster. If a signal arrives before the response, prints `describeInterruption()`, which
+   * tells the user what may have been applied, and exits.
    */
   protected async sendWithInterruptNotice<T>(
     send: () => Promise<T>,
@@ -191,6 +193,7 @@ export abstract class BaseCommand extends Command {
     if (!this.#writeStdout(chunk)) await once(process.stdout, 'drain').catch(() => {});
   }
 
+  /** Returns false if the caller should wait for `drain`. Drops the chunk if standard output is closed. */
   #writeStdout(chunk: string | Uint8Array): boolean {
     return this.#isOutputClosed || process.stdout.write(chunk);
   }
@@ -200,18 +203,21 @@ export abstract class BaseCommand extends Command {
     await this.write(formatJsonLine(value));
   }
 
-  /** Prints a message on standard error, after applying `makePasteable` to it. */
+  /** Prints a message on standard error, after applying `rewriteSuggestedCommands` to it. */
   protected note(text: string): void {
-    process.stderr.write(`${this.makePasteable(text)}\n`);
+    process.stderr.write(`${this.rewriteSuggestedCommands(text)}\n`);
   }
 
   protected noteIfDefined(text: string | undefined): void {
     if (text !== undefined) this.note(text);
   }
 
-  /** Rewrites the `raft` commands in `text` to use the same program name and cluster flags as the running command. */
-  protected makePasteable(text: string): string {
-    return substituteProgramName(repeatClusterFlags(text, this.#clusterFlags));
+  /**
+   * Rewrites the `raft` commands in `text` to use the same program name and cluster flags as the running command, so
+   * that the user can paste them.
+   */
+  protected rewriteSuggestedCommands(text: string): string {
+    return substituteProgramName(appendClusterFlags(text, this.#clusterFlags));
   }
 
   async #explainOtherCluster(error: unknown): Promise<unknown> {
@@ -220,10 +226,10 @@ export abstract class BaseCommand extends Command {
     return explainOtherClusterError(error, this.#clusterFlags.dir);
   }
 
-  #withClusterFlags(failure: Failure): Failure {
+  #rewriteFailureSuggestions(failure: Failure): Failure {
     const suggestions = failure.suggestions
       .filter((line) => !this.#isSelectedByAddress || !/\braft cluster (?!up\b)/.test(line))
-      .map((line) => repeatClusterFlags(line, this.#clusterFlags));
+      .map((line) => appendClusterFlags(line, this.#clusterFlags));
     return { ...failure, suggestions };
   }
 }

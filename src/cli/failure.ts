@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import { getExitCode, type LeaderHint, RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { substituteProgramName } from '../operate/local/names.ts';
-import { escapeLinesIfTty } from './io/terminal.ts';
+import { escapeMultilineIfTty } from './io/terminal.ts';
 
 /** The error of a failed command, as it is reported to the user. */
 export interface Failure {
@@ -18,8 +18,8 @@ interface OclifError extends Error {
   readonly oclif: { readonly exit?: number };
 }
 
-/** A generic suggestion, which `withUsage` later replaces with the usage line of the failed command. */
-export const SEE_HELP = 'Add --help for usage.';
+/** A generic suggestion, which `addUsageSuggestions` later replaces with the usage line of the failed command. */
+export const HELP_SUGGESTION = 'Add --help for usage.';
 
 export function toFailure(error: unknown): Failure {
   if (error instanceof RaftError) {
@@ -33,7 +33,7 @@ export function toFailure(error: unknown): Failure {
   }
   if (isOclifError(error)) {
     const message = toSentence(rewordOclifMessage(error.message));
-    return { code: 'usage', message, suggestions: [SEE_HELP], exitCode: getExitCode('usage') };
+    return { code: 'usage', message, suggestions: [HELP_SUGGESTION], exitCode: getExitCode('usage') };
   }
   const message = error instanceof Error ? error.message : inspect(error);
   return {
@@ -53,7 +53,7 @@ export function toFailureJson(failure: Failure): unknown {
 /** Renders the failure for standard error. On a terminal, control characters from keys and values are escaped. */
 export function renderFailure(failure: Failure): string {
   const suggestions = failure.suggestions.map((suggestion) => `  ${substituteProgramName(suggestion)}\n`);
-  return escapeLinesIfTty(`Error: ${failure.message}\n${suggestions.join('')}`, process.stderr);
+  return escapeMultilineIfTty(`Error: ${failure.message}\n${suggestions.join('')}`, process.stderr);
 }
 
 /** Returns the exit code of oclif's `ExitError`, or undefined for other errors. */

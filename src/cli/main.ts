@@ -13,7 +13,7 @@ import {
 } from './failure.ts';
 import { createUnknownCommandError, readCommandNames } from './unknown-command.ts';
 
-export interface Program {
+export interface ProgramOptions {
   /** The directory of package.json, as a file URL. */
   readonly root: URL;
   /** The process environment, before the program changed any variable. */
@@ -26,7 +26,7 @@ export interface Program {
  * Runs the command line. Commands report their own failures; this reports failures that occur before a command
  * starts.
  */
-export async function main(args: readonly string[], program: Program): Promise<void> {
+export async function main(args: readonly string[], program: ProgramOptions): Promise<void> {
   saveUserEnvironment(program.environment ?? process.env);
   applyNoColor();
   try {
@@ -48,7 +48,7 @@ function expandHelpAndVersion(args: readonly string[]): string[] {
   return args.length === 1 && args[0] === 'version' ? ['--version'] : [...args];
 }
 
-function toLoadOptions(program: Program): Interfaces.LoadOptions {
+function toLoadOptions(program: ProgramOptions): Interfaces.LoadOptions {
   const { root, plugins } = program;
   return { root: fileURLToPath(root), plugins };
 }
@@ -57,7 +57,7 @@ function toLoadOptions(program: Program): Interfaces.LoadOptions {
 async function explainUnknownCommand(
   error: unknown,
   args: readonly string[],
-  { root }: Program,
+  { root }: ProgramOptions,
 ): Promise<unknown> {
   return isUnknownCommand(error) ? createUnknownCommandError(args, await readCommandNames(root)) : error;
 }

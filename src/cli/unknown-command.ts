@@ -6,14 +6,14 @@ import { distance as editDistance } from 'fastest-levenshtein';
 import { RaftError } from '../lib/errors.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
-import { type Failure, SEE_HELP } from './failure.ts';
+import { type Failure, HELP_SUGGESTION } from './failure.ts';
 
 const EDIT_DISTANCE_MAX = 2;
 
 /** Longer input is not treated as a misspelled name, and is truncated in messages. */
 const NAME_LENGTH_MAX = 64;
 
-/** Longer arguments are omitted from the suggested command. */
+/** If the arguments together are longer than this, the suggested command omits them. */
 const ARGUMENTS_LENGTH_MAX = 1_000;
 
 /** For each command, the names that other tools use for the same action. */
@@ -52,13 +52,13 @@ export function createUnknownCommandError(args: readonly string[], commands: rea
   const words = args.slice(0, firstFlagIndex === -1 ? args.length : Math.max(firstFlagIndex, 1));
   const knownCommand = commands.find((name) => `${words.join(' ')} `.startsWith(`${name} `));
   if (knownCommand !== undefined) {
-    const rest = words.slice(knownCommand.split(' ').length).join(' ');
-    return new RaftError('usage', `Unexpected argument: ${truncateName(rest)}.`, {
+    const extraArguments = words.slice(knownCommand.split(' ').length).join(' ');
+    return new RaftError('usage', `Unexpected argument: ${truncateName(extraArguments)}.`, {
       suggestions: [`raft ${knownCommand} --help   # explains its arguments and flags`],
     });
   }
-  const [first = ''] = words;
-  const topicCommands = commands.filter((name) => name.startsWith(`${first} `));
+  const [firstWord = ''] = words;
+  const topicCommands = commands.filter((name) => name.startsWith(`${firstWord} `));
   const typedName = words.slice(0, topicCommands.length > 0 ? 2 : 1).join(' ');
   const guess =
     guessBySynonym(words, commands) ??
@@ -66,7 +66,7 @@ export function createUnknownCommandError(args: readonly string[], commands: rea
   return new RaftError('usage', `Unknown command: ${JSON.stringify(truncateName(typedName))}.`, {
     suggestions: [
       ...(guess === undefined ? [] : [`Did you mean: ${formatCorrectedCommand(args, guess)}`]),
-      `raft ${topicCommands.length > 0 ? `${first} ` : ''}--help   # lists the commands`,
+      `raft ${topicCommands.length > 0 ? `${firstWord} ` : ''}--help   # lists the commands`,
     ],
   });
 }
@@ -94,8 +94,8 @@ function guessBySynonym(
   const topicCommands = commands.filter((name) => name.startsWith(`${first} `));
   const word = topicCommands.length > 0 ? second : first;
   if (word === undefined) return undefined;
-  // Without this, `demote` would be corrected to `remove`. The right command is `config set`, but it takes other
-  // arguments, so suggest only its help.
+  // Without this case, spelling correction would turn `demote` into `remove`. The right command is `config set`, but
+  // it takes different arguments, so suggest only its help.
   if (word === 'demote') return { name: 'config set --help', replacedWordCount: Number.POSITIVE_INFINITY };
   const matching = (topicCommands.length > 0 ? topicCommands : commands).filter(
     (name) => name.split(' ')[1] === word || SYNONYMS[name]?.includes(word) === true,
@@ -119,8 +119,9 @@ function guessBySpelling(words: readonly string[], commands: readonly string[]):
 
 /** Returns the flag that the user probably meant by `typed`. Both are without leading dashes. */
 function findSimilarFlag(typed: string, flags: readonly string[]): string | undefined {
-  const containing = flags.find((name) => name.split('-').includes(typed) || typed.split('-').includes(name));
-  return containing ?? findSimilarName(typed, flags);
+  // Prefer a flag that has `typed` as one of its hyphenated words, or the reverse.
+  const wordMatch = flags.find((name) => name.split('-').includes(typed) || typed.split('-').includes(name));
+  return wordMatch ?? findSimilarName(typed, flags);
 }
 
 /** Returns the name that is spelled most like `typed`, if one is close enough. */
@@ -139,11 +140,11 @@ function truncateName(text: string): string {
 type CommandClass = Pick<typeof Command, 'id' | 'args' | 'flags'>;
 
 /**
- * Replaces the generic `SEE_HELP` suggestion with the command's usage line, or with the flag that the user probably
+ * Replaces the generic `HELP_SUGGESTION` suggestion with the command's usage line, or with the flag that the user probably
  * meant.
  */
-export function withUsage(failure: Failure, error: unknown, command: CommandClass): Failure {
-  if (!failure.suggestions.includes(SEE_HELP)) return failure;
+export function addUsageSuggestions(failure: Failure, error: unknown, command: CommandClass): Failure {
+  if (!failure.suggestions.includes(HELP_SUGGESTION)) return failure;
   const flags = Object.keys(command.flags).filter((name) => command.flags[name]?.hidden !== true);
   const unknownFlag = findUnknownFlag(error);
   const suggestedFlag = unknownFlag === undefined ? undefined : findSimilarFlag(unknownFlag, flags);

@@ -2,7 +2,7 @@ import { BaseCommand, prose } from '../cli/base-command.ts';
 import { findCluster, withClient } from '../cli/cluster/find-cluster.ts';
 import { integerFlag, secondsFlag, serverFlags, sizeFlag } from '../cli/flags/flags.ts';
 import { createUsageError } from '../cli/flags/parse-values.ts';
-import { withLiveBar } from '../cli/io/progress-bar.ts';
+import { withPollingProgressBar } from '../cli/io/progress-bar.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import {
   BenchmarkProgress,
@@ -114,7 +114,7 @@ latency of a request includes its wait for a free connection. To measure a leade
     mainProgress: BenchmarkProgress,
     work: () => Promise<T>,
   ): Promise<T> {
-    return withLiveBar(label, progress, (bar) => {
+    return withPollingProgressBar(label, progress, (bar) => {
       this.setSignalHandler((signal) => {
         bar.clear();
         this.note(mainProgress.describeInterruption());

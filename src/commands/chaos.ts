@@ -117,7 +117,7 @@ Ctrl-C ends the faults early.`;
       ? runChaos()
       : writeHistory(flags.history, chaos, runChaos)
     ).finally(() => chaosFinished.abort());
-    this.printResult(report, () => this.makePasteable(renderChaosSummary(report)));
+    this.printResult(report, () => this.rewriteSuggestedCommands(renderChaosSummary(report)));
     const recordingError = await recordingResult;
     if (recordingError === undefined && flags.record !== undefined) this.note(recorder.renderSummary());
     if (report.violation !== null) this.exit(VIOLATION_EXIT_CODE[report.violation.kind]);

@@ -5,9 +5,9 @@ import { withClient } from '../cli/cluster/find-cluster.ts';
 import { onceFlag } from '../cli/flags/deprecated-flags.ts';
 import { serverFlags, timeoutFlags } from '../cli/flags/flags.ts';
 import { createUsageError, STDIO_PATH } from '../cli/flags/parse-values.ts';
-import { withLiveBar } from '../cli/io/progress-bar.ts';
+import { withPollingProgressBar } from '../cli/io/progress-bar.ts';
 import { readFileOrStdin, readStandardInputLines } from '../cli/io/standard-input.ts';
-import { escapeLinesIfTty } from '../cli/io/terminal.ts';
+import { escapeMultilineIfTty } from '../cli/io/terminal.ts';
 import { CommandValidator } from '../cli/kv/command-input.ts';
 import { LineTracker } from '../cli/kv/line-tracker.ts';
 import type { RaftClient } from '../client/client-types.ts';
@@ -80,7 +80,7 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
   async #sendLines(client: RaftClient, validator: CommandValidator): Promise<void> {
     this.continueWithoutOutput();
     const lineTracker = new LineTracker(validator);
-    await withLiveBar('Applying', lineTracker, async (bar) => {
+    await withPollingProgressBar('Applying', lineTracker, async (bar) => {
       const send = async (): Promise<void> => {
         for await (const result of client.commands(lineTracker.readCommands(readStandardInputLines()))) {
           bar.hideForOutput();
@@ -109,7 +109,7 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
     }
     // Sanitize output to a terminal, which binary data could garble. A pipe gets the bytes unchanged.
     const hex = `0x${Buffer.from(response).toString('hex')}`;
-    const printable = process.stdout.isTTY ? escapeLinesIfTty(text ?? hex) : text;
+    const printable = process.stdout.isTTY ? escapeMultilineIfTty(text ?? hex) : text;
     await this.write(
       printable === undefined || printable.endsWith('\n') ? (printable ?? response) : `${printable}\n`,
     );

@@ -109,7 +109,7 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
       // the lock.
       const exitStatus = await runLocked(lockOrSignal, {
         argv: command,
-        variables: environment,
+        extraEnv: environment,
         note: (text) => this.note(text),
       });
       if (!(await lockOrSignal.release()))

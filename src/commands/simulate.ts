@@ -4,7 +4,7 @@ import { BaseCommand, prose } from '../cli/base-command.ts';
 import { recordingFileFlag } from '../cli/cluster/recording.ts';
 import { integerFlag, secondsFlag } from '../cli/flags/flags.ts';
 import { createUsageError, parseRange } from '../cli/flags/parse-values.ts';
-import { type LiveBar, withLiveBar } from '../cli/io/progress-bar.ts';
+import { type LiveBar, withPollingProgressBar } from '../cli/io/progress-bar.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import { loadMachineModule } from '../cli/trials/load-machine.ts';
 import { runSeeds, type SeedReport, type SeedsRequest } from '../cli/trials/run-seeds.ts';
@@ -135,24 +135,28 @@ shows the shortest list of faults that was found, and the command that reproduce
   ): Promise<void> {
     const seedProgress = new SeedProgress(request);
     const getProgress = () => (this.jsonEnabled() ? undefined : seedProgress.getProgress());
-    await withLiveBar('Simulating', { getProgress, describeRate: seedProgress.describeRate }, async (bar) => {
-      this.setSignalHandler((signal) => {
-        bar.clear();
-        if (!this.jsonEnabled()) this.note(`Interrupted: ${seedProgress.suggestResume()}`);
-        process.exit(getSignalExitCode(signal));
-      });
-      try {
-        for await (const report of runSeeds(request)) {
-          seedProgress.add(report);
-          await onReport(report, bar);
+    await withPollingProgressBar(
+      'Simulating',
+      { getProgress, describeRate: seedProgress.describeRate },
+      async (bar) => {
+        this.setSignalHandler((signal) => {
+          bar.clear();
+          if (!this.jsonEnabled()) this.note(`Interrupted: ${seedProgress.describeInterruption()}`);
+          process.exit(getSignalExitCode(signal));
+        });
+        try {
+          for await (const report of runSeeds(request)) {
+            seedProgress.add(report);
+            await onReport(report, bar);
+          }
+        } catch (thrown) {
+          const error = toRaftError(thrown);
+          if (error.code === 'usage') throw error;
+          const suggestions = [...error.suggestions, seedProgress.describeInterruption()];
+          throw new RaftError(error.code, error.message, { suggestions, cause: error });
         }
-      } catch (thrown) {
-        const error = toRaftError(thrown);
-        if (error.code === 'usage') throw error;
-        const suggestions = [...error.suggestions, seedProgress.suggestResume()];
-        throw new RaftError(error.code, error.message, { suggestions, cause: error });
-      }
-    });
+      },
+    );
   }
 }
 

@@ -5,7 +5,7 @@ import { etcdFlags, findAnyCluster } from '../cli/cluster/find-etcd.ts';
 import { renderClusterStatus, rewriteSuggestions } from '../cli/cluster/status-report.ts';
 import { serverFlags } from '../cli/flags/flags.ts';
 import { createUsageError } from '../cli/flags/parse-values.ts';
-import { escapeLinesIfTty } from '../cli/io/terminal.ts';
+import { escapeMultilineIfTty } from '../cli/io/terminal.ts';
 import { getExitCode } from '../lib/errors.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
@@ -50,10 +50,10 @@ If all members are down, give their data directories, or copies of them: it says
     const targetCluster = await findAnyCluster(flags);
     // An overview is the state of all nodes at one time, and the problems found in it.
     const overview = rewriteSuggestions(await fetchClusterOverview(targetCluster), (text) =>
-      this.makePasteable(text),
+      this.rewriteSuggestedCommands(text),
     );
-    const text = this.makePasteable(await formatStatusReport(overview, targetCluster));
-    this.printResult(overview, () => escapeLinesIfTty(text));
+    const text = this.rewriteSuggestedCommands(await formatStatusReport(overview, targetCluster));
+    this.printResult(overview, () => escapeMultilineIfTty(text));
     this.exit(overview.leader === null ? getExitCode('no-leader') : 0);
   }
 

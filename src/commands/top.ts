@@ -114,7 +114,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
   async *#watchAndRecord(options: WatchClusterOptions, recorder: Recorder): AsyncGenerator<ClusterOverview> {
     for await (const overview of watchCluster(options)) {
       recorder.add(overview);
-      yield rewriteSuggestions(overview, (text) => this.makePasteable(text));
+      yield rewriteSuggestions(overview, (text) => this.rewriteSuggestedCommands(text));
     }
   }
 

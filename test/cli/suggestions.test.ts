@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
-import { repeatClusterFlags } from '../../src/cli/cluster/cluster-flags.ts';
+import { appendClusterFlags } from '../../src/cli/cluster/cluster-flags.ts';
 import { problemOf } from '../support/calls.ts';
 
 const SOURCES = join(import.meta.dirname, '../../src');
@@ -64,7 +64,7 @@ function problemsOf(line: string): readonly string[] {
   if (line.includes(' --server X')) return [...elsewhere, ...problemsAt(line, ' --server X')];
   // Data directories take the place of the cluster.
   if (line.startsWith('raft status DIR') || line.match(MENTION) === null) return elsewhere;
-  return [...elsewhere, ...problemsAt(repeatClusterFlags(line, { dir: '/the/place' }), PLACE)];
+  return [...elsewhere, ...problemsAt(appendClusterFlags(line, { dir: '/the/place' }), PLACE)];
 }
 
 function problemsAt(line: string, place: string): readonly string[] {

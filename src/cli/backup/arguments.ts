@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import * as Args from '@oclif/core/args';
 import { getDefaultScheme } from '../../lib/node-url.ts';
-import { getTlsVariable, type ServerFlags } from '../cluster/cluster-flags.ts';
+import { getTlsFilesFromEnv, type ServerFlags } from '../cluster/cluster-flags.ts';
 import { parseDurationMs } from '../flags/duration.ts';
 import { createUsageError, parseDirectory, parseNodeUrls } from '../flags/parse-values.ts';
 
@@ -16,15 +16,15 @@ export const backupArgument = {
   }),
 };
 
-const KEEP_MS_MIN = 1_000;
+const RETENTION_MS_MIN = 1_000;
 
 /**
  * Parses `--keep` to milliseconds. The unit is required: other flags read a bare number as seconds, which here would
  * delete nearly the entire backup.
  */
-export function parseRetention(text: string): number {
+export function parseRetentionMs(text: string): number {
   const keepMs = parseDurationMs(text.trim()) ?? 0;
-  if (keepMs >= KEEP_MS_MIN && Number.isSafeInteger(keepMs)) return keepMs;
+  if (keepMs >= RETENTION_MS_MIN && Number.isSafeInteger(keepMs)) return keepMs;
   throw createUsageError(
     `Expected a time of at least 1s with a unit, such as 12h, 7d, 2w or 6mo, not "${text}".`,
   );
@@ -36,5 +36,5 @@ export function parseRetention(text: string): number {
  */
 export function parseClusterTarget(text: string, tls: ServerFlags['tls']): ServerFlags {
   if (existsSync(text) || !text.includes(':')) return { dir: parseDirectory(text), tls };
-  return { server: parseNodeUrls(text, getDefaultScheme(tls ?? getTlsVariable())), tls };
+  return { server: parseNodeUrls(text, getDefaultScheme(tls ?? getTlsFilesFromEnv())), tls };
 }

@@ -82,7 +82,7 @@ export function renderBackupContents({
   return `${renderTable(COLUMNS, rows)}\n${summary}`;
 }
 
-export function renderBackupVerdict(verdict: BackupVerifyResult): string {
+export function renderBackupVerifyResult(verdict: BackupVerifyResult): string {
   const { ok, problems, hashes: matchedHashCount } = verdict;
   if (!ok)
     return [

@@ -22,22 +22,22 @@ export interface LoadedRecoveryPlan {
 }
 
 /**
- * Plans a recovery from the named nodes or directories. By default, uses all nodes of the local cluster that have
- * data.
+ * Plans a recovery from the named nodes or data directories. By default, uses all nodes of the local cluster that
+ * have data.
  */
 export async function loadRecoveryPlan(
-  names: readonly string[],
-  dir: string | undefined,
+  namesOrPaths: readonly string[],
+  clusterDir: string | undefined,
 ): Promise<LoadedRecoveryPlan> {
-  const cluster = await readCluster(dir ?? DEFAULT_CLUSTER_DIR).catch(() => undefined);
-  if (names.length === 0 && cluster === undefined)
+  const cluster = await readCluster(clusterDir ?? DEFAULT_CLUSTER_DIR).catch(() => undefined);
+  if (namesOrPaths.length === 0 && cluster === undefined)
     throw createUsageError(
       'Name the data directories of the surviving nodes, or a local cluster with --dir DIR.',
       ['raft recover plan /var/lib/raft'],
     );
   const directories =
-    names.length > 0
-      ? names.map(parseDirectory).map((name) => ({
+    namesOrPaths.length > 0
+      ? namesOrPaths.map(parseDirectory).map((name) => ({
           name,
           directory: (cluster && findNode(cluster.nodes, name))?.dataDir ?? name,
         }))
@@ -45,7 +45,8 @@ export async function loadRecoveryPlan(
           .filter(({ dataDir }) => existsSync(join(dataDir, 'node.json')))
           .map(({ name, dataDir }) => ({ name, directory: dataDir }));
   const plan = await planRecovery(directories);
-  const isLocalCluster = names.length === 0 || cluster?.clusterId === plan.survivors[0].identity.clusterId;
+  const isLocalCluster =
+    namesOrPaths.length === 0 || cluster?.clusterId === plan.survivors[0].identity.clusterId;
   return { plan, cluster: isLocalCluster ? cluster : undefined };
 }
 
@@ -106,17 +107,20 @@ export function renderRecoveryPlan(plan: RecoveryPlan): string {
  */
 export function suggestRecoveryCommands(
   { plan, cluster }: LoadedRecoveryPlan,
-  names: readonly string[],
+  survivorArgs: readonly string[],
 ): readonly string[] {
   const { survivors, voting, isMajority: canElectLeader, repairable } = plan;
-  const [best] = survivors;
-  if (canElectLeader || best.damage !== undefined) return [];
+  const [bestSurvivor] = survivors;
+  if (canElectLeader || bestSurvivor.damage !== undefined) return [];
   const stopCommands = cluster === undefined ? [] : ['raft cluster down'];
   if (repairable.length === 0)
-    return [...stopCommands, `raft recover apply${names.map((name) => ` ${quoteShellArg(name)}`).join('')}`];
+    return [
+      ...stopCommands,
+      `raft recover apply${survivorArgs.map((name) => ` ${quoteShellArg(name)}`).join('')}`,
+    ];
   const repairs = repairable.map(
     ({ directory }) =>
-      `raft log repair ${quoteShellArg(directory)} --from ${quoteShellArg(best.directory)} --apply`,
+      `raft log repair ${quoteShellArg(directory)} --from ${quoteShellArg(bestSurvivor.directory)} --apply`,
   );
   if (cluster === undefined) return repairs;
   const mustRejoin = survivors.filter((each) => !voting.includes(each) && !repairable.includes(each));
@@ -135,6 +139,7 @@ export function suggestSalvageCommands({
   readableThrough,
 }: Survivor): readonly string[] {
   if (readableThrough === 0n) return [];
+  // No `location` means that the directory has no log to replay.
   return location === undefined && snapshotPath !== undefined
     ? [`raft snapshot inspect ${quoteShellArg(snapshotPath)}   # can be restored like a backup`]
     : [
@@ -164,7 +169,10 @@ function explainBestSurvivor({ survivors: [best, ...others], strayed }: Recovery
   ];
 }
 
-/** Describes which writes a recovery keeps and loses. No acknowledged entry is missing up to index `safeThrough`. */
+/**
+ * Describes which writes a recovery keeps and loses. `safeThrough` is the index up to which no acknowledged entry is
+ * missing.
+ */
 function describePreservedWrites(plan: RecoveryPlan): readonly string[] {
   const { survivors, safeThrough, committedThrough, strayed } = plan;
   const [best] = survivors;

@@ -40,14 +40,11 @@ export interface PointInTimeFlags {
   readonly index: number | undefined;
 }
 
-/**
- * Loads a snapshot file, or the state of a backup directory at the given index or time (by default the latest).
- * `note` prints a message for the user.
- */
+/** Loads a snapshot file, or the state of a backup directory at the given index or time (by default the latest). */
 export async function loadSnapshotArgument(
   path: string,
   { index, at }: PointInTimeFlags,
-  note: (text: string) => void,
+  printNote: (text: string) => void,
 ): Promise<Snapshot> {
   const pointInTime = index ?? at;
   const stats = path === STDIO_PATH ? undefined : await stat(path).catch(() => undefined);
@@ -58,19 +55,19 @@ export async function loadSnapshotArgument(
   }
   if (pointInTime instanceof Date) rejectFutureTime(pointInTime.getTime());
   const timeNote = describeTimeFlags({ at });
-  if (timeNote !== undefined) note(timeNote);
+  if (timeNote !== undefined) printNote(timeNote);
   const { getLastBackupIndex, withBackupListing } = await import('../../operate/backup/directory.ts');
   const { findBackupIndexAt, restoreStateAt } = await import('../../operate/backup/state-at.ts');
-  const { snapshot, last } = await withBackupListing(path, async (backup) => {
-    const last = getLastBackupIndex(backup);
+  const { snapshot, last: lastBackupIndex } = await withBackupListing(path, async (backup) => {
+    const lastBackupIndex = getLastBackupIndex(backup);
     const targetIndex =
       pointInTime instanceof Date
         ? await findBackupIndexAt(backup, pointInTime.getTime())
-        : Number(pointInTime ?? last);
-    return { snapshot: await restoreStateAt(backup, targetIndex), last };
+        : Number(pointInTime ?? lastBackupIndex);
+    return { snapshot: await restoreStateAt(backup, targetIndex), last: lastBackupIndex };
   });
-  if (pointInTime instanceof Date && snapshot.info.index === last)
-    note(
+  if (pointInTime instanceof Date && snapshot.info.index === lastBackupIndex)
+    printNote(
       `The backup ends with ${formatSnapshotPosition(snapshot)}. It cannot show whether anything was written later.`,
     );
   return snapshot;

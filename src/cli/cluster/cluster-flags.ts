@@ -15,14 +15,16 @@ export interface ServerFlags {
   readonly tls?: readonly string[] | undefined;
 }
 
-/** Returns `RAFT_SERVER`, or undefined if it is empty or `--dir` or `--server` overrides it. */
-export function getServerVariable({ dir, server }: ServerFlags): string | undefined {
+/**
+ * Returns the environment variable `RAFT_SERVER`, or undefined if it is empty or `--dir` or `--server` overrides it.
+ */
+export function getServerEnvVar({ dir, server }: ServerFlags): string | undefined {
   const { RAFT_SERVER } = process.env;
   return dir === undefined && server === undefined && RAFT_SERVER !== '' ? RAFT_SERVER : undefined;
 }
 
 /** Returns the files listed in `RAFT_TLS`, or undefined if it is empty. */
-export function getTlsVariable(): readonly string[] | undefined {
+export function getTlsFilesFromEnv(): readonly string[] | undefined {
   const { RAFT_TLS = '' } = process.env;
   return RAFT_TLS === '' ? undefined : parseTlsFiles(RAFT_TLS);
 }
@@ -87,7 +89,7 @@ function addCaDirectory(text: string, { dir }: ServerFlags): string {
  * Adds the user's `--dir`, `--server` and `--tls` to the `raft` commands in `text`, so that they reach the same
  * cluster.
  */
-export function repeatClusterFlags(text: string, flags: ServerFlags): string {
+export function appendClusterFlags(text: string, flags: ServerFlags): string {
   return addCaDirectory(text, flags).replace(
     COMMAND_PATTERN,
     (command, onlineCommand: string | undefined) => {
@@ -100,8 +102,8 @@ export function repeatClusterFlags(text: string, flags: ServerFlags): string {
 
 /** Returns ` --server URL`, ` --dir DIR` or neither, followed by ` --tls FILE` if it was given. */
 function formatClusterFlags({ dir, server, tls }: ServerFlags): string {
-  const directory = dir === undefined ? '' : formatDirFlag(resolve(dir));
-  return `${server === undefined ? directory : ` --server ${quoteShellArg(server.join(','))}`}${formatTlsFlag(tls)}`;
+  const dirFlag = dir === undefined ? '' : formatDirFlag(resolve(dir));
+  return `${server === undefined ? dirFlag : ` --server ${quoteShellArg(server.join(','))}`}${formatTlsFlag(tls)}`;
 }
 
 function toStringList(value: unknown): readonly string[] | undefined {

@@ -8,18 +8,18 @@ import type { Credentials } from '../../net/tls/credentials.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
 import { type TargetCluster, toTargetCluster } from '../../operate/target-cluster.ts';
 import { createUsageError, parseNodeUrls } from '../flags/parse-values.ts';
-import { getServerVariable, getTlsVariable, type ServerFlags } from './cluster-flags.ts';
+import { getServerEnvVar, getTlsFilesFromEnv, type ServerFlags } from './cluster-flags.ts';
 
 /**
- * Finds the cluster by `--server`, `--dir`, RAFT_SERVER or the default directory, in this order. Throws `no-such-file`
- * if there is none.
+ * Finds the cluster by `--server`, `--dir`, `RAFT_SERVER` or the default directory, in this order. Throws
+ * `no-such-file` if there is none.
  */
 export async function findCluster(flags: ServerFlags): Promise<TargetCluster> {
-  const serverVariable = getServerVariable(flags);
-  const tls = flags.tls ?? getTlsVariable();
+  const serverVariable = getServerEnvVar(flags);
+  const tls = flags.tls ?? getTlsFilesFromEnv();
   const servers =
     flags.server ??
-    (serverVariable === undefined ? undefined : parseServerVariable(serverVariable, getDefaultScheme(tls)));
+    (serverVariable === undefined ? undefined : parseServerEnvVar(serverVariable, getDefaultScheme(tls)));
   if (servers !== undefined)
     return { servers, localCluster: undefined, credentials: await loadCredentials(tls) };
   const cluster = await requireCluster(
@@ -43,7 +43,7 @@ export async function loadCredentials(
 }
 
 /** Parses the addresses in `RAFT_SERVER`. Errors: `usage`. */
-export function parseServerVariable(text: string, scheme: Scheme): readonly string[] {
+export function parseServerEnvVar(text: string, scheme: Scheme): readonly string[] {
   try {
     return parseNodeUrls(text, scheme);
   } catch (error) {
@@ -51,7 +51,10 @@ export function parseServerVariable(text: string, scheme: Scheme): readonly stri
   }
 }
 
-/** Returns the environment variables that point a child process at the cluster that `flags` select. */
+/**
+ * Returns the environment variables that point a child process at the cluster that `flags` select. Empty if no such
+ * flag is given.
+ */
 export async function buildClusterEnvironment(flags: ServerFlags): Promise<NodeJS.ProcessEnv> {
   if ((flags.dir ?? flags.server ?? flags.tls) === undefined) return {};
   const { servers, credentials } = await findCluster(flags);

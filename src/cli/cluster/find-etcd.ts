@@ -9,8 +9,8 @@ import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import type { TargetCluster } from '../../operate/target-cluster.ts';
 import { serverFlags } from '../flags/flags.ts';
 import { createUsageError, parseNodeUrls } from '../flags/parse-values.ts';
-import { getServerVariable, getTlsVariable, type ServerFlags } from './cluster-flags.ts';
-import { findCluster, loadCredentials, parseServerVariable } from './find-cluster.ts';
+import { getServerEnvVar, getTlsFilesFromEnv, type ServerFlags } from './cluster-flags.ts';
+import { findCluster, loadCredentials, parseServerEnvVar } from './find-cluster.ts';
 
 /** The flags of `etcdctl`, for commands that also work with etcd. */
 export const etcdFlags = {
@@ -42,7 +42,7 @@ interface EtcdFlags extends ServerFlags {
 
 /** Finds the cluster for `raft status` and `raft top`: an etcd cluster, or a native one (run by this program). */
 export async function findAnyCluster(flags: EtcdFlags): Promise<TargetCluster> {
-  const { endpoints, isEtcd } = await resolveEndpoints(flags);
+  const { endpoints, isEtcd: isDeclaredEtcd } = await resolveEndpoints(flags);
   if (endpoints === undefined) {
     rejectEtcdFlags(flags);
     return findCluster(flags);
@@ -52,20 +52,20 @@ export async function findAnyCluster(flags: EtcdFlags): Promise<TargetCluster> {
   // Invalid etcd TLS settings must not block access to native nodes, so throw the error only once etcd is detected.
   const tls = tlsOrError instanceof RaftError ? await loadNativeTls(flags) : tlsOrError;
   const { detectEtcd } = await import('../../operate/etcd/detect-etcd.ts');
-  // `--cacert` implies etcd, but users of Consul and Vault pass it too, so probe the endpoints and reject such a
-  // system. Other probe errors are ignored, because `EtcdWatcher` explains them better.
+  // `--cacert` implies etcd, but users of Consul and Vault pass it too, so probe the endpoints and throw if they
+  // belong to such a system. Ignore other probe errors, because `EtcdWatcher` explains them better.
   if (flags.cacert !== undefined && !(tlsOrError instanceof RaftError)) {
     const probeResult = await detectEtcd(endpoints, tls).catch(toRaftError);
     if (probeResult instanceof RaftError && probeResult.code === 'unsupported') throw probeResult;
   }
-  const urls = isEtcd ? endpoints : await detectEtcd(endpoints, tls);
-  if (urls === undefined) return findCluster(flags);
+  const etcdUrls = isDeclaredEtcd ? endpoints : await detectEtcd(endpoints, tls);
+  if (etcdUrls === undefined) return findCluster(flags);
   if (tlsOrError instanceof RaftError) throw tlsOrError;
   const { EtcdWatcher } = await import('../../operate/etcd/etcd-watcher.ts');
   const login = flags.user === undefined ? undefined : parseLogin(flags.user);
   const etcdctlFlags = { ...pemFiles, user: login?.name };
   const watcher = new EtcdWatcher({
-    urls,
+    urls: etcdUrls,
     tls,
     credentials: login,
     // The user's settings, which suggested `etcdctl` commands repeat.
@@ -74,40 +74,43 @@ export async function findAnyCluster(flags: EtcdFlags): Promise<TargetCluster> {
         Object.entries(etcdctlFlags).flatMap(([name, value]) => (value ? [[name, value]] : [])),
       ),
       flagsFromEnvironment: ['endpoints', ...Object.keys(etcdctlFlags)].filter(
-        (name) => getEtcdVariable(name) !== undefined,
+        (name) => getEtcdctlEnvVar(name) !== undefined,
       ),
     },
   });
-  return { servers: urls, localCluster: undefined, credentials: undefined, watcher };
+  return { servers: etcdUrls, localCluster: undefined, credentials: undefined, watcher };
 }
 
-const ETCD_FLAGS = ['cacert', 'cert', 'key', 'user'] as const;
+const ETCD_ONLY_FLAGS = ['cacert', 'cert', 'key', 'user'] as const;
 
 /**
- * Throws `usage` if an etcd flag is given. Without endpoints, the local cluster is shown, and the flag would have no
- * effect.
+ * Throws `usage` if an etcd-only flag is given. Call it if there are no endpoints: the command then shows the local
+ * cluster, and the flag would have no effect.
  */
 function rejectEtcdFlags(flags: EtcdFlags): void {
-  const name = ETCD_FLAGS.find((each) => flags[each] !== undefined);
+  const name = ETCD_ONLY_FLAGS.find((each) => flags[each] !== undefined);
   if (name === undefined) return;
   throw createUsageError(`--${name} is only for etcd, and needs the addresses of its members.`, [
     'Give them: --endpoints http://HOST:2379',
   ]);
 }
 
-/** Returns the addresses to query, and whether the user's flags or variables identify them as etcd members. */
+/**
+ * Returns the addresses to query (undefined for the local cluster), and whether the user's flags or variables
+ * identify them as etcd members.
+ */
 async function resolveEndpoints(
   flags: EtcdFlags,
 ): Promise<{ readonly endpoints: readonly string[] | undefined; readonly isEtcd: boolean }> {
-  const isEtcd = ETCD_FLAGS.some((name) => flags[name] !== undefined);
-  const serverVariable = getServerVariable(flags);
+  const isEtcd = ETCD_ONLY_FLAGS.some((name) => flags[name] !== undefined);
+  const serverVariable = getServerEnvVar(flags);
   if (flags.server !== undefined) return { endpoints: flags.server, isEtcd };
-  const hasTls = (flags.cacert ?? getEtcdVariable('cacert')) !== undefined;
+  const hasTls = (flags.cacert ?? getEtcdctlEnvVar('cacert')) !== undefined;
   if (serverVariable !== undefined) {
-    const scheme = isEtcd && hasTls ? 'https' : getDefaultScheme(flags.tls ?? getTlsVariable());
-    return { endpoints: parseServerVariable(serverVariable, scheme), isEtcd };
+    const scheme = isEtcd && hasTls ? 'https' : getDefaultScheme(flags.tls ?? getTlsFilesFromEnv());
+    return { endpoints: parseServerEnvVar(serverVariable, scheme), isEtcd };
   }
-  const endpoints = getEtcdVariable('endpoints');
+  const endpoints = getEtcdctlEnvVar('endpoints');
   if (flags.dir !== undefined || endpoints === undefined) return { endpoints: undefined, isEtcd };
   // Prefer a cluster in the default directory to `ETCDCTL_ENDPOINTS`, which may be set permanently.
   if (!isEtcd && (await readCluster(DEFAULT_CLUSTER_DIR)) !== undefined)
@@ -122,9 +125,9 @@ async function loadEtcdTls(
 ): Promise<MemberTlsOptions> {
   if (flags.tls !== undefined && Object.values(pemFiles).every((file) => file === undefined))
     return loadNativeTls(flags);
-  const cacert = pemFiles.cacert ?? getEtcdVariable('cacert');
-  const cert = pemFiles.cert ?? getEtcdVariable('cert');
-  const key = pemFiles.key ?? getEtcdVariable('key');
+  const cacert = pemFiles.cacert ?? getEtcdctlEnvVar('cacert');
+  const cert = pemFiles.cert ?? getEtcdctlEnvVar('cert');
+  const key = pemFiles.key ?? getEtcdctlEnvVar('key');
   if ((cert === undefined) !== (key === undefined))
     throw createUsageError('A client certificate for etcd needs both --cert and --key.');
   if (cacert === undefined && cert === undefined) return loadNativeTls(flags);
@@ -135,7 +138,7 @@ async function loadEtcdTls(
 
 /** Loads the certificates from `--tls` or `RAFT_TLS`. */
 async function loadNativeTls(flags: EtcdFlags): Promise<MemberTlsOptions> {
-  const credentials = await loadCredentials(flags.tls ?? getTlsVariable());
+  const credentials = await loadCredentials(flags.tls ?? getTlsFilesFromEnv());
   const { ca, cert, key } = credentials?.identity.pem ?? {};
   return { ca, cert, key };
 }
@@ -143,7 +146,7 @@ async function loadNativeTls(flags: EtcdFlags): Promise<MemberTlsOptions> {
 /** Parses `NAME[:PASSWORD]` as `etcdctl` does. The password defaults to `ETCDCTL_PASSWORD`. */
 function parseLogin(text: string): { readonly name: string; readonly password: string } {
   const [, name = text, password] = /^([^:]*):(.*)$/s.exec(text) ?? [];
-  const resolvedPassword = password ?? getEtcdVariable('password');
+  const resolvedPassword = password ?? getEtcdctlEnvVar('password');
   if (resolvedPassword !== undefined) return { name, password: resolvedPassword };
   throw new RaftError('usage', `The password of ${name} is missing.`, {
     suggestions: [`Set ETCDCTL_PASSWORD, or give it here: --user ${name}:PASSWORD`],
@@ -151,6 +154,6 @@ function parseLogin(text: string): { readonly name: string; readonly password: s
 }
 
 /** Returns the variable `ETCDCTL_<NAME>`, or undefined if it is empty. */
-function getEtcdVariable(name: string): string | undefined {
+function getEtcdctlEnvVar(name: string): string | undefined {
   return process.env[`ETCDCTL_${name.toUpperCase()}`] || undefined;
 }

@@ -50,19 +50,19 @@ export async function writeRecordingPage(
 
 /** Writes cluster overviews to the recording file and the HTML page that the user asked for, if any. */
 export class Recorder {
-  readonly #files: RecordingFiles;
+  readonly #outputPaths: RecordingFiles;
   readonly #header: RecordingHeader;
   #writer: RecordingWriter | undefined;
   /** Overviews for the HTML page are buffered as encoded lines, which take less memory than the objects. */
   readonly #encoder = new OverviewEncoder();
   readonly #encodedOverviews: Buffer[] = [];
-  #firstOverviewMs: number | undefined;
-  #lastOverviewMs = 0;
+  #firstOverviewAtMs: number | undefined;
+  #lastOverviewAtMs = 0;
   #overviewCount = 0;
   #isClosed = false;
 
   constructor(files: RecordingFiles, header: RecordingHeader) {
-    this.#files = files;
+    this.#outputPaths = files;
     this.#header = header;
   }
 
@@ -71,7 +71,7 @@ export class Recorder {
    * path fails before recording starts. Errors: `cannot-create`.
    */
   async recordWhile(run: () => Promise<void>): Promise<void> {
-    const { html, record } = this.#files;
+    const { html, record } = this.#outputPaths;
     const runAndRecord = async () => {
       if (record !== undefined) this.#writer = new RecordingWriter(record, this.#header);
       await run();
@@ -92,17 +92,17 @@ export class Recorder {
   add(overview: ClusterOverview): void {
     if (this.#isClosed) return;
     this.#writer?.add(overview);
-    if (this.#files.html !== undefined)
+    if (this.#outputPaths.html !== undefined)
       this.#encodedOverviews.push(Buffer.from(this.#encoder.encode(overview)));
-    this.#firstOverviewMs ??= overview.atMs;
-    this.#lastOverviewMs = overview.atMs;
+    this.#firstOverviewAtMs ??= overview.atMs;
+    this.#lastOverviewAtMs = overview.atMs;
     this.#overviewCount++;
   }
 
   /** Tells the user which files were written and how to view them. */
   renderSummary(): string {
-    const { record, html } = this.#files;
-    const countAndDuration = `${pluralize(this.#overviewCount, 'overview')} in ${formatDuration(this.#lastOverviewMs - (this.#firstOverviewMs ?? 0))}`;
+    const { record, html } = this.#outputPaths;
+    const countAndDuration = `${pluralize(this.#overviewCount, 'overview')} in ${formatDuration(this.#lastOverviewAtMs - (this.#firstOverviewAtMs ?? 0))}`;
     return [
       ...(record === undefined
         ? []

@@ -63,17 +63,17 @@ function renderProblem({ message, suggestions }: Problem): readonly string[] {
 function renderConfiguration({ configuration, nodes }: ClusterOverview): readonly string[] {
   if (configuration === null) return [];
   const { index, phase, waitsFor } = configuration;
-  const counts = MEMBER_LABELS.map(([membership, word]) => ({
+  const counts = MEMBER_LABELS.map(([suffrage, word]) => ({
     word,
-    count: nodes.filter((node) => node.part === membership).length,
+    count: nodes.filter((node) => node.part === suffrage).length,
   }))
     .filter(({ count }) => count > 0)
     .map(({ word, count }) => pluralize(count, word));
-  const waiting =
+  const waitsForText =
     waitsFor.length === 0
       ? ''
       : ` It waits for ${waitsFor.map((id) => getNodeLabelById({ nodes }, id)).join(', ')}.`;
-  return [`Configuration ${index}, ${phase}: ${counts.join(', ')}.${waiting}`];
+  return [`Configuration ${index}, ${phase}: ${counts.join(', ')}.${waitsForText}`];
 }
 
 const MEMBER_LABELS: readonly (readonly [part: MemberStatus['part'], word: string])[] = [

@@ -25,7 +25,7 @@ const DURATION_PATTERN = new RegExp(
  */
 const ISO_DURATION_PATTERN = /^P(?=[\dT])(?:\d+D)?(?:T(?=\d)(?:\d+H)?(?:\d+M)?(?:[\d.]+S)?)?$/;
 
-const SECONDS_MAX = 3600;
+const SHORT_DURATION_SECONDS_MAX = 3600;
 
 /**
  * Parses a duration such as `90s`, `1h30m` or `250ms` to milliseconds. Returns undefined if the text is not a
@@ -33,24 +33,27 @@ const SECONDS_MAX = 3600;
  */
 export function parseDurationMs(text: string): number | undefined {
   const normalized = ISO_DURATION_PATTERN.test(text) ? text.replace(/[PT]/g, '').toLowerCase() : text;
-  const [, ...counts] = normalized === '' ? [] : (DURATION_PATTERN.exec(normalized) ?? []);
-  if (counts.length === 0) return undefined;
+  const [, ...amountsByUnit] = normalized === '' ? [] : (DURATION_PATTERN.exec(normalized) ?? []);
+  if (amountsByUnit.length === 0) return undefined;
   return Math.round(
-    counts.reduce((sum, count = '0', unitIndex) => sum + Number(count) * (UNITS[unitIndex]?.[1] ?? 0), 0),
+    amountsByUnit.reduce(
+      (sum, count = '0', unitIndex) => sum + Number(count) * (UNITS[unitIndex]?.[1] ?? 0),
+      0,
+    ),
   );
 }
 
 /** Parses a positive duration of up to an hour to milliseconds. A number without a unit is in seconds. */
-export function parseSeconds(text: string): number {
+export function parseShortDurationMs(text: string): number {
   const milliseconds = parseSecondsOrDuration(text) ?? 0;
-  if (milliseconds >= 1 && milliseconds <= SECONDS_MAX * 1000) return milliseconds;
+  if (milliseconds >= 1 && milliseconds <= SHORT_DURATION_SECONDS_MAX * 1000) return milliseconds;
   throw createUsageError(
-    `Expected a number of seconds above 0, at most ${SECONDS_MAX}, or a time such as 1m30s, not "${text}".`,
+    `Expected a number of seconds above 0, at most ${SHORT_DURATION_SECONDS_MAX}, or a time such as 1m30s, not "${text}".`,
   );
 }
 
-/** Like `parseSeconds`, but accepts durations from `minMs` up to a year. */
-export function parseLongDuration(text: string, minMs = 0): number {
+/** Like `parseShortDurationMs`, but accepts durations from `minMs` up to a year. */
+export function parseLongDurationMs(text: string, minMs = 0): number {
   const milliseconds = parseSecondsOrDuration(text) ?? -1;
   if (milliseconds >= minMs && milliseconds <= LEASE_TTL_MS_MAX) return milliseconds;
   throw createUsageError(

@@ -5,8 +5,8 @@ import * as Flags from '@oclif/core/flags';
 import { CLIENT_TIMEOUT_MS, LEASE_TTL_MS_MIN } from '../../lib/limits.ts';
 import type { Scheme } from '../../lib/node-url.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
-import { getTlsVariable } from '../cluster/cluster-flags.ts';
-import { parseLongDuration, parseSeconds } from './duration.ts';
+import { getTlsFilesFromEnv } from '../cluster/cluster-flags.ts';
+import { parseLongDurationMs, parseShortDurationMs } from './duration.ts';
 import {
   createUsageError,
   parseDirectory,
@@ -37,26 +37,27 @@ export const directoryFlag = Flags.custom<string>({
   parse: async (text) => parseDirectory(text),
 });
 
+/** The `--dir` flag, which selects a local cluster. */
 export const dirFlags = {
   dir: directoryFlag({ description: `Cluster directory. Default: ./${DEFAULT_CLUSTER_DIR}.` }),
 };
 
-/** A duration, parsed to milliseconds. */
+/** A duration of up to an hour, parsed to milliseconds. A number without a unit is in seconds. */
 export const secondsFlag = Flags.custom<number>({
   helpValue: 'SECONDS',
-  parse: async (text) => parseSeconds(text),
+  parse: async (text) => parseShortDurationMs(text),
 });
 
 /** A duration of up to a year, parsed to milliseconds. */
 export const longDurationFlag = Flags.custom<number>({
   helpValue: 'TIME',
-  parse: async (text) => parseLongDuration(text),
+  parse: async (text) => parseLongDurationMs(text),
 });
 
 /** The TTL of a lease, from `LEASE_TTL_MS_MIN` up to a year, parsed to milliseconds. */
 export const leaseTtlFlag = Flags.custom<number>({
   helpValue: 'TIME',
-  parse: async (text) => parseLongDuration(text, LEASE_TTL_MS_MIN),
+  parse: async (text) => parseLongDurationMs(text, LEASE_TTL_MS_MIN),
 });
 
 export const timeoutFlags = {
@@ -92,7 +93,7 @@ export const serverFlags = {
     description: 'Addresses of nodes, instead of --dir. Default: $RAFT_SERVER.',
     helpValue: 'URL[,URL]',
     parse: async (text, command) =>
-      parseNodeUrls(text, getTlsVariable() === undefined ? inferDefaultScheme(command) : 'https'),
+      parseNodeUrls(text, getTlsFilesFromEnv() === undefined ? inferDefaultScheme(command) : 'https'),
   })(),
   tls: createTlsFlag('Certificate for nodes with TLS. Default: $RAFT_TLS, or that of the cluster directory.'),
 };
@@ -104,9 +105,9 @@ export function parseSize(
 ): number {
   const trimmed = text.trim();
   rejectAmbiguousSize(trimmed);
-  const [, integerPart, fraction = '', prefix, suffix = ''] = SIZE_PATTERN.exec(trimmed) ?? [];
-  const power = prefix === undefined ? 0 : SIZE_PREFIXES.indexOf(prefix.toLowerCase()) + 1;
-  const unitBytes = (suffix.toLowerCase() === 'b' ? 1_000 : 1_024) ** power;
+  const [, integerPart, fraction = '', unitPrefix, unitSuffix = ''] = SIZE_PATTERN.exec(trimmed) ?? [];
+  const power = unitPrefix === undefined ? 0 : SIZE_PREFIXES.indexOf(unitPrefix.toLowerCase()) + 1;
+  const unitBytes = (unitSuffix.toLowerCase() === 'b' ? 1_000 : 1_024) ** power;
   // Multiply the digits as an integer and divide last, so that 1.1MB is exact.
   const digits =
     integerPart === undefined ? Number.NaN : Number(integerPart.replaceAll(/[,_]/g, '') + fraction);

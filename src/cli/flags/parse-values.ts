@@ -30,7 +30,7 @@ export function parseWholeNumber(
 ): number {
   const value = /^-?\d+$/.test(text) ? Number(text) : Number.NaN;
   if (Number.isSafeInteger(value) && value >= min && value <= max) return value;
-  throw createExpectedError(`a whole number from ${min} to ${max}`, text);
+  throw createInvalidValueError(`a whole number from ${min} to ${max}`, text);
 }
 
 /** Parses the path of a directory. Rejects `-`, because a stream cannot be a directory. */
@@ -55,7 +55,7 @@ export function parseTlsFiles(text: string): readonly string[] {
 export function requireNodeId(text: string): NodeId {
   const id = parseNodeId(text);
   if (id === undefined)
-    throw createExpectedError('a node id, a whole number from 1 to 18446744073709551615', text);
+    throw createInvalidValueError('a node id, a whole number from 1 to 18446744073709551615', text);
   return id;
 }
 
@@ -67,7 +67,7 @@ export function parseHostPort(text: string): HostPort {
   const host = match?.[1] ?? match?.[2];
   const port = Number(match?.[3]);
   if (host === undefined || port > 65_535)
-    throw createExpectedError(`HOST:PORT, such as ${suggestAddress(address)}`, text);
+    throw createInvalidValueError(`HOST:PORT, such as ${suggestAddress(address)}`, text);
   return { host, port };
 }
 
@@ -86,7 +86,10 @@ export function parseNodeUrl(text: string, scheme: Scheme = 'http', expectation?
   const baseUrl = tryParseBaseUrl(text, scheme);
   const url = baseUrl === undefined ? undefined : new URL(baseUrl);
   if (url?.pathname === '/') return url.origin;
-  throw createExpectedError(expectation ?? `the address of a node, such as ${suggestAddress(text)}`, text);
+  throw createInvalidValueError(
+    expectation ?? `the address of a node, such as ${suggestAddress(text)}`,
+    text,
+  );
 }
 
 /**
@@ -159,14 +162,14 @@ export function createUsageError(message: string, suggestions: readonly string[]
 function parsePeer(text: string, scheme: Scheme | undefined): PeerAddress {
   const separator = text.indexOf('=');
   if (separator < 1)
-    throw createExpectedError('ID=URL for each member, such as 1=http://127.0.0.1:7600', text);
+    throw createInvalidValueError('ID=URL for each member, such as 1=http://127.0.0.1:7600', text);
   return {
     id: requireNodeId(text.slice(0, separator)),
     url: parseMemberUrl(text.slice(separator + 1), scheme),
   };
 }
 
-function createExpectedError(expectation: string, text: string): RaftError {
+function createInvalidValueError(expectation: string, text: string): RaftError {
   return createUsageError(`Expected ${expectation}, not "${text}".`);
 }
 
@@ -178,5 +181,5 @@ export function parseRange(
   const [first = '', last = first, ...extraParts] = text.split('..');
   const range = [parseWholeNumber(first, limits), parseWholeNumber(last, limits)] as const;
   if (extraParts.length === 0 && range[0] <= range[1]) return range;
-  throw createExpectedError('a range such as 1..20', text);
+  throw createInvalidValueError('a range such as 1..20', text);
 }

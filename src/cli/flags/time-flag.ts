@@ -7,15 +7,15 @@ import { DAY_MS } from '../../lib/time.ts';
 import { parseDurationMs } from './duration.ts';
 import { createUsageError } from './parse-values.ts';
 
-const DATE_AND_TIME =
+const ISO_DATE_PATTERN =
   /^(\d{4})([-/])(\d\d)\2(\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d+))?)?(?: ?(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?(?: [A-Z]{3,5})?))?)?$/;
-const TIME_OF_DAY = /^\d\d:\d\d/;
+const TIME_OF_DAY_PATTERN = /^\d\d:\d\d/;
 
 /** Matches a Unix time in seconds (with an optional fraction), milliseconds, microseconds or nanoseconds. */
-const UNIX_TIME = /^@?(\d{10})(?:\.(\d+)|(\d{3}|\d{6}|\d{9}))?$/;
+const UNIX_TIME_PATTERN = /^@?(\d{10})(?:\.(\d+)|(\d{3}|\d{6}|\d{9}))?$/;
 
 /** Matches a time zone abbreviation other than UTC. These are ambiguous: CST exists in America, China and Cuba. */
-const ZONE_NAME = /:\d\d(?:[.,]\d+)? (?!UTC|GMT|AM|PM)([A-Z]{2,5})(?: \d{4})?$/;
+const ZONE_NAME_PATTERN = /:\d\d(?:[.,]\d+)? (?!UTC|GMT|AM|PM)([A-Z]{2,5})(?: \d{4})?$/;
 
 const OFFSET_SUGGESTION = 'Use an offset, such as +01:00, or UTC.';
 
@@ -30,14 +30,15 @@ export const createTimeFlag = (description: string, { isEnd = false } = {}) =>
 const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
 
 /** Matches `21/Dec/2026:08:00:12 +0000` (web server logs) and `Mon, 21 Dec 2026 08:00:12 GMT` (mail and HTTP). */
-const DAY_FIRST = /^\[?(?:[A-Z][a-z]{2}, )?(\d{1,2})([ /-])([A-Z][a-z]{2})\2(\d{4})(?:[ :]([^\]]+))?\]?$/;
+const DAY_FIRST_PATTERN =
+  /^\[?(?:[A-Z][a-z]{2}, )?(\d{1,2})([ /-])([A-Z][a-z]{2})\2(\d{4})(?:[ :]([^\]]+))?\]?$/;
 
 /** Matches `Dec 21 08:00:12` (syslog) and `Mon Dec 21 08:00:12 UTC 2026` (the output of `date`). */
-const MONTH_FIRST =
+const MONTH_FIRST_PATTERN =
   /^(?:[A-Z][a-z]{2} )?([A-Z][a-z]{2}) {1,2}(\d{1,2})(?: (\d[\d:.,]+))?(?: ([A-Z]{3,5}|[+-]\d{4}))?(?: (\d{4}))?$/;
 
 /** Matches dates such as `10/11/2026` and `21.12.2026`, in which the order of day and month depends on the country. */
-const AMBIGUOUS_DATE = /^(\d{1,2})([./-])(\d{1,2})\2(\d{4})\b/;
+const AMBIGUOUS_DATE_PATTERN = /^(\d{1,2})([./-])(\d{1,2})\2(\d{4})\b/;
 
 /**
  * Parses a date with an optional time, a time of today, or an age such as `15m`. The time is local unless the text
@@ -47,14 +48,14 @@ const AMBIGUOUS_DATE = /^(\d{1,2})([./-])(\d{1,2})\2(\d{4})\b/;
 export function parseTime(text: string, { nowMs = Date.now(), what = 'a time', isEnd = false } = {}): Date {
   // Accept 8:00 for 08:00.
   const normalized = text.trim().replace(/(?<=^|[ T])\d:(?=\d\d)/, '0$&');
-  const ageMs = parseAge(normalized);
+  const ageMs = parseAgeMs(normalized);
   const timeMs =
     ageMs === undefined
-      ? parseTimestampMs(toIsoOrder(expandRelativeDate(normalized, nowMs), nowMs), isEnd)
+      ? parseTimestampMs(normalizeMonthNameDate(expandRelativeDate(normalized, nowMs), nowMs), isEnd)
       : nowMs - ageMs;
   const time = new Date(timeMs);
   if (!Number.isNaN(time.getTime())) return time;
-  const [, zone] = ZONE_NAME.exec(normalized) ?? [];
+  const [, zone] = ZONE_NAME_PATTERN.exec(normalized) ?? [];
   if (zone !== undefined)
     throw createUsageError(`The time zone ${zone} in "${text}" is ambiguous.`, [OFFSET_SUGGESTION]);
   throw createUsageError(
@@ -64,11 +65,14 @@ export function parseTime(text: string, { nowMs = Date.now(), what = 'a time', i
 
 /**
  * Parses a time that a user types while browsing a log, to Unix milliseconds. A bare time of day refers to the day of
- * `nearMs`, the time of the current entry. Errors: `usage`.
+ * `currentEntryMs`. Errors: `usage`.
  */
-export function parseTimeNear(text: string, nearMs = Date.now()): number {
+export function parseSearchTimeMs(text: string, currentEntryMs = Date.now()): number {
   const isTimeOfDay = /^\s*\d{1,2}:\d\d/.test(text);
-  return parseTime(text, { what: 'an index or a time', ...(isTimeOfDay ? { nowMs: nearMs } : {}) }).getTime();
+  return parseTime(text, {
+    what: 'an index or a time',
+    ...(isTimeOfDay ? { nowMs: currentEntryMs } : {}),
+  }).getTime();
 }
 
 /**
@@ -84,7 +88,7 @@ export function describeTimeFlags(flags: Readonly<Record<string, unknown>>): str
   return clauses.length === 0 ? undefined : `${clauses.join(', and ')}.`;
 }
 
-function parseAge(text: string): number | undefined {
+function parseAgeMs(text: string): number | undefined {
   if (text === 'now') return 0;
   // A month has no fixed length, so an age in months is not an exact time.
   return text.includes('mo') ? undefined : parseDurationMs(text.replace(/^-| ago$/, ''));
@@ -93,7 +97,7 @@ function parseAge(text: string): number | undefined {
 /** Replaces `today` and `yesterday` with the date, and prefixes a bare time of day with today's date. */
 function expandRelativeDate(text: string, nowMs: number): string {
   const today = formatLocalTime(nowMs).replace(/ .*/, '');
-  if (TIME_OF_DAY.test(text)) return `${today} ${text}`;
+  if (TIME_OF_DAY_PATTERN.test(text)) return `${today} ${text}`;
   const yesterday = formatUtcTime(Date.parse(today) - DAY_MS).replace(/T.*/, '');
   return text.replace(/^today\b/, today).replace(/^yesterday\b/, yesterday);
 }
@@ -101,10 +105,10 @@ function expandRelativeDate(text: string, nowMs: number): string {
 /** Parses a Unix time, or a date in ISO order, to Unix milliseconds. Returns NaN if the text is neither. */
 function parseTimestampMs(text: string, isEnd: boolean): number {
   const defaultFraction = isEnd ? '999' : '0';
-  const [, unixSeconds, unixFraction, subsecondDigits = defaultFraction] = UNIX_TIME.exec(text) ?? [];
+  const [, unixSeconds, unixFraction, subsecondDigits = defaultFraction] = UNIX_TIME_PATTERN.exec(text) ?? [];
   if (unixSeconds !== undefined)
     return Number(unixSeconds) * 1000 + parseFractionMs(unixFraction ?? subsecondDigits);
-  const match = DATE_AND_TIME.exec(text);
+  const match = ISO_DATE_PATTERN.exec(text);
   if (match === null) return Number.NaN;
   const [
     ,
@@ -155,14 +159,14 @@ function resolveLocalTime(text: string, wallMs: number, { isStartOfDay }: { isSt
     wallMs - getOffsetMs(wallMs - DAY_MS),
     wallMs - getOffsetMs(wallMs + DAY_MS),
   ];
-  const [firstMs, secondMs] = [...new Set([withOldOffsetMs, withNewOffsetMs])].filter(
+  const [firstMatchMs, secondMatchMs] = [...new Set([withOldOffsetMs, withNewOffsetMs])].filter(
     (ms) => ms + getOffsetMs(ms) === wallMs,
   );
   // A day has a start even if its midnight is skipped or repeated.
-  if (isStartOfDay) return firstMs ?? withOldOffsetMs;
-  if (firstMs !== undefined && secondMs === undefined) return firstMs;
+  if (isStartOfDay) return firstMatchMs ?? withOldOffsetMs;
+  if (firstMatchMs !== undefined && secondMatchMs === undefined) return firstMatchMs;
   const problem =
-    firstMs === undefined
+    firstMatchMs === undefined
       ? 'does not exist, because the clocks were set forward'
       : 'is ambiguous, because the clocks were set back';
   throw createUsageError(`"${text}" ${problem} during this hour.`, [
@@ -170,12 +174,16 @@ function resolveLocalTime(text: string, wallMs: number, { isStartOfDay }: { isSt
   ]);
 }
 
-/** Rewrites a date with a month name to the form `2026-12-21 08:00:12 +0000`. Returns other text unchanged. */
-function toIsoOrder(text: string, nowMs: number): string {
+/**
+ * Rewrites a date with a month name to the form `2026-12-21 08:00:12 +0000`. Throws `usage` for an ambiguous date
+ * such as `10/11/2026`, and returns other text unchanged.
+ */
+function normalizeMonthNameDate(text: string, nowMs: number): string {
   rejectAmbiguousDate(text);
-  const [, day = '', , month = '', year = '', timeAndZone = ''] = DAY_FIRST.exec(text) ?? [];
+  const [, day = '', , month = '', year = '', timeAndZone = ''] = DAY_FIRST_PATTERN.exec(text) ?? [];
   if (year !== '') return `${formatIsoDate(year, month, day)} ${timeAndZone}`.trim();
-  const [, monthName, dayOfMonth = '', time = '', zone = '', explicitYear] = MONTH_FIRST.exec(text) ?? [];
+  const [, monthName, dayOfMonth = '', time = '', zone = '', explicitYear] =
+    MONTH_FIRST_PATTERN.exec(text) ?? [];
   if (monthName === undefined) return text;
   return `${formatIsoDate(explicitYear ?? inferYear(monthName, dayOfMonth, nowMs), monthName, dayOfMonth)} ${time} ${zone}`.trim();
 }
@@ -194,7 +202,7 @@ function inferYear(month: string, day: string, nowMs: number): string {
 }
 
 function rejectAmbiguousDate(text: string): void {
-  const [, first = '', , second = '', year] = AMBIGUOUS_DATE.exec(text) ?? [];
+  const [, first = '', , second = '', year] = AMBIGUOUS_DATE_PATTERN.exec(text) ?? [];
   if (year === undefined) return;
   const dates = [
     [first, second],

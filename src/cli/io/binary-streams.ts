@@ -8,11 +8,11 @@ import { createWriteError } from '../../lib/fs-errors.ts';
 import { createUsageError } from '../flags/parse-values.ts';
 
 /**
- * Throws `usage` if binary data would be written to a terminal. `command` is the suggested way to write it to a file.
+ * Throws `usage` if binary data would be written to a terminal. `suggestedCommand` writes the data to a file instead.
  */
-export function requireRedirectedOutput(dataLabel: string, command: string): void {
+export function requireRedirectedOutput(dataLabel: string, suggestedCommand: string): void {
   if (process.stdout.isTTY)
-    throw createUsageError(`${dataLabel} is binary and cannot be written to a terminal.`, [command]);
+    throw createUsageError(`${dataLabel} is binary and cannot be written to a terminal.`, [suggestedCommand]);
 }
 
 /** Throws `usage` if binary data would be read from a terminal. */

@@ -3,7 +3,7 @@ const APPEAR_DELAY_MS = 400;
 
 const REDRAW_INTERVAL_MS = 100;
 
-const BAR_CHARACTERS = 24;
+const BAR_WIDTH = 24;
 
 const CLEAR_LINE = '\r\u001b[K';
 
@@ -25,8 +25,8 @@ export type DescribeRate = (perSecond: number, progress: BarProgress) => string;
 export class ProgressBar {
   readonly #label: string;
   readonly #describeRate: DescribeRate;
-  readonly #startedMs = performance.now();
-  #lastDrawnMs = 0;
+  readonly #createdAtMs = performance.now();
+  #lastDrawnAtMs = 0;
   #isDrawn = false;
 
   constructor(label: string, describeRate: DescribeRate) {
@@ -36,15 +36,15 @@ export class ProgressBar {
 
   /** Draws the bar, at most once every `REDRAW_INTERVAL_MS`. */
   readonly update = (done: number, total: number): void => {
-    if (performance.now() - this.#lastDrawnMs >= REDRAW_INTERVAL_MS) this.draw({ done, total });
+    if (performance.now() - this.#lastDrawnAtMs >= REDRAW_INTERVAL_MS) this.draw({ done, total });
   };
 
   draw(progress: BarProgress): void {
     const nowMs = performance.now();
-    if (!process.stderr.isTTY || nowMs - this.#startedMs < APPEAR_DELAY_MS) return;
-    this.#lastDrawnMs = nowMs;
+    if (!process.stderr.isTTY || nowMs - this.#createdAtMs < APPEAR_DELAY_MS) return;
+    this.#lastDrawnAtMs = nowMs;
     this.#isDrawn = true;
-    const elapsedMs = nowMs - (progress.workStartedMs ?? this.#startedMs);
+    const elapsedMs = nowMs - (progress.workStartedMs ?? this.#createdAtMs);
     const line = formatProgressLine(this.#label, { ...progress, elapsedMs }, this.#describeRate);
     process.stderr.write(`${CLEAR_LINE}${line.slice(0, (process.stderr.columns || 80) - 1)}`);
   }
@@ -55,7 +55,7 @@ export class ProgressBar {
   }
 }
 
-/** The source that `withLiveBar` polls for progress. */
+/** The source that `withPollingProgressBar` polls for progress. */
 export interface BarSource {
   /** Returns undefined if no bar should be drawn. */
   readonly getProgress: () => BarProgress | undefined;
@@ -70,7 +70,7 @@ export interface LiveBar {
 }
 
 /** Shows a bar while `work` runs. The bar polls the progress on a timer, so it also updates while `work` waits. */
-export async function withLiveBar<T>(
+export async function withPollingProgressBar<T>(
   label: string,
   { getProgress, describeRate }: BarSource,
   work: (bar: LiveBar) => Promise<T>,
@@ -109,8 +109,8 @@ export function formatProgressLine(
   const elapsed = `${Math.floor(elapsedMs / 1000)} s`;
   if (total === undefined) return `${label}  ${rate}, ${elapsed}`;
   const fractionDone = total === 0 ? 1 : Math.min(1, done / total);
-  const filled = Math.round(fractionDone * BAR_CHARACTERS);
-  const bar = `${'█'.repeat(filled)}${'░'.repeat(BAR_CHARACTERS - filled)}`;
+  const filled = Math.round(fractionDone * BAR_WIDTH);
+  const bar = `${'█'.repeat(filled)}${'░'.repeat(BAR_WIDTH - filled)}`;
   const line = `${label} ${bar} ${Math.floor(fractionDone * 100)}%  ${rate}`;
   if (done >= total) return line;
   return `${line}, ${done === 0 ? elapsed : `${Math.ceil((total - done) / perSecond)} s left`}`;
@@ -119,7 +119,10 @@ export function formatProgressLine(
 const MIB = 1024 * 1024;
 
 /** Shows a progress bar with the throughput in MiB/s while `work` reads or writes a log. */
-export async function withProgressBar<T>(label: string, work: (bar: ProgressBar) => Promise<T>): Promise<T> {
+export async function withThroughputBar<T>(
+  label: string,
+  work: (bar: ProgressBar) => Promise<T>,
+): Promise<T> {
   const bar = new ProgressBar(label, formatMibPerSecond);
   try {
     return await work(bar);

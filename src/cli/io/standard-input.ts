@@ -32,7 +32,7 @@ export function streamStandardInput(): AsyncGenerator<Uint8Array> {
 
 /** Reads all of standard input. Throws `too-large` if it does not fit in a command. */
 export function readStandardInput(): Promise<Uint8Array> {
-  return readAll(process.stdin, 'Standard input');
+  return readWithinCommandLimit(process.stdin, 'Standard input');
 }
 
 /**
@@ -42,14 +42,17 @@ export function readStandardInput(): Promise<Uint8Array> {
 export async function readFileOrStdin(path: string): Promise<Uint8Array> {
   if (path === STDIO_PATH) return await readStandardInput();
   try {
-    return await readAll(createReadStream(path), path);
+    return await readWithinCommandLimit(createReadStream(path), path);
   } catch (cause) {
     if (cause instanceof RaftError) throw cause;
     throw createReadError(path, cause);
   }
 }
 
-async function readAll(stream: AsyncIterable<unknown>, sourceName: string): Promise<Uint8Array> {
+async function readWithinCommandLimit(
+  stream: AsyncIterable<unknown>,
+  sourceName: string,
+): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let length = 0;
   for await (const chunk of readChunks(stream)) {
@@ -106,7 +109,7 @@ export async function* readStandardInputLines(): AsyncGenerator<InputLines> {
     bytesMax: COMMAND_BYTES_MAX,
     createTooLongError: (line: number) => createTooLargeError(`Line ${line} of standard input`),
   };
-  let readAheadBytesLeft = isFile(process.stdin) ? READ_AHEAD_BYTES : 0;
+  let readAheadBytesLeft = isFileStream(process.stdin) ? READ_AHEAD_BYTES : 0;
   let buffered: Uint8Array[] = [];
   for await (const lines of readLineBatches(convertToUtf8(streamStandardInput()), limit)) {
     for (const line of lines) {
@@ -121,33 +124,34 @@ export async function* readStandardInputLines(): AsyncGenerator<InputLines> {
 }
 
 /**
- * Returns a shell command that prints the input again in UTF-8, starting at `line`. It contains the placeholder FILE
- * if standard input is not a file.
+ * Returns a shell command that prints the input again in UTF-8, starting at line number `firstLine`. It contains the
+ * placeholder FILE if standard input is not a file.
  */
-export function suggestTailCommand(line: number): string {
+export function suggestTailCommand(firstLine: number): string {
   try {
-    const path = isFile(process.stdin) ? readlinkSync('/proc/self/fd/0') : undefined;
+    const path = isFileStream(process.stdin) ? readlinkSync('/proc/self/fd/0') : undefined;
     const encoding = path === undefined ? 'utf-8' : detectEncoding(readFileHead(path));
     const file = path === undefined ? 'FILE' : quoteShellArg(path);
-    if (encoding !== 'utf-8') return `iconv -f ${encoding.toUpperCase()} -t UTF-8 ${file} | tail -n +${line}`;
-    return `tail -n +${line} ${file}`;
+    if (encoding !== 'utf-8')
+      return `iconv -f ${encoding.toUpperCase()} -t UTF-8 ${file} | tail -n +${firstLine}`;
+    return `tail -n +${firstLine} ${file}`;
   } catch {
     // This operating system does not expose the path of the file.
-    return `tail -n +${line} FILE`;
+    return `tail -n +${firstLine} FILE`;
   }
 }
 
 function readFileHead(path: string): Uint8Array {
   const fd = openSync(path, 'r');
   try {
-    const head = new Uint8Array(HEAD_BYTES);
+    const head = new Uint8Array(ENCODING_PROBE_BYTES);
     return head.subarray(0, readSync(fd, head));
   } finally {
     closeSync(fd);
   }
 }
 
-function isFile(stream: object): boolean {
+function isFileStream(stream: object): boolean {
   // Node uses an `fs.ReadStream` for a file, and a socket for a pipe or a terminal.
   return stream instanceof ReadStream;
 }
@@ -157,14 +161,14 @@ function stripCarriageReturn(line: Uint8Array): Uint8Array {
 }
 
 /** Enough bytes to detect the encoding of a text. */
-const HEAD_BYTES = 4;
+const ENCODING_PROBE_BYTES = 4;
 const UTF8_BOM = Uint8Array.of(0xef, 0xbb, 0xbf);
 
 /** Converts a stream to UTF-8 without a byte-order mark. Binary data passes through unchanged. */
 async function* convertToUtf8(chunks: AsyncGenerator<Uint8Array>): AsyncGenerator<Uint8Array> {
   let head: Uint8Array = EMPTY_BYTES;
   // Do not wait for more input if a short line was typed.
-  while (head.length < HEAD_BYTES && !head.includes(LINE_FEED)) {
+  while (head.length < ENCODING_PROBE_BYTES && !head.includes(LINE_FEED)) {
     const { done, value } = await chunks.next();
     if (done === true) break;
     head = concatBytes([head, value]);

@@ -15,6 +15,6 @@ export function escapeLineIfTty(text: string, stream: Stream = process.stdout): 
 }
 
 /** Like `escapeLineIfTty`, but keeps line breaks. */
-export function escapeLinesIfTty(text: string, stream: Stream = process.stdout): string {
+export function escapeMultilineIfTty(text: string, stream: Stream = process.stdout): string {
   return stream.isTTY ? escapeMultilineText(text) : text;
 }

@@ -55,12 +55,13 @@ export class CommandValidator {
   async #fetchMachineName(): Promise<string> {
     const deadlineMs = performance.now() + this.#timeoutMs;
     for (;;) {
-      const reports = await this.#client.statusAll();
-      for (const report of reports) if (report.type === 'status') return report.status.machine;
-      const rejection = findClientRejection(reports);
+      const nodeResponses = await this.#client.statusAll();
+      for (const report of nodeResponses) if (report.type === 'status') return report.status.machine;
+      const rejection = findClientRejection(nodeResponses);
       if (rejection?.isFinal === true) throw rejection.error;
-      const [first] = reports;
-      if (first !== undefined && first.type !== 'status' && performance.now() > deadlineMs) throw first.error;
+      const [firstReport] = nodeResponses;
+      if (firstReport !== undefined && firstReport.type !== 'status' && performance.now() > deadlineMs)
+        throw firstReport.error;
       await delay(POLL_MS);
     }
   }

@@ -18,7 +18,7 @@ import { readStandardInput } from '../io/standard-input.ts';
 export const keyArgument = Args.string({ description: 'The key.', required: true, ignoreStdin: true });
 
 /** Sends a key-value command. Throws `machine-error` if the state machine refuses it. */
-export async function sendKv<Command extends KvRequest>(
+export async function sendKvCommand<Command extends KvRequest>(
   client: RaftClient,
   command: Command,
 ): Promise<{ readonly response: KvResponse<Command['op']>; readonly index: number }> {
@@ -33,14 +33,14 @@ export async function applyTransaction(
 ): Promise<{ readonly index: number }> {
   const result = await client.transaction(transaction);
   if (result.applied) return result;
-  const failed = result.failed.map(describeCondition).join('; ');
+  const failedConditions = result.failed.map(describeCondition).join('; ');
   throw new RaftError(
     'answered-no',
-    `Nothing was changed. Failed ${pluralizeNoun(result.failed.length, 'condition')}: ${failed}.`,
+    `Nothing was changed. Failed ${pluralizeNoun(result.failed.length, 'condition')}: ${failedConditions}.`,
   );
 }
 
-/** Runs a read-only query on the key-value store. Unlike `sendKv`, it appends no log entry. */
+/** Runs a read-only query on the key-value store. Unlike `sendKvCommand`, it appends no log entry. */
 export async function queryKv<Query extends KvRequest>(
   client: RaftClient,
   query: Query,

@@ -8,9 +8,9 @@ import type { CommandValidator } from './command-input.ts';
 export class LineTracker {
   readonly #validator: CommandValidator;
   /** The numbers of the lines that were sent and await a response. */
-  readonly #pendingLines: number[] = [];
-  #lastAppliedLine = 0;
-  #firstSentMs: number | undefined;
+  readonly #pendingLineNumbers: number[] = [];
+  #lastAnsweredLine = 0;
+  #firstSentAtMs: number | undefined;
   /** Undefined until the end of the input is known. */
   #totalLines: number | undefined;
   /** One message for each command that the state machine rejected, as in `line 3: REASON`. */
@@ -24,7 +24,7 @@ export class LineTracker {
   readonly getProgress = (): BarProgress | undefined =>
     process.stdin.isTTY
       ? undefined
-      : { done: this.#lastAppliedLine, total: this.#totalLines, workStartedMs: this.#firstSentMs };
+      : { done: this.#lastAnsweredLine, total: this.#totalLines, workStartedMs: this.#firstSentAtMs };
 
   readonly describeRate: DescribeRate = (perSecond, { done, total }) =>
     `${total === undefined ? pluralize(done, 'line') : `${done} of ${pluralize(total, 'line')}`}, ${Math.round(perSecond)}/s`;
@@ -44,8 +44,8 @@ export class LineTracker {
       }
       if (isLastGroup) this.#totalLines = linesBefore + lines.length;
       for (const { line, command } of commands) {
-        this.#firstSentMs ??= performance.now();
-        this.#pendingLines.push(line);
+        this.#firstSentAtMs ??= performance.now();
+        this.#pendingLineNumbers.push(line);
         yield command;
       }
       linesBefore += lines.length;
@@ -57,8 +57,8 @@ export class LineTracker {
    * command.
    */
   recordResponse(rejection: string | undefined): void {
-    this.#lastAppliedLine = this.#pendingLines.shift() ?? 0;
-    if (rejection !== undefined) this.#rejections.push(`line ${this.#lastAppliedLine}: ${rejection}`);
+    this.#lastAnsweredLine = this.#pendingLineNumbers.shift() ?? 0;
+    if (rejection !== undefined) this.#rejections.push(`line ${this.#lastAnsweredLine}: ${rejection}`);
   }
 
   /** Returns an error if the state machine rejected any command. Call it after all lines were sent. */
@@ -72,31 +72,31 @@ export class LineTracker {
   }
 
   /**
-   * Returns the message to print if a signal stops the command. Returns undefined if there is nothing to report: no
-   * lines were sent, or they were typed interactively.
+   * Returns the message to print if a signal stops the command. Returns undefined if no line is pending and either
+   * none was sent or they were typed interactively.
    */
   describeInterruption(): string | undefined {
-    if (this.#pendingLines.length > 0) {
-      const lines = formatLineRange(this.#pendingLines);
+    if (this.#pendingLineNumbers.length > 0) {
+      const linesLabel = formatLineRange(this.#pendingLineNumbers);
       return [
-        `Interrupted before the response. ${lines} may have been applied, and no later line.`,
-        ...this.#suggestResume(`To send the rest, and ${lines.toLowerCase()} again`),
+        `Interrupted before the response. ${linesLabel} may have been applied, and no later line.`,
+        ...this.#suggestResume(`To send the rest, and ${linesLabel.toLowerCase()} again`),
       ].join('\n');
     }
-    if (this.#lastAppliedLine === 0 || process.stdin.isTTY) return undefined;
+    if (this.#lastAnsweredLine === 0 || process.stdin.isTTY) return undefined;
     return ['Interrupted.', ...this.#suggestResume('To send the rest')].join(' ');
   }
 
   /** Extends a fatal error with the lines that were applied and the command that sends the rest. */
   explainFailure(error: RaftError): RaftError {
-    const [line] = this.#pendingLines;
+    const [line] = this.#pendingLineNumbers;
     if (line === undefined) {
       // No line is pending, so the input itself is invalid, and all earlier lines have a response.
       const suggestions = [...error.suggestions, ...this.#suggestResume('To send the rest')];
       return new RaftError(error.code, error.message, { suggestions, cause: error });
     }
     const isOutcomeUnknown = error.code === 'outcome-unknown' || error.code === 'session-expired';
-    const linesLabel = isOutcomeUnknown ? formatLineRange(this.#pendingLines) : `Line ${line}`;
+    const linesLabel = isOutcomeUnknown ? formatLineRange(this.#pendingLineNumbers) : `Line ${line}`;
     const resendClause = isOutcomeUnknown ? `, and ${linesLabel.toLowerCase()} again` : '';
     return new RaftError(error.code, `${linesLabel}: ${error.message}`, {
       suggestions: [...error.suggestions, ...this.#suggestResume(`To send the rest${resendClause}`)],
@@ -117,20 +117,22 @@ export class LineTracker {
   }
 
   /**
-   * Returns which lines were applied, and the command that resumes after them. Empty if the entire input can be sent
-   * again.
+   * Returns a message that says which lines were applied, and how to resume after them. Empty if no line has had a
+   * response.
    */
   #suggestResume(intro: string): readonly string[] {
-    if (this.#lastAppliedLine === 0) return [];
+    if (this.#lastAnsweredLine === 0) return [];
     const rejectedCount = this.#rejections.length;
-    const lines =
-      this.#lastAppliedLine === 1 ? 'Line 1 was applied' : `Lines 1 to ${this.#lastAppliedLine} were applied`;
+    const appliedText =
+      this.#lastAnsweredLine === 1
+        ? 'Line 1 was applied'
+        : `Lines 1 to ${this.#lastAnsweredLine} were applied`;
     const exceptions =
       rejectedCount === 0
         ? ''
         : `, except ${rejectedCount} that the state machine refused (${this.#rejections[0]})`;
     return [
-      `${lines}${exceptions}. ${intro}: ${suggestTailCommand(this.#lastAppliedLine + 1)} | raft command -`,
+      `${appliedText}${exceptions}. ${intro}: ${suggestTailCommand(this.#lastAnsweredLine + 1)} | raft command -`,
     ];
   }
 }

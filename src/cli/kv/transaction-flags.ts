@@ -67,11 +67,12 @@ export function parseTransactionInput(bytes: Uint8Array): Transaction {
  * Matches the start of a transaction in JSON, even an invalid one, or a first line that `etcdctl txn` accepts as a
  * comparison or a request.
  */
-const TRANSACTION_START = /^\s*(\{.*"(changes|conditions)"\s*:|[a-z]+\(".*?"\) *[=<>!])|^\r?\n(put|del) /s;
+const TRANSACTION_START_PATTERN =
+  /^\s*(\{.*"(changes|conditions)"\s*:|[a-z]+\(".*?"\) *[=<>!])|^\r?\n(put|del) /s;
 
 /** Throws `usage` if standard input contains a transaction that would be ignored, because the user omitted `-`. */
 export function rejectUnreadTransaction(): void {
-  if (!TRANSACTION_START.test(peekAtInput())) return;
+  if (!TRANSACTION_START_PATTERN.test(peekAtInput())) return;
   throw createUsageError(
     'Standard input has a transaction, but is read only with "-". Nothing was changed.',
     ['raft kv txn -   # reads a transaction in JSON, and adds the flags to it'],

@@ -8,32 +8,35 @@ const POLL_MS = 20;
 const STAT_FIELD = { state: 0, parent: 1, group: 2, foregroundGroup: 5 } as const;
 
 /**
- * The command that `raft lock` runs and all its descendant processes, except detached nodes of a local cluster.
- * Descendants are found by parent pid and by the job id, which they inherit in their environment. A process group is
- * not an option: Node creates one only together with a new session, in which `sudo` and `ssh` could not prompt for a
- * password.
+ * The command that `raft lock` runs and all its descendant processes, except those that opt out, as the nodes of a
+ * local cluster do. Descendants are found by parent pid and by the job id, which they inherit in their environment. A
+ * process group is not an option: Node creates one only together with a new session, in which `sudo` and `ssh` could
+ * not prompt for a password.
  */
 export class Job {
   readonly #jobId: string;
-  /** The processes found so far. One without the job id cannot be found again after its parent has exited. */
+  /**
+   * The processes found so far. They are remembered because a process whose environment lacks the job id cannot be
+   * found again after its parent has exited.
+   */
   readonly #pids = new Set<number>();
 
   constructor(jobId: string) {
     this.#jobId = jobId;
   }
 
-  add(pid: number): void {
+  addPid(pid: number): void {
     this.#pids.add(pid);
   }
 
   /** Sends SIGTERM to all processes of the job, and SIGKILL to those that remain after `graceMs`. */
   async terminate(graceMs: number): Promise<void> {
     const killAtMs = performance.now() + graceMs;
-    if (graceMs > 0) for (const pid of this.findPids()) sendSignal(pid, 'SIGTERM');
-    while (performance.now() < killAtMs && this.findPids().length > 0) await sleep(POLL_MS);
+    if (graceMs > 0) for (const pid of this.scanPids()) sendSignal(pid, 'SIGTERM');
+    while (performance.now() < killAtMs && this.scanPids().length > 0) await sleep(POLL_MS);
     // Repeat, because the processes may spawn others in the meantime.
     for (const killed = new Set<number>(); ; ) {
-      const remaining = this.findPids().filter((pid) => !killed.has(pid));
+      const remaining = this.scanPids().filter((pid) => !killed.has(pid));
       if (remaining.length === 0) return;
       for (const pid of remaining) {
         sendSignal(pid, 'SIGKILL');
@@ -43,23 +46,24 @@ export class Job {
   }
 
   /** Scans for the job's running processes. Without `/proc`, only the command itself is found. */
-  findPids(): readonly number[] {
+  scanPids(): readonly number[] {
     const pids = this.#pids;
-    this.refreshKnownPids();
+    this.pruneExitedPids();
     const running = listProcesses();
-    for (const { pid } of running) if (readProc(pid, 'environ').includes(this.#jobId)) pids.add(pid);
+    for (const { pid } of running) if (readProcFile(pid, 'environ').includes(this.#jobId)) pids.add(pid);
     for (const knownPid of pids)
       for (const { pid, parent } of running) if (parent === knownPid) pids.add(pid);
-    // Between fork and exec, a detached node still has the environment of its parent, so it may have been added before.
-    for (const pid of pids) if (isDetached(pid)) pids.delete(pid);
-    return this.refreshKnownPids();
+    // Between fork and exec, a process that opts out still has its parent's environment, so an earlier scan may have
+    // added it.
+    for (const pid of pids) if (hasOptedOut(pid)) pids.delete(pid);
+    return this.pruneExitedPids();
   }
 
   /**
    * Drops the processes that have exited or are zombies, because their pids may be reused, and returns the rest. Does
    * not scan for new ones.
    */
-  refreshKnownPids(): readonly number[] {
+  pruneExitedPids(): readonly number[] {
     const pids = this.#pids;
     for (const pid of pids)
       if (!sendSignal(pid, 0) || readProcStat(pid)[STAT_FIELD.state] === 'Z') pids.delete(pid);
@@ -75,21 +79,21 @@ export function isInForeground(): boolean {
 
 function listProcesses(): readonly { readonly pid: number; readonly parent: number }[] {
   const pids =
-    readProc(process.pid, 'stat') === '' ? [] : readdirSync('/proc').map(Number).filter(Number.isInteger);
+    readProcFile(process.pid, 'stat') === '' ? [] : readdirSync('/proc').map(Number).filter(Number.isInteger);
   return pids.map((pid) => ({ pid, parent: Number(readProcStat(pid)[STAT_FIELD.parent]) }));
 }
 
 /** Whether a process has opted out of the job through its environment, as the nodes of a local cluster do. */
-function isDetached(pid: number): boolean {
-  return readProc(pid, 'environ').split('\0').includes(`${JOB_VARIABLE}=${NO_JOB}`);
+function hasOptedOut(pid: number): boolean {
+  return readProcFile(pid, 'environ').split('\0').includes(`${JOB_VARIABLE}=${NO_JOB}`);
 }
 
 function readProcStat(pid: number): readonly string[] {
-  const stat = readProc(pid, 'stat');
+  const stat = readProcFile(pid, 'stat');
   return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
 }
 
-function readProc(pid: number, name: string): string {
+function readProcFile(pid: number, name: string): string {
   try {
     return readFileSync(`/proc/${pid}/${name}`, 'latin1');
   } catch {

@@ -11,12 +11,12 @@ const COLUMNS: readonly Column[] = [
 /** Renders a table with one row for each lock holder. */
 export function renderLockTable(locks: readonly LockState[]): string {
   const rows = locks.flatMap(({ name, slots, holders, waiting }) =>
-    holders.map(({ slot, owner, sinceMs, token, lease }, at) => [
+    holders.map(({ slot, owner, sinceMs, token, lease }, holderPosition) => [
       escapeControlCharacters(name),
       `${slot} of ${slots}`,
       escapeControlCharacters(owner),
       formatLocalTime(sinceMs),
-      ...[token, lease, at === 0 ? waiting : ''].map(String),
+      ...[token, lease, holderPosition === 0 ? waiting : ''].map(String),
     ]),
   );
   return renderTable(COLUMNS, rows);

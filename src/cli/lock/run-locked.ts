@@ -29,7 +29,7 @@ export type ExitStatus = number | NodeJS.Signals;
 export interface LockedCommand {
   readonly argv: readonly string[];
   /** Additional environment variables for the command. */
-  readonly variables: NodeJS.ProcessEnv;
+  readonly extraEnv: NodeJS.ProcessEnv;
   /** Prints a message for the user. */
   note(text: string): void;
 }
@@ -40,20 +40,20 @@ export interface LockedCommand {
  */
 export async function runLocked(
   lock: Lock,
-  { argv: [file = '', ...args], variables, note }: LockedCommand,
+  { argv: [file = '', ...args], extraEnv, note }: LockedCommand,
 ): Promise<ExitStatus> {
   const jobId = randomUUID();
   const job = new Job(jobId);
   const graceMs = GRACE_FRACTION * lock.ttlMs;
   const computeMsUntilKill = () => lock.remainingMs() - graceMs;
-  const isLost = () => lock.remainingMs() === 0 || lock.signal.aborted;
+  const isLockLost = () => lock.remainingMs() === 0 || lock.signal.aborted;
   const watchdog = new WatchdogProcess(() => {
-    if (!isLost()) note('The guard process has ended. If raft lock is killed now, the command goes on.');
+    if (!isLockLost()) note('The guard process has ended. If raft lock is killed now, the command goes on.');
   });
   const sendHeartbeat = () =>
     watchdog.sendHeartbeat({
       mark: jobId,
-      pids: job.refreshKnownPids(),
+      pids: job.pruneExitedPids(),
       graceMs,
       killInMs: computeMsUntilKill(),
     });
@@ -61,25 +61,25 @@ export async function runLocked(
   const heartbeatTimer = setInterval(sendHeartbeat, WATCHDOG_HEARTBEAT_MS);
   let child: ChildProcess | undefined;
   const signalForwarder = forwardSignals(job, (signal) => child?.kill(signal));
-  const run = async (): Promise<ExitStatus> => {
+  const spawnAndWait = async (): Promise<ExitStatus> => {
     sendHeartbeat();
     child = spawn(file, args, {
       stdio: 'inherit',
-      env: { ...buildJobEnvironment(lock, jobId), ...variables },
+      env: { ...buildJobEnvironment(lock, jobId), ...extraEnv },
     });
-    if (child.pid !== undefined) job.add(child.pid);
+    if (child.pid !== undefined) job.addPid(child.pid);
     sendHeartbeat();
     const [code, signal] = await once(child, 'exit');
     return signal ?? code;
   };
   try {
     const exitStatus = await Promise.race([
-      run().catch((error: unknown) => reportSpawnFailure(file, error, note)),
+      spawnAndWait().catch((error: unknown) => reportSpawnFailure(file, error, note)),
       lockLost,
     ]);
     // Check the lock even if the command exited first: the watchdog may have killed it before this process noticed
     // the loss.
-    const wasLost = exitStatus === undefined || isLost();
+    const wasLost = exitStatus === undefined || isLockLost();
     // Also kill the descendants after a signal, because a killed shell leaves its children behind. After a normal
     // exit they stay: the command may have started a service on purpose.
     if (wasLost || typeof exitStatus === 'string' || signalForwarder.wasTerminationRequested())
@@ -114,16 +114,16 @@ function reportSpawnFailure(file: string, error: unknown, note: LockedCommand['n
 
 function forwardSignals(
   job: Job,
-  send: (signal: NodeJS.Signals) => void,
+  signalChild: (signal: NodeJS.Signals) => void,
 ): { wasTerminationRequested(): boolean; stop(): void } {
   let wasTerminationRequested = false;
   const forward = (signal: NodeJS.Signals): void => {
     const isKeyboardSignal = signal === 'SIGINT' || signal === 'SIGQUIT';
     wasTerminationRequested ||= !signal.startsWith('SIGUSR');
     // Scan for descendants before the signal kills their parents, after which some could not be found.
-    job.findPids();
+    job.scanPids();
     // The terminal has already sent Ctrl-C to the child, and many programs skip their cleanup on a second signal.
-    if (!isKeyboardSignal || !isInForeground()) send(signal);
+    if (!isKeyboardSignal || !isInForeground()) signalChild(signal);
   };
   for (const signal of FORWARDED_SIGNALS) process.on(signal, forward);
   return {

@@ -64,21 +64,22 @@ export class WatchdogProcess {
  */
 export async function runWatchdog(input: NodeJS.ReadableStream): Promise<void> {
   let lastHeartbeat: WatchdogHeartbeat | undefined;
-  let lastHeartbeatMs = 0;
+  let lastHeartbeatAtMs = 0;
   const lines = createInterface({ input });
   const checkDeadline = (): void => {
     if (lastHeartbeat === undefined) return;
     // If heartbeats have stopped, act `graceMs` early, so that the job gets SIGTERM and time to exit.
-    const leadTimeMs = readMonotonicMs() - lastHeartbeatMs < HEARTBEAT_TIMEOUT_MS ? 0 : lastHeartbeat.graceMs;
+    const leadTimeMs =
+      readMonotonicMs() - lastHeartbeatAtMs < HEARTBEAT_TIMEOUT_MS ? 0 : lastHeartbeat.graceMs;
     if (readMonotonicMs() >= lastHeartbeat.killAtMs - leadTimeMs) lines.close();
   };
   // If this process was stalled, unread heartbeats may have extended the deadline. Node reads input after timers and
-  // before immediates, so check in an immediate.
+  // before `setImmediate` callbacks, so check in such a callback.
   const timer = setInterval(() => setImmediate(checkDeadline), POLL_MS);
-  for await (const line of lines) [lastHeartbeat, lastHeartbeatMs] = [JSON.parse(line), readMonotonicMs()];
+  for await (const line of lines) [lastHeartbeat, lastHeartbeatAtMs] = [JSON.parse(line), readMonotonicMs()];
   clearInterval(timer);
   if (lastHeartbeat === undefined) return;
   const job = new Job(lastHeartbeat.mark);
-  for (const pid of lastHeartbeat.pids) job.add(pid);
+  for (const pid of lastHeartbeat.pids) job.addPid(pid);
   await job.terminate(Math.min(lastHeartbeat.graceMs, lastHeartbeat.killAtMs - readMonotonicMs()));
 }

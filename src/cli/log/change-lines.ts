@@ -16,7 +16,7 @@ const DEFAULT_VALUES_WIDTH = 2 * PREVIEW_CHARACTERS_MAX + ARROW.length;
 /** Renders the changes of a key, one line each, with a heading before the first. */
 export class KeyChangeRenderer {
   readonly #width: number | undefined;
-  #hasHeading = false;
+  #hasRenderedHeading = false;
 
   /** `width` is the terminal width, or undefined without a terminal. Some terminals report 0. */
   constructor(width: number | undefined) {
@@ -31,8 +31,8 @@ export class KeyChangeRenderer {
     const line = isForeign
       ? formatForeignChange(change, this.#width)
       : formatNativeChange(change, this.#width);
-    const lines = this.#hasHeading ? [line] : [`${heading}change`, line];
-    this.#hasHeading = true;
+    const lines = this.#hasRenderedHeading ? [line] : [`${heading}change`, line];
+    this.#hasRenderedHeading = true;
     return `${lines.join('\n')}\n`;
   }
 }
@@ -63,10 +63,10 @@ function describeLockChange({ slot, token }: NonNullable<KeyChange['lock']>): st
 /** Formats a change in the log of etcd, Consul, Nomad or Vault, in that system's own terms. */
 function formatForeignChange(change: ForeignKeyChange, width?: number): string {
   const { index, revision, time, timeIs: timeAccuracy, program, caller, member } = change;
-  const when = time === null ? '' : formatEntryTime(time, timeAccuracy ?? undefined);
+  const timeText = time === null ? '' : formatEntryTime(time, timeAccuracy ?? undefined);
   const via = member === null ? '' : `via ${member}`;
   const author = [program ?? caller ?? '', via].filter((part) => part !== '').join(', ');
-  const columns = formatForeignColumns(index, revision ?? '', when, escapeControlCharacters(author));
+  const columns = formatForeignColumns(index, revision ?? '', timeText, escapeControlCharacters(author));
   const description = escapeControlCharacters(change.change);
   return `${columns}${width === undefined ? description : formatTextPreview(description, Math.max(1, width - columns.length))}`;
 }

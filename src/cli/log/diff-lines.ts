@@ -72,10 +72,10 @@ function describeAgreement(summary: DiffSummary): string {
       ? `The logs diverge at index ${divergeAt}:`
       : `Nothing contradicts, but no entry is in all logs.${describeGap(logs)}`;
   const areAllPrefixesOfNewest = logs.every(({ standing }) => standing === 'newest' || standing === 'behind');
-  const rest = areAllPrefixesOfNewest
+  const divergenceIntro = areAllPrefixesOfNewest
     ? 'Not all of them have the next entries:'
     : `They diverge at ${divergeAt}:`;
-  return `${agreement} up to index ${agreeThrough}. ${rest}`;
+  return `${agreement} up to index ${agreeThrough}. ${divergenceIntro}`;
 }
 
 /**
@@ -83,7 +83,10 @@ function describeAgreement(summary: DiffSummary): string {
  * omitted from the summary, because those may overlap.
  */
 function mayHaveDifferingEntries({ ranges, rangesLeftOut }: DiffSummary): boolean {
-  return rangesLeftOut > 0 || ranges.some(({ from }, at) => BigInt(ranges[at - 1]?.to ?? 0) >= BigInt(from));
+  return (
+    rangesLeftOut > 0 ||
+    ranges.some(({ from }, position) => BigInt(ranges[position - 1]?.to ?? 0) >= BigInt(from))
+  );
 }
 
 /**
@@ -116,10 +119,10 @@ function describeDiffRange({ to, term, logs, unreadable, committedThrough }: Dif
 }
 
 function describeCommitted(logs: readonly DiffLogSummary[]): string {
-  const committed = findHighestIndex(logs.map(({ committedThrough }) => committedThrough));
-  if (committed === 0n) return 'The logs do not show which entries are committed.';
-  const hasMore = findHighestIndex(logs.map(({ last }) => last)) > committed;
-  return `Entries up to ${committed} are committed.${hasMore ? ' The logs do not show whether later ones are.' : ''}`;
+  const commitIndex = findHighestIndex(logs.map(({ committedThrough }) => committedThrough));
+  if (commitIndex === 0n) return 'The logs do not show which entries are committed.';
+  const hasLaterEntries = findHighestIndex(logs.map(({ last }) => last)) > commitIndex;
+  return `Entries up to ${commitIndex} are committed.${hasLaterEntries ? ' The logs do not show whether later ones are.' : ''}`;
 }
 
 function findHighestIndex(indexes: readonly (string | null)[]): bigint {
@@ -135,14 +138,14 @@ export async function addLegacyDiffKeys(summary: DiffSummary, logs: readonly Nam
   const lastIndex = summary.logs.map(({ last }) => BigInt(last ?? 0)).reduce(maxBigInt);
   return {
     ...summary,
-    logs: summary.logs.map((log, at) => {
-      const { id = null, clusterId = null } = identities[at] ?? {};
+    logs: summary.logs.map((log, position) => {
+      const { id = null, clusterId = null } = identities[position] ?? {};
       return { ...log, id, clusterId };
     }),
     // `areStrangers` is always false, and `partAt` is the old name of `divergeAt`.
     areStrangers: false,
     partAt: summary.divergeAt,
-    // An upper bound for any set of voters: these logs contain no later entry.
+    // An upper bound of the commit index for any set of voters: these logs contain no later entry.
     committedAtMost: lastIndex === 0n ? null : lastIndex,
   };
 }
@@ -152,14 +155,15 @@ export async function addLegacyDiffKeys(summary: DiffSummary, logs: readonly Nam
  * line.
  */
 function renderStandings({ logs, newest }: DiffSummary): readonly string[] {
-  const last = logs.find(({ standing }) => standing === 'newest')?.last;
-  if (last === undefined || last === null || newest.length === logs.length) return [];
-  const groups = new Map([[`the newest, up to ${last}`, [...newest]]]);
+  const newestLastIndex = logs.find(({ standing }) => standing === 'newest')?.last;
+  if (newestLastIndex === undefined || newestLastIndex === null || newest.length === logs.length) return [];
+  const logsByStanding = new Map([[`the newest, up to ${newestLastIndex}`, [...newest]]]);
   for (const log of logs) {
-    const description = describeStanding(log, last);
-    if (description !== undefined) groups.set(description, [...(groups.get(description) ?? []), log.log]);
+    const description = describeStanding(log, newestLastIndex);
+    if (description !== undefined)
+      logsByStanding.set(description, [...(logsByStanding.get(description) ?? []), log.log]);
   }
-  return [...groups].map(([description, names]) => `${names.join(', ')}: ${description}`);
+  return [...logsByStanding].map(([description, names]) => `${names.join(', ')}: ${description}`);
 }
 
 function describeStanding(

@@ -48,12 +48,12 @@ export interface ResolvedLog {
  */
 export async function findLog(
   name: string,
-  dir: string | undefined,
+  clusterDir: string | undefined,
   note: (text: string) => void,
 ): Promise<ResolvedLog> {
   if (name === STDIO_PATH) return { location: await locateStdinLog(), writer: 'none' };
-  const location = await locateLogOrExplain(await resolveLogPath(name, dir), dir);
-  return { location, writer: await detectWriter(location, note) };
+  const location = await locateLogOrExplain(await resolveLogPath(name, clusterDir), clusterDir);
+  return { location, writer: await detectWriterStatus(location, note) };
 }
 
 async function locateStdinLog(): Promise<LogLocation> {
@@ -66,10 +66,10 @@ async function locateStdinLog(): Promise<LogLocation> {
 /** Like `findLog`, but throws `unsupported` for a log of etcd, Consul, Nomad or Vault. */
 export async function findNativeLog(
   name: string,
-  dir: string | undefined,
+  clusterDir: string | undefined,
   note: (text: string) => void,
 ): Promise<ResolvedLog> {
-  const log = await findLog(name, dir, note);
+  const log = await findLog(name, clusterDir, note);
   const { system } = createLogSource(log.location);
   if (system === 'raft') return log;
   throw new RaftError('unsupported', `${name} is a log of ${system}. This command cannot use it.`, {
@@ -82,7 +82,7 @@ export async function findNativeLog(
 }
 
 /** Locates the log at `path`. If there is none, the error suggests nodes of the local cluster. */
-async function locateLogOrExplain(path: string, dir: string | undefined): Promise<LogLocation> {
+async function locateLogOrExplain(path: string, clusterDir: string | undefined): Promise<LogLocation> {
   try {
     return await locateAnyLog(path);
   } catch (error) {
@@ -90,7 +90,8 @@ async function locateLogOrExplain(path: string, dir: string | undefined): Promis
     if (code !== 'no-such-file') throw error;
     await throwIfLogLost(path);
     const isCluster = isClusterDirectory(path);
-    const nodeNames = (await findNearbyCluster(isCluster ? path : dir))?.nodes.map((node) => node.name) ?? [];
+    const nodeNames =
+      (await findLocalCluster(isCluster ? path : clusterDir))?.nodes.map((node) => node.name) ?? [];
     const [firstNodeName] = nodeNames;
     if (firstNodeName === undefined) throw error;
     const example = `Use one of its nodes, for example: raft log inspect ${firstNodeName}${formatDirFlagIfNeeded(resolve(path))}`;
@@ -103,11 +104,14 @@ async function locateLogOrExplain(path: string, dir: string | undefined): Promis
   }
 }
 
-async function detectWriter(location: LogLocation, note: (text: string) => void): Promise<WriterStatus> {
+async function detectWriterStatus(
+  location: LogLocation,
+  note: (text: string) => void,
+): Promise<WriterStatus> {
   const dataDir = getDataDirectory(location) ?? dirname(resolve(location.segments[0].path));
   // A running node holds a lock file in its data directory. Most logs have none, so import the code that reads it
   // lazily.
-  if (isAbsent(join(dataDir, LOCK_FILE))) return 'none';
+  if (isCertainlyAbsent(join(dataDir, LOCK_FILE))) return 'none';
   const [{ createSystemProcessTable }, { readLiveLock }] = await Promise.all([
     import('../../raft/processes.ts'),
     import('../../raft/storage/lock.ts'),
@@ -121,8 +125,8 @@ async function detectWriter(location: LogLocation, note: (text: string) => void)
   }
 }
 
-/** Whether a file certainly does not exist. */
-function isAbsent(path: string): boolean {
+/** Whether the file does not exist. False if that cannot be determined. */
+function isCertainlyAbsent(path: string): boolean {
   try {
     return lstatSync(path, { throwIfNoEntry: false }) === undefined;
   } catch {
@@ -130,9 +134,9 @@ function isAbsent(path: string): boolean {
   }
 }
 
-async function resolveLogPath(name: string, dir: string | undefined): Promise<string> {
+async function resolveLogPath(name: string, clusterDir: string | undefined): Promise<string> {
   if (existsSync(name)) return name;
-  const cluster = await findNearbyCluster(dir);
+  const cluster = await findLocalCluster(clusterDir);
   if (cluster === undefined) return name;
   return findNode(cluster.nodes, name.replace(/\.log$/, ''))?.dataDir ?? name;
 }
@@ -141,7 +145,7 @@ async function resolveLogPath(name: string, dir: string | undefined): Promise<st
  * Reads the cluster in `dir`; without `dir`, in the default or the working directory. Returns undefined if there is
  * none.
  */
-export async function findNearbyCluster(dir: string | undefined): Promise<Cluster | undefined> {
+export async function findLocalCluster(dir: string | undefined): Promise<Cluster | undefined> {
   const candidates = dir === undefined ? [DEFAULT_CLUSTER_DIR, '.'] : [dir];
   const clusterDir = candidates.find(isClusterDirectory);
   if (clusterDir === undefined) return undefined;

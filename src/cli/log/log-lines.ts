@@ -14,7 +14,7 @@ import { isPreallocated } from '../../logfmt/damage.ts';
 /** The fixed widths of all columns but the last. Rows are streamed, so a longer value shifts the rest of its line. */
 const COLUMN_WIDTHS = { offset: 10, index: 8, term: 6, time: 19, size: 8, kind: 8 } as const;
 
-type Cells = Readonly<Record<keyof typeof COLUMN_WIDTHS | 'command', string>>;
+type InspectCells = Readonly<Record<keyof typeof COLUMN_WIDTHS | 'command', string>>;
 
 export function formatInspectHeading(): string {
   return formatCells({
@@ -129,16 +129,16 @@ function formatVerifyProblem({ problem: kind, offset, length, detail, fatal }: V
 }
 
 /** Aligns the cells of one row. The time column stays blank for an entry without a time. */
-function formatCells({ offset, index, term, time, size, kind, command }: Cells): string {
+function formatCells({ offset, index, term, time, size, kind, command }: InspectCells): string {
   // The `~` or `>` of an estimated time goes in the margin, so that the digits stay aligned.
   const timeCell = time.length > COLUMN_WIDTHS.time ? time : ` ${time}`;
-  const position = [
+  const leadingColumns = [
     offset.padStart(COLUMN_WIDTHS.offset),
     index.padStart(COLUMN_WIDTHS.index),
     term.padStart(COLUMN_WIDTHS.term),
   ].join('  ');
   return [
-    `${position} ${timeCell.padEnd(COLUMN_WIDTHS.time + 1)}`,
+    `${leadingColumns} ${timeCell.padEnd(COLUMN_WIDTHS.time + 1)}`,
     size.padStart(COLUMN_WIDTHS.size),
     kind.padEnd(COLUMN_WIDTHS.kind),
     command,
@@ -147,13 +147,15 @@ function formatCells({ offset, index, term, time, size, kind, command }: Cells):
     .trimEnd();
 }
 
-/** Formats the time of an entry in the local zone. The prefix `~` marks an estimate, and `>` a lower bound. */
+/**
+ * Formats the time of an entry in the local zone. The prefix `~` marks an estimate (`about`), and `>` a lower bound
+ * (`after`).
+ */
 export function formatEntryTime(
   time: string,
   accuracy: NonNullable<ForeignKeyChange['timeIs']> = 'exact',
 ): string {
   const prefix = { exact: '', about: '~', after: '>' }[accuracy];
-  // Adding 500 ms rounds an estimate to the nearest second. It comes from a nearby entry, and is no more precise than
-  // that.
+  // Add 500 ms to round an estimate to the nearest second: it comes from a nearby entry, so it is no more precise.
   return `${prefix}${formatLocalTime(Date.parse(time) + (accuracy === 'about' ? 500 : 0))}`;
 }

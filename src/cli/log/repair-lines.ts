@@ -9,7 +9,7 @@ import { pluralize } from '../../lib/text/pluralize.ts';
 export function renderRepairPlan(report: PlanReport, isInDataDirectory: boolean): string {
   const { log, refusal, suggestions, actions, abstainThrough } = report;
   return [
-    `${log}: ${describeVerdict(report)}${refusal === null ? '' : ` ${refusal}`}`,
+    `${log}: ${describeRepairVerdict(report)}${refusal === null ? '' : ` ${refusal}`}`,
     ...suggestions.map((suggestion) => `  ${suggestion}`),
     ...actions.map(formatAction),
     ...(abstainThrough === null ? [] : renderAbstention(abstainThrough, isInDataDirectory)),
@@ -18,7 +18,7 @@ export function renderRepairPlan(report: PlanReport, isInDataDirectory: boolean)
 
 /**
  * Explains that the repaired node will not campaign until it again has all entries up to `throughIndex`, since it may
- * have acknowledged them. That index is stored in the data directory, so a standalone log file gets a warning
+ * have acknowledged them. A standalone log file has no data directory to store that index in, so it gets a warning
  * instead.
  */
 function renderAbstention(throughIndex: string, isInDataDirectory: boolean): readonly string[] {
@@ -57,7 +57,7 @@ export function formatRepairedFile({ file, kept: backupPath, isRemoved }: Repair
   return `${isRemoved ? 'removed' : 'repaired'} ${file}; the original is kept as ${backupPath}`;
 }
 
-function describeVerdict({ verdict }: PlanReport): string {
+function describeRepairVerdict({ verdict }: PlanReport): string {
   switch (verdict) {
     case 'whole':
       return 'nothing to repair: the log is not damaged.';
@@ -73,6 +73,7 @@ function describeVerdict({ verdict }: PlanReport): string {
 function formatAction({ type, segment, offset, from, to, why }: ActionReport): string {
   const position = `${segment} offset ${offset}`;
   switch (type) {
+    // `fill` copies entries from an intact log, and `cut` truncates the log.
     case 'fill':
       return `  fill  ${position}: take ${from === to ? `index ${from}` : `index ${from} to ${to}`} from the other log (${why})`;
     case 'drop':

@@ -6,7 +6,7 @@ import { createLogProgress } from '../../inspect/source/progress.ts';
 import { formatZonedTime } from '../../lib/sys/format-time.ts';
 import { createUsageError } from '../flags/parse-values.ts';
 import { describeTimeFlags } from '../flags/time-flag.ts';
-import { withProgressBar } from '../io/progress-bar.ts';
+import { withThroughputBar } from '../io/progress-bar.ts';
 
 /**
  * Builds the selection of log entries that `flags` ask for. If the log's entries have no timestamps, a time range is
@@ -22,7 +22,7 @@ export async function resolveSelection(
   if (!selection.hasTimeRange) return selection;
   const timeNote = describeTimeFlags({ since: flags.since, until: flags.until });
   if (timeNote !== undefined) note(timeNote);
-  const estimatedTimes = await withProgressBar('Reading times', async ({ update }) =>
+  const estimatedTimes = await withThroughputBar('Reading times', async ({ update }) =>
     createLogSource(location).estimateTimes(await createLogProgress(location, update)),
   );
   if (estimatedTimes === undefined) return selection;
@@ -32,18 +32,19 @@ export async function resolveSelection(
     ]);
   const estimatedSelection = await Selection.create(flags, estimatedTimes);
   if (estimatedSelection.indexesInTimeRange !== undefined)
-    note(describeDatedRange(estimatedSelection.indexesInTimeRange));
+    note(describeEstimatedTimeRange(estimatedSelection.indexesInTimeRange));
   return estimatedSelection;
 }
 
 /** Describes the time bounds that the log gives for a range of entries without timestamps. */
-function describeDatedRange({ from, to, earlierHintAtMs, laterHintAtMs }: TimedIndexRange): string {
+function describeEstimatedTimeRange({ from, to, earlierHintAtMs, laterHintAtMs }: TimedIndexRange): string {
   // Times are displayed truncated to seconds, so add 999 ms to round the upper bound up.
   const bounds = [
     ...(earlierHintAtMs === undefined ? [] : [`after ${formatZonedTime(earlierHintAtMs)}`]),
     ...(laterHintAtMs === undefined ? [] : [`before ${formatZonedTime(laterHintAtMs + 999)}`]),
   ];
   const range = to === undefined ? `those from index ${from} on` : `index ${from} to ${to}`;
-  const when = bounds.length === 0 ? 'may all be from that time' : `were written ${bounds.join(' and ')}`;
-  return `Entries of this log have no times. By what some of them say, ${range} ${when}.`;
+  const timeClause =
+    bounds.length === 0 ? 'may all be from that time' : `were written ${bounds.join(' and ')}`;
+  return `Entries of this log have no times. By what some of them say, ${range} ${timeClause}.`;
 }

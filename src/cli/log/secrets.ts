@@ -23,14 +23,14 @@ interface SecretsFlags {
 }
 
 /**
- * Creates the masker for an output. `people` is human-readable text, which is masked unless `--secrets` is given.
- * `exact` is JSON or raw bytes, which are masked only with `--mask`.
+ * Creates the masker for one kind of output. `'people'` is human-readable text, which is masked unless `--secrets` is
+ * given. `'exact'` is JSON or raw bytes, which are masked only with `--mask`.
  */
 export function createMaskerFromFlags(
   { secrets = false, mask }: SecretsFlags,
-  output: 'exact' | 'people',
+  outputKind: 'exact' | 'people',
 ): SecretMasker {
-  return new SecretMasker(mask || (output === 'people' && !secrets));
+  return new SecretMasker(mask || (outputKind === 'people' && !secrets));
 }
 
 /** Returns a warning if the output contained secrets and the user did not pass `--secrets`. */

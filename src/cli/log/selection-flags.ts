@@ -89,8 +89,8 @@ export function describeNoMatch(
   return `0 of ${pluralize(readCount, 'entry', 'entries')}${label.hasIndexRange ? ' that were read' : ''} match.`;
 }
 
-function parseUint64(text: string, what: string): bigint {
+function parseUint64(text: string, valueLabel: string): bigint {
   const value = /^\d{1,20}$/.test(text) ? BigInt(text) : -1n;
   if (value >= 0n && value <= UINT64_MAX) return value;
-  throw createUsageError(`Expected ${what}, a whole number from 0 to ${UINT64_MAX}, not "${text}".`);
+  throw createUsageError(`Expected ${valueLabel}, a whole number from 0 to ${UINT64_MAX}, not "${text}".`);
 }

@@ -12,7 +12,7 @@ import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import { substituteProgramName } from '../../operate/local/names.ts';
 import { formatFactName } from './log-lines.ts';
 
-const BAR_CHARACTERS = 30;
+const BAR_WIDTH = 30;
 /** Characters that fill 0/8 to 7/8 of a cell. */
 const PARTIAL_BLOCKS = ['', '▏', '▎', '▍', '▌', '▋', '▊', '▉'];
 
@@ -28,8 +28,8 @@ interface Bar extends Tally {
   readonly note?: string;
 }
 
-/** Renders all charts. `columns` is the terminal width, or undefined without a terminal. */
-export function renderLogStats(stats: LogStats, columns?: number): string {
+/** Renders all charts. `terminalWidth` is undefined without a terminal. */
+export function renderLogStats(stats: LogStats, terminalWidth?: number): string {
   const { log, segments, entries, bytes, problems, first, last } = stats;
   const files = segments === 1 ? 'one file' : `${segments} files`;
   const range = first === null || last === null ? '' : `, index ${first.index} to ${last.index}`;
@@ -67,7 +67,7 @@ export function renderLogStats(stats: LogStats, columns?: number): string {
       'by size of command, in bytes',
       stats.sizes.map((size) => ({ label: `${size.from} to ${size.to}`, ...size })),
     ),
-    renderLargestCommands(stats, columns),
+    renderLargestCommands(stats, terminalWidth),
   ]
     .filter((part) => part !== '')
     .join('\n\n');
@@ -111,13 +111,18 @@ function renderKeyStats(
   const shown = keys
     .slice(0, SHOWN_KEYS_MAX)
     .map((key) => ({ ...key, label: escapeControlCharacters(key.key) }));
-  const width = Math.max(...shown.map(({ label }) => label.length));
+  const labelWidth = Math.max(...shown.map(({ label }) => label.length));
   const countWidth = Math.max(...shown.map(({ entries }) => String(entries).length));
   const lines = shown.map(({ label, entries, bytes, firstValueBytes, lastValueBytes }) => {
     const writes = `${String(entries).padStart(countWidth)} ${pluralizeNoun(entries, 'write').padEnd('writes'.length)}`;
-    const [first, last] = [firstValueBytes, lastValueBytes].map((value) => formatBytes(value ?? 0, 'binary'));
-    const value = firstValueBytes === null ? '' : `  value ${first === last ? first : `${first} -> ${last}`}`;
-    return `  ${label.padEnd(width)}  ${writes}  ${formatBytes(bytes, 'binary').padStart(9)}${value}`;
+    const [firstSize, lastSize] = [firstValueBytes, lastValueBytes].map((valueSizeText) =>
+      formatBytes(valueSizeText ?? 0, 'binary'),
+    );
+    const valueSizeText =
+      firstValueBytes === null
+        ? ''
+        : `  value ${firstSize === lastSize ? firstSize : `${firstSize} -> ${lastSize}`}`;
+    return `  ${label.padEnd(labelWidth)}  ${writes}  ${formatBytes(bytes, 'binary').padStart(9)}${valueSizeText}`;
   });
   return [`${title}${undercountNote}`, ...lines].join('\n');
 }
@@ -138,18 +143,18 @@ export function renderSpaceReport({ file, isExact, parts }: DiskUsageReport): st
 function renderChart(title: string, bars: readonly Bar[]): string {
   if (bars.length === 0) return '';
   const shown = bars.slice(0, SHOWN_BARS_MAX);
-  const width = Math.max(...shown.map(({ label }) => label.length));
-  const total = sum(bars.map(({ bytes }) => bytes));
+  const labelWidth = Math.max(...shown.map(({ label }) => label.length));
+  const totalBytes = sum(bars.map(({ bytes }) => bytes));
   const largestBytes = Math.max(...bars.map(({ bytes }) => bytes));
   const countWidth = Math.max(...shown.map(({ entries }) => String(entries).length));
   const nounWidth = Math.max(
     ...shown.map(({ entries }) => pluralizeNoun(entries, 'entry', 'entries').length),
   );
   const lines = shown.map(({ label, entries, bytes, note }) => {
-    const share = `${Math.round((100 * bytes) / total)}%`.padStart(4);
+    const share = `${Math.round((100 * bytes) / totalBytes)}%`.padStart(4);
     const noun = pluralizeNoun(entries, 'entry', 'entries').padEnd(nounWidth);
     const numbers = `${String(entries).padStart(countWidth)} ${noun}  ${formatBytes(bytes, 'binary').padStart(9)} ${share}`;
-    return `  ${label.padEnd(width)}  ${numbers}  ${formatBar(bytes / largestBytes)}${note === undefined ? '' : `  ${note}`}`.trimEnd();
+    return `  ${label.padEnd(labelWidth)}  ${numbers}  ${formatBar(bytes / largestBytes)}${note === undefined ? '' : `  ${note}`}`.trimEnd();
   });
   const omittedCount = bars.length - shown.length;
   return [
@@ -159,20 +164,20 @@ function renderChart(title: string, bars: readonly Bar[]): string {
   ].join('\n');
 }
 
-function renderLargestCommands({ largest }: LogStats, columns: number | undefined): string {
+function renderLargestCommands({ largest }: LogStats, terminalWidth: number | undefined): string {
   if (largest.length === 0) return '';
   const lines = largest.map(({ index, term, kind, size, preview }) => {
     const bytes = `${String(size).padStart(8)} ${pluralizeNoun(size, 'byte').padEnd('bytes'.length)}`;
     const prefix = `  ${bytes}  index ${index}, term ${term}, ${kind}  `;
     // Some terminals report a width of 0.
-    const hasWidth = columns !== undefined && columns > 0;
-    const previewWidth = hasWidth ? Math.max(1, columns - prefix.length) : PREVIEW_CHARACTERS_MAX;
+    const hasWidth = terminalWidth !== undefined && terminalWidth > 0;
+    const previewWidth = hasWidth ? Math.max(1, terminalWidth - prefix.length) : PREVIEW_CHARACTERS_MAX;
     return `${prefix}${formatTextPreview(preview, previewWidth)}`.trimEnd();
   });
   return ['largest commands', ...lines].join('\n');
 }
 
 function formatBar(fraction: number): string {
-  const eighths = Math.max(1, Math.round(fraction * BAR_CHARACTERS * 8));
-  return ('█'.repeat(Math.floor(eighths / 8)) + (PARTIAL_BLOCKS[eighths % 8] ?? '')).padEnd(BAR_CHARACTERS);
+  const eighths = Math.max(1, Math.round(fraction * BAR_WIDTH * 8));
+  return ('█'.repeat(Math.floor(eighths / 8)) + (PARTIAL_BLOCKS[eighths % 8] ?? '')).padEnd(BAR_WIDTH);
 }

@@ -8,7 +8,7 @@ interface MemberRow {
   readonly id: string;
   readonly name: string | null;
   readonly url: string | null;
-  /** The member's status, such as voter or learner. */
+  /** Whether the member is a voter, a learner, or a joining or leaving voter. */
   readonly part: MemberStatus['part'];
   /** Whether the leader heard from the member within the last election timeout. */
   readonly heard: boolean | null;
@@ -25,7 +25,7 @@ export interface ConfigReport {
   /** The ids of the members that a membership change is waiting for. */
   readonly waitsFor: readonly string[];
   readonly members: readonly MemberRow[];
-  /** The id of the leader. If there is none (null), a newer configuration may exist. */
+  /** The id of the leader. Null if there is none, in which case a newer configuration may exist. */
   readonly leader: string | null;
   /** The id of the node that reported this configuration. */
   readonly saidBy: string;

@@ -21,7 +21,7 @@ import { findCluster } from '../cluster/find-cluster.ts';
 import { integerFlag, secondsFlag, serverFlags } from '../flags/flags.ts';
 import { LiveArea } from '../io/live-area.ts';
 import { getSignalExitCode } from '../io/signals.ts';
-import { escapeLinesIfTty } from '../io/terminal.ts';
+import { escapeMultilineIfTty } from '../io/terminal.ts';
 import { PHASE_DESCRIPTIONS } from './config-report.ts';
 
 /** The flags of the `raft config` commands that change members. */
@@ -84,7 +84,7 @@ export abstract class MembershipCommand extends BaseCommand {
 
   /**
    * Changes the members, or with `--dry-run` checks whether they could be changed, and prints the result. `plan`
-   * computes the new members. With `dependsOnCurrentMembers`, it runs again after a concurrent change.
+   * computes the new members; with `dependsOnCurrentMembers`, `plan` is called again after a concurrent change.
    */
   protected async changeMembers(
     flags: InferredFlags<typeof membershipChangeFlags>,
@@ -111,11 +111,11 @@ export abstract class MembershipCommand extends BaseCommand {
       const alive = members.voters.length - listUnresponsiveVoters(view, members).length;
       const phases = computeChangePhases(members, view);
       const json = { index, ...toMembersJson(members, view), needed, alive, phases };
-      this.printResult(json, () => escapeLinesIfTty(renderDryRun(change, needed, alive)));
+      this.printResult(json, () => escapeMultilineIfTty(renderDryRun(change, needed, alive)));
       return;
     }
     const json = { index, changed: isChanged, ...toMembersJson(members, view) };
-    this.printResult(json, () => escapeLinesIfTty(describeResult(change)));
+    this.printResult(json, () => escapeMultilineIfTty(describeResult(change)));
   }
 }
 
@@ -136,8 +136,8 @@ function renderDryRun(
 }
 
 function describeResult({ index, isChanged, members, view }: MembershipChangeResult): string {
-  const current = `Configuration ${index}: ${formatMembers(members, view)}.`;
-  return isChanged ? current : `Nothing to change. ${current}`;
+  const configurationText = `Configuration ${index}: ${formatMembers(members, view)}.`;
+  return isChanged ? configurationText : `Nothing to change. ${configurationText}`;
 }
 
 function toMembersJson({ voters, learners }: Membership, { known }: ClusterView): object {
@@ -163,12 +163,12 @@ function formatMembers({ voters, learners }: Membership, view: ClusterView): str
 export function renderChangeProgress(status: NodeStatus, view: ClusterView): readonly string[] {
   const { phase, waitsFor } = status.configuration;
   if (phase === 'stable') return ['Waiting for the change to begin.'];
-  const waiting = waitsFor.map((id) => {
+  const waitingLines = waitsFor.map((id) => {
     const matchIndex = status.members.find((member) => member.id === id)?.matchIndex ?? 0;
     const isCatchingUp = phase === 'catching-up';
     return `  waiting for ${getNodeNameOrId(view, id)}${isCatchingUp ? `: ${matchIndex} of ${status.lastIndex} entries` : ''}`;
   });
-  return [`${phase}: ${PHASE_DESCRIPTIONS[phase]}`, ...waiting];
+  return [`${phase}: ${PHASE_DESCRIPTIONS[phase]}`, ...waitingLines];
 }
 
 /** Polls the leader and shows the progress of a membership change until `signal` aborts. Never rejects. */
@@ -194,7 +194,7 @@ async function showChangeProgress(
  * `--dry-run --json` keeps this output of the first release, because scripts may read it.
  */
 function computeChangePhases({ voters }: Membership, { leader, known }: ClusterView): readonly object[] {
-  const members = leader?.members ?? [];
+  const currentMembers = leader?.members ?? [];
   const buildMajority = (
     configurationName: string,
     nodes: readonly { id: string; url?: string | null | undefined }[],
@@ -203,7 +203,9 @@ function computeChangePhases({ voters }: Membership, { leader, known }: ClusterV
       id,
       name: known.find((node) => node.id === id)?.name ?? null,
       // New members count as alive, because the leader accepts them only if they respond.
-      alive: !members.some((member) => member.id === id && member.url === url && member.isHeard === false),
+      alive: !currentMembers.some(
+        (member) => member.id === id && member.url === url && member.isHeard === false,
+      ),
     }));
     const alive = voterRows.filter((voter) => voter.alive).length;
     return { of: configurationName, voters: voterRows, needed: getQuorumSize(voterRows.length), alive };
@@ -212,7 +214,7 @@ function computeChangePhases({ voters }: Membership, { leader, known }: ClusterV
     const toleratedFailures = Math.min(...majorities.map(({ alive, needed }) => alive - needed));
     return { phase: name, majorities, tolerates: toleratedFailures < 0 ? null : toleratedFailures };
   };
-  const currentVoters = members.filter(({ part }) => part === 'voter');
+  const currentVoters = currentMembers.filter(({ part }) => part === 'voter');
   const [oldMajority, newMajority] = [buildMajority('C_old', currentVoters), buildMajority('C_new', voters)];
   const hasSameVoters =
     currentVoters.length === voters.length &&

@@ -25,7 +25,7 @@ export const VALIDITY_DAYS_LIMITS = { min: 1, max: VALIDITY_DAYS_MAX } as const;
 
 /**
  * Returns the directory that the user gave, or else the first default directory that contains a certificate
- * authority.
+ * authority, or else `DEFAULT_TLS_DIR`.
  */
 export function resolveCaDirectory(explicitDir: string | undefined): string {
   const clusterTlsDir = join(DEFAULT_CLUSTER_DIR, TLS_DIR);

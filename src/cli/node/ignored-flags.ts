@@ -25,12 +25,12 @@ export function describeIgnoredFlags(
   ];
   if (ignored.length === 0) return undefined;
   const suggestedPort = hasOtherPorts ? basePort : 0;
-  const sharedFlags = `${nodes.some(isTlsNode) ? ' --tls' : ''}${machine === CLUSTER_DEFAULTS.machine ? '' : ` --machine ${machine}`}`;
+  const inheritedFlags = `${nodes.some(isTlsNode) ? ' --tls' : ''}${machine === CLUSTER_DEFAULTS.machine ? '' : ` --machine ${machine}`}`;
   const existingSummary = `${pluralize(nodes.length, 'node')}${hasOtherPorts ? `, from port ${firstPort}` : ''}`;
   return [
     `${ignored.join(' and ')} ${ignored.length === 1 ? 'was' : 'were'} ignored: ${dir} already has a cluster with ${existingSummary}.`,
     ...(hasOtherSize ? [`  ${suggestResize(count, { dir, nodes })}`] : []),
-    `  raft cluster up -n ${count ?? nodes.length} --base-port ${suggestedPort}${sharedFlags}${formatDirFlag(findUnusedDirectory(dir))}   # starts another cluster`,
+    `  raft cluster up -n ${count ?? nodes.length} --base-port ${suggestedPort}${inheritedFlags}${formatDirFlag(findUnusedDirectory(dir))}   # starts another cluster`,
   ].join('\n');
 }
 

@@ -2,7 +2,7 @@ import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { NodeNameResolver } from '../../operate/local/node-names.ts';
 import { readRecentLines } from '../../operate/local/output.ts';
-import { parseTimeNear } from '../flags/time-flag.ts';
+import { parseSearchTimeMs } from '../flags/time-flag.ts';
 import { findLog, type ResolvedLog } from '../log/find-log.ts';
 import { withLocalTime } from './output-line.ts';
 
@@ -19,9 +19,11 @@ export function createNodeLookup({ dir }: Cluster) {
       return Promise.all(lines.flat().map(async (line) => withLocalTime(await nodeNames.replaceIds(line))));
     },
     // Returns the node's Raft log, and the parser for times that the user types while browsing it.
-    async locateLog(name: string): Promise<ResolvedLog & { readonly parseTimeNear: typeof parseTimeNear }> {
+    async locateLog(
+      name: string,
+    ): Promise<ResolvedLog & { readonly parseTimeInput: typeof parseSearchTimeMs }> {
       const [node] = await selectByName(name);
-      return { ...(await findLog(node?.dataDir ?? name, dir, () => {})), parseTimeNear: parseTimeNear };
+      return { ...(await findLog(node?.dataDir ?? name, dir, () => {})), parseTimeInput: parseSearchTimeMs };
     },
   };
 }

@@ -18,38 +18,39 @@ import { createUsageError, type HostPort, rejectPlaintextUrls, toHostPort } from
  * The resolved settings of a node. `advertise`, the URL at which other nodes reach it, may be undefined if the user
  * did not give it.
  */
-type Settings = StartupSettings & Pick<NodeOptions, 'peers'>;
+type NodeSettings = StartupSettings & Pick<NodeOptions, 'peers'>;
 
 /** The flags of `raft node run`. Each has been validated on its own, but not against the others. */
-export type NodeFlags = { readonly [Key in keyof Settings]?: Settings[Key] | undefined };
+export type NodeFlags = { readonly [Key in keyof NodeSettings]?: NodeSettings[Key] | undefined };
 
 /**
  * Fills in missing flags from the node's last start, and validates the combination. Errors: `usage`, `configuration`.
  */
 export function resolveNodeSettings(
   flags: NodeFlags,
-  saved: StartupSettings | undefined,
+  savedSettings: StartupSettings | undefined,
   dataDir: string,
-): Settings {
-  const id = flags.id ?? saved?.id;
+): NodeSettings {
+  const id = flags.id ?? savedSettings?.id;
   if (id === undefined) throw createUsageError('A new node needs an id.', ['Add --id 1, or another number.']);
-  const machine = flags.machine ?? saved?.machine ?? MACHINE_NAMES[0];
-  if (saved !== undefined && machine !== saved.machine) {
+  const machine = flags.machine ?? savedSettings?.machine ?? MACHINE_NAMES[0];
+  if (savedSettings !== undefined && machine !== savedSettings.machine) {
     throw new RaftError(
       'configuration',
-      `The log of this node was written for --machine ${saved.machine}, not ${machine}.`,
+      `The log of this node was written for --machine ${savedSettings.machine}, not ${machine}.`,
       { suggestions: ['Omit --machine, or start a new node with another --data-dir.'] },
     );
   }
   if (flags.join !== undefined && flags.peers !== undefined)
     throw createUsageError('Give --peers to start a new cluster, or --join to join a running one, not both.');
   // The saved advertise address is no longer valid if the listen address has changed.
-  const hasListenChanged = flags.listen !== undefined && !isDeepStrictEqual(flags.listen, saved?.listen);
-  const advertise = flags.advertise ?? (hasListenChanged ? undefined : saved?.advertise);
+  const hasListenChanged =
+    flags.listen !== undefined && !isDeepStrictEqual(flags.listen, savedSettings?.listen);
+  const advertise = flags.advertise ?? (hasListenChanged ? undefined : savedSettings?.advertise);
   const selfUrl = findSelfUrlInPeers(flags.peers, id, flags.advertise) ?? advertise;
-  const listen = flags.listen ?? saved?.listen ?? deriveListenAddress(selfUrl);
-  const insecure = flags.insecure === true || (flags.tls === undefined && saved?.insecure === true);
-  const tls = flags.tls ?? (insecure ? undefined : saved?.tls);
+  const listen = flags.listen ?? savedSettings?.listen ?? deriveListenAddress(selfUrl);
+  const insecure = flags.insecure === true || (flags.tls === undefined && savedSettings?.insecure === true);
+  const tls = flags.tls ?? (insecure ? undefined : savedSettings?.tls);
   if (tls === undefined && !insecure) requireLoopback(listen);
   // Reject `http:` URLs only on the first start. Later the members come from the data directory, and the cluster may
   // have migrated to TLS while a service definition still passes the old URLs.
@@ -57,15 +58,15 @@ export function resolveNodeSettings(
   if (isFirstStart && flags.tls?.acceptsPlain === false) rejectPlaintextUrls(listFlagUrls(flags));
   const settings = {
     id,
-    name: flags.name ?? saved?.name ?? `node-${id}`,
+    name: flags.name ?? savedSettings?.name ?? `node-${id}`,
     machine,
     listen,
     tls,
     insecure,
-    ...resolveTiming(flags, saved),
+    ...resolveTiming(flags, savedSettings),
   };
   // A node that has not finished joining keeps trying, even if it was once started with `--peers`.
-  const join = flags.join ?? saved?.join;
+  const join = flags.join ?? savedSettings?.join;
   if (join !== undefined)
     return {
       ...settings,
@@ -89,9 +90,10 @@ function listFlagUrls({ advertise, peers = [], join }: NodeFlags): readonly stri
 function resolveTiming(
   flags: NodeFlags,
   saved: StartupSettings | undefined,
-): Pick<Settings, 'electionTimeoutMs' | 'heartbeatMs'> {
+): Pick<NodeSettings, 'electionTimeoutMs' | 'heartbeatMs'> {
   const electionTimeoutMs =
     flags.electionTimeoutMs ?? saved?.electionTimeoutMs ?? DEFAULT_TIMING.electionTimeoutMsMin;
+  // A new election timeout discards the saved heartbeat interval, which may not fit it.
   const savedHeartbeatMs = flags.electionTimeoutMs === undefined ? saved?.heartbeatMs : undefined;
   const heartbeatMs =
     flags.heartbeatMs ?? savedHeartbeatMs ?? Math.max(1, Math.floor(electionTimeoutMs / 10));
@@ -148,8 +150,8 @@ function deriveListenAddress(url: string | undefined): HostPort {
   ]);
 }
 
-function deriveAdvertiseUrl({ host, port }: HostPort, isSecure: boolean): string {
-  const scheme = isSecure ? 'https' : 'http';
+function deriveAdvertiseUrl({ host, port }: HostPort, usesTls: boolean): string {
+  const scheme = usesTls ? 'https' : 'http';
   const url = new URL(`${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`).origin;
   if (port !== 0 && !isWildcardUrl(url)) return url;
   throw createUsageError(`Other nodes cannot reach this node at ${host}:${port}.`, [

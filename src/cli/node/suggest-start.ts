@@ -52,12 +52,16 @@ export function suggestRejoinCommand(
 
 /** Returns the commands that create the missing certificates of nodes with https addresses. */
 export function suggestCertificateCommands(nodes: readonly UnstartedNode[]): readonly string[] {
-  const missing = nodes.filter(({ id, url }) => isHttpsUrl(url) && !existsSync(getNodeCertificatePath(id)));
-  if (missing.length === 0) return [];
+  const nodesWithoutCertificate = nodes.filter(
+    ({ id, url }) => isHttpsUrl(url) && !existsSync(getNodeCertificatePath(id)),
+  );
+  if (nodesWithoutCertificate.length === 0) return [];
   const hasAuthority = existsSync(join(resolveCaDirectory(undefined), 'ca.key'));
   return [
     ...(hasAuthority ? [] : ['raft tls init']),
-    ...missing.map(({ id, url }) => `raft tls issue --node ${id} --host ${toHostPort(url).host}`),
+    ...nodesWithoutCertificate.map(
+      ({ id, url }) => `raft tls issue --node ${id} --host ${toHostPort(url).host}`,
+    ),
   ];
 }
 

@@ -9,7 +9,7 @@ import {
 } from '../../testing/bench/benchmark.ts';
 import type { BarProgress, DescribeRate } from '../io/progress-bar.ts';
 
-const BAR_CHARACTERS = 40;
+const BAR_WIDTH = 40;
 
 export function renderBenchmarkResult(
   { connections, valueBytes }: BenchmarkOptions,
@@ -39,15 +39,15 @@ export function describeLeaderLoss(
 ): string | undefined {
   // `errors` counts by HTTP status, where status 0 means that a connection closed.
   if (errors[0] !== connections) return undefined;
-  const after = `after ${seconds.toFixed(1)} of ${durationMs / 1000} s`;
-  const symptom = seconds * 1000 < durationMs ? `closed all connections ${after}` : 'stopped answering';
+  const elapsedText = `after ${seconds.toFixed(1)} of ${durationMs / 1000} s`;
+  const symptom = seconds * 1000 < durationMs ? `closed all connections ${elapsedText}` : 'stopped answering';
   return `The leader ${symptom}. To see why: raft status`;
 }
 
 function renderHistogram({ histogram }: BenchmarkResult): readonly string[] {
   const maxCount = Math.max(...histogram.map(({ count }) => count));
   return histogram.map(({ upToMs, count }) => {
-    const bar = '█'.repeat(Math.ceil((BAR_CHARACTERS * count) / maxCount));
+    const bar = '█'.repeat(Math.ceil((BAR_WIDTH * count) / maxCount));
     return `${`<= ${upToMs}`.padStart(9)} ms ${String(count).padStart(9)}  ${bar}`;
   });
 }
@@ -68,7 +68,7 @@ function formatMs(value: number): string {
 /** Tracks the elapsed time and the completed requests of a benchmark. */
 export class BenchmarkProgress {
   readonly #durationMs: number;
-  readonly #startedMs = performance.now();
+  readonly #startedAtMs = performance.now();
   #responseCount = 0;
 
   constructor(durationMs: number) {
@@ -85,13 +85,13 @@ export class BenchmarkProgress {
     done === total ? 'waiting for the last responses' : `${this.#requestsPerSecond} requests/s`;
 
   describeInterruption(): string {
-    const after = `${(this.#elapsedMs / 1000).toFixed(1)} of ${this.#durationMs / 1000} s`;
-    return `Interrupted after ${after}: ${this.#responseCount} requests were answered, ${this.#requestsPerSecond} per second.`;
+    const elapsedText = `${(this.#elapsedMs / 1000).toFixed(1)} of ${this.#durationMs / 1000} s`;
+    return `Interrupted after ${elapsedText}: ${this.#responseCount} requests were answered, ${this.#requestsPerSecond} per second.`;
   }
 
   /** Capped at the benchmark's duration, because the last responses may arrive after the time is up. */
   get #elapsedMs(): number {
-    return Math.min(performance.now() - this.#startedMs, this.#durationMs);
+    return Math.min(performance.now() - this.#startedAtMs, this.#durationMs);
   }
 
   get #requestsPerSecond(): number {

@@ -18,7 +18,7 @@ import { type ChaosReport, FINAL_CHECK_CLIENT } from '../../testing/chaos/chaos.
 import type { ChaosActions } from '../../testing/chaos/faults.ts';
 import type { Operation } from '../../testing/check/history.ts';
 
-/** The maximum number of operations shown for a violation. The history contains all of them. */
+/** The maximum number of operations shown for a violation. The last ones are shown. */
 const SHOWN_OPERATIONS_MAX = 20;
 const SHOWN_LOST_WRITES_MAX = 5;
 
@@ -86,7 +86,7 @@ function formatOperation({ client, action, outcome, calledAt, answeredAt }: Oper
 }
 
 /** How long to wait for a signal to take effect. */
-const STATE_WAIT_MS = 5_000;
+const SIGNAL_TIMEOUT_MS = 5_000;
 
 /**
  * Creates the actions that inject the faults of `raft chaos`. Each node is restarted with the program that it
@@ -106,7 +106,7 @@ export async function createChaosActions(cluster: Cluster): Promise<ChaosActions
   ): Promise<void> => {
     await Promise.all(nodes.map((node) => signalNode(node, signal)));
     for (const node of nodes) {
-      if (await waitForProcessState(node, STATE_AFTER_SIGNAL[signal], STATE_WAIT_MS)) continue;
+      if (await waitForProcessState(node, STATE_AFTER_SIGNAL[signal], SIGNAL_TIMEOUT_MS)) continue;
       throw new RaftError('unexpected', `${node.name} is not ${STATE_AFTER_SIGNAL[signal]} after ${signal}.`);
     }
   };

@@ -13,7 +13,7 @@ import { createUsageError } from '../flags/parse-values.ts';
 const EXPORTS_HINT = 'docs/TESTING.md describes the two exports, createMachine() and command(random).';
 
 /** The module that `--machine` names. */
-export interface MachineModule {
+export interface LoadedMachineModule {
   readonly file: string;
   /** Imports a fresh instance of the module, bypassing the module cache. */
   readonly load: () => Promise<UserMachineModule>;
@@ -25,7 +25,7 @@ export interface MachineModule {
  * Imports the module and tries out its exports, so that a mistake in them is a usage error and not a failed
  * simulation. The module's state machine is either an object or just an `apply` function.
  */
-export async function loadMachineModule(file: string): Promise<MachineModule> {
+export async function loadMachineModule(file: string): Promise<LoadedMachineModule> {
   if (!existsSync(file)) throw createUsageError(`${file} does not exist.`);
   // Redirect the module's `console` output, because standard output is reserved for the reports.
   globalThis.console = new Console(process.stderr);
@@ -70,21 +70,21 @@ function validateSnapshotMethods(machine: StateMachine): void {
   if (machine.snapshot === undefined && machine.restore === undefined) return;
   if (machine.snapshot === undefined || machine.restore === undefined)
     throw new Error('a machine needs both snapshot() and restore(), or neither is used.');
-  const snapshot = callWithContext('snapshot() fails', machine.snapshot.bind(machine));
+  const snapshot = callWithErrorPrefix('snapshot() fails', machine.snapshot.bind(machine));
   const chunks = snapshot instanceof Uint8Array ? [snapshot] : Array.from(snapshot);
   if (snapshot instanceof Promise || !chunks.every((chunk) => chunk instanceof Uint8Array))
     throw new Error('snapshot() must return bytes, and not text or a promise.');
-  const restored: unknown = callWithContext('restore() fails with the result of snapshot()', () =>
+  const restored: unknown = callWithErrorPrefix('restore() fails with the result of snapshot()', () =>
     machine.restore?.(Buffer.concat(chunks), INDEX_ZERO),
   );
   if (restored instanceof Promise)
     throw new Error('restore() must not return a promise: nobody waits for it.');
 }
 
-function callWithContext<T>(context: string, call: () => T): T {
+function callWithErrorPrefix<T>(errorPrefix: string, call: () => T): T {
   try {
     return call();
   } catch (error) {
-    throw new Error(`${context}: ${error}`);
+    throw new Error(`${errorPrefix}: ${error}`);
   }
 }

@@ -57,7 +57,7 @@ function simulateProbe(node: SimNode, atMs: number): ProbeResult {
   const clockSkewMs = stats.atMs - atMs;
   const events = stats.events.map((event) => ({ ...event, atMs: event.atMs - clockSkewMs }));
   // Placeholders for the status fields that only a real node has.
-  const identity: Omit<NodeStatus, keyof typeof status> = {
+  const placeholderFields: Omit<NodeStatus, keyof typeof status> = {
     clusterId: 'simulated',
     incarnation: '',
     version: VERSION,
@@ -69,7 +69,7 @@ function simulateProbe(node: SimNode, atMs: number): ProbeResult {
     answeredAtMs: atMs,
     response: {
       type: 'report',
-      report: { status: { ...status, ...identity }, stats: { ...stats, atMs, events } },
+      report: { status: { ...status, ...placeholderFields }, stats: { ...stats, atMs, events } },
     },
   };
 }

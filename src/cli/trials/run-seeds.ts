@@ -39,7 +39,7 @@ const TRANSCRIPT_LINES_MAX = 60;
  * The most seeds that one child process runs. Batches are large, because each process needs several seeds to warm up
  * the JIT.
  */
-const SEEDS_PER_BATCH = 100;
+const BATCH_SEEDS_MAX = 100;
 
 /** Runs the seeds, in parallel child processes if `jobs` is above 1, and yields each report as soon as it is ready. */
 export async function* runSeeds(request: SeedsRequest): AsyncGenerator<SeedReport, void> {
@@ -53,7 +53,7 @@ export async function* runSeeds(request: SeedsRequest): AsyncGenerator<SeedRepor
   const runWorker = async (): Promise<void> => {
     while (nextSeed <= request.to) {
       const from = nextSeed;
-      nextSeed += Math.min(SEEDS_PER_BATCH, Math.ceil((request.to - request.from + 1) / request.jobs));
+      nextSeed += Math.min(BATCH_SEEDS_MAX, Math.ceil((request.to - request.from + 1) / request.jobs));
       for await (const report of runInChildProcess({
         ...request,
         from,

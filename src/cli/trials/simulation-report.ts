@@ -2,7 +2,7 @@
 
 import { pluralize } from '../../lib/text/pluralize.ts';
 import type { BarProgress, DescribeRate } from '../io/progress-bar.ts';
-import type { MachineModule } from './load-machine.ts';
+import type { LoadedMachineModule } from './load-machine.ts';
 import { formatSimulateCommand, type Scenario, type SeedReport, type SeedsRequest } from './run-seeds.ts';
 
 /** For each checked property, the common mistakes in a user's state machine that violate it. */
@@ -51,7 +51,7 @@ export function formatSimulationSummary({
   durationMs,
 }: Scenario &
   Readonly<Record<'seeds' | 'failed' | 'undecided' | 'stuck' | 'skipped' | 'answered', number>>): string {
-  const scale = `${pluralize(seeds, 'seed')}, up to ${pluralize(nodes, 'node')}, ${durationMs / 1_000} s of faults each`;
+  const scenarioText = `${pluralize(seeds, 'seed')}, up to ${pluralize(nodes, 'node')}, ${durationMs / 1_000} s of faults each`;
   const verdict = failed === 0 ? 'no violations' : `${pluralize(failed, 'seed')} failed`;
   const undecidedNote =
     undecided === 0
@@ -65,11 +65,11 @@ export function formatSimulationSummary({
     skipped === 0
       ? ''
       : ` For ${pluralize(skipped, 'seed')}, raft recover was not tried: it needs temporary files. Set TMPDIR to a directory that you can write to.`;
-  return `${scale}: ${answered.toLocaleString('en')} requests answered, ${verdict}.${undecidedNote}${stuckNote}${skippedNote}`;
+  return `${scenarioText}: ${answered.toLocaleString('en')} requests answered, ${verdict}.${undecidedNote}${stuckNote}${skippedNote}`;
 }
 
 /** Describes what a run without violations has verified about a user's state machine. */
-export function formatMachineSummary({ file, canCompareState }: MachineModule): string {
+export function formatMachineSummary({ file, canCompareState }: LoadedMachineModule): string {
   return canCompareState
     ? `The nodes that ran ${file} agreed on all responses and states, by hash() or by snapshots of up to 1 MiB.`
     : `The nodes that ran ${file} agreed on all responses. States were not compared: it has no snapshot() or hash().`;
@@ -90,24 +90,24 @@ export class SeedProgress {
     if (violation !== null) this.#failedCount++;
   }
 
-  readonly getProgress = (): BarProgress => ({ done: this.#completedSeeds.size, total: this.#total });
+  readonly getProgress = (): BarProgress => ({ done: this.#completedSeeds.size, total: this.#totalSeeds });
 
   readonly describeRate: DescribeRate = () => this.#countText;
 
   /** Returns how many seeds an interrupted run completed, and the command that runs the rest. */
-  suggestResume(): string {
+  describeInterruption(): string {
     const { from, to } = this.#request;
     let nextSeed = from;
     while (this.#completedSeeds.has(nextSeed)) nextSeed++;
     return `${this.#countText} done. To go on: ${formatSimulateCommand(`${nextSeed}..${to}`, this.#request)}`;
   }
 
-  get #total(): number {
+  get #totalSeeds(): number {
     return this.#request.to - this.#request.from + 1;
   }
 
   get #countText(): string {
     const failed = this.#failedCount === 0 ? '' : `, ${this.#failedCount} failed`;
-    return `${this.#completedSeeds.size} of ${pluralize(this.#total, 'seed')}${failed}`;
+    return `${this.#completedSeeds.size} of ${pluralize(this.#totalSeeds, 'seed')}${failed}`;
   }
 }

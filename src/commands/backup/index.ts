@@ -1,5 +1,5 @@
 import * as Flags from '@oclif/core/flags';
-import { backupArgument, parseRetention } from '../../cli/backup/arguments.ts';
+import { backupArgument, parseRetentionMs } from '../../cli/backup/arguments.ts';
 import { describeBackupEvent } from '../../cli/backup/backup-lines.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
@@ -28,7 +28,7 @@ Restore it with raft snapshot restore. Ctrl-C stops the command. Exit code 0 mea
       description:
         'Delete what is not needed to go back this far, such as 12h, 7d, 2w or 6mo. Default: keep everything.',
       helpValue: 'TIME',
-      parse: async (text) => parseRetention(text),
+      parse: async (text) => parseRetentionMs(text),
     })(),
     once: Flags.boolean({ description: 'Exit when the backup has caught up.' }),
     ...serverFlags,

@@ -1,7 +1,7 @@
 import { backupArgument } from '../../cli/backup/arguments.ts';
-import { renderBackupVerdict } from '../../cli/backup/backup-lines.ts';
+import { renderBackupVerifyResult } from '../../cli/backup/backup-lines.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
-import { withProgressBar } from '../../cli/io/progress-bar.ts';
+import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { getExitCode } from '../../lib/errors.ts';
 import { withBackupListing } from '../../operate/backup/directory.ts';
 import { verifyBackup } from '../../operate/backup/verify.ts';
@@ -20,10 +20,10 @@ missing, but are no damage.`;
 
   async run(): Promise<void> {
     const { args } = await this.parse(BackupVerify);
-    const result = await withProgressBar('Replaying', (bar) =>
+    const result = await withThroughputBar('Replaying', (bar) =>
       withBackupListing(args.backup, (backup) => verifyBackup(backup, bar.update)),
     );
-    this.printResult(result, () => renderBackupVerdict(result));
+    this.printResult(result, () => renderBackupVerifyResult(result));
     if (!result.ok) this.exit(getExitCode('damaged'));
   }
 }

@@ -20,7 +20,7 @@ export class ClusterDown extends BaseCommand {
     await stopNodes(cluster.nodes);
     const document = await readLocalClusterStatus(cluster, cluster.nodes);
     this.printResult(document, () =>
-      this.makePasteable('All nodes have stopped. To continue with their data: raft cluster up'),
+      this.rewriteSuggestedCommands('All nodes have stopped. To continue with their data: raft cluster up'),
     );
   }
 }

@@ -37,7 +37,7 @@ until raft cluster heal, or until the cluster is started again with raft cluster
     const faults = { cuts: blockedLinks, delayMs: 0 };
     await setLinkFaults(cluster, faults);
     this.printResult({ dir: cluster.dir, network: faults }, () =>
-      this.makePasteable(renderNetworkFaults(cluster, faults).join('\n')),
+      this.rewriteSuggestedCommands(renderNetworkFaults(cluster, faults).join('\n')),
     );
   }
 }

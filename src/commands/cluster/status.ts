@@ -23,7 +23,7 @@ export class ClusterStatus extends BaseCommand {
     this.printResult({ ...document, network: linkFaults }, () =>
       [
         renderClusterTable(document),
-        ...renderNetworkFaults(cluster, linkFaults).map((line) => this.makePasteable(line)),
+        ...renderNetworkFaults(cluster, linkFaults).map((line) => this.rewriteSuggestedCommands(line)),
       ].join('\n'),
     );
   }

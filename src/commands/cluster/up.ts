@@ -132,7 +132,9 @@ nodes keep running.`;
     const children = await launchNodes(cluster, cluster.nodes, launchMode);
     try {
       const ready = await waitForLeader(children, this.#stopController.signal, ({ message, suggestions }) => {
-        this.note([message, ...suggestions.map((line) => `  ${this.makePasteable(line)}`)].join('\n'));
+        this.note(
+          [message, ...suggestions.map((line) => `  ${this.rewriteSuggestedCommands(line)}`)].join('\n'),
+        );
       });
       await markEstablished(cluster);
       await this.#printReady(cluster, ready, launchMode);
@@ -187,7 +189,9 @@ nodes keep running.`;
         suggestions: ['raft cluster logs   # shows their last output'],
       });
     }
-    this.print(this.makePasteable('All nodes have stopped. To continue with their data: raft cluster up'));
+    this.print(
+      this.rewriteSuggestedCommands('All nodes have stopped. To continue with their data: raft cluster up'),
+    );
   }
 
   /** Tells the user that a node has exited. Exit code 0 can mean that the node was removed from the cluster. */

@@ -1,7 +1,7 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { serverFlags } from '../../cli/flags/flags.ts';
-import { escapeLinesIfTty } from '../../cli/io/terminal.ts';
+import { escapeMultilineIfTty } from '../../cli/io/terminal.ts';
 import { buildConfigReport, renderConfigReport } from '../../cli/members/config-report.ts';
 import { fetchClusterView } from '../../client/admin/cluster-view.ts';
 import { getExitCode, RaftError } from '../../lib/errors.ts';
@@ -39,7 +39,7 @@ a leader, the command shows the newest configuration that a node knows, and the 
       throw clusterView.refusal ?? unreachableError;
     }
     const report = buildConfigReport(clusterView, clusterView.source);
-    this.printResult(report, () => escapeLinesIfTty(renderConfigReport(report, clusterView)));
+    this.printResult(report, () => escapeMultilineIfTty(renderConfigReport(report, clusterView)));
     if (report.leader === null) this.exit(getExitCode('no-leader'));
   }
 }

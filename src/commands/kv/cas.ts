@@ -2,12 +2,12 @@ import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
-import { SEE_HELP } from '../../cli/failure.ts';
+import { HELP_SUGGESTION } from '../../cli/failure.ts';
 import { onceFlag } from '../../cli/flags/deprecated-flags.ts';
 import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { createUsageError } from '../../cli/flags/parse-values.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
-import { keyArgument, readValueArgument, requireStringField, sendKv } from '../../cli/kv/kv.ts';
+import { keyArgument, readValueArgument, requireStringField, sendKvCommand } from '../../cli/kv/kv.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { getField } from '../../net/http/json.ts';
 
@@ -48,12 +48,12 @@ and the key must not exist.`;
     const { key } = args;
     const expectsAbsent = flags.absent === true;
     if (expectsAbsent !== (args.value === undefined))
-      throw createUsageError('Give KEY EXPECTED VALUE, or --absent KEY VALUE.', [SEE_HELP]);
+      throw createUsageError('Give KEY EXPECTED VALUE, or --absent KEY VALUE.', [HELP_SUGGESTION]);
     const expectedValue = expectsAbsent ? null : args.expected;
     // With `--absent` there are only two arguments, so the new value arrives in `args.expected`.
     const value = await readValueArgument(args.value ?? args.expected);
     const { response, index } = await this.sendWithInterruptNotice(() =>
-      withClient(flags, (client) => sendKv(client, { op: 'cas', key, expect: expectedValue, value })),
+      withClient(flags, (client) => sendKvCommand(client, { op: 'cas', key, expect: expectedValue, value })),
     );
     if (getField(response, 'swapped') !== true) {
       const isFound = getField(response, 'found') === true;

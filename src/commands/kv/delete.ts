@@ -3,7 +3,7 @@ import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { onceFlag } from '../../cli/flags/deprecated-flags.ts';
 import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
-import { keyArgument, sendKv } from '../../cli/kv/kv.ts';
+import { keyArgument, sendKvCommand } from '../../cli/kv/kv.ts';
 import { getField } from '../../net/http/json.ts';
 
 export class KvDelete extends BaseCommand {
@@ -17,7 +17,7 @@ export class KvDelete extends BaseCommand {
     const { args, flags } = await this.parse(KvDelete);
     const { key } = args;
     const { response, index } = await this.sendWithInterruptNotice(() =>
-      withClient(flags, (client) => sendKv(client, { op: 'delete', key })),
+      withClient(flags, (client) => sendKvCommand(client, { op: 'delete', key })),
     );
     const didExist = getField(response, 'found') === true;
     this.printResult({ key, found: didExist, index }, () =>

@@ -2,7 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
-import { escapeLinesIfTty } from '../../cli/io/terminal.ts';
+import { escapeMultilineIfTty } from '../../cli/io/terminal.ts';
 import { keyArgument, queryKv, requireNumberField, requireStringField } from '../../cli/kv/kv.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { getField } from '../../net/http/json.ts';
@@ -42,7 +42,7 @@ pipe or a file is exactly the value, without a trailing newline.`;
         index: requireNumberField(response, 'index'),
         lease: getField(response, 'lease'),
       });
-    else if (process.stdout.isTTY) this.print(escapeLinesIfTty(value));
+    else if (process.stdout.isTTY) this.print(escapeMultilineIfTty(value));
     else await this.write(value);
   }
 }

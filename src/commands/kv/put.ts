@@ -5,7 +5,7 @@ import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { onceFlag } from '../../cli/flags/deprecated-flags.ts';
 import { leaseTtlFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
-import { applyTransaction, keyArgument, readValueArgument, sendKv } from '../../cli/kv/kv.ts';
+import { applyTransaction, keyArgument, readValueArgument, sendKvCommand } from '../../cli/kv/kv.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import { LEASE_TTL_MS } from '../../lib/limits.ts';
 
@@ -53,7 +53,9 @@ export class KvPut extends BaseCommand {
     const put = { op: 'put', key, value } as const;
     const { index } = await this.sendWithInterruptNotice(() =>
       withClient(flags, (client) =>
-        ttlMs === undefined ? sendKv(client, put) : applyTransaction(client, { changes: [put], ttlMs }),
+        ttlMs === undefined
+          ? sendKvCommand(client, put)
+          : applyTransaction(client, { changes: [put], ttlMs }),
       ),
     );
     this.#printWritten(key, index);

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import * as Args from '@oclif/core/args';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
-import { SEE_HELP } from '../../cli/failure.ts';
+import { HELP_SUGGESTION } from '../../cli/failure.ts';
 import { leaseTtlFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { createUsageError } from '../../cli/flags/parse-values.ts';
 import { isInputPiped, readFileOrStdin } from '../../cli/io/standard-input.ts';
@@ -62,7 +62,7 @@ is read only if FILE is -.`;
     ].flatMap((each) => each ?? []);
     const changes = [fileTransaction?.changes, flags.put, flags.delete].flatMap((each) => each ?? []);
     if (conditions.length + changes.length === 0)
-      throw createUsageError('Give --put, --delete or a condition.', [SEE_HELP]);
+      throw createUsageError('Give --put, --delete or a condition.', [HELP_SUGGESTION]);
     if (file === undefined && isInputPiped())
       this.note('Standard input is not read. To read a transaction from it, add "-".');
     const transaction = {

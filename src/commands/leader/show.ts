@@ -1,7 +1,7 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
-import { escapeLinesIfTty } from '../../cli/io/terminal.ts';
+import { escapeMultilineIfTty } from '../../cli/io/terminal.ts';
 
 export class LeaderShow extends BaseCommand {
   static override summary = 'Show which node is the leader.';
@@ -16,7 +16,7 @@ export class LeaderShow extends BaseCommand {
     const { flags } = await this.parse(LeaderShow);
     const { id, name, url, term } = await withClient(flags, (client) => client.leader());
     this.printResult({ id, name, url, term }, () =>
-      escapeLinesIfTty(`${name || id} leads in term ${term} at ${url}`),
+      escapeMultilineIfTty(`${name || id} leads in term ${term} at ${url}`),
     );
   }
 }

@@ -2,7 +2,7 @@ import * as Args from '@oclif/core/args';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
-import { escapeLinesIfTty } from '../../cli/io/terminal.ts';
+import { escapeMultilineIfTty } from '../../cli/io/terminal.ts';
 import { transferLeadership } from '../../operate/transfer-leadership.ts';
 
 export class LeaderTransfer extends BaseCommand {
@@ -34,7 +34,7 @@ timeout, the current leader stays and the exit code is 69.`;
       flags.timeout,
     );
     this.printResult({ id, name, url, term }, () =>
-      escapeLinesIfTty(`${name || id} leads in term ${term} at ${url}`),
+      escapeMultilineIfTty(`${name || id} leads in term ${term} at ${url}`),
     );
   }
 }

@@ -1,7 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { withProgressBar } from '../../cli/io/progress-bar.ts';
+import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { formatKvValue } from '../../cli/log/change-lines.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
@@ -52,7 +52,7 @@ The exit code is 3 if no entry makes it true. The command is read-only and works
     await throwIfNotALog(location);
     // Secrets are masked by default in text (`people`), but not in JSON (`exact`).
     const secrets = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
-    const result = await withProgressBar('Replaying', async ({ update }) =>
+    const result = await withThroughputBar('Replaying', async ({ update }) =>
       bisectLog(createLogSource(location), condition, {
         writer,
         secrets,

@@ -1,6 +1,6 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { withProgressBar } from '../../cli/io/progress-bar.ts';
+import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { keyArgument } from '../../cli/kv/kv.ts';
 import { formatKvValue, KeyChangeRenderer } from '../../cli/log/change-lines.ts';
@@ -44,7 +44,7 @@ writing.`;
     await throwIfNotALog(location);
     // Secrets are masked by default in text (`people`), but not in JSON (`exact`).
     const secrets = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
-    const history = await withProgressBar('Replaying', async (bar) => {
+    const history = await withThroughputBar('Replaying', async (bar) => {
       const progress = await createLogProgress(location, bar.update);
       const keyHistory = await readKeyHistory(createLogSource(location), key, { writer, progress, secrets });
       if (keyHistory.startIndex > 0n)

@@ -5,9 +5,9 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { votersFlag } from '../../cli/flags/deprecated-flags.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { createUsageError } from '../../cli/flags/parse-values.ts';
-import { withProgressBar } from '../../cli/io/progress-bar.ts';
+import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { addLegacyDiffKeys, renderDiffEntry, renderDiffSummary } from '../../cli/log/diff-lines.ts';
-import { findLog, findNearbyCluster } from '../../cli/log/find-log.ts';
+import { findLocalCluster, findLog } from '../../cli/log/find-log.ts';
 import { createMaskerFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import { type DiffEntry, type DiffSummary, diffLogs, isNothingCompared } from '../../inspect/report/diff.ts';
@@ -76,7 +76,7 @@ common. The command is read-only and works while nodes are writing.`;
     const summary = await this.#compare(logs, flags.entries ? secrets : undefined);
     this.noteIfDefined(getSecretsWarning(flags, secrets));
     if (!this.jsonEnabled() && flags.entries && summary.divergeAt !== null) await this.write('\n');
-    const verify = (log: NamedLog) => withProgressBar('Checking', (bar) => verifyNamedLog(log, bar.update));
+    const verify = (log: NamedLog) => withThroughputBar('Checking', (bar) => verifyNamedLog(log, bar.update));
     const recoveryChoice = await chooseRecoverySource(logs, summary, verify, namesWithoutLog);
     const json = {
       // Scripts may still read the JSON keys of the first release.
@@ -94,7 +94,7 @@ common. The command is read-only and works while nodes are writing.`;
   /** Suggests how to recover from the best log if the quorum is lost, and how to examine the damaged ones. */
   #renderNextSteps({ best, damagedServers }: RecoveryChoice): readonly string[] {
     const verifyCommands = damagedServers.map(
-      (log) => `  ${this.makePasteable(`raft log verify ${quoteShellArg(log)}`)}`,
+      (log) => `  ${this.rewriteSuggestedCommands(`raft log verify ${quoteShellArg(log)}`)}`,
     );
     if (best === undefined)
       return damagedServers.length === 0
@@ -106,7 +106,7 @@ common. The command is read-only and works while nodes are writing.`;
       isRestore
         ? `If most members are lost, restore the state of ${log}, the newest that is whole:`
         : `If most members are lost, continue with ${log}:`,
-      ...command.split('\n').map((line) => `  ${this.makePasteable(line)}`),
+      ...command.split('\n').map((line) => `  ${this.rewriteSuggestedCommands(line)}`),
       ...(damagedServers.length === 0
         ? []
         : [`Something is wrong with ${damagedServers.join(', ')}. What it is:`, ...verifyCommands]),
@@ -116,7 +116,7 @@ common. The command is read-only and works while nodes are writing.`;
   /** Compares the logs. If `secrets` is given, also prints the differing entries, masked accordingly. */
   async #compare(logs: readonly NamedLog[], secrets: SecretMasker | undefined): Promise<DiffSummary> {
     const locations = logs.map(({ location }) => location);
-    return await withProgressBar('Comparing', async (bar) => {
+    return await withThroughputBar('Comparing', async (bar) => {
       const progress = await createCombinedProgress(locations, bar.update);
       const comparison = diffLogs(
         logs.map((log, position) => ({ ...log, progress: progress[position] })),
@@ -178,6 +178,6 @@ function findFailureCode(summary: DiffSummary): RaftErrorCode | undefined {
 
 /** Suggests a `raft log diff` command, naming all nodes of the local cluster if there is one. */
 async function suggestDiffCommand(dir: string | undefined): Promise<readonly string[]> {
-  const names = (await findNearbyCluster(dir))?.nodes.map(({ name }) => name) ?? [];
+  const names = (await findLocalCluster(dir))?.nodes.map(({ name }) => name) ?? [];
   return [names.length < 2 ? 'raft log diff LOG LOG' : `raft log diff ${names.join(' ')}`];
 }

@@ -4,8 +4,8 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { createUsageError, STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { requireRedirectedOutput } from '../../cli/io/binary-streams.ts';
 import { writeNewFile } from '../../cli/io/new-file.ts';
-import { withProgressBar } from '../../cli/io/progress-bar.ts';
-import { escapeLinesIfTty } from '../../cli/io/terminal.ts';
+import { withThroughputBar } from '../../cli/io/progress-bar.ts';
+import { escapeMultilineIfTty } from '../../cli/io/terminal.ts';
 import { findLog, findNativeLog, logArgument } from '../../cli/log/find-log.ts';
 import { resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { createMaskerFromFlags, getSecretsWarning, maskFlag } from '../../cli/log/secrets.ts';
@@ -87,7 +87,7 @@ directory that records it. The command is read-only and works while a node is wr
     // `exact` output is for programs, so secrets are masked only with `--mask`.
     const secrets = createMaskerFromFlags(flags, 'exact');
     const counters: ExportCounters = { entries: 0, problems: 0, nonCommands: 0 };
-    await withProgressBar('Exporting', async ({ update }) => {
+    await withThroughputBar('Exporting', async ({ update }) => {
       // Hide the progress bar if the rows go to the terminal too: they would overwrite each other.
       const progress =
         outputPath === undefined && process.stdout.isTTY
@@ -107,7 +107,7 @@ directory that records it. The command is read-only and works while a node is wr
     if (path === undefined) {
       // Sanitize text, which may contain control characters from the log. Binary formats never go to a terminal.
       for await (const chunk of chunks)
-        await this.write(typeof chunk === 'string' ? escapeLinesIfTty(chunk) : chunk);
+        await this.write(typeof chunk === 'string' ? escapeMultilineIfTty(chunk) : chunk);
       return;
     }
     await writeNewFile(path, chunks);

@@ -2,7 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { createUsageError, STDIO_PATH } from '../../cli/flags/parse-values.ts';
-import { parseTimeNear } from '../../cli/flags/time-flag.ts';
+import { parseSearchTimeMs } from '../../cli/flags/time-flag.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { canUseFullScreen } from '../../cli/io/terminal.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
@@ -68,7 +68,12 @@ and works while a node is writing: an unfinished write does not count as damage.
       const areSecretsMasked = !flags.secrets;
       const isFollowing = flags.follow;
       const request = { location, writer, ...filterOptions, name: args.log };
-      await this.#runFullScreen({ ...request, isFollowing, areSecretsMasked, parseTimeNear: parseTimeNear });
+      await this.#runFullScreen({
+        ...request,
+        isFollowing,
+        areSecretsMasked,
+        parseTimeInput: parseSearchTimeMs,
+      });
       return;
     }
     this.print(formatInspectHeading());

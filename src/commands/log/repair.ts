@@ -8,7 +8,7 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { planFlag } from '../../cli/flags/deprecated-flags.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { createUsageError, STDIO_PATH } from '../../cli/flags/parse-values.ts';
-import { withProgressBar } from '../../cli/io/progress-bar.ts';
+import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { findNativeLog, type ResolvedLog } from '../../cli/log/find-log.ts';
 import { formatInspectRow } from '../../cli/log/log-lines.ts';
 import { findMostCommittedPeer } from '../../cli/log/most-committed-node.ts';
@@ -102,7 +102,7 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
       const plan = await buildRepairPlan(location, donorLog);
       await this.#printPlan(plan);
       if (plan.verdict !== 'repairable') return;
-      const files = await withProgressBar('Writing', async ({ update }) => {
+      const files = await withThroughputBar('Writing', async ({ update }) => {
         // Open the donor again: a `Donor` can be read only once, and planning has consumed the first instance.
         await using donor = donorLog === undefined ? undefined : await openDonor(donorLog, () => {});
         return await applyRepair(plan, donor, update);
@@ -121,7 +121,9 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
   async #printPlan(plan: RepairPlan): Promise<void> {
     const directory = getDataDirectory(plan.survey.location);
     const report = await withSuggestedDonor(toPlanReport(plan), directory);
-    this.printResult(report, () => this.makePasteable(renderRepairPlan(report, directory !== undefined)));
+    this.printResult(report, () =>
+      this.rewriteSuggestedCommands(renderRepairPlan(report, directory !== undefined)),
+    );
     const loss: RepairLoss = {
       entryCount: 0,
       damagedRangeCount: 0,
@@ -148,7 +150,7 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
    */
   async #verifyRepaired(location: LogLocation, { abstainThrough }: RepairPlan): Promise<void> {
     const repaired = await locateRepairedLog(location);
-    await withProgressBar('Checking', async ({ update }) => {
+    await withThroughputBar('Checking', async ({ update }) => {
       for await (const { file, ok, problems } of verifyLog(repaired, { onProgress: update })) {
         if (ok) continue;
         throw new RaftError(
@@ -179,11 +181,11 @@ async function buildRepairPlan(
   location: LogLocation,
   donorLog: ResolvedLog | undefined,
 ): Promise<RepairPlan> {
-  const survey = await withProgressBar('Reading', async ({ update }) =>
+  const survey = await withThroughputBar('Reading', async ({ update }) =>
     surveyLog(location, await createLogProgress(location, update)),
   );
   if (donorLog === undefined) return await planRepair(survey, undefined);
-  return await withProgressBar('Comparing', async ({ update }) => {
+  return await withThroughputBar('Comparing', async ({ update }) => {
     await using donor = await openDonor(donorLog, update);
     return await planRepair(survey, donor);
   });

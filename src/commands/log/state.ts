@@ -4,7 +4,7 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { createUsageError } from '../../cli/flags/parse-values.ts';
 import { describeTimeFlags } from '../../cli/flags/time-flag.ts';
-import { withProgressBar } from '../../cli/io/progress-bar.ts';
+import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { createMaskerFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import { createIndexOrTimeFlag } from '../../cli/log/selection-flags.ts';
@@ -100,7 +100,7 @@ command is read-only and works while a node is writing.`;
     this.noteIfDefined(describeTimeFlags({ at }));
     const source = createLogSource(location);
     const commitIndex = await source.readCommitIndex();
-    const state = await withProgressBar('Replaying', async ({ update }) =>
+    const state = await withThroughputBar('Replaying', async ({ update }) =>
       readKeyState(source, {
         at,
         writer,

@@ -3,7 +3,7 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { getSeekableInputPath, requireRedirectedInput } from '../../cli/io/binary-streams.ts';
-import { withProgressBar } from '../../cli/io/progress-bar.ts';
+import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { createMaskerFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
@@ -58,7 +58,9 @@ writing.`;
     if (args.log === STDIO_PATH) requireRedirectedInput('A log');
     const file = args.log === STDIO_PATH ? await getSeekableInputPath() : args.log;
     // If the argument is a database or backup of another system, such as etcd, only its disk usage is reported.
-    const stateFileSpace = await withProgressBar('Measuring', ({ update }) => measureStateFile(file, update));
+    const stateFileSpace = await withThroughputBar('Measuring', ({ update }) =>
+      measureStateFile(file, update),
+    );
     if (stateFileSpace !== undefined) {
       const space = { ...stateFileSpace, file: args.log };
       return this.printResult({ space }, () => renderSpaceReport(space));
@@ -70,7 +72,7 @@ writing.`;
     const selection = await resolveSelection(location, flags, (text) => this.note(text));
     // Secrets are masked by default in text (`people`), but not in JSON (`exact`).
     const secrets = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
-    const stats = await withProgressBar('Counting', async ({ update }) =>
+    const stats = await withThroughputBar('Counting', async ({ update }) =>
       computeLogStats(location, {
         ...prefixOptions,
         writer,
@@ -82,7 +84,7 @@ writing.`;
     // Also measure the database next to the log, unless the user selected entries and so wants only their statistics.
     const space =
       describeSelection(flags) === undefined
-        ? await withProgressBar('Measuring', ({ update }) =>
+        ? await withThroughputBar('Measuring', ({ update }) =>
             createLogSource(location).measureDiskUsage(update),
           )
         : undefined;

@@ -3,7 +3,7 @@ import { threadsFlag } from '../../cli/flags/deprecated-flags.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { getSeekableInputPath, requireRedirectedInput } from '../../cli/io/binary-streams.ts';
-import { withProgressBar } from '../../cli/io/progress-bar.ts';
+import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import {
   formatLogSummary,
@@ -43,7 +43,7 @@ The command is read-only and works while a node is writing: an unfinished write 
     if (stateFile !== undefined) return this.#printStateFileReport(stateFile);
     // `writer` tells whether a node is writing to the log.
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
-    const verdict = await withProgressBar('Checking', async (bar) => {
+    const verdict = await withThroughputBar('Checking', async (bar) => {
       const reports = createLogSource(location).verify({ writer, onProgress: bar.update });
       for (;;) {
         const { done, value } = await reports.next();
@@ -60,7 +60,7 @@ The command is read-only and works while a node is writing: an unfinished write 
     if (summary !== undefined)
       this.printResult(toLogSummaryJson(summary, verdict), () => formatLogSummary(summary));
     if (failure !== undefined) this.print(failure);
-    for (const line of advice) this.print(this.makePasteable(line));
+    for (const line of advice) this.print(this.rewriteSuggestedCommands(line));
     if (!ok) this.exit(getExitCode('damaged'));
   }
 
@@ -69,7 +69,7 @@ The command is read-only and works while a node is writing: an unfinished write 
     if (logName === STDIO_PATH) requireRedirectedInput('A log');
     const path = logName === STDIO_PATH ? await getSeekableInputPath() : logName;
     const quotedPath = logName === STDIO_PATH ? 'FILE' : quoteShellArg(logName);
-    const stateFile = await withProgressBar('Checking', (bar) =>
+    const stateFile = await withThroughputBar('Checking', (bar) =>
       checkStateFile(path, quotedPath, bar.update),
     );
     return stateFile && { ...stateFile, report: { ...stateFile.report, file: logName } };

@@ -99,7 +99,9 @@ refused.`;
       () =>
         [
           `${bestSurvivor.name} is the only member of a new cluster. Its old data is in ${oldDataDir}.`,
-          ...suggestNextSteps(bestSurvivor, url, localCluster).map((line) => this.makePasteable(line)),
+          ...suggestNextSteps(bestSurvivor, url, localCluster).map((line) =>
+            this.rewriteSuggestedCommands(line),
+          ),
         ].join('\n'),
     );
   }

@@ -42,7 +42,7 @@ has the newest entry, up to which entry nothing can be missing, and how the logs
       [
         renderRecoveryPlan(plan),
         ...(nextCommands.length > 0
-          ? ['', 'Next:', ...nextCommands.map((line) => `  ${this.makePasteable(line)}`)]
+          ? ['', 'Next:', ...nextCommands.map((line) => `  ${this.rewriteSuggestedCommands(line)}`)]
           : []),
       ].join('\n'),
     );

@@ -11,7 +11,7 @@ import {
 } from '../../cli/backup/snapshot-argument.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
-import { SEE_HELP } from '../../cli/failure.ts';
+import { HELP_SUGGESTION } from '../../cli/failure.ts';
 import { directoryFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { createUsageError, parsePeers } from '../../cli/flags/parse-values.ts';
 import { suggestCertificateCommands, suggestStartCommand } from '../../cli/node/suggest-start.ts';
@@ -86,7 +86,7 @@ empty prefix and the backup of another cluster get a warning with the number of 
     if (prefix === undefined || to === undefined)
       throw createUsageError(
         'Give --peers and --output for a new cluster, or --prefix and --to for a running one.',
-        [SEE_HELP],
+        [HELP_SUGGESTION],
       );
     const clusterFlags = parseClusterTarget(to, flags.tls);
     this.overrideClusterFlags(clusterFlags);
@@ -145,7 +145,7 @@ empty prefix and the backup of another cluster get a warning with the number of 
     for (const node of nodes) await restoreNode({ snapshot, clusterId, members, node });
     const certificateCommands = suggestCertificateCommands(nodes);
     this.printResult({ clusterId, index: snapshot.info.index, nodes }, () =>
-      this.makePasteable(
+      this.rewriteSuggestedCommands(
         [
           `Created the data of ${pluralize(nodes.length, 'node')}, with the state after ${formatSnapshotPosition(snapshot)}.${certificateCommands.length === 0 ? '' : ' Create certificates:'}`,
           ...certificateCommands.map((command) => `  ${command}`),

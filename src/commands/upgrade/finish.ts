@@ -1,7 +1,7 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
-import { escapeLinesIfTty } from '../../cli/io/terminal.ts';
+import { escapeMultilineIfTty } from '../../cli/io/terminal.ts';
 
 export class UpgradeFinish extends BaseCommand {
   static override summary = 'Turn on the features of a new version, after all nodes were upgraded.';
@@ -24,6 +24,6 @@ cannot read the data. If the new version has such features, every member must ru
     const text = isRaised
       ? 'The upgrade is finished. Older versions can no longer run in this cluster.'
       : 'Nothing to finish: all features of this version are on.';
-    this.printResult({ level, isRaised }, () => escapeLinesIfTty(text));
+    this.printResult({ level, isRaised }, () => escapeMultilineIfTty(text));
   }
 }

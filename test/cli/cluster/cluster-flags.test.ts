@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { pickClusterFlags, repeatClusterFlags } from '../../../src/cli/cluster/cluster-flags.ts';
+import { appendClusterFlags, pickClusterFlags } from '../../../src/cli/cluster/cluster-flags.ts';
 import { commands } from '../../support/calls.ts';
 
 describe('a suggested command', () => {
@@ -8,54 +8,54 @@ describe('a suggested command', () => {
   const SERVER = { server: ['http://127.0.0.1:1', 'http://127.0.0.1:2'] };
 
   it('repeats --dir before the comment', () => {
-    expect(repeatClusterFlags('raft leader show', DIR)).toBe('raft leader show --dir /clusters/one');
-    expect(repeatClusterFlags('See which nodes answer: raft status', DIR)).toBe(
+    expect(appendClusterFlags('raft leader show', DIR)).toBe('raft leader show --dir /clusters/one');
+    expect(appendClusterFlags('See which nodes answer: raft status', DIR)).toBe(
       'See which nodes answer: raft status --dir /clusters/one',
     );
-    expect(repeatClusterFlags('raft config get   # names the members', DIR)).toBe(
+    expect(appendClusterFlags('raft config get   # names the members', DIR)).toBe(
       'raft config get --dir /clusters/one   # names the members',
     );
-    expect(repeatClusterFlags('raft status', { dir: 'a b' })).toBe(`raft status --dir '${resolve('a b')}'`);
+    expect(appendClusterFlags('raft status', { dir: 'a b' })).toBe(`raft status --dir '${resolve('a b')}'`);
   });
 
   it('repeats it for each command in a line', () => {
-    expect(repeatClusterFlags('raft config remove 7   # then add it again: raft config add URL', DIR)).toBe(
+    expect(appendClusterFlags('raft config remove 7   # then add it again: raft config add URL', DIR)).toBe(
       'raft config remove 7 --dir /clusters/one   # then add it again: raft config add URL --dir /clusters/one',
     );
   });
 
   it('repeats it for commands that follow each other, also with a variable', () => {
-    expect(repeatClusterFlags('raft cluster down && A_B=--c=1 raft cluster start   # again', DIR)).toBe(
+    expect(appendClusterFlags('raft cluster down && A_B=--c=1 raft cluster start   # again', DIR)).toBe(
       'raft cluster down --dir /clusters/one && A_B=--c=1 raft cluster start --dir /clusters/one   # again',
     );
   });
 
   it('repeats the default directory if the user gave it, because RAFT_SERVER would override it', () => {
-    expect(repeatClusterFlags('raft config get', { dir: 'raft-data' })).toBe(
+    expect(appendClusterFlags('raft config get', { dir: 'raft-data' })).toBe(
       `raft config get --dir ${resolve('raft-data')}`,
     );
   });
 
   it('repeats --server if the command has that flag', () => {
-    expect(repeatClusterFlags('raft config get   # names the members', SERVER)).toBe(
+    expect(appendClusterFlags('raft config get   # names the members', SERVER)).toBe(
       'raft config get --server http://127.0.0.1:1,http://127.0.0.1:2   # names the members',
     );
     const make = 'Start a cluster: raft cluster up -n 5';
-    expect(repeatClusterFlags(make, SERVER)).toBe(make);
+    expect(appendClusterFlags(make, SERVER)).toBe(make);
   });
 
   it('names the certificate authority of the cluster', () => {
-    expect(repeatClusterFlags('raft tls issue NAME --role read', DIR)).toBe(
+    expect(appendClusterFlags('raft tls issue NAME --role read', DIR)).toBe(
       'raft tls issue NAME --role read --ca /clusters/one/tls',
     );
-    expect(repeatClusterFlags('raft tls renew   # then copy the new file', DIR)).toBe(
+    expect(appendClusterFlags('raft tls renew   # then copy the new file', DIR)).toBe(
       'raft tls renew /clusters/one/tls   # then copy the new file',
     );
     for (const line of ['raft tls renew', 'raft tls issue NAME --role read'])
-      expect(repeatClusterFlags(line, SERVER)).toBe(line);
-    expect(repeatClusterFlags('raft tls issue --help   # creates a certificate', DIR)).not.toContain('--ca');
+      expect(appendClusterFlags(line, SERVER)).toBe(line);
+    expect(appendClusterFlags('raft tls issue --help   # creates a certificate', DIR)).not.toContain('--ca');
     const whole = 'raft tls issue --node 1 --ca /other/tls';
-    expect(repeatClusterFlags(whole, DIR)).toBe(whole);
+    expect(appendClusterFlags(whole, DIR)).toBe(whole);
   });
 
   it('gets each flag that it has, and no other', () => {
@@ -67,10 +67,10 @@ describe('a suggested command', () => {
       const only = (flag: string, text: string) => (has.includes(flag) ? text : '');
       const certificate = only('server', ' --tls ann.pem');
 
-      expect(repeatClusterFlags(command, { ...DIR, tls })).toBe(
+      expect(appendClusterFlags(command, { ...DIR, tls })).toBe(
         `${command}${only('dir', ' --dir /clusters/one')}${certificate}`,
       );
-      expect(repeatClusterFlags(command, { ...SERVER, tls })).toBe(
+      expect(appendClusterFlags(command, { ...SERVER, tls })).toBe(
         `${command}${only('server', ` --server ${SERVER.server.join(',')}`)}${certificate}`,
       );
     }
@@ -78,7 +78,7 @@ describe('a suggested command', () => {
 
   it('uses the addresses in --join', () => {
     const place = pickClusterFlags({ 'data-dir': 'node6', join: SERVER.server });
-    expect(repeatClusterFlags('See which nodes answer: raft status', place)).toBe(
+    expect(appendClusterFlags('See which nodes answer: raft status', place)).toBe(
       'See which nodes answer: raft status --server http://127.0.0.1:1,http://127.0.0.1:2',
     );
     expect(pickClusterFlags({ dir: '/clusters/one', timeout: 3 })).toEqual(DIR);
@@ -86,7 +86,7 @@ describe('a suggested command', () => {
   });
 
   it('repeats it in every line of a text', () => {
-    expect(repeatClusterFlags('Next:\n  raft cluster down\n  raft recover apply node1', DIR)).toBe(
+    expect(appendClusterFlags('Next:\n  raft cluster down\n  raft recover apply node1', DIR)).toBe(
       'Next:\n  raft cluster down --dir /clusters/one\n  raft recover apply node1 --dir /clusters/one',
     );
   });
@@ -102,13 +102,13 @@ describe('a suggested command', () => {
       'Or say it: --committed INDEX',
       'Give the right --data-dir.',
     ];
-    for (const line of lines) expect(repeatClusterFlags(line, DIR)).toBe(line);
-    expect(repeatClusterFlags('raft status', {})).toBe('raft status');
+    for (const line of lines) expect(appendClusterFlags(line, DIR)).toBe(line);
+    expect(appendClusterFlags('raft status', {})).toBe('raft status');
   });
 });
 
 it('adds nothing to the status of data directories', () => {
-  expect(repeatClusterFlags('raft status DIR DIR', { server: ['http://a:2379'] })).toBe(
+  expect(appendClusterFlags('raft status DIR DIR', { server: ['http://a:2379'] })).toBe(
     'raft status DIR DIR',
   );
 });

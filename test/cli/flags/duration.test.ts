@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseSeconds } from '../../../src/cli/flags/duration.ts';
+import { parseShortDurationMs } from '../../../src/cli/flags/duration.ts';
 
 it.each([
   ['5', 5_000],
@@ -21,7 +21,7 @@ it.each([
   ['PT1M30.5S', 90_500],
   ['500', 500_000],
 ])('a limit of %s is %i ms', (text, milliseconds) => {
-  expect(parseSeconds(text)).toBe(milliseconds);
+  expect(parseShortDurationMs(text)).toBe(milliseconds);
 });
 
 it.each([
@@ -46,5 +46,5 @@ it.each([
   '-5s',
   '1 hour, 5 min',
 ])('a limit of "%s" is refused', (text) => {
-  expect(() => parseSeconds(text)).toThrow(`not "${text}".`);
+  expect(() => parseShortDurationMs(text)).toThrow(`not "${text}".`);
 });

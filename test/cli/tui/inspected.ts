@@ -1,4 +1,4 @@
-import { parseTimeNear } from '../../../src/cli/flags/time-flag.ts';
+import { parseSearchTimeMs } from '../../../src/cli/flags/time-flag.ts';
 import { EntryEffectLoader, findChangeJumpTarget } from '../../../src/cli/tui/inspector/history-loader.ts';
 import { reduceInspector } from '../../../src/cli/tui/inspector/inspector-reducer.ts';
 import {
@@ -6,14 +6,14 @@ import {
   type InspectorEvent,
   type InspectorState,
 } from '../../../src/cli/tui/inspector/inspector-state.ts';
-import { measureFrame, renderInspectorFrame } from '../../../src/cli/tui/inspector/inspector-view.ts';
+import { measureScreen, renderInspectorScreen } from '../../../src/cli/tui/inspector/inspector-view.ts';
 import { RowFilter } from '../../../src/cli/tui/inspector/row-filter.ts';
 import {
   type InspectorData,
   readScreenContent,
   type ScreenContent,
 } from '../../../src/cli/tui/inspector/screen-content.ts';
-import { StateLoader } from '../../../src/cli/tui/inspector/state-loader.ts';
+import { KvStateLoader } from '../../../src/cli/tui/inspector/state-loader.ts';
 import type { TerminalSize } from '../../../src/cli/tui/screen/line.ts';
 import { type Line, toPlainText } from '../../../src/cli/tui/screen/line.ts';
 import { FilteredLog } from '../../../src/inspect/browse/filtered-log.ts';
@@ -34,7 +34,7 @@ export interface Chosen {
 /** The inspector without a terminal: the reducer, the view, and a real log. */
 export class Inspected {
   readonly #indexer: LogIndexer;
-  readonly #states: StateLoader;
+  readonly #states: KvStateLoader;
   readonly #stories: EntryEffectLoader;
   readonly #rows: RowFilter;
   readonly #location: LogLocation;
@@ -47,7 +47,7 @@ export class Inspected {
   private constructor(location: LogLocation, name: string, size: TerminalSize, chosen: Chosen | undefined) {
     this.#indexer = new LogIndexer(location, chosen);
     this.#filter = chosen?.filter;
-    this.#states = new StateLoader(location, this.#indexer.rows, {
+    this.#states = new KvStateLoader(location, this.#indexer.rows, {
       logName: name,
       onUpdate: () => this.#hasNews(),
     });
@@ -97,7 +97,7 @@ export class Inspected {
     while (this.#isReading()) await this.#news();
     const place = findChangeJumpTarget(this.state, this.#shown().entryEffect);
     if (place !== undefined) return await this.tell({ type: 'jump-target-found', indexOrMessage: place });
-    this.#reduce({ type: 'drawn', frameMetrics: measureFrame(this.state, this.#shown()) });
+    this.#reduce({ type: 'drawn', screenMetrics: measureScreen(this.state, this.#shown()) });
   }
 
   #reduce(event: InspectorEvent): void {
@@ -142,7 +142,7 @@ export class Inspected {
           ? await findRowByTime(
               this.#location,
               this.#rows.rows,
-              { resolveTimeMs: (near) => parseTimeNear(search.time, near), fromRow: search.fromRow },
+              { resolveTimeMs: (near) => parseSearchTimeMs(search.time, near), fromRow: search.fromRow },
               signal,
             )
           : await findNearestMatch(this.#rows.rows, search, { signal }).then((row) =>
@@ -162,7 +162,7 @@ export class Inspected {
   }
 
   get lines(): readonly Line[] {
-    return renderInspectorFrame(this.state, this.#shown());
+    return renderInspectorScreen(this.state, this.#shown());
   }
 
   #shown(): InspectorData {
@@ -173,7 +173,7 @@ export class Inspected {
       name: this.#name,
       selectionLabel: this.#filter,
       ...this.#content,
-      kvState: this.#states.getState(inWhole),
+      kvState: this.#states.getKvState(inWhole),
       entryEffect: this.#stories.getEffect(inWhole, this.#content.bytes),
     };
   }

@@ -112,7 +112,7 @@ describe.each(Object.entries(SECRETS))('the secrets in %s', (path, secrets) => {
     await indexer.update();
     const rows = Array.from({ length: indexer.rows.rowCount }, (_, row) => indexer.rows.getRow(row));
     const copied = await Promise.all(
-      rows.map((row) => readClipboardText(row, { areSecretsMasked: true, keyNumber: 0 })),
+      rows.map((row) => readClipboardText(row, { areSecretsMasked: true, storeKeyPosition: 0 })),
     );
     expect(copied.some((each) => each !== undefined && each.text !== '')).toBe(true);
     expect(found(copied.map((each) => each?.text).join('\n'))).toEqual([]);

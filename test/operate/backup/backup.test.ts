@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { parseRetention } from '../../../src/cli/backup/arguments.ts';
+import { parseRetentionMs } from '../../../src/cli/backup/arguments.ts';
 import { describeBackupEvent } from '../../../src/cli/backup/backup-lines.ts';
 import { loadSnapshotArgument } from '../../../src/cli/backup/snapshot-argument.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
@@ -382,13 +382,13 @@ describe('retention', () => {
     ['6mo', '186 days'],
     ['12mo', '372 days'],
   ])('says that %s is %s', (text, words) => {
-    expect(describeBackupEvent({ type: 'keeping', keepMs: parseRetention(text) })).toContain(
+    expect(describeBackupEvent({ type: 'keeping', keepMs: parseRetentionMs(text) })).toContain(
       `Keeping ${words} of history`,
     );
   });
 
   it.each(['7', '1M', '0s'])('refuses to keep %s', (text) => {
-    expect(() => parseRetention(text)).toThrow('with a unit');
+    expect(() => parseRetentionMs(text)).toThrow('with a unit');
   });
 });
 

@@ -23,7 +23,7 @@ export interface ClipboardText {
  */
 export async function readClipboardText(
   row: IndexedRow,
-  { areSecretsMasked, keyNumber }: Pick<InspectorState, 'areSecretsMasked' | 'keyNumber'>,
+  { areSecretsMasked, storeKeyPosition }: Pick<InspectorState, 'areSecretsMasked' | 'storeKeyPosition'>,
 ): Promise<ClipboardText | undefined> {
   if (row.type === 'damage') return undefined;
   const entry = decodeRowEntry({ ...(await readRowBytes(row)), row });
@@ -32,7 +32,7 @@ export async function readClipboardText(
   // An entry of etcd, Consul, Nomad or Vault can write several keys. Copy the value of the selected one.
   if (payload.kind === 'foreign') {
     const operations = listKeyOperations(payload);
-    const key = operations[keyNumber % operations.length]?.key;
+    const key = operations[storeKeyPosition % operations.length]?.key;
     const { value = '', text = value } = payload.changes.find((each) => each.key === key) ?? {};
     return text === ''
       ? { label: 'the entry', text: payload.description }
@@ -51,8 +51,8 @@ export async function readClipboardText(
 }
 
 /**
- * Describes what was copied, and the setting that copying requires. OSC 52 is the escape sequence that sets the
- * clipboard.
+ * Describes what was copied, and the terminal setting that copying requires. OSC 52 is the escape sequence that sets
+ * the clipboard.
  */
 export function describeCopyResult(copied: ClipboardText | undefined): string {
   if (copied === undefined) return 'Nothing to copy here.';

@@ -37,13 +37,14 @@ function renderPayload(payload: AnyPayload): readonly Line[] {
       // `place` is the command's position in its client session, by which retries are deduplicated.
       const { place } = payload;
       const { session, sequence, acknowledgedBelow } = place;
-      const opened = 'openedAt' in place ? `index ${place.openedAt}` : `log time ${place.openedAtMs} ms`;
+      const openedAtText =
+        'openedAt' in place ? `index ${place.openedAt}` : `log time ${place.openedAtMs} ms`;
       return [
         ...renderTime(payload),
         renderField('session', `${session}, command ${sequence} in it`),
         renderField(
           'client',
-          `has the responses to commands below ${acknowledgedBelow}; session opened at ${opened}`,
+          `has the responses to commands below ${acknowledgedBelow}; session opened at ${openedAtText}`,
         ),
         ...renderCommand(payload),
       ];
@@ -69,7 +70,7 @@ export function renderEntryText(payload: AnyPayload): readonly string[] {
   if (payload.kind === 'configuration') return renderIndentedJson(payload.configuration);
   if (payload.kind === 'foreign') return renderForeignValues(payload.changes);
   if (!('command' in payload)) return [];
-  const jsonWrite = findJsonWrite(payload);
+  const jsonWrite = findJsonValueWrite(payload);
   if (jsonWrite !== undefined)
     return [escapeControlCharacters(`${jsonWrite.key}:`), ...renderValueLines(jsonWrite.value)];
   return renderValueLines(decodeUtf8(payload.command));
@@ -82,12 +83,14 @@ export function shouldShowAsText(payload: AnyPayload): boolean {
       ({ value, text }) => text !== undefined || parseJsonObjectOrArray(value) !== undefined,
     );
   if (!('command' in payload)) return false;
-  if (parseKvPayload(payload) !== null) return findJsonWrite(payload) !== undefined;
+  if (parseKvPayload(payload) !== null) return findJsonValueWrite(payload) !== undefined;
   return parseJsonObjectOrArray(tryDecodeUtf8(payload.command) ?? '') !== undefined;
 }
 
 /** Returns the key and value that an entry writes, if the value is JSON. */
-function findJsonWrite(payload: AnyPayload): { readonly key: string; readonly value: string } | undefined {
+function findJsonValueWrite(
+  payload: AnyPayload,
+): { readonly key: string; readonly value: string } | undefined {
   const command = parseKvPayload(payload);
   if (command === null || !('value' in command) || command.value === null) return undefined;
   const { key, value } = command;

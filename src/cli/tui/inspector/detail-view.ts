@@ -19,7 +19,7 @@ import { pluralize } from '../../../lib/text/pluralize.ts';
 import { isPreallocated } from '../../../logfmt/damage.ts';
 import { FRAME_FIELD_OFFSETS } from '../../../logfmt/frame.ts';
 import { EMPTY_LINE, type Line, line, type Span, type Style, span, wrapSpans } from '../screen/line.ts';
-import { wrapParagraph, wrapText } from '../screen/text-width.ts';
+import { splitAtWidth, wrapParagraph } from '../screen/text-width.ts';
 import { renderEntrySummary, renderEntryText, shouldShowAsText } from './describe-entry.ts';
 import { highlightMatches } from './highlight.ts';
 import { renderEntryEffect } from './history-view.ts';
@@ -113,25 +113,31 @@ function buildEntryDetail(
   const entry = new SecretMasker(areSecretsMasked).maskEntry(unmaskedEntry, row.segment);
   const payload = decodeEntryPayload(entry);
   const isNative = entry.foreign === undefined;
-  const fields = isNative ? renderFrameFields(row, entry, columns) : renderForeignFields(row, entry, columns);
+  const recordFields = isNative
+    ? renderFrameFields(row, entry, columns)
+    : renderForeignFields(row, entry, columns);
   const maskedNote =
     entry === unmaskedEntry
       ? []
       : wrapParagraph(SECRETS_MASKED_NOTE, columns).map((text) => line(text, 'note'));
   const effectLines = renderEntryEffect(entryEffect, columns);
-  const summary = highlightMatches(renderEntrySummary(payload, findEntryCaller(entry)), pattern);
-  const effect = highlightMatches(effectLines.summaryLines, pattern);
-  const difference = highlightMatches(effectLines.diffLines, pattern);
+  const payloadSummary = highlightMatches(renderEntrySummary(payload, findEntryCaller(entry)), pattern);
+  const effectSummary = highlightMatches(effectLines.summaryLines, pattern);
+  const valueDiff = highlightMatches(effectLines.diffLines, pattern);
   const format = chosenFormat ?? (shouldShowAsText(payload) ? 'text' : 'hex');
   if (format === 'text') {
     // The text is what the user came to read, so the metadata goes below it.
-    const text = renderEntryText(payload).flatMap((each) => wrapText(each, columns));
-    const footer = [...maskedNote, ...summary, ...fields];
-    return { headerLines: [...effect, ...difference], body: createTextBody(text, footer, pattern), format };
+    const text = renderEntryText(payload).flatMap((each) => splitAtWidth(each, columns));
+    const footer = [...maskedNote, ...payloadSummary, ...recordFields];
+    return {
+      headerLines: [...effectSummary, ...valueDiff],
+      body: createTextBody(text, footer, pattern),
+      format,
+    };
   }
   const maskedBytes = replaceCommand(bytes, unmaskedEntry, entry);
   return {
-    headerLines: [...effect, ...fields, ...maskedNote, ...summary, ...difference],
+    headerLines: [...effectSummary, ...recordFields, ...maskedNote, ...payloadSummary, ...valueDiff],
     body: createHexBody(maskedBytes, row.offset, columns, isNative ? 'frame' : 'bytes'),
     format,
   };
@@ -163,12 +169,12 @@ function buildDamageDetail(
   };
 }
 
-function describeNeighbour(where: 'before' | 'after', log: RowLookup, rowNumber: number): string {
+function describeNeighbour(side: 'before' | 'after', log: RowLookup, rowNumber: number): string {
   const row = rowNumber >= 0 && rowNumber < log.rowCount ? log.getRow(rowNumber) : undefined;
-  if (row === undefined) return `${where} it: nothing`;
+  if (row === undefined) return `${side} it: nothing`;
   return row.type === 'entry'
-    ? `${where} it: index ${row.index}, term ${row.term}`
-    : `${where} it: ${row.kind}`;
+    ? `${side} it: index ${row.index}, term ${row.term}`
+    : `${side} it: ${row.kind}`;
 }
 
 /** Renders the header fields of a native frame, with their offsets in the file. */
@@ -232,9 +238,9 @@ function createTextBody(
 }
 
 function formatTitle(row: IndexedRow): string {
-  const where = `offset ${row.offset} of ${row.segment.name}`;
-  if (row.type === 'entry') return `index ${row.index}, term ${row.term}, ${where}`;
-  return `${isPreallocated(row) ? 'zeros' : 'damage'} at ${where}`;
+  const fileLocation = `offset ${row.offset} of ${row.segment.name}`;
+  if (row.type === 'entry') return `index ${row.index}, term ${row.term}, ${fileLocation}`;
+  return `${isPreallocated(row) ? 'zeros' : 'damage'} at ${fileLocation}`;
 }
 
 function createBlankLines(count: number): readonly Line[] {
@@ -242,7 +248,7 @@ function createBlankLines(count: number): readonly Line[] {
 }
 
 /** Possible widths of the hex dump. The first that fits the screen is used. */
-const BYTES_PER_LINE = [32, 16, 8, 4] as const;
+const BYTES_PER_LINE_CHOICES = [32, 16, 8, 4] as const;
 
 /** The style of each frame field with its starting offset, last field first. */
 const FIELD_STYLES: readonly (readonly [from: number, style: Style])[] = [
@@ -302,8 +308,8 @@ function renderHexLine(
     appendSpan(hexSpans, formatPaddedHex(byte, 2) + gap, style);
     appendSpan(asciiSpans, byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : '.', style);
   });
-  const missing = bytesPerLine - bytes.length;
-  const filler = ' '.repeat(3 * missing + (bytes.length < bytesPerLine / 2 ? 1 : 0));
+  const missingByteCount = bytesPerLine - bytes.length;
+  const filler = ' '.repeat(3 * missingByteCount + (bytes.length < bytesPerLine / 2 ? 1 : 0));
   return [
     span(`${formatPaddedHex(options.offset + lineOffset)}  `, 'dim'),
     ...hexSpans,
@@ -328,5 +334,5 @@ function getFieldStyle(frameOffset: number): Style {
  * and an ASCII character), and 2 for gaps.
  */
 function chooseBytesPerLine({ columns }: HexDumpOptions): number {
-  return BYTES_PER_LINE.find((count) => 10 + 4 * count + 2 <= columns) ?? 4;
+  return BYTES_PER_LINE_CHOICES.find((count) => 10 + 4 * count + 2 <= columns) ?? 4;
 }

@@ -3,7 +3,7 @@ import { RaftError } from '../../../lib/errors.ts';
 import { type Line, type Span, span } from '../screen/line.ts';
 
 /** Time limit for finding the matches in one redraw. The search itself reports a pattern that is too slow. */
-const HIGHLIGHT_MS_MAX = 100;
+const HIGHLIGHT_TIMEOUT_MS = 100;
 
 /** The most recent pattern, cached because compiling one takes as long as redrawing the screen. */
 let cachedPattern: { readonly source: string; readonly pattern: TimeLimitedPattern } | undefined;
@@ -19,7 +19,7 @@ export function highlightMatches(lines: readonly Line[], regexSource: string | u
 function findMatchRanges(texts: readonly string[], source: string): readonly (readonly MatchRange[])[] {
   try {
     if (cachedPattern?.source !== source) cachedPattern = { source, pattern: new TimeLimitedPattern(source) };
-    return cachedPattern.pattern.findMatchRanges(texts, HIGHLIGHT_MS_MAX);
+    return cachedPattern.pattern.findMatchRanges(texts, HIGHLIGHT_TIMEOUT_MS);
   } catch (error) {
     if (error instanceof RaftError) return [];
     throw error;
@@ -32,17 +32,17 @@ function applyMatchStyle(spans: Line, ranges: readonly MatchRange[]): Line {
   let spanStart = 0;
   return spans.flatMap(({ text, style }) => {
     const pieces: Span[] = [];
-    let consumed = 0;
+    let consumedLength = 0;
     const toSpanOffset = (lineOffset: number) =>
-      Math.min(Math.max(lineOffset - spanStart, consumed), text.length);
+      Math.min(Math.max(lineOffset - spanStart, consumedLength), text.length);
     for (const [from, to] of ranges) {
       pieces.push(
-        span(text.slice(consumed, toSpanOffset(from)), style),
+        span(text.slice(consumedLength, toSpanOffset(from)), style),
         span(text.slice(toSpanOffset(from), toSpanOffset(to)), 'match'),
       );
-      consumed = toSpanOffset(to);
+      consumedLength = toSpanOffset(to);
     }
     spanStart += text.length;
-    return [...pieces, span(text.slice(consumed), style)].filter((piece) => piece.text !== '');
+    return [...pieces, span(text.slice(consumedLength), style)].filter((piece) => piece.text !== '');
   });
 }

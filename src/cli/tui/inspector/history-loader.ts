@@ -16,7 +16,7 @@ import {
 } from '../../../inspect/replay/key-history-loader.ts';
 import { createLogSource } from '../../../inspect/source/create-source.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
-import { computeInspectorLayout, hasPendingChangeJump, type InspectorState } from './inspector-state.ts';
+import { computeInspectorLayout, hasPendingKeyChangeJump, type InspectorState } from './inspector-state.ts';
 import { isSameRow } from './list-view.ts';
 
 /** A key that an entry tries to change, and the name of the operation. */
@@ -29,7 +29,7 @@ export interface KeyOperation {
 export interface EntryEffect {
   /** The key and the operation; undefined if the entry changes no key. */
   readonly operation: KeyOperation | undefined;
-  /** The position of this key among the keys of the entry, counted from 1. */
+  /** The position of the selected key among the keys that the entry writes, counted from 1. */
   readonly keyPosition: number;
   readonly keyCount: number;
   /** Whether the entry belongs to a client session, and so may be a retry of an earlier command. */
@@ -74,9 +74,9 @@ export class EntryEffectLoader {
   readonly #log: TruncatableLog;
   readonly #historyLoader: KeyHistoryLoader;
   /** The cached payload of the selected row. */
-  #decoded: { readonly bytes: RowBytes; readonly payload: AnyPayload | undefined } | undefined;
+  #payloadCache: { readonly bytes: RowBytes; readonly payload: AnyPayload | undefined } | undefined;
 
-  /** Drops the cached history from row `rowCount` on, when a node is about to overwrite those rows. */
+  /** Drops the cached history from row `rowCount` on. Called when a node is about to overwrite those rows. */
   readonly #onTruncate = (rowCount: number) => {
     const row = rowCount < this.#log.rowCount ? this.#log.getRow(rowCount) : undefined;
     if (row?.type === 'entry') this.#historyLoader.invalidateFrom(row.index);
@@ -92,19 +92,22 @@ export class EntryEffectLoader {
   getEffect(state: InspectorState, bytes: RowBytes | undefined): EntryEffect | undefined {
     const { detailRows, detailColumns } = computeInspectorLayout(state);
     const isShown = detailRows > 0 && detailColumns > 0;
-    if (!isShown && !hasPendingChangeJump(state)) return this.#stopLoading();
+    if (!isShown && !hasPendingKeyChangeJump(state)) return this.#stopLoading();
     const row = state.cursor < this.#log.rowCount ? this.#log.getRow(state.cursor) : undefined;
     if (row === undefined || bytes === undefined || !isSameRow(row, bytes.row)) return undefined;
     const payload = this.#decodePayload(bytes);
     const operations = payload === undefined ? [] : listKeyOperations(payload);
-    const operation = operations[state.keyNumber % operations.length];
+    const operation = operations[state.storeKeyPosition % operations.length];
     if (row.type === 'damage' || operation === undefined) return this.#stopLoading() ?? NO_KEY_EFFECT;
     return {
       operation,
       keyPosition: operations.indexOf(operation) + 1,
       keyCount: operations.length,
       mayBeRetry: payload?.kind === 'session',
-      history: this.#historyLoader.query({ key: operation.key, index: row.index }, this.#findLastIndex()),
+      history: this.#historyLoader.query(
+        { key: operation.key, index: row.index },
+        this.#findLastEntryIndex(),
+      ),
     };
   }
 
@@ -113,7 +116,7 @@ export class EntryEffectLoader {
     this.#historyLoader.close();
   }
 
-  #findLastIndex(): bigint | undefined {
+  #findLastEntryIndex(): bigint | undefined {
     for (let rowNumber = this.#log.rowCount - 1; rowNumber >= 0; rowNumber--) {
       const row = this.#log.getRow(rowNumber);
       if (row.type === 'entry') return row.index;
@@ -127,13 +130,13 @@ export class EntryEffectLoader {
 
   #decodePayload(bytes: RowBytes): AnyPayload | undefined {
     const { row } = bytes;
-    if (this.#decoded?.bytes !== bytes) {
+    if (this.#payloadCache?.bytes !== bytes) {
       // An overwritten entry was never applied.
       const isCurrentEntry = row.type === 'entry' && row.isOverwritten !== true;
       const entry = isCurrentEntry ? decodeRowEntry({ ...bytes, row }) : undefined;
-      this.#decoded = { bytes, payload: entry && decodeEntryPayload(entry) };
+      this.#payloadCache = { bytes, payload: entry && decodeEntryPayload(entry) };
     }
-    return this.#decoded.payload;
+    return this.#payloadCache.payload;
   }
 }
 

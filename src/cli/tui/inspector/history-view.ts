@@ -1,5 +1,5 @@
 // Renders the effect of an entry on its key for the detail pane: a summary, the neighbouring changes and a diff.
-// Letters in parentheses, such as `(o)`, show the user which key to press.
+// Letters in parentheses, such as `(o)`, are keyboard shortcuts.
 
 import { renderValueLines } from '../../../inspect/entry/preview.ts';
 import type { KeyChangeContext } from '../../../inspect/replay/key-history-loader.ts';
@@ -16,7 +16,7 @@ import type { EntryEffect } from './history-loader.ts';
 const LOADING_TEXT = 'reading the log…';
 
 /** The maximum number of lines for the summary of an effect. The diff below it shows the full change. */
-const EFFECT_LINES_MAX = 3;
+const SUMMARY_LINES_MAX = 3;
 
 /** The number of unchanged lines shown around each change in a diff. */
 const CONTEXT_LINES = 2;
@@ -45,9 +45,9 @@ export function renderEntryEffect(entryEffect: EntryEffect | undefined, columns:
     case 'story': {
       const { change } = history;
       const summary = change === undefined ? describeNoChange(entryEffect) : describeEffect(change);
-      const isChanged = change !== undefined && change.refusal == null;
+      const tookEffect = change !== undefined && change.refusal == null;
       const wrappedSummary = wrapAndTruncate(escapeControlCharacters(summary), columns);
-      const styledSummary = wrappedSummary.map((text) => line(text, isChanged ? 'bold' : 'note'));
+      const styledSummary = wrappedSummary.map((text) => line(text, tookEffect ? 'bold' : 'note'));
       return {
         summaryLines: [...keyLabelLines, ...styledSummary, ...renderNeighbourChanges(history, columns)],
         diffLines: change === undefined ? [] : renderValueDiff(change, measureText(summary) <= columns),
@@ -58,12 +58,12 @@ export function renderEntryEffect(entryEffect: EntryEffect | undefined, columns:
   }
 }
 
-/** Wraps text to at most `EFFECT_LINES_MAX` lines, ending with an ellipsis if it is longer. */
+/** Wraps text to at most `SUMMARY_LINES_MAX` lines, ending with an ellipsis if it is longer. */
 function wrapAndTruncate(text: string, columns: number): readonly string[] {
   const lines = wrapParagraph(text, columns);
-  if (lines.length <= EFFECT_LINES_MAX) return lines;
-  const last = lines[EFFECT_LINES_MAX - 1] ?? '';
-  return [...lines.slice(0, EFFECT_LINES_MAX - 1), `${truncateToWidth(last, columns - 1)}…`];
+  if (lines.length <= SUMMARY_LINES_MAX) return lines;
+  const last = lines[SUMMARY_LINES_MAX - 1] ?? '';
+  return [...lines.slice(0, SUMMARY_LINES_MAX - 1), `${truncateToWidth(last, columns - 1)}…`];
 }
 
 function describeEffect(change: KeyChange): string {
@@ -121,12 +121,12 @@ function renderNeighbourChanges(
 function formatTimeBetween(one: KeyChange, other: KeyChange): string | undefined {
   const accuracies = [one, other].map(({ timeIs }) => timeIs);
   if (one.time === null || other.time === null || accuracies.includes('after')) return undefined;
-  const apartMs = Math.abs(Date.parse(one.time) - Date.parse(other.time));
-  if (!accuracies.includes('about')) return formatDuration(apartMs, 'compact');
-  return apartMs < 1_000 ? '<1 s' : `~${formatDuration(apartMs, 'compact')}`;
+  const intervalMs = Math.abs(Date.parse(one.time) - Date.parse(other.time));
+  if (!accuracies.includes('about')) return formatDuration(intervalMs, 'compact');
+  return intervalMs < 1_000 ? '<1 s' : `~${formatDuration(intervalMs, 'compact')}`;
 }
 
-/** Diffs are cached, because long values are slow to compare and each key press redraws the change. */
+/** Diffs are cached, because long values are slow to compare and each keystroke redraws the pane. */
 const diffCache = new WeakMap<KeyChange, readonly DiffLine[]>();
 
 /**
@@ -155,8 +155,8 @@ function renderDiffHunks(lines: readonly DiffLine[]): readonly Line[] {
   const shown: Line[] = [];
   let isSkipping = false;
   lines.forEach(({ kind, text }, i) => {
-    const around = lines.slice(Math.max(0, i - CONTEXT_LINES), i + CONTEXT_LINES + 1);
-    const isNearChange = around.some((each) => each.kind !== 'same');
+    const nearbyLines = lines.slice(Math.max(0, i - CONTEXT_LINES), i + CONTEXT_LINES + 1);
+    const isNearChange = nearbyLines.some((each) => each.kind !== 'same');
     const [sign, style] = DIFF_APPEARANCE[kind];
     if (isNearChange) shown.push(line(`${sign} ${text}`, style));
     else if (!isSkipping) shown.push(line('  …', 'dim'));

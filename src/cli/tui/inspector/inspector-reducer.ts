@@ -6,15 +6,15 @@ import type { SearchRequest } from '../../../inspect/browse/search.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import type { Key } from '../screen/keys.ts';
 import type { TerminalSize } from '../screen/line.ts';
-import { getPageTopMax, scrollPage } from '../screen/page-view.ts';
+import { getPageScrollMax, scrollPage } from '../screen/page-view.ts';
 import {
   areRowsLoaded,
   computeInspectorLayout,
-  hasPendingChangeJump,
+  hasPendingKeyChangeJump,
   type InspectorEvent,
   type InspectorState,
   type ListFilter,
-  type Pane,
+  type PaneMode,
   type Prompt,
   type RunningSearch,
   type SearchOutcome,
@@ -23,11 +23,11 @@ import {
 import { buildInspectorHelp } from './inspector-view.ts';
 import {
   handleNavigationKey,
-  jumpAndMark,
   jumpIfFound,
-  jumpTo,
+  jumpRememberingOrigin,
   jumpToEnd,
   jumpToIndex,
+  moveCursor,
   scrollDetail,
   scrollToCursor,
   setCursor,
@@ -41,7 +41,7 @@ const INDEX_DIGITS_MAX = 19;
 const UINT64_MAX = 2n ** 64n - 1n;
 
 /** Matches a decimal number, or a hexadecimal one with the prefix `0x`. */
-const NUMBER_PATTERN = /^\s*(\d+|0x[0-9a-fA-F]+)\s*$/;
+const INTEGER_PATTERN = /^\s*(\d+|0x[0-9a-fA-F]+)\s*$/;
 
 /** Returns the inspector's state after an event. */
 export function reduceInspector(
@@ -55,7 +55,7 @@ export function reduceInspector(
     case 'resized':
       return handleResize(state, event.size, log);
     case 'indexed':
-      return handleRowsAdded({ ...state, progress: event.progress, failure: undefined }, log);
+      return handleRowsAdded({ ...state, progress: event.progress, readError: undefined }, log);
     // A filter was set or removed. The cursor -1 makes `setCursor` treat any row as a new selection.
     case 'filter-changed':
       return setCursor({ ...state, search: undefined, listTop: 0, cursor: -1 }, event.row, log);
@@ -67,12 +67,12 @@ export function reduceInspector(
     case 'message-shown':
       return { ...state, message: event.message };
     case 'failed':
-      return { ...state, failure: event.reason };
+      return { ...state, readError: event.reason };
     case 'drawn':
       // Scrolling by 0 clamps the position to the new length of the detail pane.
-      return scrollDetail({ ...state, frameMetrics: event.frameMetrics }, 0);
+      return scrollDetail({ ...state, screenMetrics: event.screenMetrics }, 0);
     case 'jump-target-found':
-      return handleChangeFound(state, event.indexOrMessage, log);
+      return completeKeyChangeJump(state, event.indexOrMessage, log);
     case 'search-at':
       return state.search?.id === event.id
         ? { ...state, search: { ...state.search, reachedRow: event.row } }
@@ -88,7 +88,7 @@ function handleResize(state: InspectorState, size: TerminalSize, log: RowLookup)
   const helpTop =
     state.helpTop === undefined
       ? undefined
-      : Math.min(state.helpTop, getPageTopMax(buildInspectorHelp(size), size));
+      : Math.min(state.helpTop, getPageScrollMax(buildInspectorHelp(size), size));
   return scrollToCursor({ ...state, size, helpTop }, log);
 }
 
@@ -124,12 +124,13 @@ function handleRowsAdded(state: InspectorState, log: RowLookup): InspectorState 
   return setCursor(state, state.isFollowing ? log.rowCount - 1 : state.cursor, log);
 }
 
-function handleChangeFound(
+/** Jumps to the entry that changed the selected key, or shows why there is none. Ignored if the jump was cancelled. */
+function completeKeyChangeJump(
   state: InspectorState,
   indexOrMessage: bigint | string,
   log: RowLookup,
 ): InspectorState {
-  if (!hasPendingChangeJump(state)) return state;
+  if (!hasPendingKeyChangeJump(state)) return state;
   const afterJump = { ...state, pendingJump: undefined };
   return typeof indexOrMessage === 'string'
     ? { ...afterJump, message: indexOrMessage }
@@ -146,10 +147,11 @@ function handleSearchEnded(
   const withoutSearch = { ...state, search: undefined };
   switch (outcome.type) {
     case 'found':
-      return { ...jumpAndMark(withoutSearch, outcome.row, log), message: outcome.note };
+      return { ...jumpRememberingOrigin(withoutSearch, outcome.row, log), message: outcome.note };
     case 'nothing':
       return { ...withoutSearch, message: describeNoMatch(search) };
     case 'refused':
+      // An invalid pattern is forgotten, so that `n` does not repeat it.
       return 'time' in search
         ? { ...withoutSearch, message: outcome.reason }
         : { ...withoutSearch, pattern: undefined, message: outcome.reason };
@@ -184,8 +186,8 @@ function handleKey(state: InspectorState, key: Key, log: RowLookup): InspectorSt
     const { size } = state;
     return { ...state, helpTop: scrollPage(buildInspectorHelp(size), size, state.helpTop, key) };
   }
-  const afterSequence = handleKeySequence(state, key, log);
-  return afterSequence ?? handleSingleKey({ ...state, pendingKeys: '' }, key, log);
+  const sequenceState = handleKeySequence(state, key, log);
+  return sequenceState ?? handleSingleKey({ ...state, pendingKeys: '' }, key, log);
 }
 
 function handleSingleKey(state: InspectorState, key: Key, log: RowLookup): InspectorState {
@@ -193,7 +195,9 @@ function handleSingleKey(state: InspectorState, key: Key, log: RowLookup): Inspe
   const scrollPages = (pages: number) => {
     const rows = Math.max(1, Math.floor(((pane === 'detail' ? detailRows : listRows) - 1) * Math.abs(pages)));
     const rowDelta = Math.sign(pages) * rows;
-    return pane === 'detail' ? scrollDetail(state, rowDelta) : jumpTo(state, state.cursor + rowDelta, log);
+    return pane === 'detail'
+      ? scrollDetail(state, rowDelta)
+      : moveCursor(state, state.cursor + rowDelta, log);
   };
   switch (key.type) {
     case 'text': {
@@ -201,15 +205,15 @@ function handleSingleKey(state: InspectorState, key: Key, log: RowLookup): Inspe
       return pages === undefined ? handleCharacterKey(state, key.character, log) : scrollPages(pages);
     }
     case 'up':
-      return jumpTo(state, state.cursor - 1, log);
+      return moveCursor(state, state.cursor - 1, log);
     case 'down':
-      return jumpTo(state, state.cursor + 1, log);
+      return moveCursor(state, state.cursor + 1, log);
     case 'page-up':
-      return scrollPages(key.control === 'U' ? -HALF_PAGE : -1);
+      return scrollPages(key.ctrlLetter === 'U' ? -HALF_PAGE : -1);
     case 'page-down':
-      return scrollPages(key.control === 'D' ? HALF_PAGE : 1);
+      return scrollPages(key.ctrlLetter === 'D' ? HALF_PAGE : 1);
     case 'home':
-      return jumpAndMark(state, 0, log);
+      return jumpRememberingOrigin(state, 0, log);
     case 'end':
       return jumpToEnd(state, log);
     case 'enter':
@@ -219,6 +223,7 @@ function handleSingleKey(state: InspectorState, key: Key, log: RowLookup): Inspe
         ...state,
         search: undefined,
         pendingJump: undefined,
+        // Esc cancels the filter's scan if it is still running. The filter itself stays.
         filter: state.filter && { ...state.filter, isStopped: state.filter.scannedFraction !== undefined },
       };
     case 'left':
@@ -242,12 +247,12 @@ function handleCharacterKey(state: InspectorState, character: string, log: RowLo
     case 'q':
       return { ...state, exitReason: 'quit' };
     case 'j':
-      return jumpTo(state, state.cursor + 1, log);
+      return moveCursor(state, state.cursor + 1, log);
     case 'k':
-      return jumpTo(state, state.cursor - 1, log);
+      return moveCursor(state, state.cursor - 1, log);
     case '<':
     case 'g':
-      return jumpAndMark(state, 0, log);
+      return jumpRememberingOrigin(state, 0, log);
     case '>':
     case 'G':
       return jumpToEnd(state, log);
@@ -273,15 +278,19 @@ function handleCharacterKey(state: InspectorState, character: string, log: RowLo
     case '[':
     case 'C':
       return { ...state, pendingJump: 'previous change' };
-    // Selects the next key-value key of an entry that writes several.
+    // If the entry writes several keys of the store, explains the next one.
     case 'o':
-      return { ...state, keyNumber: state.keyNumber + 1 };
+      return { ...state, storeKeyPosition: state.storeKeyPosition + 1 };
     case 'x':
-      return { ...state, chosenFormat: state.frameMetrics.format === 'hex' ? 'text' : 'hex', detailTop: 0 };
+      return {
+        ...state,
+        chosenFormat: state.screenMetrics.detailFormat === 'hex' ? 'text' : 'hex',
+        detailTop: 0,
+      };
     case 'y':
-      return { ...state, copyCount: state.copyCount + 1 };
+      return { ...state, copyRequestCount: state.copyRequestCount + 1 };
     case 's':
-      return toggleStateView(state, log);
+      return toggleKvView(state, log);
     case 'h':
     case '?':
       return { ...state, helpTop: 0 };
@@ -290,21 +299,30 @@ function handleCharacterKey(state: InspectorState, character: string, log: RowLo
   }
 }
 
-/** Shows or hides the key-value state. If showing it switched the pane, hiding it restores the previous pane. */
-function toggleStateView(state: InspectorState, log: RowLookup): InspectorState {
+/**
+ * Shows or hides the key-value state. If showing it had to open the lower pane, hiding it restores the previous
+ * layout.
+ */
+function toggleKvView(state: InspectorState, log: RowLookup): InspectorState {
   const { pane, stateView } = state;
-  const hasRoom = computeInspectorLayout(state).detailRows > 0;
-  if (stateView !== undefined && hasRoom) {
-    const hidden = { ...state, stateView: undefined, pane: stateView.paneBefore ?? pane };
-    return scrollToCursor({ ...hidden, detailTop: 0 }, log);
+  const isLowerPaneVisible = computeInspectorLayout(state).detailRows > 0;
+  if (stateView !== undefined && isLowerPaneVisible) {
+    const withoutKvState = { ...state, stateView: undefined, pane: stateView.paneBefore ?? pane };
+    return scrollToCursor({ ...withoutKvState, detailTop: 0 }, log);
   }
   const paneWithDetail =
     computeInspectorLayout({ ...state, pane: 'split' }).pane === 'split' ? 'split' : 'detail';
-  const stateShown = { ...state, stateView: { paneBefore: hasRoom ? undefined : pane } };
-  return scrollToCursor({ ...stateShown, pane: hasRoom ? pane : paneWithDetail, detailTop: 0 }, log);
+  const withKvState = { ...state, stateView: { paneBefore: isLowerPaneVisible ? undefined : pane } };
+  return scrollToCursor(
+    { ...withKvState, pane: isLowerPaneVisible ? pane : paneWithDetail, detailTop: 0 },
+    log,
+  );
 }
 
-function getNextPane(state: InspectorState): Pane {
+/**
+ * Returns the layout that Enter switches to: split, detail, list, and around again. Skips `split` if it does not fit.
+ */
+function getNextPane(state: InspectorState): PaneMode {
   switch (computeInspectorLayout(state).pane) {
     case 'split':
       return 'detail';
@@ -321,7 +339,7 @@ function scrollHorizontally(state: InspectorState, direction: 1 | -1): Inspector
     0,
     state.commandScrollColumns + direction * Math.floor(state.size.columns / 2),
   );
-  return scrollColumns > 0 && scrollColumns >= state.frameMetrics.commandWidthMax && direction > 0
+  return scrollColumns > 0 && scrollColumns >= state.screenMetrics.commandWidthMax && direction > 0
     ? state
     : { ...state, commandScrollColumns: scrollColumns };
 }
@@ -352,17 +370,21 @@ function handleKeySequence(state: InspectorState, key: Key, log: RowLookup): Ins
       ? { ...withoutPendingKeys, pendingKeys: "'", message: "Go back to which mark? ' or a letter" }
       : undefined;
   }
+  // From here on, `pendingKeys` holds digits.
   if (character === 'G' || character === 'g')
     return jumpToIndex(withoutPendingKeys, BigInt(pendingKeys), log);
   if (character !== '%') return undefined;
-  return jumpAndMark(
+  return jumpRememberingOrigin(
     withoutPendingKeys,
     Math.floor((log.rowCount * Math.min(100, Number(pendingKeys))) / 100),
     log,
   );
 }
 
-/** Marks the selected row. An empty `name` sets the unnamed mark, to which `''` returns. */
+/**
+ * Marks the selected row. `m` sets the unnamed mark (`name` is empty) at once; if a letter follows, a named mark
+ * replaces it.
+ */
 function setMark(state: InspectorState, name: string, log: RowLookup): InspectorState {
   const marks = new Map(state.marks).set(name, log.toUnfilteredRow(state.cursor));
   if (name === '')
@@ -377,7 +399,6 @@ function jumpToMark(state: InspectorState, name: string, log: RowLookup): Inspec
   return jumpIfFound(state, row, `No row is marked. Press m${name} to mark one.`, log);
 }
 
-/** Handles a key while the prompt is open. */
 function handlePromptKey(state: InspectorState, prompt: Prompt, key: Key, log: RowLookup): InspectorState {
   const withoutPrompt = { ...state, prompt: undefined };
   if (key.type === 'escape' || (key.type === 'backspace' && prompt.text === '')) return withoutPrompt;
@@ -396,7 +417,8 @@ function submitPrompt(state: InspectorState, { type, text }: Prompt, log: RowLoo
     return searchForPattern({ ...state, pattern: text === '' ? state.pattern : text }, 'forward');
   if (type === 'filter') return setFilter(state, text);
   const number = parseUint64(text);
-  if (number === undefined && type === 'index' && !NUMBER_PATTERN.test(text))
+  // After `:`, anything that is not a number is taken as a time.
+  if (number === undefined && type === 'index' && !INTEGER_PATTERN.test(text))
     return startSearch(state, { time: text.trim(), fromRow: state.cursor });
   if (number === undefined) return { ...state, message: `"${text}" is not a number from 0 to 2^64-1.` };
   if (type === 'index') return jumpToIndex(state, number, log);
@@ -410,20 +432,20 @@ function searchForPattern(state: InspectorState, direction: 'forward' | 'backwar
 }
 
 function startSearch(state: InspectorState, request: SearchRequest | TimeSearch): InspectorState {
-  const id = state.searchCount + 1;
-  return { ...state, search: { ...request, id, reachedRow: request.fromRow }, searchCount: id };
+  const id = state.lastScanId + 1;
+  return { ...state, search: { ...request, id, reachedRow: request.fromRow }, lastScanId: id };
 }
 
 /** Restricts the list to the rows that match `pattern`. An empty pattern removes the filter. */
 function setFilter(state: InspectorState, pattern: string): InspectorState {
-  const id = state.searchCount + 1;
+  const id = state.lastScanId + 1;
   const filter = pattern === '' ? undefined : { pattern, id, scannedFraction: 0, isStopped: false };
-  return { ...state, filter, searchCount: id };
+  return { ...state, filter, lastScanId: id };
 }
 
 /** Returns undefined if the text is not a number from 0 to 2^64-1. */
 function parseUint64(text: string): bigint | undefined {
-  if (!NUMBER_PATTERN.test(text)) return undefined;
+  if (!INTEGER_PATTERN.test(text)) return undefined;
   const value = BigInt(text.trim());
   return value <= UINT64_MAX ? value : undefined;
 }

@@ -8,7 +8,7 @@ import type { Key } from '../screen/keys.ts';
 import { TERMINAL_SIZE_MIN, type TerminalSize } from '../screen/line.ts';
 
 /** Which panes are visible: both the list and the detail (`split`), or one of them. */
-export type Pane = 'split' | 'detail' | 'list';
+export type PaneMode = 'split' | 'detail' | 'list';
 
 /** The input that the user is typing in the status line. */
 export interface Prompt {
@@ -43,28 +43,29 @@ export interface ListFilter {
 }
 
 /** Measurements of a rendered screen, which the reducer needs to handle keys. */
-export interface FrameMetrics {
+export interface ScreenMetrics {
   /** The total number of lines in the detail pane, or in the key-value state if that is longer. */
   readonly detailLineCount: number;
-  readonly format: DetailFormat;
+  readonly detailFormat: DetailFormat;
   /** The width of the longest command preview in the visible rows. */
   readonly commandWidthMax: number;
   /** Whether any entry listed so far had a timestamp. If so, the list has a time column. */
-  readonly hasTimes: boolean;
+  readonly hasTimestamps: boolean;
 }
 
 export type DetailFormat = 'hex' | 'text';
 
-export type PendingChangeJump = 'next change' | 'previous change';
+/** A jump to the next or previous entry that changes the selected key of the key-value store. */
+export type KeyChangeJump = 'next change' | 'previous change';
 
-/** Everything that the screen depends on, except the log. */
+/** Everything that the screen depends on, except the log. Names that end in `Top` are scroll positions. */
 export interface InspectorState {
   readonly size: TerminalSize;
   /** The number of the selected row. */
   readonly cursor: number;
   /** The number of the first visible row. */
   readonly listTop: number;
-  readonly pane: Pane;
+  readonly pane: PaneMode;
   /**
    * The format that the user chose for the detail pane. If undefined, JSON is shown as text and anything else as hex.
    */
@@ -72,13 +73,13 @@ export interface InspectorState {
   /** The first visible line of the detail pane. */
   readonly detailTop: number;
   /** Measurements of the screen as it was last drawn. */
-  readonly frameMetrics: FrameMetrics;
+  readonly screenMetrics: ScreenMetrics;
   /** The horizontal scroll offset of the command column. */
   readonly commandScrollColumns: number;
   /**
    * Set while the key-value state is shown. `paneBefore` is the pane to restore, if showing the state switched panes.
    */
-  readonly stateView: { readonly paneBefore: Pane | undefined } | undefined;
+  readonly stateView: { readonly paneBefore: PaneMode | undefined } | undefined;
   /** Whether the cursor stays on the last row as the log grows. */
   readonly isFollowing: boolean;
   readonly areSecretsMasked: boolean;
@@ -91,27 +92,30 @@ export interface InspectorState {
   readonly pattern: string | undefined;
   readonly search: RunningSearch | undefined;
   readonly filter: ListFilter | undefined;
-  /** The number of searches and filters started so far. Each takes the next value as its `id`. */
-  readonly searchCount: number;
+  /** The `id` of the most recently started search or filter. */
+  readonly lastScanId: number;
   /** The marked rows by mark name, as row numbers of the unfiltered log. */
   readonly marks: ReadonlyMap<string, number>;
   /** The pending part of a multi-key sequence, such as `10` of `10G`. */
   readonly pendingKeys: string;
   /** The row that was selected before the last jump, as a row number of the unfiltered log. */
   readonly rowBeforeJump: number | undefined;
-  /** Which key of the selected entry the detail pane explains, counted from 0, modulo the number of its keys. */
-  readonly keyNumber: number;
   /**
-   * A deferred jump: to a log index or the end, once that is indexed; or to the key's next or previous change, once
-   * its history is loaded.
+   * Which of the store keys that the selected entry writes is explained in the detail pane: a position from 0, taken
+   * modulo their count.
    */
-  readonly pendingJump: bigint | 'end' | PendingChangeJump | undefined;
+  readonly storeKeyPosition: number;
+  /**
+   * A jump that waits for background work. A jump to a log index or to the end waits for indexing; a `KeyChangeJump`
+   * waits for the key's history.
+   */
+  readonly pendingJump: bigint | 'end' | KeyChangeJump | undefined;
   /** How many times the user has pressed `y`. An increase triggers a copy to the clipboard. */
-  readonly copyCount: number;
+  readonly copyRequestCount: number;
   /** A message that the status line shows until the next key press. */
   readonly message: string | undefined;
   /** The last error from reading the log. It is shown until indexing succeeds again. */
-  readonly failure: string | undefined;
+  readonly readError: string | undefined;
   /** The progress of indexing; undefined once the whole log is indexed. */
   readonly progress: IndexerProgress | undefined;
   /** Set when the user quits, with q or Ctrl-C. */
@@ -124,9 +128,10 @@ export type InspectorEvent =
   | { readonly type: 'indexed'; readonly progress: IndexerProgress | undefined }
   // Background work has a message for the status line.
   | { readonly type: 'message-shown'; readonly message: string }
+  // Reading the log failed.
   | { readonly type: 'failed'; readonly reason: string }
-  | { readonly type: 'drawn'; readonly frameMetrics: FrameMetrics }
-  /** The target of a pending jump to a key's change is known: its log index, or a message if there is none. */
+  | { readonly type: 'drawn'; readonly screenMetrics: ScreenMetrics }
+  /** The target of a pending `KeyChangeJump` is known: its log index, or a message if there is none. */
   | { readonly type: 'jump-target-found'; readonly indexOrMessage: bigint | string }
   /** A filter was set or removed, so the list has different rows. `row` is the one to select. */
   | { readonly type: 'filter-changed'; readonly row: number }
@@ -137,6 +142,7 @@ export type InspectorEvent =
       readonly insertedAboveCount: number;
       readonly scannedFraction: number | undefined;
     }
+  // The filter's pattern is invalid, or its scan failed.
   | { readonly type: 'filter-refused'; readonly id: number; readonly reason: string }
   // A search has progressed to `row`.
   | { readonly type: 'search-at'; readonly id: number; readonly row: number }
@@ -155,7 +161,7 @@ export function createInspectorState(size: TerminalSize): InspectorState {
     pane: 'split',
     chosenFormat: undefined,
     detailTop: 0,
-    frameMetrics: { detailLineCount: 0, format: 'hex', commandWidthMax: 0, hasTimes: false },
+    screenMetrics: { detailLineCount: 0, detailFormat: 'hex', commandWidthMax: 0, hasTimestamps: false },
     commandScrollColumns: 0,
     stateView: undefined,
     isFollowing: false,
@@ -166,21 +172,21 @@ export function createInspectorState(size: TerminalSize): InspectorState {
     pattern: undefined,
     search: undefined,
     filter: undefined,
-    searchCount: 0,
+    lastScanId: 0,
     marks: new Map(),
     pendingKeys: '',
     rowBeforeJump: undefined,
-    keyNumber: 0,
+    storeKeyPosition: 0,
     pendingJump: undefined,
-    copyCount: 0,
+    copyRequestCount: 0,
     message: undefined,
-    failure: undefined,
+    readError: undefined,
     exitReason: undefined,
     progress: { doneBytes: 0, totalBytes: 0 },
   };
 }
 
-export function hasPendingChangeJump({ pendingJump }: Pick<InspectorState, 'pendingJump'>): boolean {
+export function hasPendingKeyChangeJump({ pendingJump }: Pick<InspectorState, 'pendingJump'>): boolean {
   return pendingJump === 'next change' || pendingJump === 'previous change';
 }
 
@@ -191,20 +197,20 @@ export function areRowsLoaded({ progress, filter }: Pick<InspectorState, 'progre
 
 type LayoutState = Pick<InspectorState, 'size' | 'pane' | 'stateView'>;
 
-/** The sizes of the parts of the screen. */
+/** The sizes of the parts of the screen, in terminal rows and columns. */
 export interface InspectorLayout {
   /** Whether the terminal is smaller than `TERMINAL_SIZE_MIN`. */
   readonly isTooSmall: boolean;
   readonly listRows: number;
   readonly detailRows: number;
   readonly detailColumns: number;
-  /** The width of the key-value state. It is beside the detail pane, or replaces it if both do not fit. */
-  readonly stateColumns: number;
+  /** The width of the key-value state, which is shown beside the detail pane, or instead of it if both do not fit. */
+  readonly kvColumns: number;
   /** The effective pane: `list` if `split` was chosen but does not fit. */
-  readonly pane: Pane;
+  readonly pane: PaneMode;
 }
 
-/** Rows for the title, the heading, the status line and an empty last line, without which the screen flickers. */
+/** The screen lines outside the panes: title, heading, status line, and an empty last line that prevents flicker. */
 const FIXED_ROWS = 4;
 
 /** The minimum height for showing both the list and the detail pane. */
@@ -217,7 +223,7 @@ const SIDE_BY_SIDE_COLUMNS_MIN = 80;
  * The fraction of the width for the key-value state. At the minimum width, the hex dump still fits eight bytes per
  * line.
  */
-const STATE_WIDTH_FRACTION = 0.42;
+const KV_WIDTH_FRACTION = 0.42;
 
 export function computeInspectorLayout({ size, pane, stateView }: LayoutState): InspectorLayout {
   const isTooSmall = size.columns < TERMINAL_SIZE_MIN.columns || size.rows < TERMINAL_SIZE_MIN.rows;
@@ -241,11 +247,11 @@ export function computeInspectorLayout({ size, pane, stateView }: LayoutState): 
 
 function splitColumns(
   columns: number,
-  isStateShown: boolean,
-): Pick<InspectorLayout, 'detailColumns' | 'stateColumns'> {
-  if (!isStateShown) return { detailColumns: columns, stateColumns: 0 };
-  if (columns < SIDE_BY_SIDE_COLUMNS_MIN) return { detailColumns: 0, stateColumns: columns };
-  const stateColumns = Math.floor(columns * STATE_WIDTH_FRACTION);
+  isKvShown: boolean,
+): Pick<InspectorLayout, 'detailColumns' | 'kvColumns'> {
+  if (!isKvShown) return { detailColumns: columns, kvColumns: 0 };
+  if (columns < SIDE_BY_SIDE_COLUMNS_MIN) return { detailColumns: 0, kvColumns: columns };
+  const kvColumns = Math.floor(columns * KV_WIDTH_FRACTION);
   // One column holds the divider.
-  return { detailColumns: columns - stateColumns - 1, stateColumns };
+  return { detailColumns: columns - kvColumns - 1, kvColumns };
 }

@@ -20,22 +20,22 @@ import { measureText, wrapParagraph } from '../screen/text-width.ts';
 import {
   areRowsLoaded,
   computeInspectorLayout,
-  type FrameMetrics,
   type InspectorState,
   type RunningSearch,
+  type ScreenMetrics,
 } from './inspector-state.ts';
 import { renderEntryList } from './list-view.ts';
 import { renderLowerPane } from './lower-view.ts';
 import { renderPrompt } from './prompt-line.ts';
 import type { InspectorData } from './screen-content.ts';
 
-/** The width of the minimap. It includes a gap, because the minimap shows the whole log and not the rows beside it. */
+/** The width of the minimap, including a gap that separates it from the list, whose rows it does not line up with. */
 const MINIMAP_COLUMNS = 3;
 const BLANK_MINIMAP = span(' '.repeat(MINIMAP_COLUMNS));
 const NOTE_INDENT = '  ';
 
 /** Renders all lines of the screen. The last row stays empty, because a completely filled screen flickers. */
-export function renderInspectorFrame(state: InspectorState, data: InspectorData): readonly Line[] {
+export function renderInspectorScreen(state: InspectorState, data: InspectorData): readonly Line[] {
   const { size } = state;
   const lineCount = Math.max(1, size.rows - 1);
   const layout = computeInspectorLayout(state);
@@ -72,15 +72,15 @@ export function renderInspectorFrame(state: InspectorState, data: InspectorData)
   return fitLines(lines, lineCount, size.columns);
 }
 
-/** Measures the frame, so that the reducer knows the scroll limits and the current detail format. */
-export function measureFrame(state: InspectorState, data: InspectorData): FrameMetrics {
+/** Measures the screen, so that the reducer knows the scroll limits and the current detail format. */
+export function measureScreen(state: InspectorState, data: InspectorData): ScreenMetrics {
   const { lineCount: detailLineCount, format } = renderLowerPane(state, data);
   const entries = data.rowContents.filter((content) => content.type === 'entry');
   return {
     detailLineCount,
-    format,
+    detailFormat: format,
     commandWidthMax: Math.max(0, ...entries.map(({ preview }) => measureText(preview))),
-    hasTimes: state.frameMetrics.hasTimes || entries.some(({ timeMs }) => timeMs !== undefined),
+    hasTimestamps: state.screenMetrics.hasTimestamps || entries.some(({ timeMs }) => timeMs !== undefined),
   };
 }
 
@@ -100,11 +100,11 @@ function addNoMatchNote(rows: readonly Line[], state: InspectorState, data: Insp
 }
 
 function renderTitle(state: InspectorState, { log, name, selectionLabel }: InspectorData): Line {
-  const damages =
+  const damageText =
     log.damageCount === 0 ? 'no damage' : formatCountWithNoun(log.damageCount, 'damage', 'damages');
   const soFarSuffix = areRowsLoaded(state) && state.filter?.isStopped !== true ? '' : ' so far';
   const filterLabels = listFilterLabels(state, selectionLabel).map((label) => span(`  ${label}`, 'note'));
-  const counts = `${formatEntryCount(state, log, selectionLabel)}, ${damages}${soFarSuffix}`;
+  const counts = `${formatEntryCount(state, log, selectionLabel)}, ${damageText}${soFarSuffix}`;
   return justifyLine([span(name, 'bold'), ...filterLabels], counts, state.size.columns);
 }
 
@@ -118,16 +118,16 @@ function listFilterLabels(
   );
 }
 
-/** Renders the prompt, a message, a failure or the position, with background activity on the right. */
+/** Renders the prompt, a message, a read error or the position, with background activity on the right. */
 function renderStatusLine(state: InspectorState, { log }: InspectorData): Line {
-  const { prompt, message, failure, size } = state;
+  const { prompt, message, readError, size } = state;
   const activity = listActivities(state).join(', ');
   if (prompt !== undefined) return renderPrompt(prompt, size.columns);
   if (message !== undefined) {
-    const hasRoom = measureText(message) + 1 + activity.length <= size.columns;
-    return justifyLine(line(message, 'note'), hasRoom ? activity : '', size.columns);
+    const hasRoomForActivity = measureText(message) + 1 + activity.length <= size.columns;
+    return justifyLine(line(message, 'note'), hasRoomForActivity ? activity : '', size.columns);
   }
-  if (failure !== undefined) return justifyLine(line(failure, 'fatal'), activity, size.columns);
+  if (readError !== undefined) return justifyLine(line(readError, 'fatal'), activity, size.columns);
   const row = log.rowCount === 0 ? 0 : state.cursor + 1;
   const position = `row ${row.toLocaleString('en')} of ${log.rowCount.toLocaleString('en')}`;
   return justifyLine([span(position), span('   ? help   q quit', 'dim')], activity, size.columns);
@@ -169,6 +169,7 @@ function formatEntryCount(
 ): string {
   if (filter === undefined && selectionLabel === undefined)
     return formatCountWithNoun(entryCount, 'entry', 'entries');
+  // With an index range, `readCount` may cover only a part of the log.
   const suffix = filter === undefined && selectionLabel?.hasIndexRange === true ? ' read' : '';
   return `${entryCount.toLocaleString('en')} of ${formatCountWithNoun(readCount, 'entry', 'entries')}${suffix}`;
 }
@@ -196,7 +197,7 @@ function renderNoMatchNote(
 }
 
 /** The minimap alternates between these shades at each new term. */
-const SHADES = ['░', '▒'] as const;
+const TERM_SHADES = ['░', '▒'] as const;
 
 /**
  * Renders the minimap: a vertical bar for the whole log that marks the selected row, the visible range, damage and
@@ -205,21 +206,25 @@ const SHADES = ['░', '▒'] as const;
 function renderMinimap(state: InspectorState, log: RowLookup, height: number): readonly Line[] {
   const { rowCount } = log;
   const fitsOnScreen = state.listTop === 0 && rowCount <= height;
-  const coveredRowCount = fitsOnScreen ? height : rowCount;
-  const visible = { from: state.listTop, to: Math.min(rowCount, state.listTop + height) };
+  const scaleRowCount = fitsOnScreen ? height : rowCount;
+  const visibleRange = { from: state.listTop, to: Math.min(rowCount, state.listTop + height) };
   let shade = 0;
   let previousTerm: bigint | undefined;
   return Array.from({ length: height }, (_, i) => {
-    const from = Math.floor((i * coveredRowCount) / height);
-    const to = Math.max(from + 1, Math.floor(((i + 1) * coveredRowCount) / height));
-    if (from >= rowCount) return [BLANK_MINIMAP];
-    const term = log.getTerm(to - 1);
+    const firstRow = Math.floor((i * scaleRowCount) / height);
+    const endRow = Math.max(firstRow + 1, Math.floor(((i + 1) * scaleRowCount) / height));
+    if (firstRow >= rowCount) return [BLANK_MINIMAP];
+    const term = log.getTerm(endRow - 1);
     if (term !== previousTerm && previousTerm !== undefined) shade = 1 - shade;
     previousTerm = term;
-    const isVisible = from < visible.to && to > visible.from;
+    const isVisible = firstRow < visibleRange.to && endRow > visibleRange.from;
     const scrollbarCell =
-      state.cursor >= from && state.cursor < to ? span('█', 'bold') : span(isVisible ? '│' : ' ', 'dim');
-    const contentCell = log.hasDamage(from, to) ? span('!', 'fatal') : span(SHADES[shade] ?? ' ', 'term');
-    return [scrollbarCell, contentCell, span(' ')];
+      state.cursor >= firstRow && state.cursor < endRow
+        ? span('█', 'bold')
+        : span(isVisible ? '│' : ' ', 'dim');
+    const termOrDamageCell = log.hasDamage(firstRow, endRow)
+      ? span('!', 'fatal')
+      : span(TERM_SHADES[shade] ?? ' ', 'term');
+    return [scrollbarCell, termOrDamageCell, span(' ')];
   });
 }

@@ -37,7 +37,7 @@ interface Column {
   readonly formatWidest?: (extent: RowExtent) => string;
 }
 
-const OFFSET: Column = {
+const OFFSET_COLUMN: Column = {
   title: 'offset',
   widthMin: 8,
   align: 'right',
@@ -45,7 +45,7 @@ const OFFSET: Column = {
   format: (row) => String(row.offset),
   formatWidest: ({ offset }) => String(offset),
 };
-const INDEX: Column = {
+const INDEX_COLUMN: Column = {
   title: 'index',
   widthMin: 6,
   align: 'right',
@@ -53,7 +53,7 @@ const INDEX: Column = {
   format: (row) => (row.type === 'entry' ? String(row.index) : ''),
   formatWidest: ({ index }) => String(index),
 };
-const TERM: Column = {
+const TERM_COLUMN: Column = {
   title: 'term',
   widthMin: 4,
   align: 'right',
@@ -61,14 +61,14 @@ const TERM: Column = {
   format: (row) => (row.type === 'entry' ? String(row.term) : ''),
   formatWidest: ({ term }) => String(term),
 };
-const KIND: Column = {
+const KIND_COLUMN: Column = {
   title: 'kind',
   widthMin: 'session'.length,
   align: 'left',
   style: 'kind',
   format: (_, content) => (content?.type === 'entry' ? content.kind.replace('configuration', 'config') : ''),
 };
-const TIME: Column = {
+const TIME_COLUMN: Column = {
   title: 'time',
   widthMin: '14:05:00'.length,
   align: 'left',
@@ -76,29 +76,35 @@ const TIME: Column = {
   format: (_, content) =>
     content?.type === 'entry' && content.timeMs !== undefined ? formatLocalClock(content.timeMs) : '',
 };
-const SIZE: Column = {
+const SIZE_COLUMN: Column = {
   title: 'size',
   widthMin: 6,
   align: 'right',
   style: 'plain',
   format: (_, content) => (content?.type === 'entry' ? String(content.size) : ''),
-  // A command cannot be larger than its segment or than the size limit.
+  // An upper bound: a command is limited by the size of its segment, estimated by the largest offset, and by the
+  // frame format.
   formatWidest: ({ offset }) => String(Math.min(offset, FRAME_COMMAND_BYTES_MAX)),
 };
-/** Chooses the columns that fit. The command takes the remaining width, which is more than half from 120 columns on. */
+/**
+ * Chooses the columns that fit the terminal. The command preview takes the remaining width: over half on a terminal
+ * of 120 columns or more.
+ */
 function chooseColumns({
   size,
-  frameMetrics,
-}: Pick<InspectorState, 'size' | 'frameMetrics'>): readonly Column[] {
-  // There is no checksum column: an entry with a bad checksum is listed as damage, and the detail pane shows the value.
-  const time = frameMetrics.hasTimes ? [TIME] : [];
-  if (size.columns >= 120) return [OFFSET, INDEX, TERM, ...time, KIND, SIZE];
-  if (size.columns >= 100) return [INDEX, TERM, ...time, KIND, SIZE];
-  if (size.columns >= 60) return [INDEX, TERM, ...time, KIND];
-  return [INDEX, TERM, KIND];
+  screenMetrics,
+}: Pick<InspectorState, 'size' | 'screenMetrics'>): readonly Column[] {
+  // No checksum column is needed: an entry with a bad checksum is listed as damage, and the detail pane shows the
+  // checksum.
+  const timeColumns = screenMetrics.hasTimestamps ? [TIME_COLUMN] : [];
+  if (size.columns >= 120)
+    return [OFFSET_COLUMN, INDEX_COLUMN, TERM_COLUMN, ...timeColumns, KIND_COLUMN, SIZE_COLUMN];
+  if (size.columns >= 100) return [INDEX_COLUMN, TERM_COLUMN, ...timeColumns, KIND_COLUMN, SIZE_COLUMN];
+  if (size.columns >= 60) return [INDEX_COLUMN, TERM_COLUMN, ...timeColumns, KIND_COLUMN];
+  return [INDEX_COLUMN, TERM_COLUMN, KIND_COLUMN];
 }
 
-const GAP = '  ';
+const COLUMN_GAP = '  ';
 /** The width of the `>` marker, which shows the selected row even without colour. */
 const MARKER_COLUMNS = 1;
 
@@ -109,8 +115,8 @@ export function renderEntryList(
   contents: readonly RowContent[],
   height: number,
 ): readonly Line[] {
-  const count = Math.max(0, Math.min(height, log.rowCount - state.listTop));
-  const visibleRows = Array.from({ length: count }, (_, i) => {
+  const visibleCount = Math.max(0, Math.min(height, log.rowCount - state.listTop));
+  const visibleRows = Array.from({ length: visibleCount }, (_, i) => {
     const row = log.getRow(state.listTop + i);
     return {
       number: state.listTop + i,
@@ -128,13 +134,13 @@ export function renderEntryList(
     return Math.max(column.widthMin, column.title.length, ...[longest, ...texts].map(({ length }) => length));
   });
   const heading = columns.map((column, i) =>
-    span(padCell(column.title, column, widths[i] ?? 0) + GAP, 'heading'),
+    span(padCell(column.title, column, widths[i] ?? 0) + COLUMN_GAP, 'heading'),
   );
   const previews = highlightMatches(
     visibleRows.map(({ number, row, content }) => {
       const preview = row.type === 'entry' ? renderPreview(row, content) : [];
-      const shifted = dropLeadingColumns(preview, state.commandScrollColumns);
-      return number === state.cursor ? shifted.map(highlightSelected) : shifted;
+      const scrolled = dropLeadingColumns(preview, state.commandScrollColumns);
+      return number === state.cursor ? scrolled.map(highlightSelected) : scrolled;
     }),
     state.pattern,
   );
@@ -149,15 +155,15 @@ export function renderEntryList(
       row.type === 'damage'
         ? renderDamageCells(row, widths, columns)
         : columns.map((column, i) =>
-            span(padCell(column.format(row, content), column, widths[i] ?? 0) + GAP, column.style),
+            span(padCell(column.format(row, content), column, widths[i] ?? 0) + COLUMN_GAP, column.style),
           );
     return [marker, ...(isSelected ? cells.map(highlightSelected) : cells), ...(previews[position] ?? [])];
   });
-  const blank = Array.from({ length: height - count }, () => EMPTY_LINE);
+  const blankLines = Array.from({ length: height - visibleCount }, () => EMPTY_LINE);
   return [
     [span(' '.repeat(MARKER_COLUMNS)), ...heading, span(formatCommandTitle(state), 'heading')],
     ...lines,
-    ...blank,
+    ...blankLines,
   ];
 }
 
@@ -179,6 +185,7 @@ export function formatPaddedHex(value: number, digits = 8): string {
   return value.toString(16).padStart(digits, '0');
 }
 
+/** Whether two rows have the same type and position on disk and, for entries, the same index and term. */
 export function isSameRow(a: IndexedRow, b: IndexedRow): boolean {
   if (a.offset !== b.offset || a.segment.path !== b.segment.path || a.type !== b.type) return false;
   return a.type !== 'entry' || b.type !== 'entry' || (a.index === b.index && a.term === b.term);
@@ -189,8 +196,9 @@ function renderDamageCells(
   widths: readonly number[],
   columns: readonly Column[],
 ): readonly Span[] {
-  const offset = columns[0] === OFFSET ? padCell(String(row.offset), OFFSET, widths[0] ?? 0) : '';
-  return [span(offset + GAP, 'dim'), renderDamage(row)];
+  const offset =
+    columns[0] === OFFSET_COLUMN ? padCell(String(row.offset), OFFSET_COLUMN, widths[0] ?? 0) : '';
+  return [span(offset + COLUMN_GAP, 'dim'), renderDamage(row)];
 }
 
 function renderPreview(row: IndexedEntry, content: RowContent | undefined): readonly Span[] {

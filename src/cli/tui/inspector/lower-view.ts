@@ -10,11 +10,17 @@ import { type DetailPane, type PaneSize, renderDetailPane } from './detail-view.
 import { computeInspectorLayout, type DetailFormat, type InspectorState } from './inspector-state.ts';
 import type { InspectorData } from './screen-content.ts';
 
-/** The inspector's pane below the list: the detail of the selected row, the key-value state after it, or both. */
+/**
+ * The inspector's pane below the list: the detail of the selected row, the key-value state after applying that entry,
+ * or both side by side.
+ */
 export interface LowerPane {
   readonly heading: Line;
   readonly lines: readonly Line[];
-  /** The total number of lines, including those scrolled out of view. With two parts, that of the longer one. */
+  /**
+   * The total number of lines, including those scrolled out of view. If two panes are side by side, the longer one
+   * counts.
+   */
   readonly lineCount: number;
   /** The format in which the detail is shown. */
   readonly format: DetailFormat;
@@ -24,32 +30,32 @@ export function renderLowerPane(
   state: InspectorState,
   { log, bytes, entryEffect, kvState: kvState }: InspectorData,
 ): LowerPane {
-  const { detailRows: rows, detailColumns, stateColumns } = computeInspectorLayout(state);
-  const statePane =
+  const { detailRows: rows, detailColumns, kvColumns } = computeInspectorLayout(state);
+  const kvPane =
     kvState === undefined
       ? undefined
-      : renderStatePane(kvState, { rows, columns: stateColumns, top: state.detailTop });
-  if (statePane !== undefined && detailColumns === 0) {
+      : renderKvPane(kvState, { rows, columns: kvColumns, top: state.detailTop });
+  if (kvPane !== undefined && detailColumns === 0) {
     // Fill all rows, so that the status line stays at the bottom.
-    const lines = Array.from({ length: rows }, (_, i) => statePane.lines[i] ?? EMPTY_LINE);
+    const lines = Array.from({ length: rows }, (_, i) => kvPane.lines[i] ?? EMPTY_LINE);
     return {
-      ...statePane,
+      ...kvPane,
       lines,
-      format: state.frameMetrics.format,
-      heading: line(formatHeading(statePane.title, stateColumns), 'dim'),
+      format: state.screenMetrics.detailFormat,
+      heading: line(formatHeading(kvPane.title, kvColumns), 'dim'),
     };
   }
   const detail = renderDetailPane(state, log, { bytes, entryEffect }, { rows, columns: detailColumns });
   const detailHeading = formatHeading(detail.title, detailColumns);
-  if (statePane === undefined) return { ...detail, heading: line(detailHeading, 'dim') };
+  if (kvPane === undefined) return { ...detail, heading: line(detailHeading, 'dim') };
   return {
-    heading: line(`${detailHeading}┬${formatHeading(statePane.title, stateColumns)}`, 'dim'),
+    heading: line(`${detailHeading}┬${formatHeading(kvPane.title, kvColumns)}`, 'dim'),
     lines: Array.from({ length: rows }, (_, i) => [
       ...fitLine(detail.lines[i] ?? EMPTY_LINE, detailColumns),
       span('│', 'dim'),
-      ...truncateLine(statePane.lines[i] ?? EMPTY_LINE, stateColumns),
+      ...truncateLine(kvPane.lines[i] ?? EMPTY_LINE, kvColumns),
     ]),
-    lineCount: Math.max(detail.lineCount, statePane.lineCount),
+    lineCount: Math.max(detail.lineCount, kvPane.lineCount),
     format: detail.format,
   };
 }
@@ -60,23 +66,22 @@ function formatHeading(title: string, columns: number): string {
     .join('');
 }
 
-/** The rendered key-value state. */
-type StatePane = Omit<DetailPane, 'format'>;
+type KvPane = Omit<DetailPane, 'format'>;
 
 /** If not all keys fit, the number of keys shown above the changed one. */
-const KEYS_BEFORE_CHANGE = 2;
+const CONTEXT_KEY_COUNT = 2;
 
 /** The maximum number of lines for the description of the change. */
 const CHANGE_LINES_MAX = 3;
 
 /** Renders the key-value state after an entry, scrolled down by `top` lines. */
-function renderStatePane(
+function renderKvPane(
   kvState: StateLookupResult,
   { rows, columns, top }: PaneSize & { readonly top: number },
-): StatePane {
+): KvPane {
   switch (kvState.type) {
     case 'state':
-      return renderKeys(kvState, { rows, columns, top });
+      return renderKvContents(kvState, { rows, columns, top });
     case 'replaying': {
       const text = `Replaying the log: ${kvState.appliedIndex} of ${kvState.index} entries.`;
       return renderMessagePane('state', text, columns);
@@ -92,12 +97,12 @@ function renderStatePane(
  * Renders what the entry changed, followed by the locks and keys. Before the user scrolls, the changed key is in
  * view.
  */
-function renderKeys(
+function renderKvContents(
   { index, keyCount, changes, items, locks }: Extract<StateLookupResult, { readonly type: 'state' }>,
   { rows, columns, top }: PaneSize & { readonly top: number },
-): StatePane {
-  const [change] = changes;
-  const effects = [
+): KvPane {
+  const [firstChange] = changes;
+  const changeDescriptions = [
     ...locks.changes.map(describeLockChange),
     ...changes.slice(0, CHANGE_LINES_MAX).map(describeKeyChange),
   ];
@@ -105,15 +110,15 @@ function renderKeys(
   const noChangeText =
     locks.keyCount === 0 ? 'This entry changes nothing.' : 'This entry changes no key and no holder.';
   const summaryLines = wrapParagraph(
-    effects.length === 0 ? noChangeText : `${countPrefix}${effects.join('; ')}`,
+    changeDescriptions.length === 0 ? noChangeText : `${countPrefix}${changeDescriptions.join('; ')}`,
     columns,
   )
     .slice(0, CHANGE_LINES_MAX)
-    .map((text) => line(text, effects.length === 0 ? 'dim' : 'note'));
-  const lines = [...renderItems(locks, ': '), ...renderItems({ items, changes }, ' = ')];
+    .map((text) => line(text, changeDescriptions.length === 0 ? 'dim' : 'note'));
+  const itemLines = [...renderKeyValueLines(locks, ': '), ...renderKeyValueLines({ items, changes }, ' = ')];
   const omittedKeyCount = keyCount - items.length;
   if (omittedKeyCount > 0)
-    lines.push(
+    itemLines.push(
       line(
         `${omittedKeyCount.toLocaleString('en')} more ${pluralizeNoun(omittedKeyCount, 'key')}: raft log state prints all`,
         'dim',
@@ -121,18 +126,24 @@ function renderKeys(
     );
   const bodyRows = Math.max(1, rows - summaryLines.length);
   const changedLine =
-    change === undefined ? -1 : locks.items.length + items.findIndex(({ key }) => key >= change.key);
-  const topMax = Math.max(0, lines.length - bodyRows);
-  const initialTop = Math.min(Math.max(0, changedLine - KEYS_BEFORE_CHANGE), topMax);
+    firstChange === undefined
+      ? -1
+      : locks.items.length + items.findIndex(({ key }) => key >= firstChange.key);
+  const topMax = Math.max(0, itemLines.length - bodyRows);
+  const initialTop = Math.min(Math.max(0, changedLine - CONTEXT_KEY_COUNT), topMax);
   const firstLine = Math.min(initialTop + top, topMax);
   return {
     title: `after index ${index}: ${keyCount.toLocaleString('en')} ${pluralizeNoun(keyCount, 'key')}`,
-    lines: [...summaryLines, ...lines.slice(firstLine, firstLine + bodyRows)],
-    lineCount: summaryLines.length + lines.length - initialTop,
+    lines: [...summaryLines, ...itemLines.slice(firstLine, firstLine + bodyRows)],
+    lineCount: summaryLines.length + itemLines.length - initialTop,
   };
 }
 
-function renderItems({ items, changes }: Omit<StateExcerpt, 'keyCount'>, separator: string): readonly Line[] {
+/** Renders one line for each key, with `*` in front of the changed ones. */
+function renderKeyValueLines(
+  { items, changes }: Omit<StateExcerpt, 'keyCount'>,
+  separator: string,
+): readonly Line[] {
   const changed = new Set(changes.map(({ key }) => key));
   return items.map(({ key, value }) =>
     line(
@@ -156,7 +167,7 @@ function describeKeyChange({ key, before, after }: ReplayedChange): string {
   return escapeControlCharacters(`${quote(key)} was ${quote(before)}, is ${quote(after)}`);
 }
 
-function renderMessagePane(title: string, text: string, columns: number): StatePane {
+function renderMessagePane(title: string, text: string, columns: number): KvPane {
   const lines = wrapParagraph(text, columns).map((piece) => line(piece, 'note'));
   return { title, lines, lineCount: lines.length };
 }

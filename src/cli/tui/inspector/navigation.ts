@@ -32,7 +32,7 @@ export function handleNavigationKey(
     case 'f':
       return state.isFollowing
         ? { ...state, isFollowing: false }
-        : { ...jumpAndMark(state, log.rowCount - 1, log), isFollowing: true };
+        : { ...jumpRememberingOrigin(state, log.rowCount - 1, log), isFollowing: true };
     default:
       return { ...state, message: `Unknown key ${JSON.stringify(character)}. Press ? for help.` };
   }
@@ -41,7 +41,7 @@ export function handleNavigationKey(
 /** Jumps to the entry with a log index. If that part of the log is not loaded yet, the jump is deferred. */
 export function jumpToIndex(state: InspectorState, index: bigint, log: RowLookup): InspectorState {
   const nearest = log.findRowByIndex(index);
-  if (nearest?.isExact === true) return jumpAndMark(state, nearest.row, log);
+  if (nearest?.isExact === true) return jumpRememberingOrigin(state, nearest.row, log);
   if (!areRowsLoaded(state)) return { ...state, pendingJump: index };
   if (state.filter !== undefined)
     return { ...state, message: `Index ${index} does not match. & and Enter list all rows.` };
@@ -53,7 +53,7 @@ export function jumpToIndex(state: InspectorState, index: bigint, log: RowLookup
       : index === 0n
         ? ' The first one is 1.'
         : ' It would be here.';
-  return { ...jumpAndMark(state, nearest.row, log), message: `There is no index ${index}.${hint}` };
+  return { ...jumpRememberingOrigin(state, nearest.row, log), message: `There is no index ${index}.${hint}` };
 }
 
 /** Returns the last log index, or undefined if the log ends in damage, which may hide more entries. */
@@ -67,16 +67,16 @@ function findLastIndex(log: RowLookup): bigint | undefined {
   return undefined;
 }
 
-/** Jumps to the last row indexed so far, and on to the end of the log once indexing is complete. */
+/** Jumps to the last row loaded so far. If more rows are loading, jumps again once they are complete. */
 export function jumpToEnd(state: InspectorState, log: RowLookup): InspectorState {
-  const atLast = jumpAndMark(state, log.rowCount - 1, log);
-  if (areRowsLoaded(state)) return atLast;
-  return { ...atLast, pendingJump: 'end' };
+  const atLastRow = jumpRememberingOrigin(state, log.rowCount - 1, log);
+  if (areRowsLoaded(state)) return atLastRow;
+  return { ...atLastRow, pendingJump: 'end' };
 }
 
 /** Jumps to a row, and remembers the current one so that `''` can return to it. */
-export function jumpAndMark(state: InspectorState, row: number, log: RowLookup): InspectorState {
-  return jumpTo({ ...state, rowBeforeJump: log.toUnfilteredRow(state.cursor) }, row, log);
+export function jumpRememberingOrigin(state: InspectorState, row: number, log: RowLookup): InspectorState {
+  return moveCursor({ ...state, rowBeforeJump: log.toUnfilteredRow(state.cursor) }, row, log);
 }
 
 export function jumpIfFound(
@@ -85,19 +85,20 @@ export function jumpIfFound(
   notFoundMessage: string,
   log: RowLookup,
 ): InspectorState {
-  return row === undefined ? { ...state, message: notFoundMessage } : jumpAndMark(state, row, log);
+  return row === undefined ? { ...state, message: notFoundMessage } : jumpRememberingOrigin(state, row, log);
 }
 
 /** Moves the cursor at the user's request, which stops following and cancels a deferred jump. */
-export function jumpTo(state: InspectorState, row: number, log: RowLookup): InspectorState {
+export function moveCursor(state: InspectorState, row: number, log: RowLookup): InspectorState {
   return setCursor({ ...state, isFollowing: false, pendingJump: undefined }, row, log);
 }
 
+/** Selects a row, clamped to the list, and scrolls it into view. A new selection resets the detail pane. */
 export function setCursor(state: InspectorState, row: number, log: RowLookup): InspectorState {
   const cursor = Math.max(0, Math.min(row, log.rowCount - 1));
   const isSameRow = cursor === state.cursor;
-  const { detailTop, keyNumber } = isSameRow ? state : { detailTop: 0, keyNumber: 0 };
-  return scrollToCursor({ ...state, cursor, detailTop, keyNumber }, log);
+  const { detailTop, storeKeyPosition } = isSameRow ? state : { detailTop: 0, storeKeyPosition: 0 };
+  return scrollToCursor({ ...state, cursor, detailTop, storeKeyPosition }, log);
 }
 
 /** Scrolls the list so that the selected row is visible and no blank space is left below the last row. */
@@ -117,8 +118,8 @@ function computeListTop({ cursor, listTop }: InspectorState, listRows: number): 
   return cursor < listTop ? cursor : cursor - listRows + 1;
 }
 
-/** Scrolls the detail pane by `lines`, but not past its last line. */
-export function scrollDetail(state: InspectorState, lines: number): InspectorState {
-  const topMax = Math.max(0, state.frameMetrics.detailLineCount - computeInspectorLayout(state).detailRows);
-  return { ...state, detailTop: Math.max(0, Math.min(state.detailTop + lines, topMax)) };
+/** Scrolls the detail pane, but not past its first or last line. */
+export function scrollDetail(state: InspectorState, lineDelta: number): InspectorState {
+  const topMax = Math.max(0, state.screenMetrics.detailLineCount - computeInspectorLayout(state).detailRows);
+  return { ...state, detailTop: Math.max(0, Math.min(state.detailTop + lineDelta, topMax)) };
 }

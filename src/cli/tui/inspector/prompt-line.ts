@@ -16,12 +16,13 @@ const HISTORY_LINES_MAX = 100;
 
 /** Renders the prompt. If it is too long, its start is truncated so that the cursor stays visible. */
 export function renderPrompt({ type, text, cursorOffset = text.length }: Prompt, columns: number): Line {
-  const before = Array.from(`${PROMPT_SYMBOLS[type]}${text.slice(0, cursorOffset)}`);
+  const charsBeforeCursor = Array.from(`${PROMPT_SYMBOLS[type]}${text.slice(0, cursorOffset)}`);
   let isTruncated = false;
-  while (measureText(before.join('')) > columns - 2) isTruncated = before.shift() !== undefined;
+  while (measureText(charsBeforeCursor.join('')) > columns - 2)
+    isTruncated = charsBeforeCursor.shift() !== undefined;
   return [
     ...(isTruncated ? line('…', 'dim') : []),
-    span(before.join(''), 'bold'),
+    span(charsBeforeCursor.join(''), 'bold'),
     span('▏'),
     span(text.slice(cursorOffset), 'bold'),
   ];
@@ -35,27 +36,27 @@ export function editPrompt(prompt: Prompt, key: Key, history: InspectorState['pr
     (Array.from(before).at(-1) ?? '').length,
     (Array.from(after)[0] ?? '').length,
   ];
-  const withText = (start: string, end: string): Prompt => ({
+  const withCursorBetween = (start: string, end: string): Prompt => ({
     type: prompt.type,
     text: start + end,
     cursorOffset: start.length,
   });
-  // A capital letter stands for that letter with Ctrl.
-  switch (key.type === 'text' ? 'text' : (key.control ?? key.type)) {
+  // A capital letter stands for Ctrl with that letter: `'H'` is Ctrl-H.
+  switch (key.type === 'text' ? 'text' : (key.ctrlLetter ?? key.type)) {
     case 'text':
-      return key.type === 'text' ? withText(before + key.character, after) : prompt;
+      return key.type === 'text' ? withCursorBetween(before + key.character, after) : prompt;
     case 'backspace':
     case 'H':
-      return withText(before.slice(0, cursorOffset - previousCharLength), after);
+      return withCursorBetween(before.slice(0, cursorOffset - previousCharLength), after);
     case 'delete':
     case 'D':
-      return withText(before, after.slice(nextCharLength));
+      return withCursorBetween(before, after.slice(nextCharLength));
     case 'U':
-      return withText('', after);
+      return withCursorBetween('', after);
     case 'K':
-      return withText(before, '');
+      return withCursorBetween(before, '');
     case 'W':
-      return withText(before.replace(/\S+\s*$/, ''), after);
+      return withCursorBetween(before.replace(/\S+\s*$/, ''), after);
     case 'left':
     case 'B':
       return { ...prompt, cursorOffset: cursorOffset - previousCharLength };
@@ -79,14 +80,14 @@ export function editPrompt(prompt: Prompt, key: Key, history: InspectorState['pr
   }
 }
 
-/** Moves one step back or forward in the input history. Searches and filters share their history. */
-function browseHistory(prompt: Prompt, steps: 1 | -1, history: InspectorState['promptHistory']): Prompt {
+/** Moves to an older (1) or newer (-1) input. Searches and filters share their history. */
+function browseHistory(prompt: Prompt, direction: 1 | -1, history: InspectorState['promptHistory']): Prompt {
   const { type, historyPosition = { steps: 0, text: prompt.text } } = prompt;
   const isPattern = (each: Prompt['type']) => each === 'search' || each === 'filter';
   const relevantHistory = history.filter(
     (each) => each.type === type || (isPattern(type) && isPattern(each.type)),
   );
-  const stepsBack = Math.max(0, Math.min(historyPosition.steps + steps, relevantHistory.length));
+  const stepsBack = Math.max(0, Math.min(historyPosition.steps + direction, relevantHistory.length));
   return {
     type,
     text: relevantHistory[stepsBack - 1]?.text ?? historyPosition.text,

@@ -16,49 +16,51 @@ export interface RowFilterOptions {
 
 interface ActiveFilter {
   readonly id: number;
-  readonly log: FilteredLog;
+  readonly filteredRows: FilteredLog;
   readonly abortController: AbortController;
   isScanning: boolean;
 }
 
 /** Provides the rows that the inspector lists: all of them, or those that match the active filter. */
 export class RowFilter {
-  readonly #log: RowIndex;
+  readonly #allRows: RowIndex;
   readonly #options: RowFilterOptions;
   #activeFilter: ActiveFilter | undefined;
 
   constructor(log: RowIndex, options: RowFilterOptions) {
-    this.#log = log;
+    this.#allRows = log;
     this.#options = options;
   }
 
   get rows(): RowLookup {
-    return this.#activeFilter?.log ?? this.#log;
+    return this.#activeFilter?.filteredRows ?? this.#allRows;
   }
 
   /**
-   * Catches up with the filter in the inspector's state and with newly indexed rows. Returns an event if the filter
-   * was set, removed or rejected; the caller must apply it and call this method again.
+   * Applies the filter in the inspector's state, and scans newly indexed rows. Returns an event if the filter was
+   * set, removed or rejected; the caller must apply it and call this method again.
    */
   sync({ filter, cursor }: InspectorState): InspectorEvent | undefined {
     if (filter?.id === this.#activeFilter?.id) {
       if (filter?.isStopped === true) this.#activeFilter?.abortController.abort();
-      else if (this.#activeFilter?.log.isFullyScanned === false) this.#startScan(this.#activeFilter);
+      else if (this.#activeFilter?.filteredRows.isFullyScanned === false) this.#startScan(this.#activeFilter);
       return undefined;
     }
     const { rows } = this;
     // The filter has changed. Keep the selected position, as a row number of the unfiltered log.
     const unfilteredRow =
-      rows.rowCount === 0 ? (this.#activeFilter?.log.startPosition ?? 0) : rows.toUnfilteredRow(cursor);
+      rows.rowCount === 0
+        ? (this.#activeFilter?.filteredRows.startPosition ?? 0)
+        : rows.toUnfilteredRow(cursor);
     if (filter === undefined) {
       this.close();
       return { type: 'filter-changed', row: unfilteredRow };
     }
     const { pattern, id } = filter;
     try {
-      const log = new FilteredLog(this.#log, pattern, unfilteredRow);
+      const filteredRows = new FilteredLog(this.#allRows, pattern, unfilteredRow);
       this.close();
-      this.#activeFilter = { id, log, abortController: new AbortController(), isScanning: false };
+      this.#activeFilter = { id, filteredRows, abortController: new AbortController(), isScanning: false };
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
       return { type: 'filter-refused', id, reason: error.message };
@@ -70,7 +72,7 @@ export class RowFilter {
   /** Removes the filter and stops its scan. */
   close(): void {
     this.#activeFilter?.abortController.abort();
-    this.#activeFilter?.log.close();
+    this.#activeFilter?.filteredRows.close();
     this.#activeFilter = undefined;
   }
 
@@ -84,21 +86,21 @@ export class RowFilter {
       });
   }
 
-  async #scan({ id, log, abortController: { signal } }: ActiveFilter): Promise<void> {
+  async #scan({ id, filteredRows, abortController: { signal } }: ActiveFilter): Promise<void> {
     const { dispatch, isPaused } = this.#options;
     try {
       do {
-        const matches = await log.scan(PROGRESS_INTERVAL_MS);
+        const matches = await filteredRows.scan(PROGRESS_INTERVAL_MS);
         while (isPaused() && !signal.aborted) await sleep(PROGRESS_INTERVAL_MS, signal);
         if (signal.aborted) return;
-        const insertedAboveCount = log.applyScan(matches);
+        const insertedAboveCount = filteredRows.applyScan(matches);
         dispatch({
           type: 'filter-progress',
           id,
           insertedAboveCount,
-          scannedFraction: log.isFullyScanned ? undefined : log.scannedFraction,
+          scannedFraction: filteredRows.isFullyScanned ? undefined : filteredRows.scannedFraction,
         });
-      } while (!log.isFullyScanned);
+      } while (!filteredRows.isFullyScanned);
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
       dispatch({ type: 'filter-refused', id, reason: error.message });

@@ -24,10 +24,10 @@ import {
   type RunningSearch,
   type TimeSearch,
 } from './inspector-state.ts';
-import { measureFrame, renderInspectorFrame } from './inspector-view.ts';
+import { measureScreen, renderInspectorScreen } from './inspector-view.ts';
 import { RowFilter } from './row-filter.ts';
 import { type InspectorData, readScreenContent, type ScreenContent } from './screen-content.ts';
-import { StateLoader } from './state-loader.ts';
+import { KvStateLoader } from './state-loader.ts';
 
 export interface InspectRequest extends IndexerOptions {
   readonly location: LogLocation;
@@ -38,9 +38,9 @@ export interface InspectRequest extends IndexerOptions {
   readonly areSecretsMasked: boolean;
   /**
    * Parses a time that the user typed into milliseconds since 1970. A partial time such as `14:05` is resolved
-   * relative to `nearMs`. Errors: `usage`.
+   * relative to the timestamp `nearMs`. Throws `usage` if the text is not a time.
    */
-  readonly parseTimeNear: (text: string, nearMs?: number) => number;
+  readonly parseTimeInput: (text: string, nearMs?: number) => number;
   /** A description of the command-line flags that select entries, shown in the title. */
   readonly selectionLabel?: SelectionLabel;
 }
@@ -48,14 +48,14 @@ export interface InspectRequest extends IndexerOptions {
 /** How the user left the inspector. */
 export type InspectorExit = NonNullable<InspectorState['exitReason']>;
 
-/** If reading the visible rows takes longer than this, they are first drawn without their commands. */
-const DRAW_WITHOUT_CONTENT_MS = 15;
+/** If reading the visible rows takes longer than this, they are first drawn without their command previews. */
+const PARTIAL_DRAW_DELAY_MS = 15;
 
 /** Interval between progress reports of a search. */
-const SEARCH_PROGRESS_MS = 100;
+const SEARCH_PROGRESS_INTERVAL_MS = 100;
 
 /** Delay until the first progress event, so that the first rows of a long log appear quickly. */
-const FIRST_PROGRESS_MS = 10;
+const FIRST_PROGRESS_DELAY_MS = 10;
 
 /**
  * Shows a log on the full screen until the user quits. Standard input and output must be terminals; they are always
@@ -68,11 +68,11 @@ export async function runInspector(request: InspectRequest): Promise<InspectorEx
 class Inspector {
   readonly #request: InspectRequest;
   readonly #indexer: Indexer;
-  readonly #stateLoader: StateLoader;
-  readonly #historyLoader: EntryEffectLoader;
+  readonly #kvStateLoader: KvStateLoader;
+  readonly #effectLoader: EntryEffectLoader;
   readonly #filter: RowFilter;
   readonly #abortController = new AbortController();
-  readonly #session = new ScreenSession<InspectorExit>();
+  readonly #screen = new ScreenSession<InspectorExit>();
   #state: InspectorState;
   #content: ScreenContent = { rowContents: [], bytes: undefined };
   #isReading = false;
@@ -81,12 +81,12 @@ class Inspector {
   constructor(request: InspectRequest) {
     this.#request = request;
     this.#indexer = createLogSource(request.location).createIndexer(request);
-    this.#stateLoader = new StateLoader(request.location, this.#indexer.rows, {
+    this.#kvStateLoader = new KvStateLoader(request.location, this.#indexer.rows, {
       logName: request.name,
       onUpdate: () => this.#redraw(),
     });
     const { writer, isFollowing, areSecretsMasked } = request;
-    this.#historyLoader = new EntryEffectLoader(request.location, this.#indexer.rows, {
+    this.#effectLoader = new EntryEffectLoader(request.location, this.#indexer.rows, {
       areSecretsMasked,
       ...(writer === undefined ? {} : { writer }),
       onUpdate: () => this.#redraw(),
@@ -94,15 +94,15 @@ class Inspector {
     this.#filter = new RowFilter(this.#indexer.rows, {
       dispatch: (event) => this.#dispatch(event),
       isPaused: () => this.#activeSearch !== undefined,
-      onError: this.#session.fail,
+      onError: this.#screen.fail,
     });
     this.#state = { ...createInspectorState(getTerminalSize()), isFollowing, areSecretsMasked };
   }
 
   async run(): Promise<InspectorExit> {
     try {
-      return await this.#session.run({
-        open: () => this.#open(),
+      return await this.#screen.run({
+        onStart: () => this.#startIndexing(),
         onKey: (key) => this.#dispatch({ type: 'key', key }),
         onResize: () => this.#handleResize(),
       });
@@ -110,17 +110,17 @@ class Inspector {
       this.#abortController.abort();
       this.#activeSearch?.abortController.abort();
       this.#filter.close();
-      this.#stateLoader.close();
-      this.#historyLoader.close();
+      this.#kvStateLoader.close();
+      this.#effectLoader.close();
     }
   }
 
-  async #open(): Promise<void> {
+  async #startIndexing(): Promise<void> {
     let inkLoading: Promise<void> | undefined;
     const onEvent = async (event: InspectorEvent) => {
       await this.#handleEvent(event);
       // Ink, the terminal UI library, is slow to load, so the first rows are drawn without it.
-      inkLoading ??= this.#session.canvas.loadInk();
+      inkLoading ??= this.#screen.canvas.loadInk();
       await inkLoading;
     };
     await keepIndexed(this.#indexer, onEvent, { signal: this.#abortController.signal });
@@ -128,7 +128,7 @@ class Inspector {
 
   #handleResize(): void {
     this.#dispatch({ type: 'resized', size: getTerminalSize() });
-    this.#session.canvas.clearAndRedraw(renderInspectorFrame(this.#state, this.#collectData()));
+    this.#screen.canvas.clearAndRedraw(renderInspectorScreen(this.#state, this.#collectData()));
   }
 
   #collectData(): InspectorData {
@@ -141,23 +141,27 @@ class Inspector {
       log,
       name,
       selectionLabel,
-      kvState: this.#stateLoader.getState(unfilteredState),
-      entryEffect: this.#historyLoader.getEffect(unfilteredState, this.#content.bytes),
+      kvState: this.#kvStateLoader.getKvState(unfilteredState),
+      entryEffect: this.#effectLoader.getEffect(unfilteredState, this.#content.bytes),
     };
   }
 
   #dispatch(event: InspectorEvent): void {
-    this.#handleEvent(event).catch(this.#session.fail);
+    this.#handleEvent(event).catch(this.#screen.fail);
   }
 
   /** Applies an event and starts the work that the new state calls for. Resolves when the result is on the screen. */
   async #handleEvent(event: InspectorEvent): Promise<void> {
-    const { copyCount } = this.#state;
+    const { copyRequestCount } = this.#state;
     this.#reduce(event);
-    if (this.#state.copyCount > copyCount) this.#copySelectedRow();
-    for (let next = this.#filter.sync(this.#state); next !== undefined; next = this.#filter.sync(this.#state))
-      this.#reduce(next);
-    if (this.#state.exitReason !== undefined) this.#session.finish(this.#state.exitReason);
+    if (this.#state.copyRequestCount > copyRequestCount) this.#copySelectedRow();
+    for (
+      let filterEvent = this.#filter.sync(this.#state);
+      filterEvent !== undefined;
+      filterEvent = this.#filter.sync(this.#state)
+    )
+      this.#reduce(filterEvent);
+    if (this.#state.exitReason !== undefined) this.#screen.finish(this.#state.exitReason);
     this.#syncSearch();
     await this.#readAndDraw();
   }
@@ -179,10 +183,10 @@ class Inspector {
   }
 
   async #readAndDraw(): Promise<void> {
-    // The read in progress loops until it has caught up with the latest state.
+    // A read is already running, and repeats until it has caught up with the latest state.
     if (this.#isReading) return this.#redraw();
     this.#isReading = true;
-    const drawTimer = setTimeout(() => this.#redraw(), DRAW_WITHOUT_CONTENT_MS);
+    const drawTimer = setTimeout(() => this.#redraw(), PARTIAL_DRAW_DELAY_MS);
     try {
       for (
         let lastReadState: InspectorState | undefined;
@@ -206,10 +210,10 @@ class Inspector {
     const data = this.#collectData();
     const indexOrMessage = findChangeJumpTarget(this.#state, data.entryEffect);
     if (indexOrMessage !== undefined) return this.#dispatch({ type: 'jump-target-found', indexOrMessage });
-    const frameMetrics = measureFrame(this.#state, data);
-    if (!isDeepStrictEqual(frameMetrics, this.#state.frameMetrics))
-      this.#reduce({ type: 'drawn', frameMetrics });
-    this.#session.canvas.draw(renderInspectorFrame(this.#state, data));
+    const frameMetrics = measureScreen(this.#state, data);
+    if (!isDeepStrictEqual(frameMetrics, this.#state.screenMetrics))
+      this.#reduce({ type: 'drawn', screenMetrics: frameMetrics });
+    this.#screen.canvas.draw(renderInspectorScreen(this.#state, data));
   }
 
   /** Starts the search that the state requests, and cancels the previous one. */
@@ -221,21 +225,21 @@ class Inspector {
     if (search === undefined) return;
     const abortController = new AbortController();
     this.#activeSearch = { search, abortController };
-    this.#runSearch(search, abortController.signal).catch(this.#session.fail);
+    this.#runSearch(search, abortController.signal).catch(this.#screen.fail);
   }
 
   async #runSearch(search: RunningSearch, signal: AbortSignal): Promise<void> {
     const { id } = search;
-    let lastReportMs = performance.now();
+    let lastReportAtMs = performance.now();
     const onProgress = (row: number) => {
-      if (signal.aborted || performance.now() - lastReportMs < SEARCH_PROGRESS_MS) return;
-      lastReportMs = performance.now();
+      if (signal.aborted || performance.now() - lastReportAtMs < SEARCH_PROGRESS_INTERVAL_MS) return;
+      lastReportAtMs = performance.now();
       this.#dispatch({ type: 'search-at', id, row });
     };
     try {
       const match =
         'time' in search
-          ? await this.#findTime(search, signal)
+          ? await this.#searchByTime(search, signal)
           : await findNearestMatch(this.#filter.rows, search, { signal, onProgress }).then((row) =>
               row === undefined ? undefined : { row },
             );
@@ -250,9 +254,9 @@ class Inspector {
   }
 
   /** Finds the first row at or after a time. Retries while rows are still loading. */
-  async #findTime({ time, fromRow }: TimeSearch, signal: AbortSignal): Promise<TimeMatch | undefined> {
-    const { location, parseTimeNear } = this.#request;
-    const resolveTimeMs = (nearMs: number | undefined) => parseTimeNear(time, nearMs);
+  async #searchByTime({ time, fromRow }: TimeSearch, signal: AbortSignal): Promise<TimeMatch | undefined> {
+    const { location, parseTimeInput } = this.#request;
+    const resolveTimeMs = (nearMs: number | undefined) => parseTimeInput(time, nearMs);
     for (;;) {
       const wereRowsLoaded = areRowsLoaded(this.#state);
       const match = await findRowByTime(
@@ -262,34 +266,34 @@ class Inspector {
         signal,
       );
       if (match !== undefined || wereRowsLoaded || signal.aborted) return match;
-      await sleep(SEARCH_PROGRESS_MS, signal);
+      await sleep(SEARCH_PROGRESS_INTERVAL_MS, signal);
     }
   }
 }
 
-/** Keeps the row index up to date until `signal` aborts. Indexing pauses while `onEvent` runs. */
+/** Polls the log and indexes new rows until `signal` aborts. Indexing pauses while `onEvent` runs. */
 export async function keepIndexed(
   indexer: Indexer,
   onEvent: (event: InspectorEvent) => Promise<void>,
   { signal, pollMs = TAIL_POLL_INTERVAL_MS }: { readonly signal: AbortSignal; readonly pollMs?: number },
 ): Promise<void> {
-  let nextReportMs = performance.now() + FIRST_PROGRESS_MS;
+  let nextReportAtMs = performance.now() + FIRST_PROGRESS_DELAY_MS;
   const onProgress = async (progress: IndexerProgress) => {
-    if (performance.now() < nextReportMs) return;
+    if (performance.now() < nextReportAtMs) return;
     await onEvent({ type: 'indexed', progress });
-    nextReportMs = performance.now() + pollMs;
+    nextReportAtMs = performance.now() + pollMs;
   };
-  let hasFailed = false;
+  let didLastUpdateFail = false;
   while (!signal.aborted) {
     try {
       const isChanged = await indexer.update({ signal, onProgress });
-      if ((isChanged || hasFailed) && !signal.aborted)
+      if ((isChanged || didLastUpdateFail) && !signal.aborted)
         await onEvent({ type: 'indexed', progress: undefined });
-      hasFailed = false;
+      didLastUpdateFail = false;
     } catch (error) {
       // The error may be transient, such as a renamed file, so report it and keep polling.
       if (!(error instanceof RaftError)) throw error;
-      hasFailed = true;
+      didLastUpdateFail = true;
       await onEvent({ type: 'failed', reason: error.message });
     }
     await sleep(pollMs, signal);

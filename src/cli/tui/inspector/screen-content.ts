@@ -10,7 +10,7 @@ import { SecretMasker } from '../../../inspect/entry/secrets.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
 import type { StateLookupResult } from '../../../inspect/replay/state-timeline.ts';
 import type { EntryEffect } from './history-loader.ts';
-import { computeInspectorLayout, hasPendingChangeJump, type InspectorState } from './inspector-state.ts';
+import { computeInspectorLayout, hasPendingKeyChangeJump, type InspectorState } from './inspector-state.ts';
 
 /** The data read from the log for one inspector screen. */
 export interface ScreenContent {
@@ -25,15 +25,16 @@ export async function readScreenContent(state: InspectorState, log: RowLookup): 
   const { listRows, detailRows } = computeInspectorLayout(state);
   const visibleCount = Math.max(0, Math.min(listRows, log.rowCount - state.listTop));
   const rows = Array.from({ length: visibleCount }, (_, i) => log.getRow(state.listTop + i));
-  const needsBytes = detailRows > 0 || hasPendingChangeJump(state);
-  const selected = needsBytes && state.cursor < log.rowCount ? log.getRow(state.cursor) : undefined;
+  // A jump to a key's change needs the selected entry, to know the key, even if the detail pane is hidden.
+  const needsBytes = detailRows > 0 || hasPendingKeyChangeJump(state);
+  const selectedRow = needsBytes && state.cursor < log.rowCount ? log.getRow(state.cursor) : undefined;
   return {
     rowContents: await readRowContents(
       rows,
       new SecretMasker(state.areSecretsMasked),
       ROW_PREVIEW_CHARACTERS_MAX + state.commandScrollColumns,
     ),
-    bytes: selected === undefined ? undefined : await readRowBytes(selected),
+    bytes: selectedRow === undefined ? undefined : await readRowBytes(selectedRow),
   };
 }
 
@@ -42,7 +43,7 @@ export interface InspectorData extends ScreenContent {
   readonly log: RowLookup;
   /** The key-value state after the selected row; undefined if it is not shown. */
   readonly kvState: StateLookupResult | undefined;
-  /** The effect of the selected entry on its key; undefined if it is not shown or not loaded yet. */
+  /** What the selected entry did to the store key that it writes; undefined if that is not shown or not loaded yet. */
   readonly entryEffect: EntryEffect | undefined;
   /** The name of the log, for the title. */
   readonly name: string;

@@ -11,7 +11,7 @@ import { computeInspectorLayout, type InspectorState } from './inspector-state.t
 /**
  * Provides the key-value state after the selected entry. The log is replayed only once the user opens the state view.
  */
-export class StateLoader {
+export class KvStateLoader {
   readonly #location: LogLocation;
   readonly #log: RowLookup;
   readonly #options: TimelineOptions;
@@ -25,12 +25,12 @@ export class StateLoader {
   }
 
   /**
-   * Returns the state after the selected row, the progress of the replay, or the reason why there is no state.
-   * Returns undefined if the state view is hidden.
+   * Returns the key-value state after the selected row, the progress of the replay, or the reason why there is no
+   * state. Returns undefined if the state view is hidden.
    */
-  getState(inspectorState: InspectorState): StateLookupResult | undefined {
-    const { stateColumns, detailRows } = computeInspectorLayout(inspectorState);
-    if (stateColumns === 0 || detailRows === 0) return undefined;
+  getKvState(inspectorState: InspectorState): StateLookupResult | undefined {
+    const { kvColumns, detailRows } = computeInspectorLayout(inspectorState);
+    if (kvColumns === 0 || detailRows === 0) return undefined;
     const row =
       inspectorState.cursor < this.#log.rowCount ? this.#log.getRow(inspectorState.cursor) : undefined;
     if (row === undefined) return { type: 'refused', reason: 'There is no entry.' };

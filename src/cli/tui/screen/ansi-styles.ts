@@ -8,8 +8,8 @@ const UNDERLINE: SgrCode = ['4', '24'];
 const INVERSE: SgrCode = ['7', '27'];
 
 /**
- * Colours from the fixed part of the 256-colour palette. The first 16 vary between terminals, and most are legible
- * only on black or only on white. These have medium brightness, so the background need not be detected.
+ * Colours from the fixed part of the 256-colour palette, because colours 0 to 15 vary between terminals. Medium
+ * brightness keeps them legible on both black and white, so the background need not be detected.
  */
 const GREY = createForegroundCode(243);
 const RED = createForegroundCode(196);

@@ -4,15 +4,15 @@ import type { InkRenderer } from './ink-renderer.tsx';
 import { type Line, toPlainText } from './line.ts';
 
 /**
- * Draws frames on the full screen with Ink, a terminal UI library. Ink is slow to load, so frames are written
- * directly until it is ready.
+ * Draws the lines of a full-screen view with Ink, a terminal UI library. Ink is slow to load, so lines are written
+ * directly to the terminal until it is ready.
  */
 export class Canvas {
-  readonly #screen = new FullScreen(() => this.#renderer?.stop());
+  readonly #screen = new FullScreen(() => this.#inkRenderer?.stop());
   readonly #hasColor = process.stdout.hasColors();
   readonly #onError: (error: unknown) => void;
-  #startRenderer: typeof import('./ink-renderer.tsx').startInkRenderer | undefined;
-  #renderer: InkRenderer | undefined;
+  #startInkRenderer: typeof import('./ink-renderer.tsx').startInkRenderer | undefined;
+  #inkRenderer: InkRenderer | undefined;
   #isClosed = false;
   #frameLines: readonly string[] = [];
   #notifyInk: () => void = () => {};
@@ -29,10 +29,10 @@ export class Canvas {
   /** Restores the terminal and suspends the process, as Ctrl-Z does. Returns when the process is resumed. */
   suspend(): void {
     this.#screen.leave();
-    this.#renderer = undefined;
+    this.#inkRenderer = undefined;
     // Signal the whole process group, as the terminal would: a parent that keeps running would block the shell.
     process.kill(0, 'SIGTSTP');
-    // The process was resumed, or was never stopped because there is no shell with job control.
+    // Execution continues here after SIGCONT, or at once if no shell with job control let the process stop.
     this.#screen.enter();
   }
 
@@ -41,7 +41,7 @@ export class Canvas {
     this.#screen.resume();
   }
 
-  /** Restores the terminal. Later frames are ignored. */
+  /** Restores the terminal. Later calls of `draw` are ignored. */
   leave(): void {
     this.#isClosed = true;
     this.#screen.leave();
@@ -50,24 +50,24 @@ export class Canvas {
   draw(lines: readonly Line[]): void {
     if (this.#isClosed) return;
     this.#frameLines = lines.map(this.#hasColor ? toAnsiText : toPlainText);
-    if (this.#renderer === undefined) this.#screen.paint(this.#frameLines);
+    if (this.#inkRenderer === undefined) this.#screen.paint(this.#frameLines);
     else this.#notifyInk();
   }
 
   /**
-   * Loads Ink, which draws all later frames. Ink needs WebAssembly; without it (`--jitless`), frames continue to be
-   * written directly and look the same.
+   * Loads Ink, which does all later drawing. If it cannot be loaded (it needs WebAssembly, which `--jitless`
+   * disables), direct writing continues and looks the same.
    */
   async loadInk(): Promise<void> {
     const ink = await import('./ink-renderer.tsx').catch(() => undefined);
-    this.#startRenderer = ink?.startInkRenderer;
+    this.#startInkRenderer = ink?.startInkRenderer;
     this.#startInk();
   }
 
   /** Clears the screen and draws `lines`. Needed after a resize, because terminals reflow text in different ways. */
   clearAndRedraw(lines: readonly Line[]): void {
-    this.#renderer?.stop();
-    this.#renderer = undefined;
+    this.#inkRenderer?.stop();
+    this.#inkRenderer = undefined;
     this.#screen.clear();
     this.draw(lines);
     this.#startInk();
@@ -75,7 +75,7 @@ export class Canvas {
 
   /** Hands drawing over to Ink. Its first frame repeats what is on the screen, so nothing flickers. */
   #startInk(): void {
-    if (this.#isClosed || this.#startRenderer === undefined) return;
+    if (this.#isClosed || this.#startInkRenderer === undefined) return;
     this.#screen.moveCursorHome();
     const source = {
       subscribe: (listener: () => void) => {
@@ -84,7 +84,7 @@ export class Canvas {
       },
       getLines: () => this.#frameLines,
     };
-    this.#renderer = this.#startRenderer(source, this.#screen.output);
-    this.#renderer.failed.catch(this.#onError);
+    this.#inkRenderer = this.#startInkRenderer(source, this.#screen.inkOutput);
+    this.#inkRenderer.exited.catch(this.#onError);
   }
 }

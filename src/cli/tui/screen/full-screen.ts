@@ -5,12 +5,12 @@ const ESCAPE = '\u001b';
 /** Switches to the alternate screen, which preserves the main screen, and hides the cursor. */
 const ENTER_ALTERNATE_SCREEN = `${ESCAPE}[?1049h${ESCAPE}[?25l${ESCAPE}[2J${ESCAPE}[H`;
 
-/** Synchronized output: terminals that support it show a frame atomically. */
-const BEGIN_FRAME = `${ESCAPE}[?2026h`;
-const END_FRAME = `${ESCAPE}[?2026l`;
+/** Synchronized output: terminals that support it show everything between these two sequences at once. */
+const BEGIN_SYNC_UPDATE = `${ESCAPE}[?2026h`;
+const END_SYNC_UPDATE = `${ESCAPE}[?2026l`;
 
-/** Ends a frame, resets colours and wrapping, shows the cursor, and switches back to the main screen. */
-const LEAVE_ALTERNATE_SCREEN = `${END_FRAME}${ESCAPE}[0m${ESCAPE}[?7h${ESCAPE}[?25h${ESCAPE}[?1049l`;
+/** Ends a synchronized update, resets colours and wrapping, shows the cursor, and switches back to the main screen. */
+const LEAVE_ALTERNATE_SCREEN = `${END_SYNC_UPDATE}${ESCAPE}[0m${ESCAPE}[?7h${ESCAPE}[?25h${ESCAPE}[?1049l`;
 
 /**
  * Makes the mouse wheel send arrow keys; real mouse reporting would stop users from selecting text. Saves the
@@ -19,8 +19,8 @@ const LEAVE_ALTERNATE_SCREEN = `${END_FRAME}${ESCAPE}[0m${ESCAPE}[?7h${ESCAPE}[?
 const ENABLE_WHEEL_KEYS = `${ESCAPE}[?1007s${ESCAPE}[?1007h`;
 const RESTORE_WHEEL_MODE = `${ESCAPE}[?1007r`;
 
-const CLEAR = `${ESCAPE}[2J${ESCAPE}[H`;
-const HOME = `${ESCAPE}[H`;
+const CLEAR_SCREEN = `${ESCAPE}[2J${ESCAPE}[H`;
+const CURSOR_HOME = `${ESCAPE}[H`;
 const ERASE_LINE = `${ESCAPE}[2K`;
 
 const WRAP_OFF = `${ESCAPE}[?7l`;
@@ -63,10 +63,10 @@ export class FullScreen {
    *   it.
    * - Ink would draw the old frame on a resized screen, so this stream hides resize events.
    */
-  readonly output: NodeJS.WriteStream = Object.create(process.stdout, {
+  readonly inkOutput: NodeJS.WriteStream = Object.create(process.stdout, {
     write: {
       value: (text: string): boolean =>
-        process.stdout.write(moveEraseToLineStart(text.replace(LEADING_CURSOR_UP, HOME))),
+        process.stdout.write(moveEraseToLineStart(text.replace(LEADING_CURSOR_UP, CURSOR_HOME))),
     },
     on: { value: () => process.stdout },
     off: { value: () => process.stdout },
@@ -82,17 +82,17 @@ export class FullScreen {
   }
 
   clear(): void {
-    process.stdout.write(CLEAR);
+    process.stdout.write(CLEAR_SCREEN);
   }
 
   moveCursorHome(): void {
-    process.stdout.write(HOME);
+    process.stdout.write(CURSOR_HOME);
   }
 
   /** Writes all lines. Each line is erased first, because erasing after a full line would remove its last character. */
   paint(lines: readonly string[]): void {
     const text = lines.map((line) => ERASE_LINE + line).join('\r\n');
-    process.stdout.write(BEGIN_FRAME + WRAP_OFF + HOME + text + WRAP_ON + END_FRAME);
+    process.stdout.write(BEGIN_SYNC_UPDATE + WRAP_OFF + CURSOR_HOME + text + WRAP_ON + END_SYNC_UPDATE);
   }
 
   leave(): void {

@@ -10,8 +10,8 @@ interface LineSource {
 export interface InkRenderer {
   /** Stops drawing. */
   readonly stop: () => void;
-  /** Rejects if drawing fails. */
-  readonly failed: Promise<unknown>;
+  /** Resolves when the renderer is stopped, and rejects if drawing fails. */
+  readonly exited: Promise<unknown>;
 }
 
 /** Ink throttles frames to this rate. A high limit lets key presses take effect at once. */
@@ -26,7 +26,7 @@ export function startInkRenderer(source: LineSource, output: NodeJS.WriteStream)
     incrementalRendering: true,
     maxFps: FRAMES_PER_SECOND_MAX,
   });
-  return { stop: () => ink.unmount(), failed: ink.waitUntilExit() };
+  return { stop: () => ink.unmount(), exited: ink.waitUntilExit() };
 }
 
 function ScreenLines({ source }: { readonly source: LineSource }): ReactNode {

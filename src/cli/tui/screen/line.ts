@@ -3,8 +3,8 @@
 import { measureText, truncateToWidth } from './text-width.ts';
 
 /**
- * A named text style. `crc`, `term`, `index`, `size` and `kind` colour the fields of a log entry. Colour never
- * carries information that the text itself lacks.
+ * A named text style. `note` and `fatal` mark warnings and errors; `crc`, `term`, `index`, `size` and `kind` colour
+ * the fields of a log entry. Colour never carries information that the text itself lacks.
  */
 export type Style =
   | 'plain'
@@ -45,6 +45,7 @@ export function span(text: string, style: Style = 'plain'): Span {
   return { text, style };
 }
 
+/** Creates a line that consists of one span. */
 export function line(text: string, style: Style = 'plain'): Line {
   return [span(text, style)];
 }
@@ -77,12 +78,12 @@ export function justifyLine(left: Line, right: string, columns: number): Line {
 export function truncateLine(spans: Line, columns: number): Line {
   if (measureLine(spans) <= columns) return spans;
   const fitting: Span[] = [];
-  let columnsLeft = columns - 1;
+  let remainingColumns = columns - 1;
   for (const { text, style } of spans) {
-    const piece = truncateToWidth(text, columnsLeft);
+    const piece = truncateToWidth(text, remainingColumns);
     if (piece !== '') fitting.push(span(piece, style));
     if (piece !== text) break;
-    columnsLeft -= measureText(piece);
+    remainingColumns -= measureText(piece);
   }
   return columns <= 0 ? [] : [...fitting, span('…', 'dim')];
 }
@@ -100,15 +101,16 @@ export function dropLeadingColumns(spans: Line, columns: number): Line {
 /** Distributes spans over lines, separated by `gap`, with as many on each line as fit. */
 export function wrapSpans(pieces: readonly Span[], columns: number, gap = '   '): readonly Line[] {
   const lines: Span[][] = [];
-  let width = Number.POSITIVE_INFINITY;
+  // Starts infinite, so that the first span opens a line.
+  let lineWidth = Number.POSITIVE_INFINITY;
   for (const piece of pieces) {
     const pieceWidth = gap.length + measureText(piece.text);
-    if (width + pieceWidth > columns) {
+    if (lineWidth + pieceWidth > columns) {
       lines.push([piece]);
-      width = measureText(piece.text);
+      lineWidth = measureText(piece.text);
     } else {
       lines.at(-1)?.push(span(gap), piece);
-      width += pieceWidth;
+      lineWidth += pieceWidth;
     }
   }
   return lines;

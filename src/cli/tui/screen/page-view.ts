@@ -13,14 +13,14 @@ export interface Page {
 }
 
 /** Returns the largest scroll position that leaves no blank space below the text. */
-export function getPageTopMax(page: Page, size: TerminalSize): number {
-  return Math.max(0, page.lines.length - countPageRows(page, size));
+export function getPageScrollMax(page: Page, size: TerminalSize): number {
+  return Math.max(0, page.lines.length - countTextRows(page, size));
 }
 
 /** Renders the page from line `top` on. The last line is `status`, or else the key hints. */
 export function renderPage(page: Page, size: TerminalSize, top: number, status?: Line): readonly Line[] {
   const { lines, legend, keyHints } = page;
-  const shown = lines.slice(top, top + countPageRows(page, size));
+  const shown = lines.slice(top, top + countTextRows(page, size));
   const fitsOnScreen = shown.length === lines.length;
   const position = fitsOnScreen ? '' : `${top + 1}-${top + shown.length} of ${lines.length}`;
   const keyHint = fitsOnScreen ? keyHints.back : `${keyHints.scroll}, ${keyHints.back}`;
@@ -29,8 +29,8 @@ export function renderPage(page: Page, size: TerminalSize, top: number, status?:
 
 /** Returns the first visible line after a key press, or undefined if the key does not scroll. */
 export function scrollPage(page: Page, size: TerminalSize, top: number, key: Key): number | undefined {
-  const topMax = getPageTopMax(page, size);
-  const screenful = Math.max(1, countPageRows(page, size) - 1);
+  const topMax = getPageScrollMax(page, size);
+  const screenful = Math.max(1, countTextRows(page, size) - 1);
   const clamp = (line: number) => Math.max(0, Math.min(line, topMax));
   switch (key.type === 'text' ? key.character : key.type) {
     case 'j':
@@ -57,7 +57,7 @@ export function scrollPage(page: Page, size: TerminalSize, top: number, key: Key
 }
 
 /** Counts the rows available for the text: all but the legend, the status line and the empty last row. */
-function countPageRows({ legend }: Page, { rows }: TerminalSize): number {
+function countTextRows({ legend }: Page, { rows }: TerminalSize): number {
   return Math.max(1, rows - 2 - legend.length);
 }
 
@@ -67,10 +67,10 @@ export function buildHelpPage(
   legend: readonly Line[],
   { columns }: TerminalSize,
 ): Page {
-  const keysWidth = Math.max(...keys.map(([names]) => names.length)) + 2;
-  const lines = keys.flatMap(([names, description]) =>
+  const keysWidth = Math.max(...keys.map(([keyNames]) => keyNames.length)) + 2;
+  const lines = keys.flatMap(([keyNames, description]) =>
     wrapParagraph(description, Math.max(1, columns - keysWidth)).map(
-      (piece, i): Line => [span((i === 0 ? names : '').padEnd(keysWidth), 'bold'), span(piece)],
+      (piece, i): Line => [span((i === 0 ? keyNames : '').padEnd(keysWidth), 'bold'), span(piece)],
     ),
   );
   return { lines, legend, keyHints: { scroll: 'j k move', back: 'other keys go back' } };

@@ -10,11 +10,14 @@ const ESCAPE = '\u001b';
  */
 const KEY_PATTERN = new RegExp(String.raw`${ESCAPE}(?:\[\[?|O)[0-?]*[ -/]*[@-~]|[\s\S]`, 'gu');
 
-/** Matches an escape sequence after its ESC: the first number, modifiers such as Shift, and the final character. */
+/**
+ * Matches the rest of an escape sequence after ESC. Captures its first number and final character, and skips
+ * modifiers such as Shift.
+ */
 const SEQUENCE_PATTERN = /^(?:\[|O)(\d*)(?:;\d+)*([A-Z~])$/;
 
 /** Key names by the final character of the sequence, or by its number if that character is `~`. */
-const SEQUENCE_NAMES: ReadonlyMap<string, KeyName> = new Map([
+const KEYS_BY_SEQUENCE: ReadonlyMap<string, KeyName> = new Map([
   ['A', 'up'],
   ['B', 'down'],
   ['C', 'right'],
@@ -30,7 +33,7 @@ const SEQUENCE_NAMES: ReadonlyMap<string, KeyName> = new Map([
   ['6', 'page-down'],
 ]);
 
-const CHARACTER_NAMES: ReadonlyMap<string, KeyName> = new Map([
+const KEYS_BY_CHARACTER: ReadonlyMap<string, KeyName> = new Map([
   [ESCAPE, 'escape'],
   ['\r', 'enter'],
   ['\n', 'enter'],
@@ -41,7 +44,7 @@ const CHARACTER_NAMES: ReadonlyMap<string, KeyName> = new Map([
  * Key names by the letter pressed with Ctrl, with the same bindings as `less`. An `edit` key has a meaning only in a
  * prompt.
  */
-const CONTROL_NAMES: ReadonlyMap<string, KeyName> = new Map([
+const KEYS_BY_CTRL_LETTER: ReadonlyMap<string, KeyName> = new Map([
   ['A', 'edit'],
   ['B', 'page-up'],
   ['C', 'interrupt'],
@@ -71,15 +74,15 @@ export function parseKeys(text: string): readonly Key[] {
 function parseKey(input: string): Key | undefined {
   const [, number = '', finalCharacter = ''] = SEQUENCE_PATTERN.exec(input.slice(ESCAPE.length)) ?? [];
   const type =
-    CHARACTER_NAMES.get(input) ?? SEQUENCE_NAMES.get(finalCharacter === '~' ? number : finalCharacter);
+    KEYS_BY_CHARACTER.get(input) ?? KEYS_BY_SEQUENCE.get(finalCharacter === '~' ? number : finalCharacter);
   if (type !== undefined) return { type };
   const control = toControlLetter(input);
-  const controlKeyName = CONTROL_NAMES.get(control);
-  if (controlKeyName !== undefined) return { type: controlKeyName, control };
+  const ctrlKeyName = KEYS_BY_CTRL_LETTER.get(control);
+  if (ctrlKeyName !== undefined) return { type: ctrlKeyName, ctrlLetter: control };
   return /\p{C}/u.test(input) ? undefined : { type: 'text', character: input };
 }
 
-/** Returns the letter that produces a control character together with Ctrl, such as `C` for 0x03. */
+/** Maps a control character to the letter that is pressed with Ctrl to type it: 0x03 to `C`. */
 function toControlLetter(input: string): string {
   return String.fromCharCode(input.charCodeAt(0) + 0x40);
 }

@@ -5,7 +5,7 @@ import { parseKeys } from './parse-keys.ts';
 
 export interface ScreenHandlers {
   /** Starts the view's background work. If it rejects, the session fails. */
-  readonly open: () => Promise<void>;
+  readonly onStart: () => Promise<void>;
   readonly onKey: (key: Key) => void;
   readonly onResize: () => void;
 }
@@ -33,7 +33,7 @@ export class ScreenSession<Result> {
 
   readonly fail = (error: unknown): void => this.#reject(error);
 
-  async run({ open, onKey, onResize }: ScreenHandlers): Promise<Result> {
+  async run({ onStart, onKey, onResize }: ScreenHandlers): Promise<Result> {
     const decoder = new StringDecoder('utf8');
     const onInput = (bytes: Buffer) => {
       for (const key of parseKeys(decoder.write(bytes))) {
@@ -43,31 +43,31 @@ export class ScreenSession<Result> {
         else onKey(key);
       }
     };
-    const onContinued = () => {
+    const onSigcont = () => {
       this.canvas.resume();
       onResize();
     };
     // Treat a closed terminal as Ctrl-C. The user can no longer quit, and SIGHUP may not stop the process, because a
     // parent can set it to be ignored.
-    const onClosed = () => onKey({ type: 'interrupt' });
+    const onTerminalClosed = () => onKey({ type: 'interrupt' });
     // Catch errors so that they are reported after the terminal is restored. The full screen would hide them.
     process.on('uncaughtException', this.fail).on('unhandledRejection', this.fail);
-    process.stdin.on('data', onInput).on('end', onClosed).on('error', onClosed);
+    process.stdin.on('data', onInput).on('end', onTerminalClosed).on('error', onTerminalClosed);
     process.stdout.on('resize', onResize);
-    process.on('SIGCONT', onContinued);
+    process.on('SIGCONT', onSigcont);
     try {
       this.canvas.enter();
-      open().catch(this.fail);
-      // The terminal may have been closed during an earlier session.
-      if (!process.stdin.readable) onClosed();
+      onStart().catch(this.fail);
+      // The terminal may have been closed while an earlier view had the screen.
+      if (!process.stdin.readable) onTerminalClosed();
       return await this.#result;
     } finally {
-      process.stdin.off('data', onInput).off('end', onClosed);
+      process.stdin.off('data', onInput).off('end', onTerminalClosed);
       process.stdout.off('resize', onResize);
-      process.off('SIGCONT', onContinued);
+      process.off('SIGCONT', onSigcont);
       this.canvas.leave();
       // Remove this listener only after `leave`, because restoring a closed terminal also emits an error.
-      process.stdin.off('error', onClosed);
+      process.stdin.off('error', onTerminalClosed);
       process.off('uncaughtException', this.fail).off('unhandledRejection', this.fail);
     }
   }

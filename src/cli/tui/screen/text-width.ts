@@ -6,7 +6,7 @@ import { eastAsianWidth } from 'get-east-asian-width';
 const SINGLE_WIDTH_TEXT = /^[\x20-\x7e\u2500-\u259f…]*$/;
 
 /** Combining characters take no column. */
-const COMBINING = /^\p{M}$/u;
+const COMBINING_MARK = /^\p{M}$/u;
 
 /** Returns the width of `text` in terminal columns. */
 export function measureText(text: string): number {
@@ -30,7 +30,7 @@ export function truncateToWidth(text: string, columns: number): string {
 }
 
 /** Splits text into pieces of at most `columns`, ignoring word boundaries. Always returns at least one piece. */
-export function wrapText(text: string, columns: number): readonly string[] {
+export function splitAtWidth(text: string, columns: number): readonly string[] {
   const pieces: string[] = [];
   let rest = text;
   do {
@@ -50,19 +50,20 @@ export function wrapParagraph(text: string, columns: number): readonly string[] 
     const line = lines.at(-1);
     const extendedLine = `${line} ${word}`;
     if (line !== undefined && measureText(extendedLine) <= columns) lines[lines.length - 1] = extendedLine;
-    else lines.push(...wrapText(word, columns));
+    else lines.push(...splitAtWidth(word, columns));
   }
   return lines;
 }
 
 /**
- * Wraps a shell command between its words, with backslash continuations so that the lines can be pasted together. A
- * trailing comment is not wrapped, because truncating it does not break the command.
+ * Wraps a shell command between its words, with backslash continuations so that it still runs when pasted. A trailing
+ * `#` comment is not wrapped, because the command works even if the screen truncates the comment.
  */
-export function wrapCommand(text: string, columns: number): readonly string[] {
+export function wrapShellCommand(text: string, columns: number): readonly string[] {
   const [command = '', ...comment] = text.split(/(?= {3}# )/);
   if (measureText(command) <= columns) return [text];
   const lines: string[] = [];
+  // A word includes its leading spaces, and is not split inside single quotes or at an escaped space.
   for (const word of command.match(/ *(?:\\.|'[^']*'|[^ ])+/g) ?? []) {
     const extendedLine = `${lines.at(-1) ?? ''}${word}`;
     if (lines.length > 0 && measureText(extendedLine) <= columns - 2) lines[lines.length - 1] = extendedLine;
@@ -73,7 +74,8 @@ export function wrapCommand(text: string, columns: number): readonly string[] {
 
 function measureCharacter(character: string): number {
   const code = character.codePointAt(0) ?? 0;
+  // Combining and wide characters start at U+0300.
   if (code < 0x300) return 1;
-  if (COMBINING.test(character)) return 0;
+  if (COMBINING_MARK.test(character)) return 0;
   return eastAsianWidth(code);
 }

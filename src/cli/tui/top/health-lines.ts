@@ -14,7 +14,7 @@ import {
 import type { ClusterEvent, ClusterOverview, Problem } from '../../../operate/health/overview.ts';
 import { describeUpgrade, isUpgrading } from '../../../operate/health/upgrade.ts';
 import { type Line, line, span, wrapSpans } from '../screen/line.ts';
-import { measureText, wrapCommand, wrapParagraph } from '../screen/text-width.ts';
+import { measureText, wrapParagraph, wrapShellCommand } from '../screen/text-width.ts';
 
 const INDENT = '  ';
 
@@ -27,7 +27,9 @@ export interface HeaderLayout {
   readonly isShortScreen: boolean;
 }
 
-/** Renders the name of the monitored system if it is not this program, such as etcd. */
+/**
+ * Renders the name of the monitored system, such as etcd. Returns no lines for a native cluster or on a short screen.
+ */
 export function renderSystemTitle(
   { system }: ClusterOverview,
   { isShortScreen }: HeaderLayout,
@@ -51,17 +53,17 @@ export function renderHealthSummary(
   }
   const isAvailabilityUnknown = overview.writes === 'unknown';
   const reason = leader === null ? 'no leader' : `${getNodeLabelById(overview, leader)} refuses them`;
-  const sentence = isAvailabilityUnknown
+  const writeStatusLine = isAvailabilityUnknown
     ? line(describeWriteAvailability(overview), 'note')
     : line(`Writes are not possible: ${reason}.`, 'fatal');
-  if (isShortScreen) return [sentence];
-  return [sentence, line(leader === null ? describeQuorum(overview) : describeLeader(overview))];
+  if (isShortScreen) return [writeStatusLine];
+  return [writeStatusLine, line(leader === null ? describeQuorum(overview) : describeLeader(overview))];
 }
 
-function describeLeader(overview: ClusterOverview, length: 'short' | 'long' = 'long'): string {
+function describeLeader(overview: ClusterOverview, verbosity: 'short' | 'long' = 'long'): string {
   const { leader, leaderForMs, atMs } = overview;
   const name = leader === null ? 'none' : getNodeLabelById(overview, leader);
-  if (leaderForMs === null || length === 'short') return `Leader: ${name}`;
+  if (leaderForMs === null || verbosity === 'short') return `Leader: ${name}`;
   return `Leader: ${name} for ${formatDuration(leaderForMs, 'compact')}, since ${formatRecentTime(atMs - leaderForMs, atMs)}`;
 }
 
@@ -90,14 +92,17 @@ export function renderProblemSummary(
   const [first] = problems;
   const hiddenCount = countHiddenProblems({ problems }, { columns, rows });
   if (first === undefined || hiddenCount === undefined) return renderAllProblems(problems, columns);
-  const brief = { ...first, suggestions: first.suggestions.slice(0, 1) };
+  const briefProblem = { ...first, suggestions: first.suggestions.slice(0, 1) };
   // On a short screen, truncate the message instead of wrapping it.
-  if (isShortScreen) return renderProblem(brief, Number.POSITIVE_INFINITY);
+  if (isShortScreen) return renderProblem(briefProblem, Number.POSITIVE_INFINITY);
   const moreHint = `${INDENT}${pluralize(hiddenCount, 'more problem')}: press !`;
-  return [...renderProblem(brief, columns), ...(hiddenCount === 0 ? [] : [line(moreHint, 'dim')])];
+  return [...renderProblem(briefProblem, columns), ...(hiddenCount === 0 ? [] : [line(moreHint, 'dim')])];
 }
 
-/** Counts the problems that are left out if only the first one fits. Returns undefined if all fit. */
+/**
+ * Returns undefined if all problems fit into a quarter of the screen. Otherwise only the first is shown, and the
+ * result is the number of the others, which may be 0.
+ */
 export function countHiddenProblems(
   { problems }: Pick<ClusterOverview, 'problems'>,
   { columns, rows }: Pick<HeaderLayout, 'columns' | 'rows'>,
@@ -112,17 +117,20 @@ export function renderAllProblems(problems: readonly Problem[], columns: number)
 
 /** Renders the message, then each suggested command on its own line so that it can be copied. */
 function renderProblem({ message, suggestions }: Problem, columns: number): readonly Line[] {
-  const sentence = wrapParagraph(message, columns - INDENT.length);
+  const messageLines = wrapParagraph(message, columns - INDENT.length);
   return [
-    ...sentence.map((text, i) => [span(i === 0 ? '! ' : INDENT, 'fatal'), span(text, 'note')]),
+    ...messageLines.map((text, i) => [span(i === 0 ? '! ' : INDENT, 'fatal'), span(text, 'note')]),
     ...suggestions
       // A suggestion that starts in lowercase is a shell command. Others are sentences.
-      .flatMap((text) => (/^[a-z]/.test(text) ? wrapCommand(text, columns - 2 * INDENT.length) : text))
+      .flatMap((text) => (/^[a-z]/.test(text) ? wrapShellCommand(text, columns - 2 * INDENT.length) : text))
       .map((text) => line(`${INDENT}${INDENT}${text}`, 'bold')),
   ];
 }
 
-/** Renders a membership change in progress. The table shows it too, so a short screen shows problems instead. */
+/**
+ * Renders a membership change in progress. On a short screen it is omitted if there are problems, since the node
+ * table also shows it.
+ */
 export function renderMembershipChange(
   overview: ClusterOverview,
   { columns, isShortScreen }: Pick<HeaderLayout, 'columns' | 'isShortScreen'>,
@@ -134,10 +142,10 @@ export function renderMembershipChange(
     if (node.part === 'joining') return [`${getNodeLabel(node)} joins`];
     return node.part === 'leaving' ? [`${getNodeLabel(node)} leaves`] : [];
   });
-  const names = configuration.waitsFor.map((id) => getNodeLabelById(overview, id));
-  const waiting = names.length === 0 ? '' : ` Waiting for ${names.join(', ')}.`;
+  const awaitedNames = configuration.waitsFor.map((id) => getNodeLabelById(overview, id));
+  const waitingText = awaitedNames.length === 0 ? '' : ` Waiting for ${awaitedNames.join(', ')}.`;
   const details = memberChanges.length === 0 ? '' : `: ${memberChanges.join(', ')}`;
-  const text = `Changing members (${configuration.phase})${details}.${waiting}`;
+  const text = `Changing members (${configuration.phase})${details}.${waitingText}`;
   return wrapParagraph(text, isShortScreen ? Number.POSITIVE_INFINITY : columns).map((piece) =>
     line(piece, 'note'),
   );

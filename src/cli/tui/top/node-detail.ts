@@ -19,12 +19,12 @@ import { renderAllProblems, renderClusterEvents } from './health-lines.ts';
 
 type Field = readonly [label: string, value: string];
 
-const LABEL_COLUMNS = 20;
+const LABEL_WIDTH = 20;
 
-/** The width of the left column of fields: a label, a metric, and the gap before the right column. */
-const METRIC_COLUMNS = LABEL_COLUMNS + 14;
+/** The width of a field on the left side: its label, its value, and the gap before the field on the right. */
+const LEFT_FIELD_WIDTH = LABEL_WIDTH + 14;
 
-/** The minimum width for two columns of fields. */
+/** The minimum terminal width for showing two fields side by side. */
 const SIDE_BY_SIDE_WIDTH_MIN = 76;
 
 interface NodeDetailOptions {
@@ -54,8 +54,8 @@ export function renderNodeDetail(
     .flatMap((lines, i) => (i === 0 ? lines : [EMPTY_LINE, ...lines]));
 }
 
-/** How many lines of output to show for a node that is down. The last ones usually explain why it exited. */
-const OUTPUT_LINES = 5;
+/** How many lines of process output to show for a node that is down. The last ones usually explain why it exited. */
+const OUTPUT_LINES_MAX = 5;
 
 /** Renders since when a node has been unresponsive, and why. Returns no lines for a running node. */
 function renderOutage(
@@ -73,7 +73,7 @@ function renderOutage(
   const reason = node.reason || (node.state === 'stopped' ? inferExitReason(output) : '');
   const reasonLines =
     reason === '' ? [] : wrapParagraph(`${reason[0]?.toUpperCase()}${reason.slice(1)}.`, columns);
-  const outputLines = output.slice(-OUTPUT_LINES).flatMap((text) => wrapParagraph(text, columns - 2));
+  const outputLines = output.slice(-OUTPUT_LINES_MAX).flatMap((text) => wrapParagraph(text, columns - 2));
   return [
     line(lastSeenText),
     ...reasonLines.map((text) => line(text, 'note')),
@@ -91,19 +91,19 @@ function inferExitReason(output: readonly string[]): string {
 }
 
 function renderFields(node: NodeOverview, columns: number): readonly Line[] {
-  // Most values of a stopped node are unknown, so leave those out.
+  // Most values are unknown for a node that is not running, so leave those fields out.
   const isShown = ([, value]: Field) => node.state === 'running' || value !== UNKNOWN_VALUE;
   const metrics = listMetrics(node).filter(isShown).map(renderField);
   const statusFields = listStatusFields(node).filter(isShown).map(renderField);
   if (columns < SIDE_BY_SIDE_WIDTH_MIN) return [...metrics, ...statusFields];
   return Array.from({ length: Math.max(metrics.length, statusFields.length) }, (_, i) => [
-    ...fitLine(metrics[i] ?? EMPTY_LINE, METRIC_COLUMNS),
+    ...fitLine(metrics[i] ?? EMPTY_LINE, LEFT_FIELD_WIDTH),
     ...(statusFields[i] ?? EMPTY_LINE),
   ]);
 }
 
 function renderField([label, value]: Field): Line {
-  return [span(label.padEnd(LABEL_COLUMNS), 'dim'), ...line(value)];
+  return [span(label.padEnd(LABEL_WIDTH), 'dim'), ...line(value)];
 }
 
 function listMetrics(node: NodeOverview): readonly Field[] {

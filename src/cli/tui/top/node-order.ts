@@ -6,7 +6,7 @@ import type { ClusterOverview, NodeOverview } from '../../../operate/health/over
 /** The columns by which the node table can be sorted. */
 export type SortKey = 'name' | 'lag' | 'disk' | 'rtt' | 'event loop' | 'cpu' | 'memory';
 
-const SORT_VALUES: Readonly<Record<SortKey, ((node: NodeOverview) => number | null) | undefined>> = {
+const SORT_VALUE_GETTERS: Readonly<Record<SortKey, ((node: NodeOverview) => number | null) | undefined>> = {
   // Sorting by name needs no value, because the nodes arrive in that order.
   name: undefined,
   lag: ({ lagMs }) => lagMs,
@@ -17,7 +17,7 @@ const SORT_VALUES: Readonly<Record<SortKey, ((node: NodeOverview) => number | nu
   memory: ({ memoryBytes }) => memoryBytes,
 };
 
-const SORT_KEYS = Object.keys(SORT_VALUES) as SortKey[];
+const SORT_KEYS = Object.keys(SORT_VALUE_GETTERS) as SortKey[];
 
 export function getNextSortKey(key: SortKey): SortKey {
   return SORT_KEYS[(SORT_KEYS.indexOf(key) + 1) % SORT_KEYS.length] ?? 'name';
@@ -31,8 +31,9 @@ interface NodeListOptions {
 }
 
 /**
- * Returns the nodes in table order: highest value first, unknown values last. The filter is ignored if it matches no
- * node (it is then meant for the events), or if the output page is open (it then applies to the output).
+ * Returns the nodes in table order: by name, or else highest value first and unknown values last. The filter is
+ * ignored if it matches no node, because it may be meant for the events, and while the `output` page is open, because
+ * it filters that page.
  */
 export function filterAndSortNodes(
   { nodes: allNodes, leader }: ClusterOverview,
@@ -44,7 +45,7 @@ export function filterAndSortNodes(
       !shouldFilter || includesIgnoreCase(`${getNodeLabel(node)} ${formatNodeRole(node, leader)}`, filter),
   );
   const nodes = matching.length === 0 ? allNodes : matching;
-  const getValue = SORT_VALUES[sort];
+  const getValue = SORT_VALUE_GETTERS[sort];
   if (getValue === undefined) return nodes;
   return nodes.toSorted((a, b) => (getValue(b) ?? -1) - (getValue(a) ?? -1));
 }

@@ -13,66 +13,97 @@ import { fitLine, highlightSelected, type Line, type Span, type Style, span } fr
 import { measureText } from '../screen/text-width.ts';
 
 interface Column {
-  /** The priority of the column. A narrow screen drops the highest rank first, and rank 1 last. */
-  readonly rank: number;
+  /** 1 is the most important. A narrow screen drops the columns with the largest numbers first. */
+  readonly priority: number;
   readonly title: string;
   /** Wide enough for the longest value, so that the layout does not shift when values change. */
   readonly widthMin: number;
   readonly format: (node: NodeOverview) => string;
-  /** The problems for which this column shows the evidence. */
+  /** If a node has one of these problems, its value in this column is marked with `!`. */
   readonly problemCodes?: readonly ProblemCode[];
 }
 
 /** The columns after name and role, in their order on the screen. */
 const COLUMNS: readonly Column[] = [
   {
-    rank: 1,
+    priority: 1,
     title: 'lag',
     widthMin: 6,
     format: ({ lagMs }) => formatDuration(lagMs, 'compact'),
     problemCodes: ['node-behind'],
   },
-  { rank: 5, title: 'entries', widthMin: 7, format: ({ lagEntries }) => formatCount(lagEntries) },
+  { priority: 5, title: 'entries', widthMin: 7, format: ({ lagEntries }) => formatCount(lagEntries) },
   {
-    rank: 2,
+    priority: 2,
     title: 'disk p99',
     widthMin: 6,
     format: ({ diskP99Ms }) => formatDuration(diskP99Ms, 'compact'),
     problemCodes: ['slow-disk'],
   },
   {
-    rank: 3,
+    priority: 3,
     title: 'rtt',
     widthMin: 6,
     format: ({ roundTripMs }) => formatDuration(roundTripMs, 'compact'),
     problemCodes: ['slow-network'],
   },
   {
-    rank: 4,
+    priority: 4,
     title: 'event loop',
     widthMin: 6,
     format: ({ loopDelayMs }) => formatDuration(loopDelayMs, 'compact'),
     problemCodes: ['starved'],
   },
-  { rank: 6, title: 'cpu', widthMin: 4, format: ({ cpu }) => formatPercent(cpu), problemCodes: ['overload'] },
-  { rank: 7, title: 'memory', widthMin: 6, format: ({ memoryBytes }) => formatBytes(memoryBytes, 'compact') },
   {
-    rank: 8,
+    priority: 6,
+    title: 'cpu',
+    widthMin: 4,
+    format: ({ cpu }) => formatPercent(cpu),
+    problemCodes: ['overload'],
+  },
+  {
+    priority: 7,
+    title: 'memory',
+    widthMin: 6,
+    format: ({ memoryBytes }) => formatBytes(memoryBytes, 'compact'),
+  },
+  {
+    priority: 8,
     title: 'last contact',
     widthMin: 6,
     format: ({ lastContactMs }) => formatDuration(lastContactMs, 'compact'),
   },
-  { rank: 9, title: 'term', widthMin: 4, format: ({ term }) => formatExact(term) },
-  { rank: 10, title: 'last index', widthMin: 9, format: ({ lastIndex }) => formatExact(lastIndex) },
-  { rank: 11, title: 'committed', widthMin: 9, format: ({ commitIndex }) => formatExact(commitIndex) },
-  { rank: 12, title: 'applied', widthMin: 9, format: ({ lastApplied }) => formatExact(lastApplied) },
-  { rank: 13, title: 'log size', widthMin: 6, format: ({ logBytes }) => formatBytes(logBytes, 'compact') },
-  { rank: 14, title: 'version', widthMin: 6, format: ({ version }) => version ?? UNKNOWN_VALUE },
+  { priority: 9, title: 'term', widthMin: 4, format: ({ term }) => formatNullableNumber(term) },
+  {
+    priority: 10,
+    title: 'last index',
+    widthMin: 9,
+    format: ({ lastIndex }) => formatNullableNumber(lastIndex),
+  },
+  {
+    priority: 11,
+    title: 'committed',
+    widthMin: 9,
+    format: ({ commitIndex }) => formatNullableNumber(commitIndex),
+  },
+  {
+    priority: 12,
+    title: 'applied',
+    widthMin: 9,
+    format: ({ lastApplied }) => formatNullableNumber(lastApplied),
+  },
+  {
+    priority: 13,
+    title: 'log size',
+    widthMin: 6,
+    format: ({ logBytes }) => formatBytes(logBytes, 'compact'),
+  },
+  { priority: 14, title: 'version', widthMin: 6, format: ({ version }) => version ?? UNKNOWN_VALUE },
 ];
 
-const GAP = '  ';
+const COLUMN_GAP = '  ';
 /** The width reserved for the `>` that marks the selected node. */
-const MARKER_COLUMNS = 2;
+const MARKER_WIDTH = 2;
 const ROLE_WIDTH = 'candidate'.length;
 
 export interface NodeTableOptions {
@@ -88,40 +119,40 @@ export function renderNodeTable(
 ): readonly Line[] {
   // Measure all nodes, not only the visible ones, so that the layout does not shift while scrolling.
   const nameWidth = Math.max('node'.length, ...overview.nodes.map((node) => measureText(getNodeLabel(node))));
-  const visibleColumns = chooseColumns(columns - MARKER_COLUMNS - nameWidth - GAP.length - ROLE_WIDTH);
+  const visibleColumns = chooseColumns(columns - MARKER_WIDTH - nameWidth - COLUMN_GAP.length - ROLE_WIDTH);
   const titles = [
     'node'.padEnd(nameWidth),
-    GAP,
+    COLUMN_GAP,
     'role'.padEnd(ROLE_WIDTH),
     ...visibleColumns.map(formatTitle),
   ];
-  const heading = [span(' '.repeat(MARKER_COLUMNS)), span(titles.join(''), 'heading')];
+  const heading = [span(' '.repeat(MARKER_WIDTH)), span(titles.join(''), 'heading')];
   const rows = nodes.map((node): Line => {
     const role = formatNodeRole(node, overview.leader);
     const cells = [
       ...fitLine([span(getNodeLabel(node), 'bold')], nameWidth),
-      span(GAP),
+      span(COLUMN_GAP),
       span(role.padEnd(ROLE_WIDTH), getRoleStyle(node, role)),
       ...visibleColumns.map((column) => renderCell(column, node, overview)),
     ];
     const isSelected = node.url === selectedUrl;
     return [
-      span((isSelected ? '>' : '').padEnd(MARKER_COLUMNS)),
+      span((isSelected ? '>' : '').padEnd(MARKER_WIDTH)),
       ...(isSelected ? cells.map(highlightSelected) : cells),
     ];
   });
   return [heading, ...rows];
 }
 
-/** Chooses as many columns as fit, by rank. */
+/** Chooses as many columns as fit, the most important first. */
 function chooseColumns(availableWidth: number): readonly Column[] {
-  const byRank = COLUMNS.toSorted((a, b) => a.rank - b.rank);
+  const byPriority = COLUMNS.toSorted((a, b) => a.priority - b.priority);
   let width = 0;
-  const firstDropped = byRank.find((column) => {
+  const firstDropped = byPriority.find((column) => {
     width += getColumnWidth(column);
     return width > availableWidth;
   });
-  return COLUMNS.filter(({ rank }) => firstDropped === undefined || rank < firstDropped.rank);
+  return COLUMNS.filter(({ priority }) => firstDropped === undefined || priority < firstDropped.priority);
 }
 
 function formatTitle(column: Column): string {
@@ -130,13 +161,13 @@ function formatTitle(column: Column): string {
 
 /** Renders one value. If it is the evidence for a problem, it gets a `!`, which takes one column of the gap. */
 function renderCell(column: Column, node: NodeOverview, { problems }: ClusterOverview): Span {
-  const isProblem = problems.some(
+  const showsProblem = problems.some(
     ({ code, nodes }) => column.problemCodes?.includes(code) === true && nodes.includes(getNodeLabel(node)),
   );
   const text = column.format(node);
   return span(
-    `${isProblem ? '!' : ''}${text}`.padStart(getColumnWidth(column)),
-    isProblem ? 'note' : getValueStyle(text),
+    `${showsProblem ? '!' : ''}${text}`.padStart(getColumnWidth(column)),
+    showsProblem ? 'note' : getValueStyle(text),
   );
 }
 
@@ -152,9 +183,9 @@ function getRoleStyle({ reachable }: NodeOverview, role: string): Style {
 
 /** Returns the width of a column, including the gap before it. */
 function getColumnWidth({ title, widthMin }: Column): number {
-  return GAP.length + Math.max(title.length, widthMin);
+  return COLUMN_GAP.length + Math.max(title.length, widthMin);
 }
 
-function formatExact(value: number | null): string {
+function formatNullableNumber(value: number | null): string {
   return value === null ? UNKNOWN_VALUE : String(value);
 }

@@ -15,15 +15,15 @@ import { ScreenSession } from '../screen/screen-session.ts';
 import type { TopExit } from './run-top.ts';
 import { reduceTop } from './top-reducer.ts';
 import { createTopState, type TopState } from './top-state.ts';
-import { renderTopFrame } from './top-view.ts';
+import { renderTopScreen } from './top-view.ts';
 
 const SPEED_FACTORS = [1, 2, 5, 10, 30, 60, 300] as const;
 
-/** The minimum interval between frames. At high speeds, overviews are skipped to keep to it. */
-const FRAME_MS = 50;
+/** The minimum interval between redraws. At high speeds, overviews are skipped instead of drawn faster. */
+const DRAW_INTERVAL_MS_MIN = 50;
 
-/** The longest wait between frames, so that playback skips gaps in the recording. */
-const GAP_MS_MAX = 3_000;
+/** The longest wait between redraws, so that playback skips gaps in the recording. */
+const DRAW_INTERVAL_MS_MAX = 3_000;
 
 /** Plays a recording on the screen of `raft top` until the user quits. Standard input and output must be terminals. */
 export async function playRecording(recording: Recording): Promise<TopExit> {
@@ -35,12 +35,13 @@ class RecordingPlayer {
   readonly #timeline: Timeline;
   /** The times of the recorded events, in milliseconds since 1970. */
   readonly #eventTimesMs: readonly number[];
-  readonly #session = new ScreenSession<TopExit>();
+  readonly #screen = new ScreenSession<TopExit>();
   #state: TopState = createTopState(getTerminalSize(), { canChangeCluster: false });
+  /** The position in `#overviews` of the one on the screen. */
   #position = 0;
   #speedIndex = 0;
   #isPlaying = true;
-  #nextFrameTimer: NodeJS.Timeout | undefined;
+  #advanceTimer: NodeJS.Timeout | undefined;
 
   constructor({ header, overviews }: Recording) {
     this.#overviews = overviews;
@@ -54,19 +55,19 @@ class RecordingPlayer {
 
   async run(): Promise<TopExit> {
     try {
-      return await this.#session.run({
-        open: async () => {
-          await this.#session.canvas.loadInk();
-          this.#show(0);
+      return await this.#screen.run({
+        onStart: async () => {
+          await this.#screen.canvas.loadInk();
+          this.#playFrom(0);
         },
         onKey: (key) => this.#handleKey(key),
         onResize: () => {
           this.#reduce({ type: 'resized', size: getTerminalSize() });
-          this.#session.canvas.clearAndRedraw(this.#renderFrame());
+          this.#screen.canvas.clearAndRedraw(this.#renderScreen());
         },
       });
     } finally {
-      clearTimeout(this.#nextFrameTimer);
+      clearTimeout(this.#advanceTimer);
     }
   }
 
@@ -74,22 +75,22 @@ class RecordingPlayer {
    * Shows the overview at `position`. During playback, schedules the next one after the recorded interval, scaled by
    * the speed.
    */
-  #show(position: number): void {
-    clearTimeout(this.#nextFrameTimer);
+  #playFrom(position: number): void {
+    clearTimeout(this.#advanceTimer);
     const lastPosition = this.#overviews.length - 1;
     this.#position = Math.min(lastPosition, Math.max(0, position));
     if (this.#position === lastPosition) this.#isPlaying = false;
-    this.#session.canvas.draw(this.#renderFrame());
+    this.#screen.canvas.draw(this.#renderScreen());
     if (!this.#isPlaying) return;
-    const nextFrameTimeMs = this.#currentTimeMs + FRAME_MS * this.#speedFactor;
-    const next = Math.max(
+    const nextRecordedAtMs = this.#currentTimeMs + DRAW_INTERVAL_MS_MIN * this.#speedFactor;
+    const nextPosition = Math.max(
       this.#position + 1,
-      this.#overviews.findLastIndex(({ atMs }) => atMs <= nextFrameTimeMs),
+      this.#overviews.findLastIndex(({ atMs }) => atMs <= nextRecordedAtMs),
     );
-    const waitMs = ((this.#overviews[next]?.atMs ?? 0) - this.#currentTimeMs) / this.#speedFactor;
-    this.#nextFrameTimer = setTimeout(
-      () => this.#show(next),
-      Math.min(Math.max(FRAME_MS, waitMs), GAP_MS_MAX),
+    const waitMs = ((this.#overviews[nextPosition]?.atMs ?? 0) - this.#currentTimeMs) / this.#speedFactor;
+    this.#advanceTimer = setTimeout(
+      () => this.#playFrom(nextPosition),
+      Math.min(Math.max(DRAW_INTERVAL_MS_MIN, waitMs), DRAW_INTERVAL_MS_MAX),
     );
   }
 
@@ -98,14 +99,16 @@ class RecordingPlayer {
     if (this.#state.isTypingFilter || !this.#handlePlaybackKey(name)) this.#reduce({ type: 'key', key });
     const { exitReason } = this.#state;
     if (exitReason !== undefined)
-      return this.#session.finish(exitReason === 'interrupted' ? exitReason : 'quit');
-    this.#show(this.#position);
+      return this.#screen.finish(exitReason === 'interrupted' ? exitReason : 'quit');
+    this.#playFrom(this.#position);
   }
 
   /** Handles a playback key. Returns false if `key` is not one. */
   #handlePlaybackKey(key: string): boolean {
-    const nextEventMs = this.#eventTimesMs.find((atMs) => this.#findPosition(atMs) > this.#position);
-    const previousEventMs = this.#eventTimesMs.findLast((atMs) => this.#findPosition(atMs) < this.#position);
+    const nextEventAtMs = this.#eventTimesMs.find((atMs) => this.#findPosition(atMs) > this.#position);
+    const previousEventAtMs = this.#eventTimesMs.findLast(
+      (atMs) => this.#findPosition(atMs) < this.#position,
+    );
     switch (key) {
       case ' ':
         if (this.#position === this.#overviews.length - 1) this.#position = 0;
@@ -117,10 +120,10 @@ class RecordingPlayer {
         return this.#pauseAt(this.#position + 1);
       case 'n':
         return this.#pauseAt(
-          nextEventMs === undefined ? this.#overviews.length - 1 : this.#findPosition(nextEventMs),
+          nextEventAtMs === undefined ? this.#overviews.length - 1 : this.#findPosition(nextEventAtMs),
         );
       case 'N':
-        return this.#pauseAt(previousEventMs === undefined ? 0 : this.#findPosition(previousEventMs));
+        return this.#pauseAt(previousEventAtMs === undefined ? 0 : this.#findPosition(previousEventAtMs));
       case '>':
         this.#speedIndex = Math.min(SPEED_FACTORS.length - 1, this.#speedIndex + 1);
         return true;
@@ -162,8 +165,8 @@ class RecordingPlayer {
     return SPEED_FACTORS[this.#speedIndex] ?? 1;
   }
 
-  #renderFrame(): readonly Line[] {
-    const lines = renderTopFrame(this.#state, this.#overview, this.#timeline);
+  #renderScreen(): readonly Line[] {
+    const lines = renderTopScreen(this.#state, this.#overview, this.#timeline);
     const { page, isTypingFilter, message } = this.#state;
     return page !== undefined || isTypingFilter || message !== undefined
       ? lines
@@ -171,10 +174,10 @@ class RecordingPlayer {
   }
 
   #renderStatusLine(): Line {
-    const [firstMs, lastMs] = [this.#overviews[0], this.#overviews.at(-1)].map(
+    const [startsAtMs, endsAtMs] = [this.#overviews[0], this.#overviews.at(-1)].map(
       (overview) => overview?.atMs ?? 0,
     );
-    const elapsed = `${formatDuration(this.#currentTimeMs - (firstMs ?? 0), 'compact')} of ${formatDuration((lastMs ?? 0) - (firstMs ?? 0), 'compact')}`;
+    const elapsed = `${formatDuration(this.#currentTimeMs - (startsAtMs ?? 0), 'compact')} of ${formatDuration((endsAtMs ?? 0) - (startsAtMs ?? 0), 'compact')}`;
     const playbackLabel = this.#isPlaying ? `${this.#speedFactor}x` : 'stopped';
     const keys = 'Space plays and stops, ← → step, n N next event, < > speed, q quits';
     return [

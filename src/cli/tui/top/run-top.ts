@@ -12,8 +12,8 @@ import { type Line, line } from '../screen/line.ts';
 import { ScreenSession } from '../screen/screen-session.ts';
 import { findSelectedNode } from './top-pages.ts';
 import { reduceTop } from './top-reducer.ts';
-import { type ActionRequest, createTopState, type TopEvent, type TopState } from './top-state.ts';
-import { renderTopFrame } from './top-view.ts';
+import { createTopState, type NodeActionRequest, type TopEvent, type TopState } from './top-state.ts';
+import { renderTopScreen } from './top-view.ts';
 
 export interface TopRequest {
   readonly samples: AsyncIterable<ClusterOverview>;
@@ -28,8 +28,7 @@ export interface TopRequest {
 /** How the user left `raft top`. */
 export type TopExit = Exclude<TopState['exitReason'], undefined | 'inspect'>;
 
-/** The minimum interval between frames. */
-const FRAME_MS = 100;
+const DRAW_INTERVAL_MS_MIN = 100;
 
 /** How long a status message stays on the screen. After that it may no longer be true. */
 const MESSAGE_DISPLAY_MS = 4_000;
@@ -56,7 +55,7 @@ export interface LocalNodeFiles {
   /** Reads the last lines of the node's process output. */
   readOutput(name: string): Promise<readonly string[]>;
   /** Locates the log of a node, for the inspector. */
-  locateLog(name: string): Promise<Pick<InspectRequest, 'location' | 'writer' | 'parseTimeNear'>>;
+  locateLog(name: string): Promise<Pick<InspectRequest, 'location' | 'writer' | 'parseTimeInput'>>;
 }
 
 /**
@@ -69,14 +68,14 @@ export async function runTop(request: TopRequest): Promise<TopExit> {
 
 class TopScreen {
   readonly #request: TopRequest;
-  #session = new ScreenSession<TopExit | 'inspect'>();
-  #watchTask: Promise<void> | undefined;
+  #screen = new ScreenSession<TopExit | 'inspect'>();
+  #samplingTask: Promise<void> | undefined;
   readonly #timeline: Timeline;
   #state: TopState;
   /** The overview on the screen; undefined until the first sample arrives. */
   #overview: ClusterOverview | undefined;
-  #lastDrawMs = Number.NEGATIVE_INFINITY;
-  #nextFrameTimer: NodeJS.Timeout | undefined;
+  #lastDrawAtMs = Number.NEGATIVE_INFINITY;
+  #drawTimer: NodeJS.Timeout | undefined;
   #messageTimer: NodeJS.Timeout | undefined;
 
   constructor(request: TopRequest) {
@@ -90,24 +89,24 @@ class TopScreen {
   async run(): Promise<TopExit> {
     try {
       for (;;) {
-        const end = await this.#session.run({
-          open: () => this.#open(),
+        const exitReason = await this.#screen.run({
+          onStart: () => this.#handleScreenOpened(),
           onKey: (key) => this.#dispatch({ type: 'key', key }),
           onResize: () => this.#handleResize(),
         });
-        if (end !== 'inspect') return end;
+        if (exitReason !== 'inspect') return exitReason;
         if ((await this.#inspect()) === 'interrupted') return 'interrupted';
-        this.#session = new ScreenSession();
+        this.#screen = new ScreenSession();
       }
     } finally {
-      clearTimeout(this.#nextFrameTimer);
+      clearTimeout(this.#drawTimer);
       clearTimeout(this.#messageTimer);
     }
   }
 
   /** Opens the selected node's log in the inspector until the user quits it. Sampling continues meanwhile. */
   async #inspect(): Promise<InspectorExit | undefined> {
-    const nodeName = this.#getSelectedName();
+    const nodeName = this.#getSelectedNodeName();
     let message: TopState['message'];
     try {
       const log = await this.#request.nodeFiles?.locateLog(nodeName);
@@ -121,24 +120,25 @@ class TopScreen {
     }
   }
 
-  #open(): Promise<void> {
+  #handleScreenOpened(): Promise<void> {
     this.#draw();
-    this.#watchTask ??= this.#watch();
-    return this.#watchTask;
+    // The screen reopens after each visit to the inspector, but sampling starts only once.
+    this.#samplingTask ??= this.#consumeSamples();
+    return this.#samplingTask;
   }
 
-  async #watch(): Promise<void> {
-    let sessionWithInk: unknown;
+  async #consumeSamples(): Promise<void> {
+    let screenWithInk: unknown;
     for await (const overview of this.#request.samples) {
       this.#timeline.add(overview);
       if (!this.#state.isPaused) {
         this.#overview = overview;
         this.#scheduleDraw();
       }
-      this.#readOutput().catch(this.#session.fail);
+      this.#readOutput().catch(this.#screen.fail);
       // Ink, the terminal UI library, is slow to load, so each screen session draws its first overview without it.
-      if (sessionWithInk !== this.#session) await this.#session.canvas.loadInk();
-      sessionWithInk = this.#session;
+      if (screenWithInk !== this.#screen) await this.#screen.canvas.loadInk();
+      screenWithInk = this.#screen;
     }
   }
 
@@ -155,15 +155,15 @@ class TopScreen {
           MESSAGE_DISPLAY_MS,
         );
     }
-    if (exitReason !== undefined) this.#session.finish(exitReason);
+    if (exitReason !== undefined) this.#screen.finish(exitReason);
     if (pendingAction?.phase === 'running' && previousRequest?.phase !== 'running') {
-      this.#runAction(pendingAction).catch(this.#session.fail);
+      this.#runAction(pendingAction).catch(this.#screen.fail);
     }
-    if (event.type === 'key' && this.#state.page !== page) this.#readOutput().catch(this.#session.fail);
+    if (event.type === 'key' && this.#state.page !== page) this.#readOutput().catch(this.#screen.fail);
     this.#scheduleDraw();
   }
 
-  #getSelectedName(): string {
+  #getSelectedNodeName(): string {
     const node = findSelectedNode(this.#state, this.#overview ?? EMPTY_OVERVIEW);
     return node === undefined ? '' : getNodeLabel(node);
   }
@@ -171,14 +171,14 @@ class TopScreen {
   /** Reloads the selected node's process output, if its detail or output page is open. */
   async #readOutput(): Promise<void> {
     const { nodeFiles } = this.#request;
-    const type = this.#state.page?.type;
-    if (nodeFiles === undefined || (type !== 'output' && type !== 'node')) return;
-    const node = this.#getSelectedName();
+    const pageType = this.#state.page?.type;
+    if (nodeFiles === undefined || (pageType !== 'output' && pageType !== 'node')) return;
+    const node = this.#getSelectedNodeName();
     const lines = await nodeFiles.readOutput(node).catch((error) => [toRaftError(error).message]);
     this.#dispatch({ type: 'output', output: { nodeName: node, lines } });
   }
 
-  async #runAction({ action, nodeName }: ActionRequest): Promise<void> {
+  async #runAction({ action, nodeName }: NodeActionRequest): Promise<void> {
     try {
       const text = await this.#request.actions?.[action](nodeName);
       this.#dispatch({ type: 'acted', text: text ?? '', isFailure: false });
@@ -191,26 +191,26 @@ class TopScreen {
 
   #handleResize(): void {
     this.#dispatch({ type: 'resized', size: getTerminalSize() });
-    this.#session.canvas.clearAndRedraw(this.#renderFrame());
+    this.#screen.canvas.clearAndRedraw(this.#renderScreen());
   }
 
-  /** Draws now, or as soon as `FRAME_MS` has passed since the last frame. */
+  /** Draws now, or as soon as `DRAW_INTERVAL_MS_MIN` has passed since the last draw. */
   #scheduleDraw(): void {
-    if (this.#nextFrameTimer !== undefined) return;
-    const waitMs = this.#lastDrawMs + FRAME_MS - performance.now();
+    if (this.#drawTimer !== undefined) return;
+    const waitMs = this.#lastDrawAtMs + DRAW_INTERVAL_MS_MIN - performance.now();
     if (waitMs <= 0) this.#draw();
-    else this.#nextFrameTimer = setTimeout(() => this.#draw(), waitMs);
+    else this.#drawTimer = setTimeout(() => this.#draw(), waitMs);
   }
 
   #draw(): void {
-    this.#nextFrameTimer = undefined;
-    this.#lastDrawMs = performance.now();
-    this.#session.canvas.draw(this.#renderFrame());
+    this.#drawTimer = undefined;
+    this.#lastDrawAtMs = performance.now();
+    this.#screen.canvas.draw(this.#renderScreen());
   }
 
-  #renderFrame(): readonly Line[] {
+  #renderScreen(): readonly Line[] {
     return this.#overview === undefined
       ? [line('Asking the nodes...', 'dim')]
-      : renderTopFrame(this.#state, this.#overview, this.#timeline);
+      : renderTopScreen(this.#state, this.#overview, this.#timeline);
   }
 }

@@ -39,11 +39,13 @@ const PHASE_APPEARANCE: Readonly<Record<Phase, readonly [sign: string, words: st
 
 const PHASES = Object.keys(PHASE_APPEARANCE) as readonly Phase[];
 
-/** The possible durations of one column. A scale is an index into this list. */
-const COLUMN_SECONDS = [1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1_200, 1_800, 3_600, 7_200];
+/**
+ * The possible time spans of one cell, which is one terminal column of a lane. A "scale" is a position in this list.
+ */
+const SECONDS_PER_CELL = [1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1_200, 1_800, 3_600, 7_200];
 
-const MARKER_COLUMNS = 2;
-const VALUE_COLUMNS = '340 ms'.length;
+const MARKER_WIDTH = 2;
+const VALUE_WIDTH = '340 ms'.length;
 
 export interface TimelineSize {
   readonly columns: number;
@@ -52,35 +54,35 @@ export interface TimelineSize {
   readonly chartRows: number;
 }
 
-export interface TimelineView {
+export interface TimelineInput {
   readonly overview: ClusterOverview;
   readonly timeline: Timeline;
   /** The nodes to show, in the order of the table. */
   readonly nodes: readonly NodeOverview[];
   readonly selectedUrl?: string | undefined;
-  /** How many steps the scale is coarser than the one that fits the whole history. Negative values zoom in. */
+  /** The number of scale steps to zoom out from the scale that just fits the whole history. Negative values zoom in. */
   readonly zoom: number;
 }
 
 const BAR_GLYPHS = ' ▁▂▃▄▅▆▇█';
-const LEVELS_PER_ROW = BAR_GLYPHS.length - 1;
+const BAR_STEPS_PER_ROW = BAR_GLYPHS.length - 1;
 
 /**
- * Renders one lane per node, with the charts below. A short screen drops the legend first, then the latency chart,
- * the write chart, and finally some nodes.
+ * Renders one lane per node, with the charts below. If `rows` is too small, omits in this order: the legend, the
+ * latency chart, the write chart, some nodes.
  */
 export function renderTimeline(
-  view: TimelineView,
+  input: TimelineInput,
   { columns, rows, chartRows }: TimelineSize,
 ): readonly Line[] {
-  const { overview, timeline, nodes, zoom } = view;
+  const { overview, timeline, nodes, zoom } = input;
   const labelWidth = computeLabelWidth(overview);
   const gutterWidth = computeGutterWidth(overview);
   const cellCount = columns - gutterWidth;
   if (rows < 2 || nodes.length === 0 || cellCount < 1) return [];
   const grid = buildGrid(overview, timeline, { count: cellCount, zoom });
-  const shown = selectVisibleNodes(nodes, view.selectedUrl, rows - 1);
-  const lanes = shown.map((node) => {
+  const visibleNodes = selectVisibleNodes(nodes, input.selectedUrl, rows - 1);
+  const lanes = visibleNodes.map((node) => {
     const periods = timeline.lanes.find(({ url, id }) =>
       node.id === null ? url === node.url : id === node.id,
     )?.periods;
@@ -93,15 +95,15 @@ export function renderTimeline(
     renderSparkline(values, { columns: cellCount, rows: chartRows }).map((bars, i): Line => {
       // The label and the current value go on the bottom row of the chart.
       const gutterText =
-        i === chartRows - 1 ? `${label.padEnd(labelWidth)} ${value.padStart(VALUE_COLUMNS)}` : '';
-      return [span(`${' '.repeat(MARKER_COLUMNS)}${gutterText}`.padEnd(gutterWidth)), span(bars, 'term')];
+        i === chartRows - 1 ? `${label.padEnd(labelWidth)} ${value.padStart(VALUE_WIDTH)}` : '';
+      return [span(`${' '.repeat(MARKER_WIDTH)}${gutterText}`.padEnd(gutterWidth)), span(bars, 'term')];
     });
   const visiblePhases = new Set(lanes.flatMap(({ phases }) => phases));
   return [
     ...lanes.map(({ node, phases }): Line => {
-      const isSelected = node.url === view.selectedUrl;
+      const isSelected = node.url === input.selectedUrl;
       const name = span(getNodeLabel(node), 'bold');
-      const marker = (isSelected ? '>' : '').padEnd(MARKER_COLUMNS);
+      const marker = (isSelected ? '>' : '').padEnd(MARKER_WIDTH);
       return [
         ...fitLine([span(marker), isSelected ? highlightSelected(name) : name], gutterWidth),
         ...renderLane(phases),
@@ -136,7 +138,7 @@ function computeLabelWidth({ nodes }: ClusterOverview): number {
 
 /** Computes the width of the gutter, the area to the left of the lanes: marker, label and current value. */
 function computeGutterWidth(overview: ClusterOverview): number {
-  return MARKER_COLUMNS + computeLabelWidth(overview) + VALUE_COLUMNS + 2;
+  return MARKER_WIDTH + computeLabelWidth(overview) + VALUE_WIDTH + 2;
 }
 
 /** Counts the rows of a complete timeline: the lanes, two charts of one row each, the time axis and the legend. */
@@ -162,7 +164,7 @@ export function adjustZoom(
     overview,
     timeline,
     zoom,
-  }: Pick<TimelineView, 'overview' | 'zoom'> & { readonly timeline: TimelineStart },
+  }: Pick<TimelineInput, 'overview' | 'zoom'> & { readonly timeline: TimelineStart },
   columns: number,
 ): number {
   const fittingScale = findFittingScale(overview, timeline, columns - computeGutterWidth(overview));
@@ -177,14 +179,14 @@ function findFittingScale(
   { firstOverviewAtMs = atMs }: TimelineStart,
   cellCount: number,
 ): number {
-  const fitting = COLUMN_SECONDS.findIndex(
+  const fitting = SECONDS_PER_CELL.findIndex(
     (seconds) => atMs - firstOverviewAtMs <= seconds * 1000 * (cellCount - 1),
   );
-  return fitting === -1 ? COLUMN_SECONDS.length - 1 : fitting;
+  return fitting === -1 ? SECONDS_PER_CELL.length - 1 : fitting;
 }
 
 function clampScale(scale: number): number {
-  return Math.max(0, Math.min(scale, COLUMN_SECONDS.length - 1));
+  return Math.max(0, Math.min(scale, SECONDS_PER_CELL.length - 1));
 }
 
 function buildGrid(
@@ -194,7 +196,7 @@ function buildGrid(
 ): TimeGrid {
   const { atMs } = overview;
   const scale = clampScale(findFittingScale(overview, timeline, cellCount) + zoom);
-  const cellMs = (COLUMN_SECONDS[scale] ?? 1) * 1000;
+  const cellMs = (SECONDS_PER_CELL[scale] ?? 1) * 1000;
   // Align to a column boundary, so that past columns do not flicker as time advances.
   return { toMs: Math.ceil(atMs / cellMs) * cellMs, cellMs, count: cellCount };
 }
@@ -218,12 +220,12 @@ function renderTimeAxis(
   { atMs }: ClusterOverview,
   { gutterWidth, gutterText }: { readonly gutterWidth: number; readonly gutterText: string | undefined },
 ): Line {
-  const first = formatRecentTime(toMs - cellCount * cellMs, atMs);
-  const last = formatRecentTime(atMs, atMs);
+  const firstTimeText = formatRecentTime(toMs - cellCount * cellMs, atMs);
+  const lastTimeText = formatRecentTime(atMs, atMs);
   const times =
-    first.length + last.length < cellCount
-      ? first.padEnd(cellCount - last.length) + last
-      : last.padStart(cellCount);
+    firstTimeText.length + lastTimeText.length < cellCount
+      ? firstTimeText.padEnd(cellCount - lastTimeText.length) + lastTimeText
+      : lastTimeText.padStart(cellCount);
   return [
     span(`  ${gutterText ?? `${formatDuration(cellMs, 'compact')} a column`}`.padEnd(gutterWidth), 'dim'),
     span(times, 'dim'),
@@ -236,12 +238,12 @@ function renderLegend(visiblePhases: ReadonlySet<Phase | undefined>, columns: nu
     const [symbol, label, style] = PHASE_APPEARANCE[phase];
     return [span(`${symbol.repeat(2)} `, style), span(`${label}   `, 'dim')];
   });
-  return truncateLine([span(' '.repeat(MARKER_COLUMNS)), ...pieces], columns);
+  return truncateLine([span(' '.repeat(MARKER_WIDTH)), ...pieces], columns);
 }
 
 /**
- * Renders the last `columns` values as a bar chart that is `rows` lines high, newest on the right. Only 0 gets the
- * lowest bar, so that an outage stands out. Unknown values get no bar.
+ * Renders the last `columns` values as a bar chart that is `rows` lines high, newest on the right. Zero gets the
+ * lowest bar and any positive value a higher one, so that an outage stands out. Unknown values get no bar.
  */
 export function renderSparkline(
   values: readonly (number | null)[],
@@ -250,12 +252,12 @@ export function renderSparkline(
   const shown = columns > 0 ? values.slice(-columns) : [];
   const axisMax = roundUpAxisMax(Math.max(0, ...shown.map((value) => value ?? 0)));
   const heights = shown.map((value) =>
-    value === null ? 0 : 1 + Math.ceil((value / axisMax) * (rows * LEVELS_PER_ROW - 1)),
+    value === null ? 0 : 1 + Math.ceil((value / axisMax) * (rows * BAR_STEPS_PER_ROW - 1)),
   );
   return Array.from({ length: rows }, (_, row) => {
-    const levelsBelow = (rows - 1 - row) * LEVELS_PER_ROW;
+    const stepsBelow = (rows - 1 - row) * BAR_STEPS_PER_ROW;
     return heights
-      .map((height) => getBarCharacter(height - levelsBelow))
+      .map((height) => getBarCharacter(height - stepsBelow))
       .join('')
       .padStart(columns);
   });
@@ -263,7 +265,7 @@ export function renderSparkline(
 
 /** Returns the block character that fills `eighths` eighths of a cell. */
 function getBarCharacter(eighths: number): string {
-  return BAR_GLYPHS[Math.max(0, Math.min(eighths, LEVELS_PER_ROW))] ?? ' ';
+  return BAR_GLYPHS[Math.max(0, Math.min(eighths, BAR_STEPS_PER_ROW))] ?? ' ';
 }
 
 /**

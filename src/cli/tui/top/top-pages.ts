@@ -23,8 +23,8 @@ export function findSelectedNode(
   return nodes.find(({ url }) => url === state.selectedUrl) ?? nodes[0];
 }
 
-/** Builds the page that is open; undefined if the cluster view is shown. */
-export function buildOpenPage(state: TopState, overview: ClusterOverview): Page | undefined {
+/** Builds the page that `state.page` names; undefined if the cluster view is shown. */
+export function buildCurrentPage(state: TopState, overview: ClusterOverview): Page | undefined {
   const { page, size } = state;
   if (page === undefined) return undefined;
   switch (page.type) {
@@ -108,7 +108,7 @@ const COLUMN_HELP: readonly KeyHelp[] = [
   ['event loop', 'how late timers fire: high if the process is short of CPU'],
 ];
 
-/** Lists the help's entries. The action keys go before the last two general keys, `?` and `q`. */
+/** Lists the lines of the help. The action keys go before the last two general keys, `?` and `q`. */
 function listHelpEntries({ canChangeCluster }: { readonly canChangeCluster: boolean }): readonly KeyHelp[] {
   return [
     ...GENERAL_KEY_HELP.slice(0, -2),

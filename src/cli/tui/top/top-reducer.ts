@@ -3,13 +3,13 @@ import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import type { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
 import type { Key } from '../screen/keys.ts';
-import { getPageTopMax, scrollPage } from '../screen/page-view.ts';
+import { getPageScrollMax, scrollPage } from '../screen/page-view.ts';
 import { filterAndSortNodes, getNextSortKey } from './node-order.ts';
 import { adjustZoom } from './timeline-view.ts';
-import { buildOpenPage, findSelectedNode } from './top-pages.ts';
-import type { ActionRequest, NodeOutput, TopEvent, TopState } from './top-state.ts';
+import { buildCurrentPage, findSelectedNode } from './top-pages.ts';
+import type { NodeActionRequest, NodeOutput, TopEvent, TopState } from './top-state.ts';
 
-const ACTIONS_BY_KEY: Readonly<Record<string, ActionRequest['action']>> = {
+const ACTIONS_BY_KEY: Readonly<Record<string, NodeActionRequest['action']>> = {
   S: 'stop',
   R: 'start',
   K: 'kill',
@@ -31,6 +31,7 @@ export function reduceTop(
       const nextState = handleKey({ ...state, message: undefined }, event.key, overview);
       const zoomSteps = nextState.zoom - state.zoom;
       if (zoomSteps === 0) return nextState;
+      // Limit the new zoom to the scales that exist.
       const view = { overview, timeline, zoom: state.zoom };
       return { ...nextState, zoom: adjustZoom(zoomSteps, view, state.size.columns) };
     }
@@ -56,24 +57,24 @@ function handleKey(state: TopState, key: Key, overview: ClusterOverview): TopSta
   if (state.pendingAction?.phase === 'asked') return handleConfirmation(state, state.pendingAction, key);
   if (state.isTypingFilter) return clampPageScroll(handleFilterKey(state, key), overview);
   const { page } = state;
-  if (page === undefined) return handleCommandKey(state, key, overview);
+  if (page === undefined) return handleGeneralKey(state, key, overview);
   switch (page.type) {
     case 'node':
       return handleNodePageKey(state, key, overview);
     case 'output':
       if (isBackKey(key) || (key.type === 'text' && key.character === 'l'))
         return { ...state, page: undefined, filter: '' };
-      return scrollOpenPage(state, key, overview) ?? handleCommandKey(state, key, overview);
+      return scrollCurrentPage(state, key, overview) ?? handleGeneralKey(state, key, overview);
     case 'help':
     case 'problems':
-      return scrollOpenPage(state, key, overview) ?? { ...state, page: undefined };
+      return scrollCurrentPage(state, key, overview) ?? { ...state, page: undefined };
     default:
       return assertNever(page.type, 'page');
   }
 }
 
 /** Handles the answer to a confirmation prompt. Only `y` confirms the action. */
-function handleConfirmation(state: TopState, request: ActionRequest, key: Key): TopState {
+function handleConfirmation(state: TopState, request: NodeActionRequest, key: Key): TopState {
   const isConfirmed = key.type === 'text' && key.character.toLowerCase() === 'y';
   return { ...state, pendingAction: isConfirmed ? { ...request, phase: 'running' } : undefined };
 }
@@ -104,10 +105,10 @@ function handleNodePageKey(state: TopState, key: Key, overview: ClusterOverview)
   if (isBackKey(key)) return { ...state, page: undefined };
   const step = getSelectionStep(key);
   if (step !== 0) return { ...moveSelection(state, step, overview), page: { type: 'node', top: 0 } };
-  return scrollOpenPage(state, key, overview) ?? handleCommandKey(state, key, overview);
+  return scrollCurrentPage(state, key, overview) ?? handleGeneralKey(state, key, overview);
 }
 
-function handleCommandKey(state: TopState, key: Key, overview: ClusterOverview): TopState {
+function handleGeneralKey(state: TopState, key: Key, overview: ClusterOverview): TopState {
   const step = getSelectionStep(key);
   if (step !== 0) return moveSelection(state, step, overview);
   switch (key.type === 'text' ? key.character : key.type) {
@@ -150,19 +151,19 @@ function handleCommandKey(state: TopState, key: Key, overview: ClusterOverview):
 }
 
 /**
- * Opens the selected node's output (`l`) or log (`i`). Both are files on its host, so for a remote node this shows
- * the command to run there.
+ * Opens the selected node's process output (`l`) or Raft log (`i`). Both are files on its host, so for a remote node
+ * this shows the command to run there.
  */
 function openOutputOrLog(state: TopState, key: Key, overview: ClusterOverview): TopState {
   const node = findSelectedNode(state, overview);
-  const isOutput = key.type === 'text' && key.character === 'l';
+  const wantsOutput = key.type === 'text' && key.character === 'l';
   if (node === undefined) return state;
   if (state.isLocal)
-    return isOutput
+    return wantsOutput
       ? { ...state, page: { type: 'output', top: 0 }, filter: '' }
       : { ...state, exitReason: 'inspect' };
   const program = overview.system === undefined ? 'raft' : 'etcd';
-  const command = isOutput ? `journalctl -u ${program} -n 100` : `raft log inspect /var/lib/${program}`;
+  const command = wantsOutput ? `journalctl -u ${program} -n 100` : `raft log inspect /var/lib/${program}`;
   return {
     ...state,
     message: { text: `On the machine of ${getNodeLabel(node)}: ${command}`, isFailure: false },
@@ -171,13 +172,13 @@ function openOutputOrLog(state: TopState, key: Key, overview: ClusterOverview): 
 
 /** Stores new output. If the output page was scrolled to its end, it stays at the end. */
 function handleOutput(state: TopState, output: NodeOutput, overview: ClusterOverview): TopState {
-  const oldPage = buildOpenPage(state, overview);
+  const oldPage = buildCurrentPage(state, overview);
   const nextState = { ...state, output };
-  const newPage = buildOpenPage(nextState, overview);
+  const newPage = buildCurrentPage(nextState, overview);
   if (oldPage === undefined || newPage === undefined || state.page?.type !== 'output') return nextState;
-  const isAtEnd = state.page.top >= getPageTopMax(oldPage, state.size);
+  const isAtEnd = state.page.top >= getPageScrollMax(oldPage, state.size);
   return isAtEnd
-    ? { ...nextState, page: { ...state.page, top: getPageTopMax(newPage, state.size) } }
+    ? { ...nextState, page: { ...state.page, top: getPageScrollMax(newPage, state.size) } }
     : nextState;
 }
 
@@ -200,17 +201,17 @@ function getSelectionStep(key: Key): -1 | 0 | 1 {
   return name === 'k' || name === 'up' ? -1 : 0;
 }
 
-/** Moves the selection down by `lines`, or up if negative. */
-function moveSelection(state: TopState, lines: number, overview: ClusterOverview): TopState {
+/** Moves the selection down by `rowDelta` rows, or up if negative. */
+function moveSelection(state: TopState, rowDelta: number, overview: ClusterOverview): TopState {
   const nodes = filterAndSortNodes(overview, state);
-  const from = nodes.findIndex(({ url }) => url === findSelectedNode(state, overview)?.url);
-  const to = Math.max(0, Math.min(from + lines, nodes.length - 1));
-  return { ...state, selectedUrl: nodes[to]?.url };
+  const currentRow = nodes.findIndex(({ url }) => url === findSelectedNode(state, overview)?.url);
+  const targetRow = Math.max(0, Math.min(currentRow + rowDelta, nodes.length - 1));
+  return { ...state, selectedUrl: nodes[targetRow]?.url };
 }
 
 /** Scrolls the open page. Returns undefined if the key does not scroll. */
-function scrollOpenPage(state: TopState, key: Key, overview: ClusterOverview): TopState | undefined {
-  const page = buildOpenPage(state, overview);
+function scrollCurrentPage(state: TopState, key: Key, overview: ClusterOverview): TopState | undefined {
+  const page = buildCurrentPage(state, overview);
   if (page === undefined || state.page === undefined) return undefined;
   const top = scrollPage(page, state.size, state.page.top, key);
   return top === undefined ? undefined : { ...state, page: { ...state.page, top } };
@@ -218,10 +219,10 @@ function scrollOpenPage(state: TopState, key: Key, overview: ClusterOverview): T
 
 /** Limits the scroll position, so that no blank space is left below the page. */
 function clampPageScroll(state: TopState, overview: ClusterOverview): TopState {
-  const page = buildOpenPage(state, overview);
+  const page = buildCurrentPage(state, overview);
   if (page === undefined || state.page === undefined) return state;
   return {
     ...state,
-    page: { ...state.page, top: Math.min(state.page.top, getPageTopMax(page, state.size)) },
+    page: { ...state.page, top: Math.min(state.page.top, getPageScrollMax(page, state.size)) },
   };
 }

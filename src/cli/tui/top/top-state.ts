@@ -4,7 +4,7 @@ import type { TerminalSize } from '../screen/line.ts';
 import type { SortKey } from './node-order.ts';
 
 /** An action that the user requested for a node. */
-export interface ActionRequest {
+export interface NodeActionRequest {
   readonly action: keyof TopNodeActions;
   readonly nodeName: string;
 }
@@ -31,10 +31,11 @@ export interface TopState {
   /** Whether the user has frozen the screen. Sampling continues. */
   readonly isPaused: boolean;
   /**
-   * How many steps the timeline's scale is coarser than the one that fits the whole history. Negative values zoom in.
+   * The number of scale steps to zoom the timeline out from the scale that just fits the whole history. Negative
+   * values zoom in.
    */
   readonly zoom: number;
-  /** The page that is shown instead of the cluster view, with its first visible line. */
+  /** The page that is shown instead of the cluster view, if any. `top` is its first visible line. */
   readonly page: { readonly type: 'help' | 'problems' | 'node' | 'output'; readonly top: number } | undefined;
   /** The most recently read process output, and the name of its node. */
   readonly output: NodeOutput | undefined;
@@ -42,13 +43,16 @@ export interface TopState {
   readonly filter: string;
   readonly isTypingFilter: boolean;
   /** An action that is waiting for confirmation (`asked`) or for its result (`running`). */
-  readonly pendingAction: (ActionRequest & { readonly phase: 'asked' | 'running' }) | undefined;
+  readonly pendingAction: (NodeActionRequest & { readonly phase: 'asked' | 'running' }) | undefined;
   /**
    * A status message, shown until the next key press. Unless it reports a failure, it also expires after a few
    * seconds.
    */
   readonly message: { readonly text: string; readonly isFailure: boolean } | undefined;
-  /** Set when the view closes: by `q`, by Ctrl-C, or temporarily by `i`, which opens the inspector. */
+  /**
+   * Set when the view closes: `quit` by `q`, `interrupted` by Ctrl-C, or `inspect` by `i`, which closes it only while
+   * the inspector is open.
+   */
   readonly exitReason: 'quit' | 'interrupted' | 'inspect' | undefined;
 }
 

@@ -33,9 +33,14 @@ import {
 } from './health-lines.ts';
 import { filterAndSortNodes, includesIgnoreCase } from './node-order.ts';
 import { renderNodeTable } from './node-table.ts';
-import { countTimelineRows, renderTimeline, selectVisibleNodes, type TimelineView } from './timeline-view.ts';
-import { buildOpenPage, findSelectedNode } from './top-pages.ts';
-import type { ActionRequest, TopState } from './top-state.ts';
+import {
+  countTimelineRows,
+  renderTimeline,
+  selectVisibleNodes,
+  type TimelineInput,
+} from './timeline-view.ts';
+import { buildCurrentPage, findSelectedNode } from './top-pages.ts';
+import type { NodeActionRequest, TopState } from './top-state.ts';
 
 /** On screens with fewer rows, the header above the table is kept as short as possible. */
 const FULL_HEADER_ROWS_MIN = 20;
@@ -44,14 +49,14 @@ const FULL_HEADER_ROWS_MIN = 20;
 const CHART_ROWS = { min: 4, max: 10 } as const;
 const TALL_SCREEN_ROWS_MIN = 40;
 
-/** Up to this many events take priority over taller charts. */
+/** The number of rows kept for events before the charts may grow taller. */
 const EVENT_ROWS_RESERVED = 12;
 
 /** Renders one part of the screen in at most `rows` lines, possibly none. */
-type Section = (rows: number) => readonly Line[];
+type SectionRenderer = (rows: number) => readonly Line[];
 
 /** Renders all lines of the screen. The last row stays empty, because a completely filled screen flickers. */
-export function renderTopFrame(
+export function renderTopScreen(
   state: TopState,
   overview: ClusterOverview,
   timeline = buildInitialTimeline(overview),
@@ -64,7 +69,7 @@ export function renderTopFrame(
   return [...body, truncateLine(lines.at(-1) ?? EMPTY_LINE, size.columns)].map(escapeSpans);
 }
 
-/** Formats one frame as plain text, without a height limit. */
+/** Formats the screen once as plain text, without a height limit. */
 export function formatTopText(overview: ClusterOverview, { columns }: { readonly columns: number }): string {
   const rows = Number.POSITIVE_INFINITY;
   const renderTable = () => renderNodeTable(overview.nodes, { columns, overview });
@@ -95,8 +100,8 @@ function renderContent(
   const { size, page } = state;
   if (size.columns < TERMINAL_SIZE_MIN.columns || size.rows < TERMINAL_SIZE_MIN.rows)
     return [line(`${TERMINAL_SIZE_MIN.columns}x${TERMINAL_SIZE_MIN.rows} at least; q quits`)];
-  const status = renderStatusLine(state, overview);
-  const openPage = buildOpenPage(state, overview);
+  const status = renderStatusChoices(state, overview);
+  const openPage = buildCurrentPage(state, overview);
   if (openPage !== undefined && page !== undefined)
     return renderPage(openPage, size, page.top, status.notice);
   const renderTable = (rows: number) => renderVisibleTable(state, overview, rows);
@@ -110,15 +115,15 @@ function renderContent(
     renderTimelineSection,
   ]);
   const body = stackSections(sections, lineCount - 1, isShortScreen ? 0 : 1);
-  return [...body.slice(0, lineCount - 1), status.notice ?? status.keys];
+  return [...body.slice(0, lineCount - 1), status.notice ?? status.keyHints];
 }
 
 /** Builds the sections, most urgent first. */
 function buildSections(
   overview: ClusterOverview,
   layout: HeaderLayout,
-  [table, timeline]: readonly [Section, Section],
-): readonly Section[] {
+  [renderTable, renderTimelineSection]: readonly [SectionRenderer, SectionRenderer],
+): readonly SectionRenderer[] {
   const { columns } = layout;
   return [
     () =>
@@ -130,15 +135,17 @@ function buildSections(
     () => renderProblemSummary(overview, layout),
     () => renderMembershipChange(overview, layout),
     () => renderUpgradeStatus(overview, layout),
-    table,
+    renderTable,
     (rows) => renderLocks(overview, Math.ceil(rows / 4)),
-    timeline,
+    renderTimelineSection,
     (rows) => renderClusterEvents(overview.events.slice(0, Math.max(0, rows)), overview),
   ];
 }
 
-/** Stacks the sections with `gap` blank lines between them. Each gets the rows that the earlier ones left. */
-function stackSections(sections: readonly Section[], rows: number, gap: number): readonly Line[] {
+/**
+ * Stacks the sections with `gap` blank lines between them. Each may use the rows that the earlier ones have not used.
+ */
+function stackSections(sections: readonly SectionRenderer[], rows: number, gap: number): readonly Line[] {
   const lines: Line[] = [];
   for (const section of sections) {
     const gapRows = lines.length === 0 ? 0 : gap;
@@ -164,7 +171,7 @@ function renderVisibleTable(state: TopState, overview: ClusterOverview, rows: nu
 /** Renders the timeline. On a tall screen, the charts grow into the rows that the events do not need. */
 function renderVisibleTimeline(
   state: TopState,
-  view: Pick<TimelineView, 'overview' | 'timeline'>,
+  view: Pick<TimelineInput, 'overview' | 'timeline'>,
   rows: number,
 ): readonly Line[] {
   const { size, zoom } = state;
@@ -196,7 +203,7 @@ function escapeSpans(spans: Line): Line {
 }
 
 const ACTION_MESSAGES: Readonly<
-  Record<ActionRequest['action'], (node: string) => readonly [asked: string, running: string]>
+  Record<NodeActionRequest['action'], (node: string) => readonly [asked: string, running: string]>
 > = {
   stop: (node) => [`Stop ${node}?`, `Stopping ${node}...`],
   start: (node) => [`Start ${node}?`, `Starting ${node}...`],
@@ -204,12 +211,15 @@ const ACTION_MESSAGES: Readonly<
   transfer: (node) => [`Transfer leadership to ${node}?`, `Transferring leadership to ${node}...`],
 };
 
-/** Renders both candidates for the status line. The screen shows `notice` if there is one, and otherwise `keyHints`. */
-function renderStatusLine(
+/**
+ * Renders the two alternatives for the status line. The screen shows `notice` if there is one, and otherwise
+ * `keyHints`.
+ */
+function renderStatusChoices(
   state: TopState,
   overview: ClusterOverview,
-): { readonly notice: Line | undefined; readonly keys: Line } {
-  const actions = state.canChangeCluster ? ['S stop', 'R start', 'K kill', 'T transfer leadership'] : [];
+): { readonly notice: Line | undefined; readonly keyHints: Line } {
+  const actionHints = state.canChangeCluster ? ['S stop', 'R start', 'K kill', 'T transfer leadership'] : [];
   // A short screen has no separate line for the number of hidden problems, so it goes here.
   const hiddenProblemCount =
     state.size.rows < FULL_HEADER_ROWS_MIN ? (countHiddenProblems(overview, state.size) ?? 0) : 0;
@@ -220,16 +230,16 @@ function renderStatusLine(
     'Enter details',
     'l output',
     'i log',
-    ...actions,
+    ...actionHints,
     '/ filter',
     's sort',
     'p freeze',
   ];
-  const [fitting = []] = wrapSpans(
+  const [firstHintLine = []] = wrapSpans(
     hintTexts.map((text) => span(text, 'dim')),
     state.size.columns,
   );
-  return { notice: renderNotice(state, overview.atMs), keys: fitting };
+  return { notice: renderNotice(state, overview.atMs), keyHints: firstHintLine };
 }
 
 function renderNotice(state: TopState, atMs: number): Line | undefined {
@@ -241,9 +251,9 @@ function renderNotice(state: TopState, atMs: number): Line | undefined {
     return pendingAction.phase === 'asked' ? line(`${question} y/n`, 'bold') : line(running, 'note');
   }
   if (message !== undefined) return line(message.text, message.isFailure ? 'fatal' : 'note');
-  const frozen = isPaused ? `Frozen at ${formatRecentTime(atMs, atMs)}: p goes on` : '';
-  const filtered = filter === '' ? '' : `Only ${JSON.stringify(filter)}: Esc shows all`;
-  const text = [frozen, filtered].filter((part) => part !== '').join('   ');
+  const frozenText = isPaused ? `Frozen at ${formatRecentTime(atMs, atMs)}: p goes on` : '';
+  const filterText = filter === '' ? '' : `Only ${JSON.stringify(filter)}: Esc shows all`;
+  const text = [frozenText, filterText].filter((part) => part !== '').join('   ');
   return text === '' ? undefined : line(text, 'note');
 }
 
@@ -254,9 +264,10 @@ function renderLocks({ locks, atMs, nodes }: ClusterOverview, rows: number): rea
     `${owner} since ${formatRecentTime(sinceMs, atMs)} (token ${token})`;
   const formatLockName = (name: string) => {
     // The right to stop a node is reserved with a specially named lock.
-    const reserved = parseReservationName(name);
-    return reserved === undefined ? name : `to stop ${getNodeLabelById({ nodes }, reserved.id)}`;
+    const reservedNode = parseReservationName(name);
+    return reservedNode === undefined ? name : `to stop ${getNodeLabelById({ nodes }, reservedNode.id)}`;
   };
+  // `locks.first` lists only the first few locks. If some are not shown, the last row gives the total.
   const lines = locks.first
     .slice(0, locks.count > rows ? rows - 1 : rows)
     .map((lock) => [

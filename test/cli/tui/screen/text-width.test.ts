@@ -2,10 +2,10 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   measureText,
+  splitAtWidth,
   truncateToWidth,
-  wrapCommand,
   wrapParagraph,
-  wrapText,
+  wrapShellCommand,
 } from '../../../../src/cli/tui/screen/text-width.ts';
 
 describe('the width of a text on a terminal', () => {
@@ -25,7 +25,7 @@ describe('the width of a text on a terminal', () => {
     fc.assert(
       fc.property(text, fc.integer({ min: 2, max: 20 }), (whole, columns) => {
         expect(measureText(truncateToWidth(whole, columns))).toBeLessThanOrEqual(columns);
-        const pieces = wrapText(whole, columns);
+        const pieces = splitAtWidth(whole, columns);
         expect(pieces.join('')).toBe(whole);
         for (const piece of [...pieces, ...wrapParagraph(whole, columns)]) {
           expect(measureText(piece)).toBeLessThanOrEqual(columns);
@@ -46,11 +46,11 @@ describe('the width of a text on a terminal', () => {
 
   it('breaks a command so that a shell joins it again', () => {
     const command = "raft cluster start node2 --dir '/home/ann/Ann'\\''s own cluster'   # starts it";
-    expect(wrapCommand(command, 30)).toEqual([
+    expect(wrapShellCommand(command, 30)).toEqual([
       'raft cluster start node2 \\',
       ' --dir \\',
       " '/home/ann/Ann'\\''s own cluster'   # starts it",
     ]);
-    expect(wrapCommand(command, 65)).toEqual([command]);
+    expect(wrapShellCommand(command, 65)).toEqual([command]);
   });
 });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { toPlainText } from '../../../../src/cli/tui/screen/line.ts';
 import { reduceTop } from '../../../../src/cli/tui/top/top-reducer.ts';
 import { createTopState, type TopEvent, type TopState } from '../../../../src/cli/tui/top/top-state.ts';
-import { renderTopFrame } from '../../../../src/cli/tui/top/top-view.ts';
+import { renderTopScreen } from '../../../../src/cli/tui/top/top-view.ts';
 import type { ClusterOverview } from '../../../../src/operate/health/overview.ts';
 import { keysFrom } from '../keys-from.ts';
 import { HEALTHY, JOINT, LEADER_DIED, MAJORITY_LOST } from '../overviews.ts';
@@ -26,7 +26,7 @@ class Screen {
   }
 
   get lines(): readonly string[] {
-    return renderTopFrame(this.state, this.overview).map(toPlainText);
+    return renderTopScreen(this.state, this.overview).map(toPlainText);
   }
 
   get text(): string {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { toPlainText } from '../../../../src/cli/tui/screen/line.ts';
 import { measureText } from '../../../../src/cli/tui/screen/text-width.ts';
 import { createTopState } from '../../../../src/cli/tui/top/top-state.ts';
-import { formatTopText, renderTopFrame } from '../../../../src/cli/tui/top/top-view.ts';
+import { formatTopText, renderTopScreen } from '../../../../src/cli/tui/top/top-view.ts';
 import type { ClusterOverview } from '../../../../src/operate/health/overview.ts';
 import { expectFrame } from '../expect-frame.ts';
 import { HALF_UPGRADED, HEALTHY, JOINT, LEADER_DIED, MAJORITY_LOST } from '../overviews.ts';
@@ -17,7 +17,7 @@ const CLUSTERS = {
 };
 
 function frameOf(overview: ClusterOverview, columns: number, rows: number): readonly string[] {
-  return renderTopFrame(createTopState({ columns, rows }, { canChangeCluster: true }), overview).map(
+  return renderTopScreen(createTopState({ columns, rows }, { canChangeCluster: true }), overview).map(
     toPlainText,
   );
 }
@@ -39,7 +39,7 @@ it.each(Object.entries(SIZES))('the pages on %s are as they were', (size, [colum
       ...createTopState({ columns, rows }, { canChangeCluster: true }),
       page: { type, top: 0 },
     };
-    expectFrame(`top-${size}-${type}`, renderTopFrame(state, MAJORITY_LOST).map(toPlainText).join('\n'));
+    expectFrame(`top-${size}-${type}`, renderTopScreen(state, MAJORITY_LOST).map(toPlainText).join('\n'));
   }
 });
 
