@@ -89,16 +89,17 @@ latency of a request includes its wait for a free connection. To measure a leade
     };
     const options = { ...settings, credentials };
     const mainProgress = new BenchmarkProgress(options.durationMs);
-    const result = await this.#measure('Measuring', mainProgress, mainProgress, () =>
+    const result = await this.#runWithProgress('Measuring', mainProgress, mainProgress, () =>
       runBenchmark(options, mainProgress.recordResponse),
     );
     const leaderLossWarning = describeLeaderLoss(options, result);
     if (leaderLossWarning !== undefined) this.note(leaderLossWarning);
-    // A short second run estimates the best possible throughput of one connection (`optimum` in the JSON output).
+    // A short second run measures the best throughput that one connection can reach, reported as `optimum` in JSON.
+    // It is skipped if the leader was lost.
     const probeProgress = new BenchmarkProgress(LIMIT_MEASUREMENT_MS);
     const singleConnectionLimit =
       leaderLossWarning === undefined
-        ? await this.#measure('Measuring one connection', probeProgress, mainProgress, () =>
+        ? await this.#runWithProgress('Measuring one connection', probeProgress, mainProgress, () =>
             measureSingleConnectionLimit(options, probeProgress.recordResponse),
           )
         : null;
@@ -107,14 +108,14 @@ latency of a request includes its wait for a free connection. To measure a leade
     );
   }
 
-  /** Runs `work` with a progress bar. On a signal, reports how far the main benchmark got and exits. */
-  #measure<T>(
+  /** Runs `work` with a bar for `shownProgress`. On a signal, reports how far the main benchmark got, and exits. */
+  #runWithProgress<T>(
     label: string,
-    progress: BenchmarkProgress,
+    shownProgress: BenchmarkProgress,
     mainProgress: BenchmarkProgress,
     work: () => Promise<T>,
   ): Promise<T> {
-    return withPollingProgressBar(label, progress, (bar) => {
+    return withPollingProgressBar(label, shownProgress, (bar) => {
       this.setSignalHandler((signal) => {
         bar.clear();
         this.note(mainProgress.describeInterruption());

@@ -54,7 +54,7 @@ Ctrl-C ends the faults early.`;
       description:
         'Write the requests of all clients and their results to a new file, one JSON object per line.',
       helpValue: 'FILE',
-      parse: async (text) => parseHistoryFile(text),
+      parse: async (text) => validateHistoryPath(text),
     })(),
     record: recordingFileFlag({ description: 'Write what is seen to a new file, for raft top --replay.' }),
     ...dirFlags,
@@ -68,7 +68,7 @@ Ctrl-C ends the faults early.`;
     const recorder = new Recorder({ record: flags.record }, createRecordingHeader(RECORDING_INTERVAL_MS));
     const faults: InjectedFault[] = [];
     const statusArea = process.stderr.isTTY && !this.jsonEnabled() ? new LiveArea(process.stderr) : undefined;
-    const chaos = new ChaosRun({
+    const chaosRun = new ChaosRun({
       cluster,
       durationMs,
       lockClientCount: flags['lock-clients'] ?? DEFAULT_LOCK_CLIENTS,
@@ -76,7 +76,7 @@ Ctrl-C ends the faults early.`;
       actions: await createChaosActions(cluster),
       log: (description) => {
         faults.push({ atMs: Date.now(), description: description });
-        const atMs = Math.round(chaos.getProgress().elapsedMs);
+        const atMs = Math.round(chaosRun.getProgress().elapsedMs);
         statusArea?.clear();
         this.printResult(
           { atMs, fault: description },
@@ -86,8 +86,8 @@ Ctrl-C ends the faults early.`;
     });
     this.setSignalHandler(() => stopController.abort());
     this.continueWithoutOutput();
-    const timer = setInterval(() => {
-      const { elapsedMs, answered } = chaos.getProgress();
+    const statusTimer = setInterval(() => {
+      const { elapsedMs, answered } = chaosRun.getProgress();
       const secondsLeft = Math.ceil((durationMs - elapsedMs) / 1_000);
       const statusText =
         stopController.signal.aborted || secondsLeft <= 0
@@ -96,36 +96,36 @@ Ctrl-C ends the faults early.`;
       statusArea?.show([`${answered.toLocaleString('en')} requests answered, ${statusText}`]);
     }, PROGRESS_REFRESH_MS);
     const runChaos = () =>
-      chaos.run().finally(() => {
-        clearInterval(timer);
+      chaosRun.run().finally(() => {
+        clearInterval(statusTimer);
         statusArea?.clear();
       });
-    const chaosFinished = new AbortController();
+    const recordingStopController = new AbortController();
     // For `--record`: saves a series of overviews (the state of all nodes at one time), with the faults as events.
     const recordOverviews = async () => {
       const overviews = watchCluster({
         ...toTargetCluster(cluster),
         intervalMs: RECORDING_INTERVAL_MS,
-        signal: chaosFinished.signal,
+        signal: recordingStopController.signal,
       });
       for await (const overview of overviews) recorder.add(withFaultEvents(overview, faults));
     };
     const recording = flags.record === undefined ? undefined : recorder.recordWhile(recordOverviews);
-    // Hold back a recording error until the end, so that the nodes are always repaired first.
-    const recordingResult = recording?.then(() => undefined, toRaftError);
+    // Report a recording error only at the end, so that the run can always undo its faults first.
+    const recordingErrorPromise = recording?.then(() => undefined, toRaftError);
     const report = await (flags.history === undefined
       ? runChaos()
-      : writeHistory(flags.history, chaos, runChaos)
-    ).finally(() => chaosFinished.abort());
+      : runAndWriteHistory(flags.history, chaosRun, runChaos)
+    ).finally(() => recordingStopController.abort());
     this.printResult(report, () => this.rewriteSuggestedCommands(renderChaosSummary(report)));
-    const recordingError = await recordingResult;
+    const recordingError = await recordingErrorPromise;
     if (recordingError === undefined && flags.record !== undefined) this.note(recorder.renderSummary());
     if (report.violation !== null) this.exit(VIOLATION_EXIT_CODE[report.violation.kind]);
     if (recordingError !== undefined) throw recordingError;
   }
 }
 
-function parseHistoryFile(text: string): string {
+function validateHistoryPath(text: string): string {
   if (text !== STDIO_PATH) return text;
   throw createUsageError('The history needs a file, because the report goes to standard output.', [
     'raft chaos --history history.ndjson',
@@ -136,7 +136,7 @@ function parseHistoryFile(text: string): string {
  * Calls `runChaos`, then writes the client history to `file`. The file is created first, so that a bad path fails
  * early.
  */
-async function writeHistory(
+async function runAndWriteHistory(
   file: string,
   { history }: ChaosRun,
   runChaos: () => Promise<ChaosReport>,

@@ -81,7 +81,7 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
     this.continueWithoutOutput();
     const lineTracker = new LineTracker(validator);
     await withPollingProgressBar('Applying', lineTracker, async (bar) => {
-      const send = async (): Promise<void> => {
+      const sendAll = async (): Promise<void> => {
         for await (const result of client.commands(lineTracker.readCommands(readStandardInputLines()))) {
           bar.hideForOutput();
           await this.#printResponse(result);
@@ -92,7 +92,7 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
         bar.clear();
         return lineTracker.describeInterruption();
       };
-      await this.sendWithInterruptNotice(send, describeInterruption).catch((error) => {
+      await this.sendWithInterruptNotice(sendAll, describeInterruption).catch((error) => {
         throw lineTracker.explainFailure(toRaftError(error));
       });
     });
@@ -107,11 +107,12 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
       await this.writeJson({ index, term, response: text ?? null, responseBase64 });
       return;
     }
-    // Sanitize output to a terminal, which binary data could garble. A pipe gets the bytes unchanged.
+    // A terminal gets escaped text, or hex for binary data, which could garble it. A pipe gets text with a final line
+    // feed, or binary data unchanged.
     const hex = `0x${Buffer.from(response).toString('hex')}`;
-    const printable = process.stdout.isTTY ? escapeMultilineIfTty(text ?? hex) : text;
+    const outputText = process.stdout.isTTY ? escapeMultilineIfTty(text ?? hex) : text;
     await this.write(
-      printable === undefined || printable.endsWith('\n') ? (printable ?? response) : `${printable}\n`,
+      outputText === undefined || outputText.endsWith('\n') ? (outputText ?? response) : `${outputText}\n`,
     );
   }
 }

@@ -19,8 +19,8 @@ import type { Lock, LockOptions } from '../client/coordination/types.ts';
 import { LEASE_TTL_MS, LOCK_SLOTS_MAX } from '../lib/limits.ts';
 import { formatLockHolders, type LockState } from '../raft/model/lock.ts';
 
-const SYNTAX = 'raft lock NAME -- COMMAND';
-const MISSING_DASHES_MESSAGE = `Put -- before the command (${SYNTAX}).`;
+const USAGE_SYNTAX = 'raft lock NAME -- COMMAND';
+const MISSING_DASHES_MESSAGE = `Put -- before the command (${USAGE_SYNTAX}).`;
 
 export class LockCommand extends BaseCommand {
   static override summary = 'Run a command while holding a lock.';
@@ -77,22 +77,22 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
   };
 
   async run(): Promise<void> {
-    const dashesIndex = this.argv.includes('--') ? this.argv.indexOf('--') : this.argv.length;
-    const command = this.argv.slice(dashesIndex + 1);
+    const separatorPosition = this.argv.includes('--') ? this.argv.indexOf('--') : this.argv.length;
+    const childArgv = this.argv.slice(separatorPosition + 1);
     const {
       args: { name },
       argv,
       flags,
-    } = await this.parse(LockCommand, this.argv.slice(0, dashesIndex)).catch((error: unknown) => {
-      throw command.length === 0 && /Nonexistent flag/.test(String(error))
+    } = await this.parse(LockCommand, this.argv.slice(0, separatorPosition)).catch((error: unknown) => {
+      throw childArgv.length === 0 && /Nonexistent flag/.test(String(error))
         ? createUsageError(`${toFailure(error).message} ${MISSING_DASHES_MESSAGE}`)
         : error;
     });
     if (argv.length > 1) throw createUsageError(MISSING_DASHES_MESSAGE);
-    if (flags.list && command.length > 0) throw createUsageError('--list runs no command.');
+    if (flags.list && childArgv.length > 0) throw createUsageError('--list runs no command.');
     if (flags.list) return await withClient(flags, (client) => this.#listLocks(client, name));
-    if (!name || !command[0])
-      throw createUsageError(`Give the name of a lock and a command (${SYNTAX}).`, [
+    if (!name || !childArgv[0])
+      throw createUsageError(`Give the name of a lock and a command (${USAGE_SYNTAX}).`, [
         'raft lock --list   # shows the locks',
       ]);
     const options = {
@@ -104,11 +104,12 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
     const environment = await buildClusterEnvironment(flags);
     const exitStatus = await withClient(flags, async (client) => {
       const lockOrSignal = await this.#acquire(client, name, options);
+      // A string is the name of the signal that interrupted the wait.
       if (typeof lockOrSignal === 'string') return lockOrSignal;
-      // If the lock is lost, this throws and skips the release: the cluster is unreachable, or has already expired
-      // the lock.
+      // If the lock is lost, `runLocked` throws. No release is needed then: the cluster is unreachable, or has
+      // already expired the lock.
       const exitStatus = await runLocked(lockOrSignal, {
-        argv: command,
+        argv: childArgv,
         extraEnv: environment,
         note: (text) => this.note(text),
       });
@@ -116,12 +117,12 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
         this.note('The cluster has not confirmed the release of the lock. It will expire.');
       return exitStatus;
     });
-    this.#exitLikeCommand(exitStatus);
+    this.#exitLikeChild(exitStatus);
   }
 
-  #exitLikeCommand(exitStatus: ExitStatus): void {
-    // If the command died of SIGINT, die of SIGINT too: a shell aborts its script after Ctrl-C only if its child was
-    // killed by that signal.
+  #exitLikeChild(exitStatus: ExitStatus): void {
+    // If the child died of SIGINT, die of SIGINT too: after Ctrl-C, a shell aborts its script only if the process
+    // that it ran was killed by that signal.
     if (exitStatus === 'SIGINT') process.removeAllListeners(exitStatus).kill(process.pid, exitStatus);
     if (exitStatus !== 0)
       this.exit(typeof exitStatus === 'string' ? getSignalExitCode(exitStatus) : exitStatus);
@@ -129,10 +130,10 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
 
   /** Waits for the lock. If a signal arrives first, leaves the queue and returns the signal. */
   async #acquire(client: RaftClient, name: string, options: LockOptions): Promise<Lock | NodeJS.Signals> {
-    const cancelWait = new AbortController();
-    this.setSignalHandler((signal) => cancelWait.abort(signal));
+    const waitController = new AbortController();
+    this.setSignalHandler((signal) => waitController.abort(signal));
     const onWait = (lock: LockState): void => {
-      // Report the wait even without a terminal if `RAFT_LOCK_NAME` shows that this command runs under the same lock:
+      // Without a terminal, report the wait only if this process itself runs under the same lock (`RAFT_LOCK_NAME`):
       // it may be waiting for its own parent.
       if (process.stderr.isTTY || process.env.RAFT_LOCK_NAME === name)
         this.note(
@@ -140,9 +141,9 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
         );
     };
     try {
-      return await client.lock(name, { ...options, onWait, signal: cancelWait.signal });
+      return await client.lock(name, { ...options, onWait, signal: waitController.signal });
     } catch (error) {
-      if (cancelWait.signal.aborted) return cancelWait.signal.reason;
+      if (waitController.signal.aborted) return waitController.signal.reason;
       throw error;
     }
   }

@@ -86,15 +86,15 @@ shows the shortest list of faults that was found, and the command that reproduce
       throw createUsageError('--record needs one seed.', [
         `raft simulate --seeds ${firstSeed} --record ${quoteShellArg(recordingFile)}`,
       ]);
-    const machine = flags.machine === undefined ? undefined : await loadMachineModule(flags.machine);
+    const machineModule = flags.machine === undefined ? undefined : await loadMachineModule(flags.machine);
     // Restore default signal handling: a handler could never run while the user's state machine is in an infinite loop.
-    if (machine !== undefined) this.releaseSignals();
+    if (machineModule !== undefined) this.releaseSignals();
     const options = {
       nodes: flags.nodes ?? DEFAULT_NODES,
       durationMs: flags.duration ?? DEFAULT_DURATION_MS,
       machineFile: flags.machine,
-      loadMachine: machine?.load,
-      ...(flags.faults === undefined ? {} : { faults: parseFaults(flags.faults) }),
+      loadMachine: machineModule?.load,
+      ...(flags.faults === undefined ? {} : { faults: parseFaultNumbers(flags.faults) }),
     };
     if (recordingFile !== undefined) {
       const { recordSeed } = await import('../cli/trials/record-seed.ts');
@@ -107,20 +107,23 @@ shows the shortest list of faults that was found, and the command that reproduce
     // `answered` counts client requests. The others count seeds: `undecided` if the linearizability check was
     // inconclusive, `stuck` if no node could lead, `skipped` if the disaster recovery test was skipped.
     const totals = { seeds: lastSeed - firstSeed + 1, answered: 0, undecided: 0, stuck: 0, skipped: 0 };
-    await this.#runWithProgress({ from: firstSeed, to: lastSeed, jobs, ...options }, async (report, bar) => {
-      totals.answered += report.answered;
-      if (report.linearizable === null && report.violation === null) totals.undecided++;
-      if (report.needsRecovery) totals.stuck++;
-      if (report.disaster === 'skipped') totals.skipped++;
-      if (this.jsonEnabled()) await this.writeJson(report);
-      if (report.violation === null) return;
-      failedReports.push(report);
-      bar.hideForOutput();
-      this.print(renderSeedFailure(report, options));
-    });
+    await this.#runSeedsWithProgress(
+      { from: firstSeed, to: lastSeed, jobs, ...options },
+      async (report, bar) => {
+        totals.answered += report.answered;
+        if (report.linearizable === null && report.violation === null) totals.undecided++;
+        if (report.needsRecovery) totals.stuck++;
+        if (report.disaster === 'skipped') totals.skipped++;
+        if (this.jsonEnabled()) await this.writeJson(report);
+        if (report.violation === null) return;
+        failedReports.push(report);
+        bar.hideForOutput();
+        this.print(renderSeedFailure(report, options));
+      },
+    );
     if (!this.jsonEnabled())
       this.print(formatSimulationSummary({ ...totals, failed: failedReports.length, ...options }));
-    if (failedReports.length === 0) return machine && this.print(formatMachineSummary(machine));
+    if (failedReports.length === 0) return machineModule && this.print(formatMachineSummary(machineModule));
     const hasSafetyViolation = failedReports.some(({ violation }) => violation?.kind === 'safety');
     this.exit(VIOLATION_EXIT_CODE[hasSafetyViolation ? 'safety' : 'liveness']);
   }
@@ -129,7 +132,7 @@ shows the shortest list of faults that was found, and the command that reproduce
    * Runs the seeds with a progress bar. With `--json` there is no bar, because the output has one line per finished
    * seed.
    */
-  async #runWithProgress(
+  async #runSeedsWithProgress(
     request: SeedsRequest,
     onReport: (report: SeedReport, bar: LiveBar) => Promise<void>,
   ): Promise<void> {
@@ -160,13 +163,14 @@ shows the shortest list of faults that was found, and the command that reproduce
   }
 }
 
-function parseFaults(text: string): readonly number[] {
+/** Parses `--faults` into the numbers of the seed's faults to apply: `3,8`, `2..5` or `none`. */
+function parseFaultNumbers(text: string): readonly number[] {
   return text === 'none'
     ? []
     : text
         .split(',')
         .map((range) => parseRange(range, { min: 1, max: SEEDS_MAX }))
-        .flatMap(([firstSeed, lastSeed]) =>
-          Array.from({ length: lastSeed - firstSeed + 1 }, (_, i) => firstSeed + i),
+        .flatMap(([firstFault, lastFault]) =>
+          Array.from({ length: lastFault - firstFault + 1 }, (_, i) => firstFault + i),
         );
 }

@@ -58,7 +58,7 @@ If all members are down, give their data directories, or copies of them: it says
   }
 
   /**
-   * Reports on members that are down from their data directories: runs `raft log verify` for one, `raft log diff` for
+   * Inspects the data directories of stopped members: runs `raft log verify` for one directory, `raft log diff` for
    * several.
    */
   async #inspectOffline(directories: readonly string[]): Promise<void> {
@@ -71,12 +71,15 @@ If all members are down, give their data directories, or copies of them: it says
   }
 }
 
-async function formatStatusReport(overview: ClusterOverview, { cluster }: TargetCluster): Promise<string> {
+async function formatStatusReport(
+  overview: ClusterOverview,
+  { localCluster }: TargetCluster,
+): Promise<string> {
   const text = renderClusterStatus(overview);
-  if (cluster === undefined) return text;
+  if (localCluster === undefined) return text;
   const extraLines = [
-    ...renderRemovedNodes(listRemovedNodes(overview), cluster.dir),
-    ...renderNetworkFaults(cluster, await readLinkFaults(cluster)),
+    ...renderRemovedNodes(listRemovedNodes(overview), localCluster.dir),
+    ...renderNetworkFaults(localCluster, await readLinkFaults(localCluster)),
   ];
   return [text, ...(extraLines.length === 0 ? [] : ['', ...extraLines])].join('\n');
 }
@@ -87,7 +90,7 @@ async function formatStatusReport(overview: ClusterOverview, { cluster }: Target
  */
 function listRemovedNodes({ leader, nodes }: ClusterOverview): readonly string[] {
   if (leader === null) return [];
-  // Require `stopped`: a rejoining node is also removed briefly, but its process keeps running.
+  // Check for `stopped` too: a node that is rejoining is also removed for a moment, but its process keeps running.
   return nodes.flatMap(({ name, part: suffrage, state }) =>
     state === 'stopped' && suffrage === 'removed' ? (name ?? []) : [],
   );

@@ -67,11 +67,11 @@ recording has the names and addresses of the nodes, but no keys and values.`;
     const targetCluster = await findAnyCluster(flags);
     const intervalMs = flags.interval ?? DEFAULT_INTERVAL_MS;
     const { record, html } = flags;
-    const isRecorded = record !== undefined || html !== undefined;
+    const isRecording = record !== undefined || html !== undefined;
     const recorder = new Recorder({ record, html }, createRecordingHeader(intervalMs));
     const stopController = new AbortController();
     // A signal is the normal way to finish a recording, so stop cleanly.
-    if (isRecorded) this.setSignalHandler(() => stopController.abort());
+    if (isRecording) this.setSignalHandler(() => stopController.abort());
     // An overview is the state of all nodes at one time, and the problems found in it.
     const overviews = this.#watchAndRecord(
       { ...targetCluster, signal: stopController.signal, intervalMs },
@@ -83,26 +83,27 @@ recording has the names and addresses of the nodes, but no keys and values.`;
         if (canUseFullScreen() && !this.jsonEnabled() && !flags.once) {
           // Imported lazily, because Ink is slow to load.
           const { runTop } = await import('../cli/tui/top/run-top.ts');
-          const { cluster } = targetCluster;
-          const actions = cluster === undefined || flags['read-only'] ? undefined : createTopActions(cluster);
-          const nodeLookup = cluster && createNodeLookup(cluster);
-          exitReason = await runTop({ samples: overviews, intervalMs, actions, nodeFiles: nodeLookup });
-        } else if (isRecorded && !this.jsonEnabled()) {
+          const { localCluster } = targetCluster;
+          const actions =
+            localCluster === undefined || flags['read-only'] ? undefined : createTopActions(localCluster);
+          const nodeFiles = localCluster && createNodeLookup(localCluster);
+          exitReason = await runTop({ samples: overviews, intervalMs, actions, nodeFiles: nodeFiles });
+        } else if (isRecording && !this.jsonEnabled()) {
           this.note('Recording until Ctrl-C.');
           // Consuming the generator does the recording.
           for await (const _ of overviews);
-        } else await this.#printAll(overviews, flags.once);
+        } else await this.#printOverviews(overviews, flags.once);
         stopController.abort();
       });
     } finally {
       stopController.abort();
     }
-    if (isRecorded) this.note(recorder.renderSummary());
+    if (isRecording) this.note(recorder.renderSummary());
     else if (exitReason === 'interrupted') this.exit(getSignalExitCode('SIGINT'));
   }
 
-  /** Prints the first overview as text, or with `--json` every overview. */
-  async #printAll(overviews: AsyncIterable<ClusterOverview>, isOnce: boolean): Promise<void> {
+  /** Prints only the first overview; with `--json` and without `--once`, prints every overview. */
+  async #printOverviews(overviews: AsyncIterable<ClusterOverview>, isOnce: boolean): Promise<void> {
     const { formatTopText } = await import('../cli/tui/top/top-view.ts');
     for await (const overview of overviews) {
       if (this.jsonEnabled()) await this.writeJson(overview);
@@ -118,13 +119,13 @@ recording has the names and addresses of the nodes, but no keys and values.`;
     }
   }
 
-  async #replay(file: string, html: string | undefined): Promise<void> {
+  async #replay(file: string, htmlFile: string | undefined): Promise<void> {
     const recording = await readRecording(file);
     this.noteIfDefined(recording.damageWarning);
     const { header, overviews } = recording;
-    if (html !== undefined) {
-      await writeRecordingPage(html, header, overviews);
-      this.printResult({ html }, () => `Wrote ${html}. Open it in a browser.`);
+    if (htmlFile !== undefined) {
+      await writeRecordingPage(htmlFile, header, overviews);
+      this.printResult({ html: htmlFile }, () => `Wrote ${htmlFile}. Open it in a browser.`);
       return;
     }
     if (canUseFullScreen() && !this.jsonEnabled()) {

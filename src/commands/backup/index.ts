@@ -37,7 +37,7 @@ Restore it with raft snapshot restore. Ctrl-C stops the command. Exit code 0 mea
   async run(): Promise<void> {
     const { args, flags } = await this.parse(BackupCommand);
     const stopController = new AbortController();
-    // The first signal stops the backup cleanly. A second one, or any with `--once`, exits immediately.
+    // The first signal stops the backup cleanly. A second signal exits immediately, as does the first with `--once`.
     this.setSignalHandler((signal) =>
       stopController.signal.aborted || flags.once
         ? process.exit(getSignalExitCode(signal))

@@ -50,22 +50,22 @@ another terminal, it shows their output and stops them with the others.`;
     // Record which nodes already have data, so that an empty data directory is later recognized as data loss.
     const cluster = await markEstablished(await requireCluster(flags.dir));
     const suffrage = flags.learner ? 'learner' : 'voter';
-    const added: ClusterNode[] = [];
+    const addedNodes: ClusterNode[] = [];
     for (let remaining = flags.nodes ?? 1; remaining > 0; remaining--) {
       // Reload the cluster, so that it includes the node added in the previous iteration.
-      const current = await requireCluster(cluster.dir);
+      const currentCluster = await requireCluster(cluster.dir);
       const options = {
         name: args.name,
         joins: suffrage,
         withProgress: this.withProgress,
         timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS,
       } as const;
-      added.push(await joinNode(current, options));
+      addedNodes.push(await joinNode(currentCluster, options));
     }
-    const document = await readLocalClusterStatus(cluster, added);
-    // The table's column `part` shows whether each new node is a voter or a learner.
+    const document = await readLocalClusterStatus(cluster, addedNodes);
+    // `part` is the title of the column that shows whether each new node is a voter or a learner.
     this.printResult(document, () =>
-      renderClusterTable(document, new Map(added.map(({ id }) => [id, suffrage])), 'part'),
+      renderClusterTable(document, new Map(addedNodes.map(({ id }) => [id, suffrage])), 'part'),
     );
   }
 }

@@ -27,6 +27,7 @@ export class ClusterHeal extends BaseCommand {
     await setLinkFaults(cluster, NO_LINK_FAULTS);
     // Wait for the nodes to reconnect. Until then, `raft status` would report their links as broken.
     await pollUntil(
+      // Returning undefined makes `pollUntil` poll again.
       async () => (await hasBlockedLinks(cluster)) === false || undefined,
       RECONNECT_TIMEOUT_MS,
     );

@@ -7,7 +7,7 @@ import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts
 import { NodeNameResolver } from '../../operate/local/node-names.ts';
 import { type OutputLine, OutputTailer, sortOutputByTime, tailOutputs } from '../../operate/local/output.ts';
 
-const DEFAULT_LINES = 20;
+const DEFAULT_LINE_COUNT = 20;
 const LINES_MAX = 100_000;
 
 export class ClusterLogs extends BaseCommand {
@@ -32,7 +32,7 @@ export class ClusterLogs extends BaseCommand {
       char: 'n',
       min: 0,
       max: LINES_MAX,
-      description: `Start with the last lines of each node. Default: ${DEFAULT_LINES}.`,
+      description: `Start with the last lines of each node. Default: ${DEFAULT_LINE_COUNT}.`,
       helpValue: 'LINES',
     }),
   };
@@ -43,21 +43,21 @@ export class ClusterLogs extends BaseCommand {
     const { argv, flags } = await this.parse(ClusterLogs);
     const cluster = await requireCluster(flags.dir);
     const nodeNames = new NodeNameResolver(cluster.dir);
-    const readers = new Map<string, OutputTailer>();
+    const readersByNode = new Map<string, OutputTailer>();
     const nodes = selectNodes(cluster, splitNodeNames(argv));
     this.#nameWidth = Math.max(...nodes.map(({ name }) => name.length));
     const recentLines: OutputLine[] = [];
     for (const node of nodes) {
       const reader = new OutputTailer(node.outputPath);
-      readers.set(node.name, reader);
-      for (const line of await reader.readLastAndSeekToEnd(flags.lines ?? DEFAULT_LINES))
+      readersByNode.set(node.name, reader);
+      for (const line of await reader.readLastAndSeekToEnd(flags.lines ?? DEFAULT_LINE_COUNT))
         recentLines.push({ node: node.name, line });
     }
     for (const line of sortOutputByTime(recentLines)) await this.#printLine(line, nodeNames);
     if (!flags.follow) return;
     // Never aborted: following lasts until a signal ends the process.
     const { signal } = new AbortController();
-    for await (const line of tailOutputs(readers, signal)) await this.#printLine(line, nodeNames);
+    for await (const line of tailOutputs(readersByNode, signal)) await this.#printLine(line, nodeNames);
   }
 
   async #printLine(outputLine: OutputLine, nodeNames: NodeNameResolver): Promise<void> {

@@ -69,16 +69,17 @@ you add --purge, but the cluster cannot use it again.`;
 
   /** Removes `nodes` from the membership and returns the log index of the new configuration. */
   async #removeMembers(cluster: Cluster, nodes: readonly ClusterNode[], isForced: boolean): Promise<number> {
-    const plan: MembershipPlanner = async (_view, leader) => {
-      const ids = nodes.map(({ id }) => id).filter((id) => leader.members.some((member) => member.id === id));
-      const members = ids.map(nodeId).reduce(planRemoval, getStableMembership(leader));
+    const planMembers: MembershipPlanner = async (_view, leader) => {
+      const memberIds = nodes
+        .map(({ id }) => id)
+        .filter((id) => leader.members.some((member) => member.id === id));
+      const members = memberIds.map(nodeId).reduce(planRemoval, getStableMembership(leader));
       if (members.voters.length > 0) return members;
       throw createUsageError('This would remove every voter.', ['To stop all nodes: raft cluster down']);
     };
     const request = {
       targetCluster: toTargetCluster(cluster),
-      plan,
-      // The plan depends on the current members, so it is recomputed after a concurrent change.
+      plan: planMembers,
       dependsOnCurrentMembers: true,
       isForced,
       timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS,

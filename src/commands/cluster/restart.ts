@@ -9,7 +9,10 @@ import { runRollingRestart } from '../../operate/local/rolling-restart.ts';
 
 const DEFAULT_TIMEOUT_MS = 30_000;
 
-/** Time allowed after a signal to start a stopped node again and release its reservation (`raft node may-stop`). */
+/**
+ * After an interrupt, how long the current step may take to start its node again and release the node's stop
+ * reservation (see `raft node may-stop`).
+ */
 const INTERRUPT_GRACE_MS = 10_000;
 
 export class ClusterRestart extends BaseCommand {
@@ -40,30 +43,34 @@ last. The nodes start with this program, so this also upgrades them.`;
     const cluster = await requireCluster(flags.dir);
     const nodes = selectNodes(cluster, splitNodeNames(argv));
     this.continueWithoutOutput();
-    const signal = this.#abortOnSignal();
+    const interruptSignal = this.#createInterruptSignal();
     try {
       for await (const { name } of runRollingRestart(
         cluster,
         nodes,
         flags.timeout ?? DEFAULT_TIMEOUT_MS,
-        signal,
+        interruptSignal,
       ))
         this.print(`${name} was restarted and has caught up.`);
     } catch (error) {
       if (!(error instanceof Error && error.name === 'AbortError')) throw error;
     }
-    if (signal.aborted) this.exit(this.#interruptedExitCode);
+    if (interruptSignal.aborted) this.exit(this.#interruptedExitCode);
     const document = await readLocalClusterStatus(cluster, nodes);
     this.printResult(document, () => renderClusterTable(document));
   }
 
-  #abortOnSignal(): AbortSignal {
-    const interrupted = new AbortController();
+  /**
+   * Returns an `AbortSignal` that aborts at the first OS signal. The process exits `INTERRUPT_GRACE_MS` later at the
+   * latest.
+   */
+  #createInterruptSignal(): AbortSignal {
+    const interruptController = new AbortController();
     this.setSignalHandler((signal) => {
       // Ignore repeats: timeout(1) sends its signal twice.
-      if (interrupted.signal.aborted) return;
+      if (interruptController.signal.aborted) return;
       this.#interruptedExitCode = getSignalExitCode(signal);
-      interrupted.abort();
+      interruptController.abort();
       this.note(`Interrupted. Finishing the current step, for at most ${INTERRUPT_GRACE_MS / 1_000} s.`);
       setTimeout(() => {
         this.note('A node may be stopped: raft cluster start');
@@ -71,6 +78,6 @@ last. The nodes start with this program, so this also upgrades them.`;
         process.exit(this.#interruptedExitCode);
       }, INTERRUPT_GRACE_MS).unref();
     });
-    return interrupted.signal;
+    return interruptController.signal;
   }
 }

@@ -86,7 +86,7 @@ nodes keep running.`;
 
   readonly #stopController = new AbortController();
   /** Description of the snapshot that the cluster was restored from. Undefined without `--restore`. */
-  #restoredFrom: string | undefined;
+  #restoreDescription: string | undefined;
 
   /** Stops the nodes when standard output closes, for example because the terminal was closed. */
   protected override onOutputClosed(): void {
@@ -99,29 +99,29 @@ nodes keep running.`;
       flags.restore === undefined
         ? undefined
         : await loadSnapshotArgument(flags.restore, flags, (text) => this.note(text));
-    const layout = { count: flags.nodes, basePort: flags['base-port'] };
-    const prepared = await prepareCluster({
-      ...layout,
+    const layoutFlags = { count: flags.nodes, basePort: flags['base-port'] };
+    const preparedCluster = await prepareCluster({
+      ...layoutFlags,
       dir: flags.dir ?? DEFAULT_CLUSTER_DIR,
       machine: flags.machine,
       tls: flags.tls,
       mustBeNew: snapshot !== undefined,
     });
-    const ignoredFlagsNote = describeIgnoredFlags(prepared, layout);
+    const ignoredFlagsNote = describeIgnoredFlags(preparedCluster, layoutFlags);
     if (ignoredFlagsNote !== undefined) this.note(ignoredFlagsNote);
     if (snapshot !== undefined) {
-      await restoreAllNodes(prepared, snapshot);
-      this.#restoredFrom = `the state of ${flags.restore === STDIO_PATH ? 'the snapshot' : flags.restore} after ${formatSnapshotPosition(snapshot)}`;
+      await restoreAllNodes(preparedCluster, snapshot);
+      this.#restoreDescription = `the state of ${flags.restore === STDIO_PATH ? 'the snapshot' : flags.restore} after ${formatSnapshotPosition(snapshot)}`;
     }
-    // A node is established once it has had data. From then on, an empty data directory means that it lost the data.
-    const cluster = await markEstablished(prepared);
+    // Record which nodes already have data, so that an empty data directory is later recognized as data loss.
+    const cluster = await markEstablished(preparedCluster);
     await clearLinkFaults(cluster);
-    const children = await this.#start(cluster, flags.detach ? 'detached' : 'supervised');
-    if (!flags.detach) await this.#stayInForeground(cluster, children);
+    const children = await this.#startNodes(cluster, flags.detach ? 'detached' : 'supervised');
+    if (!flags.detach) await this.#superviseNodes(cluster, children);
   }
 
   /** Starts all nodes and waits for a leader. Stops the nodes again if that fails. */
-  async #start(cluster: Cluster, launchMode: LaunchMode): Promise<readonly LaunchedNode[]> {
+  async #startNodes(cluster: Cluster, launchMode: LaunchMode): Promise<readonly LaunchedNode[]> {
     let exitCode = 1;
     this.setSignalHandler((signal) => {
       exitCode = getSignalExitCode(signal);
@@ -167,14 +167,14 @@ nodes keep running.`;
       [
         renderClusterTable(document, roles),
         ...(hasExistingData
-          ? [`The nodes continue with ${this.#restoredFrom ?? `their data in ${cluster.dir}`}.`]
+          ? [`The nodes continue with ${this.#restoreDescription ?? `their data in ${cluster.dir}`}.`]
           : []),
         formatNextSteps(cluster, launchMode),
       ].join('\n'),
     );
   }
 
-  async #stayInForeground(cluster: Cluster, children: readonly LaunchedNode[]): Promise<void> {
+  async #superviseNodes(cluster: Cluster, children: readonly LaunchedNode[]): Promise<void> {
     const nodeNames = new NodeNameResolver(cluster.dir);
     const stoppedCleanly = await superviseCluster(cluster, children, {
       stopSignal: this.#stopController.signal,
@@ -194,7 +194,10 @@ nodes keep running.`;
     );
   }
 
-  /** Tells the user that a node has exited. Exit code 0 can mean that the node was removed from the cluster. */
+  /**
+   * Tells the user that a node has exited, unless the whole cluster is stopping. With exit code 0, checks whether the
+   * node was removed from the cluster.
+   */
   async #reportExit({ dir }: Cluster, node: ClusterNode, exit: ProcessExit): Promise<void> {
     if (exit.code === 0) {
       const establishedNode = { ...node, established: true };
@@ -227,7 +230,7 @@ function getDisplayRole({ id }: Pick<ClusterNode, 'id'>, leader: NodeStatus): st
   return suffrage === 'learner' ? 'learner' : 'follower';
 }
 
-/** Returns the commands to suggest once the cluster is ready. */
+/** Formats the commands to suggest once the cluster is ready. */
 function formatNextSteps({ dir, nodes, machine }: Cluster, launchMode: LaunchMode): string {
   const dirFlag = formatDirFlagIfNeeded(dir);
   const isDetached = launchMode === 'detached';

@@ -27,7 +27,8 @@ a leader, the command shows the newest configuration that a node knows, and the 
   async run(): Promise<void> {
     const { flags } = await this.parse(ConfigGet);
     const clusterView = await fetchClusterView(await findCluster(flags), LEADER_WAIT_MS);
-    // The members are read from the leader's status, or else from the status with the newest configuration.
+    // `source` is the status that lists the members: the leader's, or else the one with the newest configuration. It
+    // is undefined if no node reports any members.
     if (clusterView.source === undefined) {
       const unreachableError = new RaftError(
         'unreachable',

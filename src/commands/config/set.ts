@@ -45,7 +45,7 @@ before they vote. The cluster keeps serving during the change. If the change fai
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ConfigSet);
-    const resolveAll = (clusterView: ClusterView, memberArguments: readonly unknown[]) =>
+    const resolveMembers = (clusterView: ClusterView, memberArguments: readonly unknown[]) =>
       Promise.all(
         splitMemberArguments(clusterView, memberArguments).map((text) =>
           resolveMemberAddress(clusterView, text),
@@ -53,8 +53,8 @@ before they vote. The cluster keeps serving during the change. If the change fai
       );
     const plan = async (clusterView: ClusterView) => {
       const members = {
-        voters: await resolveAll(clusterView, argv),
-        learners: await resolveAll(clusterView, flags.learner ?? []),
+        voters: await resolveMembers(clusterView, argv),
+        learners: await resolveMembers(clusterView, flags.learner ?? []),
       };
       rejectDuplicateMembers(clusterView, members);
       return members;

@@ -49,20 +49,25 @@ export class KvPut extends BaseCommand {
     const value = await readValueArgument(args.value);
     const { ttl: ttlMs } = flags;
     if (flags['keep-alive'])
-      return await withClient(flags, (client) => this.#keepAlive(client, key, value, ttlMs));
-    const put = { op: 'put', key, value } as const;
+      return await withClient(flags, (client) => this.#keepKeyUntilSignal(client, key, value, ttlMs));
+    const putChange = { op: 'put', key, value } as const;
     const { index } = await this.sendWithInterruptNotice(() =>
       withClient(flags, (client) =>
         ttlMs === undefined
-          ? sendKvCommand(client, put)
-          : applyTransaction(client, { changes: [put], ttlMs }),
+          ? sendKvCommand(client, putChange)
+          : applyTransaction(client, { changes: [putChange], ttlMs }),
       ),
     );
     this.#printWritten(key, index);
   }
 
-  async #keepAlive(client: RaftClient, key: string, value: string, ttlMs: number | undefined): Promise<void> {
-    const signalled = new Promise((resolve) => this.setSignalHandler(resolve));
+  async #keepKeyUntilSignal(
+    client: RaftClient,
+    key: string,
+    value: string,
+    ttlMs: number | undefined,
+  ): Promise<void> {
+    const signalReceived = new Promise((resolve) => this.setSignalHandler(resolve));
     this.continueWithoutOutput();
     const onChange = (state: 'lost' | 'written', reason?: Error): void =>
       this.note(
@@ -73,7 +78,7 @@ export class KvPut extends BaseCommand {
     const registration = await client.register(key, value, { ttlMs, onChange });
     this.#printWritten(key, registration.index);
     if (process.stderr.isTTY) this.note('Press Ctrl-C to delete it.');
-    await signalled;
+    await signalReceived;
     if (!(await registration.release()))
       this.note('The cluster has not confirmed that the key is deleted. It will expire.');
   }

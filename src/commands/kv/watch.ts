@@ -50,23 +50,23 @@ code is 3 if the nodes no longer keep the changes since --from. Ctrl-C ends the 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(KvWatch);
     const { key } = args;
-    const { prefix = '', from, count } = flags;
+    const { prefix = '', from, count: changeLimit } = flags;
     if (key !== undefined && flags.prefix !== undefined)
       throw createUsageError('Give a KEY or --prefix, not both.');
     const target = key === undefined ? { prefix } : { key };
     await withClient(flags, async (client) => {
       const onNotice = (notice: WatchNotice): void => this.#printNotice(notice, target);
-      const watch = client.watchBatches({
+      const batches = client.watchBatches({
         ...target,
         onNotice,
 
         ...(from === undefined ? {} : { from }),
       });
       let printedCount = 0;
-      for await (const changes of watch) {
+      for await (const changes of batches) {
         await this.write(changes.map((change) => this.#formatEvent(change)).join(''));
         printedCount += changes.length;
-        if (count !== undefined && printedCount >= count) break;
+        if (changeLimit !== undefined && printedCount >= changeLimit) break;
       }
     });
   }

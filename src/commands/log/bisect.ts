@@ -51,11 +51,11 @@ The exit code is 3 if no entry makes it true. The command is read-only and works
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     await throwIfNotALog(location);
     // Secrets are masked by default in text (`people`), but not in JSON (`exact`).
-    const secrets = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
+    const masker = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     const result = await withThroughputBar('Replaying', async ({ update }) =>
       bisectLog(createLogSource(location), condition, {
         writer,
-        secrets,
+        secrets: masker,
         progress: await createLogProgress(location, update),
       }),
     );
@@ -65,7 +65,7 @@ The exit code is 3 if no entry makes it true. The command is read-only and works
     this.printResult({ ...row, change: changes[0] ?? null, changes, keys }, () =>
       [formatInspectHeading(), formatInspectRow(row), ...changes.map(formatKeyChange)].join('\n'),
     );
-    this.noteIfDefined(getSecretsWarning(flags, secrets));
+    this.noteIfDefined(getSecretsWarning(flags, masker));
   }
 }
 
@@ -77,15 +77,15 @@ function formatKeyChange({ key, before, after, words: description }: BisectChang
 
 function createNoMatchError({
   lastIndex,
-  holdsThroughout,
+  holdsThroughout: wasAlwaysTrue,
   heldBefore: wasTrueInitially,
 }: Extract<BisectResult, { type: 'none' }>): RaftError {
   if (lastIndex === 0n) return new RaftError('answered-no', 'The log has no entries.');
-  if (wasTrueInitially && !holdsThroughout)
+  if (wasTrueInitially && !wasAlwaysTrue)
     return new RaftError(
       'answered-no',
       `No entry up to index ${lastIndex} made the condition true. It was true when the state became known.`,
     );
-  const verdict = holdsThroughout ? 'true from the beginning' : 'never true';
+  const verdict = wasAlwaysTrue ? 'true from the beginning' : 'never true';
   return new RaftError('answered-no', `The condition is ${verdict}, up to index ${lastIndex}.`);
 }

@@ -37,16 +37,20 @@ writing.`;
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogBlame);
     const { key } = args;
-    let isChanged = false;
-    const log = args.log ?? (await this.#chooseLog(flags.dir));
+    let hasFoundChange = false;
+    const logName = args.log ?? (await this.#chooseMostCommittedLog(flags.dir));
     // `writer` tells whether a node is writing to the log.
-    const { location, writer } = await findLog(log, flags.dir, (text) => this.note(text));
+    const { location, writer } = await findLog(logName, flags.dir, (text) => this.note(text));
     await throwIfNotALog(location);
     // Secrets are masked by default in text (`people`), but not in JSON (`exact`).
-    const secrets = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
+    const masker = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     const history = await withThroughputBar('Replaying', async (bar) => {
       const progress = await createLogProgress(location, bar.update);
-      const keyHistory = await readKeyHistory(createLogSource(location), key, { writer, progress, secrets });
+      const keyHistory = await readKeyHistory(createLogSource(location), key, {
+        writer,
+        progress,
+        secrets: masker,
+      });
       if (keyHistory.startIndex > 0n)
         this.note(
           `A snapshot has replaced the log up to index ${keyHistory.startIndex}. Earlier changes are gone.`,
@@ -60,12 +64,13 @@ writing.`;
         bar.clear();
         if (this.jsonEnabled()) await this.writeJson(change);
         else await this.write(renderer.render(change));
-        isChanged ||= change.refusal == null;
+        // A change that the state machine rejected is listed, but does not count.
+        hasFoundChange ||= change.refusal == null;
       }
       return keyHistory;
     });
-    this.noteIfDefined(getSecretsWarning(flags, secrets));
-    if (isChanged) return;
+    this.noteIfDefined(getSecretsWarning(flags, masker));
+    if (hasFoundChange) return;
     // No replayed entry changed the key. It may still have a value, or be a held lock, from before the replay began.
     const currentItem = history.getFinalState();
     const heldLocks = history.listHeldLocks();
@@ -85,7 +90,7 @@ writing.`;
     );
   }
 
-  async #chooseLog(dir: string | undefined): Promise<string> {
+  async #chooseMostCommittedLog(dir: string | undefined): Promise<string> {
     const { name, dataDir } = await findMostCommittedNode(dir);
     this.note(`Reading the log of ${name}, which has the most committed entries.`);
     return dataDir;

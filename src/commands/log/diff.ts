@@ -67,14 +67,14 @@ common. The command is read-only and works while nodes are writing.`;
       );
     if (new Set(names).size < names.length)
       throw createUsageError('One log is named twice.', ['Name each log once.']);
-    const { logs, withoutLog: namesWithoutLog } = await this.#findLogs(names, flags.dir);
+    const { logs, namesWithoutLog: namesWithoutLog } = await this.#findLogs(names, flags.dir);
     const locations = logs.map(({ location }) => location);
     await throwIfDifferentPrograms(locations);
     await throwIfDifferentClusters(locations);
     // Secrets are masked by default in text (`people`), but not in JSON (`exact`).
-    const secrets = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
-    const summary = await this.#compare(logs, flags.entries ? secrets : undefined);
-    this.noteIfDefined(getSecretsWarning(flags, secrets));
+    const masker = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
+    const summary = await this.#compare(logs, flags.entries ? masker : undefined);
+    this.noteIfDefined(getSecretsWarning(flags, masker));
     if (!this.jsonEnabled() && flags.entries && summary.divergeAt !== null) await this.write('\n');
     const verify = (log: NamedLog) => withThroughputBar('Checking', (bar) => verifyNamedLog(log, bar.update));
     const recoveryChoice = await chooseRecoverySource(logs, summary, verify, namesWithoutLog);
@@ -87,11 +87,11 @@ common. The command is read-only and works while nodes are writing.`;
     this.printResult(json, () =>
       [renderDiffSummary(summary), ...this.#renderNextSteps(recoveryChoice)].join('\n'),
     );
-    const failure = findFailureCode(summary);
-    if (failure !== undefined) this.exit(getExitCode(failure));
+    const failureCode = findFailureCode(summary);
+    if (failureCode !== undefined) this.exit(getExitCode(failureCode));
   }
 
-  /** Suggests how to recover from the best log if the quorum is lost, and how to examine the damaged ones. */
+  /** Suggests how to recover from the best log if the quorum is lost, and how to examine the damaged logs. */
   #renderNextSteps({ best, damagedServers }: RecoveryChoice): readonly string[] {
     const verifyCommands = damagedServers.map(
       (log) => `  ${this.rewriteSuggestedCommands(`raft log verify ${quoteShellArg(log)}`)}`,
@@ -113,19 +113,19 @@ common. The command is read-only and works while nodes are writing.`;
     ];
   }
 
-  /** Compares the logs. If `secrets` is given, also prints the differing entries, masked accordingly. */
-  async #compare(logs: readonly NamedLog[], secrets: SecretMasker | undefined): Promise<DiffSummary> {
+  /** Compares the logs. Passing `masker` also turns on printing of the differing entries, which it masks. */
+  async #compare(logs: readonly NamedLog[], masker: SecretMasker | undefined): Promise<DiffSummary> {
     const locations = logs.map(({ location }) => location);
     return await withThroughputBar('Comparing', async (bar) => {
       const progress = await createCombinedProgress(locations, bar.update);
-      const comparison = diffLogs(
+      const differences = diffLogs(
         logs.map((log, position) => ({ ...log, progress: progress[position] })),
-        { secrets },
+        { secrets: masker },
       );
       for (;;) {
-        const { done, value } = await comparison.next();
+        const { done, value } = await differences.next();
         if (done === true) return value;
-        if (secrets === undefined) continue;
+        if (masker === undefined) continue;
         bar.clear();
         await this.#printEntry(value);
       }
@@ -151,7 +151,7 @@ common. The command is read-only and works while nodes are writing.`;
     const [firstFailure] = failures.values();
     if (firstFailure !== undefined && logs.length < 2) throw firstFailure;
     for (const { message } of failures.values()) this.note(`${message} Only the others are compared.`);
-    return { logs, withoutLog: [...failures.keys()] };
+    return { logs, namesWithoutLog: [...failures.keys()] };
   }
 
   async #printEntry(entry: DiffEntry): Promise<void> {
@@ -163,7 +163,7 @@ common. The command is read-only and works while nodes are writing.`;
 interface FoundLogs {
   readonly logs: readonly NamedLog[];
   /** The arguments that name a directory without a usable log. */
-  readonly withoutLog: readonly string[];
+  readonly namesWithoutLog: readonly string[];
 }
 
 function isDirectory(path: string): boolean {

@@ -34,10 +34,10 @@ Index and term are strings, so that no reader rounds them. The command is read-o
     const selection = await resolveSelection(location, flags, (text) => this.note(text));
     const matchCount = new MatchCount();
     // `exact` output is for programs, so secrets are masked only with `--mask`.
-    const secrets = createMaskerFromFlags(flags, 'exact');
-    for await (const row of dumpLog(location, { writer, selection, matches: matchCount, secrets }))
+    const masker = createMaskerFromFlags(flags, 'exact');
+    for await (const row of dumpLog(location, { writer, selection, matches: matchCount, secrets: masker }))
       await this.writeJson(row);
-    this.noteIfDefined(getSecretsWarning(flags, secrets));
+    this.noteIfDefined(getSecretsWarning(flags, masker));
     this.noteIfDefined(describeNoMatch(flags, matchCount));
   }
 }

@@ -85,7 +85,7 @@ directory that records it. The command is read-only and works while a node is wr
     await throwIfNotALog(location);
     const selection = await resolveSelection(location, flags, (text) => this.note(text));
     // `exact` output is for programs, so secrets are masked only with `--mask`.
-    const secrets = createMaskerFromFlags(flags, 'exact');
+    const masker = createMaskerFromFlags(flags, 'exact');
     const counters: ExportCounters = { entries: 0, problems: 0, nonCommands: 0 };
     await withThroughputBar('Exporting', async ({ update }) => {
       // Hide the progress bar if the rows go to the terminal too: they would overwrite each other.
@@ -93,14 +93,14 @@ directory that records it. The command is read-only and works while a node is wr
         outputPath === undefined && process.stdout.isTTY
           ? undefined
           : await createLogProgress(location, update);
-      const options = { writer, selection, progress, secrets };
+      const options = { writer, selection, progress, secrets: masker };
       await this.#writeOutput(
         await createExportStream(location, { format, committed: committedIndex }, counters, options),
         outputPath,
       );
     });
     this.#reportCounts(location, counters);
-    this.noteIfDefined(getSecretsWarning(flags, secrets));
+    this.noteIfDefined(getSecretsWarning(flags, masker));
   }
 
   async #writeOutput(chunks: AsyncIterable<string | Uint8Array>, path: string | undefined): Promise<void> {
@@ -149,8 +149,8 @@ async function createExportStream(
   }
 }
 
-async function resolveCommitIndex(location: LogLocation, flagValue: bigint | undefined): Promise<bigint> {
-  const commitIndex = flagValue ?? (await readCommitHint(location));
+async function resolveCommitIndex(location: LogLocation, committedFlag: bigint | undefined): Promise<bigint> {
+  const commitIndex = committedFlag ?? (await readCommitHint(location));
   if (commitIndex > 0n) return commitIndex;
   throw createUsageError(`${location.path} does not record which entries are committed.`, [
     'Use the data directory of a node, or give the last committed index: --committed INDEX',

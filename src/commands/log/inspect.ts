@@ -62,12 +62,12 @@ and works while a node is writing: an unfinished write does not count as damage.
     await throwIfNotALog(location);
     const selection = await resolveSelection(location, flags, (text) => this.note(text));
     if (canUseFullScreen() && !this.jsonEnabled()) {
-      const filterDescription = describeSelection(flags);
-      const filterOptions =
-        filterDescription === undefined ? {} : { selection, selectionLabel: filterDescription };
+      const selectionLabel = describeSelection(flags);
+      const selectionOptions =
+        selectionLabel === undefined ? {} : { selection, selectionLabel: selectionLabel };
       const areSecretsMasked = !flags.secrets;
       const isFollowing = flags.follow;
-      const request = { location, writer, ...filterOptions, name: args.log };
+      const request = { location, writer, ...selectionOptions, name: args.log };
       await this.#runFullScreen({
         ...request,
         isFollowing,
@@ -78,11 +78,14 @@ and works while a node is writing: an unfinished write does not count as damage.
     }
     this.print(formatInspectHeading());
     // Secrets are masked by default in text (`people`), but not in JSON (`exact`).
-    const secrets = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
-    const noteSecrets = () => this.noteIfDefined(getSecretsWarning(flags, secrets));
+    const masker = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
+    const warnIfSecretsShown = () => this.noteIfDefined(getSecretsWarning(flags, masker));
     if (flags.follow) {
       const selector = new Selector(selection, location, { isFollowing: true });
-      await this.#follow(location, selector, { secrets, warnIfSecretsShown: noteSecrets });
+      await this.#printAndFollow(location, selector, {
+        secrets: masker,
+        warnIfSecretsShown: warnIfSecretsShown,
+      });
       return;
     }
     const matchCount = new MatchCount();
@@ -90,11 +93,11 @@ and works while a node is writing: an unfinished write does not count as damage.
       writer,
       selection,
       matches: matchCount,
-      secrets,
+      secrets: masker,
       previewMax: this.#previewLengthMax,
     }))
       await this.#printRow(row);
-    noteSecrets();
+    warnIfSecretsShown();
     this.noteIfDefined(describeNoMatch(flags, matchCount));
   }
 
@@ -108,12 +111,12 @@ and works while a node is writing: an unfinished write does not count as damage.
   }
 
   async #runFullScreen(request: InspectRequest): Promise<void> {
-    // Imported lazily: Ink is slow to load, and rewrites what it prints into a pipe.
+    // Imported lazily, because Ink, the terminal UI library, is slow to load and alters output that goes to a pipe.
     const { runInspector } = await import('../../cli/tui/inspector/run-inspector.ts');
     if ((await runInspector(request)) === 'interrupted') this.exit(getSignalExitCode('SIGINT'));
   }
 
-  async #follow(
+  async #printAndFollow(
     location: LogLocation,
     selector: Selector,
     {
@@ -122,7 +125,7 @@ and works while a node is writing: an unfinished write does not count as damage.
     }: { readonly secrets: SecretMasker; readonly warnIfSecretsShown: () => void },
   ): Promise<void> {
     for await (const event of tailLog(location)) {
-      // The node has truncated its log.
+      // The node has truncated its log, to replace entries.
       if (event.type === 'cut') {
         this.note(
           `Entries from offset ${event.offset} of ${event.segment.name} on were replaced by the next ones.`,

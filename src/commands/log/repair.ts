@@ -76,7 +76,7 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
     const { args, flags } = await this.parse(LogRepair);
     throwIfStdin(args.log);
     const damagedLog = await findNativeLog(args.log, flags.dir, (text) => this.note(text));
-    throwIfSingleSegment(damagedLog.location);
+    throwIfSegmentOfLog(damagedLog.location);
     if (flags.apply) throwIfInUse(damagedLog);
     const donorLog =
       flags.from === undefined
@@ -86,14 +86,14 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
       await throwIfSameLog(damagedLog, donorLog);
       await requireSameCluster(damagedLog.location, donorLog.location);
     }
-    if (flags.apply) await this.#apply(damagedLog.location, donorLog);
+    if (flags.apply) await this.#applyRepair(damagedLog.location, donorLog);
     else await this.#printPlan(await buildRepairPlan(damagedLog.location, donorLog));
   }
 
-  async #apply(location: LogLocation, donorLog: ResolvedLog | undefined): Promise<void> {
+  async #applyRepair(location: LogLocation, donorLog: ResolvedLog | undefined): Promise<void> {
     this.continueWithoutOutput();
     const directory = getDataDirectory(location);
-    const lock =
+    const directoryLock =
       directory === undefined
         ? undefined
         : await acquireLock(directory, createSystemProcessTable(), { id: 'repair' });
@@ -113,14 +113,14 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
       }
       await this.#verifyRepaired(location, plan);
     } finally {
-      await lock?.release();
+      await directoryLock?.release();
     }
   }
 
   /** Prints the plan and the entries that it would lose. Exits if no safe repair exists. */
   async #printPlan(plan: RepairPlan): Promise<void> {
     const directory = getDataDirectory(plan.survey.location);
-    const report = await withSuggestedDonor(toPlanReport(plan), directory);
+    const report = await fillInSuggestedDonor(toPlanReport(plan), directory);
     this.printResult(report, () =>
       this.rewriteSuggestedCommands(renderRepairPlan(report, directory !== undefined)),
     );
@@ -145,8 +145,8 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
   }
 
   /**
-   * Checks the repaired log. `abstainThrough` is set if the node may have lost acknowledged entries: it then starts
-   * no election until a leader has sent them again.
+   * Verifies the repaired log and prints the result. `abstainThrough` is set if the node may have lost acknowledged
+   * entries: it then starts no election until a leader has sent them again.
    */
   async #verifyRepaired(location: LogLocation, { abstainThrough }: RepairPlan): Promise<void> {
     const repaired = await locateRepairedLog(location);
@@ -169,7 +169,7 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
 }
 
 /** Replaces `--from NODE` in the suggestions with an actual node, if the log belongs to a local cluster. */
-async function withSuggestedDonor(report: PlanReport, directory: string | undefined): Promise<PlanReport> {
+async function fillInSuggestedDonor(report: PlanReport, directory: string | undefined): Promise<PlanReport> {
   const node = directory === undefined ? undefined : await findMostCommittedPeer(directory);
   if (node === undefined) return report;
   const fromFlag = `--from ${quoteShellArg(node.dataDir)}`;
@@ -196,14 +196,15 @@ async function openDonor({ location, writer }: ResolvedLog, onProgress: OnProgre
   return await Donor.open({ name: location.path, location, writer, progress });
 }
 
-function throwIfStdin(log: string): void {
-  if (log !== STDIO_PATH) return;
+function throwIfStdin(logName: string): void {
+  if (logName !== STDIO_PATH) return;
   throw createUsageError('A log from standard input cannot be repaired.', [
     'Save it to a file first: raft log repair FILE',
   ]);
 }
 
-function throwIfSingleSegment(location: LogLocation): void {
+/** Throws if the user named one segment file inside a data directory, instead of the directory. */
+function throwIfSegmentOfLog(location: LogLocation): void {
   const directory = getDataDirectory(location);
   if (location.kind !== 'file' || directory === undefined) return;
   throw new RaftError('usage', `${location.path} is only one segment of a log. Repair the whole log.`, {

@@ -55,12 +55,12 @@ command is read-only and works while a node is writing.`;
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogState);
     const { prefix = '', value: requestedKey } = flags;
-    const isRequested = (key: string) =>
+    const isWanted = (key: string) =>
       requestedKey === undefined ? key.startsWith(prefix) : key === requestedKey;
     // If the argument is a database or backup of another system, such as etcd, its keys can be read without a replay.
     const stateFileKeys =
       flags.at === undefined && existsSync(args.log)
-        ? await readStateFileKeys(args.log, isRequested)
+        ? await readStateFileKeys(args.log, isWanted)
         : undefined;
     const {
       index,
@@ -68,15 +68,15 @@ command is read-only and works while a node is writing.`;
       items,
       committed: commitIndex,
     } = stateFileKeys === undefined
-      ? await this.#replay(args.log, flags, isRequested)
+      ? await this.#replay(args.log, flags, isWanted)
       : { ...stateFileKeys, committed: stateFileKeys.index };
     const allItems = [...items];
-    const selectedItems = allItems.filter(({ key }) => isRequested(key));
+    const selectedItems = allItems.filter(({ key }) => isWanted(key));
     // Secrets are masked by default in text (`people`), but not in JSON (`exact`).
-    const secrets = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
-    if (requestedKey !== undefined) return await this.#writeValue(requestedKey, selectedItems[0], secrets);
-    const document = { type: 'state', index, term, keys: allItems.length, committedThrough: commitIndex };
-    this.printResult(document, () =>
+    const masker = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
+    if (requestedKey !== undefined) return await this.#writeValue(requestedKey, selectedItems[0], masker);
+    const headingJson = { type: 'state', index, term, keys: allItems.length, committedThrough: commitIndex };
+    this.printResult(headingJson, () =>
       formatStateHeading({
         index,
         term,
@@ -86,14 +86,14 @@ command is read-only and works while a node is writing.`;
       }),
     );
     for (const item of selectedItems) {
-      const value = secrets.maskValue(item);
+      const value = masker.maskValue(item);
       if (this.jsonEnabled()) await this.writeJson({ type: 'item', ...toJsonItem(item, value) });
       else await this.write(formatItemLine(item, value));
     }
-    this.noteIfDefined(getSecretsWarning(flags, secrets));
+    this.noteIfDefined(getSecretsWarning(flags, masker));
   }
 
-  async #replay(log: string, { at, dir }: StateFlags, isRequested: (key: string) => boolean) {
+  async #replay(log: string, { at, dir }: StateFlags, isWanted: (key: string) => boolean) {
     // `writer` tells whether a node is writing to the log.
     const { location, writer } = await findLog(log, dir, (text) => this.note(text));
     await throwIfNotALog(location);
@@ -104,7 +104,7 @@ command is read-only and works while a node is writing.`;
       readKeyState(source, {
         at,
         writer,
-        needsValue: isRequested,
+        needsValue: isWanted,
         progress: await createLogProgress(location, update),
       }),
     );
@@ -114,9 +114,9 @@ command is read-only and works while a node is writing.`;
     return { ...state, committed: commitIndex };
   }
 
-  async #writeValue(key: string, item: KeyStateItem | undefined, secrets: SecretMasker): Promise<void> {
+  async #writeValue(key: string, item: KeyStateItem | undefined, masker: SecretMasker): Promise<void> {
     if (item === undefined) throw new RaftError('answered-no', `There is no key "${key}" in this state.`);
-    if (item.isSecret === true && secrets.isMaskingOn)
+    if (item.isSecret === true && masker.isMaskingOn)
       throw createUsageError(`The value of "${key}" is a secret. To print it, add --secrets.`);
     await this.write(item.value);
   }
@@ -150,7 +150,7 @@ function formatItemLine(item: KeyStateItem, value: Uint8Array): string {
   return `${formatPreview(key)} = ${preview}${metadataText === '' ? '' : `  (${metadataText})`}\n`;
 }
 
-interface StateSummary {
+interface StateHeading {
   readonly index: bigint;
   readonly term: bigint;
   readonly keyCount: number;
@@ -159,7 +159,7 @@ interface StateSummary {
   readonly matchCount: number;
 }
 
-function formatStateHeading({ index, term, keyCount, prefix, matchCount }: StateSummary): string {
+function formatStateHeading({ index, term, keyCount, prefix, matchCount }: StateHeading): string {
   if (index === 0n) return 'Before the first entry there are no keys.';
   const intro = `After index ${index} (term ${term})`;
   if (keyCount === 0) return `${intro} there are no keys.`;

@@ -58,11 +58,11 @@ writing.`;
     if (args.log === STDIO_PATH) requireRedirectedInput('A log');
     const file = args.log === STDIO_PATH ? await getSeekableInputPath() : args.log;
     // If the argument is a database or backup of another system, such as etcd, only its disk usage is reported.
-    const stateFileSpace = await withThroughputBar('Measuring', ({ update }) =>
+    const stateFileUsage = await withThroughputBar('Measuring', ({ update }) =>
       measureStateFile(file, update),
     );
-    if (stateFileSpace !== undefined) {
-      const space = { ...stateFileSpace, file: args.log };
+    if (stateFileUsage !== undefined) {
+      const space = { ...stateFileUsage, file: args.log };
       return this.printResult({ space }, () => renderSpaceReport(space));
     }
     const prefixOptions = { separators: flags.separators, depth: flags.depth };
@@ -71,13 +71,13 @@ writing.`;
     await throwIfNotALog(location);
     const selection = await resolveSelection(location, flags, (text) => this.note(text));
     // Secrets are masked by default in text (`people`), but not in JSON (`exact`).
-    const secrets = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
+    const masker = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     const stats = await withThroughputBar('Counting', async ({ update }) =>
       computeLogStats(location, {
         ...prefixOptions,
         writer,
         selection,
-        secrets,
+        secrets: masker,
         progress: await createLogProgress(location, update),
       }),
     );
@@ -89,9 +89,9 @@ writing.`;
           )
         : undefined;
     this.printResult({ ...stats, space: space ?? null }, () => {
-      const lines = renderLogStats(stats, process.stdout.columns);
-      return space === undefined ? lines : `${lines}\n\n${renderSpaceReport(space)}`;
+      const statsText = renderLogStats(stats, process.stdout.columns);
+      return space === undefined ? statsText : `${statsText}\n\n${renderSpaceReport(space)}`;
     });
-    this.noteIfDefined(getSecretsWarning(flags, secrets));
+    this.noteIfDefined(getSecretsWarning(flags, masker));
   }
 }

@@ -46,6 +46,7 @@ The command is read-only and works while a node is writing: an unfinished write 
     const verdict = await withThroughputBar('Checking', async (bar) => {
       const reports = createLogSource(location).verify({ writer, onProgress: bar.update });
       for (;;) {
+        // The generator yields one report for each file, and returns the overall verdict.
         const { done, value } = await reports.next();
         if (done === true) return value;
         bar.clear();
@@ -54,11 +55,11 @@ The command is read-only and works while a node is writing: an unfinished write 
         );
       }
     });
-    const { ok, summary, states: databaseReports = [], failure, advice } = verdict;
+    const { ok, summary: logSummary, states: databaseReports = [], failure, advice } = verdict;
     for (const stateFile of databaseReports)
       this.printResult(toStateFileJson(stateFile), () => renderStateFileReport(stateFile));
-    if (summary !== undefined)
-      this.printResult(toLogSummaryJson(summary, verdict), () => formatLogSummary(summary));
+    if (logSummary !== undefined)
+      this.printResult(toLogSummaryJson(logSummary, verdict), () => formatLogSummary(logSummary));
     if (failure !== undefined) this.print(failure);
     for (const line of advice) this.print(this.rewriteSuggestedCommands(line));
     if (!ok) this.exit(getExitCode('damaged'));

@@ -58,7 +58,7 @@ A reservation ends when the node has started again and caught up, or its time is
         ),
       );
     }
-    const approval = await requestStopPermit(targetCluster, args.node, {
+    const permit = await requestStopPermit(targetCluster, args.node, {
       reserveMs: flags.reserve,
       waitMs: flags.wait,
       canShareWith: () => flags.share,
@@ -68,8 +68,8 @@ A reservation ends when the node has started again and caught up, or its time is
       flags.reserve === undefined
         ? ''
         : ` It is reserved for ${formatDuration(flags.reserve)}, or until it is back.`;
-    this.printResult(approval, () =>
-      escapeLineIfTty(`${approval.name} may stop: the others are a majority.${reservationNote}`),
+    this.printResult(permit, () =>
+      escapeLineIfTty(`${permit.name} may stop: the others are a majority.${reservationNote}`),
     );
   }
 }

@@ -67,7 +67,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     );
     await requireCanRejoin(targetCluster, { id: node.id, machine: cluster.machine, certificate });
     await stopNodes([node]);
-    // The node rejoins as what it was: a voter or a learner.
+    // The node rejoins with its previous suffrage: as a voter or as a learner.
     const suffrage =
       (await removeStoppedMember(targetCluster, node.id, this.withProgress)) ?? node.joins ?? 'voter';
     this.note(`The old data is in ${await moveDataAside(node.dataDir, node.id)}.`);
@@ -100,27 +100,27 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
       ]);
     }
     const peerUrls = flags.server === undefined ? await readInitialPeerUrls(dataDir, startupSettings.id) : [];
-    const certificate = await loadCredentials(startupSettings.tls?.files);
-    const credentials = flags.tls === undefined ? certificate : await loadCredentials(flags.tls);
+    const nodeCredentials = await loadCredentials(startupSettings.tls?.files);
+    const clientCredentials = flags.tls === undefined ? nodeCredentials : await loadCredentials(flags.tls);
     const { servers } = peerUrls.length > 0 ? { servers: peerUrls } : await findOtherMembers(dataDir, flags);
-    const liveLock = await readLiveLock(dataDir, createSystemProcessTable());
-    if (liveLock !== undefined) {
+    const runningNodeLock = await readLiveLock(dataDir, createSystemProcessTable());
+    if (runningNodeLock !== undefined) {
       throw new RaftError(
         'already-running',
         `Node ${startupSettings.id} is running. Stop it first. Nothing was changed.`,
         {
-          suggestions: [`kill ${liveLock.pid}   # then repeat this command`],
+          suggestions: [`kill ${runningNodeLock.pid}   # then repeat this command`],
         },
       );
     }
-    const targetCluster = { servers, localCluster: undefined, credentials };
+    const targetCluster = { servers, localCluster: undefined, credentials: clientCredentials };
     const { withProgress } = this;
     const { oldDataDir: oldDataDir } = await prepareRejoin({
       dataDir,
       id: startupSettings.id,
       startup: startupSettings,
       targetCluster,
-      certificate,
+      certificate: nodeCredentials,
       withProgress,
     });
     this.note(`The old data is in ${oldDataDir}.`);
@@ -132,8 +132,8 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
 }
 
 /**
- * Finds the other members from the flags. Needed if the node has no initial peers, because it joined later or
- * bootstrapped the cluster alone.
+ * Finds other members from `--server` or the cluster directory. Needed if the node has no initial peers, because it
+ * joined later or bootstrapped the cluster alone.
  */
 async function findOtherMembers(
   dataDir: string,

@@ -73,8 +73,8 @@ if the configuration is inconsistent.`;
     name: Flags.custom<string>({
       description: 'Display name of the node.',
       helpValue: 'NAME',
-      // Trim the name: nobody could type its surrounding whitespace later. An empty name comes from an unset shell
-      // variable, so treat it as absent.
+      // Trim the name, because surrounding whitespace would make it hard to type later. An empty name usually comes
+      // from an unset shell variable, so treat it as absent.
       parse: async (text) => text.trim() || undefined,
     })(),
     'data-dir': directoryFlag({ description: "Directory of the node's data.", required: true }),
@@ -188,19 +188,20 @@ if the configuration is inconsistent.`;
       electionTimeoutMs: flags['election-timeout-ms'],
       heartbeatMs: flags['heartbeat-ms'],
     };
-    // If the flags give every setting, the saved startup file is not needed, so tolerate damage to it.
-    const hasAllSettings =
+    // With `--id`, `--listen` and `--machine`, the node can start without its saved settings, so tolerate damage to
+    // that file.
+    const hasRequiredFlags =
       flags.id !== undefined && flags.listen !== undefined && flags.machine !== undefined;
-    const savedStartup = await readStartupSettings(dataDir).catch((error) => {
-      if (!hasAllSettings) throw error;
+    const savedSettings = await readStartupSettings(dataDir).catch((error) => {
+      if (!hasRequiredFlags) throw error;
       return undefined;
     });
-    const settings = resolveNodeSettings(flagSettings, savedStartup, dataDir);
+    const settings = resolveNodeSettings(flagSettings, savedSettings, dataDir);
     const plaintextWarning = checkTlsMismatch({
       settings,
       // A data directory that was restored from a snapshot records the node's URL, so `--advertise` may be absent.
       url: settings.advertise ?? (await readInitialPeers(dataDir)).find(({ id }) => id === settings.id)?.url,
-      hasStartedBefore: savedStartup !== undefined,
+      hasStartedBefore: savedSettings !== undefined,
       command: ['raft node run', ...this.argv.map(quoteShellArg)].join(' '),
     });
     const logger = createSafeLogger(this.#createLogger(flags['output-file']));
@@ -218,12 +219,13 @@ if the configuration is inconsistent.`;
       networkFile: flags['network-file'],
       quickHttp: !flags['no-quick-http'],
       moved: flags.moved,
-      // An empty data directory of an `--established` node means data loss, unless the node has yet to join.
-      blankDirectory: flags.established && savedStartup?.join === undefined ? 'refuse' : 'initialize',
+      // With `--established`, an empty data directory means data loss, unless the saved settings show that the node
+      // has yet to join.
+      blankDirectory: flags.established && savedSettings?.join === undefined ? 'refuse' : 'initialize',
     };
     // Imported lazily, because it is slow to load.
     const { runNode } = await import('../../node/run-node.ts');
-    const stopError = await runNode(options, {
+    const stopReason = await runNode(options, {
       signal: stopController.signal,
       keepsDamagedData: flags['keep-damaged'],
       onStarted: ({ url }) => {
@@ -231,11 +233,11 @@ if the configuration is inconsistent.`;
         notifySystemdReady(logger);
       },
     });
-    if (stopError !== null && stopError.code !== 'removed') throw stopError;
+    if (stopReason !== null && stopReason.code !== 'removed') throw stopReason;
     // The node was removed from the cluster, which is not a failure.
-    if (stopError !== null) {
+    if (stopReason !== null) {
       const otherPeers = (await readInitialPeers(dataDir)).filter(({ id }) => id !== settings.id);
-      logger.info(stopError.message);
+      logger.info(stopReason.message);
       logger.info(
         `To add it again: ${suggestRejoinCommand(dataDir, otherPeers.length > 0, settings.join?.servers)}`,
       );
@@ -286,7 +288,10 @@ async function readInitialPeers(dataDir: string): Promise<readonly IdentityPeer[
   return (await readNodeIdentity(dataDir))?.peers ?? [];
 }
 
-/** Returns whether the node joins as a voter or a learner. `none` waits until an operator adds it. */
+/**
+ * Returns how the node joins: as `voter`, as `learner`, or as `none`, which means that it waits until an operator
+ * adds it.
+ */
 function getJoinSuffrage(flags: {
   readonly learner: boolean;
   readonly standby: boolean;

@@ -86,20 +86,20 @@ refused.`;
       throw new RaftError('answered-no', `${lossDescription} Nothing was changed.`, {
         suggestions: [`${planCommand}   # shows what each node has`, 'Or continue without them: --force'],
       });
-    if (localCluster !== undefined) await requireStopped(localCluster);
+    if (localCluster !== undefined) await requireAllNodesStopped(localCluster);
     // If the local cluster's id differs from the survivor's, an interrupted attempt has already stored a new id.
     // Reuse it, because the other nodes expect it.
     const isRetry = localCluster !== undefined && localCluster.clusterId !== bestSurvivor.identity.clusterId;
     const clusterId = isRetry ? localCluster.clusterId : randomUUID();
-    const url = getSurvivorUrl(bestSurvivor);
+    const survivorUrl = getSurvivorUrl(bestSurvivor);
     if (localCluster !== undefined) await resetOtherNodes(localCluster, bestSurvivor, clusterId);
-    const oldDataDir = await recoverNode(bestSurvivor, url, clusterId);
+    const oldDataDir = await recoverNode(bestSurvivor, survivorUrl, clusterId);
     this.printResult(
       { startFrom: bestSurvivor.name, clusterId, safeThrough: String(plan.safeThrough), kept: oldDataDir },
       () =>
         [
           `${bestSurvivor.name} is the only member of a new cluster. Its old data is in ${oldDataDir}.`,
-          ...suggestNextSteps(bestSurvivor, url, localCluster).map((line) =>
+          ...suggestNextSteps(bestSurvivor, survivorUrl, localCluster).map((line) =>
             this.rewriteSuggestedCommands(line),
           ),
         ].join('\n'),
@@ -108,8 +108,8 @@ refused.`;
 }
 
 /**
- * Describes the committed entries that the new cluster would lack: those after `safeThrough`, the last index up to
- * which nothing is missing. Returns undefined if there are none.
+ * Describes the committed entries that the new cluster would lack. Returns undefined if there are none. The best
+ * survivor misses nothing up to `safeThrough`; some survivor knows of commits up to `committedThrough`.
  */
 function describeDataLoss(plan: RecoveryPlan): string | undefined {
   const { survivors, safeThrough, committedThrough } = plan;
@@ -120,7 +120,7 @@ function describeDataLoss(plan: RecoveryPlan): string | undefined {
   return `${name} ${lastIndex > safeThrough ? 'may lack' : 'lacks'} entries that were committed: ${safeThrough + 1n} to ${committedThrough}.`;
 }
 
-async function requireStopped({ nodes }: Cluster): Promise<void> {
+async function requireAllNodesStopped({ nodes }: Cluster): Promise<void> {
   for (const node of nodes) {
     if ((await findNodeProcess(node)).state === 'stopped') continue;
     throw new RaftError('already-running', `${node.name} is running. Nothing was changed.`, {
@@ -132,18 +132,19 @@ async function requireStopped({ nodes }: Cluster): Promise<void> {
 /** Moves the data of the local cluster's other nodes aside, and configures them to join the new cluster. */
 async function resetOtherNodes(
   localCluster: Cluster,
-  { identity }: Survivor,
-  clusterId: string,
+  { identity: survivorIdentity }: Survivor,
+  newClusterId: string,
 ): Promise<void> {
   await editCluster(localCluster, async (current) => ({
     ...current,
-    clusterId,
+    clusterId: newClusterId,
     nodes: current.nodes.map((node) =>
-      node.id === identity.id ? node : { ...node, joins: 'voter', established: false },
+      // Clearing `established` lets the node start with an empty data directory without that counting as data loss.
+      node.id === survivorIdentity.id ? node : { ...node, joins: 'voter', established: false },
     ),
   }));
   for (const { id, dataDir } of localCluster.nodes)
-    if (id !== identity.id && existsSync(dataDir)) await moveDataAside(dataDir, id);
+    if (id !== survivorIdentity.id && existsSync(dataDir)) await moveDataAside(dataDir, id);
 }
 
 function getSurvivorUrl({ identity, configuration }: Survivor): string {
@@ -154,13 +155,13 @@ function getSurvivorUrl({ identity, configuration }: Survivor): string {
 }
 
 function suggestNextSteps(
-  { directory }: Survivor,
+  { directory: dataDir }: Survivor,
   url: string,
   localCluster: Cluster | undefined,
 ): readonly string[] {
   if (localCluster !== undefined) return ['Next: raft cluster start'];
   return [
-    `Start it as before: raft node run --data-dir ${quoteShellArg(directory)}`,
+    `Start it as before: raft node run --data-dir ${quoteShellArg(dataDir)}`,
     `Then, for each other node, on its machine: raft node rejoin --data-dir DIR --server=${url}`,
     `If its disk is empty: ${suggestJoinCommand(url)}`,
   ];

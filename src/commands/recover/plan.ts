@@ -34,10 +34,10 @@ has the newest entry, up to which entry nothing can be missing, and how the logs
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(RecoverPlan);
-    const names = argv.map(String);
-    const loadedPlan = await loadRecoveryPlan(names, flags.dir);
+    const nodesOrDirs = argv.map(String);
+    const loadedPlan = await loadRecoveryPlan(nodesOrDirs, flags.dir);
     const { plan } = loadedPlan;
-    const nextCommands = suggestRecoveryCommands(loadedPlan, names);
+    const nextCommands = suggestRecoveryCommands(loadedPlan, nodesOrDirs);
     this.printResult(toRecoveryPlanJson(plan), () =>
       [
         renderRecoveryPlan(plan),

@@ -32,12 +32,13 @@ export class SnapshotInspect extends BaseCommand {
 
 function formatSnapshotStats(
   file: string,
-  { clusterId, index, term, time, members, bytes, keys, prefixes }: SnapshotStats,
+  { clusterId, index, term, time, members, bytes, keys: keyCount, prefixes }: SnapshotStats,
 ): string {
-  const stateDescription = keys === null ? 'the state of another machine' : pluralize(keys, 'key');
-  const prefixRows = prefixes.map(({ name, entries, bytes: prefixBytes }) => [
+  // `keys` is null if the snapshot is not from the key-value state machine.
+  const stateDescription = keyCount === null ? 'the state of another machine' : pluralize(keyCount, 'key');
+  const prefixRows = prefixes.map(({ name, entries: prefixKeyCount, bytes: prefixBytes }) => [
     name === null ? '(others)' : name || '(none)',
-    String(entries),
+    String(prefixKeyCount),
     formatBytes(prefixBytes, 'binary'),
   ]);
   return [

@@ -79,16 +79,16 @@ empty prefix and the backup of another cluster get a warning with the number of 
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SnapshotRestore);
-    const { peers, output: outputDir, prefix, to } = flags;
+    const { peers, output: outputDir, prefix, to: targetDirOrAddresses } = flags;
     const loadSnapshot = () => loadSnapshotArgument(args.file, flags, (text) => this.note(text));
     if (peers !== undefined && outputDir !== undefined)
-      return await this.#createNodes(await loadSnapshot(), peers, outputDir);
-    if (prefix === undefined || to === undefined)
+      return await this.#createDataDirectories(await loadSnapshot(), peers, outputDir);
+    if (prefix === undefined || targetDirOrAddresses === undefined)
       throw createUsageError(
         'Give --peers and --output for a new cluster, or --prefix and --to for a running one.',
         [HELP_SUGGESTION],
       );
-    const clusterFlags = parseClusterTarget(to, flags.tls);
+    const clusterFlags = parseClusterTarget(targetDirOrAddresses, flags.tls);
     this.overrideClusterFlags(clusterFlags);
     const targetCluster = await findCluster(clusterFlags);
     const snapshot = await loadSnapshot();
@@ -108,32 +108,36 @@ empty prefix and the backup of another cluster get a warning with the number of 
     comparison: KeyComparison,
     { prefix, 'dry-run': isDryRun }: { readonly prefix: string | undefined; readonly 'dry-run': boolean },
   ): Promise<void> {
-    const { changes, leasedKeys, hasKeys } = comparison;
+    const { changes, leasedKeys, hasKeys: hasKeysWithPrefix } = comparison;
     this.continueWithoutOutput();
     for (const change of changes) this.print(formatKeyDifference(change));
     if (leasedKeys.length > 0) this.print(`Left alone: ${pluralize(leasedKeys.length, 'key')} with a lease.`);
-    this.noteIfDefined(formatWarning(comparison, prefix === ''));
+    this.noteIfDefined(formatMassDeleteWarning(comparison, prefix === ''));
     const transaction = buildRestoreTransaction(changes);
     const writeResult =
       isDryRun || changes.length === 0
         ? undefined
         : await this.sendWithInterruptNotice(() => sendRestoreTransaction(client, transaction));
-    const description = `${pluralize(changes.length, 'key')} to the state after ${formatSnapshotPosition(snapshot)}`;
+    const restoreDescription = `${pluralize(changes.length, 'key')} to the state after ${formatSnapshotPosition(snapshot)}`;
     this.printResult(
       { index: snapshot.info.index, changes, leased: leasedKeys, writtenAt: writeResult?.index ?? null },
       () => {
-        if (!hasKeys)
+        if (!hasKeysWithPrefix)
           return `There are no keys with this prefix, either now or after ${formatSnapshotPosition(snapshot)}.`;
         if (changes.length === 0)
           return `No key with this prefix has to change for the state after ${formatSnapshotPosition(snapshot)}.`;
         return writeResult === undefined
-          ? `Without --dry-run, this restores ${description}.`
-          : `Restored ${description}, at index ${writeResult.index}.`;
+          ? `Without --dry-run, this restores ${restoreDescription}.`
+          : `Restored ${restoreDescription}, at index ${writeResult.index}.`;
       },
     );
   }
 
-  async #createNodes(snapshot: Snapshot, members: readonly PeerAddress[], outputDir: string): Promise<void> {
+  async #createDataDirectories(
+    snapshot: Snapshot,
+    members: readonly PeerAddress[],
+    outputDir: string,
+  ): Promise<void> {
     const { restoreNode } = await import('../../operate/recovery/restore-node.ts');
     const clusterId = randomUUID();
     const nodes = members.map(({ id, url }) => ({
@@ -161,7 +165,7 @@ empty prefix and the backup of another cluster get a warning with the number of 
  * Returns a warning if the prefix is empty (as from an unset shell variable) or the backup is from another cluster.
  * Either can delete most keys.
  */
-function formatWarning(
+function formatMassDeleteWarning(
   { changes, isOtherCluster }: KeyComparison,
   hasEmptyPrefix: boolean,
 ): string | undefined {

@@ -74,7 +74,7 @@ writes continue meanwhile. The command checks the file before it reports success
       }
     })();
     const info = await checkSnapshot(createStreamReader(writtenChunks));
-    // Finish the generator to close the connection.
+    // Verification may stop before the end of the stream, so end the generator to close the connection.
     await writtenChunks.return();
     if (info === undefined) throw createDamagedDownloadError('Do not use what was written. Try again.');
   }

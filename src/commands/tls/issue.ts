@@ -16,7 +16,7 @@ import { type Caller, CLIENT_ROLES } from '../../net/tls/roles.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 
 /** Valid client names. They are restricted because the name is also used as a file name. */
-const NAME_PATTERN = /^[A-Za-z0-9][\w.@-]{0,63}$/;
+const CLIENT_NAME_PATTERN = /^[A-Za-z0-9][\w.@-]{0,63}$/;
 
 export class TlsIssue extends BaseCommand {
   static override summary = 'Issue a certificate or a token for a node, a person or a program.';
@@ -67,42 +67,42 @@ name with each write. A token is for clients that cannot use a certificate: they
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(TlsIssue);
-    const { node, days = DEFAULT_VALIDITY_DAYS, host } = flags;
-    const caller = resolveCaller(args.name, node, flags.role);
+    const { node: nodeId, days = DEFAULT_VALIDITY_DAYS, host: hosts } = flags;
+    const identity = resolveIdentity(args.name, nodeId, flags.role);
     const authority = CertificateAuthority.open(resolveCaDirectory(flags.ca));
     if (flags.token) {
-      const token = authority.issueToken(caller, days);
-      this.printResult({ ...caller, token }, () => token);
+      const token = authority.issueToken(identity, days);
+      this.printResult({ ...identity, token }, () => token);
       return;
     }
-    const fileName = node === undefined ? caller.name : `node-${node}`;
-    const existingCaller = authority.readIssuedSubject(fileName);
+    const fileName = nodeId === undefined ? identity.name : `node-${nodeId}`;
+    const existingIdentity = authority.readIssuedSubject(fileName);
     if (
-      existingCaller !== undefined &&
-      (existingCaller.name !== caller.name || existingCaller.role !== caller.role)
+      existingIdentity !== undefined &&
+      (existingIdentity.name !== identity.name || existingIdentity.role !== identity.role)
     )
       throw new RaftError(
         'cannot-create',
-        `${fileName}.pem has another certificate: ${existingCaller.name}, ${existingCaller.role}.`,
+        `${fileName}.pem has another certificate: ${existingIdentity.name}, ${existingIdentity.role}.`,
         {
           suggestions: ['Choose another name, or delete the file.'],
         },
       );
-    const file = await authority.issueFile(fileName, { ...caller, hosts: host ?? [], days });
+    const file = await authority.issueFile(fileName, { ...identity, hosts: hosts ?? [], days });
     const rows = readLeafCertificates([file]);
     this.printResult(rows[0], () => renderCertificateTable(rows));
   }
 }
 
 /** Returns the identity (name and role) that the certificate or token grants. A node has the role `peer`. */
-function resolveCaller(
+function resolveIdentity(
   name: string | undefined,
-  node: NodeId | undefined,
+  nodeId: NodeId | undefined,
   role: (typeof CLIENT_ROLES)[number] | undefined,
 ): Caller {
-  if ((name === undefined) === (node === undefined)) throw createUsageError('Give a NAME or --node ID.');
-  if (node !== undefined) return { name: node, role: 'peer' };
-  if (name === undefined || !NAME_PATTERN.test(name) || /^(node-.*|ca)$/.test(name))
+  if ((name === undefined) === (nodeId === undefined)) throw createUsageError('Give a NAME or --node ID.');
+  if (nodeId !== undefined) return { name: nodeId, role: 'peer' };
+  if (name === undefined || !CLIENT_NAME_PATTERN.test(name) || /^(node-.*|ca)$/.test(name))
     throw createUsageError(
       `"${name}" is not a valid name. Use up to 64 letters, digits, and . _ @ -, but not ca or node-….`,
     );

@@ -43,12 +43,12 @@ work together. Tokens of the old authority then stop working.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(TlsRenew);
-    const current = CertificateAuthority.open(resolveCaDirectory(args.directory));
+    const currentAuthority = CertificateAuthority.open(resolveCaDirectory(args.directory));
     const authority = flags['new-ca']
-      ? await current.rotate()
+      ? await currentAuthority.rotate()
       : flags['forget-old-ca']
-        ? await current.dropOldAuthorities()
-        : current;
+        ? await currentAuthority.dropOldAuthorities()
+        : currentAuthority;
     const rows = readLeafCertificates(await authority.renew());
     this.printResult({ certificates: rows }, () =>
       rows.length === 0 ? 'There are no certificates to renew.' : renderCertificateTable(rows),

@@ -6,7 +6,7 @@ import { restoredCore } from '../../support/restored-core.ts';
 
 const ROUND_MS = 2;
 
-/** Four clients get their responses together. One sends its next command at once, the others `apartMs` later. */
+/** Four clients get their responses together. One sends its next command at once, the others `intervalMs` later. */
 async function roundsThatWait(apartMs: number): Promise<string> {
   const clock = new SimClock();
   const core = restoredCore({ size: 3, entries: 0 });

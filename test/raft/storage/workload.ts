@@ -106,7 +106,7 @@ export function after(content: Content, batch: Batch): Content {
 }
 
 /**
- * What is wrong with `found`, where all of `acknowledged` was durable and `inFlight` was being made so; undefined where
+ * What is wrong with `found`, where all of `acknowledged` was durable and `waitersByName` was being made so; undefined where
  * it is as it may be: hard state first, then the cut, from the end, then a prefix of the new entries.
  */
 export function contradiction(
