@@ -8,7 +8,7 @@ import { MEMBERS_MAX } from '../lib/limits.ts';
 import { IDENTITY_FORMAT_VERSION } from '../logfmt/identity.ts';
 import { HttpServer } from '../net/http/http-server.ts';
 import { HEADERS } from '../net/http/paths.ts';
-import { RateLimitedLogger } from '../net/http/rate-limited-log.ts';
+import { RateLimitedLogger } from '../net/http/rate-limited-logger.ts';
 import { isPlaintextForbidden, type TlsOptions } from '../net/http/tls-acceptor.ts';
 import { isCertificateProblem } from '../net/http/tls-problem.ts';
 import type { Credentials } from '../net/tls/credentials.ts';

@@ -24,7 +24,7 @@ import { discardUnreadBody } from './lingering-close.ts';
 import { createListenError } from './listen-error.ts';
 import { STREAM_TARGET } from './paths.ts';
 import { PipelinedRequests } from './pipelined-requests.ts';
-import { RateLimitedLogger } from './rate-limited-log.ts';
+import { RateLimitedLogger } from './rate-limited-logger.ts';
 import { type Expectation, RequestBodyReader } from './request-bodies.ts';
 import { createExpectationError, validateRequestHeaders } from './request-validation.ts';
 import {
