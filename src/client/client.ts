@@ -31,16 +31,16 @@ import { ClientSession, CommandAttempts, type SequenceReservation } from './clie
 import type { CallOptions, ClientOptions, Leader, QueryOptions, RaftClient } from './client-types.ts';
 import { batchCommands, type CommandBatch, type Commands, validateCommandLength } from './command-batches.ts';
 import { Coordinator } from './coordination/coordinator.ts';
-import type { KvCallOptions } from './coordination/store.ts';
+import type { KvCallOptions } from './coordination/kv-connection.ts';
 import { type CallKind, Deadline, retryUntilDone } from './deadline.ts';
 import { type PostRequest, postToServer } from './http-request.ts';
-import { buildSessionHeaders } from './protocol/command-headers.ts';
 import {
   parseIndexResponse,
   parseTransferResponse,
   parseUpgradeResponse,
   toMembershipJson,
-} from './protocol/membership-json.ts';
+} from './protocol/admin-json.ts';
+import { buildSessionHeaders } from './protocol/command-headers.ts';
 import { parseReservationResponse } from './protocol/reservation.ts';
 import type { NodeStatus, WatchEvent } from './protocol/schema.ts';
 import {

@@ -24,6 +24,7 @@ import type {
   SeriesResult,
   TransferResult,
 } from '../raft/service.ts';
+import { parseIndexResponse, parseTransferResponse, toMembershipJson } from './protocol/admin-json.ts';
 import {
   buildCallerHeader,
   buildSessionHeaders,
@@ -37,7 +38,6 @@ import {
   fitsOnOneLine,
   parseCommandsResponse,
 } from './protocol/command-lines.ts';
-import { parseIndexResponse, parseTransferResponse, toMembershipJson } from './protocol/membership-json.ts';
 
 export interface HttpForwarderOptions {
   /** Returns the base URL of a member, if known. */

@@ -12,7 +12,7 @@ import {
 } from '../client/admin/cluster-view.ts';
 import { createClient } from '../client/client.ts';
 import type { RaftClient } from '../client/client-types.ts';
-import { isOutage } from '../client/coordination/store.ts';
+import { isOutage } from '../client/coordination/kv-connection.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';

@@ -10,15 +10,15 @@ import type { LockState } from '../../raft/model/lock.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
 import type { Clock } from '../../raft/ports.ts';
 import { findKvErrorMessage, parseKvResponse } from '../kv-response.ts';
-import { LeaseKeeper, startStopwatch } from './lease-keeper.ts';
-import { LockRequest } from './lock-request.ts';
 import {
   isOutage,
   type KvCallOptions,
   type KvConnection,
   type KvResponses,
   OUTAGE_RETRY_MS,
-} from './store.ts';
+} from './kv-connection.ts';
+import { LeaseKeeper, startStopwatch } from './lease-keeper.ts';
+import { LockRequest } from './lock-request.ts';
 import type {
   Coordination,
   ElectOptions,

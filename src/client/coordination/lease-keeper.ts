@@ -1,7 +1,7 @@
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import type { LeaseTimes, LockHolder } from '../../raft/model/lock.ts';
 import type { Clock } from '../../raft/ports.ts';
-import type { KvCallOptions, KvConnection } from './store.ts';
+import type { KvCallOptions, KvConnection } from './kv-connection.ts';
 import type { Lease } from './types.ts';
 
 /**

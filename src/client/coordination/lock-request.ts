@@ -2,8 +2,8 @@ import { RaftError } from '../../lib/errors.ts';
 import { LEASE_TTL_MS } from '../../lib/limits.ts';
 import { sleepOnClock } from '../../lib/time.ts';
 import { formatLockHolders, type LockHolder, type LockState } from '../../raft/model/lock.ts';
+import { isOutage, type KvConnection, OUTAGE_RETRY_MS } from './kv-connection.ts';
 import { type LeaseKeeper, startStopwatch } from './lease-keeper.ts';
-import { isOutage, type KvConnection, OUTAGE_RETRY_MS } from './store.ts';
 import type { Lease, Lock, LockOptions } from './types.ts';
 
 /** How long one request waits for the lock. This is also how long it takes to notice a node that hangs. */

@@ -2,7 +2,7 @@ import {
   parseMembershipRequest,
   parseSetConfigurationRequest,
   parseTransferRequest,
-} from '../../client/protocol/membership-json.ts';
+} from '../../client/protocol/admin-json.ts';
 import { parseReservationRequest } from '../../client/protocol/reservation.ts';
 import { getHttpStatus, toRaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type ClusterView, fetchClusterView } from '../../client/admin/cluster-view.ts';
-import { isOutage, OUTAGE_RETRY_MS } from '../../client/coordination/store.ts';
+import { isOutage, OUTAGE_RETRY_MS } from '../../client/coordination/kv-connection.ts';
 import { type FetchedLog, fetchLog } from '../../client/fetch-log.ts';
 import { fetchSnapshotFromServers } from '../../client/fetch-snapshot.ts';
 import { requirePresent } from '../../lib/assert.ts';

@@ -3,7 +3,7 @@
 
 import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
-import { isOutage, OUTAGE_RETRY_MS } from '../../client/coordination/store.ts';
+import { isOutage, OUTAGE_RETRY_MS } from '../../client/coordination/kv-connection.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { LOG_PAGE_BYTES_MAX } from '../../lib/limits.ts';
 import { sum } from '../../lib/math.ts';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { KvCallOptions } from '../../../src/client/coordination/store.ts';
+import type { KvCallOptions } from '../../../src/client/coordination/kv-connection.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
 import { SimCoordinator } from '../../../src/testing/sim/clients/coordinator.ts';

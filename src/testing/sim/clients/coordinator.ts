@@ -1,5 +1,5 @@
 import { Coordinator } from '../../../client/coordination/coordinator.ts';
-import type { KvCallOptions } from '../../../client/coordination/store.ts';
+import type { KvCallOptions } from '../../../client/coordination/kv-connection.ts';
 import type { RaftError } from '../../../lib/errors.ts';
 import { createNotUpgradedError } from '../../../lib/errors.ts';
 import type { Server } from '../../../raft/server.ts';
