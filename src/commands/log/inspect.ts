@@ -19,9 +19,9 @@ import {
 } from '../../inspect/entry/output-rows.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import { MatchCount, Selector } from '../../inspect/entry/selection.ts';
-import { tailLog } from '../../inspect/source/follow.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
 import { throwIfNotALog } from '../../inspect/source/require-log.ts';
+import { tailLog } from '../../inspect/source/tail-log.ts';
 
 export class LogInspect extends BaseCommand {
   static override summary = 'Browse the entries and the damage of a log.';

@@ -7,7 +7,7 @@ import type { WritesExtractor } from '../systems/foreign-entry.ts';
 import type { DatabaseDiskUsage, RestorableState, StateReport } from '../systems/log-format.ts';
 import type { LogTimes } from './foreign/log-times.ts';
 import type { SegmentItem } from './log-file.ts';
-import type { LogTailer } from './native-follower.ts';
+import type { LogTailer } from './native-tailer.ts';
 import type { LogProgress, OnProgress } from './progress.ts';
 import type { ReadOptions } from './read-log.ts';
 import type { SnapshotReport } from './snapshot-file.ts';

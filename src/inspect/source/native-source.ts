@@ -10,7 +10,7 @@ import { readCommitHint } from './commit-hint.ts';
 import { getDataDirectory, type LogLocation } from './locate.ts';
 import type { SegmentItem } from './log-file.ts';
 import type { LogOrigin, LogSource, VerifyOutcome } from './log-source.ts';
-import { NativeTailer } from './native-follower.ts';
+import { NativeTailer } from './native-tailer.ts';
 import { readLogIdentity } from './node-identity.ts';
 import { hasSnapshotBeforeLog, type ReadOptions, readLog } from './read-log.ts';
 import { type SnapshotReport, verifySnapshots } from './snapshot-file.ts';

@@ -1,9 +1,9 @@
 import { appendFile, open, rm, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { tailLog } from '../../../src/inspect/source/follow.ts';
 import { locateLog } from '../../../src/inspect/source/locate.ts';
-import type { TailEvent } from '../../../src/inspect/source/native-follower.ts';
+import type { TailEvent } from '../../../src/inspect/source/native-tailer.ts';
+import { tailLog } from '../../../src/inspect/source/tail-log.ts';
 import { verifyLog } from '../../../src/inspect/source/verify.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { encodeFrame, encodeFrames } from '../../../src/logfmt/frame.ts';

@@ -7,8 +7,8 @@ import type { Indexer, IndexerOptions, IndexerProgress } from '../../../inspect/
 import { findNearestMatch } from '../../../inspect/browse/search.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
 import { createLogSource } from '../../../inspect/source/create-source.ts';
-import { TAIL_POLL_INTERVAL_MS } from '../../../inspect/source/follow.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
+import { TAIL_POLL_INTERVAL_MS } from '../../../inspect/source/tail-log.ts';
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import { sleep } from '../../../lib/sys/sleep.ts';
 import { copyToClipboard, getTerminalSize } from '../screen/full-screen.ts';

@@ -14,7 +14,7 @@ import {
 import type { LogLocation, SegmentFile } from '../locate.ts';
 import { readBytes, type SegmentItem } from '../log-file.ts';
 import type { DiskUsageReport, LogOrigin, LogSource, VerifyOutcome } from '../log-source.ts';
-import type { LogTailer, TailEvent } from '../native-follower.ts';
+import type { LogTailer, TailEvent } from '../native-tailer.ts';
 import { type LogProgress, type OnProgress, readFileSize, readLogSize } from '../progress.ts';
 import { isUnfinishedTail, type ReadOptions } from '../read-log.ts';
 import {

@@ -8,6 +8,7 @@ import {
   findRestorableDatabase,
   suggestRecoveryWithoutWal,
 } from './diagnose-startup.ts';
+import { readEtcdDiskUsage } from './disk-usage.ts';
 import { decodeWalEntry } from './entry.ts';
 import { formatKubernetesValue } from './kubernetes/describe-object.ts';
 import { checkEtcdDatabase } from './replay/database.ts';
@@ -17,7 +18,6 @@ import { createEtcdWritesExtractor } from './replay/writes.ts';
 import { EtcdClock } from './request-id.ts';
 import { maskEtcdSecrets } from './secrets.ts';
 import { decodeSnapshotMembers, decodeSnapshotPosition } from './snap-file.ts';
-import { readEtcdDiskUsage } from './space.ts';
 import { WalReader } from './wal-reader.ts';
 import { decodeRecordHead, isWalFile } from './wal-record.ts';
 

@@ -6,7 +6,7 @@ import { BoltReader, decodeBoltEntry } from './bolt-reader.ts';
 import { ChunkAssembler } from './chunk-assembler.ts';
 import { diagnoseHashicorpStartup } from './diagnose-startup.ts';
 import { HashicorpReplay } from './program-replay.ts';
-import { listSavedStates } from './saved-keys.ts';
+import { listSavedStates } from './saved-states.ts';
 import { maskHashicorpSecrets } from './secrets.ts';
 import { VAULT_STATE } from './vault/database.ts';
 import { extractHashicorpWrites } from './writes.ts';

@@ -3,7 +3,7 @@ import { PEERS_JSON_RECOVERY } from '../advice.ts';
 import { ChunkAssembler } from '../chunk-assembler.ts';
 import { diagnoseHashicorpStartup } from '../diagnose-startup.ts';
 import { HashicorpReplay } from '../program-replay.ts';
-import { listSavedStates } from '../saved-keys.ts';
+import { listSavedStates } from '../saved-states.ts';
 import { maskHashicorpSecrets } from '../secrets.ts';
 import { parseSnapshotIndex } from '../snapshots.ts';
 import { VAULT_STATE } from '../vault/database.ts';

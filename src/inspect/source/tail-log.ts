@@ -1,7 +1,7 @@
 import { sleep } from '../../lib/sys/sleep.ts';
 import { createLogSource } from './create-source.ts';
 import type { LogLocation } from './locate.ts';
-import type { TailEvent } from './native-follower.ts';
+import type { TailEvent } from './native-tailer.ts';
 
 export interface TailLogOptions {
   /** Ends the iteration without an error. */
