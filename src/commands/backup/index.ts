@@ -6,7 +6,7 @@ import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { serverFlags } from '../../cli/flags/flags.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { formatLocalTime } from '../../lib/sys/format-time.ts';
-import { runBackup } from '../../operate/backup/follow.ts';
+import { runBackup } from '../../operate/backup/runner.ts';
 
 export class BackupCommand extends BaseCommand {
   static override summary = 'Back up a cluster continuously, to restore any moment.';

@@ -13,7 +13,7 @@ import { type RunningNode, startNode } from '../../../src/node/start-node.ts';
 import { listBackup } from '../../../src/operate/backup/directory.ts';
 import type { BackupEvent } from '../../../src/operate/backup/events.ts';
 import { readEntriesFile, writeEntriesFile } from '../../../src/operate/backup/files.ts';
-import { type BackupOptions, runBackup } from '../../../src/operate/backup/follow.ts';
+import { type BackupOptions, runBackup } from '../../../src/operate/backup/runner.ts';
 import { verifyBackup } from '../../../src/operate/backup/verify.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { eventually } from '../../support/eventually.ts';
