@@ -34,7 +34,7 @@ const LOCAL_HOSTS: readonly string[] = ['localhost', '127.0.0.1', '::1'];
 export interface CertificateRequest extends Caller {
   /** Additional host names and IP addresses of a node, for clients that verify them. */
   readonly hosts: readonly string[];
-  readonly lifetimeDays: number;
+  readonly days: number;
 }
 
 /**
@@ -93,14 +93,14 @@ export class CertificateAuthority {
   }
 
   /** Returns a new private key, its certificate and the trusted CA certificates, as one PEM text. */
-  async issue({ name, role, hosts, lifetimeDays }: CertificateRequest): Promise<string> {
+  async issue({ name, role, hosts, days }: CertificateRequest): Promise<string> {
     const key = generatePrivateKey();
     const usage =
       role === 'peer'
         ? ({ type: 'node', hosts: [...new Set([...LOCAL_HOSTS, ...hosts])] } as const)
         : ({ type: 'client' } as const);
     const certificate = await signCertificate(
-      { name, organizationalUnit: toOrganizationalUnit(role), key, lifetimeDays, usage },
+      { name, organizationalUnit: toOrganizationalUnit(role), key, days, usage },
       this.#issuer,
     );
     return `${toPem(key)}${certificate}${this.#trustedPem}`;
@@ -134,7 +134,7 @@ export class CertificateAuthority {
       const { startsMs, endsMs } = getCertificateValidity(leaf);
       // At least one day: a certificate that was capped at its CA's expiry may have a shorter lifetime.
       const days = Math.max(1, Math.round((endsMs - startsMs) / DAY_MS));
-      const request = { ...caller, hosts: listCertificateHosts(leaf), lifetimeDays: days };
+      const request = { ...caller, hosts: listCertificateHosts(leaf), days: days };
       renewed.push(await this.issueFile(file.slice(0, -'.pem'.length), request));
     }
     return renewed;
@@ -153,7 +153,7 @@ export class CertificateAuthority {
       name,
       organizationalUnit: undefined,
       key,
-      lifetimeDays: AUTHORITY_LIFETIME_DAYS,
+      days: AUTHORITY_LIFETIME_DAYS,
       usage: { type: 'authority' },
     } as const;
     const crossSigned = await signCertificate(content, this.#issuer);
@@ -201,7 +201,7 @@ function createRootCertificate(key: KeyObject): Promise<string> {
     name,
     organizationalUnit: undefined,
     key,
-    lifetimeDays: AUTHORITY_LIFETIME_DAYS,
+    days: AUTHORITY_LIFETIME_DAYS,
     usage: { type: 'authority' },
   } as const;
   return signCertificate(content, { certificate: undefined, key });

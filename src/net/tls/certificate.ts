@@ -35,7 +35,7 @@ export interface CertificateContent {
   readonly organizationalUnit: string | undefined;
   /** The subject's key. Only its public part goes into the certificate. */
   readonly key: KeyObject;
-  readonly lifetimeDays: number;
+  readonly days: number;
   readonly usage:
     | { readonly type: 'authority' }
     | { readonly type: 'client' }
@@ -45,7 +45,7 @@ export interface CertificateContent {
 
 /** Creates a certificate and returns it as PEM. It expires no later than its issuer's certificate. */
 export async function createCertificate(content: CertificateContent, issuer: Issuer): Promise<string> {
-  const { name, organizationalUnit, lifetimeDays } = content;
+  const { name, organizationalUnit, days } = content;
   const subject = new Name([
     { CN: [{ utf8String: name }] },
     ...(organizationalUnit === undefined ? [] : [{ OU: [{ utf8String: organizationalUnit }] }]),
@@ -54,7 +54,7 @@ export async function createCertificate(content: CertificateContent, issuer: Iss
     issuer.certificate === undefined ? undefined : new X509Certificate(issuer.certificate);
   const nowMs = Date.now();
   const expiresAtMs = Math.min(
-    nowMs + lifetimeDays * DAY_MS,
+    nowMs + days * DAY_MS,
     issuerCertificate?.notAfter.getTime() ?? Number.POSITIVE_INFINITY,
   );
   const publicKey = await importPublicKey(content.key);

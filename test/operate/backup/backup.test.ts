@@ -319,11 +319,11 @@ describe('retention', () => {
   it.each([
     ['the files seem old', { fileSkewMs: -SKEW_MS }, {}],
     ['the clock of the leader was behind', { leaderSkewMs: -SKEW_MS }, {}],
-    ['the local clock is ahead', {}, { localMs: NOW_MS + SKEW_MS }],
+    ['the local clock is ahead', {}, { localNowMs: NOW_MS + SKEW_MS }],
     [
       'the files seem old and the cluster is ahead',
       { fileSkewMs: -SKEW_MS },
-      { clusterMs: NOW_MS + SKEW_MS },
+      { clusterNowMs: NOW_MS + SKEW_MS },
     ],
   ])('deletes no more if %s', async (_, skews, clocks) => {
     await saveHistory(skews);

@@ -10,7 +10,7 @@ it.each([
   const { cluster, node, setVoters, put, keep } = await withoutNode3();
   await setVoters(1, 3, 4);
   cluster.replaceDisk(node(2));
-  Object.assign(node(2), { address, isInitial: false });
+  Object.assign(node(2), { address, isInitialMember: false });
   cluster.start(node(2));
   await setVoters(1, 2, 3);
   await put('before');

@@ -46,7 +46,7 @@ export class ChunkAssembler {
       if (completeCommand === undefined) return createPartialCommandPayload(storedEntry, chunk);
       return {
         ...decodeHashicorpPayload({ ...storedEntry, data: completeCommand }),
-        ...(chunk === undefined ? {} : { whole: completeCommand }),
+        ...(chunk === undefined ? {} : { completeCommand }),
       };
     };
     const foreign = new ForeignDetails(decodePayload, recordBytes, { crc, splitCommandId: chunk?.commandId });

@@ -28,8 +28,8 @@ it('selects the entries that may have been written in a span of time', () => {
   expect(times.findIndexRange(10_000, 15_000)).toEqual({
     from: 6n,
     to: 7n,
-    earlierHintMs: 9_000,
-    laterHintMs: 19_000,
+    earlierHintAtMs: 9_000,
+    laterHintAtMs: 19_000,
   });
   // A member that started at 1,000 can have written entry 3 at any time since.
   expect(times.findIndexRange(5_000, 60_000)).toEqual({ from: 1n, to: undefined });
