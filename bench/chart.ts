@@ -68,9 +68,7 @@ function drawPlot({ title, series }: Plot, top: number, x: (second: number) => n
     return `<path d="${path.join('')}" stroke="${COLOURS[i]}" stroke-width="1.5"/>`;
   });
   const names =
-    series.length === 1
-      ? []
-      : series.map(({ name }, i) => label(name, 220 + 110 * i, top - 10, 'start', COLOURS[i]));
+    series.length === 1 ? [] : series.map(({ name }, i) => label(name, 220 + 110 * i, top - 10, 'start', COLOURS[i]));
   return [label(title, LEFT, top - 10, 'start'), ...names, ...grid, ...lines].join('\n');
 }
 

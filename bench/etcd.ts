@@ -57,9 +57,7 @@ export async function withEtcd(
   try {
     const leaderUrl = await leaderOf(running.map(({ client }) => client));
     const pidOf = (isLeader: boolean): number[] =>
-      running
-        .filter(({ client }) => (client === leaderUrl) === isLeader)
-        .map(({ process: { pid = 0 } }) => pid);
+      running.filter(({ client }) => (client === leaderUrl) === isLeader).map(({ process: { pid = 0 } }) => pid);
     await use({ leaderUrl, leaderPid: pidOf(true)[0] ?? 0, followerPids: pidOf(false) });
   } finally {
     for (const { process: each } of running) {

@@ -33,9 +33,7 @@ await withCluster(3, async ({ dir }) => {
 
 gapsMs.sort((a, b) => a - b);
 const at = (share: number): string => (gapsMs[Math.floor(gapsMs.length * share)] ?? Number.NaN).toFixed(0);
-console.log(
-  `${gapsMs.length} leaders killed: median ${at(0.5)} ms, p90 ${at(0.9)} ms, slowest ${at(0.999)} ms`,
-);
+console.log(`${gapsMs.length} leaders killed: median ${at(0.5)} ms, p90 ${at(0.9)} ms, slowest ${at(0.999)} ms`);
 
 /** All nodes run and follow one leader. */
 async function healthy(dir: string): Promise<ClusterOverview> {

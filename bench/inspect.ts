@@ -27,9 +27,7 @@ try {
 } finally {
   rmSync(directory, { recursive: true, force: true });
 }
-console.log(
-  `${entries} entries, ${entries * FRAME_BYTES} bytes; median (worst) of ${rounds}, node ${process.version}`,
-);
+console.log(`${entries} entries, ${entries * FRAME_BYTES} bytes; median (worst) of ${rounds}, node ${process.version}`);
 for (const [what, values] of times) {
   const sorted = values.toSorted((a, b) => a - b);
   const median = sorted[Math.floor(sorted.length / 2)] ?? Number.NaN;

@@ -19,8 +19,7 @@ export interface LoadResult {
 
 const KEYS = 100_000;
 
-const [url = '', connections = '1', seconds = '5', valueBytes = '128', system = 'raft'] =
-  process.argv.slice(2);
+const [url = '', connections = '1', seconds = '5', valueBytes = '128', system = 'raft'] = process.argv.slice(2);
 const path = system === 'etcd' ? '/v3/kv/put' : '/raft/command';
 const value = system === 'etcd' ? base64('v'.repeat(Number(valueBytes))) : 'v'.repeat(Number(valueBytes));
 const { hostname, port, host } = new URL(url);

@@ -37,9 +37,7 @@ await withCluster(3, async ({ dir, leaderUrl }) => {
   const { nodes }: { readonly nodes: readonly Node[] } = JSON.parse(raft('status', '--dir', dir, '--json'));
   const away = nodes.find(({ url }) => url !== leaderUrl);
   if (away === undefined) throw new Error('There is no follower.');
-  const samples = new Map(
-    nodes.map(({ name }): [string, Samples] => [name, { applied: [], disk: [], memory: [] }]),
-  );
+  const samples = new Map(nodes.map(({ name }): [string, Samples] => [name, { applied: [], disk: [], memory: [] }]));
   const lastApplied = (name: string): number => samples.get(name)?.applied.at(-1) ?? 0;
   const leader = nodes.find(({ url }) => url === leaderUrl)?.name ?? '';
 
@@ -107,8 +105,7 @@ function bytesIn(directory: string): number {
   let bytes = 0;
   for (const entry of readdirSync(directory, { withFileTypes: true, recursive: true })) {
     // A file may be deleted meanwhile.
-    if (entry.isFile())
-      bytes += statSync(join(entry.parentPath, entry.name), { throwIfNoEntry: false })?.size ?? 0;
+    if (entry.isFile()) bytes += statSync(join(entry.parentPath, entry.name), { throwIfNoEntry: false })?.size ?? 0;
   }
   return bytes;
 }

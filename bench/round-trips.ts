@@ -33,13 +33,7 @@ for (const roundTripMs of ROUND_TRIPS_MS)
       await load(leaderUrl, system);
       const { writes, seconds: tookSeconds, p50Ms, p99Ms, errors } = await load(leaderUrl, system);
       if (errors > 0) throw new Error(`${system} refused ${errors} writes.`);
-      const cells = [
-        roundTripMs,
-        system,
-        Math.round(writes / tookSeconds),
-        p50Ms.toFixed(1),
-        p99Ms.toFixed(1),
-      ];
+      const cells = [roundTripMs, system, Math.round(writes / tookSeconds), p50Ms.toFixed(1), p99Ms.toFixed(1)];
       console.log(`| ${cells.join(' | ')} |`);
     };
     try {

@@ -33,9 +33,7 @@ await withCluster(3, ({ dir }) => {
     const ms = median(times.get(name) ?? []);
     const ratio = ms / bareMs;
     const verdict = limit === undefined ? '' : `${ratio <= limit ? 'within' : 'ABOVE'} the limit of ${limit}`;
-    console.log(
-      `${name.padEnd(16)} ${ms.toFixed(0).padStart(5)} ms  ${ratio.toFixed(2).padStart(5)}  ${verdict}`,
-    );
+    console.log(`${name.padEnd(16)} ${ms.toFixed(0).padStart(5)} ms  ${ratio.toFixed(2).padStart(5)}  ${verdict}`);
   }
 });
 

@@ -120,8 +120,7 @@ function start(command: readonly string[]): {
 function cpuMsOf(times: string): number {
   const [, children = ''] = times.split('\n');
   let seconds = 0;
-  for (const [, minutes, rest] of children.matchAll(/(\d+)m([\d.]+)s/g))
-    seconds += 60 * Number(minutes) + Number(rest);
+  for (const [, minutes, rest] of children.matchAll(/(\d+)m([\d.]+)s/g)) seconds += 60 * Number(minutes) + Number(rest);
   return seconds * 1000;
 }
 

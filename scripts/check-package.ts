@@ -34,8 +34,7 @@ main().catch((error) => { console.error(error); process.exit(1); });
 const NAMES = '{ createClient, createServer, httpPeer, httpTransport }';
 
 const directory = mkdtempSync(join(tmpdir(), 'raft-package-'));
-const run = (command: string, args: readonly string[]) =>
-  execa(command, args, { cwd: directory, stdio: 'inherit' });
+const run = (command: string, args: readonly string[]) => execa(command, args, { cwd: directory, stdio: 'inherit' });
 
 /** Runs a program with this version of Node, and its npm. */
 const runWith = (version: string, ...command: readonly string[]) =>
@@ -53,17 +52,7 @@ async function checkInstallation(version: string, name: string, source: string):
     mkdirSync(prefix);
     // Since version 12, npm installs from git only with this flag.
     const allowed = name === 'git' ? ['--allow-git=root'] : [];
-    const install = [
-      'npm',
-      'install',
-      '--no-audit',
-      '--no-fund',
-      ...allowed,
-      ...flags,
-      '--prefix',
-      prefix,
-      source,
-    ];
+    const install = ['npm', 'install', '--no-audit', '--no-fund', ...allowed, ...flags, '--prefix', prefix, source];
     await runWith(version, ...install);
     const packages = readdirSync(modules).filter((item) => !item.startsWith('.'));
     if (packages.join() !== 'raft-toolkit') throw new Error(`npm has installed ${packages.join(', ')}`);
@@ -90,17 +79,7 @@ try {
   writeFileSync(join(directory, 'module.mjs'), `import ${NAMES} from 'raft-toolkit';${PROGRAM}`);
   writeFileSync(join(directory, 'common.cjs'), `const ${NAMES} = require('raft-toolkit');${PROGRAM}`);
   writeFileSync(join(directory, 'typed.mts'), `import ${NAMES} from 'raft-toolkit';${PROGRAM}`);
-  await run('npx', [
-    'tsc',
-    '--module',
-    'nodenext',
-    '--target',
-    'es2023',
-    '--strict',
-    '--types',
-    'node',
-    'typed.mts',
-  ]);
+  await run('npx', ['tsc', '--module', 'nodenext', '--target', 'es2023', '--strict', '--types', 'node', 'typed.mts']);
 
   const old = await execa('npx', ['-y', '-p', 'node@18', 'node', 'node_modules/raft-toolkit/bin/run.js'], {
     cwd: directory,

@@ -16,9 +16,7 @@ interface Bug {
   readonly changes: readonly { readonly file: string; readonly right: string; readonly wrong: string }[];
 }
 
-const BUGS: readonly Bug[] = JSON.parse(
-  readFileSync(process.env.BUGS ?? 'scripts/planted-bugs.json', 'utf8'),
-);
+const BUGS: readonly Bug[] = JSON.parse(readFileSync(process.env.BUGS ?? 'scripts/planted-bugs.json', 'utf8'));
 
 /** Prints the last two columns of a row. */
 const SEARCH = `
@@ -44,9 +42,7 @@ async function main(): Promise<void> {
     }
   };
   await Promise.all(Array.from({ length: availableParallelism() }, work));
-  console.log(
-    ['| | mistake | noticed by | seeds |', '|---|---|---|---:|', ...rows.filter(Boolean)].join('\n'),
-  );
+  console.log(['| | mistake | noticed by | seeds |', '|---|---|---|---:|', ...rows.filter(Boolean)].join('\n'));
 }
 
 async function search(bug: Bug): Promise<string> {

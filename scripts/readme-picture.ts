@@ -26,10 +26,7 @@ const STORY: readonly (readonly [command: string, readings: number])[] = [
   ['raft cluster kill LEADER   # the leader', 0.8],
   ['raft kv put color green   # writes go on', 0.6],
   ['raft top --once', 2],
-  [
-    'printf X | dd of=raft-data/LEADER/log/00000000000000000001.log bs=1 seek=100 conv=notrunc status=none',
-    0.8,
-  ],
+  ['printf X | dd of=raft-data/LEADER/log/00000000000000000001.log bs=1 seek=100 conv=notrunc status=none', 0.8],
   ['raft log inspect LEADER | cat', 1.8],
   ['raft log repair LEADER --from OTHER --apply', 1.4],
   ['raft cluster start LEADER', 1],
@@ -51,9 +48,7 @@ function type(line: string): Promise<string> {
   };
   return new Promise((resolve) => {
     // Exit codes are part of the story: a damaged log has one.
-    execFile('sh', ['-c', line], { cwd: directory, env }, (_error, stdout, stderr) =>
-      resolve(stdout + stderr),
-    );
+    execFile('sh', ['-c', line], { cwd: directory, env }, (_error, stdout, stderr) => resolve(stdout + stderr));
   });
 }
 

@@ -16,14 +16,7 @@ const STORAGE = 'src/raft/storage';
 const TESTS = ['power-loss', 'recovery', 'disk-contract', 'snapshots', 'compaction'].map(
   (name) => `test/raft/storage/${name}.test.ts`,
 );
-const NEEDED = [
-  'package.json',
-  'tsconfig.json',
-  'vitest.config.ts',
-  'src',
-  'test/raft/storage',
-  'test/support',
-];
+const NEEDED = ['package.json', 'tsconfig.json', 'vitest.config.ts', 'src', 'test/raft/storage', 'test/support'];
 const SYNC_NAMES: ReadonlySet<string> = new Set(['fdatasync', 'fsync', 'fsyncDir', 'pwriteDurably']);
 const TIMEOUT_MS = 600_000;
 
@@ -53,16 +46,10 @@ function main(): number {
   }
 }
 
-function report(
-  results: readonly { readonly sync: SyncCall; readonly caughtBy: string | undefined }[],
-): number {
+function report(results: readonly { readonly sync: SyncCall; readonly caughtBy: string | undefined }[]): number {
   const survivors = results.filter(({ caughtBy }) => caughtBy === undefined).length;
   const columns = ['call', 'removed', 'noticed by'].map((title) => ({ title }));
-  const rows = results.map(({ sync, caughtBy }) => [
-    `${sync.file}:${sync.line}`,
-    sync.text,
-    caughtBy ?? 'SURVIVED',
-  ]);
+  const rows = results.map(({ sync, caughtBy }) => [`${sync.file}:${sync.line}`, sync.text, caughtBy ?? 'SURVIVED']);
   console.log(renderTable(columns, rows));
   console.log(
     `${results.length} syncs removed one at a time: ${results.length - survivors} noticed, ${survivors} survived.`,
@@ -111,9 +98,7 @@ function failedTestIn(output: string): string | undefined {
 
 function findSyncs(root: string): readonly SyncCall[] {
   const names = readdirSync(join(root, STORAGE)).filter((name) => name.endsWith('.ts'));
-  return names
-    .sort()
-    .flatMap((name) => syncsIn(`${STORAGE}/${name}`, readFileSync(join(root, STORAGE, name), 'utf8')));
+  return names.sort().flatMap((name) => syncsIn(`${STORAGE}/${name}`, readFileSync(join(root, STORAGE, name), 'utf8')));
 }
 
 /** The calls of a sync in one file: `await file.fdatasync()`, or one with a callback, as `node:fs` has them. */
@@ -143,9 +128,7 @@ function isSync(callee: ts.Expression): boolean {
 function replacementFor(call: ts.CallExpression, text: string): string {
   if (text.includes('.pwriteDurably(')) return text.replace('.pwriteDurably(', '.pwrite(');
   const callback = call.arguments.at(-1);
-  return !ts.isAwaitExpression(call.parent) && callback !== undefined
-    ? `${callback.getText()}(null)`
-    : 'undefined';
+  return !ts.isAwaitExpression(call.parent) && callback !== undefined ? `${callback.getText()}(null)` : 'undefined';
 }
 
 function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {

@@ -5,16 +5,7 @@
  *   npm run single-file -- FILE
  */
 import { createHash } from 'node:crypto';
-import {
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { execa } from 'execa';
@@ -35,15 +26,11 @@ try {
   copyProgram(tree);
   const { hash, megabytes } = joinFiles(tree, directory);
   const definitions = [`-DHASH="${hash}"`, `-DMEGABYTES=${megabytes}`];
-  await execa(
-    'cc',
-    ['-Os', '-Wall', '-static', '-s', `-I${directory}`, ...definitions, '-o', output, LAUNCHER],
-    {
-      // The assembler looks for the content here.
-      cwd: directory,
-      stderr: 'inherit',
-    },
-  );
+  await execa('cc', ['-Os', '-Wall', '-static', '-s', `-I${directory}`, ...definitions, '-o', output, LAUNCHER], {
+    // The assembler looks for the content here.
+    cwd: directory,
+    stderr: 'inherit',
+  });
   console.log(`${output}: ${megabytes} MB, with Node ${process.versions.node}`);
 } finally {
   rmSync(directory, { recursive: true, force: true });

@@ -118,8 +118,7 @@ function findImpureGlobal(node: ts.Node): string | undefined {
   const { parent, text } = node;
   if ('name' in parent && parent.name === node) return undefined;
   // These two forms of `Date` read neither the clock nor the local time zone.
-  if (text === 'Date')
-    return /^(new Date\([^,)][^,]*\)|Date\.UTC)$/.test(parent.getText()) ? undefined : text;
+  if (text === 'Date') return /^(new Date\([^,)][^,]*\)|Date\.UTC)$/.test(parent.getText()) ? undefined : text;
   return IMPURE_GLOBALS.has(text) ? text : undefined;
 }
 

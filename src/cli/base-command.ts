@@ -100,9 +100,7 @@ export abstract class BaseCommand extends Command {
   protected override async catch(error: unknown): Promise<never> {
     if (getRequestedExitCode(error) !== undefined) throw error;
     const explained = await this.#explainOtherCluster(error);
-    const failure = this.#rewriteFailureSuggestions(
-      addUsageSuggestions(toFailure(explained), error, this.ctor),
-    );
+    const failure = this.#rewriteFailureSuggestions(addUsageSuggestions(toFailure(explained), error, this.ctor));
     this.#failureExitCode = failure.exitCode;
     if (this.jsonEnabled()) this.printJson(toFailureJson(failure));
     else process.stderr.write(renderFailure(failure));
@@ -114,8 +112,7 @@ export abstract class BaseCommand extends Command {
     if (this.#isOutputClosed) return;
     this.#isOutputClosed = true;
     const code = 'code' in error ? String(error.code) : '';
-    const isReaderGone =
-      code === 'EPIPE' || code === 'ECONNRESET' || (code === 'EIO' && process.stdout.isTTY);
+    const isReaderGone = code === 'EPIPE' || code === 'ECONNRESET' || (code === 'EIO' && process.stdout.isTTY);
     if (!isReaderGone) {
       this.#failureExitCode = getExitCode(classifyDiskError(error));
       this.note(`Error: Could not write the output: ${error.message}.`);
@@ -133,10 +130,7 @@ export abstract class BaseCommand extends Command {
     process.exit(this.#failureExitCode);
   }
 
-  /**
-   * Keeps the command running even if standard output is closed or full. Call it before a change that must be
-   * completed.
-   */
+  /** Keeps the command running even if standard output is closed or full. Call it before a change that must be completed. */
   protected continueWithoutOutput(): void {
     this.#continuesWithoutOutput = true;
   }
@@ -234,10 +228,7 @@ export abstract class BaseCommand extends Command {
   }
 }
 
-/**
- * A template tag for help text that collapses line breaks and indentation. `--help` wraps the result to the terminal
- * width.
- */
+/** A template tag for help text that collapses line breaks and indentation. `--help` wraps the result to the terminal width. */
 export function prose(parts: TemplateStringsArray, ...values: readonly (string | number)[]): string {
   return String.raw({ raw: parts }, ...values)
     .replaceAll(/\s+/g, ' ')

@@ -68,9 +68,7 @@ export function isUnknownCommand(error: unknown): boolean {
 }
 
 function isOclifError(error: unknown): error is OclifError {
-  return (
-    error instanceof Error && 'oclif' in error && typeof error.oclif === 'object' && error.oclif !== null
-  );
+  return error instanceof Error && 'oclif' in error && typeof error.oclif === 'object' && error.oclif !== null;
 }
 
 /** Strips oclif's boilerplate from a usage error, and simplifies its wording. */

@@ -4,13 +4,7 @@ import { flush } from '@oclif/core/flush';
 import { run } from '@oclif/core/run';
 import { formatJsonLine } from '../lib/text/json-line.ts';
 import { saveUserEnvironment } from './environment.ts';
-import {
-  getRequestedExitCode,
-  isUnknownCommand,
-  renderFailure,
-  toFailure,
-  toFailureJson,
-} from './failure.ts';
+import { getRequestedExitCode, isUnknownCommand, renderFailure, toFailure, toFailureJson } from './failure.ts';
 import { createUnknownCommandError, readCommandNames } from './unknown-command.ts';
 
 export interface ProgramOptions {
@@ -22,10 +16,7 @@ export interface ProgramOptions {
   readonly plugins?: Map<string, Interfaces.Plugin>;
 }
 
-/**
- * Runs the command line. Commands report their own failures; this reports failures that occur before a command
- * starts.
- */
+/** Runs the command line. Commands report their own failures; this reports failures that occur before a command starts. */
 export async function main(args: readonly string[], program: ProgramOptions): Promise<void> {
   saveUserEnvironment(program.environment ?? process.env);
   applyNoColor();

@@ -61,8 +61,7 @@ export function createUnknownCommandError(args: readonly string[], commands: rea
   const topicCommands = commands.filter((name) => name.startsWith(`${firstWord} `));
   const typedName = words.slice(0, topicCommands.length > 0 ? 2 : 1).join(' ');
   const guess =
-    guessBySynonym(words, commands) ??
-    guessBySpelling(words, topicCommands.length > 0 ? topicCommands : commands);
+    guessBySynonym(words, commands) ?? guessBySpelling(words, topicCommands.length > 0 ? topicCommands : commands);
   return new RaftError('usage', `Unknown command: ${JSON.stringify(truncateName(typedName))}.`, {
     suggestions: [
       ...(guess === undefined ? [] : [`Did you mean: ${formatCorrectedCommand(args, guess)}`]),
@@ -74,9 +73,7 @@ export function createUnknownCommandError(args: readonly string[], commands: rea
 /** Reads the names of all commands from the oclif manifest next to package.json. */
 export async function readCommandNames(root: URL): Promise<readonly string[]> {
   const manifest = await readFile(new URL('oclif.manifest.json', root)).catch(() => new Uint8Array());
-  return Object.keys(getField(tryParseJsonBytes(manifest), 'commands') ?? {}).map((id) =>
-    id.replaceAll(':', ' '),
-  );
+  return Object.keys(getField(tryParseJsonBytes(manifest), 'commands') ?? {}).map((id) => id.replaceAll(':', ' '));
 }
 
 /** Returns the command line with the guessed name substituted. Very long arguments are omitted. */

@@ -139,20 +139,13 @@ export class CommandAttempts {
     this.#firstAttemptTimeoutMs = firstAttemptTimeoutMs;
   }
 
-  /**
-   * Whether an earlier attempt may have been applied. If so, retrying until the deadline may still reveal the
-   * outcome.
-   */
+  /** Whether an earlier attempt may have been applied. If so, retrying until the deadline may still reveal the outcome. */
   get mayHaveBeenApplied(): boolean {
     return this.#uncertainAttemptError !== undefined;
   }
 
   /** Reserves sequence numbers for `count` commands. Later calls return the same reservation. */
-  async reserveSequences(
-    session: ClientSession,
-    deadline: Deadline,
-    count: number,
-  ): Promise<SequenceReservation> {
+  async reserveSequences(session: ClientSession, deadline: Deadline, count: number): Promise<SequenceReservation> {
     if (this.#reservation !== undefined) return this.#reservation;
     this.#session = session;
     this.#reservation = await session.reserve(deadline, count);
@@ -176,10 +169,7 @@ export class CommandAttempts {
    * Records the outcome of an attempt, and returns whether the command is done or must be retried. Throws if a retry
    * would not help. Calls `discardSession` if the session has expired.
    */
-  recordOutcome<T>(
-    outcome: CommandOutcome<T>,
-    discardSession: (session: ClientSession) => void,
-  ): AttemptOutcome<T> {
+  recordOutcome<T>(outcome: CommandOutcome<T>, discardSession: (session: ClientSession) => void): AttemptOutcome<T> {
     switch (outcome.type) {
       case 'done':
       case 'again':
@@ -198,19 +188,13 @@ export class CommandAttempts {
     }
   }
 
-  /**
-   * Converts the last error into the one that the caller sees: `outcome-unknown` if an earlier attempt may have been
-   * applied.
-   */
+  /** Converts the last error into the one that the caller sees: `outcome-unknown` if an earlier attempt may have been applied. */
   toCallerError(error: unknown): unknown {
     const lastError = toRaftError(error);
     if (lastError.code === 'machine-error') return createApplyError(lastError);
     if (this.#uncertainAttemptError === undefined || lastError.code === 'session-expired') return error;
     const suggestions = [...new Set([...this.#uncertainAttemptError.suggestions, ...lastError.suggestions])];
-    return new RaftError('outcome-unknown', this.#uncertainAttemptError.message, {
-      suggestions,
-      cause: error,
-    });
+    return new RaftError('outcome-unknown', this.#uncertainAttemptError.message, { suggestions, cause: error });
   }
 
   release(): void {

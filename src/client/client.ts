@@ -153,12 +153,7 @@ class HttpClient extends Coordinator implements RaftClient {
     const body = toBytes(bytesOrText);
     validateCommandLength(body);
     const attempts = new CommandAttempts(this.#commandAttemptTimeoutMs);
-    return this.#sendCommands(
-      { path: PATHS.sessionCommand, body, count: 1 },
-      classifyCommandResult,
-      attempts,
-      options,
-    );
+    return this.#sendCommands({ path: PATHS.sessionCommand, body, count: 1 }, classifyCommandResult, attempts, options);
   }
 
   async *commands(commands: Commands, options: CallOptions = {}): AsyncGenerator<CommandResult, void> {
@@ -171,10 +166,7 @@ class HttpClient extends Coordinator implements RaftClient {
     }
   }
 
-  async query(
-    bytesOrText: Uint8Array | string,
-    options: QueryOptions & KvCallOptions = {},
-  ): Promise<Uint8Array> {
+  async query(bytesOrText: Uint8Array | string, options: QueryOptions & KvCallOptions = {}): Promise<Uint8Array> {
     const query = toBytes(bytesOrText);
     // A `delayMs` above 0 marks a long poll: the server may hold back its response for that long.
     const { consistency = 'linearizable', delayMs = 0 } = options;
@@ -199,11 +191,7 @@ class HttpClient extends Coordinator implements RaftClient {
 
   async status(server: string, options: CallOptions = {}): Promise<NodeStatus> {
     const url = parseBaseUrl(server, this.#agents.defaultScheme);
-    const report = await this.#fetchReport(
-      url,
-      this.#createDeadline(options).getRemainingMs(),
-      options.signal,
-    );
+    const report = await this.#fetchReport(url, this.#createDeadline(options).getRemainingMs(), options.signal);
     if (report.type === 'status') return report.status;
     throw report.error;
   }
@@ -355,14 +343,9 @@ class HttpClient extends Coordinator implements RaftClient {
   }
 
   /** Reserves sequence numbers for `count` commands in the client's session. Opens a session if there is none. */
-  async #reserveSequences(
-    attempts: CommandAttempts,
-    deadline: Deadline,
-    count: number,
-  ): Promise<SequenceReservation> {
+  async #reserveSequences(attempts: CommandAttempts, deadline: Deadline, count: number): Promise<SequenceReservation> {
     if (attempts.session !== undefined) return attempts.reserveSequences(attempts.session, deadline, count);
-    if (this.#session === undefined && this.#highestAppliedIndex === undefined)
-      await this.#surveyCluster(deadline);
+    if (this.#session === undefined && this.#highestAppliedIndex === undefined) await this.#surveyCluster(deadline);
     this.#session ??= new ClientSession(this.#highestAppliedIndex ?? 0);
     return attempts.reserveSequences(this.#session, deadline, count);
   }
@@ -377,10 +360,7 @@ class HttpClient extends Coordinator implements RaftClient {
     return new Deadline(options.timeoutMs ?? this.#timeoutMs, options.signal);
   }
 
-  /**
-   * Classifies the result of a request. Caches `server` for the next write if it succeeded, and clears the cache
-   * otherwise.
-   */
+  /** Classifies the result of a request. Caches `server` for the next write if it succeeded, and clears the cache otherwise. */
   #classifyAndCacheServer<T>(
     server: string,
     exchange: ExchangeResult,
@@ -396,10 +376,7 @@ class HttpClient extends Coordinator implements RaftClient {
     return this.#cachedWriteServer ?? chooseWriteServer(await this.#surveyCluster(deadline));
   }
 
-  /**
-   * Fetches the status of all servers, and updates the known members and applied index. Throws if a retry would not
-   * help.
-   */
+  /** Fetches the status of all servers, and updates the known members and applied index. Throws if a retry would not help. */
   async #surveyCluster(deadline: Deadline): Promise<readonly ServerReport[]> {
     const timeoutMs = Math.min(this.#statusTimeoutMs, deadline.getRemainingMs());
     // Whether this is the first contact: the client learns its cluster id from the first response, unless the caller
@@ -422,17 +399,10 @@ class HttpClient extends Coordinator implements RaftClient {
   }
 
   /** Fetches the status of a leader that is not in `servers`, at the URL that the other nodes report. */
-  async #fetchLeaderReport(
-    reports: readonly ServerReport[],
-    deadline: Deadline,
-  ): Promise<ServerReport | undefined> {
+  async #fetchLeaderReport(reports: readonly ServerReport[], deadline: Deadline): Promise<ServerReport | undefined> {
     const url = findLeaderUrl(reports);
     if (url === undefined) return undefined;
-    return this.#fetchReport(
-      url,
-      Math.min(this.#statusTimeoutMs, deadline.getRemainingMs()),
-      deadline.signal,
-    );
+    return this.#fetchReport(url, Math.min(this.#statusTimeoutMs, deadline.getRemainingMs()), deadline.signal);
   }
 
   #fetchReport(server: string, timeoutMs: number, signal?: AbortSignal): Promise<ServerReport> {

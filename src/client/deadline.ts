@@ -90,24 +90,16 @@ export function createDeadlineError(
   const isStaleRead = callKind === 'stale read';
   const authError = responseCounts?.authError;
   const quorumSize =
-    responseCounts === undefined
-      ? 0
-      : Math.floor((responseCounts.asked - (responseCounts.learners ?? 0)) / 2) + 1;
+    responseCounts === undefined ? 0 : Math.floor((responseCounts.asked - (responseCounts.learners ?? 0)) / 2) + 1;
   const summary = [
     `${isStaleRead ? 'No node answered' : 'No leader'} within ${timeoutMs / 1000} s`,
-    ...(responseCounts === undefined
-      ? []
-      : [`${responseCounts.answered} of ${responseCounts.asked} nodes answered`]),
+    ...(responseCounts === undefined ? [] : [`${responseCounts.answered} of ${responseCounts.asked} nodes answered`]),
   ].join(': ');
-  const isMajorityMissing =
-    !isStaleRead && responseCounts !== undefined && responseCounts.answered < quorumSize;
+  const isMajorityMissing = !isStaleRead && responseCounts !== undefined && responseCounts.answered < quorumSize;
   return new RaftError(
     isStaleRead ? 'unreachable' : 'no-leader',
     `${summary}${isMajorityMissing ? `, ${quorumSize} are needed` : ''}.${authError === undefined ? '' : ` ${authError.message}`}${formatNoEffectSuffix(callKind)}`,
-    {
-      suggestions: ['raft status   # shows which nodes are down'],
-      cause: lastError,
-    },
+    { suggestions: ['raft status   # shows which nodes are down'], cause: lastError },
   );
 }
 

@@ -39,8 +39,7 @@ export async function fetchLog(agents: HttpAgents, { from, ...request }: LogRequ
       headersTimeoutMs: idleTimeoutMs,
     });
     if (response.status === 200) return await readLogPage(response, from);
-    const error =
-      parseErrorBody(await response.readBody()) ?? createUnexpectedStatusError(server, response.status);
+    const error = parseErrorBody(await response.readBody()) ?? createUnexpectedStatusError(server, response.status);
     throw error.code === 'not-found' ? createNotUpgradedError([server]) : error;
   } catch (error) {
     throw error instanceof RaftError ? error : createUnreachableError(server, toRaftError(error).message);

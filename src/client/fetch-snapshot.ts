@@ -6,11 +6,7 @@ import { PATHS } from '../net/http/paths.ts';
 import { Deadline, retryUntilDone } from './deadline.ts';
 import type { ClusterAccess } from './fetch-statuses.ts';
 import { openStream } from './http-stream.ts';
-import {
-  classifyReadError,
-  createUnexpectedStatusError,
-  createUnreachableError,
-} from './response-outcome.ts';
+import { classifyReadError, createUnexpectedStatusError, createUnreachableError } from './response-outcome.ts';
 import {
   chooseWriteServer,
   computeResponseCounts,
@@ -52,11 +48,7 @@ export async function* fetchClusterSnapshot(
       const server = chooseWriteServer(reports);
       if (server === undefined) return undefined;
       // Allow at most half of the timeout: if this node hangs, there must be time left for another one.
-      const result = await requestSnapshot(
-        agents,
-        server,
-        Math.min(timeoutMs / 2, deadline.getRemainingMs()),
-      );
+      const result = await requestSnapshot(agents, server, Math.min(timeoutMs / 2, deadline.getRemainingMs()));
       return result instanceof RaftError ? classifyReadError(result) : { type: 'done', value: result };
     });
   } finally {
@@ -115,10 +107,7 @@ async function requestSnapshot(
 }
 
 /** Passes the chunks through, and converts any error of the stream to `unreachable`. */
-async function* wrapStreamErrors(
-  chunks: AsyncIterable<Uint8Array>,
-  server: string,
-): AsyncGenerator<Uint8Array, void> {
+async function* wrapStreamErrors(chunks: AsyncIterable<Uint8Array>, server: string): AsyncGenerator<Uint8Array, void> {
   try {
     yield* chunks;
   } catch (error) {

@@ -79,22 +79,12 @@ export class HttpForwarder implements Forwarder {
    * Forwards as many of `commands` as fit into one request. Errors: `unreachable` if they certainly were not sent,
    * `outcome-unknown` if they were sent but got no response, and those that the leader returns.
    */
-  async commands(
-    leader: NodeId,
-    commands: readonly ClientCommand[],
-    signal: AbortSignal,
-  ): Promise<SeriesResult> {
+  async commands(leader: NodeId, commands: readonly ClientCommand[], signal: AbortSignal): Promise<SeriesResult> {
     const lines = takeBatchableCommands(commands);
     const firstCommand = requirePresent(commands[0], 'first command');
     if (lines.length <= 1) return { results: [await this.#forwardCommand(leader, firstCommand, signal)] };
     const headers = buildCommandHeaders(firstCommand);
-    const request = {
-      path: PATHS.commands,
-      headers,
-      body: encodeCommandLines(lines),
-      signal,
-      truncatesResponse: true,
-    };
+    const request = { path: PATHS.commands, headers, body: encodeCommandLines(lines), signal, truncatesResponse: true };
     const { results, failure } = parseCommandsResponse(
       dropIncompleteLine((await this.#postCommands(leader, request)).body),
     );
@@ -126,24 +116,15 @@ export class HttpForwarder implements Forwarder {
     if (exchange.status === 200) return exchange.body;
     throw (
       parseErrorBody(exchange.body) ??
-      new RaftError(
-        'unsupported',
-        `The leader ${leader} does not support queries: it runs another program.`,
-        {
-          suggestions: ['raft kv get KEY --stale   # reads from this node'],
-        },
-      )
+      new RaftError('unsupported', `The leader ${leader} does not support queries: it runs another program.`, {
+        suggestions: ['raft kv get KEY --stale   # reads from this node'],
+      })
     );
   }
 
   /** Fetches the leader's read index. Errors: those of `RaftService.readIndex`. */
   async readIndex(leader: NodeId, signal: AbortSignal): Promise<LogIndex> {
-    const exchange = await this.#post(leader, {
-      path: PATHS.readIndex,
-      headers: {},
-      body: encodeUtf8(''),
-      signal,
-    });
+    const exchange = await this.#post(leader, { path: PATHS.readIndex, headers: {}, body: encodeUtf8(''), signal });
     if (exchange.type === 'failed') throw createLeaderUnreachableError(leader, exchange.reason);
     if (exchange.status === 200) return parseIndexResponse(exchange.body).index;
     throw parseErrorBody(exchange.body) ?? createLeaderUnreachableError(leader, `status ${exchange.status}`);
@@ -155,21 +136,12 @@ export class HttpForwarder implements Forwarder {
     request: MembershipRequest,
     signal: AbortSignal,
   ): Promise<MembershipResult> {
-    const response = await this.#postAdminRequest(
-      leader,
-      PATHS.configuration,
-      toMembershipJson(request),
-      signal,
-    );
+    const response = await this.#postAdminRequest(leader, PATHS.configuration, toMembershipJson(request), signal);
     return parseIndexResponse(response);
   }
 
   /** Forwards a leadership transfer. Errors: those of `RaftService.transferLeadership`. */
-  async transferLeadership(
-    leader: NodeId,
-    target: NodeId | null,
-    signal: AbortSignal,
-  ): Promise<TransferResult> {
+  async transferLeadership(leader: NodeId, target: NodeId | null, signal: AbortSignal): Promise<TransferResult> {
     const response = await this.#postAdminRequest(leader, PATHS.transfer, { target }, signal);
     return parseTransferResponse(response);
   }
@@ -188,12 +160,7 @@ export class HttpForwarder implements Forwarder {
   }
 
   /** Sends a request that changes the members or the leader, and returns the JSON response. */
-  async #postAdminRequest(
-    leader: NodeId,
-    path: string,
-    json: unknown,
-    signal: AbortSignal,
-  ): Promise<Uint8Array> {
+  async #postAdminRequest(leader: NodeId, path: string, json: unknown, signal: AbortSignal): Promise<Uint8Array> {
     const body = encodeUtf8(JSON.stringify(json));
     const exchange = await this.#post(leader, {
       path,
@@ -227,8 +194,7 @@ export class HttpForwarder implements Forwarder {
     if (url === undefined)
       return { type: 'failed', sent: false, cause: 'connection', reason: 'its address is unknown' };
     const send =
-      this.#options.exchange ??
-      ((baseUrl, exchangeRequest) => sendExchange(this.#getPool(baseUrl), exchangeRequest));
+      this.#options.exchange ?? ((baseUrl, exchangeRequest) => sendExchange(this.#getPool(baseUrl), exchangeRequest));
     return send(url, {
       method: 'POST',
       path,

@@ -86,8 +86,7 @@ function sendAndAwaitResponse(
     });
     request.once('response', (response) => {
       const otherClusterId = expectedCluster?.findOtherClusterId(response.headers);
-      if (otherClusterId === undefined)
-        return readResponseBody(response, options.responseBytesMax, settle, fail);
+      if (otherClusterId === undefined) return readResponseBody(response, options.responseBytesMax, settle, fail);
       sent = false;
       // A node of another cluster rejects the request without executing it, so it counts as not sent.
       fail('cluster', `it belongs to the cluster ${otherClusterId}`);
@@ -135,9 +134,7 @@ function readResponseBody(
 /** The failure code for a server that responds with HTTP/2 instead of HTTP/1, as a gRPC-only server does. */
 export const HTTP2_ONLY_CODE = 'HPE_HTTP2';
 
-function toFailureCode(
-  error: NodeJS.ErrnoException & { readonly rawPacket?: Uint8Array },
-): string | undefined {
+function toFailureCode(error: NodeJS.ErrnoException & { readonly rawPacket?: Uint8Array }): string | undefined {
   // An HTTP/2 server first sends a SETTINGS frame: three bytes of length, then frame type 4. Node's HTTP/1 parser
   // rejects it with an `HPE_` code.
   const isSettingsFrame = error.rawPacket?.[0] === 0 && error.rawPacket[3] === 4;

@@ -46,18 +46,13 @@ export function openStream(agents: HttpAgents, options: StreamOptions): Promise<
       headers: { ...headers, ...agents.expectedCluster?.headers },
       signal,
     });
-    const timer = setTimeout(
-      () => request.destroy(createIdleTimeoutError(headersTimeoutMs)),
-      headersTimeoutMs,
-    );
+    const timer = setTimeout(() => request.destroy(createIdleTimeoutError(headersTimeoutMs)), headersTimeoutMs);
     // `on`, not `once`: a destroyed request may emit another error, which would crash the process without a listener.
     request.on('error', (error: NodeJS.ErrnoException) => {
       clearTimeout(timer);
       const tlsProblem = describeTlsError(error);
       reject(
-        tlsProblem === undefined
-          ? error
-          : createTlsConnectError(server, { reason: tlsProblem, code: error.code }),
+        tlsProblem === undefined ? error : createTlsConnectError(server, { reason: tlsProblem, code: error.code }),
       );
     });
     request.once('response', (response) => {
@@ -115,10 +110,7 @@ async function* streamLines(response: IncomingMessage, idleTimeoutMs: number): A
  * Yields the chunks of a response. The idle timeout covers only the wait for the server, not the time that the reader
  * spends on each chunk.
  */
-async function* streamChunks(
-  response: IncomingMessage,
-  idleTimeoutMs: number,
-): AsyncGenerator<Uint8Array, void> {
+async function* streamChunks(response: IncomingMessage, idleTimeoutMs: number): AsyncGenerator<Uint8Array, void> {
   const chunks: AsyncIterator<Uint8Array> = response[Symbol.asyncIterator]();
   try {
     for (;;) {

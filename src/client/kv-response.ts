@@ -1,10 +1,7 @@
 import { RaftError } from '../lib/errors.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 
-/**
- * Parses a response of the key-value store. Throws `machine-error` if it is an error, or comes from another state
- * machine.
- */
+/** Parses a response of the key-value store. Throws `machine-error` if it is an error, or comes from another state machine. */
 export function parseKvResponse(response: Uint8Array): unknown {
   throwIfKvError(response);
   const json = tryParseJsonBytes(response);
@@ -15,14 +12,10 @@ export function parseKvResponse(response: Uint8Array): unknown {
 /** Throws `machine-error` if the state machine rejected the command. */
 export function throwIfKvError(response: Uint8Array): void {
   const message = findKvErrorMessage(response);
-  if (message !== undefined)
-    throw new RaftError('machine-error', `The state machine refused the command: ${message}.`);
+  if (message !== undefined) throw new RaftError('machine-error', `The state machine refused the command: ${message}.`);
 }
 
-/**
- * Returns the message of an error response (`{"ok":false,"error":{"message":…}}`), or undefined for any other
- * response.
- */
+/** Returns the message of an error response (`{"ok":false,"error":{"message":…}}`), or undefined for any other response. */
 export function findKvErrorMessage(response: Uint8Array): string | undefined {
   const json = tryParseJsonBytes(response);
   const message = getField(getField(json, 'error'), 'message');

@@ -46,12 +46,7 @@ export class NodeProbe {
     const error = parseErrorBody(exchange.body);
     if (error?.code === 'not-permitted') {
       const denial = parseDenial(getField(tryParseJsonBytes(exchange.body), 'error'));
-      return {
-        type: 'forbidden',
-        reason: error.message.replace(/\.$/, ''),
-        error,
-        ...(denial && { denial }),
-      };
+      return { type: 'forbidden', reason: error.message.replace(/\.$/, ''), error, ...(denial && { denial }) };
     }
     // Any other Raft error means that the node has not finished starting.
     if (error !== undefined) return { type: 'starting', reason: 'it is reading its log' };
@@ -100,8 +95,7 @@ export function classifyProbeFailure(
   if (code?.startsWith('HPE_')) return { type: 'stranger', reason: `another program answers at ${address}` };
   const isUnresponsive = sent || (cause === 'time' && waitingFor === 'answer');
   // `silent`: the connection was accepted, but no response came.
-  if (isUnresponsive)
-    return { type: 'silent', reason: `it accepts connections at ${address}, but does not answer` };
+  if (isUnresponsive) return { type: 'silent', reason: `it accepts connections at ${address}, but does not answer` };
   if (cause === 'time' && waitingFor === 'address')
     return { type: 'unresolved', reason: `there is no answer about the name ${new URL(url).hostname}` };
   switch (code) {
@@ -140,9 +134,7 @@ function parseCertificateValidity(value: unknown): Validity | undefined {
 }
 
 function isServiceStats(value: unknown): value is ServiceStats {
-  return ['latencies', 'queues', 'peers', 'history', 'events'].every(
-    (name) => getField(value, name) !== undefined,
-  );
+  return ['latencies', 'queues', 'peers', 'history', 'events'].every((name) => getField(value, name) !== undefined);
 }
 
 /** Sends a GET request for `path` to the server that is being probed. */
@@ -157,10 +149,7 @@ const KNOWN_PROGRAMS = [
   ['Consul or Nomad', '/v1/status/leader', (json: unknown) => typeof json === 'string'],
 ] as const;
 
-/**
- * Identifies the program at an address where a Raft node was expected. Returns undefined if it is not in
- * `KNOWN_PROGRAMS`.
- */
+/** Identifies the program at an address where a Raft node was expected. Returns undefined if it is not in `KNOWN_PROGRAMS`. */
 export async function identifyProgram(get: HttpGet): Promise<(typeof KNOWN_PROGRAMS)[number][0] | undefined> {
   for (const [name, path, matches] of KNOWN_PROGRAMS) {
     const exchange = await get(path);

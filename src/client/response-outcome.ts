@@ -8,11 +8,7 @@ import type { ExchangeResult } from '../net/http/exchange.ts';
 import { classifyTlsError } from '../net/http/tls-problem.ts';
 import type { CommandResult, SeriesResult } from '../raft/service.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
-import {
-  createOutcomeUnknownError,
-  parseCommandResponse,
-  toCommandOutcomeError,
-} from './protocol/command-headers.ts';
+import { createOutcomeUnknownError, parseCommandResponse, toCommandOutcomeError } from './protocol/command-headers.ts';
 import { parseCommandsResponse } from './protocol/command-lines.ts';
 
 /** The outcome of one attempt: `done`, or `again` if the request should be retried. */
@@ -34,17 +30,11 @@ export type CommandOutcome<T> =
   | AttemptOutcome<T>
   /** This attempt may have been applied, or may be applied later. */
   | { readonly type: 'doubtful'; readonly error: RaftError }
-  /**
-   * This attempt was not applied, because the cluster has dropped the session or its stored response to an earlier
-   * attempt.
-   */
+  /** This attempt was not applied, because the cluster has dropped the session or its stored response to an earlier attempt. */
   | { readonly type: 'expired'; readonly error: RaftError };
 
 /** Classifies the result of sending one command. Throws if a retry would fail in the same way. */
-export function classifyCommandResult(
-  server: string,
-  exchange: ExchangeResult,
-): CommandOutcome<CommandResult> {
+export function classifyCommandResult(server: string, exchange: ExchangeResult): CommandOutcome<CommandResult> {
   return classifyWriteResult(server, exchange, parseCommandResponse);
 }
 
@@ -88,19 +78,14 @@ function classifyWriteResult<T>(
   const error = parseErrorBody(body);
   if (error === undefined) {
     if (status < 500) throw createUnexpectedStatusError(server, status);
-    return {
-      type: 'doubtful',
-      error: createOutcomeUnknownError(`${server} answered with HTTP status ${status}.`),
-    };
+    return { type: 'doubtful', error: createOutcomeUnknownError(`${server} answered with HTTP status ${status}.`) };
   }
   const errorOutcome = classifyCommandError(server, error);
   if (errorOutcome === undefined) throw error;
   return errorOutcome;
 }
 
-/**
- * Classifies an error that a server returned for a command. Returns undefined if a retry would fail in the same way.
- */
+/** Classifies an error that a server returned for a command. Returns undefined if a retry would fail in the same way. */
 function classifyCommandError(server: string, error: RaftError): CommandOutcome<never> | undefined {
   if (NO_EFFECT_CODES.has(error.code)) return { type: 'again', error };
   switch (error.code) {
@@ -132,9 +117,7 @@ export function classifyAdminResult<T>(
     throw new RaftError(
       'outcome-unknown',
       `${server} did not answer: ${exchange.reason}. The request may still take effect.`,
-      {
-        suggestions: ['raft config get   # shows the members, and the progress of a change'],
-      },
+      { suggestions: ['raft config get   # shows the members, and the progress of a change'] },
     );
   }
   if (exchange.status === 200) return { type: 'done', value: parseResult(exchange.body) };
@@ -176,10 +159,7 @@ function createOldReleaseError(server: string, cause: RaftError): RaftError {
  * Creates the error for a request that failed without a response and had no effect. `failure.cause` selects it: TLS
  * failure, other cluster, or else `unreachable`.
  */
-export function createExchangeError(
-  server: string,
-  failure: Extract<ExchangeResult, { type: 'failed' }>,
-): RaftError {
+export function createExchangeError(server: string, failure: Extract<ExchangeResult, { type: 'failed' }>): RaftError {
   const { cause, reason } = failure;
   if (cause === 'certificate') return createTlsConnectError(server, failure);
   return cause === 'cluster' ? new OtherClusterError(server, reason) : createUnreachableError(server, reason);
@@ -204,11 +184,8 @@ function explainCertificateProblem({ reason, code }: TlsFailure) {
   const cause = classifyTlsError(code);
   // Mention both certificates, because either one may be the wrong one.
   const why =
-    cause === 'server-untrusted'
-      ? 'its certificate and that of this client are from different authorities'
-      : reason;
-  if (cause !== 'server-expired')
-    return { why, suggestions: ['raft tls --help   # shows and creates certificates'] };
+    cause === 'server-untrusted' ? 'its certificate and that of this client are from different authorities' : reason;
+  if (cause !== 'server-expired') return { why, suggestions: ['raft tls --help   # shows and creates certificates'] };
   const today = new Date().toISOString().slice(0, 10);
   return {
     why: `${reason}, by the clock of this machine (${today})`,

@@ -142,8 +142,7 @@ export function computeResponseCounts(
   const aliasCount = configuredResponses.length - collectDistinctNodes(configuredResponses).size;
   const asked = Math.max(servers.length - aliasCount, members.length);
   const learners =
-    findNewestConfigStatus(collectStatuses(reports))?.members.filter(({ part }) => part === 'learner')
-      .length ?? 0;
+    findNewestConfigStatus(collectStatuses(reports))?.members.filter(({ part }) => part === 'learner').length ?? 0;
   const answered = Math.min(collectDistinctNodes(responses).size, asked);
   const counts = { answered, asked, ...(learners === 0 ? {} : { learners }) };
   return authError === undefined ? counts : { ...counts, authError };
@@ -194,9 +193,7 @@ export function chooseStaleReadServer(
   servers: readonly string[],
   reports: readonly ServerReport[],
 ): string | undefined {
-  return servers.find((server) =>
-    reports.some((report) => report.server === server && report.type === 'status'),
-  );
+  return servers.find((server) => reports.some((report) => report.server === server && report.type === 'status'));
 }
 
 /** Returns the member URLs in the newest reported configuration, or undefined if no server reported one. */

@@ -11,11 +11,7 @@ import { createDeadlineError } from './deadline.ts';
 import { openStream, type StreamResponse } from './http-stream.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
 import type { WatchEvent, WatchLine } from './protocol/schema.ts';
-import {
-  createAllDownError,
-  createUnexpectedStatusError,
-  createUnreachableError,
-} from './response-outcome.ts';
+import { createAllDownError, createUnexpectedStatusError, createUnreachableError } from './response-outcome.ts';
 import { fetchServerReport, findReportedMemberUrls } from './survey.ts';
 
 export type WatchTarget =
@@ -57,19 +53,11 @@ export interface WatchClientContext {
   readonly allowsBatches: boolean;
 }
 
-/**
- * The pauses after each failed pass, which is one attempt on every server. The last value applies to all further
- * passes.
- */
+/** The pauses after each failed pass, which is one attempt on every server. The last value applies to all further passes. */
 const RECONNECT_BACKOFF_MS: readonly number[] = [20, 50, 100, 200, 500];
 
 /** Error codes that every server would return, so trying another one is pointless. */
-const FATAL_ERROR_CODES: ReadonlySet<RaftErrorCode> = new Set([
-  'usage',
-  'bad-request',
-  'not-permitted',
-  'unsupported',
-]);
+const FATAL_ERROR_CODES: ReadonlySet<RaftErrorCode> = new Set(['usage', 'bad-request', 'not-permitted', 'unsupported']);
 
 /** Why a server could not serve the watch. */
 interface ServerFailure {
@@ -142,20 +130,15 @@ class ResumableWatch {
       const server = this.#chooseServer();
       const failure = yield* this.#watchServer(server);
       if (this.#signal.aborted) return;
-      if (failure.error.code === 'no-leader' && this.#memberUrls.length === 0)
-        await this.#fetchMemberUrls(server);
+      if (failure.error.code === 'no-leader' && this.#memberUrls.length === 0) await this.#fetchMemberUrls(server);
       await this.#handleServerFailure(failure);
     }
   }
 
-  /**
-   * Fetches the member URLs from a status. A partitioned node rejects a new watch, so it sends no heartbeat that
-   * lists them.
-   */
+  /** Fetches the member URLs from a status. A partitioned node rejects a new watch, so it sends no heartbeat that lists them. */
   async #fetchMemberUrls(server: string): Promise<void> {
     const limits = { timeoutMs: WATCH_HEARTBEAT_MS, signal: this.#signal };
-    this.#memberUrls =
-      findReportedMemberUrls([await fetchServerReport(this.#client.agents, server, limits)]) ?? [];
+    this.#memberUrls = findReportedMemberUrls([await fetchServerReport(this.#client.agents, server, limits)]) ?? [];
   }
 
   #chooseServer(): string {
@@ -177,8 +160,7 @@ class ResumableWatch {
     let response: StreamResponse | undefined;
     try {
       response = await this.#openWatchStream(server);
-      if (response.status !== 200)
-        return toResponseFailure(server, response.status, await response.readBody());
+      if (response.status !== 200) return toResponseFailure(server, response.status, await response.readBody());
       return yield* this.#readEvents(server, response);
     } catch (error) {
       return toConnectionFailure(server, error);
@@ -246,9 +228,7 @@ class ResumableWatch {
     return toConnectionFailure(server, new Error('it ended the watch'));
   }
 
-  /**
-   * Appends a change to `entryChanges`. Once the log entry is complete, empties that buffer and returns its changes.
-   */
+  /** Appends a change to `entryChanges`. Once the log entry is complete, empties that buffer and returns its changes. */
   #bufferChange(server: string, change: WatchEvent, entryChanges: WatchEvent[]): readonly WatchEvent[] {
     // A server may repeat a change.
     if (this.#nextIndex !== undefined && change.index < this.#nextIndex) return [];
@@ -281,20 +261,15 @@ class ResumableWatch {
     return this.#phase === 'starting' && this.#getMsSinceProgress() >= this.#timeoutMs;
   }
 
-  /**
-   * Records a failure and prepares to try the next server, pausing once all have failed. Throws if a retry would not
-   * help.
-   */
+  /** Records a failure and prepares to try the next server, pausing once all have failed. Throws if a retry would not help. */
   async #handleServerFailure(failure: ServerFailure): Promise<void> {
     const { error, reportedBy } = failure;
     if (reportedBy === 'node' && FATAL_ERROR_CODES.has(error.code)) throw error;
     this.#passFailures.push(failure);
     this.#notifyIfStalled(error);
     this.#leaderHint = this.#findLeaderHint(error);
-    if (this.#leaderHint !== undefined || this.#passFailures.length < this.#listCandidateServers().length)
-      return;
-    const pauseMs =
-      RECONNECT_BACKOFF_MS[Math.min(this.#failedPassCount++, RECONNECT_BACKOFF_MS.length - 1)] ?? 0;
+    if (this.#leaderHint !== undefined || this.#passFailures.length < this.#listCandidateServers().length) return;
+    const pauseMs = RECONNECT_BACKOFF_MS[Math.min(this.#failedPassCount++, RECONNECT_BACKOFF_MS.length - 1)] ?? 0;
     this.#throwIfFatal(pauseMs);
     this.#passFailures.length = 0;
     // An abort cuts the pause short. The caller checks the signal.
@@ -335,10 +310,7 @@ class ResumableWatch {
     const responseCounts = { answered, asked: failureCount };
     if (error.code === 'no-leader')
       throw createDeadlineError('read', { timeoutMs: this.#timeoutMs, responseCounts }, error);
-    throw createWatchStartError(
-      `The watch could not start within ${this.#timeoutMs} ms: ${error.message}`,
-      error,
-    );
+    throw createWatchStartError(`The watch could not start within ${this.#timeoutMs} ms: ${error.message}`, error);
   }
 
   #notifyIfStalled(reason: RaftError): void {
@@ -400,9 +372,7 @@ function createStaleServerFailure(server: string, knowsLeader: boolean): ServerF
   const message = knowsLeader
     ? `${server} is behind the other servers.`
     : `${server} knows no leader, and may be behind the other servers.`;
-  const error = new RaftError('no-leader', message, {
-    suggestions: ['raft status   # shows which nodes are down'],
-  });
+  const error = new RaftError('no-leader', message, { suggestions: ['raft status   # shows which nodes are down'] });
   return { server, error, reportedBy: 'client', isRefused: false };
 }
 

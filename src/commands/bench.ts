@@ -4,18 +4,10 @@ import { integerFlag, secondsFlag, serverFlags, sizeFlag } from '../cli/flags/fl
 import { createUsageError } from '../cli/flags/parse-values.ts';
 import { withPollingProgressBar } from '../cli/io/progress-bar.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
-import {
-  BenchmarkProgress,
-  describeLeaderLoss,
-  renderBenchmarkResult,
-} from '../cli/trials/benchmark-report.ts';
+import { BenchmarkProgress, describeLeaderLoss, renderBenchmarkResult } from '../cli/trials/benchmark-report.ts';
 import { COMMAND_BYTES_MAX } from '../lib/limits.ts';
 import { isLoopbackUrl } from '../lib/node-url.ts';
-import {
-  LIMIT_MEASUREMENT_MS,
-  measureSingleConnectionLimit,
-  runBenchmark,
-} from '../testing/bench/benchmark.ts';
+import { LIMIT_MEASUREMENT_MS, measureSingleConnectionLimit, runBenchmark } from '../testing/bench/benchmark.ts';
 
 const DEFAULT_CONNECTIONS = 64;
 const DEFAULT_DURATION_MS = 10_000;

@@ -51,8 +51,7 @@ Ctrl-C ends the faults early.`;
       helpValue: 'N',
     }),
     history: Flags.custom<string>({
-      description:
-        'Write the requests of all clients and their results to a new file, one JSON object per line.',
+      description: 'Write the requests of all clients and their results to a new file, one JSON object per line.',
       helpValue: 'FILE',
       parse: async (text) => validateHistoryPath(text),
     })(),
@@ -132,10 +131,7 @@ function validateHistoryPath(text: string): string {
   ]);
 }
 
-/**
- * Calls `runChaos`, then writes the client history to `file`. The file is created first, so that a bad path fails
- * early.
- */
+/** Calls `runChaos`, then writes the client history to `file`. The file is created first, so that a bad path fails early. */
 async function runAndWriteHistory(
   file: string,
   { history }: ChaosRun,

@@ -57,9 +57,7 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
       ]);
     }
     if (text === STDIO_PATH) {
-      await withClient(flags, (client) =>
-        this.#sendLines(client, this.#createValidator(client, flags.timeout)),
-      );
+      await withClient(flags, (client) => this.#sendLines(client, this.#createValidator(client, flags.timeout)));
       return;
     }
     const command = flags.file === undefined ? encodeUtf8(text ?? '') : await readFileOrStdin(flags.file);

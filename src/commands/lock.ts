@@ -3,13 +3,7 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../cli/base-command.ts';
 import { buildClusterEnvironment, withClient } from '../cli/cluster/find-cluster.ts';
 import { toFailure } from '../cli/failure.ts';
-import {
-  integerFlag,
-  leaseTtlFlag,
-  longDurationFlag,
-  serverFlags,
-  timeoutFlags,
-} from '../cli/flags/flags.ts';
+import { integerFlag, leaseTtlFlag, longDurationFlag, serverFlags, timeoutFlags } from '../cli/flags/flags.ts';
 import { createUsageError } from '../cli/flags/parse-values.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import { escapeLineIfTty } from '../cli/io/terminal.ts';
@@ -46,10 +40,7 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
   static override strict = false;
 
   static override args = {
-    name: Args.string({
-      description: 'The name of the lock. With --list, the beginning of names.',
-      ignoreStdin: true,
-    }),
+    name: Args.string({ description: 'The name of the lock. With --list, the beginning of names.', ignoreStdin: true }),
   };
 
   static override flags = {
@@ -64,10 +55,7 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
     ttl: leaseTtlFlag({
       description: `The lock is free this long after its holder has died. Default: ${LEASE_TTL_MS / 1_000}s.`,
     }),
-    owner: Flags.string({
-      description: 'What others see as the holder. Default: HOST:PID.',
-      helpValue: 'NAME',
-    }),
+    owner: Flags.string({ description: 'What others see as the holder. Default: HOST:PID.', helpValue: 'NAME' }),
     list: Flags.boolean({
       description: 'Show who holds which lock, and since when.',
       exclusive: ['try', 'wait', 'slots', 'ttl', 'owner'],
@@ -95,12 +83,7 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
       throw createUsageError(`Give the name of a lock and a command (${USAGE_SYNTAX}).`, [
         'raft lock --list   # shows the locks',
       ]);
-    const options = {
-      slots: flags.slots,
-      ttlMs: flags.ttl,
-      owner: flags.owner,
-      waitMs: flags.try ? 0 : flags.wait,
-    };
+    const options = { slots: flags.slots, ttlMs: flags.ttl, owner: flags.owner, waitMs: flags.try ? 0 : flags.wait };
     const environment = await buildClusterEnvironment(flags);
     const exitStatus = await withClient(flags, async (client) => {
       const lockOrSignal = await this.#acquire(client, name, options);
@@ -124,8 +107,7 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
     // If the child died of SIGINT, die of SIGINT too: after Ctrl-C, a shell aborts its script only if the process
     // that it ran was killed by that signal.
     if (exitStatus === 'SIGINT') process.removeAllListeners(exitStatus).kill(process.pid, exitStatus);
-    if (exitStatus !== 0)
-      this.exit(typeof exitStatus === 'string' ? getSignalExitCode(exitStatus) : exitStatus);
+    if (exitStatus !== 0) this.exit(typeof exitStatus === 'string' ? getSignalExitCode(exitStatus) : exitStatus);
   }
 
   /** Waits for the lock. If a signal arrives first, leaves the queue and returns the signal. */
@@ -136,9 +118,7 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
       // Without a terminal, report the wait only if this process itself runs under the same lock (`RAFT_LOCK_NAME`):
       // it may be waiting for its own parent.
       if (process.stderr.isTTY || process.env.RAFT_LOCK_NAME === name)
-        this.note(
-          escapeLineIfTty(`Waiting for the lock, which is ${formatLockHolders(lock)}.`, process.stderr),
-        );
+        this.note(escapeLineIfTty(`Waiting for the lock, which is ${formatLockHolders(lock)}.`, process.stderr));
     };
     try {
       return await client.lock(name, { ...options, onWait, signal: waitController.signal });

@@ -107,20 +107,17 @@ shows the shortest list of faults that was found, and the command that reproduce
     // `answered` counts client requests. The others count seeds: `undecided` if the linearizability check was
     // inconclusive, `stuck` if no node could lead, `skipped` if the disaster recovery test was skipped.
     const totals = { seeds: lastSeed - firstSeed + 1, answered: 0, undecided: 0, stuck: 0, skipped: 0 };
-    await this.#runSeedsWithProgress(
-      { from: firstSeed, to: lastSeed, jobs, ...options },
-      async (report, bar) => {
-        totals.answered += report.answered;
-        if (report.linearizable === null && report.violation === null) totals.undecided++;
-        if (report.needsRecovery) totals.stuck++;
-        if (report.disaster === 'skipped') totals.skipped++;
-        if (this.jsonEnabled()) await this.writeJson(report);
-        if (report.violation === null) return;
-        failedReports.push(report);
-        bar.hideForOutput();
-        this.print(renderSeedFailure(report, options));
-      },
-    );
+    await this.#runSeedsWithProgress({ from: firstSeed, to: lastSeed, jobs, ...options }, async (report, bar) => {
+      totals.answered += report.answered;
+      if (report.linearizable === null && report.violation === null) totals.undecided++;
+      if (report.needsRecovery) totals.stuck++;
+      if (report.disaster === 'skipped') totals.skipped++;
+      if (this.jsonEnabled()) await this.writeJson(report);
+      if (report.violation === null) return;
+      failedReports.push(report);
+      bar.hideForOutput();
+      this.print(renderSeedFailure(report, options));
+    });
     if (!this.jsonEnabled())
       this.print(formatSimulationSummary({ ...totals, failed: failedReports.length, ...options }));
     if (failedReports.length === 0) return machineModule && this.print(formatMachineSummary(machineModule));
@@ -128,10 +125,7 @@ shows the shortest list of faults that was found, and the command that reproduce
     this.exit(VIOLATION_EXIT_CODE[hasSafetyViolation ? 'safety' : 'liveness']);
   }
 
-  /**
-   * Runs the seeds with a progress bar. With `--json` there is no bar, because the output has one line per finished
-   * seed.
-   */
+  /** Runs the seeds with a progress bar. With `--json` there is no bar, because the output has one line per finished seed. */
   async #runSeedsWithProgress(
     request: SeedsRequest,
     onReport: (report: SeedReport, bar: LiveBar) => Promise<void>,

@@ -36,10 +36,7 @@ If all members are down, give their data directories, or copies of them: it says
   static override strict = false;
 
   static override args = {
-    directories: Args.string({
-      description: 'Data directories of members that are all down.',
-      ignoreStdin: true,
-    }),
+    directories: Args.string({ description: 'Data directories of members that are all down.', ignoreStdin: true }),
   };
 
   static override flags = { ...serverFlags, ...etcdFlags };
@@ -57,10 +54,7 @@ If all members are down, give their data directories, or copies of them: it says
     this.exit(overview.leader === null ? getExitCode('no-leader') : 0);
   }
 
-  /**
-   * Inspects the data directories of stopped members: runs `raft log verify` for one directory, `raft log diff` for
-   * several.
-   */
+  /** Inspects the data directories of stopped members: runs `raft log verify` for one directory, `raft log diff` for several. */
   async #inspectOffline(directories: readonly string[]): Promise<void> {
     const url = directories.find((each) => /^https?:/.test(each));
     if (url !== undefined)
@@ -71,10 +65,7 @@ If all members are down, give their data directories, or copies of them: it says
   }
 }
 
-async function formatStatusReport(
-  overview: ClusterOverview,
-  { localCluster }: TargetCluster,
-): Promise<string> {
+async function formatStatusReport(overview: ClusterOverview, { localCluster }: TargetCluster): Promise<string> {
   const text = renderClusterStatus(overview);
   if (localCluster === undefined) return text;
   const extraLines = [

@@ -1,12 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../cli/base-command.ts';
 import { etcdFlags, findAnyCluster } from '../cli/cluster/find-etcd.ts';
-import {
-  createRecordingHeader,
-  Recorder,
-  recordingFileFlag,
-  writeRecordingPage,
-} from '../cli/cluster/recording.ts';
+import { createRecordingHeader, Recorder, recordingFileFlag, writeRecordingPage } from '../cli/cluster/recording.ts';
 import { rewriteSuggestions } from '../cli/cluster/status-report.ts';
 import { secondsFlag, serverFlags } from '../cli/flags/flags.ts';
 import { createUsageError } from '../cli/flags/parse-values.ts';
@@ -43,13 +38,9 @@ recording has the names and addresses of the nodes, but no keys and values.`;
 
   static override flags = {
     once: Flags.boolean({ description: 'Print one frame, or one object with --json, and exit.' }),
-    interval: secondsFlag({
-      description: `Seconds between refreshes. Default: ${DEFAULT_INTERVAL_MS / 1000}.`,
-    }),
+    interval: secondsFlag({ description: `Seconds between refreshes. Default: ${DEFAULT_INTERVAL_MS / 1000}.` }),
     'read-only': Flags.boolean({ description: 'Disable the keys that stop, start and kill nodes.' }),
-    record: recordingFileFlag({
-      description: 'Write what is seen to a new file until Ctrl-C.',
-    }),
+    record: recordingFileFlag({ description: 'Write what is seen to a new file until Ctrl-C.' }),
     replay: recordingFileFlag({
       description: 'Play a recording, or the output of --json, instead of watching a cluster.',
     }),
@@ -73,10 +64,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
     // A signal is the normal way to finish a recording, so stop cleanly.
     if (isRecording) this.setSignalHandler(() => stopController.abort());
     // An overview is the state of all nodes at one time, and the problems found in it.
-    const overviews = this.#watchAndRecord(
-      { ...targetCluster, signal: stopController.signal, intervalMs },
-      recorder,
-    );
+    const overviews = this.#watchAndRecord({ ...targetCluster, signal: stopController.signal, intervalMs }, recorder);
     let exitReason = 'quit' as TopExit;
     try {
       await recorder.recordWhile(async () => {
@@ -84,8 +72,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
           // Imported lazily, because Ink is slow to load.
           const { runTop } = await import('../cli/tui/top/run-top.ts');
           const { localCluster } = targetCluster;
-          const actions =
-            localCluster === undefined || flags['read-only'] ? undefined : createTopActions(localCluster);
+          const actions = localCluster === undefined || flags['read-only'] ? undefined : createTopActions(localCluster);
           const nodeFiles = localCluster && createNodeLookup(localCluster);
           exitReason = await runTop({ samples: overviews, intervalMs, actions, nodeFiles: nodeFiles });
         } else if (isRecording && !this.jsonEnabled()) {
@@ -136,10 +123,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
     const { formatTopText } = await import('../cli/tui/top/top-view.ts');
     for (const overview of overviews)
       if (this.jsonEnabled()) await this.writeJson(overview);
-      else
-        await this.write(
-          `${formatTopText(overview, { columns: process.stdout.columns || NON_TTY_COLUMNS })}\n\n`,
-        );
+      else await this.write(`${formatTopText(overview, { columns: process.stdout.columns || NON_TTY_COLUMNS })}\n\n`);
   }
 }
 

@@ -8,11 +8,7 @@ export class AssertionFailure extends Error {
  * to the message. Hot paths pass them separately, because a template string would be built even if the assertion
  * holds.
  */
-export function assert(
-  condition: unknown,
-  message: string,
-  ...messageNumbers: readonly number[]
-): asserts condition {
+export function assert(condition: unknown, message: string, ...messageNumbers: readonly number[]): asserts condition {
   if (!condition) throw new AssertionFailure([message, ...messageNumbers].join(' '));
 }
 

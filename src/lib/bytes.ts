@@ -56,10 +56,7 @@ export function getUint32(bytes: Uint8Array, offset: number): number {
   return (low | ((bytes[offset + 3] ?? 0) << 24)) >>> 0;
 }
 
-/**
- * Reads the little-endian uint64 at `offset`, rounded if it is not a safe integer. Many times faster than a
- * `DataView`.
- */
+/** Reads the little-endian uint64 at `offset`, rounded if it is not a safe integer. Many times faster than a `DataView`. */
 export function getUint64(bytes: Uint8Array, offset: number): number {
   return getUint32(bytes, offset + 4) * 2 ** 32 + getUint32(bytes, offset);
 }

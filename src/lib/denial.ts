@@ -5,10 +5,7 @@
  */
 export interface Denial {
   readonly cause: DenialCause;
-  /**
-   * For `client-expired` and `client-not-yet-valid`: when the certificate's validity ends or begins, in Unix
-   * milliseconds.
-   */
+  /** For `client-expired` and `client-not-yet-valid`: when the certificate's validity ends or begins, in Unix milliseconds. */
   readonly limitMs?: number;
 }
 

@@ -171,9 +171,7 @@ export function createNotUpgradedError(
     ...(unresponsiveNodes.length === 0 ? [] : [`${unresponsiveNodes.join(', ')} must run`]),
   ];
   const message = `Not every node can do this: ${reasons.join('; ')}. Nothing was done.`;
-  return new RaftError('unsupported', message, {
-    suggestions: ['raft status   # shows the version of each node'],
-  });
+  return new RaftError('unsupported', message, { suggestions: ['raft status   # shows the version of each node'] });
 }
 
 /**

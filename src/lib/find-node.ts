@@ -35,8 +35,7 @@ function matchesAddress(url: string, text: string, isSameHost: (a: string, b: st
   const { protocol, hostname, port, pathname } = new URL(textWithScheme);
   // The host must appear literally: `URL` parses 010.0.0.1 as 8.0.0.1, which is not what the user wrote.
   const isHostLiteral = text.toLowerCase().includes(hostname);
-  const hasSameSchemeAndPort =
-    protocol === nodeAddress.protocol && port === nodeAddress.port && /^\/*$/.test(pathname);
+  const hasSameSchemeAndPort = protocol === nodeAddress.protocol && port === nodeAddress.port && /^\/*$/.test(pathname);
   return isHostLiteral && hasSameSchemeAndPort && isSameHost(hostname, nodeAddress.hostname);
 }
 
@@ -44,8 +43,5 @@ const LOOPBACK_ADDRESSES: readonly string[] = ['127.0.0.1', '[::1]'];
 
 /** Whether one host is `localhost` and the other is a loopback address. */
 function areLocalhostAliases(a: string, b: string): boolean {
-  return (
-    (a === 'localhost' && LOOPBACK_ADDRESSES.includes(b)) ||
-    (b === 'localhost' && LOOPBACK_ADDRESSES.includes(a))
-  );
+  return (a === 'localhost' && LOOPBACK_ADDRESSES.includes(b)) || (b === 'localhost' && LOOPBACK_ADDRESSES.includes(a));
 }

@@ -38,19 +38,12 @@ export function classifyDiskError(error: unknown): 'disk-full' | 'disk-failed' {
 export function createWriteError(path: string, cause: unknown): RaftError {
   const code = getSystemErrorCode(cause);
   if (code === 'EEXIST')
-    return new RaftError('cannot-create', `${path} already exists.`, {
-      suggestions: ['Choose another name.'],
+    return new RaftError('cannot-create', `${path} already exists.`, { suggestions: ['Choose another name.'], cause });
+  if (classifyDiskError(cause) === 'disk-full' || code === 'EIO')
+    return new RaftError(classifyDiskError(cause), `Could not write ${path}: ${describeSystemError(cause)}.`, {
+      suggestions: ['The incomplete file was removed. Choose a file on another disk.'],
       cause,
     });
-  if (classifyDiskError(cause) === 'disk-full' || code === 'EIO')
-    return new RaftError(
-      classifyDiskError(cause),
-      `Could not write ${path}: ${describeSystemError(cause)}.`,
-      {
-        suggestions: ['The incomplete file was removed. Choose a file on another disk.'],
-        cause,
-      },
-    );
   return new RaftError('cannot-create', `Could not create ${path}: ${describeSystemError(cause)}.`, {
     suggestions: ['Choose a directory that you can write to.'],
     cause,
@@ -58,16 +51,8 @@ export function createWriteError(path: string, cause: unknown): RaftError {
 }
 
 /** Creates the error for a file that cannot be read: `no-such-file`, `not-permitted` or `disk-failed`. */
-export function createReadError(
-  path: string,
-  cause: unknown,
-  suggestions: readonly string[] = [],
-): RaftError {
-  if (isNotFoundError(cause))
-    return new RaftError('no-such-file', `${path} does not exist.`, { suggestions, cause });
+export function createReadError(path: string, cause: unknown, suggestions: readonly string[] = []): RaftError {
+  if (isNotFoundError(cause)) return new RaftError('no-such-file', `${path} does not exist.`, { suggestions, cause });
   const code = isPermissionError(cause) ? 'not-permitted' : 'disk-failed';
-  return new RaftError(code, `${path} cannot be read: ${describeSystemError(cause)}.`, {
-    suggestions,
-    cause,
-  });
+  return new RaftError(code, `${path} cannot be read: ${describeSystemError(cause)}.`, { suggestions, cause });
 }

@@ -28,8 +28,7 @@ export function parseLinkFaults(text: string): LinkFaults | undefined {
   try {
     const { cuts, delayMs }: LinkFaults = JSON.parse(text);
     const isValid =
-      Number.isFinite(delayMs) &&
-      cuts.every(({ from, to }) => typeof from === 'string' && typeof to === 'string');
+      Number.isFinite(delayMs) && cuts.every(({ from, to }) => typeof from === 'string' && typeof to === 'string');
     return isValid ? { cuts, delayMs } : undefined;
   } catch {
     return undefined;

@@ -11,10 +11,7 @@ export interface FrameBatch {
   readonly entryCount: number;
   /** The index and term of the last frame. */
   readonly lastPosition: Position;
-  /**
-   * Whether all checksums are valid. One wrong checksum is always detected; several are missed with a probability of
-   * 2^-32.
-   */
+  /** Whether all checksums are valid. One wrong checksum is always detected; several are missed with a probability of 2^-32. */
   readonly isValid: boolean;
 }
 
@@ -44,10 +41,7 @@ interface WasmExports {
    */
   readonly index: { value: bigint };
   readonly term: { value: bigint };
-  /**
-   * Checks the frames from address `start` that begin before `startLimit` and end by `endLimit`. Returns where it
-   * stopped.
-   */
+  /** Checks the frames from address `start` that begin before `startLimit` and end by `endLimit`. Returns where it stopped. */
   readonly check: (start: number, startLimit: number, endLimit: number) => number;
 }
 
@@ -111,9 +105,7 @@ export class BatchCrcChecker {
    * fit.
    */
   getReadBuffer(length: number): Uint8Array | undefined {
-    return length + TRAILING_PADDING_BYTES <= this.#frameArea.length
-      ? this.#frameArea.subarray(0, length)
-      : undefined;
+    return length + TRAILING_PADDING_BYTES <= this.#frameArea.length ? this.#frameArea.subarray(0, length) : undefined;
   }
 
   /**

@@ -9,10 +9,7 @@ import crc32cModule from 'crc-32/crc32c.js';
  */
 const NATIVE_CRC_BYTES_MIN = 448;
 
-/**
- * Computes the CRC-32 (IEEE 802.3, as in zlib and Go's `crc32.ChecksumIEEE`) of `bytes` from `start` to `end`
- * (exclusive).
- */
+/** Computes the CRC-32 (IEEE 802.3, as in zlib and Go's `crc32.ChecksumIEEE`) of `bytes` from `start` to `end` (exclusive). */
 export function crc32(bytes: Uint8Array, start = 0, end: number = bytes.length): number {
   const range = start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end);
   return range.length < NATIVE_CRC_BYTES_MIN ? smallCrc32.buf(range) >>> 0 : crc32OfLarge(range);

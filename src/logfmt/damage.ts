@@ -85,10 +85,7 @@ export interface DamageEvidence {
   readonly expected: ExpectedEntry;
   /** `log` if valid frames precede the damage. */
   readonly fileIdentity: FileIdentity;
-  /**
-   * The correct SIZE if the frame is intact except for one flipped bit. Only the first damage in a file is checked
-   * for this.
-   */
+  /** The correct SIZE if the frame is intact except for one flipped bit. Only the first damage in a file is checked for this. */
   readonly sizeWithoutBitFlip: number | undefined;
   /** Whether a sector in this region was written but never reached the disk. */
   readonly hasLostSector: boolean;
@@ -113,12 +110,7 @@ export function classifyDamage(evidence: DamageEvidence): DamageVerdict {
         'the search for the next valid frame took too long: too many bytes after this look like frames but are not',
     };
   }
-  if (
-    evidence.hasLostSector &&
-    evidence.fitsInOneWrite &&
-    evidence.segmentPosition === 'last' &&
-    mayBeLog(evidence)
-  ) {
+  if (evidence.hasLostSector && evidence.fitsInOneWrite && evidence.segmentPosition === 'last' && mayBeLog(evidence)) {
     const detail =
       evidence.sizeWithoutBitFlip === undefined
         ? `a sector of the last batch never reached the disk, so ${frameLabel} is incomplete`
@@ -127,8 +119,7 @@ export function classifyDamage(evidence: DamageEvidence): DamageVerdict {
   }
   if (evidence.nextIndex !== undefined) return classifyMidLogDamage(evidence, frameLabel);
   const tailVerdict = classifyTail(evidence, frameLabel);
-  if (evidence.fileIdentity === 'log' || (tailVerdict.kind === 'torn-tail' && mayBeLog(evidence)))
-    return tailVerdict;
+  if (evidence.fileIdentity === 'log' || (tailVerdict.kind === 'torn-tail' && mayBeLog(evidence))) return tailVerdict;
   return { kind: 'not-a-log', detail: 'it has no valid entries' };
 }
 
@@ -186,10 +177,7 @@ function classifyTail(evidence: DamageEvidence, frameLabel: string): DamageVerdi
   const declaredEnd = getDeclaredFrameEnd(evidence);
   if (declaredEnd === undefined) {
     if (header.size > FRAME_COMMAND_BYTES_MAX) {
-      return {
-        kind: 'oversized',
-        detail: `${frameLabel} claims ${header.size} bytes of command, over the limit`,
-      };
+      return { kind: 'oversized', detail: `${frameLabel} claims ${header.size} bytes of command, over the limit` };
     }
     return { kind: 'checksum-mismatch', detail: `${frameLabel} claims to have no command` };
   }
@@ -200,10 +188,7 @@ function classifyTail(evidence: DamageEvidence, frameLabel: string): DamageVerdi
     };
   }
   if (dataEnd <= declaredEnd) {
-    return {
-      kind: 'torn-tail',
-      detail: `${frameLabel} is the last, and its checksum does not match its bytes`,
-    };
+    return { kind: 'torn-tail', detail: `${frameLabel} is the last, and its checksum does not match its bytes` };
   }
   return {
     kind: 'checksum-mismatch',
@@ -232,9 +217,7 @@ function mayBeLog(evidence: DamageEvidence): boolean {
 }
 
 function describeFrame(evidence: DamageEvidence): string {
-  return evidence.expected.index === undefined
-    ? 'the frame here'
-    : `the frame of index ${evidence.expected.index}`;
+  return evidence.expected.index === undefined ? 'the frame here' : `the frame of index ${evidence.expected.index}`;
 }
 
 export function describeOrderViolation(violation: OrderViolation): string {
@@ -243,9 +226,7 @@ export function describeOrderViolation(violation: OrderViolation): string {
     case 'index-gap': {
       const missingCount = current.index - previous.index - 1n;
       const missingRange =
-        missingCount === 1n
-          ? `${previous.index + 1n} is`
-          : `${previous.index + 1n} to ${current.index - 1n} are`;
+        missingCount === 1n ? `${previous.index + 1n} is` : `${previous.index + 1n} to ${current.index - 1n} are`;
       return `index ${current.index} follows ${previous.index}: ${missingRange} missing`;
     }
     case 'index-repeat':

@@ -55,9 +55,7 @@ export function countPlausibleFields(header: RawFrameHeader, expected: ExpectedE
 }
 
 export function isPlausibleTerm(term: bigint, termMin: bigint): boolean {
-  return (
-    term >= 1n && term >= termMin && term <= (termMin === 0n ? TERM_MAX : termMin + TERM_JUMP_MAX_BIGINT)
-  );
+  return term >= 1n && term >= termMin && term <= (termMin === 0n ? TERM_MAX : termMin + TERM_JUMP_MAX_BIGINT);
 }
 
 export function isPlausibleSize(size: number): boolean {

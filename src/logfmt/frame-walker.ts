@@ -114,11 +114,7 @@ export class FrameWalker {
       if (fileOffset >= this.#nextBatchOffset)
         fileOffset = this.#consumeBatches(this.#batchChecker, window, fileOffset);
       // Check the frame that ended the batch on its own, to find out what is wrong with it.
-      const stopOffset = this.#consumeSingly(
-        window,
-        fileOffset,
-        Math.max(this.#nextBatchOffset, fileOffset + 1),
-      );
+      const stopOffset = this.#consumeSingly(window, fileOffset, Math.max(this.#nextBatchOffset, fileOffset + 1));
       if (stopOffset === fileOffset) return fileOffset;
       fileOffset = stopOffset;
     }
@@ -134,8 +130,7 @@ export class FrameWalker {
       const size = view.getUint32(bufferOffset + FRAME_FIELD_OFFSETS.size, true);
       const end = bufferOffset + FRAME_HEADER_BYTES + size;
       if (size === 0 || size > FRAME_COMMAND_BYTES_MAX || end > length) break;
-      if (crc32(bytes, bufferOffset + FRAME_FIELD_OFFSETS.term, end) !== view.getUint32(bufferOffset, true))
-        break;
+      if (crc32(bytes, bufferOffset + FRAME_FIELD_OFFSETS.term, end) !== view.getUint32(bufferOffset, true)) break;
       const termLow = view.getUint32(bufferOffset + FRAME_FIELD_OFFSETS.term, true);
       const termHigh = view.getUint32(bufferOffset + FRAME_FIELD_OFFSETS.term + 4, true);
       const indexLow = view.getUint32(bufferOffset + FRAME_FIELD_OFFSETS.index, true);
@@ -181,8 +176,7 @@ export class FrameWalker {
       const end = batch === undefined ? fileOffset : chunkOffset + batch.endOffset;
       // A batch that merely reaches the end of the buffer does not count as short.
       const isShort =
-        end - fileOffset < CRC_BATCH_BYTES_MIN &&
-        chunkOffset + bytes.length - fileOffset > CRC_BATCH_BYTES_MIN;
+        end - fileOffset < CRC_BATCH_BYTES_MIN && chunkOffset + bytes.length - fileOffset > CRC_BATCH_BYTES_MIN;
       if (isShort) this.#nextBatchOffset = fileOffset + CRC_BATCH_BYTES_MIN;
       if (batch === undefined) return fileOffset;
       if (!batch.isValid) {
@@ -199,18 +193,11 @@ export class FrameWalker {
   }
 
   #isNextInOrder(indexHigh: number, indexLow: number, termHigh: number, termLow: number): boolean {
-    if (
-      termHigh < this.#previousTermHigh ||
-      (termHigh === this.#previousTermHigh && termLow < this.#previousTermLow)
-    )
+    if (termHigh < this.#previousTermHigh || (termHigh === this.#previousTermHigh && termLow < this.#previousTermLow))
       return false;
     if (!this.#isIndexKnown) return true;
     if (indexHigh === this.#previousIndexHigh) return indexLow === this.#previousIndexLow + 1;
-    return (
-      indexHigh === this.#previousIndexHigh + 1 &&
-      indexLow === 0 &&
-      this.#previousIndexLow === UINT32_RANGE - 1
-    );
+    return indexHigh === this.#previousIndexHigh + 1 && indexLow === 0 && this.#previousIndexLow === UINT32_RANGE - 1;
   }
 
   /**
@@ -226,8 +213,7 @@ export class FrameWalker {
     if (this.#isIndexKnown && current.index > previous.index + 1n) {
       this.#onOrderViolation({ kind: 'index-gap', offset, previous, current });
     }
-    if (current.term < previous.term)
-      this.#onOrderViolation({ kind: 'term-regression', offset, previous, current });
+    if (current.term < previous.term) this.#onOrderViolation({ kind: 'term-regression', offset, previous, current });
   }
 
   #getPreviousPosition(): Position {
@@ -239,12 +225,7 @@ export class FrameWalker {
 }
 
 /** Calls `onFrame` for each frame between two file offsets. The frames must be known to be valid. */
-function visitFrames(
-  window: FileWindow,
-  startOffset: number,
-  endOffset: number,
-  onFrame: FrameCallback,
-): void {
+function visitFrames(window: FileWindow, startOffset: number, endOffset: number, onFrame: FrameCallback): void {
   const { bytes, view, chunkOffset } = window;
   for (let bufferOffset = startOffset - chunkOffset; bufferOffset < endOffset - chunkOffset; ) {
     const size = view.getUint32(bufferOffset + FRAME_FIELD_OFFSETS.size, true);

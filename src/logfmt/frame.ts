@@ -85,10 +85,7 @@ export function encodeFrames(entries: readonly Entry[]): Uint8Array {
 
 /** Like `encodeFrame`, but the term and the index can be any uint64. */
 export function encodeRawFrame(frame: Omit<RawFrame, 'offset'>): Uint8Array {
-  assert(
-    frame.term >= 1n && frame.term <= UINT64_MAX,
-    `A frame's term is a uint64 of at least 1, not ${frame.term}`,
-  );
+  assert(frame.term >= 1n && frame.term <= UINT64_MAX, `A frame's term is a uint64 of at least 1, not ${frame.term}`);
   assert(
     frame.index >= 1n && frame.index <= UINT64_MAX,
     `A frame's index is a uint64 of at least 1, not ${frame.index}`,
@@ -105,26 +102,15 @@ export function encodeRawFrame(frame: Omit<RawFrame, 'offset'>): Uint8Array {
  * Decodes the frame at `bufferOffset` in `bytes`. Never throws on damaged input, and never allocates memory based on
  * SIZE, which may be damaged.
  */
-export function decodeFrame(
-  bytes: Uint8Array,
-  bufferOffset = 0,
-  fileOffset: number = bufferOffset,
-): DecodedFrame {
+export function decodeFrame(bytes: Uint8Array, bufferOffset = 0, fileOffset: number = bufferOffset): DecodedFrame {
   const lengthOrError = checkFrame(bytes, bufferOffset);
   return typeof lengthOrError === 'number'
-    ? {
-        type: 'frame',
-        frame: decodeFrameUnchecked(bytes, bufferOffset, fileOffset),
-        frameBytes: lengthOrError,
-      }
+    ? { type: 'frame', frame: decodeFrameUnchecked(bytes, bufferOffset, fileOffset), frameBytes: lengthOrError }
     : lengthOrError;
 }
 
 /** Validates a frame. Returns its length, or the reason why it is not valid. */
-function checkFrame(
-  bytes: Uint8Array,
-  bufferOffset: number,
-): number | Exclude<DecodedFrame, { type: 'frame' }> {
+function checkFrame(bytes: Uint8Array, bufferOffset: number): number | Exclude<DecodedFrame, { type: 'frame' }> {
   const availableBytes = bytes.length - bufferOffset;
   if (availableBytes < FRAME_HEADER_BYTES)
     return { type: 'incomplete', missingBytes: FRAME_HEADER_BYTES - availableBytes };
@@ -182,21 +168,14 @@ export function decodeEntries(bytes: Uint8Array): DecodedEntries {
   return { entries, decodedBytes: bufferOffset, stopReason: 'complete' };
 }
 
-/**
- * Writes SIZE, COMMAND and CRC into a frame whose TERM and INDEX are already set. Returns the end offset of the
- * frame.
- */
+/** Writes SIZE, COMMAND and CRC into a frame whose TERM and INDEX are already set. Returns the end offset of the frame. */
 function finishFrame(bytes: Uint8Array, bufferOffset: number, command: Uint8Array): number {
   assert(command.length >= 1, 'An entry has a command of at least one byte');
   assert(command.length <= FRAME_COMMAND_BYTES_MAX, 'The command of a frame is too long:', command.length);
   const end = bufferOffset + FRAME_HEADER_BYTES + command.length;
   setUint32(bytes, bufferOffset + FRAME_FIELD_OFFSETS.size, command.length);
   bytes.set(command, bufferOffset + FRAME_FIELD_OFFSETS.command);
-  setUint32(
-    bytes,
-    bufferOffset + FRAME_FIELD_OFFSETS.crc,
-    crc32(bytes, bufferOffset + FRAME_FIELD_OFFSETS.term, end),
-  );
+  setUint32(bytes, bufferOffset + FRAME_FIELD_OFFSETS.crc, crc32(bytes, bufferOffset + FRAME_FIELD_OFFSETS.term, end));
   return end;
 }
 
@@ -209,17 +188,11 @@ let frameCache: { readonly entries: readonly Entry[]; readonly frames: Uint8Arra
  */
 export function encodeFramesCached(entries: readonly Entry[]): Uint8Array {
   const isCached =
-    frameCache?.entries.length === entries.length &&
-    frameCache.entries.every((entry, i) => entry === entries[i]);
-  return isCached && frameCache !== undefined
-    ? frameCache.frames
-    : cacheFrames([...entries], encodeFrames(entries));
+    frameCache?.entries.length === entries.length && frameCache.entries.every((entry, i) => entry === entries[i]);
+  return isCached && frameCache !== undefined ? frameCache.frames : cacheFrames([...entries], encodeFrames(entries));
 }
 
-/**
- * Caches `frames`, which must be the encoding of `entries`, for the next call of `encodeFramesCached`. Returns
- * `frames`.
- */
+/** Caches `frames`, which must be the encoding of `entries`, for the next call of `encodeFramesCached`. Returns `frames`. */
 export function cacheFrames(entries: readonly Entry[], frames: Uint8Array): Uint8Array {
   frameCache = { entries, frames };
   return frames;

@@ -1,12 +1,5 @@
 import { isRecord } from '../lib/json.ts';
-import {
-  INDEX_ZERO,
-  type LogIndex,
-  type NodeId,
-  parseNodeId,
-  TERM_ZERO,
-  type Term,
-} from '../raft/model/brands.ts';
+import { INDEX_ZERO, type LogIndex, type NodeId, parseNodeId, TERM_ZERO, type Term } from '../raft/model/brands.ts';
 import { computeJsonChecksum, decodeJsonFile, encodeJsonFile } from './json-file.ts';
 import { createDamagedResult, type Decoded } from './records.ts';
 
@@ -41,13 +34,7 @@ export function decodePeers(bytes: Uint8Array): Decoded<ReadonlyMap<NodeId, Peer
     if (isPeerRecord(peer)) records.set(id, peer);
     // The first release (data format 1) stored only the incarnation, which is enough to detect a wiped peer.
     else if (typeof peer === 'string')
-      records.set(id, {
-        incarnation: peer,
-        startCount: 0,
-        run: '',
-        term: TERM_ZERO,
-        commitIndex: INDEX_ZERO,
-      });
+      records.set(id, { incarnation: peer, startCount: 0, run: '', term: TERM_ZERO, commitIndex: INDEX_ZERO });
   }
   return { type: 'value', value: records };
 }

@@ -89,8 +89,7 @@ export function* findNextFrame(
   if (adjacent !== undefined) return adjacent;
   let firstUnconfirmed: Candidate | undefined;
   const { sizeWithoutBitFlip } = damage;
-  let offset =
-    damage.offset + (sizeWithoutBitFlip === undefined ? 1 : FRAME_HEADER_BYTES + sizeWithoutBitFlip);
+  let offset = damage.offset + (sizeWithoutBitFlip === undefined ? 1 : FRAME_HEADER_BYTES + sizeWithoutBitFlip);
   while (offset + FRAME_NONZERO_BYTES_MIN <= damage.dataEnd && !budget.isExhausted) {
     if (!(yield* window.load(offset, FRAME_HEADER_BYTES))) break;
     const headerOffset = findPlausibleHeader(window, offset, damage);
@@ -102,9 +101,7 @@ export function* findNextFrame(
     const candidate = yield* readCandidate(window, offset, budget);
     if (candidate !== undefined) {
       if (yield* hasPlausibleSuccessor(window, candidate, damage.dataEnd)) {
-        return firstUnconfirmed !== undefined && canPrecede(firstUnconfirmed, candidate)
-          ? firstUnconfirmed
-          : candidate;
+        return firstUnconfirmed !== undefined && canPrecede(firstUnconfirmed, candidate) ? firstUnconfirmed : candidate;
       }
       firstUnconfirmed ??= candidate;
     }
@@ -163,11 +160,7 @@ function findPlausibleHeader(window: FileWindow, offset: number, damage: DamageS
   return undefined;
 }
 
-function* readCandidate(
-  window: FileWindow,
-  offset: number,
-  budget: WorkBudget,
-): ReadSteps<Candidate | undefined> {
+function* readCandidate(window: FileWindow, offset: number, budget: WorkBudget): ReadSteps<Candidate | undefined> {
   const header = yield* readFrameHeader(window, offset);
   const length = FRAME_HEADER_BYTES + header.size;
   if (!isPlausibleSize(header.size) || !(yield* window.load(offset, length))) return undefined;
@@ -179,15 +172,8 @@ function* readCandidate(
   return { offset, index: header.index, term: header.term, endOffset: offset + length };
 }
 
-/**
- * Whether a candidate is followed by a plausible header (one field may be damaged), by zeros, or by the end of the
- * data.
- */
-function* hasPlausibleSuccessor(
-  window: FileWindow,
-  candidate: Candidate,
-  dataEnd: number,
-): ReadSteps<boolean> {
+/** Whether a candidate is followed by a plausible header (one field may be damaged), by zeros, or by the end of the data. */
+function* hasPlausibleSuccessor(window: FileWindow, candidate: Candidate, dataEnd: number): ReadSteps<boolean> {
   if (candidate.endOffset + FRAME_HEADER_BYTES > dataEnd) return true;
   const header = yield* readFrameHeader(window, candidate.endOffset);
   if (header.crc === 0 && header.term === 0n && header.index === 0n && header.size === 0) return true;

@@ -13,12 +13,7 @@ import {
   type Problem,
 } from './damage.ts';
 import { FRAME_FIELD_OFFSETS, FRAME_HEADER_BYTES, type Position } from './frame.ts';
-import {
-  countPlausibleFields,
-  isPlausibleSize,
-  type RawFrameHeader,
-  readFrameHeader,
-} from './frame-header.ts';
+import { countPlausibleFields, isPlausibleSize, type RawFrameHeader, readFrameHeader } from './frame-header.ts';
 import { type FrameCallback, FrameWalker, type OrderViolation } from './frame-walker.ts';
 import { findDataEnd, findNextFrame, WorkBudget } from './resync.ts';
 import { FileWindow, type ReadSteps } from './window.ts';
@@ -207,8 +202,7 @@ class LogScanner {
       const { chunkOffset, bytes, view, fileBytes } = this.#window;
       // The chunk ends inside the next header, so load another chunk.
       if (offset - chunkOffset + FRAME_HEADER_BYTES > bytes.length) continue;
-      const length =
-        FRAME_HEADER_BYTES + view.getUint32(offset - chunkOffset + FRAME_FIELD_OFFSETS.size, true);
+      const length = FRAME_HEADER_BYTES + view.getUint32(offset - chunkOffset + FRAME_FIELD_OFFSETS.size, true);
       if (!isPlausibleSize(length - FRAME_HEADER_BYTES) || offset + length > fileBytes) return offset;
       // The entire frame is buffered and the walker still stopped at it, so it is invalid.
       if (this.#window.contains(offset, length)) {
@@ -243,22 +237,12 @@ class LogScanner {
   *#gatherEvidence(offset: number, dataEnd: number): ReadSteps<DamageEvidence> {
     const header = yield* readFrameHeader(this.#window, offset);
     const expected = { index: this.#walker.expectedIndex, termMin: this.#walker.termMin };
-    const fileIdentity =
-      this.#walker.entryCount > 0 || (this.#options.startOffset ?? 0) > 0 ? 'log' : 'unknown';
+    const fileIdentity = this.#walker.entryCount > 0 || (this.#options.startOffset ?? 0) > 0 ? 'log' : 'unknown';
     // Test only the first damage for a flipped bit: it alone decides what a node truncates, and testing each would
     // make the scan quadratic.
     const isFirstDamage = this.#truncation === undefined && !this.#hasFatalProblem;
-    const sizeIfFlipped = isFirstDamage
-      ? yield* findSizeIfBitFlipped(this.#window, offset, header)
-      : undefined;
-    const damageStart = {
-      offset,
-      header,
-      expected,
-      dataEnd,
-      fileIdentity,
-      sizeWithoutBitFlip: sizeIfFlipped,
-    } as const;
+    const sizeIfFlipped = isFirstDamage ? yield* findSizeIfBitFlipped(this.#window, offset, header) : undefined;
+    const damageStart = { offset, header, expected, dataEnd, fileIdentity, sizeWithoutBitFlip: sizeIfFlipped } as const;
     const nextFrame = yield* findNextFrame(this.#window, damageStart, this.#budget);
     const { fileBytes } = this.#window;
     const end = nextFrame?.offset ?? fileBytes;
@@ -306,11 +290,7 @@ class LogScanner {
       sectorEndMax: this.#window.fileBytes,
       dataEnd: evidence.dataEnd,
     };
-    if (
-      declaredEnd !== undefined &&
-      declaredEnd <= evidence.end &&
-      countPlausibleFields(header, expected) >= 2
-    )
+    if (declaredEnd !== undefined && declaredEnd <= evidence.end && countPlausibleFields(header, expected) >= 2)
       this.#truncation.maybeAcknowledged ||= !(yield* hasLostSector(this.#window, search, header));
   }
 
@@ -318,27 +298,14 @@ class LogScanner {
     const { fileBytes } = this.#window;
     const length = fileBytes - offset;
     const detail = `${length} zeros, reserved for more entries`;
-    this.#report({
-      kind: 'zero-tail',
-      offset,
-      length,
-      detail,
-      fatal: this.#options.segmentPosition === 'earlier',
-    });
+    this.#report({ kind: 'zero-tail', offset, length, detail, fatal: this.#options.segmentPosition === 'earlier' });
     return fileBytes;
   }
 
   #reportOrderViolation(violation: OrderViolation): void {
     const { kind, offset, current } = violation;
     const fatal = this.#truncation === undefined;
-    this.#report({
-      kind,
-      offset,
-      length: 0,
-      index: current.index,
-      detail: describeOrderViolation(violation),
-      fatal,
-    });
+    this.#report({ kind, offset, length: 0, index: current.index, detail: describeOrderViolation(violation), fatal });
   }
 
   #report(problem: Problem): void {
@@ -404,11 +371,7 @@ function* findSizeIfBitFlipped(
  * Copies the frame at `offset` with its SIZE field replaced by `size`. Returns undefined if that size is invalid or
  * exceeds the file.
  */
-function* copyFrameWithSize(
-  window: FileWindow,
-  offset: number,
-  size: number,
-): ReadSteps<Uint8Array | undefined> {
+function* copyFrameWithSize(window: FileWindow, offset: number, size: number): ReadSteps<Uint8Array | undefined> {
   const length = FRAME_HEADER_BYTES + size;
   if (!isPlausibleSize(size) || offset + length > window.fileBytes) return undefined;
   if (!(yield* window.load(offset, length))) return undefined;
@@ -443,11 +406,7 @@ function hasOneBitSet(value: number): boolean {
  * the disk. In the first sector, only the bytes from the damaged frame on must be zero, because earlier writes filled
  * the rest.
  */
-function* hasLostSector(
-  window: FileWindow,
-  search: SectorSearch,
-  header: RawFrameHeader,
-): ReadSteps<boolean> {
+function* hasLostSector(window: FileWindow, search: SectorSearch, header: RawFrameHeader): ReadSteps<boolean> {
   const { startOffset, endOffset, sectorEndMax } = search;
   const firstSectorBoundary = Math.ceil(startOffset / SECTOR_BYTES) * SECTOR_BYTES;
   if (firstSectorBoundary > startOffset && firstSectorBoundary <= sectorEndMax) {
@@ -460,8 +419,7 @@ function* hasLostSector(
     // If the sector reaches well past this frame and data follows, the next frame started inside it. No frame starts
     // with that many zeros, so zeros there prove a lost write too.
     const coversNextFrameStart = sectorEnd < search.dataEnd && sectorEnd - endOffset >= NONZERO_PREFIX_BYTES;
-    if ((overlapsFrame || coversNextFrameStart) && (yield* isAllZeros(window, sectorStart, sectorEnd)))
-      return true;
+    if ((overlapsFrame || coversNextFrameStart) && (yield* isAllZeros(window, sectorStart, sectorEnd))) return true;
   }
   return false;
 }

@@ -15,10 +15,7 @@ const SNAPSHOT_MAGIC = encodeUtf8('raft-snapshot 1\n');
 
 const BLOCK_HEADER_BYTES = 12;
 
-/**
- * The maximum content length of a block. Encoding one block takes only a few milliseconds, so other work can run in
- * between.
- */
+/** The maximum content length of a block. Encoding one block takes only a few milliseconds, so other work can run in between. */
 export const BLOCK_BYTES_MAX = 64 * 1024;
 
 const BLOCK_NUMBER_OFFSET = 4;
@@ -35,10 +32,7 @@ export function* encodeSnapshot(info: SnapshotInfo, state: Iterable<Uint8Array>)
 /** Reads `length` bytes at `position`. Returns fewer only at the end of the file. */
 export type ReadFile = (position: number, length: number) => Promise<Uint8Array>;
 
-/**
- * Reads a snapshot file. Returns undefined if it is damaged or truncated. Throws `unsupported` if another version
- * wrote it.
- */
+/** Reads a snapshot file. Returns undefined if it is damaged or truncated. Throws `unsupported` if another version wrote it. */
 export async function readSnapshot(read: ReadFile): Promise<Snapshot | undefined> {
   const blocks: Uint8Array[] = [];
   const bytes = await readBlocks(read, (block) => blocks.push(block));
@@ -152,8 +146,7 @@ function parseSnapshotInfo({
   const areIntegersValid = [level, index, entryTerm, configurationEntry.index].every((value) =>
     Number.isSafeInteger(value),
   );
-  if (configuration === undefined || !areIntegersValid || (timeMs !== null && !isWallTime(timeMs)))
-    return undefined;
+  if (configuration === undefined || !areIntegersValid || (timeMs !== null && !isWallTime(timeMs))) return undefined;
   return {
     clusterId,
     index: logIndex(Number(index)),

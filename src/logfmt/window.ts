@@ -79,8 +79,7 @@ export class FileWindow {
   *load(position: number, length: number, readAheadBytes: number = this.chunkBytes): ReadSteps<boolean> {
     if (length === 0 || this.contains(position, length)) return true;
     if (position + length > this.#fileBytes) return false;
-    const extraBytes =
-      length > this.chunkBytes ? Math.min(readAheadBytes, FRAME_HEADER_BYTES) : readAheadBytes;
+    const extraBytes = length > this.chunkBytes ? Math.min(readAheadBytes, FRAME_HEADER_BYTES) : readAheadBytes;
     const request = { position, length: Math.min(length + extraBytes, this.#fileBytes - position) };
     const bytes = yield request;
     this.#chunkOffset = position;

@@ -57,10 +57,7 @@ const stateBytesMax = computeStateBytesMax(getHeapStatistics().heap_size_limit);
 export function createServer(options: CreateServerOptions): Server {
   const id = parseNodeId(options.id);
   if (id === undefined) {
-    throw new RaftError(
-      'usage',
-      `"${options.id}" is not a valid id. Use an integer from 1 to 18446744073709551615.`,
-    );
+    throw new RaftError('usage', `"${options.id}" is not a valid id. Use an integer from 1 to 18446744073709551615.`);
   }
   const { dataDir: directory, name = id, clusterId } = options;
   return createSystemServer({
@@ -73,15 +70,7 @@ export function createServer(options: CreateServerOptions): Server {
       const disk = await openDataDisk(directory);
       const lock = await acquireLock(directory, createSystemProcessTable(), { id });
       try {
-        const directoryOptions = {
-          disk,
-          directory,
-          id,
-          name,
-          clusterId,
-          blankDirectory: 'initialize',
-          lock,
-        } as const;
+        const directoryOptions = { disk, directory, id, name, clusterId, blankDirectory: 'initialize', lock } as const;
         return await openDataDirectory(directoryOptions, members);
       } catch (error) {
         await lock.release();

@@ -31,9 +31,7 @@ export interface DataDirectoryOptions {
    * that the data is lost.
    */
   readonly blankDirectory: 'initialize' | 'refuse';
-  /**
-   * The directory lock, which the store releases when it closes. Not needed if the directory is only being prepared.
-   */
+  /** The directory lock, which the store releases when it closes. Not needed if the directory is only being prepared. */
   readonly lock?: HeldLock | undefined;
   /**
    * Fetches the id of the cluster that the node joins. Set only for a joining node, and called only if the directory
@@ -42,10 +40,7 @@ export interface DataDirectoryOptions {
   readonly findCluster?: (() => Promise<string>) | undefined;
 }
 
-/**
- * Returns the `Disk` for a data directory, creating the directory if it is missing. Errors: `not-permitted`,
- * `cannot-create`.
- */
+/** Returns the `Disk` for a data directory, creating the directory if it is missing. Errors: `not-permitted`, `cannot-create`. */
 export async function openDataDisk(directory: string): Promise<NodeDisk> {
   try {
     return await NodeDisk.create(directory);
@@ -54,10 +49,7 @@ export async function openDataDisk(directory: string): Promise<NodeDisk> {
     throw new RaftError(
       code === 'not-permitted' ? code : 'cannot-create',
       `Could not create the data directory: ${message}`,
-      {
-        cause: error,
-        suggestions: ['Choose a directory that you can write to: --data-dir DIR'],
-      },
+      { cause: error, suggestions: ['Choose a directory that you can write to: --data-dir DIR'] },
     );
   }
 }

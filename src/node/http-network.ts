@@ -19,12 +19,7 @@ import type { Connection, IdentifiedNode, LocalIdentity, Network, NetworkNode } 
 import type { Server } from '../raft/server.ts';
 import type { FaultyLinks } from '../raft/transport/faulty-links.ts';
 import { createFormat1PeerGuard } from '../raft/transport/format-1-peers.ts';
-import {
-  createIdRoute,
-  createPeerRoutes,
-  HttpWire,
-  type WireMessageHandler,
-} from '../raft/transport/http-wire.ts';
+import { createIdRoute, createPeerRoutes, HttpWire, type WireMessageHandler } from '../raft/transport/http-wire.ts';
 import { PeerTransport, type PeerTransportOptions } from '../raft/transport/peer-transport.ts';
 import { createSocketDialer, wrapSocket } from '../raft/transport/socket-stream.ts';
 import { StreamWire, serveStream } from '../raft/transport/stream-wire.ts';
@@ -37,8 +32,7 @@ const CLOSE_GRACE_MS = 1_000;
 /** Timeout for probing a peer on behalf of a client. Shorter than the client's own timeout. */
 const PEER_PROBE_TIMEOUT_MS = 1_500;
 
-export interface HttpNetworkOptions
-  extends Pick<PeerTransportOptions, 'machine' | 'logger' | 'moved' | 'dataDir'> {
+export interface HttpNetworkOptions extends Pick<PeerTransportOptions, 'machine' | 'logger' | 'moved' | 'dataDir'> {
   /** The address to listen on. Default: 127.0.0.1, so that a node is exposed to other hosts only on request. */
   readonly host?: string | undefined;
   /** 0 selects a free port. */
@@ -87,10 +81,7 @@ export class HttpNetwork implements Network {
     });
   }
 
-  /**
-   * Starts listening, unless it already is, and resolves with the base URL. Errors: `address-in-use`,
-   * `cannot-create`.
-   */
+  /** Starts listening, unless it already is, and resolves with the base URL. Errors: `address-in-use`, `cannot-create`. */
   listen(): Promise<string> {
     this.#listenPromise ??= this.#listen();
     return this.#listenPromise;
@@ -111,8 +102,7 @@ export class HttpNetwork implements Network {
       if (isCertificateProblem(cause)) tlsRejectedUrls.add(url);
       warningLogger.warn(`Could not connect to ${url}: ${problem}.`);
     });
-    const dial =
-      faultyLinks === undefined ? directDial : faultyLinks.wrapDial(directDial, () => this.#listenUrl ?? '');
+    const dial = faultyLinks === undefined ? directDial : faultyLinks.wrapDial(directDial, () => this.#listenUrl ?? '');
     const wire = protocol === 'http' ? new HttpWire() : new StreamWire({ dial, clock: systemClock });
     const transport = new PeerTransport({
       ...node,
@@ -183,8 +173,7 @@ export class HttpNetwork implements Network {
   #getUrlIfAllowed(url: string | null | undefined): string | undefined {
     const { faultyLinks, tls } = this.#options;
     const isBlocked =
-      faultyLinks?.isBlocked(this.#listenUrl ?? '', url ?? '') === true ||
-      isPlaintextForbidden(url ?? '', tls);
+      faultyLinks?.isBlocked(this.#listenUrl ?? '', url ?? '') === true || isPlaintextForbidden(url ?? '', tls);
     return isBlocked ? undefined : (url ?? undefined);
   }
 
@@ -207,8 +196,7 @@ export class HttpNetwork implements Network {
     const memberUrl = id === undefined || id === this.#raftServer.id ? undefined : this.#findMemberUrl(id);
     if (memberUrl === undefined) return undefined;
     const url = this.#getUrlIfAllowed(memberUrl);
-    if (url === undefined)
-      return Promise.resolve({ type: 'unreachable', reason: 'there is no connection to it' });
+    if (url === undefined) return Promise.resolve({ type: 'unreachable', reason: 'there is no connection to it' });
     this.#probe ??= new NodeProbe(this.#options.tls?.credentials);
     return this.#probe.fetchReport(url, { timeoutMs: PEER_PROBE_TIMEOUT_MS });
   }
@@ -224,10 +212,7 @@ export class HttpNetwork implements Network {
 }
 
 /** Fetches the identity of the node at a peer address. Throws `unsupported` if it does not report its cluster. */
-async function identifyPeer(
-  { id, url }: PeerAddress,
-  credentials: Credentials | undefined,
-): Promise<IdentifiedNode> {
+async function identifyPeer({ id, url }: PeerAddress, credentials: Credentials | undefined): Promise<IdentifiedNode> {
   if (url === undefined) throw new RaftError('usage', `Node ${id} has no address.`);
   const { id: reportedId, clusterId, incarnation, levelMax } = await fetchNodeIdentity(url, credentials);
   if (clusterId !== null && incarnation !== null) return { id: reportedId, clusterId, incarnation, levelMax };

@@ -1,10 +1,6 @@
 import { createClient } from '../client/client.ts';
 import type { RaftClient } from '../client/client-types.ts';
-import {
-  buildMembershipRequest,
-  getStableMembership,
-  planSetMember,
-} from '../client/protocol/membership-plan.ts';
+import { buildMembershipRequest, getStableMembership, planSetMember } from '../client/protocol/membership-plan.ts';
 import type { MemberStatus } from '../client/protocol/schema.ts';
 import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
@@ -26,10 +22,7 @@ const DUPLICATE_NODE_ATTEMPTS_MAX = 10;
 export interface JoinOptions {
   /** Base URLs of members. */
   readonly servers: readonly string[];
-  /**
-   * Whether to join as a voter or a learner. With `none`, the node does not request to join, but waits until it is
-   * added.
-   */
+  /** Whether to join as a voter or a learner. With `none`, the node does not request to join, but waits until it is added. */
   readonly part: 'voter' | 'learner' | 'none';
 }
 
@@ -50,10 +43,7 @@ export interface JoinContext {
 }
 
 /** Fetches the cluster id from the first member that reports one. Errors: `unreachable`, `unsupported`. */
-export async function fetchClusterId(
-  { servers }: JoinOptions,
-  credentials: Credentials | undefined,
-): Promise<string> {
+export async function fetchClusterId({ servers }: JoinOptions, credentials: Credentials | undefined): Promise<string> {
   const client = createClient({ servers, credentials, serverTimeoutMs: CLIENT_TIMEOUT_MS });
   const deadlineAtMs = performance.now() + CLIENT_TIMEOUT_MS;
   try {
@@ -235,9 +225,7 @@ class ClusterJoiner {
     throw new RaftError(
       'outcome-unknown',
       `The outcome of the join is unknown, and this node is not in the configuration at index ${this.#configurationIndex}. It may have been removed.`,
-      {
-        suggestions: ['raft config get   # lists the members', 'To join again, start the node again.'],
-      },
+      { suggestions: ['raft config get   # lists the members', 'To join again, start the node again.'] },
     );
   }
 

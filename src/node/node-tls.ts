@@ -24,24 +24,15 @@ export function loadNodeTls(
   const checkIdentity = ({ caller }: Identity): void => {
     if (caller?.role === 'peer' && caller.name === id) return;
     const ownerDescription =
-      caller === undefined
-        ? 'it names no node'
-        : `it is for ${caller.role === 'peer' ? 'node ' : ''}${caller.name}`;
+      caller === undefined ? 'it names no node' : `it is for ${caller.role === 'peer' ? 'node ' : ''}${caller.name}`;
     throw new RaftError(
       'configuration',
       `${files.join(', ')} has no certificate for node ${id}: ${ownerDescription}.`,
-      {
-        suggestions: [`raft tls issue --node ${id}   # creates one`],
-      },
+      { suggestions: [`raft tls issue --node ${id}   # creates one`] },
     );
   };
-  const credentials = new Credentials(files, {
-    check: checkIdentity,
-    warn: (message) => logger.warn(message),
-  });
+  const credentials = new Credentials(files, { check: checkIdentity, warn: (message) => logger.warn(message) });
   if (acceptsPlain)
-    logger.warn(
-      'Without TLS, anyone can read and change everything, until a restart without --accept-plain.',
-    );
+    logger.warn('Without TLS, anyone can read and change everything, until a restart without --accept-plain.');
   return { credentials, acceptsPlain };
 }

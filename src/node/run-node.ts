@@ -27,8 +27,7 @@ export async function runNode(options: NodeOptions, runOptions: RunNodeOptions):
   for (;;) {
     const stopReason = await runOnce(nextOptions, runOptions).catch(toRaftError);
     const wasRecentlyRecovered = performance.now() - lastRecoveryAtMs < RECOVERY_INTERVAL_MS_MIN;
-    if (stopReason?.code !== 'damaged' || runOptions.keepsDamagedData || wasRecentlyRecovered)
-      return stopReason;
+    if (stopReason?.code !== 'damaged' || runOptions.keepsDamagedData || wasRecentlyRecovered) return stopReason;
     const rejoinOptions = await replaceDamagedData(options, stopReason, runOptions.signal).catch(toRaftError);
     if (rejoinOptions === null || rejoinOptions instanceof RaftError) return rejoinOptions;
     lastRecoveryAtMs = performance.now();
@@ -36,10 +35,7 @@ export async function runNode(options: NodeOptions, runOptions: RunNodeOptions):
   }
 }
 
-async function runOnce(
-  options: NodeOptions,
-  { signal, onStarted }: RunNodeOptions,
-): Promise<RaftError | null> {
+async function runOnce(options: NodeOptions, { signal, onStarted }: RunNodeOptions): Promise<RaftError | null> {
   const stopRequested = new Promise<null>((resolve) => {
     if (signal.aborted) resolve(null);
     signal.addEventListener('abort', () => resolve(null), { once: true });

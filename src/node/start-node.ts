@@ -116,8 +116,7 @@ async function startWithLock(options: NodeOptions, disk: Disk, lock: HeldLock): 
     faultyLinks,
     moved: movedUrls,
   });
-  if (faultyLinks !== undefined && networkFile !== undefined)
-    watchLinkFaults(networkFile, faultyLinks, logger);
+  if (faultyLinks !== undefined && networkFile !== undefined) watchLinkFaults(networkFile, faultyLinks, logger);
   try {
     if (options.peers !== undefined) server.setConfiguration(options.peers);
     server.connect(network);
@@ -151,8 +150,7 @@ function toMovedUrlMap({ moved = [] }: NodeOptions): ReadonlyMap<NodeId, string>
 
 /** Extracts the options that are saved for the next start. */
 export function toStartupSettings(options: NodeOptions): StartupSettings {
-  const { id, name, machine, listen, advertise, join, tls, insecure, electionTimeoutMs, heartbeatMs } =
-    options;
+  const { id, name, machine, listen, advertise, join, tls, insecure, electionTimeoutMs, heartbeatMs } = options;
   return { id, name, machine, listen, advertise, join, tls, insecure, electionTimeoutMs, heartbeatMs };
 }
 
@@ -195,8 +193,7 @@ async function joinUnlessMember(
   if (join === undefined) return;
   const { members } = server.status();
   const selfMember = members.find(({ id }) => id === server.id);
-  if (hadEntriesAtStartup && (selfMember === undefined ? members.length > 0 : selfMember.part !== 'learner'))
-    return;
+  if (hadEntriesAtStartup && (selfMember === undefined ? members.length > 0 : selfMember.part !== 'learner')) return;
   const identity = requirePresent(await readNodeIdentity(dataDir), 'the identity of a running node');
   const context = {
     dataDir,
@@ -214,10 +211,7 @@ function createNodeServer(
   options: NodeOptions,
   disk: Disk,
   lock: HeldLock,
-  {
-    credentials,
-    onStoreOpened,
-  }: Pick<JoinStartupState, 'credentials'> & { onStoreOpened(store: OpenedStore): void },
+  { credentials, onStoreOpened }: Pick<JoinStartupState, 'credentials'> & { onStoreOpened(store: OpenedStore): void },
 ): Server {
   const { id, name, clusterId, dataDir: directory, logger, blankDirectory = 'initialize' } = options;
   const { electionTimeoutMs, heartbeatMs, join } = options;
@@ -236,11 +230,7 @@ function createNodeServer(
     name,
     machine: createBuiltInMachine(options.machine),
     logger,
-    timing: {
-      electionTimeoutMsMin: electionTimeoutMs,
-      electionTimeoutMsMax: 2 * electionTimeoutMs,
-      heartbeatMs,
-    },
+    timing: { electionTimeoutMsMin: electionTimeoutMs, electionTimeoutMsMax: 2 * electionTimeoutMs, heartbeatMs },
     openStore: async (members) => {
       const store = await openDataDirectory(directoryOptions, members);
       onStoreOpened(store);
@@ -249,9 +239,7 @@ function createNodeServer(
   });
 }
 
-/**
- * Applies the simulated network faults in a local cluster's `network.json`, and reloads the file whenever it changes.
- */
+/** Applies the simulated network faults in a local cluster's `network.json`, and reloads the file whenever it changes. */
 function watchLinkFaults(file: string, faultyLinks: FaultyLinks, logger: Logger): void {
   let previousText = '';
   const reload = (): void => {
@@ -269,9 +257,7 @@ function watchLinkFaults(file: string, faultyLinks: FaultyLinks, logger: Logger)
       ...(cuts.length > 0 ? [`${pluralize(cuts.length, 'link is', 'links are')} cut`] : []),
       ...(delayMs > 0 ? [`messages take ${delayMs} ms longer`] : []),
     ];
-    logger.info(
-      `for a test: ${activeFaults.length === 0 ? 'the network is whole again' : activeFaults.join(', ')}`,
-    );
+    logger.info(`for a test: ${activeFaults.length === 0 ? 'the network is whole again' : activeFaults.join(', ')}`);
   };
   watchFile(file, { interval: LINK_FAULTS_POLL_MS, persistent: false }, reload);
   reload();
@@ -290,18 +276,12 @@ function readFileOrEmpty(file: string): string {
  * connections, but no client could open a new one. Transfers only once per certificate, because the peers'
  * certificates may be expiring too.
  */
-function scheduleTransferBeforeExpiry(
-  server: Server,
-  getValidity: () => Validity | undefined,
-  logger: Logger,
-): void {
+function scheduleTransferBeforeExpiry(server: Server, getValidity: () => Validity | undefined, logger: Logger): void {
   let handledExpiryAtMs: number | undefined;
   const timer = setInterval(() => {
     const { endsMs } = getValidity() ?? {};
     const expiresSoon =
-      endsMs !== undefined &&
-      endsMs < Date.now() + CERTIFICATE_EXPIRY_MARGIN_MS &&
-      endsMs !== handledExpiryAtMs;
+      endsMs !== undefined && endsMs < Date.now() + CERTIFICATE_EXPIRY_MARGIN_MS && endsMs !== handledExpiryAtMs;
     if (!expiresSoon || !server.isRunning || server.status().role !== 'leader') return;
     logger.warn('The certificate of this node expires, so it hands over the leadership.');
     // If the transfer fails, the next check retries it.
@@ -341,13 +321,10 @@ async function commitMovedAddresses(
     if (shouldPropose && configuration.phase === 'stable') {
       await server.changeConfiguration(buildAddressChange(status, movedUrls)).then(
         ({ index }) => logger.info(`the new addresses are in the configuration (${index})`),
-        (error: unknown) =>
-          warnUnlessRepeated(`The new addresses are not in the configuration yet: ${String(error)}`),
+        (error: unknown) => warnUnlessRepeated(`The new addresses are not in the configuration yet: ${String(error)}`),
       );
     } else if (leaderId === null && performance.now() - startedAtMs > NO_LEADER_WARNING_MS) {
-      warnUnlessRepeated(
-        'There is no leader yet. Start the other nodes; those that run 0.1.0 need the same --moved.',
-      );
+      warnUnlessRepeated('There is no leader yet. Start the other nodes; those that run 0.1.0 need the same --moved.');
     }
     await delay(ADDRESS_POLL_MS);
   }

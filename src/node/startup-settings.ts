@@ -10,16 +10,11 @@ import type { NodeTlsSettings } from './node-tls.ts';
 
 export const STARTUP_FILE = 'startup.json';
 
-/**
- * The settings with which a node was last started. They are saved in its data directory, so that a restart needs no
- * flags.
- */
+/** The settings with which a node was last started. They are saved in its data directory, so that a restart needs no flags. */
 export interface StartupSettings {
   readonly id: NodeId;
   readonly name: string;
-  /**
-   * The state machine: one of `MACHINE_NAMES`. It never changes, because no other state machine could apply the log.
-   */
+  /** The state machine: one of `MACHINE_NAMES`. It never changes, because no other state machine could apply the log. */
   readonly machine: string;
   readonly listen: { readonly host: string; readonly port: number };
   /** The node's base URL for the other nodes. Default: the address that it listens on. */
@@ -59,9 +54,5 @@ export async function readStartupSettings(directory: string): Promise<StartupSet
 
 /** Saves the settings for `readStartupSettings`. The caller must hold the directory lock. */
 export async function saveStartupSettings(disk: Disk, startup: StartupSettings): Promise<void> {
-  await replaceFile(
-    disk,
-    STARTUP_FILE,
-    encodeJsonFile({ ...startup, checksum: computeJsonChecksum(startup) }),
-  );
+  await replaceFile(disk, STARTUP_FILE, encodeJsonFile({ ...startup, checksum: computeJsonChecksum(startup) }));
 }

@@ -4,12 +4,7 @@
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
-import {
-  fetchClusterView,
-  requireKnownNode,
-  requireLeader,
-  toClientOptions,
-} from '../client/admin/cluster-view.ts';
+import { fetchClusterView, requireKnownNode, requireLeader, toClientOptions } from '../client/admin/cluster-view.ts';
 import { createClient } from '../client/client.ts';
 import type { RaftClient } from '../client/client-types.ts';
 import { isOutage } from '../client/coordination/kv-connection.ts';
@@ -28,10 +23,7 @@ const RETRY_MS = 250;
 export interface StopPermitOptions {
   /** How long to reserve the stop. Undefined only checks, and makes no reservation. */
   readonly reserveMs?: number | undefined;
-  /**
-   * Whether this request may share an existing reservation of the same node, given that reservation's owner. Default:
-   * never.
-   */
+  /** Whether this request may share an existing reservation of the same node, given that reservation's owner. Default: never. */
   readonly canShareWith?: (owner: string) => boolean;
   /** A prefix for the owner name of the reservation. */
   readonly ownerPrefix?: string;
@@ -88,10 +80,7 @@ export async function requestStopPermit(
 }
 
 /** Releases the reservations of a node. The returned `index` is null if it had none. */
-export function releaseStopReservations(
-  targetCluster: TargetCluster,
-  nodeNameOrId: string,
-): Promise<StopPermit> {
+export function releaseStopReservations(targetCluster: TargetCluster, nodeNameOrId: string): Promise<StopPermit> {
   return runWithStopContext(targetCluster, nodeNameOrId, async ({ client, id, name }) => {
     const firstHolder = (await fetchReservations(client)).get(id);
     let holder = firstHolder;
@@ -107,10 +96,7 @@ export function releaseStopReservations(
 }
 
 /** Releases only the reservation of this permit. */
-export async function releaseStopPermit(
-  targetCluster: TargetCluster,
-  { id, index }: StopPermit,
-): Promise<void> {
+export async function releaseStopPermit(targetCluster: TargetCluster, { id, index }: StopPermit): Promise<void> {
   if (index === null) return;
   await runWithStopContext(targetCluster, id, ({ client }) =>
     client.command(JSON.stringify({ op: 'release', lease: index })),
@@ -173,9 +159,7 @@ async function checkAndReserve(
 async function fetchReservations(client: RaftClient): Promise<ReadonlyMap<string, LockHolder>> {
   const locks = await client.locks(RESERVATION_PREFIX);
   return new Map(
-    locks.flatMap(({ name, holders }) =>
-      holders.map((holder) => [parseReservationName(name)?.id ?? '', holder]),
-    ),
+    locks.flatMap(({ name, holders }) => holders.map((holder) => [parseReservationName(name)?.id ?? '', holder])),
   );
 }
 
@@ -189,8 +173,6 @@ function suggestRelease(names: readonly string[]): readonly string[] {
   if (names.length === 0) return [];
   return [
     `raft lock --list ${RESERVATION_PREFIX}   # shows who has reserved a stop`,
-    ...names.map(
-      (name) => `raft node may-stop ${quoteShellArg(name)} --release   # if that is no longer needed`,
-    ),
+    ...names.map((name) => `raft node may-stop ${quoteShellArg(name)} --release   # if that is no longer needed`),
   ];
 }

@@ -45,8 +45,7 @@ function assertCanLead(view: ClusterView, clusterStatus: NodeStatus, id: string)
   const member = clusterStatus.members.find((each) => each.id === id);
   if (member === undefined || member.part === 'learner') {
     throw new RaftError('usage', `${name} cannot lead: it has no vote.`, {
-      suggestions:
-        member === undefined ? [] : [`raft config promote ${quoteShellArg(name)}   # gives it a vote`],
+      suggestions: member === undefined ? [] : [`raft config promote ${quoteShellArg(name)}   # gives it a vote`],
     });
   }
   if (member.isHeard !== false || view.answers.some(({ status }) => status?.id === id)) return;

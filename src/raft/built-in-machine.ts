@@ -62,11 +62,7 @@ export interface MachineHost {
    * Runs a linearizable query. The leader awaits `onConfirmed` after a majority has confirmed its leadership, and
    * before it queries the machine. `term` is the term in which the query arrived.
    */
-  read(
-    query: Uint8Array,
-    options: RequestOptions,
-    onConfirmed?: (term: Term) => Promise<void>,
-  ): Promise<Uint8Array>;
+  read(query: Uint8Array, options: RequestOptions, onConfirmed?: (term: Term) => Promise<void>): Promise<Uint8Array>;
   /**
    * Proposes a command that originates on the leader, and resolves when it is applied. The command is appended in the
    * current term or not at all, is never forwarded, and may use the reserved disk space.
@@ -85,10 +81,7 @@ export interface MachineHost {
 
 /** The part of a state machine that is not replicated. It runs on every node, for as long as the server runs. */
 export interface MachineService {
-  /**
-   * Called after each applied command, before its client gets the response. It delays every write, so it must be
-   * fast.
-   */
+  /** Called after each applied command, before its client gets the response. It delays every write, so it must be fast. */
   applied(index: LogIndex): void;
   /** Called after each batch of applied entries. */
   progressed(): void;

@@ -11,13 +11,7 @@ import type { LogIndex, NodeId, Term } from './model/brands.ts';
 import type { Member, PeerAddress, VoterGroups } from './model/configuration.ts';
 import type { Entry } from './model/entry.ts';
 import type { Snapshot, SnapshotInfo } from './model/snapshot.ts';
-import type {
-  ClientCommand,
-  MembershipRequest,
-  MembershipResult,
-  SeriesResult,
-  TransferResult,
-} from './service.ts';
+import type { ClientCommand, MembershipRequest, MembershipResult, SeriesResult, TransferResult } from './service.ts';
 import type { LinkStats } from './stats.ts';
 
 /** The durable log and hard state of one node. */
@@ -47,10 +41,7 @@ export interface LogStore {
    * implementations written for earlier releases lack it.
    */
   isFindable?(): Promise<boolean>;
-  /**
-   * Returns the index of the first entry, or of the next entry if the log is empty. Earlier entries are in a
-   * snapshot.
-   */
+  /** Returns the index of the first entry, or of the next entry if the log is empty. Earlier entries are in a snapshot. */
   firstIndex(): LogIndex;
   /** Returns the size of the log, without preallocated space. */
   logBytes(): number;
@@ -73,10 +64,7 @@ export interface SnapshotStore {
   read(index: LogIndex, offset: number, length: number): Promise<Uint8Array>;
   /** Writes a chunk of a snapshot file that the leader is sending. */
   receive(index: LogIndex, offset: number, data: Uint8Array): Promise<void>;
-  /**
-   * Completes the file that `receive` has written, and makes it durable. If it is damaged, deletes it and returns
-   * undefined.
-   */
+  /** Completes the file that `receive` has written, and makes it durable. If it is damaged, deletes it and returns undefined. */
   received(index: LogIndex): Promise<SnapshotInfo | undefined>;
 }
 
@@ -114,10 +102,7 @@ export interface RecoveredState {
   readonly snapshot: Snapshot | undefined;
   /** The number of starts with this data directory, including this one. Durable before the node sends anything. */
   readonly startCount: number;
-  /**
-   * Messages about repairs during the start, such as a truncated torn tail and the file in which its bytes were
-   * saved.
-   */
+  /** Messages about repairs during the start, such as a truncated torn tail and the file in which its bytes were saved. */
   readonly warnings: readonly string[];
 }
 
@@ -148,10 +133,7 @@ export interface OpenedStore {
   freeBytes(): Promise<number>;
   /** The initial members, as stored in the data directory; empty if the node joins an existing cluster. */
   readonly members: readonly PeerAddress[];
-  /**
-   * Resolves if this process may have lost its lock on the data directory to another. The node must then stop
-   * immediately.
-   */
+  /** Resolves if this process may have lost its lock on the data directory to another. The node must then stop immediately. */
   readonly lost?: Promise<RaftError> | undefined;
 }
 
@@ -160,9 +142,7 @@ export interface LocalIdentity {
   readonly id: NodeId;
   /** Identical on all nodes of a cluster. Messages from other clusters are rejected. */
   readonly clusterId: string;
-  /**
-   * A random id, created with the data directory. A node that restarts without its data has a different incarnation.
-   */
+  /** A random id, created with the data directory. A node that restarts without its data has a different incarnation. */
   readonly incarnation: string;
 }
 
@@ -180,10 +160,7 @@ export interface Hello extends LocalIdentity {
   readonly machine: string | null;
   /** How many times the node has started with this data directory. */
   readonly startCount: number;
-  /**
-   * The run id: a random id of this process start. It distinguishes two processes that run on copies of the same
-   * data.
-   */
+  /** The run id: a random id of this process start. It distinguishes two processes that run on copies of the same data. */
   readonly run: string;
   /** The base URL at which the sender's identity can be queried; null for an in-process node. */
   readonly url: string | null;
@@ -202,9 +179,7 @@ export interface Hello extends LocalIdentity {
   readonly name?: string;
   /** Whether the operator has declared that the node has moved from its configured address to `url`. */
   readonly hasMoved?: boolean;
-  /**
-   * The log index of the node's latest configuration entry that lists its incarnation. Undefined for initial members.
-   */
+  /** The log index of the node's latest configuration entry that lists its incarnation. Undefined for initial members. */
   readonly memberAt?: LogIndex | undefined;
   /** Whether the node is still waiting for a majority to confirm that it has lost no data. */
   readonly isUnproven?: boolean | undefined;
@@ -257,10 +232,7 @@ export type StateHash = readonly [index: LogIndex, hash: number];
 export interface KnownMembers {
   /** The members of the current configuration. */
   readonly inForce: readonly Member[];
-  /**
-   * The current members, plus those that the latest membership change removes, which still have to learn of their
-   * removal.
-   */
+  /** The current members, plus those that the latest membership change removes, which still have to learn of their removal. */
   readonly all: readonly Member[];
 }
 
@@ -356,11 +328,7 @@ export interface Forwarder {
   query(leader: NodeId, query: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
   /** See `RaftService.readIndex`. */
   readIndex(leader: NodeId, signal: AbortSignal): Promise<LogIndex>;
-  changeConfiguration(
-    leader: NodeId,
-    request: MembershipRequest,
-    signal: AbortSignal,
-  ): Promise<MembershipResult>;
+  changeConfiguration(leader: NodeId, request: MembershipRequest, signal: AbortSignal): Promise<MembershipResult>;
   transferLeadership(leader: NodeId, target: NodeId | null, signal: AbortSignal): Promise<TransferResult>;
 }
 
@@ -372,10 +340,7 @@ export interface Clock {
   wallMs(): number;
   /** Calls `callback` after at least `delayMs`. The returned function cancels it. */
   after(delayMs: number, callback: () => void): () => void;
-  /**
-   * Calls `callback` after pending I/O events, like `setImmediate`, so that events that arrive together share a
-   * batch.
-   */
+  /** Calls `callback` after pending I/O events, like `setImmediate`, so that events that arrive together share a batch. */
   soon(callback: () => void): void;
 }
 

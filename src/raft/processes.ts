@@ -34,9 +34,7 @@ function readResidentBytes(): number {
   }
 }
 
-/**
- * Creates a process table that reads `/proc`. Start times are in clock ticks since boot, as the kernel reports them.
- */
+/** Creates a process table that reads `/proc`. Start times are in clock ticks since boot, as the kernel reports them. */
 function createProcfsProcessTable(bootId: string): ProcessTable {
   const find = (pid: number): ProcessIdentity | undefined => {
     const stat = tryReadText(`/proc/${pid}/stat`);
@@ -79,10 +77,7 @@ export function createSignalProcessTable(): ProcessTable {
   return { self: () => getOwnIdentity(find), find };
 }
 
-/**
- * Whether a process state code means that the process has exited. That includes zombies, which have no open files or
- * ports.
- */
+/** Whether a process state code means that the process has exited. That includes zombies, which have no open files or ports. */
 function hasExited(state: string | undefined): boolean {
   return state === undefined || state.startsWith('Z') || state.startsWith('X');
 }

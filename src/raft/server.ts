@@ -11,11 +11,7 @@ import type { Network, OpenedStore } from './ports.ts';
 import { restoreCore } from './runtime/restore-core.ts';
 import { RunningServer } from './runtime/running-server.ts';
 import type { ServerOptions } from './runtime/server-options.ts';
-import {
-  buildNodeProgress,
-  getKnownMembers,
-  OUTDATED_DATA_WARNING,
-} from './runtime/telemetry/server-status.ts';
+import { buildNodeProgress, getKnownMembers, OUTDATED_DATA_WARNING } from './runtime/telemetry/server-status.ts';
 import { StateHashes } from './runtime/telemetry/state-hashes.ts';
 import { StatsRecorder } from './runtime/telemetry/stats-recorder.ts';
 import { createServerNotRunningError, validateInitialMembers } from './runtime/validation.ts';
@@ -152,10 +148,7 @@ export class Server implements RaftService {
     }
   }
 
-  commands(
-    commands: readonly ClientCommand[],
-    options: RequestOptions = {},
-  ): AsyncGenerator<CommandResult, void> {
+  commands(commands: readonly ClientCommand[], options: RequestOptions = {}): AsyncGenerator<CommandResult, void> {
     return this.#requireRunning().requests.submitCommands(commands, options);
   }
 
@@ -175,10 +168,7 @@ export class Server implements RaftService {
     await this.#requireRunning().requests.waitUntilReady(options);
   }
 
-  async changeConfiguration(
-    request: MembershipRequest,
-    options: RequestOptions = {},
-  ): Promise<MembershipResult> {
+  async changeConfiguration(request: MembershipRequest, options: RequestOptions = {}): Promise<MembershipResult> {
     return await this.#requireRunning().requests.changeConfiguration(request, options);
   }
 

@@ -247,10 +247,7 @@ export interface Watch {
 /** One update of a watch. An update without changes is a heartbeat. */
 export interface WatchNews {
   readonly changes: readonly Change[];
-  /**
-   * All changes up to and including this index have been delivered. To resume on another node, start at the next
-   * index.
-   */
+  /** All changes up to and including this index have been delivered. To resume on another node, start at the next index. */
   readonly index: LogIndex;
   /** The leader; undefined if the node knows none, in which case its state may be out of date. */
   readonly leader: LeaderHint | undefined;

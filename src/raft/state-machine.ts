@@ -1,8 +1,6 @@
 import type { LogIndex } from './model/brands.ts';
 
-/**
- * A deterministic program whose commands are replicated (§2). Calls never overlap.
- */
+/** A deterministic program whose commands are replicated (§2). Calls never overlap. */
 export interface StateMachine {
   /** The history of recent changes, for watches. Without it, watches fail with `unsupported`. */
   readonly changes?: ChangeHistory;

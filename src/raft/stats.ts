@@ -70,14 +70,11 @@ export interface Latencies {
 
 /** The upper bounds of the histogram buckets. Percentiles are estimated by interpolating within a bucket. */
 export const LATENCY_BOUNDS_MS: readonly number[] = [
-  0.1, 0.15, 0.2, 0.3, 0.5, 0.7, 1, 1.5, 2, 3, 5, 7, 10, 15, 20, 30, 50, 70, 100, 150, 200, 300, 500, 700,
-  1_000, 1_500, 2_000, 3_000, 5_000, 10_000,
+  0.1, 0.15, 0.2, 0.3, 0.5, 0.7, 1, 1.5, 2, 3, 5, 7, 10, 15, 20, 30, 50, 70, 100, 150, 200, 300, 500, 700, 1_000, 1_500,
+  2_000, 3_000, 5_000, 10_000,
 ];
 
-/**
- * A latency histogram. `recent` covers the last five seconds; the other fields cover the time since the process
- * started.
- */
+/** A latency histogram. `recent` covers the last five seconds; the other fields cover the time since the process started. */
 export interface Latency {
   readonly count: number;
   readonly sumMs: number;
@@ -122,10 +119,7 @@ export interface PeerStats {
   readonly lastContactMs: number;
   /** From sending a request until its response, which may include a disk write on the peer. */
   readonly roundTrip: RecentLatency;
-  /**
-   * On the leader, the age of the first entry that the peer lacks; 0 if it lacks none. Null on other nodes, or if
-   * unknown.
-   */
+  /** On the leader, the age of the first entry that the peer lacks; 0 if it lacks none. Null on other nodes, or if unknown. */
   readonly lagMs: number | null;
   /** On the leader, how many bytes of a snapshot the peer has received; null if it needs no snapshot. */
   readonly snapshotBytes: number | null;

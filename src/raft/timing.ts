@@ -6,8 +6,4 @@ export interface Timing {
   readonly heartbeatMs: number;
 }
 
-export const DEFAULT_TIMING: Timing = {
-  electionTimeoutMsMin: 250,
-  electionTimeoutMsMax: 500,
-  heartbeatMs: 25,
-};
+export const DEFAULT_TIMING: Timing = { electionTimeoutMsMin: 250, electionTimeoutMsMax: 500, heartbeatMs: 25 };

@@ -12,13 +12,10 @@ const SLOW = ['execa', 'undici', 'ink', 'react', 'hyparquet-writer'];
 async function importsOf(file: string, seen: Set<string>): Promise<Set<string>> {
   seen.add(file);
   const text = await readFile(file, 'utf8');
-  for (const [, clause = '', specifier = ''] of text.matchAll(
-    /^(?:import|export) ([^;]*?)from '([^']+)';$/gm,
-  )) {
+  for (const [, clause = '', specifier = ''] of text.matchAll(/^(?:import|export) ([^;]*?)from '([^']+)';$/gm)) {
     if (clause.startsWith('type ')) continue;
     if (!specifier.startsWith('.')) seen.add(specifier);
-    else if (!seen.has(resolve(dirname(file), specifier)))
-      await importsOf(resolve(dirname(file), specifier), seen);
+    else if (!seen.has(resolve(dirname(file), specifier))) await importsOf(resolve(dirname(file), specifier), seen);
   }
   return seen;
 }

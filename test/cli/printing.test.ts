@@ -23,9 +23,7 @@ describe('JSON', () => {
 describe('a failure', () => {
   it('has the code, suggestions and leader of the error, and its exit code', () => {
     const leader = { id: '18446744073709551615', url: 'http://127.0.0.1:7600' };
-    const failure = toFailure(
-      new RaftError('not-leader', 'Not me.', { suggestions: ['raft leader show'], leader }),
-    );
+    const failure = toFailure(new RaftError('not-leader', 'Not me.', { suggestions: ['raft leader show'], leader }));
 
     expect(failure.exitCode).toBe(69);
     expect(toFailureJson(failure)).toEqual({
@@ -39,9 +37,7 @@ describe('a failure', () => {
       const failure = toFailure(thrown);
 
       expect(failure).toMatchObject({ code: 'unexpected', exitCode: 1 });
-      expect(renderFailure(failure)).toMatch(
-        /^Error: Unexpected error: .*\.\n {2}Run the command again with DEBUG=\*/,
-      );
+      expect(renderFailure(failure)).toMatch(/^Error: Unexpected error: .*\.\n {2}Run the command again with DEBUG=\*/);
     }
   });
 });

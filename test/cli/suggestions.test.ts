@@ -57,9 +57,7 @@ function bareIn(source: ts.Node): readonly string[] {
 
 /** The problems of a suggestion. */
 function problemsOf(line: string): readonly string[] {
-  const elsewhere = [...line.matchAll(ELSEWHERE)].flatMap(
-    ([, call = '']) => problemOf(call, 'mentioned') ?? [],
-  );
+  const elsewhere = [...line.matchAll(ELSEWHERE)].flatMap(([, call = '']) => problemOf(call, 'mentioned') ?? []);
   // The log of a node names the place itself.
   if (line.includes(' --server X')) return [...elsewhere, ...problemsAt(line, ' --server X')];
   // Data directories take the place of the cluster.
@@ -108,12 +106,8 @@ describe('every suggested command', () => {
     expect(problemsOf('raft cluster status shows where the logs are.')).toEqual([
       expect.stringContaining('too many arguments'),
     ]);
-    expect(problemsOf('It waits for node2. raft config get says more.')).toEqual([
-      'a command without the place',
-    ]);
+    expect(problemsOf('It waits for node2. raft config get says more.')).toEqual(['a command without the place']);
     expect(problemsOf('See which nodes answer: raft status')).toEqual([]);
-    expect(problemsOf('raft log polish DIR   # makes it shine')).toEqual([
-      expect.stringContaining('no such command'),
-    ]);
+    expect(problemsOf('raft log polish DIR   # makes it shine')).toEqual([expect.stringContaining('no such command')]);
   });
 });

@@ -391,13 +391,9 @@ describe.concurrent('without a leader that answers', () => {
 
   it('a command is given up in time without a leader, with a sentence that says how many servers answer', async () => {
     const nodes = await cluster();
-    await expect(
-      clientOf([...nodes, await deadAddress()], ANSWERS_MS).command(COMMAND),
-    ).rejects.toMatchObject({
+    await expect(clientOf([...nodes, await deadAddress()], ANSWERS_MS).command(COMMAND)).rejects.toMatchObject({
       code: 'no-leader',
-      message: expect.stringMatching(
-        /^No leader within 2 s: \d of 4 nodes answered.* Nothing was written\.$/,
-      ),
+      message: expect.stringMatching(/^No leader within 2 s: \d of 4 nodes answered.* Nothing was written\.$/),
     });
     expect(nodes.flatMap((node) => node.commands)).toEqual([]);
   });
@@ -498,17 +494,12 @@ describe('a client', () => {
     }
   });
 
-  it.each([
-    'ftp://127.0.0.1:7600',
-    '7600',
-    ':7600',
-    'http://7600',
-    'http://',
-    'http://a/?q',
-    '[object Promise]',
-  ])('refuses "%s" as the address of a server', (server) => {
-    expect(() => createClient({ servers: [server] })).toThrow(expect.objectContaining({ code: 'usage' }));
-  });
+  it.each(['ftp://127.0.0.1:7600', '7600', ':7600', 'http://7600', 'http://', 'http://a/?q', '[object Promise]'])(
+    'refuses "%s" as the address of a server',
+    (server) => {
+      expect(() => createClient({ servers: [server] })).toThrow(expect.objectContaining({ code: 'usage' }));
+    },
+  );
 
   it('asks one server at an address without a scheme', async () => {
     const [node] = await cluster();

@@ -56,9 +56,7 @@ describe('a request that a follower forwards to the leader', () => {
       request.on('data', (text: string) => {
         body += text;
       });
-      request.once('end', () =>
-        response.writeHead(200, { 'raft-index': '7', 'raft-term': '3' }).end('answer'),
-      );
+      request.once('end', () => response.writeHead(200, { 'raft-index': '7', 'raft-term': '3' }).end('answer'));
     });
     const { results } = await forward.commands(LEADER, [COMMAND], signal);
     expect(results).toEqual([{ index: 7, term: 3, response: Buffer.from('answer') }]);
@@ -103,8 +101,7 @@ describe('a request that a follower forwards to the leader', () => {
       place: undefined,
     }));
     const done = (index: number) => `${JSON.stringify({ index, term: 3, response: `done ${index}` })}\n`;
-    const refused = (code: string) =>
-      `${JSON.stringify({ error: { code, message: 'No.', suggestions: [] } })}\n`;
+    const refused = (code: string) => `${JSON.stringify({ error: { code, message: 'No.', suggestions: [] } })}\n`;
 
     it('sends them together, up to one with a line feed', async () => {
       const bodies: string[] = [];
@@ -213,10 +210,7 @@ describe('a request that a follower forwards to the leader', () => {
       leader: { id: '1', url: 'http://x' },
     };
     const forward = await forwardTo(answer(503, JSON.stringify({ error })));
-    for (const result of [
-      forward.commands(LEADER, [COMMAND], signal),
-      forward.query(LEADER, QUERY, signal),
-    ]) {
+    for (const result of [forward.commands(LEADER, [COMMAND], signal), forward.query(LEADER, QUERY, signal)]) {
       await expect(result).rejects.toMatchObject(error);
     }
   });

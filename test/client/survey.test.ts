@@ -70,9 +70,7 @@ describe('servers that refuse this client', () => {
   });
 
   it('are a mistake of the user if they belong to another cluster than the rest', () => {
-    expect(() => assertOneCluster([answered('http://a', '1'), other])).toThrow(
-      'belong to different clusters',
-    );
+    expect(() => assertOneCluster([answered('http://a', '1'), other])).toThrow('belong to different clusters');
     expect(() => assertOneCluster([other])).not.toThrow();
   });
 });

@@ -257,10 +257,7 @@ describe.concurrent('a client that watches', () => {
 
   it('ends with an error where no server has the changes any more', async () => {
     const limits = { changesMax: 2 };
-    const nodes = await Promise.all([
-      new Node('1', new WatchedMachine({ limits })).start(),
-      new Node('2').start(),
-    ]);
+    const nodes = await Promise.all([new Node('1', new WatchedMachine({ limits })).start(), new Node('2').start()]);
     for (const { machine } of nodes) machine.fill(5);
     const both = new Listener(
       nodes.map((node) => node.url),

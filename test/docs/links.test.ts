@@ -5,9 +5,7 @@ import { documents, proseOf, ROOT, readDocument } from './markdown.ts';
 
 /** The links of a document that lead to a place in this checkout. */
 function linksOf(markdown: string): readonly string[] {
-  const targets = [...proseOf(markdown).matchAll(/\[[^\]]*\]\(([^)\s]+)\)/g)].map(
-    ([, target = '']) => target,
-  );
+  const targets = [...proseOf(markdown).matchAll(/\[[^\]]*\]\(([^)\s]+)\)/g)].map(([, target = '']) => target);
   return targets.filter((target) => !/^https?:/.test(target));
 }
 

@@ -29,9 +29,7 @@ describe('the tables of errors', () => {
 
   it('in docs/REFERENCE.md have every code beside its exit code', () => {
     const rows = tableUnder(readDocument('docs/REFERENCE.md'), '## Exit codes');
-    const documented = rows.flatMap(([exitCode, , codes = '']) =>
-      codeIn(codes).map((code) => [code, exitCode]),
-    );
+    const documented = rows.flatMap(([exitCode, , codes = '']) => codeIn(codes).map((code) => [code, exitCode]));
     const known = errorCodes().map((code) => [code, String(getExitCode(code))]);
     expect(new Map(documented.map(([code = '', exitCode]) => [code, exitCode]))).toEqual(
       new Map(known.map(([code = '', exitCode]) => [code, exitCode])),

@@ -39,9 +39,7 @@ async function stateAt(location: LogLocation, at?: bigint): Promise<string> {
 it('a log that continues from a snapshot is whole, and has the same state as the complete one', async () => {
   await using dir = await TempDir.make();
   const location = await compactedLog(dir);
-  expect(await collect(verifyLog(location))).toMatchObject([
-    { ok: true, first: { index: '5' }, problems: [] },
-  ]);
+  expect(await collect(verifyLog(location))).toMatchObject([{ ok: true, first: { index: '5' }, problems: [] }]);
   expect(await collect(verifySnapshots(dir.path))).toMatchObject([{ snapshotOf: '6', ok: true }]);
   expect(await stateAt(location)).toBe('key-0=7@7 key-1=8@8 key-2=9@9');
   expect(await stateAt(location, 7n)).toBe('key-0=7@7 key-1=5@5 key-2=6@6');

@@ -33,10 +33,7 @@ export const NOOP = { noop: true } as const;
 export const TIME_MS = Date.UTC(2026, 0, 31, 12);
 
 /** Entries one after the other from `first` on, each with its term in front. */
-export function entriesOf(
-  contents: readonly (readonly [term: number, content: Content])[],
-  first = 1,
-): Entry[] {
+export function entriesOf(contents: readonly (readonly [term: number, content: Content])[], first = 1): Entry[] {
   return contents.map(([entryTerm, content], i) => ({
     index: logIndex(first + i),
     term: term(entryTerm),

@@ -20,16 +20,14 @@ const ALLOCATION_BYTES_MAX = 16 * 1024 * 1024;
 const RESIDENT_KIB_MAX = 512 * 1024;
 
 const [firstSeed, cases] = process.argv.slice(2).map(Number);
-if (firstSeed === undefined || cases === undefined)
-  throw new Error('Say the first seed, and how many cases.');
+if (firstSeed === undefined || cases === undefined) throw new Error('Say the first seed, and how many cases.');
 limitAllocations();
 await using dir = await TempDir.make();
 for (let seed = firstSeed; seed < firstSeed + cases; seed++) {
   process.stdout.write(`${seed}\n`);
   await runCase(seed);
   const { maxRSS } = process.resourceUsage();
-  if (maxRSS > RESIDENT_KIB_MAX)
-    throw new Error(`The tools took ${Math.round(maxRSS / 1024)} MiB of memory.`);
+  if (maxRSS > RESIDENT_KIB_MAX) throw new Error(`The tools took ${Math.round(maxRSS / 1024)} MiB of memory.`);
 }
 
 async function runCase(seed: number): Promise<void> {

@@ -31,30 +31,13 @@ const HUGE: readonly [bigint, ...bigint[]] = [
 
 const FIXTURES = [
   ...(['seed-log/cluster-node1.log', 'seed-log/uint64-extremes.log', 'seed-log/mixed.log'] as const),
-  ...([
-    'damaged-log/torn-in-zeros.log',
-    'damaged-log/two-bitflips.log',
-    'damaged-log/garbage-tail.log',
-  ] as const),
+  ...(['damaged-log/torn-in-zeros.log', 'damaged-log/two-bitflips.log', 'damaged-log/garbage-tail.log'] as const),
 ] as const;
 
 /** What tends to upset a reader of commands. */
 const COMMANDS: readonly [string, ...string[]] = [
-  ...([
-    'put a/b 1',
-    'put a/b 2',
-    'delete a/b',
-    'get a',
-    'put __proto__ x',
-    'put constructor y\n',
-    '',
-  ] as const),
-  ...([
-    '{"op":"put","key":"k","value":"\\ud800"}',
-    '{"op":"list"}',
-    '{"op":',
-    '{"op":"get","key":1}',
-  ] as const),
+  ...(['put a/b 1', 'put a/b 2', 'delete a/b', 'get a', 'put __proto__ x', 'put constructor y\n', ''] as const),
+  ...(['{"op":"put","key":"k","value":"\\ud800"}', '{"op":"list"}', '{"op":', '{"op":"get","key":1}'] as const),
   ...(['{"op":"cas","key":"k","expect":null,"value":"v"}', '\u0000\u001b[2J', '"a",b\r\n', '🌊'] as const),
 ];
 
@@ -189,8 +172,7 @@ function lyingFrame(dice: Dice, frame: Frame): Uint8Array {
         dice.pick([0, 1, Math.max(0, size - 1), size + 1, size + 30, FRAME_COMMAND_BYTES_MAX, 2 ** 32 - 1]),
         true,
       );
-      if (dice.chance(0.5))
-        view.setUint32(FRAME_FIELD_OFFSETS.crc, crc32(bytes, FRAME_FIELD_OFFSETS.term), true);
+      if (dice.chance(0.5)) view.setUint32(FRAME_FIELD_OFFSETS.crc, crc32(bytes, FRAME_FIELD_OFFSETS.term), true);
       return bytes;
     }
   }
@@ -229,11 +211,7 @@ function damagedOnce(dice: Dice, bytes: Buffer): Buffer<ArrayBuffer> {
 }
 
 /** A node's data directory, of one to four segments, with small files beside that may be anything. */
-function addDataDirectory(
-  dice: Dice,
-  files: Map<string, Uint8Array>,
-  { name, frames, isNamedTruly }: LogSource,
-): void {
+function addDataDirectory(dice: Dice, files: Map<string, Uint8Array>, { name, frames, isNamedTruly }: LogSource): void {
   const cuts = Array.from({ length: dice.integer(0, 3) }, () => dice.integer(0, frames.length));
   const bounds = [0, ...cuts.toSorted((a, b) => a - b), frames.length];
   for (const [i, from] of bounds.slice(0, -1).entries()) {
@@ -257,12 +235,7 @@ function addDataDirectory(
     peers: [{ id, url: 'http://127.0.0.1:7601' }],
   };
   addSmall(dice, files, `${name}/node.json`, encodeIdentity(identity));
-  addSmall(
-    dice,
-    files,
-    `${name}/state`,
-    encodeHardState({ ...STATE, currentTerm: term(dice.integer(0, 9)) }),
-  );
+  addSmall(dice, files, `${name}/state`, encodeHardState({ ...STATE, currentTerm: term(dice.integer(0, 9)) }));
   addSmall(dice, files, `${name}/commit`, encodeCommitHint(hint));
   addSmall(dice, files, `${name}/peers`, encodePeers(new Map([[id, PEER]])));
   if (dice.chance(0.1)) files.set(`${name}/lock`, dice.mutate(Buffer.from('{"pid":1,"id":"1"}')));

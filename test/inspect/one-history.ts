@@ -35,10 +35,7 @@ export function checkOneHistory({ actions }: RepairPlan, { before, donor, after 
     const against = others.find(
       (other) => other.index === frame.index && !(isTaken ? other.term === frame.term : isSame(other, frame)),
     );
-    assert(
-      against === undefined,
-      `index ${frame.index} of term ${frame.term} was kept, of two that stood there`,
-    );
+    assert(against === undefined, `index ${frame.index} of term ${frame.term} was kept, of two that stood there`);
   }
 }
 

@@ -33,9 +33,7 @@ describe('the module', () => {
   it('is what its text says', async () => {
     const wat = readFileSync(`${LOGFMT}fold.wat`, 'utf8');
     const written = readFileSync(`${LOGFMT}fold-module.ts`, 'utf8');
-    expect(written, 'npx tsx scripts/fold-module.ts writes it anew').toBe(
-      foldModuleText(await assembled(wat)),
-    );
+    expect(written, 'npx tsx scripts/fold-module.ts writes it anew').toBe(foldModuleText(await assembled(wat)));
   });
 
   it('folds by a multiple of the polynomial', () => {
@@ -110,9 +108,7 @@ describe('frames that are checked together', () => {
   });
 
   it('may have any length, whatever its place in the parts that are folded', () => {
-    const folded = [16_384, 32_768].flatMap((part) =>
-      [-65, -64, -25, -24, -23, -4, 0, 1].map((more) => part + more),
-    );
+    const folded = [16_384, 32_768].flatMap((part) => [-65, -64, -25, -24, -23, -4, 0, 1].map((more) => part + more));
     for (const bytes of [1, 15, 16, 17, 4000, 4018, ...folded, 65_536, 200_000, FRAME_COMMAND_BYTES_MAX]) {
       const frames = encodeFrames(plainLog(3, bytes));
       const stretch = check(frames);

@@ -16,12 +16,7 @@ const COMMANDS: Readonly<Record<string, Uint8Array>> = {
   'only zeros': zeros(1_000),
   'one set bit in a sector': concatBytes([zeros(700), Uint8Array.of(4), zeros(400), encodeUtf8('end')]),
   'one set bit at the end': concatBytes([encodeUtf8('x'.repeat(400)), zeros(150), Uint8Array.of(1)]),
-  'a frame after zeros': concatBytes([
-    zeros(1_000),
-    frame(2, encodeUtf8('inner'), 9n),
-    zeros(30),
-    encodeUtf8('end'),
-  ]),
+  'a frame after zeros': concatBytes([zeros(1_000), frame(2, encodeUtf8('inner'), 9n), zeros(30), encodeUtf8('end')]),
 };
 
 describe.each(Object.entries(COMMANDS))('one flipped bit in an entry with %s', (_, command) => {
@@ -55,9 +50,7 @@ describe.each(Object.entries(COMMANDS))('one flipped bit in an entry with %s', (
 });
 
 it('a flip in SIZE hides no later entry, although a bit in the bytes that it now covers would fit by chance', () => {
-  const frames = ['put a 1', 'put k v139', 'put c 3', 'put d 4'].map((text, i) =>
-    frame(i + 1, encodeUtf8(text)),
-  );
+  const frames = ['put a 1', 'put k v139', 'put c 3', 'put d 4'].map((text, i) => frame(i + 1, encodeUtf8(text)));
   const bytes = concatBytes([...frames, zeros(700_000)]);
   const sizeAt = (frames[0]?.length ?? 0) + 20;
   bytes[sizeAt + 2] = 8;

@@ -54,14 +54,11 @@ describe('frames of the original', () => {
     expect(frames.map(seedLineOf)).toEqual(fixtureLines<SeedLine>(`seed-log/${name}.ndjson`));
   });
 
-  it.each(['mixed', 'uint64-extremes', 'cluster-node1'])(
-    '%s.log is encoded again to the same bytes',
-    (name) => {
-      const bytes = fixture(`seed-log/${name}.log`);
-      const encoded = concatBytes(decodeAll(bytes).map(encodeRawFrame));
-      expect(Buffer.compare(encoded, bytes)).toBe(0);
-    },
-  );
+  it.each(['mixed', 'uint64-extremes', 'cluster-node1'])('%s.log is encoded again to the same bytes', (name) => {
+    const bytes = fixture(`seed-log/${name}.log`);
+    const encoded = concatBytes(decodeAll(bytes).map(encodeRawFrame));
+    expect(Buffer.compare(encoded, bytes)).toBe(0);
+  });
 
   it('mixed.log is encoded again to the same bytes from entries, too', () => {
     const bytes = fixture('seed-log/mixed.log');
@@ -104,18 +101,13 @@ describe('the frame codec', () => {
   it('gives back any uint64', () => {
     const uint64 = fc.bigInt({ min: 1n, max: UINT64_MAX });
     fc.assert(
-      fc.property(
-        uint64,
-        uint64,
-        fc.uint8Array({ minLength: 1, maxLength: 30 }),
-        (index, frameTerm, command) => {
-          const decoded = decodeFrame(encodeRawFrame({ index, term: frameTerm, command }), 0, 77);
-          expect(decoded).toMatchObject({
-            type: 'frame',
-            frame: { offset: 77, index, term: frameTerm, command },
-          });
-        },
-      ),
+      fc.property(uint64, uint64, fc.uint8Array({ minLength: 1, maxLength: 30 }), (index, frameTerm, command) => {
+        const decoded = decodeFrame(encodeRawFrame({ index, term: frameTerm, command }), 0, 77);
+        expect(decoded).toMatchObject({
+          type: 'frame',
+          frame: { offset: 77, index, term: frameTerm, command },
+        });
+      }),
     );
   });
 
@@ -161,8 +153,6 @@ describe('the frame codec', () => {
     expect(() => encodeFrame({ ...entry, term: term(0) })).toThrow(AssertionFailure);
     const tooLong = new Uint8Array(FRAME_COMMAND_BYTES_MAX + 1);
     expect(() => encodeFrame({ ...entry, command: tooLong })).toThrow(AssertionFailure);
-    expect(() => encodeRawFrame({ index: 2n ** 64n, term: 1n, command: encodeUtf8('x') })).toThrow(
-      AssertionFailure,
-    );
+    expect(() => encodeRawFrame({ index: 2n ** 64n, term: 1n, command: encodeUtf8('x') })).toThrow(AssertionFailure);
   });
 });

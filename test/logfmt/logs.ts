@@ -69,8 +69,7 @@ export function recordScan(bytes: Uint8Array, options: Partial<ScanOptions> = {}
   const scan = scanLog(
     { segmentPosition: 'last', fileBytes: bytes.length, ...options },
     {
-      frame: (offset, _index, _term, _size, chunk, at) =>
-        void frames.push(decodeFrameUnchecked(chunk, at, offset)),
+      frame: (offset, _index, _term, _size, chunk, at) => void frames.push(decodeFrameUnchecked(chunk, at, offset)),
       problem: (problem) => void problems.push(problem),
     },
   );
@@ -79,8 +78,7 @@ export function recordScan(bytes: Uint8Array, options: Partial<ScanOptions> = {}
   let step = scan.next();
   while (!step.done) {
     const { position, length } = step.value;
-    if (position < 0 || length <= 0 || position + length > bytes.length)
-      throw new Error('A request beyond the file');
+    if (position < 0 || length <= 0 || position + length > bytes.length) throw new Error('A request beyond the file');
     requestBytesMax = Math.max(requestBytesMax, length);
     requestedBytes += length;
     step = scan.next(bytes.slice(position, position + length));

@@ -4,12 +4,7 @@ import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { crc32 } from '../../src/logfmt/crc.ts';
 import { decodeIdentity, encodeIdentity, type NodeIdentity } from '../../src/logfmt/identity.ts';
 import { computeJsonChecksum, encodeJsonFile } from '../../src/logfmt/json-file.ts';
-import {
-  decodeCommitHint,
-  decodeHardState,
-  encodeCommitHint,
-  encodeHardState,
-} from '../../src/logfmt/records.ts';
+import { decodeCommitHint, decodeHardState, encodeCommitHint, encodeHardState } from '../../src/logfmt/records.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { scaled } from '../support/scale.ts';
 
@@ -145,11 +140,7 @@ describe('node.json', () => {
     ['the incarnation is no text', (json) => Object.assign(json, { incarnation: [] }), '"incarnation"'],
     ['the peers are no list', (json) => Object.assign(json, { peers: {} }), '"peers"'],
     ['a peer has no url', (json) => Object.assign(json, { peers: [{ id: '1' }] }), 'a peer'],
-    [
-      'a peer has too many keys',
-      (json) => Object.assign(json, { peers: [{ id: '1', url: 'u', x: 1 }] }),
-      'a peer',
-    ],
+    ['a peer has too many keys', (json) => Object.assign(json, { peers: [{ id: '1', url: 'u', x: 1 }] }), 'a peer'],
     ['a peer is null', (json) => Object.assign(json, { peers: [null] }), 'a peer'],
     [
       'a peer stands twice',

@@ -42,8 +42,7 @@ function zeros(bytes: Uint8Array, from: number, to: number): Uint8Array {
 }
 
 describe('a stretch of damage', () => {
-  const details = (bytes: Uint8Array) =>
-    recordScan(bytes).problems.map(({ kind, detail }) => ({ kind, detail }));
+  const details = (bytes: Uint8Array) => recordScan(bytes).problems.map(({ kind, detail }) => ({ kind, detail }));
 
   it('says which entries stood in it, where it is more than one', () => {
     const one = {
@@ -139,10 +138,7 @@ describe('a torn tail', () => {
   });
 
   it('may be bit rot in an acknowledged entry where the last frame is whole but for its checksum', () => {
-    for (const bytes of [
-      flip(hundreds(3), 250),
-      concatBytes([flip(hundreds(3), 250), new Uint8Array(5000)]),
-    ]) {
+    for (const bytes of [flip(hundreds(3), 250), concatBytes([flip(hundreds(3), 250), new Uint8Array(5000)])]) {
       expect(recordScan(bytes).result.tornTail).toMatchObject({ offset: 200, maybeAcknowledged: true });
     }
   });
@@ -168,9 +164,7 @@ describe('a torn tail', () => {
 
   it('reaches over good frames where a sector before them never reached the disk', () => {
     const { result, problems, frames } = recordScan(zeros(hundreds(40), 1024, 1536));
-    expect(problems).toMatchObject([
-      { kind: 'torn-tail', offset: 1000, length: 600, index: 11n, fatal: false },
-    ]);
+    expect(problems).toMatchObject([{ kind: 'torn-tail', offset: 1000, length: 600, index: 11n, fatal: false }]);
     expect(frames.length).toBe(34);
     expect(result).toMatchObject({
       fatal: false,
@@ -210,9 +204,7 @@ describe('a torn tail', () => {
   it('is not believed where one flipped bit would do: a byte of the checksum that lost its only set bit', () => {
     const whole = encodeFrames([...plainLog(1, 512 - 1 - FRAME_HEADER_BYTES), ...plainLog(30, 76).slice(1)]);
     expect(whole[511]).toBe(0x02);
-    expect(recordScan(zeros(whole, 511, 512)).problems).toMatchObject([
-      { kind: 'checksum-mismatch', fatal: true },
-    ]);
+    expect(recordScan(zeros(whole, 511, 512)).problems).toMatchObject([{ kind: 'checksum-mismatch', fatal: true }]);
   });
 
   it('takes later damage with it, but not into account', () => {
@@ -250,13 +242,9 @@ describe('a torn tail', () => {
   it('is told of the very first write to a segment, whose first index the name says', () => {
     const firstIndex = 1n;
     const half = concatBytes([hundreds(1).subarray(0, 60), new Uint8Array(4000)]);
-    expect(recordScan(half, { firstIndex }).problems).toMatchObject([
-      { kind: 'torn-tail', offset: 0, fatal: false },
-    ]);
+    expect(recordScan(half, { firstIndex }).problems).toMatchObject([{ kind: 'torn-tail', offset: 0, fatal: false }]);
     const lost = zeros(hundreds(40), 0, 512);
-    expect(recordScan(lost, { firstIndex }).problems).toMatchObject([
-      { kind: 'torn-tail', offset: 0, fatal: false },
-    ]);
+    expect(recordScan(lost, { firstIndex }).problems).toMatchObject([{ kind: 'torn-tail', offset: 0, fatal: false }]);
   });
 });
 
@@ -322,13 +310,9 @@ describe('damage in the middle', () => {
 describe('order', () => {
   it('is checked against the first index that the name of the segment says', () => {
     expect(recordScan(hundreds(3), { firstIndex: 1n }).problems).toEqual([]);
-    expect(recordScan(hundreds(3), { firstIndex: 9n }).problems).toMatchObject([
-      { kind: 'index-repeat', index: 1n },
-    ]);
+    expect(recordScan(hundreds(3), { firstIndex: 9n }).problems).toMatchObject([{ kind: 'index-repeat', index: 1n }]);
     const late = hundreds(3).subarray(100);
-    expect(recordScan(late, { firstIndex: 1n }).problems).toMatchObject([
-      { kind: 'index-gap', offset: 0, index: 2n },
-    ]);
+    expect(recordScan(late, { firstIndex: 1n }).problems).toMatchObject([{ kind: 'index-gap', offset: 0, index: 2n }]);
   });
 
   it('is checked against the term of the segment before', () => {
@@ -346,9 +330,7 @@ describe('order', () => {
   it('is exact beyond 2^53', () => {
     const command = encodeUtf8('x');
     const indexes = [2n ** 53n + 1n, 2n ** 53n + 2n, 2n ** 64n - 2n, 2n ** 64n - 1n];
-    const bytes = concatBytes(
-      indexes.map((index) => encodeRawFrame({ index, term: 2n ** 63n + 1n, command })),
-    );
+    const bytes = concatBytes(indexes.map((index) => encodeRawFrame({ index, term: 2n ** 63n + 1n, command })));
     const { result, problems, frames } = recordScan(bytes);
     expect(frames.map(({ index }) => index)).toEqual(indexes);
     expect(problems).toMatchObject([{ kind: 'index-gap', index: 2n ** 64n - 2n }]);
@@ -377,8 +359,6 @@ describe('files that are no logs', () => {
   });
 
   it('zeros alone are a log that was filled ahead and never written', () => {
-    expect(recordScan(new Uint8Array(5000)).problems).toMatchObject([
-      { kind: 'zero-tail', offset: 0, fatal: false },
-    ]);
+    expect(recordScan(new Uint8Array(5000)).problems).toMatchObject([{ kind: 'zero-tail', offset: 0, fatal: false }]);
   });
 });

@@ -84,9 +84,9 @@ describe('any log', () => {
         bytes[at] = (bytes[at] ?? 0) ^ (1 << bit);
         const scan = recordScan(bytes, { firstIndex });
         expect(scan.problems[0]?.offset).toBeLessThanOrEqual(at);
-        expect(
-          scan.frames.every((frame) => frame.offset > at || frame.offset + 24 + frame.command.length <= at),
-        ).toBe(true);
+        expect(scan.frames.every((frame) => frame.offset > at || frame.offset + 24 + frame.command.length <= at)).toBe(
+          true,
+        );
         expectTiling(scan, bytes);
       }),
       { numRuns: scaled(200, 1_000) },
@@ -111,9 +111,7 @@ describe('any log', () => {
   });
 
   it('of which the last frame went by a cut inside two that end alike is a good, shorter log', () => {
-    const bytes = encodeFrames(
-      plainLog(3, 30).map((entry) => ({ ...entry, command: new Uint8Array(30).fill(7) })),
-    );
+    const bytes = encodeFrames(plainLog(3, 30).map((entry) => ({ ...entry, command: new Uint8Array(30).fill(7) })));
     const frame = bytes.length / 3;
     // The end of the second frame goes with the beginning of the third, and the end of the third takes its place.
     const cut = concatBytes([bytes.subarray(0, 2 * frame - 5), bytes.subarray(3 * frame - 5)]);
@@ -122,19 +120,14 @@ describe('any log', () => {
 
   it('with bytes put in has a problem', () => {
     fc.assert(
-      fc.property(
-        arbitraryLog(),
-        fc.nat(),
-        fc.uint8Array({ minLength: 1, maxLength: 50 }),
-        (entries, place, extra) => {
-          const bytes = encodeFrames(entries);
-          const at = place % (bytes.length + 1);
-          const longer = concatBytes([bytes.subarray(0, at), extra, bytes.subarray(at)]);
-          const scan = recordScan(longer, { firstIndex });
-          expect(scan.problems.length).toBeGreaterThan(0);
-          expectTiling(scan, longer);
-        },
-      ),
+      fc.property(arbitraryLog(), fc.nat(), fc.uint8Array({ minLength: 1, maxLength: 50 }), (entries, place, extra) => {
+        const bytes = encodeFrames(entries);
+        const at = place % (bytes.length + 1);
+        const longer = concatBytes([bytes.subarray(0, at), extra, bytes.subarray(at)]);
+        const scan = recordScan(longer, { firstIndex });
+        expect(scan.problems.length).toBeGreaterThan(0);
+        expectTiling(scan, longer);
+      }),
       { numRuns: scaled(200, 1_000) },
     );
   });
@@ -159,27 +152,22 @@ describe('any log', () => {
 
   it('that is written while it is read shows no damage but an unfinished tail', () => {
     fc.assert(
-      fc.property(
-        arbitraryLog(),
-        someMoments,
-        fc.integer({ min: 1, max: 3000 }),
-        (entries, moments, chunkBytes) => {
-          const whole = concatBytes([encodeFrames(entries), new Uint8Array(500)]);
-          const visible = moments.map((moment) => moment % whole.length).sort((a, b) => a - b);
-          const scan = scanLog({ fileBytes: whole.length, segmentPosition: 'last', firstIndex, chunkBytes });
-          let step = scan.next();
-          for (let read = 0; !step.done; read++) {
-            // Each read sees what is written by then; the file was filled ahead with zeros.
-            const written = whole.slice().fill(0, visible[read] ?? whole.length);
-            const { position, length } = step.value;
-            step = scan.next(written.subarray(position, position + length));
-          }
-          const { fatal, problems } = step.value;
-          expect(fatal).toBe(false);
-          expect(problems.length).toBe(1);
-          expect(['torn-tail', 'zero-tail']).toContain(problems[0]?.kind);
-        },
-      ),
+      fc.property(arbitraryLog(), someMoments, fc.integer({ min: 1, max: 3000 }), (entries, moments, chunkBytes) => {
+        const whole = concatBytes([encodeFrames(entries), new Uint8Array(500)]);
+        const visible = moments.map((moment) => moment % whole.length).sort((a, b) => a - b);
+        const scan = scanLog({ fileBytes: whole.length, segmentPosition: 'last', firstIndex, chunkBytes });
+        let step = scan.next();
+        for (let read = 0; !step.done; read++) {
+          // Each read sees what is written by then; the file was filled ahead with zeros.
+          const written = whole.slice().fill(0, visible[read] ?? whole.length);
+          const { position, length } = step.value;
+          step = scan.next(written.subarray(position, position + length));
+        }
+        const { fatal, problems } = step.value;
+        expect(fatal).toBe(false);
+        expect(problems.length).toBe(1);
+        expect(['torn-tail', 'zero-tail']).toContain(problems[0]?.kind);
+      }),
       { numRuns: scaled(200, 1_000) },
     );
   });
@@ -194,9 +182,7 @@ describe('any log', () => {
       fc.property(scenario, ({ synced, batch, lost }) => {
         // A zero byte in a command would make a sector of zeros that was not lost.
         const commands = [...synced, ...batch].map((command) => command.map((byte) => byte | 1));
-        const frames = commands.map((command, i) =>
-          encodeRawFrame({ index: BigInt(i + 1), term: 3n, command }),
-        );
+        const frames = commands.map((command, i) => encodeRawFrame({ index: BigInt(i + 1), term: 3n, command }));
         const bytes = concatBytes([...frames, new Uint8Array(1024)]);
         const syncedBytes = concatBytes(frames.slice(0, synced.length)).length;
         const writtenBytes = bytes.length - 1024;
@@ -228,8 +214,7 @@ function hasDoubtfulEnd(frames: readonly Uint8Array[]): boolean {
 /** Whether the loss shows in a few bytes only: that may look like a flipped bit, and then a node rightly refuses. */
 function isTinyLoss(actual: Uint8Array, written: Uint8Array, from: number): boolean {
   let differing = 0;
-  for (let at = from; at < written.length && differing <= 4; at++)
-    if (actual[at] !== written[at]) differing++;
+  for (let at = from; at < written.length && differing <= 4; at++) if (actual[at] !== written[at]) differing++;
   return differing <= 4;
 }
 
@@ -254,20 +239,16 @@ describe('hostile bytes', () => {
 
   it('never make a request larger than a frame and a chunk, whatever SIZE says', () => {
     fc.assert(
-      fc.property(
-        fc.nat({ max: 0xffff_ffff }),
-        fc.integer({ min: 4096, max: 70_000 }),
-        (size, chunkBytes) => {
-          const bytes = new Uint8Array(FRAME_BYTES_MAX + 200_000).fill(0x5a);
-          const view = new DataView(bytes.buffer);
-          view.setBigUint64(4, 1n, true);
-          view.setBigUint64(12, 1n, true);
-          view.setUint32(20, size, true);
-          const scan = recordScan(bytes, { chunkBytes, firstIndex });
-          expect(scan.requestBytesMax).toBeLessThanOrEqual(computeReadBytesMax(chunkBytes));
-          expect(scan.problems.length).toBeGreaterThan(0);
-        },
-      ),
+      fc.property(fc.nat({ max: 0xffff_ffff }), fc.integer({ min: 4096, max: 70_000 }), (size, chunkBytes) => {
+        const bytes = new Uint8Array(FRAME_BYTES_MAX + 200_000).fill(0x5a);
+        const view = new DataView(bytes.buffer);
+        view.setBigUint64(4, 1n, true);
+        view.setBigUint64(12, 1n, true);
+        view.setUint32(20, size, true);
+        const scan = recordScan(bytes, { chunkBytes, firstIndex });
+        expect(scan.requestBytesMax).toBeLessThanOrEqual(computeReadBytesMax(chunkBytes));
+        expect(scan.problems.length).toBeGreaterThan(0);
+      }),
       { numRuns: scaled(5, 20) },
     );
   });

@@ -74,9 +74,7 @@ describe('checksums that are compared together', () => {
   });
 
   it('give the same where the order breaks at every turn', () => {
-    const entries = plainLog(6000, 10).map((entry, i) =>
-      i % 3 === 2 ? { ...entry, index: logIndex(i) } : entry,
-    );
+    const entries = plainLog(6000, 10).map((entry, i) => (i % 3 === 2 ? { ...entry, index: logIndex(i) } : entry));
     expectAgreement(encodeFrames(entries));
   });
 

@@ -175,8 +175,7 @@ it('if apply fails only on the leader, the others apply the command once, and th
   await client.command('y');
   await eventually(
     'both have applied both',
-    () =>
-      others.every(({ server }) => server.status().lastApplied === server.status().lastIndex) || undefined,
+    () => others.every(({ server }) => server.status().lastApplied === server.status().lastIndex) || undefined,
   );
   expect(applied.filter((_, at) => at !== broken)).toEqual([2, 2]);
 });

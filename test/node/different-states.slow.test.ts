@@ -1,13 +1,6 @@
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import {
-  createClient,
-  createServer,
-  httpPeer,
-  httpTransport,
-  KvMachine,
-  type StateMachine,
-} from '../../src/index.ts';
+import { createClient, createServer, httpPeer, httpTransport, KvMachine, type StateMachine } from '../../src/index.ts';
 import type { Problem } from '../../src/operate/health/overview.ts';
 import { watchCluster } from '../../src/operate/monitor/watch-cluster.ts';
 import type { LogIndex } from '../../src/raft/model/brands.ts';
@@ -79,9 +72,7 @@ for (const [name, create] of [
     const through = 1_024 * Math.ceil(faulty.index / 1_024);
     expect(difference).toMatchObject({
       nodes: [servers[1]?.status().name],
-      message: expect.stringContaining(
-        `between entries ${through - 1_023} and ${through} had a different effect`,
-      ),
+      message: expect.stringContaining(`between entries ${through - 1_023} and ${through} had a different effect`),
     });
   });
 

@@ -134,8 +134,7 @@ describe.concurrent('a node that joins, where nobody answers yet', () => {
     const server = createServer((_, response) =>
       response.end(JSON.stringify(statusOf('1', { members: [member('9')] }))),
     );
-    const listen = (port: number) =>
-      new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
+    const listen = (port: number) => new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
     await listen(0);
     const address = server.address();
     const port = typeof address === 'object' && address !== null ? address.port : 0;
@@ -159,9 +158,7 @@ describe.concurrent('a node that joins, where nobody answers yet', () => {
 
     expect(looks).toBeGreaterThanOrEqual(4);
     expect(warned).toEqual([
-      expect.stringMatching(
-        /^http:\S+ does not answer: .*ECONNREFUSED.*\. This node keeps trying to join\.$/,
-      ),
+      expect.stringMatching(/^http:\S+ does not answer: .*ECONNREFUSED.*\. This node keeps trying to join\.$/),
     ]);
   });
 });

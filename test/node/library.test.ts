@@ -37,8 +37,7 @@ describe('the library', () => {
     await putThroughEach(servers);
     await readThroughEach(servers);
     const keys: string[] = [];
-    while (keys.length < IDS.length)
-      keys.push(...((await watch.next())?.changes ?? []).map(({ key }) => key));
+    while (keys.length < IDS.length) keys.push(...((await watch.next())?.changes ?? []).map(({ key }) => key));
     expect(keys).toEqual(servers.map(({ id }) => `through-${id}`));
     const next = watch.next();
     await Promise.all([expect(next).rejects.toMatchObject({ code: 'stopping' }), leader.stop()]);
@@ -96,9 +95,7 @@ describe('the library', () => {
   it('says what is wrong with a configuration', async () => {
     const [server] = makeServers();
     expect(() => server?.setConfiguration([])).toThrow(/do not include this node/);
-    expect(() => createServer({ id: '0', dataDir: 'x', apply: new KvMachine() })).toThrow(
-      /is not a valid id/,
-    );
+    expect(() => createServer({ id: '0', dataDir: 'x', apply: new KvMachine() })).toThrow(/is not a valid id/);
     await expect(server?.start()).rejects.toThrow(/no network/);
   });
 
@@ -160,9 +157,7 @@ async function commandThroughEach(servers: readonly Server[], key: string): Prom
   const command = Buffer.from(JSON.stringify({ op: 'cas', key, expect: null, value: 'v' }));
   const results: string[] = [];
   for (const server of servers) {
-    const { index, response } = await eventually(`${server.id} answers`, () =>
-      server.command(command, { place }),
-    );
+    const { index, response } = await eventually(`${server.id} answers`, () => server.command(command, { place }));
     results.push(`${Buffer.from(response)} ${index}`);
   }
   return results;

@@ -45,8 +45,7 @@ beforeAll(async () => {
       }),
     ),
   );
-  for (const server of servers)
-    server.setConfiguration(IDS.map((id, at) => ({ id: nodeId(id), url: urls[at] })));
+  for (const server of servers) server.setConfiguration(IDS.map((id, at) => ({ id: nodeId(id), url: urls[at] })));
   await Promise.all(servers.map((server) => server.start()));
 });
 
@@ -69,17 +68,9 @@ describe.each(['leader', 'follower'])('at a %s', (nodeRole) => {
   /** Asks again if the leader changes. */
   function send(role: Role, path: string, body: string | Uint8Array, headers = {}): Promise<string> {
     return eventually('a node answers', async () => {
-      const url = requirePresent(
-        urls[servers.findIndex((server) => server.status().role === nodeRole)],
-        nodeRole,
-      );
+      const url = requirePresent(urls[servers.findIndex((server) => server.status().role === nodeRole)], nodeRole);
       const agents = new HttpAgents({}, credentials.get(role));
-      const exchange = await postToServer(
-        agents,
-        url,
-        { path, body: toBytes(body), headers, timeoutMs: 30_000 },
-        {},
-      );
+      const exchange = await postToServer(agents, url, { path, body: toBytes(body), headers, timeoutMs: 30_000 }, {});
       agents.destroy();
       const answer = exchange.type === 'answered' ? decodeUtf8(exchange.body) : 'unreachable';
       expect(answer).not.toMatch(/no-leader|not-leader|unreachable|outcome-unknown/);
@@ -115,9 +106,7 @@ describe.each(['leader', 'follower'])('at a %s', (nodeRole) => {
   it('the role write releases its own leases, and none that begins after its request', async () => {
     const { lease } = JSON.parse(await send('write', PATHS.command, '{"op":"grant","ttlMs":600000}'));
     await send('write', PATHS.command, JSON.stringify({ op: 'release', lease }));
-    expect(await send('write', PATHS.query, JSON.stringify({ op: 'lease', lease }))).toContain(
-      '"found":false',
-    );
+    expect(await send('write', PATHS.query, JSON.stringify({ op: 'lease', lease }))).toContain('"found":false');
 
     const next = Math.max(...servers.map((server) => server.status().lastIndex)) + 1;
     const series = `{"op":"grant","ttlMs":600000}\n{"op":"release","lease":${next}}\n`;
@@ -126,8 +115,6 @@ describe.each(['leader', 'follower'])('at a %s', (nodeRole) => {
 
   it('a node that does not check roles cannot forward a release', async () => {
     const release = JSON.stringify({ op: 'release', lease: await reserve() });
-    expect(await send('peer', PATHS.command, release, { [HEADERS.forwarded]: '1' })).toContain(
-      'not-permitted',
-    );
+    expect(await send('peer', PATHS.command, release, { [HEADERS.forwarded]: '1' })).toContain('not-permitted');
   });
 });

@@ -47,8 +47,7 @@ it('the commands before one that is refused are applied, and none after it', asy
   const { lines } = await post('commands', 'put a 1\nput "b b" 2\nput c 3\n');
   const answered: number[] = [];
   const sending = (async () => {
-    for await (const { index } of client.commands(['put d 4', "put 'e e' 5", 'put f 6']))
-      answered.push(index);
+    for await (const { index } of client.commands(['put d 4', "put 'e e' 5", 'put f 6'])) answered.push(index);
   })();
 
   await expect(sending).rejects.toMatchObject({ code: 'bad-request' });
@@ -59,10 +58,7 @@ it('the commands before one that is refused are applied, and none after it', asy
 
 it('lines of a Windows program are stored without their CR', async () => {
   const { machine, post } = await startNode();
-  const { lines } = await post(
-    'commands',
-    '\uFEFFput a 1\r\nput\tb\t2\r\n{"op":"put","key":"c","value":"3\\r"}\r\n',
-  );
+  const { lines } = await post('commands', '\uFEFFput a 1\r\nput\tb\t2\r\n{"op":"put","key":"c","value":"3\\r"}\r\n');
   expect(lines).toHaveLength(3);
   expect([...machine.items.values()].map(({ key, value }) => [key, value])).toEqual([
     ['first', '1'],

@@ -53,8 +53,7 @@ function problemWithRest(
     }
     const [name = ''] = word.split('=');
     const flag = Object.values(command.flags).find(
-      (one) =>
-        [one.name, ...(one.aliases ?? [])].includes(name.replace(/^--/, '')) || name === `-${one.char}`,
+      (one) => [one.name, ...(one.aliases ?? [])].includes(name.replace(/^--/, '')) || name === `-${one.char}`,
     );
     if (flag === undefined) return `raft ${command.id}: there is no ${name}`;
     // The next word is the flag's value.

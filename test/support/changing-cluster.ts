@@ -20,8 +20,7 @@ const PROGRAM = join(import.meta.dirname, 'failpoint-node.ts');
 const CLUSTER_ID = 'changing';
 
 /** For what is written in CommonJS and requires Node's own modules. */
-const REQUIRE =
-  "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);";
+const REQUIRE = "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);";
 
 const ATTEMPTS_MAX = 5;
 

@@ -130,8 +130,7 @@ export class Counters {
     const startMs = performance.now();
     const { response } = await client.command(Buffer.from(JSON.stringify(command)));
     const answer = JSON.parse(Buffer.from(response).toString());
-    if (answer.swapped !== true)
-      throw new Error(`${key} at ${acknowledged} was answered: ${JSON.stringify(answer)}`);
+    if (answer.swapped !== true) throw new Error(`${key} at ${acknowledged} was answered: ${JSON.stringify(answer)}`);
     counter.acknowledged++;
     const endMs = performance.now();
     this.#longestStepMs = Math.max(this.#longestStepMs, endMs - startMs);

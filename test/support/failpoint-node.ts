@@ -15,12 +15,7 @@ import { decodeConfigurationEntry, type Entry } from '../../src/raft/model/entry
 import type { LogStore } from '../../src/raft/ports.ts';
 import { DEFAULT_TIMING } from '../../src/raft/timing.ts';
 
-export type Failpoint =
-  | 'learner-added'
-  | 'joint-appended'
-  | 'joint-committed'
-  | 'new-appended'
-  | 'new-committed';
+export type Failpoint = 'learner-added' | 'joint-appended' | 'joint-committed' | 'new-appended' | 'new-committed';
 
 const [, , id = '', port = '', directory = '', clusterId = '', peers] = process.argv;
 const say = (message: string): void => void process.stdout.write(`${message}\n`);

@@ -12,9 +12,7 @@ export function inFormat1(files: ReadonlyMap<string, Uint8Array>): Map<string, U
   if (identity.type !== 'value') throw new Error(identity.detail);
   const state = requirePresent(files.get('state'), 'state').slice(0, 36);
   new DataView(state.buffer).setUint32(0, crc32(state, 4), true);
-  return new Map(files)
-    .set('node.json', encodeIdentity({ ...identity.value, formatVersion: 1 }))
-    .set('state', state);
+  return new Map(files).set('node.json', encodeIdentity({ ...identity.value, formatVersion: 1 })).set('state', state);
 }
 
 const SESSION_KIND = 3;

@@ -42,12 +42,7 @@ function sessionPlace(dice: Dice): string {
 /** What clients and proxies add to requests. Some of it changes how a request must be read or answered. */
 const HEADERS: readonly [string, ...string[]] = [
   ...(['User-Agent: curl/8', 'Accept: */*', 'X-Empty:', 'X-Blanks: \t a  b \t', 'X_Under-Score: 1'] as const),
-  ...([
-    'Connection: keep-alive',
-    'connection: Keep-Alive',
-    'Connection: close',
-    'Connection: x, close',
-  ] as const),
+  ...(['Connection: keep-alive', 'connection: Keep-Alive', 'Connection: close', 'Connection: x, close'] as const),
   ...(['Expect: 100-continue', 'Expect: luck', 'Origin: http://a', 'TE: trailers', 'Upgrade: h2c'] as const),
   ...([
     'Host: b',
@@ -57,25 +52,9 @@ const HEADERS: readonly [string, ...string[]] = [
     'Content-Encoding: gzip',
   ] as const),
   ...(['__proto__: x', 'constructor: x', 'X-Latin: \u00e9', 'X-Tab:\ta', 'Keep-Alive: timeout=5'] as const),
-  ...([
-    'Raft-Forwarded: 1',
-    'Raft-Cluster-Id: other',
-    'Raft-Caller: YW5u',
-    'Authorization: Bearer  x',
-  ] as const),
-  ...([
-    'Transfer-Encoding: chunked',
-    'Transfer-Encoding: gzip, chunked',
-    'Transfer-Encoding: identity',
-  ] as const),
-  ...([
-    'Bad Name: 1',
-    'X : 1',
-    ': 1',
-    ' folded',
-    'X-Line: a\nX-Feed: b',
-    `X-Long: ${'x'.repeat(5_000)}`,
-  ] as const),
+  ...(['Raft-Forwarded: 1', 'Raft-Cluster-Id: other', 'Raft-Caller: YW5u', 'Authorization: Bearer  x'] as const),
+  ...(['Transfer-Encoding: chunked', 'Transfer-Encoding: gzip, chunked', 'Transfer-Encoding: identity'] as const),
+  ...(['Bad Name: 1', 'X : 1', ': 1', ' folded', 'X-Line: a\nX-Feed: b', `X-Long: ${'x'.repeat(5_000)}`] as const),
   ...(['Raft-Session: x', 'Raft-Sequence: 1'] as const),
 ];
 
@@ -126,9 +105,7 @@ export function makeConversation(dice: Dice, situation: Situation): Conversation
   const whole = Buffer.concat(requests.map(({ bytes }) => bytes));
   const bytes = dice.chance(0.1) ? dice.mutate(whole) : whole;
   // Most clients send each request in a packet of its own.
-  const ends = requests.map((_, i) =>
-    requests.slice(0, i + 1).reduce((sum, each) => sum + each.bytes.length, 0),
-  );
+  const ends = requests.map((_, i) => requests.slice(0, i + 1).reduce((sum, each) => sum + each.bytes.length, 0));
   const cuts = dice.chance(0.7)
     ? ends.filter(() => dice.chance(0.9))
     : Array.from({ length: dice.integer(0, PACKETS_MAX - 1) }, () => dice.integer(0, bytes.length));

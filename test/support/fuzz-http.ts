@@ -19,18 +19,7 @@ function refused(what: string, text: string): FuzzRequest {
 const unknownPath: Maker = (dice) => {
   const known = dice.pick(KNOWN_PATHS);
   const path = dice.pick([
-    ...([
-      '/',
-      '//',
-      '/raft',
-      '/raft/',
-      '/..',
-      '/raft/../raft/id',
-      '*',
-      '/raft/%69d',
-      '/%00',
-      '/raft/id;x',
-    ] as const),
+    ...(['/', '//', '/raft', '/raft/', '/..', '/raft/../raft/id', '*', '/raft/%69d', '/%00', '/raft/id;x'] as const),
     ...([`${known}/`, known.toUpperCase(), `/${known}`, `${known}%20`] as const),
     `/${dice.word(dice.integer(1, 400)).replaceAll('?', '.')}`,
   ]);

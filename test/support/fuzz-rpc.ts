@@ -247,12 +247,7 @@ function introduction(hello: Hello): string {
 
 /** In the receiver's own name. */
 const oneself: Maker = (dice, { target, term }) =>
-  rpc(
-    'a vote for the receiver',
-    REFUSED,
-    PATHS.requestVote,
-    json(vote('term', target, term + dice.integer(0, 9))),
-  );
+  rpc('a vote for the receiver', REFUSED, PATHS.requestVote, json(vote('term', target, term + dice.integer(0, 9))));
 
 /** Votes that a member might ask for: a leader that is heard of is not deposed by them. */
 const plausibleVote: Maker = (dice, { members, term }) => {
@@ -301,9 +296,7 @@ export const RPC_MAKERS: readonly [Maker, ...Maker[]] = [
   impostor,
   oneself,
   ...[wrongField, wrongField, wrongField, wrongField, missingField, wrongBody, wrongBody].map(introduced),
-  ...[wrongEntries, wrongEntries, wrongEntries, stale, stale, usurper, beyondTheLog, rewriting].map(
-    introduced,
-  ),
+  ...[wrongEntries, wrongEntries, wrongEntries, stale, stale, usurper, beyondTheLog, rewriting].map(introduced),
   ...[outsider, outsider, plausibleVote, termTooHigh].map(introduced),
 ];
 

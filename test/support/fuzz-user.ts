@@ -12,21 +12,8 @@ const REFUSED: Expectation = { type: 'refused' };
 /** Texts that the key-value machine should not take, and some that it does. None touches a writer's key. */
 function machineText(dice: Dice): string {
   return dice.pick([
-    ...([
-      '{',
-      '{}',
-      '[]',
-      '{"op":1}',
-      '{"op":"put"}',
-      '{"op":"put","key":1,"value":2}',
-      'put',
-      'get',
-    ] as const),
-    ...([
-      '{"op":"get","key":""}',
-      '{"op":"delete","key":null}',
-      '{"op":"cas","key":"fuzz","value":"v"}',
-    ] as const),
+    ...(['{', '{}', '[]', '{"op":1}', '{"op":"put"}', '{"op":"put","key":1,"value":2}', 'put', 'get'] as const),
+    ...(['{"op":"get","key":""}', '{"op":"delete","key":null}', '{"op":"cas","key":"fuzz","value":"v"}'] as const),
     ...(['{"op":"list","limit":-1}', '{"op":"list","limit":1e9}', '{"op":"list","limit":0.5}'] as const),
     ...(['{"op":"put","key":"fuzz","value":"v","value":1}', '{"__proto__":{"op":"put"}}', ' \n\t'] as const),
     `{"op":"put","key":"${'k'.repeat(KEY_BYTES_MAX + 1)}","value":""}`,

@@ -18,8 +18,7 @@ export function complaintAbout(request: FuzzRequest, outcome: RawOutcome): strin
 }
 
 function isAsExpected(response: RawResponse, { expected, isHead, mayBeStrange }: FuzzRequest): boolean {
-  if (mayBeStrange === true && (response.status === 409 || response.status === 503))
-    return isClearError(response.body);
+  if (mayBeStrange === true && (response.status === 409 || response.status === 503)) return isClearError(response.body);
   if (response.status >= 200 && response.status < 300) return allows(expected, response);
   // A busy node may not get to it in time.
   if (expected.type === 'no') return response.status === 503 && isClearError(response.body);
@@ -40,8 +39,7 @@ function isClearError(body: string): boolean {
   if (body === EMPTY_VOTE || body === EMPTY_APPEND) return true;
   const { error } = parse(body);
   if (isSentence(error)) return true;
-  if (typeof error !== 'object' || error === null || !('code' in error) || !('message' in error))
-    return false;
+  if (typeof error !== 'object' || error === null || !('code' in error) || !('message' in error)) return false;
   const { code, message } = error;
   return typeof code === 'string' && isRaftErrorCode(code) && code !== 'unexpected' && isSentence(message);
 }

@@ -29,11 +29,7 @@ const NEXT: Plugin = {
         if (contents === text) throw new Error(`${path} has another form than this test knows`);
         return { contents, loader: 'ts' };
       });
-    change(
-      /src\/raft\/model\/level\.ts$/,
-      /LEVEL_MAX = (\d+)/,
-      (_, level) => `LEVEL_MAX = ${Number(level) + 1}`,
-    );
+    change(/src\/raft\/model\/level\.ts$/, /LEVEL_MAX = (\d+)/, (_, level) => `LEVEL_MAX = ${Number(level) + 1}`);
     change(/src\/raft\/machine\/echo-machine\.ts$/, /export class EchoMachine .*$/s, () => SHOUTING_ECHO);
   },
 };

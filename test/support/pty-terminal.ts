@@ -12,8 +12,7 @@ const TIMEOUT_MS = 90_000;
  * What the shell says once the command has ended: its exit code, and whether the terminal reads lines and echoes. It
  * stays until it is closed, because a terminal that ends may take its last words with it.
  */
-const SCRIPT =
-  'if [ "$INPUT" ]; then "$@" <"$INPUT"; else "$@"; fi; echo "ended with $?"; stty -a; read -r _';
+const SCRIPT = 'if [ "$INPUT" ]; then "$@" <"$INPUT"; else "$@"; fi; echo "ended with $?"; stty -a; read -r _';
 
 /** As `SCRIPT`, in a shell that continues a command which was stopped, once Enter is pressed. */
 const SCRIPT_WITH_JOBS =
@@ -55,10 +54,7 @@ export class PtyTerminal {
     args: readonly string[],
     { columns, rows, cwd, hasJobs = false, isHangupIgnored = false, input = '', env = {} }: PtyOptions,
   ) {
-    assert(
-      existsSync(fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))),
-      'npm run build first',
-    );
+    assert(existsSync(fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))), 'npm run build first');
     const { PATH = '', HOME = '', TMPDIR = '/tmp' } = process.env;
     this.#terminal = new xterm.Terminal({ cols: columns, rows, allowProposedApi: true });
     const script = `${isHangupIgnored ? 'trap "" HUP; ' : ''}${hasJobs ? SCRIPT_WITH_JOBS : SCRIPT}`;

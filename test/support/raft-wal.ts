@@ -15,8 +15,7 @@ export class SegmentWriter {
 
   constructor(firstIndex: number, id: number) {
     this.#bytes.writeBigUInt64LE(0x58eb6b0dn, 0);
-    for (const [i, value] of [firstIndex, id, 1].entries())
-      this.#bytes.writeBigUInt64LE(BigInt(value), 8 + 8 * i);
+    for (const [i, value] of [firstIndex, id, 1].entries()) this.#bytes.writeBigUInt64LE(BigInt(value), 8 + 8 * i);
   }
 
   get length(): number {

@@ -60,19 +60,14 @@ export class RealCluster {
   }
 
   /** Starts `size` nodes and waits until all of them follow one leader. `authority` issues certificates for them. */
-  static async start(
-    size: number,
-    authority?: CertificateAuthority,
-    first: FirstStart = {},
-  ): Promise<RealCluster> {
+  static async start(size: number, authority?: CertificateAuthority, first: FirstStart = {}): Promise<RealCluster> {
     const directory = temporaryDirectory();
     const ports = await findFreePorts(size);
     const members = ports.map((port, i) => ({
       id: String(FIRST_ID + BigInt(i)),
       url: `${authority === undefined ? 'http' : 'https'}://127.0.0.1:${port}`,
     }));
-    const issue = (file: string, caller: Caller) =>
-      authority?.issueFile(file, { ...caller, hosts: [], days: 1 });
+    const issue = (file: string, caller: Caller) => authority?.issueFile(file, { ...caller, hosts: [], days: 1 });
     const nodes: RealNode[] = [];
     for (const [i, { id, url }] of members.entries()) {
       const name = `node${i + 1}`;
@@ -205,11 +200,7 @@ function peersOf(members: readonly Pick<RealNode, 'id' | 'url'>[]): string {
   return members.map(({ id, url }) => `${id}=${url}`).join(',');
 }
 
-function launch(
-  node: Omit<RealNode, 'process'>,
-  more: readonly string[],
-  program = THIS_PROGRAM,
-): ChildProcess {
+function launch(node: Omit<RealNode, 'process'>, more: readonly string[], program = THIS_PROGRAM): ChildProcess {
   const { id, name, url, dataDir, output } = node;
   const file = openSync(output, 'a');
   const flags = ['--id', id, '--name', name, '--listen', new URL(url).host, '--data-dir', dataDir, ...more];

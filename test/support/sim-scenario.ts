@@ -46,8 +46,7 @@ export async function calmCluster(size: number): Promise<{ cluster: SimCluster; 
 
 /** Lets the cluster run until a node leads that is not `previous`. */
 export async function nextLeader(cluster: SimCluster, previous?: SimNode): Promise<SimNode> {
-  const find = () =>
-    cluster.nodes.find((node) => node !== previous && getNodeStatus(node)?.role === 'leader');
+  const find = () => cluster.nodes.find((node) => node !== previous && getNodeStatus(node)?.role === 'leader');
   await cluster.clock.run(cluster.clock.nowMs() + 10_000, () => find() !== undefined);
   return requirePresent(find(), 'leader');
 }
@@ -88,11 +87,7 @@ export function pause(cluster: SimCluster, ms: number): Promise<undefined> {
 }
 
 /** Lets the cluster run until `isSettled`; fails after `withinMs` simulated milliseconds. */
-export async function runUntil(
-  cluster: SimCluster,
-  withinMs: number,
-  isSettled: () => boolean,
-): Promise<void> {
+export async function runUntil(cluster: SimCluster, withinMs: number, isSettled: () => boolean): Promise<void> {
   const { clock } = cluster;
   const deadlineMs = clock.nowMs() + withinMs;
   while (!isSettled() && clock.nowMs() < deadlineMs) await clock.run(clock.nowMs() + CHECK_INTERVAL_MS);

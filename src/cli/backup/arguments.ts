@@ -25,9 +25,7 @@ const RETENTION_MS_MIN = 1_000;
 export function parseRetentionMs(text: string): number {
   const keepMs = parseDurationMs(text.trim()) ?? 0;
   if (keepMs >= RETENTION_MS_MIN && Number.isSafeInteger(keepMs)) return keepMs;
-  throw createUsageError(
-    `Expected a time of at least 1s with a unit, such as 12h, 7d, 2w or 6mo, not "${text}".`,
-  );
+  throw createUsageError(`Expected a time of at least 1s with a unit, such as 12h, 7d, 2w or 6mo, not "${text}".`);
 }
 
 /**

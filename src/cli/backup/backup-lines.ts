@@ -85,12 +85,7 @@ export function renderBackupContents({
 export function renderBackupVerifyResult(verdict: BackupVerifyResult): string {
   const { ok, problems, hashes: matchedHashCount } = verdict;
   if (!ok)
-    return [
-      ...problems.map(escapeControlCharacters),
-      '',
-      'This is left:',
-      renderBackupContents(verdict),
-    ].join('\n');
+    return [...problems.map(escapeControlCharacters), '', 'This is left:', renderBackupContents(verdict)].join('\n');
   const hashSummary =
     matchedHashCount === 0
       ? 'No state was compared with that of a node.'

@@ -21,32 +21,26 @@ export interface LoadedRecoveryPlan {
   readonly cluster: Cluster | undefined;
 }
 
-/**
- * Plans a recovery from the named nodes or data directories. By default, uses all nodes of the local cluster that
- * have data.
- */
+/** Plans a recovery from the named nodes or data directories. By default, uses all nodes of the local cluster that have data. */
 export async function loadRecoveryPlan(
   namesOrPaths: readonly string[],
   clusterDir: string | undefined,
 ): Promise<LoadedRecoveryPlan> {
   const cluster = await readCluster(clusterDir ?? DEFAULT_CLUSTER_DIR).catch(() => undefined);
   if (namesOrPaths.length === 0 && cluster === undefined)
-    throw createUsageError(
-      'Name the data directories of the surviving nodes, or a local cluster with --dir DIR.',
-      ['raft recover plan /var/lib/raft'],
-    );
+    throw createUsageError('Name the data directories of the surviving nodes, or a local cluster with --dir DIR.', [
+      'raft recover plan /var/lib/raft',
+    ]);
   const directories =
     namesOrPaths.length > 0
-      ? namesOrPaths.map(parseDirectory).map((name) => ({
-          name,
-          directory: (cluster && findNode(cluster.nodes, name))?.dataDir ?? name,
-        }))
+      ? namesOrPaths
+          .map(parseDirectory)
+          .map((name) => ({ name, directory: (cluster && findNode(cluster.nodes, name))?.dataDir ?? name }))
       : (cluster?.nodes ?? [])
           .filter(({ dataDir }) => existsSync(join(dataDir, 'node.json')))
           .map(({ name, dataDir }) => ({ name, directory: dataDir }));
   const plan = await planRecovery(directories);
-  const isLocalCluster =
-    namesOrPaths.length === 0 || cluster?.clusterId === plan.survivors[0].identity.clusterId;
+  const isLocalCluster = namesOrPaths.length === 0 || cluster?.clusterId === plan.survivors[0].identity.clusterId;
   return { plan, cluster: isLocalCluster ? cluster : undefined };
 }
 
@@ -86,8 +80,7 @@ export function renderRecoveryPlan(plan: RecoveryPlan): string {
       String(survivor.lastIndex),
       String(survivor.lastTerm),
       String(survivor.committedThrough),
-      survivor.damage ??
-        (voting.includes(survivor) ? 'ok' : 'ok, but the node has lost data and cannot vote'),
+      survivor.damage ?? (voting.includes(survivor) ? 'ok' : 'ok, but the node has lost data and cannot vote'),
     ]),
   );
   const advice = canElectLeader
@@ -101,10 +94,7 @@ export function renderRecoveryPlan(plan: RecoveryPlan): string {
   return [table, '', ...advice, ...(hasComparedLogs ? ['', renderDiffSummary(differences)] : [])].join('\n');
 }
 
-/**
- * Returns the commands that execute the plan. Returns none if the cluster only has to be started, or no intact log is
- * left.
- */
+/** Returns the commands that execute the plan. Returns none if the cluster only has to be started, or no intact log is left. */
 export function suggestRecoveryCommands(
   { plan, cluster }: LoadedRecoveryPlan,
   survivorArgs: readonly string[],
@@ -114,10 +104,7 @@ export function suggestRecoveryCommands(
   if (canElectLeader || bestSurvivor.damage !== undefined) return [];
   const stopCommands = cluster === undefined ? [] : ['raft cluster down'];
   if (repairable.length === 0)
-    return [
-      ...stopCommands,
-      `raft recover apply${survivorArgs.map((name) => ` ${quoteShellArg(name)}`).join('')}`,
-    ];
+    return [...stopCommands, `raft recover apply${survivorArgs.map((name) => ` ${quoteShellArg(name)}`).join('')}`];
   const repairs = repairable.map(
     ({ directory }) =>
       `raft log repair ${quoteShellArg(directory)} --from ${quoteShellArg(bestSurvivor.directory)} --apply`,
@@ -158,8 +145,7 @@ function explainBestSurvivor({ survivors: [best, ...others], strayed }: Recovery
   );
   return [
     ...strayed.map(
-      ({ name }) =>
-        `${name} does not count: it has lost the cluster's data, and may have taken other writes since.`,
+      ({ name }) => `${name} does not count: it has lost the cluster's data, and may have taken other writes since.`,
     ),
     `Start from ${best.name}: no other intact log has newer entries.`,
     ...longerDamagedLogs.map(
@@ -169,10 +155,7 @@ function explainBestSurvivor({ survivors: [best, ...others], strayed }: Recovery
   ];
 }
 
-/**
- * Describes which writes a recovery keeps and loses. `safeThrough` is the index up to which no acknowledged entry is
- * missing.
- */
+/** Describes which writes a recovery keeps and loses. `safeThrough` is the index up to which no acknowledged entry is missing. */
 function describePreservedWrites(plan: RecoveryPlan): readonly string[] {
   const { survivors, safeThrough, committedThrough, strayed } = plan;
   const [best] = survivors;
@@ -198,9 +181,7 @@ function describePreservedWrites(plan: RecoveryPlan): readonly string[] {
         ]
       : []),
     ...(lastIndex > safeThrough
-      ? [
-          `Entries ${safeThrough + 1n} to ${lastIndex} of ${name} are kept, whether they were acknowledged or not.`,
-        ]
+      ? [`Entries ${safeThrough + 1n} to ${lastIndex} of ${name} are kept, whether they were acknowledged or not.`]
       : []),
     `Writes after entry ${lastIndex} are lost, unless another log has them.`,
   ];

@@ -88,11 +88,9 @@ export function formatSnapshotPosition({ info: { index, timeMs } }: Snapshot): s
 
 /** Reads a snapshot from a file or from standard input. Errors: `no-such-file` and other read errors, `damaged`. */
 async function requireSnapshot(path: string): Promise<Snapshot> {
-  const snapshot = await (path === STDIO_PATH ? readStdinSnapshot() : loadSnapshot(path)).catch(
-    (cause: unknown) => {
-      throw cause instanceof RaftError ? cause : createReadError(path, cause);
-    },
-  );
+  const snapshot = await (path === STDIO_PATH ? readStdinSnapshot() : loadSnapshot(path)).catch((cause: unknown) => {
+    throw cause instanceof RaftError ? cause : createReadError(path, cause);
+  });
   if (snapshot !== undefined) return snapshot;
   throw new RaftError('damaged', `${path} is not a snapshot, or it is damaged.`, {
     suggestions: ['raft snapshot save FILE   # saves the state of a running cluster'],

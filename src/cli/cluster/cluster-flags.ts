@@ -15,9 +15,7 @@ export interface ServerFlags {
   readonly tls?: readonly string[] | undefined;
 }
 
-/**
- * Returns the environment variable `RAFT_SERVER`, or undefined if it is empty or `--dir` or `--server` overrides it.
- */
+/** Returns the environment variable `RAFT_SERVER`, or undefined if it is empty or `--dir` or `--server` overrides it. */
 export function getServerEnvVar({ dir, server }: ServerFlags): string | undefined {
   const { RAFT_SERVER } = process.env;
   return dir === undefined && server === undefined && RAFT_SERVER !== '' ? RAFT_SERVER : undefined;
@@ -85,19 +83,13 @@ function addCaDirectory(text: string, { dir }: ServerFlags): string {
   });
 }
 
-/**
- * Adds the user's `--dir`, `--server` and `--tls` to the `raft` commands in `text`, so that they reach the same
- * cluster.
- */
+/** Adds the user's `--dir`, `--server` and `--tls` to the `raft` commands in `text`, so that they reach the same cluster. */
 export function appendClusterFlags(text: string, flags: ServerFlags): string {
-  return addCaDirectory(text, flags).replace(
-    COMMAND_PATTERN,
-    (command, onlineCommand: string | undefined) => {
-      if (/ --(dir|server|help)\b/.test(command)) return command;
-      if (onlineCommand !== undefined) return `${command}${formatClusterFlags(flags)}`;
-      return flags.server === undefined ? `${command}${formatClusterFlags({ dir: flags.dir })}` : command;
-    },
-  );
+  return addCaDirectory(text, flags).replace(COMMAND_PATTERN, (command, onlineCommand: string | undefined) => {
+    if (/ --(dir|server|help)\b/.test(command)) return command;
+    if (onlineCommand !== undefined) return `${command}${formatClusterFlags(flags)}`;
+    return flags.server === undefined ? `${command}${formatClusterFlags({ dir: flags.dir })}` : command;
+  });
 }
 
 /** Returns ` --server URL`, ` --dir DIR` or neither, followed by ` --tls FILE` if it was given. */

@@ -30,20 +30,14 @@ export function renderClusterTable(
   return [renderTable(columns, rows), ...renderRemovedNodes(removed, document.dir)].join('\n');
 }
 
-/**
- * Lists the network faults injected into a local cluster, and the command that removes them. Empty if there are none.
- */
+/** Lists the network faults injected into a local cluster, and the command that removes them. Empty if there are none. */
 export function renderNetworkFaults(
   { nodes }: Cluster,
   { cuts: blockedLinks, delayMs }: LinkFaults,
 ): readonly string[] {
   const lines = nodes.flatMap(({ name, url }) => {
-    const unreachable = nodes.filter((to) =>
-      blockedLinks.some((link) => link.from === url && link.to === to.url),
-    );
-    return unreachable.length === 0
-      ? []
-      : [`${name} does not reach ${unreachable.map((to) => to.name).join(', ')}.`];
+    const unreachable = nodes.filter((to) => blockedLinks.some((link) => link.from === url && link.to === to.url));
+    return unreachable.length === 0 ? [] : [`${name} does not reach ${unreachable.map((to) => to.name).join(', ')}.`];
   });
   if (delayMs > 0) lines.push(`The network between the nodes takes ${delayMs} ms longer.`);
   return lines.length === 0 ? [] : [...lines, 'To repair the network: raft cluster heal'];

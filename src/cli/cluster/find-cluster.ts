@@ -20,22 +20,17 @@ export async function findCluster(flags: ServerFlags): Promise<TargetCluster> {
   const servers =
     flags.server ??
     (serverVariable === undefined ? undefined : parseServerEnvVar(serverVariable, getDefaultScheme(tls)));
-  if (servers !== undefined)
-    return { servers, localCluster: undefined, credentials: await loadCredentials(tls) };
+  if (servers !== undefined) return { servers, localCluster: undefined, credentials: await loadCredentials(tls) };
   const cluster = await requireCluster(
     flags.dir,
     'Or choose another one: --dir DIR, or --server URL if it has no cluster directory.',
   );
   const targetCluster = toTargetCluster(cluster);
-  return flags.tls === undefined
-    ? targetCluster
-    : { ...targetCluster, credentials: await loadCredentials(flags.tls) };
+  return flags.tls === undefined ? targetCluster : { ...targetCluster, credentials: await loadCredentials(flags.tls) };
 }
 
 /** Loads a client certificate from PEM files. Errors: `no-such-file`, `not-permitted`, `configuration`. */
-export async function loadCredentials(
-  files: readonly string[] | undefined,
-): Promise<Credentials | undefined> {
+export async function loadCredentials(files: readonly string[] | undefined): Promise<Credentials | undefined> {
   if (files === undefined) return undefined;
   // Imported lazily, because most runs do not use TLS.
   const { Credentials } = await import('../../net/tls/credentials.ts');
@@ -58,10 +53,7 @@ export function parseServerEnvVar(text: string, scheme: Scheme): readonly string
 export async function buildClusterEnvironment(flags: ServerFlags): Promise<NodeJS.ProcessEnv> {
   if ((flags.dir ?? flags.server ?? flags.tls) === undefined) return {};
   const { servers, credentials } = await findCluster(flags);
-  return {
-    RAFT_SERVER: servers.join(','),
-    RAFT_TLS: credentials?.files.map((file) => resolve(file)).join(','),
-  };
+  return { RAFT_SERVER: servers.join(','), RAFT_TLS: credentials?.files.map((file) => resolve(file)).join(',') };
 }
 
 /** Calls `use` with a client of the cluster, and closes the client afterwards. */

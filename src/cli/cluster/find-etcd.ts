@@ -23,8 +23,7 @@ export const etcdFlags = {
   cert: createPemFlag('Client certificate for etcd. Default: $ETCDCTL_CERT.'),
   key: createPemFlag('Key of this certificate. Default: $ETCDCTL_KEY.'),
   user: Flags.string({
-    description:
-      'Log in to etcd. This writes one entry to its log. The password can also be in $ETCDCTL_PASSWORD.',
+    description: 'Log in to etcd. This writes one entry to its log. The password can also be in $ETCDCTL_PASSWORD.',
     helpValue: 'NAME[:PASSWORD]',
   }),
 };
@@ -113,8 +112,7 @@ async function resolveEndpoints(
   const endpoints = getEtcdctlEnvVar('endpoints');
   if (flags.dir !== undefined || endpoints === undefined) return { endpoints: undefined, isEtcd };
   // Prefer a cluster in the default directory to `ETCDCTL_ENDPOINTS`, which may be set permanently.
-  if (!isEtcd && (await readCluster(DEFAULT_CLUSTER_DIR)) !== undefined)
-    return { endpoints: undefined, isEtcd };
+  if (!isEtcd && (await readCluster(DEFAULT_CLUSTER_DIR)) !== undefined) return { endpoints: undefined, isEtcd };
   return { endpoints: parseNodeUrls(endpoints, hasTls ? 'https' : 'http'), isEtcd: true };
 }
 

@@ -23,9 +23,7 @@ export const recordingFileFlag = Flags.custom<string>({
   helpValue: 'FILE',
   parse: async (text) => {
     if (text !== STDIO_PATH) return text;
-    throw createUsageError('Expected a file, not - (standard input or output).', [
-      'For a file with this name: ./-',
-    ]);
+    throw createUsageError('Expected a file, not - (standard input or output).', ['For a file with this name: ./-']);
   },
 });
 
@@ -92,8 +90,7 @@ export class Recorder {
   add(overview: ClusterOverview): void {
     if (this.#isClosed) return;
     this.#writer?.add(overview);
-    if (this.#outputPaths.html !== undefined)
-      this.#encodedOverviews.push(Buffer.from(this.#encoder.encode(overview)));
+    if (this.#outputPaths.html !== undefined) this.#encodedOverviews.push(Buffer.from(this.#encoder.encode(overview)));
     this.#firstOverviewAtMs ??= overview.atMs;
     this.#lastOverviewAtMs = overview.atMs;
     this.#overviewCount++;
@@ -104,9 +101,7 @@ export class Recorder {
     const { record, html } = this.#outputPaths;
     const countAndDuration = `${pluralize(this.#overviewCount, 'overview')} in ${formatDuration(this.#lastOverviewAtMs - (this.#firstOverviewAtMs ?? 0))}`;
     return [
-      ...(record === undefined
-        ? []
-        : [`Recorded ${countAndDuration}: raft top --replay ${quoteShellArg(record)}`]),
+      ...(record === undefined ? [] : [`Recorded ${countAndDuration}: raft top --replay ${quoteShellArg(record)}`]),
       ...(html === undefined ? [] : [`Wrote ${html}. Open it in a browser.`]),
     ].join('\n');
   }
@@ -114,8 +109,7 @@ export class Recorder {
   #renderPage(): string {
     const decoder = new OverviewDecoder();
     const overviews = this.#encodedOverviews.flatMap((line) => decoder.decode(tryParseJsonBytes(line)) ?? []);
-    if (overviews.length === 0)
-      throw new RaftError('unreachable', 'There is no page: no node has answered yet.');
+    if (overviews.length === 0) throw new RaftError('unreachable', 'There is no page: no node has answered yet.');
     return renderRecordingPage(buildPageData(this.#header, overviews));
   }
 }

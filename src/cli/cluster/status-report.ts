@@ -45,14 +45,8 @@ export function renderClusterStatus(overview: ClusterOverview): string {
 }
 
 /** Returns the overview with `rewrite` applied to each suggested command. */
-export function rewriteSuggestions(
-  overview: ClusterOverview,
-  rewrite: (text: string) => string,
-): ClusterOverview {
-  const problems = overview.problems.map((problem) => ({
-    ...problem,
-    suggestions: problem.suggestions.map(rewrite),
-  }));
+export function rewriteSuggestions(overview: ClusterOverview, rewrite: (text: string) => string): ClusterOverview {
+  const problems = overview.problems.map((problem) => ({ ...problem, suggestions: problem.suggestions.map(rewrite) }));
   return { ...overview, problems };
 }
 
@@ -70,9 +64,7 @@ function renderConfiguration({ configuration, nodes }: ClusterOverview): readonl
     .filter(({ count }) => count > 0)
     .map(({ word, count }) => pluralize(count, word));
   const waitsForText =
-    waitsFor.length === 0
-      ? ''
-      : ` It waits for ${waitsFor.map((id) => getNodeLabelById({ nodes }, id)).join(', ')}.`;
+    waitsFor.length === 0 ? '' : ` It waits for ${waitsFor.map((id) => getNodeLabelById({ nodes }, id)).join(', ')}.`;
   return [`Configuration ${index}, ${phase}: ${counts.join(', ')}.${waitsForText}`];
 }
 

@@ -15,31 +15,20 @@ const UNITS: readonly (readonly [pattern: string, milliseconds: number])[] = [
 ];
 
 /** Matches a duration such as `1h30m`: each unit at most once, the largest first. */
-const DURATION_PATTERN = new RegExp(
-  `^${UNITS.map(([unit]) => String.raw`(?:(\d+(?:\.\d+)?) ?${unit} ?)?`).join('')}$`,
-);
+const DURATION_PATTERN = new RegExp(`^${UNITS.map(([unit]) => String.raw`(?:(\d+(?:\.\d+)?) ?${unit} ?)?`).join('')}$`);
 
-/**
- * Matches an ISO 8601 duration such as `PT1H30M`. Months (an M before the T) are excluded, because they have no fixed
- * length.
- */
+/** Matches an ISO 8601 duration such as `PT1H30M`. Months (an M before the T) are excluded, because they have no fixed length. */
 const ISO_DURATION_PATTERN = /^P(?=[\dT])(?:\d+D)?(?:T(?=\d)(?:\d+H)?(?:\d+M)?(?:[\d.]+S)?)?$/;
 
 const SHORT_DURATION_SECONDS_MAX = 3600;
 
-/**
- * Parses a duration such as `90s`, `1h30m` or `250ms` to milliseconds. Returns undefined if the text is not a
- * duration.
- */
+/** Parses a duration such as `90s`, `1h30m` or `250ms` to milliseconds. Returns undefined if the text is not a duration. */
 export function parseDurationMs(text: string): number | undefined {
   const normalized = ISO_DURATION_PATTERN.test(text) ? text.replace(/[PT]/g, '').toLowerCase() : text;
   const [, ...amountsByUnit] = normalized === '' ? [] : (DURATION_PATTERN.exec(normalized) ?? []);
   if (amountsByUnit.length === 0) return undefined;
   return Math.round(
-    amountsByUnit.reduce(
-      (sum, count = '0', unitIndex) => sum + Number(count) * (UNITS[unitIndex]?.[1] ?? 0),
-      0,
-    ),
+    amountsByUnit.reduce((sum, count = '0', unitIndex) => sum + Number(count) * (UNITS[unitIndex]?.[1] ?? 0), 0),
   );
 }
 
@@ -56,9 +45,7 @@ export function parseShortDurationMs(text: string): number {
 export function parseLongDurationMs(text: string, minMs = 0): number {
   const milliseconds = parseSecondsOrDuration(text) ?? -1;
   if (milliseconds >= minMs && milliseconds <= LEASE_TTL_MS_MAX) return milliseconds;
-  throw createUsageError(
-    `Expected a time from ${minMs / 1_000}s to 365d, such as 30s or 1h30m, not "${text}".`,
-  );
+  throw createUsageError(`Expected a time from ${minMs / 1_000}s to 365d, such as 30s or 1h30m, not "${text}".`);
 }
 
 function parseSecondsOrDuration(text: string): number | undefined {

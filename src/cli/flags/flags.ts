@@ -7,13 +7,7 @@ import type { Scheme } from '../../lib/node-url.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import { getTlsFilesFromEnv } from '../cluster/cluster-flags.ts';
 import { parseLongDurationMs, parseShortDurationMs } from './duration.ts';
-import {
-  createUsageError,
-  parseDirectory,
-  parseNodeUrls,
-  parseTlsFiles,
-  parseWholeNumber,
-} from './parse-values.ts';
+import { createUsageError, parseDirectory, parseNodeUrls, parseTlsFiles, parseWholeNumber } from './parse-values.ts';
 
 export const integerFlag = Flags.custom<number, { readonly min: number; readonly max: number }>({
   parse: async (text, _context, { min, max }) => parseWholeNumber(text, { min, max }),
@@ -32,10 +26,7 @@ export const sizeFlag = Flags.custom<number, { readonly min: number; readonly ma
 });
 
 /** A directory to read or to create. */
-export const directoryFlag = Flags.custom<string>({
-  helpValue: 'DIR',
-  parse: async (text) => parseDirectory(text),
-});
+export const directoryFlag = Flags.custom<string>({ helpValue: 'DIR', parse: async (text) => parseDirectory(text) });
 
 /** The `--dir` flag, which selects a local cluster. */
 export const dirFlags = {
@@ -61,15 +52,10 @@ export const leaseTtlFlag = Flags.custom<number>({
 });
 
 export const timeoutFlags = {
-  timeout: secondsFlag({
-    description: `Give up after this many seconds. Default: ${CLIENT_TIMEOUT_MS / 1000}.`,
-  }),
+  timeout: secondsFlag({ description: `Give up after this many seconds. Default: ${CLIENT_TIMEOUT_MS / 1000}.` }),
 };
 
-/**
- * Creates a flag for a certificate: one PEM file, as `raft tls issue` writes it, or several, as in
- * `tls.key,tls.crt,ca.crt`.
- */
+/** Creates a flag for a certificate: one PEM file, as `raft tls issue` writes it, or several, as in `tls.key,tls.crt,ca.crt`. */
 export function createTlsFlag(description: string) {
   return Flags.custom<readonly string[]>({
     description,
@@ -99,29 +85,20 @@ export const serverFlags = {
 };
 
 /** Parses a size to bytes. `16384`, `16KiB` and `16k` are equal, and `16KB` is 16000. */
-export function parseSize(
-  text: string,
-  { min, max }: { readonly min: number; readonly max: number },
-): number {
+export function parseSize(text: string, { min, max }: { readonly min: number; readonly max: number }): number {
   const trimmed = text.trim();
   rejectAmbiguousSize(trimmed);
   const [, integerPart, fraction = '', unitPrefix, unitSuffix = ''] = SIZE_PATTERN.exec(trimmed) ?? [];
   const power = unitPrefix === undefined ? 0 : SIZE_PREFIXES.indexOf(unitPrefix.toLowerCase()) + 1;
   const unitBytes = (unitSuffix.toLowerCase() === 'b' ? 1_000 : 1_024) ** power;
   // Multiply the digits as an integer and divide last, so that 1.1MB is exact.
-  const digits =
-    integerPart === undefined ? Number.NaN : Number(integerPart.replaceAll(/[,_]/g, '') + fraction);
+  const digits = integerPart === undefined ? Number.NaN : Number(integerPart.replaceAll(/[,_]/g, '') + fraction);
   const bytes = (digits * unitBytes) / 10 ** fraction.length;
   if (Number.isSafeInteger(bytes) && bytes >= min && bytes <= max) return bytes;
-  throw createUsageError(
-    `Expected a size from ${min} to ${max} bytes, such as 16384 or 16KiB, not "${text}".`,
-  );
+  throw createUsageError(`Expected a size from ${min} to ${max} bytes, such as 16384 or 16KiB, not "${text}".`);
 }
 
-/**
- * Throws `usage` for a size that depends on the locale: `1.000` is one or a thousand, and `1,5MB` one and a half or
- * fifteen.
- */
+/** Throws `usage` for a size that depends on the locale: `1.000` is one or a thousand, and `1,5MB` one and a half or fifteen. */
 function rejectAmbiguousSize(text: string): void {
   const [, integerPart = '', trailingDigits = '', unit = ''] =
     /^(\d+)(?:\.(?=\d{3}\D*$)|,(?!\d{3}))(\d+)(.*)$/.exec(text) ?? [];

@@ -24,10 +24,7 @@ export interface HostPort {
 /** The file name that stands for standard input when reading, and for standard output when writing. */
 export const STDIO_PATH = '-';
 
-export function parseWholeNumber(
-  text: string,
-  { min, max }: { readonly min: number; readonly max: number },
-): number {
+export function parseWholeNumber(text: string, { min, max }: { readonly min: number; readonly max: number }): number {
   const value = /^-?\d+$/.test(text) ? Number(text) : Number.NaN;
   if (Number.isSafeInteger(value) && value >= min && value <= max) return value;
   throw createInvalidValueError(`a whole number from ${min} to ${max}`, text);
@@ -45,17 +42,15 @@ export function parseDirectory(text: string): string {
 export function parseTlsFiles(text: string): readonly string[] {
   const files = text.split(',');
   if (!files.includes(STDIO_PATH)) return files;
-  throw createUsageError(
-    'A certificate cannot come from standard input, because it is reloaded when it changes.',
-    ['Save it to a file, and pass that: --tls FILE'],
-  );
+  throw createUsageError('A certificate cannot come from standard input, because it is reloaded when it changes.', [
+    'Save it to a file, and pass that: --tls FILE',
+  ]);
 }
 
 /** Parses a node id: a decimal uint64 of at least 1. */
 export function requireNodeId(text: string): NodeId {
   const id = parseNodeId(text);
-  if (id === undefined)
-    throw createInvalidValueError('a node id, a whole number from 1 to 18446744073709551615', text);
+  if (id === undefined) throw createInvalidValueError('a node id, a whole number from 1 to 18446744073709551615', text);
   return id;
 }
 
@@ -86,16 +81,10 @@ export function parseNodeUrl(text: string, scheme: Scheme = 'http', expectation?
   const baseUrl = tryParseBaseUrl(text, scheme);
   const url = baseUrl === undefined ? undefined : new URL(baseUrl);
   if (url?.pathname === '/') return url.origin;
-  throw createInvalidValueError(
-    expectation ?? `the address of a node, such as ${suggestAddress(text)}`,
-    text,
-  );
+  throw createInvalidValueError(expectation ?? `the address of a node, such as ${suggestAddress(text)}`, text);
 }
 
-/**
- * Parses `HOST[,HOST…]` to the names and IP addresses for a certificate, without duplicates. A URL contributes only
- * its host.
- */
+/** Parses `HOST[,HOST…]` to the names and IP addresses for a certificate, without duplicates. A URL contributes only its host. */
 export function parseHosts(text: string): readonly string[] {
   return [...new Set(text.split(',').map((each) => parseHost(each.trim())))];
 }
@@ -161,12 +150,8 @@ export function createUsageError(message: string, suggestions: readonly string[]
 
 function parsePeer(text: string, scheme: Scheme | undefined): PeerAddress {
   const separator = text.indexOf('=');
-  if (separator < 1)
-    throw createInvalidValueError('ID=URL for each member, such as 1=http://127.0.0.1:7600', text);
-  return {
-    id: requireNodeId(text.slice(0, separator)),
-    url: parseMemberUrl(text.slice(separator + 1), scheme),
-  };
+  if (separator < 1) throw createInvalidValueError('ID=URL for each member, such as 1=http://127.0.0.1:7600', text);
+  return { id: requireNodeId(text.slice(0, separator)), url: parseMemberUrl(text.slice(separator + 1), scheme) };
 }
 
 function createInvalidValueError(expectation: string, text: string): RaftError {

@@ -21,17 +21,12 @@ const OFFSET_SUGGESTION = 'Use an offset, such as +01:00, or UTC.';
 
 /** Creates a flag that takes a time. Set `isEnd` if the time is the inclusive end of a range (see `parseTime`). */
 export const createTimeFlag = (description: string, { isEnd = false } = {}) =>
-  Flags.custom<Date>({
-    description,
-    helpValue: 'TIME',
-    parse: async (text) => parseTime(text, { isEnd }),
-  })();
+  Flags.custom<Date>({ description, helpValue: 'TIME', parse: async (text) => parseTime(text, { isEnd }) })();
 
 const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
 
 /** Matches `21/Dec/2026:08:00:12 +0000` (web server logs) and `Mon, 21 Dec 2026 08:00:12 GMT` (mail and HTTP). */
-const DAY_FIRST_PATTERN =
-  /^\[?(?:[A-Z][a-z]{2}, )?(\d{1,2})([ /-])([A-Z][a-z]{2})\2(\d{4})(?:[ :]([^\]]+))?\]?$/;
+const DAY_FIRST_PATTERN = /^\[?(?:[A-Z][a-z]{2}, )?(\d{1,2})([ /-])([A-Z][a-z]{2})\2(\d{4})(?:[ :]([^\]]+))?\]?$/;
 
 /** Matches `Dec 21 08:00:12` (syslog) and `Mon Dec 21 08:00:12 UTC 2026` (the output of `date`). */
 const MONTH_FIRST_PATTERN =
@@ -58,9 +53,7 @@ export function parseTime(text: string, { nowMs = Date.now(), what = 'a time', i
   const [, zone] = ZONE_NAME_PATTERN.exec(normalized) ?? [];
   if (zone !== undefined)
     throw createUsageError(`The time zone ${zone} in "${text}" is ambiguous.`, [OFFSET_SUGGESTION]);
-  throw createUsageError(
-    `Expected ${what}, such as 2026-12-21T14:05:00Z, 14:05 or 15m (ago), not "${text}".`,
-  );
+  throw createUsageError(`Expected ${what}, such as 2026-12-21T14:05:00Z, 14:05 or 15m (ago), not "${text}".`);
 }
 
 /**
@@ -69,10 +62,7 @@ export function parseTime(text: string, { nowMs = Date.now(), what = 'a time', i
  */
 export function parseSearchTimeMs(text: string, currentEntryMs = Date.now()): number {
   const isTimeOfDay = /^\s*\d{1,2}:\d\d/.test(text);
-  return parseTime(text, {
-    what: 'an index or a time',
-    ...(isTimeOfDay ? { nowMs: currentEntryMs } : {}),
-  }).getTime();
+  return parseTime(text, { what: 'an index or a time', ...(isTimeOfDay ? { nowMs: currentEntryMs } : {}) }).getTime();
 }
 
 /**
@@ -106,29 +96,17 @@ function expandRelativeDate(text: string, nowMs: number): string {
 function parseTimestampMs(text: string, isEnd: boolean): number {
   const defaultFraction = isEnd ? '999' : '0';
   const [, unixSeconds, unixFraction, subsecondDigits = defaultFraction] = UNIX_TIME_PATTERN.exec(text) ?? [];
-  if (unixSeconds !== undefined)
-    return Number(unixSeconds) * 1000 + parseFractionMs(unixFraction ?? subsecondDigits);
+  if (unixSeconds !== undefined) return Number(unixSeconds) * 1000 + parseFractionMs(unixFraction ?? subsecondDigits);
   const match = ISO_DATE_PATTERN.exec(text);
   if (match === null) return Number.NaN;
-  const [
-    ,
-    year,
-    ,
-    month,
-    day,
-    hourAndMinute,
-    second,
-    fraction = second === undefined ? '0' : defaultFraction,
-    zone,
-  ] = match;
+  const [, year, , month, day, hourAndMinute, second, fraction = second === undefined ? '0' : defaultFraction, zone] =
+    match;
   const date = `${year}-${month}-${day}`;
   // Reject dates that do not exist: JavaScript reads 30 February as 2 March.
   const midnight = new Date(`${date}T00:00Z`);
-  if (Number.isNaN(midnight.getTime()) || !formatUtcTime(midnight.getTime()).startsWith(date))
-    return Number.NaN;
+  if (Number.isNaN(midnight.getTime()) || !formatUtcTime(midnight.getTime()).startsWith(date)) return Number.NaN;
   const timeMs =
-    Date.parse(`${date}T${hourAndMinute ?? '00:00'}:${second ?? '00'}${toIsoOffset(zone)}`) +
-    parseFractionMs(fraction);
+    Date.parse(`${date}T${hourAndMinute ?? '00:00'}:${second ?? '00'}${toIsoOffset(zone)}`) + parseFractionMs(fraction);
   if (zone !== undefined || Number.isNaN(timeMs)) return timeMs;
   return resolveLocalTime(text, timeMs, { isStartOfDay: hourAndMinute === undefined });
 }
@@ -182,8 +160,7 @@ function normalizeMonthNameDate(text: string, nowMs: number): string {
   rejectAmbiguousDate(text);
   const [, day = '', , month = '', year = '', timeAndZone = ''] = DAY_FIRST_PATTERN.exec(text) ?? [];
   if (year !== '') return `${formatIsoDate(year, month, day)} ${timeAndZone}`.trim();
-  const [, monthName, dayOfMonth = '', time = '', zone = '', explicitYear] =
-    MONTH_FIRST_PATTERN.exec(text) ?? [];
+  const [, monthName, dayOfMonth = '', time = '', zone = '', explicitYear] = MONTH_FIRST_PATTERN.exec(text) ?? [];
   if (monthName === undefined) return text;
   return `${formatIsoDate(explicitYear ?? inferYear(monthName, dayOfMonth, nowMs), monthName, dayOfMonth)} ${time} ${zone}`.trim();
 }

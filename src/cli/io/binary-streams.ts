@@ -7,9 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import { createWriteError } from '../../lib/fs-errors.ts';
 import { createUsageError } from '../flags/parse-values.ts';
 
-/**
- * Throws `usage` if binary data would be written to a terminal. `suggestedCommand` writes the data to a file instead.
- */
+/** Throws `usage` if binary data would be written to a terminal. `suggestedCommand` writes the data to a file instead. */
 export function requireRedirectedOutput(dataLabel: string, suggestedCommand: string): void {
   if (process.stdout.isTTY)
     throw createUsageError(`${dataLabel} is binary and cannot be written to a terminal.`, [suggestedCommand]);

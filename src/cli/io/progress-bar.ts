@@ -19,9 +19,7 @@ export interface BarProgress {
 /** Describes the speed of the work, such as `500 MiB/s`. */
 export type DescribeRate = (perSecond: number, progress: BarProgress) => string;
 
-/**
- * A progress bar on standard error, if that is a terminal. Clear it before printing; the next update draws it again.
- */
+/** A progress bar on standard error, if that is a terminal. Clear it before printing; the next update draws it again. */
 export class ProgressBar {
   readonly #label: string;
   readonly #describeRate: DescribeRate;
@@ -119,10 +117,7 @@ export function formatProgressLine(
 const MIB = 1024 * 1024;
 
 /** Shows a progress bar with the throughput in MiB/s while `work` reads or writes a log. */
-export async function withThroughputBar<T>(
-  label: string,
-  work: (bar: ProgressBar) => Promise<T>,
-): Promise<T> {
+export async function withThroughputBar<T>(label: string, work: (bar: ProgressBar) => Promise<T>): Promise<T> {
   const bar = new ProgressBar(label, formatMibPerSecond);
   try {
     return await work(bar);

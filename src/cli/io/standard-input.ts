@@ -49,10 +49,7 @@ export async function readFileOrStdin(path: string): Promise<Uint8Array> {
   }
 }
 
-async function readWithinCommandLimit(
-  stream: AsyncIterable<unknown>,
-  sourceName: string,
-): Promise<Uint8Array> {
+async function readWithinCommandLimit(stream: AsyncIterable<unknown>, sourceName: string): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let length = 0;
   for await (const chunk of readChunks(stream)) {
@@ -132,8 +129,7 @@ export function suggestTailCommand(firstLine: number): string {
     const path = isFileStream(process.stdin) ? readlinkSync('/proc/self/fd/0') : undefined;
     const encoding = path === undefined ? 'utf-8' : detectEncoding(readFileHead(path));
     const file = path === undefined ? 'FILE' : quoteShellArg(path);
-    if (encoding !== 'utf-8')
-      return `iconv -f ${encoding.toUpperCase()} -t UTF-8 ${file} | tail -n +${firstLine}`;
+    if (encoding !== 'utf-8') return `iconv -f ${encoding.toUpperCase()} -t UTF-8 ${file} | tail -n +${firstLine}`;
     return `tail -n +${firstLine} ${file}`;
   } catch {
     // This operating system does not expose the path of the file.
@@ -186,9 +182,7 @@ async function* convertToUtf8(chunks: AsyncGenerator<Uint8Array>): AsyncGenerato
     yield encodeUtf8(decoder.decode());
   } catch (cause) {
     if (!(cause instanceof TypeError)) throw cause;
-    throw createUsageError('Standard input begins as UTF-16, but is not valid UTF-16.', [
-      SAVE_AS_UTF8_SUGGESTION,
-    ]);
+    throw createUsageError('Standard input begins as UTF-16, but is not valid UTF-16.', [SAVE_AS_UTF8_SUGGESTION]);
   }
 }
 

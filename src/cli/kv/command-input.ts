@@ -16,11 +16,7 @@ export class CommandValidator {
   #hasPrintedNote = false;
 
   /** `printNote` tells the user about a corrected command. It is called only for the first one. */
-  constructor(
-    client: Pick<RaftClient, 'statusAll'>,
-    printNote: (text: string) => void,
-    timeoutMs = CLIENT_TIMEOUT_MS,
-  ) {
+  constructor(client: Pick<RaftClient, 'statusAll'>, printNote: (text: string) => void, timeoutMs = CLIENT_TIMEOUT_MS) {
     this.#client = client;
     this.#printNote = printNote;
     this.#timeoutMs = timeoutMs;
@@ -32,8 +28,7 @@ export class CommandValidator {
    */
   async validate(bytes: Uint8Array, messagePrefix = ''): Promise<Uint8Array | undefined> {
     const parsed = parseCommandInput(bytes);
-    const needsNoCorrection =
-      parsed.type === 'command' && parsed.bytes === bytes && parsed.warning === undefined;
+    const needsNoCorrection = parsed.type === 'command' && parsed.bytes === bytes && parsed.warning === undefined;
     // Most commands return here, without the request that finds out which state machine the cluster runs.
     if (needsNoCorrection) return bytes;
     this.#machineName ??= this.#fetchMachineName();
@@ -41,9 +36,7 @@ export class CommandValidator {
     if (parsed.type === 'blank') return undefined;
     if (parsed.type === 'problem') {
       const { message, suggestions } = parsed;
-      throw new RaftError('machine-error', `${messagePrefix}The command was not applied: ${message}.`, {
-        suggestions,
-      });
+      throw new RaftError('machine-error', `${messagePrefix}The command was not applied: ${message}.`, { suggestions });
     }
     if (parsed.warning !== undefined && !this.#hasPrintedNote) {
       this.#hasPrintedNote = true;

@@ -46,9 +46,7 @@ export async function queryKv<Query extends KvRequest>(
   query: Query,
   consistency: Consistency,
 ): Promise<KvResponse<Query['op']>> {
-  return parseKvResponse(await client.query(encodeKvRequest(query), { consistency })) as KvResponse<
-    Query['op']
-  >;
+  return parseKvResponse(await client.query(encodeKvRequest(query), { consistency })) as KvResponse<Query['op']>;
 }
 
 /** Returns the argument itself, or all of standard input if the argument is `-`. */
@@ -57,8 +55,7 @@ export async function readValueArgument(argument: string): Promise<string> {
   const bytes = await readStandardInput();
   const text = tryDecodeUtf8(bytes);
   if (text !== undefined) return text;
-  if (detectEncoding(bytes) !== 'utf-8')
-    throw createUsageError('Standard input is UTF-16.', [SAVE_AS_UTF8_SUGGESTION]);
+  if (detectEncoding(bytes) !== 'utf-8') throw createUsageError('Standard input is UTF-16.', [SAVE_AS_UTF8_SUGGESTION]);
   throw createUsageError('Standard input is not UTF-8. The key-value store holds text only.', [
     'Convert the text (iconv -f LATIN1 -t UTF-8), or encode binary data (base64).',
   ]);

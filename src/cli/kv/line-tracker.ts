@@ -52,10 +52,7 @@ export class LineTracker {
     }
   }
 
-  /**
-   * Records the response to the oldest pending line. `rejection` is the state machine's reason, if it rejected the
-   * command.
-   */
+  /** Records the response to the oldest pending line. `rejection` is the state machine's reason, if it rejected the command. */
   recordResponse(rejection: string | undefined): void {
     this.#lastAnsweredLine = this.#pendingLineNumbers.shift() ?? 0;
     if (rejection !== undefined) this.#rejections.push(`line ${this.#lastAnsweredLine}: ${rejection}`);
@@ -116,21 +113,14 @@ export class LineTracker {
     }
   }
 
-  /**
-   * Returns a message that says which lines were applied, and how to resume after them. Empty if no line has had a
-   * response.
-   */
+  /** Returns a message that says which lines were applied, and how to resume after them. Empty if no line has had a response. */
   #suggestResume(intro: string): readonly string[] {
     if (this.#lastAnsweredLine === 0) return [];
     const rejectedCount = this.#rejections.length;
     const appliedText =
-      this.#lastAnsweredLine === 1
-        ? 'Line 1 was applied'
-        : `Lines 1 to ${this.#lastAnsweredLine} were applied`;
+      this.#lastAnsweredLine === 1 ? 'Line 1 was applied' : `Lines 1 to ${this.#lastAnsweredLine} were applied`;
     const exceptions =
-      rejectedCount === 0
-        ? ''
-        : `, except ${rejectedCount} that the state machine refused (${this.#rejections[0]})`;
+      rejectedCount === 0 ? '' : `, except ${rejectedCount} that the state machine refused (${this.#rejections[0]})`;
     return [
       `${appliedText}${exceptions}. ${intro}: ${suggestTailCommand(this.#lastAnsweredLine + 1)} | raft command -`,
     ];

@@ -30,24 +30,16 @@ function createWriteFlag(helpValue: string, description: string, parse: (text: s
 
 export const transactionFlags = {
   if: createConditionFlag('KEY=VALUE', 'The key must have this value.', parseKeyValue),
-  'if-index': createConditionFlag(
-    'KEY=INDEX',
-    'The key must have been last written at this index.',
-    (text) => {
-      const [key, index] = parseNameAndNumber(text);
-      return { key, index };
-    },
-  ),
+  'if-index': createConditionFlag('KEY=INDEX', 'The key must have been last written at this index.', (text) => {
+    const [key, index] = parseNameAndNumber(text);
+    return { key, index };
+  }),
   'if-exists': createConditionFlag('KEY', 'The key must exist.', (key) => ({ key, exists: true })),
   'if-absent': createConditionFlag('KEY', 'The key must not exist.', (key) => ({ key, exists: false })),
-  'if-lock': createConditionFlag(
-    'NAME=TOKEN',
-    'The lock must still be held with this fencing token.',
-    (text) => {
-      const [lock, token] = parseNameAndNumber(text);
-      return { lock, token };
-    },
-  ),
+  'if-lock': createConditionFlag('NAME=TOKEN', 'The lock must still be held with this fencing token.', (text) => {
+    const [lock, token] = parseNameAndNumber(text);
+    return { lock, token };
+  }),
   put: createWriteFlag('KEY=VALUE', 'Set this key.', (text) => ({ op: 'put', ...parseKeyValue(text) })),
   delete: createWriteFlag('KEY', 'Delete this key.', (key) => ({ op: 'delete', key })),
 };
@@ -57,26 +49,23 @@ export function parseTransactionInput(bytes: Uint8Array): Transaction {
   const json = tryParseJsonBytes(encodeUtf8(decodeTextFile(bytes)?.trim() ?? ''));
   const parsed = typeof json === 'object' ? parseTxn({ ...json }) : undefined;
   if (parsed?.ok === true) return parsed.command;
-  throw createUsageError(
-    `Invalid transaction: ${parsed?.problem.message ?? 'it is not an object in JSON'}.`,
-    ['For example: {"conditions":[{"key":"a","value":"1"}],"changes":[{"op":"put","key":"a","value":"2"}]}'],
-  );
+  throw createUsageError(`Invalid transaction: ${parsed?.problem.message ?? 'it is not an object in JSON'}.`, [
+    'For example: {"conditions":[{"key":"a","value":"1"}],"changes":[{"op":"put","key":"a","value":"2"}]}',
+  ]);
 }
 
 /**
  * Matches the start of a transaction in JSON, even an invalid one, or a first line that `etcdctl txn` accepts as a
  * comparison or a request.
  */
-const TRANSACTION_START_PATTERN =
-  /^\s*(\{.*"(changes|conditions)"\s*:|[a-z]+\(".*?"\) *[=<>!])|^\r?\n(put|del) /s;
+const TRANSACTION_START_PATTERN = /^\s*(\{.*"(changes|conditions)"\s*:|[a-z]+\(".*?"\) *[=<>!])|^\r?\n(put|del) /s;
 
 /** Throws `usage` if standard input contains a transaction that would be ignored, because the user omitted `-`. */
 export function rejectUnreadTransaction(): void {
   if (!TRANSACTION_START_PATTERN.test(peekAtInput())) return;
-  throw createUsageError(
-    'Standard input has a transaction, but is read only with "-". Nothing was changed.',
-    ['raft kv txn -   # reads a transaction in JSON, and adds the flags to it'],
-  );
+  throw createUsageError('Standard input has a transaction, but is read only with "-". Nothing was changed.', [
+    'raft kv txn -   # reads a transaction in JSON, and adds the flags to it',
+  ]);
 }
 
 /** Splits `KEY=VALUE`, by default at the first `=`. */

@@ -51,8 +51,7 @@ export class Job {
     this.pruneExitedPids();
     const running = listProcesses();
     for (const { pid } of running) if (readProcFile(pid, 'environ').includes(this.#jobId)) pids.add(pid);
-    for (const knownPid of pids)
-      for (const { pid, parent } of running) if (parent === knownPid) pids.add(pid);
+    for (const knownPid of pids) for (const { pid, parent } of running) if (parent === knownPid) pids.add(pid);
     // Between fork and exec, a process that opts out still has its parent's environment, so an earlier scan may have
     // added it.
     for (const pid of pids) if (hasOptedOut(pid)) pids.delete(pid);
@@ -65,8 +64,7 @@ export class Job {
    */
   pruneExitedPids(): readonly number[] {
     const pids = this.#pids;
-    for (const pid of pids)
-      if (!sendSignal(pid, 0) || readProcStat(pid)[STAT_FIELD.state] === 'Z') pids.delete(pid);
+    for (const pid of pids) if (!sendSignal(pid, 0) || readProcStat(pid)[STAT_FIELD.state] === 'Z') pids.delete(pid);
     return [...pids];
   }
 }

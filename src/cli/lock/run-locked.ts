@@ -34,10 +34,7 @@ export interface LockedCommand {
   note(text: string): void;
 }
 
-/**
- * Runs a command while `lock` is held. If the lock is lost, kills the command and its descendants, and throws
- * `lease-lost`.
- */
+/** Runs a command while `lock` is held. If the lock is lost, kills the command and its descendants, and throws `lease-lost`. */
 export async function runLocked(
   lock: Lock,
   { argv: [file = '', ...args], extraEnv, note }: LockedCommand,
@@ -51,22 +48,14 @@ export async function runLocked(
     if (!isLockLost()) note('The guard process has ended. If raft lock is killed now, the command goes on.');
   });
   const sendHeartbeat = () =>
-    watchdog.sendHeartbeat({
-      mark: jobId,
-      pids: job.pruneExitedPids(),
-      graceMs,
-      killInMs: computeMsUntilKill(),
-    });
+    watchdog.sendHeartbeat({ mark: jobId, pids: job.pruneExitedPids(), graceMs, killInMs: computeMsUntilKill() });
   const lockLost = once(lock.signal, 'abort').then(() => undefined);
   const heartbeatTimer = setInterval(sendHeartbeat, WATCHDOG_HEARTBEAT_MS);
   let child: ChildProcess | undefined;
   const signalForwarder = forwardSignals(job, (signal) => child?.kill(signal));
   const spawnAndWait = async (): Promise<ExitStatus> => {
     sendHeartbeat();
-    child = spawn(file, args, {
-      stdio: 'inherit',
-      env: { ...buildJobEnvironment(lock, jobId), ...extraEnv },
-    });
+    child = spawn(file, args, { stdio: 'inherit', env: { ...buildJobEnvironment(lock, jobId), ...extraEnv } });
     if (child.pid !== undefined) job.addPid(child.pid);
     sendHeartbeat();
     const [code, signal] = await once(child, 'exit');

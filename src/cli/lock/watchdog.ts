@@ -44,13 +44,8 @@ export class WatchdogProcess {
     this.#process.stdin.on('error', () => {});
   }
 
-  sendHeartbeat({
-    killInMs,
-    ...heartbeat
-  }: Omit<WatchdogHeartbeat, 'killAtMs'> & { readonly killInMs: number }): void {
-    this.#process.stdin.write(
-      `${JSON.stringify({ ...heartbeat, killAtMs: readMonotonicMs() + killInMs })}\n`,
-    );
+  sendHeartbeat({ killInMs, ...heartbeat }: Omit<WatchdogHeartbeat, 'killAtMs'> & { readonly killInMs: number }): void {
+    this.#process.stdin.write(`${JSON.stringify({ ...heartbeat, killAtMs: readMonotonicMs() + killInMs })}\n`);
   }
 
   stop(): void {
@@ -58,10 +53,7 @@ export class WatchdogProcess {
   }
 }
 
-/**
- * The main loop of the watchdog process. Kills the job when the deadline of the last heartbeat is reached, or `input`
- * closes.
- */
+/** The main loop of the watchdog process. Kills the job when the deadline of the last heartbeat is reached, or `input` closes. */
 export async function runWatchdog(input: NodeJS.ReadableStream): Promise<void> {
   let lastHeartbeat: WatchdogHeartbeat | undefined;
   let lastHeartbeatAtMs = 0;
@@ -69,8 +61,7 @@ export async function runWatchdog(input: NodeJS.ReadableStream): Promise<void> {
   const checkDeadline = (): void => {
     if (lastHeartbeat === undefined) return;
     // If heartbeats have stopped, act `graceMs` early, so that the job gets SIGTERM and time to exit.
-    const leadTimeMs =
-      readMonotonicMs() - lastHeartbeatAtMs < HEARTBEAT_TIMEOUT_MS ? 0 : lastHeartbeat.graceMs;
+    const leadTimeMs = readMonotonicMs() - lastHeartbeatAtMs < HEARTBEAT_TIMEOUT_MS ? 0 : lastHeartbeat.graceMs;
     if (readMonotonicMs() >= lastHeartbeat.killAtMs - leadTimeMs) lines.close();
   };
   // If this process was stalled, unread heartbeats may have extended the deadline. Node reads input after timers and

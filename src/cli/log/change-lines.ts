@@ -28,31 +28,18 @@ export class KeyChangeRenderer {
     const heading = isForeign
       ? formatForeignColumns('index', 'revision', 'time', 'by')
       : formatNativeColumns('index', 'term', 'time', 'op');
-    const line = isForeign
-      ? formatForeignChange(change, this.#width)
-      : formatNativeChange(change, this.#width);
+    const line = isForeign ? formatForeignChange(change, this.#width) : formatNativeChange(change, this.#width);
     const lines = this.#hasRenderedHeading ? [line] : [`${heading}change`, line];
     this.#hasRenderedHeading = true;
     return `${lines.join('\n')}\n`;
   }
 }
 
-function formatNativeChange(
-  { index, term, time, op, caller, before, after, lock }: KeyChange,
-  width?: number,
-): string {
-  const columns = formatNativeColumns(
-    index,
-    term,
-    time === null ? '' : formatLocalTime(Date.parse(time)),
-    op,
-  );
+function formatNativeChange({ index, term, time, op, caller, before, after, lock }: KeyChange, width?: number): string {
+  const columns = formatNativeColumns(index, term, time === null ? '' : formatLocalTime(Date.parse(time)), op);
   const suffix = `${lock === undefined ? '' : describeLockChange(lock)}${caller === null ? '' : ` by ${escapeControlCharacters(caller)}`}`;
   const valuesWidth = width === undefined ? DEFAULT_VALUES_WIDTH : width - columns.length - suffix.length;
-  const oldValue = formatTextPreview(
-    formatKvValue(before),
-    Math.max(1, Math.floor((valuesWidth - ARROW.length) / 2)),
-  );
+  const oldValue = formatTextPreview(formatKvValue(before), Math.max(1, Math.floor((valuesWidth - ARROW.length) / 2)));
   return `${columns}${oldValue}${ARROW}${formatTextPreview(formatKvValue(after), Math.max(1, valuesWidth - ARROW.length - oldValue.length))}${suffix}`;
 }
 

@@ -19,8 +19,7 @@ export function renderDiffEntry({
   return [
     `index ${index}${isConflict ? '  !! the logs conflict' : ''}`,
     ...versions.map(
-      ({ term, kind, preview, logs }) =>
-        `  term ${term}  ${logs.join(', ')}: ${`${kind} ${preview}`.trimEnd()}`,
+      ({ term, kind, preview, logs }) => `  term ${term}  ${logs.join(', ')}: ${`${kind} ${preview}`.trimEnd()}`,
     ),
     ...(endedLogs.length === 0 ? [] : [`  not in  ${endedLogs.join(', ')}`]),
     ...(unreadableLogs.length === 0 ? [] : [`  not readable in  ${unreadableLogs.join(', ')}`]),
@@ -35,9 +34,7 @@ export function renderDiffSummary(summary: DiffSummary): string {
     ...logs.map(describeLog),
     '',
     describeAgreement(summary),
-    ...ranges.map(
-      (range, position) => `  ${(rangeLabels[position] ?? '').padEnd(width)}  ${describeDiffRange(range)}`,
-    ),
+    ...ranges.map((range, position) => `  ${(rangeLabels[position] ?? '').padEnd(width)}  ${describeDiffRange(range)}`),
     ...(rangesLeftOut === 0 ? [] : [`  and ${rangesLeftOut} more`]),
     '',
     describeCommitted(logs),
@@ -51,8 +48,7 @@ export function renderDiffSummary(summary: DiffSummary): string {
 }
 
 function describeLog({ log, first, last, entries, problems, committedThrough }: DiffLogSummary): string {
-  const range =
-    first === null ? 'no entries' : `${pluralize(entries, 'entry', 'entries')}, index ${first} to ${last}`;
+  const range = first === null ? 'no entries' : `${pluralize(entries, 'entry', 'entries')}, index ${first} to ${last}`;
   const committed = committedThrough === '0' ? '' : `, committed up to ${committedThrough}`;
   const damage = problems === 0 ? '' : `, ${pluralize(problems, 'damaged range')}`;
   return `${log}: ${range}${committed}${damage}`;
@@ -64,9 +60,7 @@ function describeAgreement(summary: DiffSummary): string {
   const isPartial = notCompared > 0 || logs.some(({ problems }) => problems > 0);
   const agreement = isPartial ? 'The readable parts of the logs agree' : 'The logs agree';
   if (divergeAt === null)
-    return agreeThrough === null
-      ? 'No entry is readable in every log, so nothing was compared.'
-      : `${agreement}.`;
+    return agreeThrough === null ? 'No entry is readable in every log, so nothing was compared.' : `${agreement}.`;
   if (agreeThrough === null)
     return mayHaveDifferingEntries(summary)
       ? `The logs diverge at index ${divergeAt}:`
@@ -84,15 +78,11 @@ function describeAgreement(summary: DiffSummary): string {
  */
 function mayHaveDifferingEntries({ ranges, rangesLeftOut }: DiffSummary): boolean {
   return (
-    rangesLeftOut > 0 ||
-    ranges.some(({ from }, position) => BigInt(ranges[position - 1]?.to ?? 0) >= BigInt(from))
+    rangesLeftOut > 0 || ranges.some(({ from }, position) => BigInt(ranges[position - 1]?.to ?? 0) >= BigInt(from))
   );
 }
 
-/**
- * Describes the first range of indexes that lies between two logs and is in none of them. Empty if there is no such
- * gap.
- */
+/** Describes the first range of indexes that lies between two logs and is in none of them. Empty if there is no such gap. */
 function describeGap(logs: readonly DiffLogSummary[]): string {
   const firstIndexes = logs.map(({ first }) => BigInt(first ?? 0)).toSorted((a, b) => Number(a - b));
   for (const first of firstIndexes) {
@@ -111,9 +101,7 @@ function formatIndexRange({ from, to }: Pick<DiffRange, 'from' | 'to'>): string 
 
 function describeDiffRange({ to, term, logs, unreadable, committedThrough }: DiffRange): string {
   const committed =
-    committedThrough === null
-      ? ''
-      : `  committed${committedThrough === to ? '' : ` up to ${committedThrough}`}`;
+    committedThrough === null ? '' : `  committed${committedThrough === to ? '' : ` up to ${committedThrough}`}`;
   const unreadableNote = unreadable.length === 0 ? '' : `  (not readable in ${unreadable.join(', ')})`;
   return `term ${term}  ${logs.join(', ')}${committed}${unreadableNote}`;
 }
@@ -150,10 +138,7 @@ export async function addLegacyDiffKeys(summary: DiffSummary, logs: readonly Nam
   };
 }
 
-/**
- * Renders how each log compares with the newest one, or nothing if all are equal. Logs with the same result share a
- * line.
- */
+/** Renders how each log compares with the newest one, or nothing if all are equal. Logs with the same result share a line. */
 function renderStandings({ logs, newest }: DiffSummary): readonly string[] {
   const newestLastIndex = logs.find(({ standing }) => standing === 'newest')?.last;
   if (newestLastIndex === undefined || newestLastIndex === null || newest.length === logs.length) return [];
@@ -182,8 +167,6 @@ function describeDeposedEntries({ from, to, terms, isReplaced }: DeposedEntries)
   const isSingleEntry = from === to;
   const entries = isSingleEntry ? `entry ${from} is` : `entries ${from} to ${to} are`;
   const leaders = terms.length === 1 ? 'a deposed leader' : 'deposed leaders';
-  const replacedNote = isReplaced
-    ? `, and ${isSingleEntry ? 'another was' : 'others were'} committed instead`
-    : '';
+  const replacedNote = isReplaced ? `, and ${isSingleEntry ? 'another was' : 'others were'} committed instead` : '';
   return `${entries} from ${leaders} (${pluralizeNoun(terms.length, 'term')} ${terms.join(', ')})${replacedNote}`;
 }

@@ -20,13 +20,7 @@ import { getSeekableInputPath, requireRedirectedInput } from '../io/binary-strea
 const LOG_DESCRIPTION =
   'A log file (- for standard input), a data directory (also of etcd, Consul, Nomad or Vault), or a node of the cluster in this directory.';
 
-export const logArgument = {
-  log: Args.string({
-    description: LOG_DESCRIPTION,
-    required: true,
-    ignoreStdin: true,
-  }),
-};
+export const logArgument = { log: Args.string({ description: LOG_DESCRIPTION, required: true, ignoreStdin: true }) };
 
 export const optionalLogArgument = {
   log: Args.string({
@@ -90,24 +84,18 @@ async function locateLogOrExplain(path: string, clusterDir: string | undefined):
     if (code !== 'no-such-file') throw error;
     await throwIfLogLost(path);
     const isCluster = isClusterDirectory(path);
-    const nodeNames =
-      (await findLocalCluster(isCluster ? path : clusterDir))?.nodes.map((node) => node.name) ?? [];
+    const nodeNames = (await findLocalCluster(isCluster ? path : clusterDir))?.nodes.map((node) => node.name) ?? [];
     const [firstNodeName] = nodeNames;
     if (firstNodeName === undefined) throw error;
     const example = `Use one of its nodes, for example: raft log inspect ${firstNodeName}${formatDirFlagIfNeeded(resolve(path))}`;
     throw new RaftError(code, isCluster ? `${path} is the directory of a cluster, not a log.` : message, {
-      suggestions: [
-        isCluster ? example : `Use a log file, a data directory, or a node: ${nodeNames.join(', ')}.`,
-      ],
+      suggestions: [isCluster ? example : `Use a log file, a data directory, or a node: ${nodeNames.join(', ')}.`],
       cause: error,
     });
   }
 }
 
-async function detectWriterStatus(
-  location: LogLocation,
-  note: (text: string) => void,
-): Promise<WriterStatus> {
+async function detectWriterStatus(location: LogLocation, note: (text: string) => void): Promise<WriterStatus> {
   const dataDir = getDataDirectory(location) ?? dirname(resolve(location.segments[0].path));
   // A running node holds a lock file in its data directory. Most logs have none, so import the code that reads it
   // lazily.
@@ -141,10 +129,7 @@ async function resolveLogPath(name: string, clusterDir: string | undefined): Pro
   return findNode(cluster.nodes, name.replace(/\.log$/, ''))?.dataDir ?? name;
 }
 
-/**
- * Reads the cluster in `dir`; without `dir`, in the default or the working directory. Returns undefined if there is
- * none.
- */
+/** Reads the cluster in `dir`; without `dir`, in the default or the working directory. Returns undefined if there is none. */
 export async function findLocalCluster(dir: string | undefined): Promise<Cluster | undefined> {
   const candidates = dir === undefined ? [DEFAULT_CLUSTER_DIR, '.'] : [dir];
   const clusterDir = candidates.find(isClusterDirectory);

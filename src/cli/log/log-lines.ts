@@ -28,10 +28,7 @@ export function formatInspectHeading(): string {
   });
 }
 
-/**
- * Returns the width left for the command column in a terminal of `width`. It has a minimum, because some terminals
- * report 0.
- */
+/** Returns the width left for the command column in a terminal of `width`. It has a minimum, because some terminals report 0. */
 export function computeCommandWidth(width: number): number {
   const fixedColumnsWidth = sum(Object.values(COLUMN_WIDTHS).map((each) => each + 2));
   return Math.max(PREVIEW_CHARACTERS_MAX, width - fixedColumnsWidth);
@@ -42,15 +39,7 @@ export function formatInspectRow(row: InspectRow): string {
     const time = row.time === undefined ? '' : formatEntryTime(row.time, row.timeIs);
     const { index, term, kind, preview, overwritten } = row;
     const command = overwritten === true ? `overwritten: ${preview}` : preview;
-    return formatCells({
-      offset: String(row.offset),
-      index,
-      term,
-      time,
-      size: String(row.size),
-      kind,
-      command,
-    });
+    return formatCells({ offset: String(row.offset), index, term, time, size: String(row.size), kind, command });
   }
   const severity = row.fatal ? 'a node refuses to start with it' : 'a node can start with it';
   const description = `${row.problem}: ${row.detail} (${pluralize(row.length, 'byte')}; ${severity})`;
@@ -91,19 +80,10 @@ export function toLogSummaryJson(
   { system, facts }: ForeignLogMetadata,
   { ok, failure, advice }: VerifyOutcome,
 ): object {
-  return {
-    system,
-    ...Object.fromEntries(facts.map(({ name, value }) => [name, value])),
-    ok,
-    failure,
-    advice,
-  };
+  return { system, ...Object.fromEntries(facts.map(({ name, value }) => [name, value])), ok, failure, advice };
 }
 
-/**
- * Renders the report on a backup, or on a database stored next to a log: one line for the file, and one for each
- * problem.
- */
+/** Renders the report on a backup, or on a database stored next to a log: one line for the file, and one for each problem. */
 export function renderStateFileReport({ file, ok, facts, problems }: StateFileReport): string {
   const factList = facts.map(({ name, value }) => `${formatFactName(name)} ${value}`).join(', ');
   return [
@@ -112,10 +92,7 @@ export function renderStateFileReport({ file, ok, facts, problems }: StateFileRe
   ].join('\n');
 }
 
-export function toStateFileJson(
-  { file, ok, facts, problems }: StateFileReport,
-  advice?: readonly string[],
-): object {
+export function toStateFileJson({ file, ok, facts, problems }: StateFileReport, advice?: readonly string[]): object {
   const factFields = Object.fromEntries(facts.map(({ name, value }) => [name, value]));
   return { file, ok, ...factFields, problems, ...(advice === undefined ? {} : { advice }) };
 }
@@ -151,10 +128,7 @@ function formatCells({ offset, index, term, time, size, kind, command }: Inspect
  * Formats the time of an entry in the local zone. The prefix `~` marks an estimate (`about`), and `>` a lower bound
  * (`after`).
  */
-export function formatEntryTime(
-  time: string,
-  accuracy: NonNullable<ForeignKeyChange['timeIs']> = 'exact',
-): string {
+export function formatEntryTime(time: string, accuracy: NonNullable<ForeignKeyChange['timeIs']> = 'exact'): string {
   const prefix = { exact: '', about: '~', after: '>' }[accuracy];
   // Add 500 ms to round an estimate to the nearest second: it comes from a nearby entry, so it is no more precise.
   return `${prefix}${formatLocalTime(Date.parse(time) + (accuracy === 'about' ? 500 : 0))}`;

@@ -32,14 +32,8 @@ function renderAbstention(throughIndex: string, isInDataDirectory: boolean): rea
   ];
 }
 
-export function formatRepairLoss({
-  entryCount,
-  firstIndex,
-  lastIndex,
-  damagedRangeCount,
-}: RepairLoss): string {
-  const range =
-    firstIndex === undefined || lastIndex === undefined ? '' : `, index ${firstIndex} to ${lastIndex}`;
+export function formatRepairLoss({ entryCount, firstIndex, lastIndex, damagedRangeCount }: RepairLoss): string {
+  const range = firstIndex === undefined || lastIndex === undefined ? '' : `, index ${firstIndex} to ${lastIndex}`;
   const damaged = damagedRangeCount === 0 ? '' : `; ${pluralize(damagedRangeCount, 'damaged range')}`;
   return `total: ${pluralize(entryCount, 'entry', 'entries')}${range}${damaged}`;
 }

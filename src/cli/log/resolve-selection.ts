@@ -44,7 +44,6 @@ function describeEstimatedTimeRange({ from, to, earlierHintAtMs, laterHintAtMs }
     ...(laterHintAtMs === undefined ? [] : [`before ${formatZonedTime(laterHintAtMs + 999)}`]),
   ];
   const range = to === undefined ? `those from index ${from} on` : `index ${from} to ${to}`;
-  const timeClause =
-    bounds.length === 0 ? 'may all be from that time' : `were written ${bounds.join(' and ')}`;
+  const timeClause = bounds.length === 0 ? 'may all be from that time' : `were written ${bounds.join(' and ')}`;
   return `Entries of this log have no times. By what some of them say, ${range} ${timeClause}.`;
 }

@@ -29,9 +29,7 @@ export const createIndexOrTimeFlag = (description: string) =>
     description,
     helpValue: 'INDEX|TIME',
     parse: async (text) =>
-      /^\d+$/.test(text)
-        ? parseUint64(text, 'an index')
-        : parseTime(text, { what: 'an index or a time', isEnd: true }),
+      /^\d+$/.test(text) ? parseUint64(text, 'an index') : parseTime(text, { what: 'an index or a time', isEnd: true }),
   })();
 
 export const selectionFlags = {
@@ -47,10 +45,7 @@ export const selectionFlags = {
     // Otherwise the name of the log would be read as a kind.
     multipleNonGreedy: true,
   }),
-  grep: Flags.string({
-    description: 'Only entries whose text matches this regular expression.',
-    helpValue: 'PATTERN',
-  }),
+  grep: Flags.string({ description: 'Only entries whose text matches this regular expression.', helpValue: 'PATTERN' }),
   where: Flags.string({
     description:
       'Only entries that match this condition on index, term, offset, size, kind, text, op, key, value, session, sequence, time or caller.',
@@ -80,10 +75,7 @@ export function describeSelection(flags: SelectionRequest): SelectionLabel | und
 }
 
 /** Returns a note if the selection matched nothing, so that the log does not look empty. */
-export function describeNoMatch(
-  flags: SelectionRequest,
-  { readCount, selectedCount }: MatchCount,
-): string | undefined {
+export function describeNoMatch(flags: SelectionRequest, { readCount, selectedCount }: MatchCount): string | undefined {
   const label = describeSelection(flags);
   if (selectedCount > 0 || label === undefined) return undefined;
   return `0 of ${pluralize(readCount, 'entry', 'entries')}${label.hasIndexRange ? ' that were read' : ''} match.`;

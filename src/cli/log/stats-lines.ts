@@ -49,19 +49,12 @@ export function renderLogStats(stats: LogStats, terminalWidth?: number): string 
       stats.prefixes.map(toPrefixBar),
     ),
     // If no client has a name, this chart would only repeat the total.
-    renderChart(
-      'by client',
-      stats.clients.some(({ name }) => name !== '') ? stats.clients.map(toClientBar) : [],
-    ),
+    renderChart('by client', stats.clients.some(({ name }) => name !== '') ? stats.clients.map(toClientBar) : []),
     renderKeyStats('busiest keys', stats.keys, stats),
     renderKeyStats('keys that grew most', stats.growingKeys, stats),
     renderChart(
       'by term',
-      stats.terms.map((term) => ({
-        label: term.term,
-        ...term,
-        note: `index ${term.firstIndex} to ${term.lastIndex}`,
-      })),
+      stats.terms.map((term) => ({ label: term.term, ...term, note: `index ${term.firstIndex} to ${term.lastIndex}` })),
     ),
     renderChart(
       'by size of command, in bytes',
@@ -75,10 +68,7 @@ export function renderLogStats(stats: LogStats, terminalWidth?: number): string 
 
 /** Returns the bar of a group. A null `name` stands for all groups that are not listed separately. */
 function toGroupBar({ name, ...tally }: GroupStats): Bar {
-  return {
-    label: name === null ? '(others)' : name === '' ? '(none)' : escapeControlCharacters(name),
-    ...tally,
-  };
+  return { label: name === null ? '(others)' : name === '' ? '(none)' : escapeControlCharacters(name), ...tally };
 }
 
 function toClientBar(client: GroupStats): Bar {
@@ -91,10 +81,7 @@ function toPrefixBar({ clients, ...prefix }: PrefixStats): Bar {
   const names = clients
     .slice(0, SHOWN_CLIENTS_MAX)
     .map(({ name, entries }) => `${escapeControlCharacters(name ?? '')} ${entries}`);
-  return {
-    ...toGroupBar(prefix),
-    note: [...names, ...(clients.length > names.length ? ['…'] : [])].join(', '),
-  };
+  return { ...toGroupBar(prefix), note: [...names, ...(clients.length > names.length ? ['…'] : [])].join(', ') };
 }
 
 /** Renders a table of keys. Each key's byte count may be up to `keyBytesMissedMax` too low. */
@@ -108,9 +95,7 @@ function renderKeyStats(
     keyBytesMissedMax === 0
       ? ''
       : ` (at least: up to ${formatBytes(keyBytesMissedMax, 'binary')} of each are not counted)`;
-  const shown = keys
-    .slice(0, SHOWN_KEYS_MAX)
-    .map((key) => ({ ...key, label: escapeControlCharacters(key.key) }));
+  const shown = keys.slice(0, SHOWN_KEYS_MAX).map((key) => ({ ...key, label: escapeControlCharacters(key.key) }));
   const labelWidth = Math.max(...shown.map(({ label }) => label.length));
   const countWidth = Math.max(...shown.map(({ entries }) => String(entries).length));
   const lines = shown.map(({ label, entries, bytes, firstValueBytes, lastValueBytes }) => {
@@ -119,9 +104,7 @@ function renderKeyStats(
       formatBytes(valueSizeText ?? 0, 'binary'),
     );
     const valueSizeText =
-      firstValueBytes === null
-        ? ''
-        : `  value ${firstSize === lastSize ? firstSize : `${firstSize} -> ${lastSize}`}`;
+      firstValueBytes === null ? '' : `  value ${firstSize === lastSize ? firstSize : `${firstSize} -> ${lastSize}`}`;
     return `  ${label.padEnd(labelWidth)}  ${writes}  ${formatBytes(bytes, 'binary').padStart(9)}${valueSizeText}`;
   });
   return [`${title}${undercountNote}`, ...lines].join('\n');
@@ -134,9 +117,7 @@ export function renderSpaceReport({ file, isExact, parts }: DiskUsageReport): st
   const lines = shown.map(({ name, bytes, freedBy = '' }) =>
     `  ${formatFactName(name).padEnd(width)}  ${formatBytes(bytes, 'binary').padStart(9)}  ${freedBy}`.trimEnd(),
   );
-  return [`space of ${file}${isExact ? '' : ', about: it is being written to, or damaged'}`, ...lines].join(
-    '\n',
-  );
+  return [`space of ${file}${isExact ? '' : ', about: it is being written to, or damaged'}`, ...lines].join('\n');
 }
 
 /** Renders a bar chart with one line for each group. Bar lengths are proportional to bytes. */
@@ -147,9 +128,7 @@ function renderChart(title: string, bars: readonly Bar[]): string {
   const totalBytes = sum(bars.map(({ bytes }) => bytes));
   const largestBytes = Math.max(...bars.map(({ bytes }) => bytes));
   const countWidth = Math.max(...shown.map(({ entries }) => String(entries).length));
-  const nounWidth = Math.max(
-    ...shown.map(({ entries }) => pluralizeNoun(entries, 'entry', 'entries').length),
-  );
+  const nounWidth = Math.max(...shown.map(({ entries }) => pluralizeNoun(entries, 'entry', 'entries').length));
   const lines = shown.map(({ label, entries, bytes, note }) => {
     const share = `${Math.round((100 * bytes) / totalBytes)}%`.padStart(4);
     const noun = pluralizeNoun(entries, 'entry', 'entries').padEnd(nounWidth);
@@ -157,11 +136,9 @@ function renderChart(title: string, bars: readonly Bar[]): string {
     return `  ${label.padEnd(labelWidth)}  ${numbers}  ${formatBar(bytes / largestBytes)}${note === undefined ? '' : `  ${note}`}`.trimEnd();
   });
   const omittedCount = bars.length - shown.length;
-  return [
-    title,
-    ...lines,
-    ...(omittedCount > 0 ? [`  and ${omittedCount} more: add --json to see all`] : []),
-  ].join('\n');
+  return [title, ...lines, ...(omittedCount > 0 ? [`  and ${omittedCount} more: add --json to see all`] : [])].join(
+    '\n',
+  );
 }
 
 function renderLargestCommands({ largest }: LogStats, terminalWidth: number | undefined): string {

@@ -15,9 +15,7 @@ import { splitNodeNames } from '../node/arguments.ts';
 
 /** Resolves node arguments to ids, without duplicates. Throws `usage` for an unknown node. */
 export function resolveMemberIds(view: ClusterView, argv: readonly unknown[]): readonly NodeId[] {
-  return [
-    ...new Set(splitMemberArguments(view, argv).map((text) => nodeId(requireKnownNode(view, text).id))),
-  ];
+  return [...new Set(splitMemberArguments(view, argv).map((text) => nodeId(requireKnownNode(view, text).id)))];
 }
 
 /** Splits the arguments into one string for each member, as `resolveMemberAddress` expects. */
@@ -44,10 +42,7 @@ export function rejectDuplicateMembers(view: ClusterView, { voters, learners }: 
  */
 export async function resolveMemberAddress(view: ClusterView, text: string): Promise<PeerAddress> {
   const scheme = getDefaultScheme(view.credentials);
-  if (
-    /^https?:\/\//i.test(text) ||
-    (/^[^=]+:\d+\/?$/.test(text) && findNode(view.known, text) === undefined)
-  ) {
+  if (/^https?:\/\//i.test(text) || (/^[^=]+:\d+\/?$/.test(text) && findNode(view.known, text) === undefined)) {
     const url = parseMemberUrl(text, scheme);
     return { id: await fetchNodeId(view, url), url };
   }
@@ -55,11 +50,8 @@ export async function resolveMemberAddress(view: ClusterView, text: string): Pro
   const nameOrId = separatorIndex === -1 ? text : text.slice(0, separatorIndex);
   const knownNode = findNode(view.known, nameOrId);
   if (separatorIndex === -1) {
-    if (knownNode !== undefined && knownNode.url !== '')
-      return { id: nodeId(knownNode.id), url: knownNode.url };
-    throw createUsageError(`The address of "${nameOrId}" is not known.`, [
-      `Add it: ${nameOrId}=${scheme}://HOST:PORT`,
-    ]);
+    if (knownNode !== undefined && knownNode.url !== '') return { id: nodeId(knownNode.id), url: knownNode.url };
+    throw createUsageError(`The address of "${nameOrId}" is not known.`, [`Add it: ${nameOrId}=${scheme}://HOST:PORT`]);
   }
   const url = parseMemberUrl(text.slice(separatorIndex + 1), scheme);
   const id = knownNode?.id ?? parseNodeId(nameOrId);

@@ -75,12 +75,8 @@ export function renderConfigReport(report: ConfigReport, view: ClusterView): str
     ...[matchIndex, lag].map((value) => (value === null ? '-' : String(value))),
     url ?? '-',
   ]);
-  const lines = [
-    renderTable(COLUMNS, rows),
-    `Configuration ${index}, ${phase}. ${PHASE_DESCRIPTIONS[phase]}`,
-  ];
-  if (waitsFor.length > 0)
-    lines.push(`It waits for ${waitsFor.map((id) => getNodeNameOrId(view, id)).join(', ')}.`);
+  const lines = [renderTable(COLUMNS, rows), `Configuration ${index}, ${phase}. ${PHASE_DESCRIPTIONS[phase]}`];
+  if (waitsFor.length > 0) lines.push(`It waits for ${waitsFor.map((id) => getNodeNameOrId(view, id)).join(', ')}.`);
   if (leader === null)
     lines.push(
       `${describeMissingLeader(view)}. ${getNodeNameOrId(view, saidBy)} reported this configuration; there may be a newer one.`,

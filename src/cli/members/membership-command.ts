@@ -119,11 +119,7 @@ export abstract class MembershipCommand extends BaseCommand {
   }
 }
 
-function renderDryRun(
-  { members, view }: MembershipChangeResult,
-  quorumSize: number,
-  aliveCount: number,
-): string {
+function renderDryRun({ members, view }: MembershipChangeResult, quorumSize: number, aliveCount: number): string {
   const faultTolerance =
     aliveCount < quorumSize
       ? 'That is not a majority.'
@@ -142,11 +138,7 @@ function describeResult({ index, isChanged, members, view }: MembershipChangeRes
 
 function toMembersJson({ voters, learners }: Membership, { known }: ClusterView): object {
   const toRows = (members: Membership['voters']) =>
-    members.map(({ id, url = null }) => ({
-      id,
-      name: known.find((node) => node.id === id)?.name ?? null,
-      url,
-    }));
+    members.map(({ id, url = null }) => ({ id, name: known.find((node) => node.id === id)?.name ?? null, url }));
   return { voters: toRows(voters), learners: toRows(learners) };
 }
 
@@ -203,9 +195,7 @@ function computeChangePhases({ voters }: Membership, { leader, known }: ClusterV
       id,
       name: known.find((node) => node.id === id)?.name ?? null,
       // New members count as alive, because the leader accepts them only if they respond.
-      alive: !currentMembers.some(
-        (member) => member.id === id && member.url === url && member.isHeard === false,
-      ),
+      alive: !currentMembers.some((member) => member.id === id && member.url === url && member.isHeard === false),
     }));
     const alive = voterRows.filter((voter) => voter.alive).length;
     return { of: configurationName, voters: voterRows, needed: getQuorumSize(voterRows.length), alive };
@@ -217,8 +207,7 @@ function computeChangePhases({ voters }: Membership, { leader, known }: ClusterV
   const currentVoters = currentMembers.filter(({ part }) => part === 'voter');
   const [oldMajority, newMajority] = [buildMajority('C_old', currentVoters), buildMajority('C_new', voters)];
   const hasSameVoters =
-    currentVoters.length === voters.length &&
-    currentVoters.every(({ id }) => voters.some((each) => each.id === id));
+    currentVoters.length === voters.length && currentVoters.every(({ id }) => voters.some((each) => each.id === id));
   return [
     buildPhase('C_old', oldMajority),
     ...(hasSameVoters ? [] : [buildPhase('C_old,new', oldMajority, newMajority)]),

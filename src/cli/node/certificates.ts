@@ -31,8 +31,7 @@ export function resolveCaDirectory(explicitDir: string | undefined): string {
   const clusterTlsDir = join(DEFAULT_CLUSTER_DIR, TLS_DIR);
   const hasAuthority = (directory: string) => existsSync(join(directory, 'ca.key'));
   return (
-    explicitDir ??
-    (!hasAuthority(DEFAULT_TLS_DIR) && hasAuthority(clusterTlsDir) ? clusterTlsDir : DEFAULT_TLS_DIR)
+    explicitDir ?? (!hasAuthority(DEFAULT_TLS_DIR) && hasAuthority(clusterTlsDir) ? clusterTlsDir : DEFAULT_TLS_DIR)
   );
 }
 

@@ -19,10 +19,7 @@ export function describeIgnoredFlags(
   const firstPort = getNodePort(initialPeers[0] ?? { url: '' });
   // `--base-port 0` asks for any free ports, so it matches every cluster.
   const hasOtherPorts = basePort !== undefined && basePort !== 0 && basePort !== firstPort;
-  const ignored = [
-    ...(hasOtherSize ? [`-n ${count}`] : []),
-    ...(hasOtherPorts ? [`--base-port ${basePort}`] : []),
-  ];
+  const ignored = [...(hasOtherSize ? [`-n ${count}`] : []), ...(hasOtherPorts ? [`--base-port ${basePort}`] : [])];
   if (ignored.length === 0) return undefined;
   const suggestedPort = hasOtherPorts ? basePort : 0;
   const inheritedFlags = `${nodes.some(isTlsNode) ? ' --tls' : ''}${machine === CLUSTER_DEFAULTS.machine ? '' : ` --machine ${machine}`}`;

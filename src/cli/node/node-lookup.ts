@@ -19,9 +19,7 @@ export function createNodeLookup({ dir }: Cluster) {
       return Promise.all(lines.flat().map(async (line) => withLocalTime(await nodeNames.replaceIds(line))));
     },
     // Returns the node's Raft log, and the parser for times that the user types while browsing it.
-    async locateLog(
-      name: string,
-    ): Promise<ResolvedLog & { readonly parseTimeInput: typeof parseSearchTimeMs }> {
+    async locateLog(name: string): Promise<ResolvedLog & { readonly parseTimeInput: typeof parseSearchTimeMs }> {
       const [node] = await selectByName(name);
       return { ...(await findLog(node?.dataDir ?? name, dir, () => {})), parseTimeInput: parseSearchTimeMs };
     },

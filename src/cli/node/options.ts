@@ -23,9 +23,7 @@ type NodeSettings = StartupSettings & Pick<NodeOptions, 'peers'>;
 /** The flags of `raft node run`. Each has been validated on its own, but not against the others. */
 export type NodeFlags = { readonly [Key in keyof NodeSettings]?: NodeSettings[Key] | undefined };
 
-/**
- * Fills in missing flags from the node's last start, and validates the combination. Errors: `usage`, `configuration`.
- */
+/** Fills in missing flags from the node's last start, and validates the combination. Errors: `usage`, `configuration`. */
 export function resolveNodeSettings(
   flags: NodeFlags,
   savedSettings: StartupSettings | undefined,
@@ -44,8 +42,7 @@ export function resolveNodeSettings(
   if (flags.join !== undefined && flags.peers !== undefined)
     throw createUsageError('Give --peers to start a new cluster, or --join to join a running one, not both.');
   // The saved advertise address is no longer valid if the listen address has changed.
-  const hasListenChanged =
-    flags.listen !== undefined && !isDeepStrictEqual(flags.listen, savedSettings?.listen);
+  const hasListenChanged = flags.listen !== undefined && !isDeepStrictEqual(flags.listen, savedSettings?.listen);
   const advertise = flags.advertise ?? (hasListenChanged ? undefined : savedSettings?.advertise);
   const selfUrl = findSelfUrlInPeers(flags.peers, id, flags.advertise) ?? advertise;
   const listen = flags.listen ?? savedSettings?.listen ?? deriveListenAddress(selfUrl);
@@ -68,35 +65,24 @@ export function resolveNodeSettings(
   // A node that has not finished joining keeps trying, even if it was once started with `--peers`.
   const join = flags.join ?? savedSettings?.join;
   if (join !== undefined)
-    return {
-      ...settings,
-      join,
-      peers: undefined,
-      advertise: selfUrl ?? deriveAdvertiseUrl(listen, tls !== undefined),
-    };
+    return { ...settings, join, peers: undefined, advertise: selfUrl ?? deriveAdvertiseUrl(listen, tls !== undefined) };
   const isSingleNode = isFirstStart && flags.peers === undefined;
-  const peers = isSingleNode
-    ? [{ id, url: selfUrl ?? deriveAdvertiseUrl(listen, tls !== undefined) }]
-    : flags.peers;
+  const peers = isSingleNode ? [{ id, url: selfUrl ?? deriveAdvertiseUrl(listen, tls !== undefined) }] : flags.peers;
   return { ...settings, join, peers, advertise: selfUrl };
 }
 
 function listFlagUrls({ advertise, peers = [], join }: NodeFlags): readonly string[] {
-  return [advertise, ...peers.map(({ url }) => url), ...(join?.servers ?? [])].filter(
-    (url) => url !== undefined,
-  );
+  return [advertise, ...peers.map(({ url }) => url), ...(join?.servers ?? [])].filter((url) => url !== undefined);
 }
 
 function resolveTiming(
   flags: NodeFlags,
   saved: StartupSettings | undefined,
 ): Pick<NodeSettings, 'electionTimeoutMs' | 'heartbeatMs'> {
-  const electionTimeoutMs =
-    flags.electionTimeoutMs ?? saved?.electionTimeoutMs ?? DEFAULT_TIMING.electionTimeoutMsMin;
+  const electionTimeoutMs = flags.electionTimeoutMs ?? saved?.electionTimeoutMs ?? DEFAULT_TIMING.electionTimeoutMsMin;
   // A new election timeout discards the saved heartbeat interval, which may not fit it.
   const savedHeartbeatMs = flags.electionTimeoutMs === undefined ? saved?.heartbeatMs : undefined;
-  const heartbeatMs =
-    flags.heartbeatMs ?? savedHeartbeatMs ?? Math.max(1, Math.floor(electionTimeoutMs / 10));
+  const heartbeatMs = flags.heartbeatMs ?? savedHeartbeatMs ?? Math.max(1, Math.floor(electionTimeoutMs / 10));
   if (heartbeatMs < electionTimeoutMs) return { electionTimeoutMs, heartbeatMs };
   throw createUsageError(
     `The heartbeat interval (${heartbeatMs} ms) must be shorter than the election timeout (${electionTimeoutMs} ms).`,
@@ -141,8 +127,7 @@ export function isLoopback(host: string): boolean {
  * requires an explicit `--listen`.
  */
 function deriveListenAddress(url: string | undefined): HostPort {
-  if (url === undefined)
-    throw createUsageError('A new node needs an address.', ['Add --listen 127.0.0.1:7600']);
+  if (url === undefined) throw createUsageError('A new node needs an address.', ['Add --listen 127.0.0.1:7600']);
   const address = toHostPort(url);
   if (isLoopback(address.host)) return address;
   throw createUsageError(`To accept connections at ${url}, the node needs --listen.`, [

@@ -11,9 +11,7 @@ export function formatOutputLine(nodeName: string, text: string, nameWidth = nod
   if (!stdout.isTTY) return `${paddedName} | ${text}`;
   const nodeNumber = Number(/\d+$/.exec(nodeName)?.[0] ?? 0);
   const colour = COLOURS[nodeNumber % COLOURS.length] ?? 'cyan';
-  const styledName = stdout.hasColors()
-    ? styleText(colour, paddedName, { validateStream: false })
-    : paddedName;
+  const styledName = stdout.hasColors() ? styleText(colour, paddedName, { validateStream: false }) : paddedName;
   return `${styledName} | ${escapeControlCharacters(withLocalTime(text))}`;
 }
 

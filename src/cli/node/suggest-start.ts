@@ -20,11 +20,7 @@ export function isHttpsUrl(url: string): boolean {
  * Returns the command that starts a node for the first time. It uses an absolute certificate path, so that the path
  * does not depend on the working directory.
  */
-export function suggestStartCommand({
-  id,
-  url,
-  dataDir,
-}: UnstartedNode & { readonly dataDir: string }): string {
+export function suggestStartCommand({ id, url, dataDir }: UnstartedNode & { readonly dataDir: string }): string {
   const { host, port } = toHostPort(url);
   const listen = `${host.includes(':') ? `[${host}]` : host}:${port}`;
   const command = `raft node run --id ${id} --data-dir ${quoteShellArg(dataDir)} --listen ${quoteShellArg(listen)}`;
@@ -39,9 +35,7 @@ export function suggestJoinCommand(server = 'URL-OF-A-MEMBER', dataDir = 'DIR'):
   return `raft node run --id ID --data-dir ${quoteShellArg(dataDir)} --listen HOST:PORT${tls} --join ${server}`;
 }
 
-/**
- * Returns the command that adds a removed node again. It needs `--server` only if the data directory lists no peers.
- */
+/** Returns the command that adds a removed node again. It needs `--server` only if the data directory lists no peers. */
 export function suggestRejoinCommand(
   dataDir: string,
   hasKnownPeers: boolean,
@@ -59,9 +53,7 @@ export function suggestCertificateCommands(nodes: readonly UnstartedNode[]): rea
   const hasAuthority = existsSync(join(resolveCaDirectory(undefined), 'ca.key'));
   return [
     ...(hasAuthority ? [] : ['raft tls init']),
-    ...nodesWithoutCertificate.map(
-      ({ id, url }) => `raft tls issue --node ${id} --host ${toHostPort(url).host}`,
-    ),
+    ...nodesWithoutCertificate.map(({ id, url }) => `raft tls issue --node ${id} --host ${toHostPort(url).host}`),
   ];
 }
 

@@ -17,12 +17,7 @@ interface NodeStartInfo {
  * behind a proxy that terminates TLS. If the node has started before, returns a warning instead, because such a proxy
  * may exist.
  */
-export function checkTlsMismatch({
-  settings,
-  url,
-  hasStartedBefore,
-  command,
-}: NodeStartInfo): string | undefined {
+export function checkTlsMismatch({ settings, url, hasStartedBefore, command }: NodeStartInfo): string | undefined {
   const { id, tls, insecure } = settings;
   if (tls !== undefined || insecure === true || url === undefined || !isHttpsUrl(url)) return undefined;
   const problem = `The address of this node is ${url}, but it has no certificate`;

@@ -52,11 +52,7 @@ function renderHistogram({ histogram }: BenchmarkResult): readonly string[] {
   });
 }
 
-function describeSingleConnectionLimit({
-  writesPerSecond,
-  roundTripMs,
-  majorityMs,
-}: SingleConnectionLimit): string {
+function describeSingleConnectionLimit({ writesPerSecond, roundTripMs, majorityMs }: SingleConnectionLimit): string {
   const breakdown = `${formatMs(roundTripMs)} for the round trip to the leader, and ${formatMs(majorityMs)} until a majority has the write on disk`;
   return `Limit of one connection: ${Math.round(writesPerSecond)} writes/s (${breakdown}).`;
 }

@@ -36,9 +36,7 @@ export function renderChaosSummary({
   const { acknowledged, unanswered, lost } = writes;
   return [
     '',
-    ...(violation === null
-      ? []
-      : [`FAILED: ${violation.detail}`, ...renderOperations(violation.operations), '']),
+    ...(violation === null ? [] : [`FAILED: ${violation.detail}`, ...renderOperations(violation.operations), '']),
     `${pluralize(faults, 'fault')}, ${answered.toLocaleString('en')} requests answered.`,
     `Acknowledged writes: ${acknowledged.toLocaleString('en')}, ${describeLostWrites(lost)}. ` +
       `${unanswered.toLocaleString('en')} more were not answered.`,
@@ -47,9 +45,7 @@ export function renderChaosSummary({
       ? 'Locks: not tested.'
       : `A lock was taken ${pluralize(locks.taken, 'time')}, and ${locks.abandoned} of its holders died. Transactions: ${locks.transactions} applied, ${locks.fenced} refused for an old token.`,
     `Longest time without an acknowledged write: ${(longestGap.ms / 1_000).toFixed(1)} s, after this: ${longestGap.after}.`,
-    ...(retainedKeyPrefix === null
-      ? []
-      : [`The keys of the clients were kept: raft kv list ${retainedKeyPrefix}`]),
+    ...(retainedKeyPrefix === null ? [] : [`The keys of the clients were kept: raft kv list ${retainedKeyPrefix}`]),
   ].join('\n');
 }
 
@@ -68,10 +64,7 @@ function renderOperations(operations: readonly Operation[]): readonly string[] {
   ];
 }
 
-/**
- * Formats a client request. Its start and end are logical times: positions in the sequence of all calls and
- * responses.
- */
+/** Formats a client request. Its start and end are logical times: positions in the sequence of all calls and responses. */
 function formatOperation({ client, action, outcome, calledAt, answeredAt }: Operation): string {
   const request =
     action.type === 'cas'
@@ -88,10 +81,7 @@ function formatOperation({ client, action, outcome, calledAt, answeredAt }: Oper
 /** How long to wait for a signal to take effect. */
 const SIGNAL_TIMEOUT_MS = 5_000;
 
-/**
- * Creates the actions that inject the faults of `raft chaos`. Each node is restarted with the program that it
- * currently runs.
- */
+/** Creates the actions that inject the faults of `raft chaos`. Each node is restarted with the program that it currently runs. */
 export async function createChaosActions(cluster: Cluster): Promise<ChaosActions> {
   const programArgsById = new Map<string, readonly string[]>();
   for (const node of cluster.nodes)

@@ -77,8 +77,7 @@ function validateSnapshotMethods(machine: StateMachine): void {
   const restored: unknown = callWithErrorPrefix('restore() fails with the result of snapshot()', () =>
     machine.restore?.(Buffer.concat(chunks), INDEX_ZERO),
   );
-  if (restored instanceof Promise)
-    throw new Error('restore() must not return a promise: nobody waits for it.');
+  if (restored instanceof Promise) throw new Error('restore() must not return a promise: nobody waits for it.');
 }
 
 function callWithErrorPrefix<T>(errorPrefix: string, call: () => T): T {

@@ -6,20 +6,11 @@ import type { ClusterOverview } from '../../operate/health/overview.ts';
 import { withFaultEvents } from '../../operate/recording/with-faults.ts';
 import { RecordingWriter } from '../../operate/recording/write-recording.ts';
 import { getNodeStatus, type SimNode } from '../../testing/sim/node.ts';
-import {
-  SIM_POLL_INTERVAL_MS,
-  type SimulationOptions,
-  type SimView,
-  simulate,
-} from '../../testing/sim/simulation.ts';
+import { SIM_POLL_INTERVAL_MS, type SimulationOptions, type SimView, simulate } from '../../testing/sim/simulation.ts';
 
 /** Simulates one seed, and writes a recording that `raft top --replay` can show. Errors: those of `RecordingWriter`. */
 export async function recordSeed(file: string, options: SimulationOptions): Promise<void> {
-  const writer = new RecordingWriter(file, {
-    version: VERSION,
-    intervalMs: SIM_POLL_INTERVAL_MS,
-    utcOffsetMinutes: 0,
-  });
+  const writer = new RecordingWriter(file, { version: VERSION, intervalMs: SIM_POLL_INTERVAL_MS, utcOffsetMinutes: 0 });
   try {
     await simulate({ ...options, watch: (view) => writer.add(toClusterOverview(view)) });
   } finally {
@@ -30,9 +21,7 @@ export async function recordSeed(file: string, options: SimulationOptions): Prom
 /** Converts the simulator's state to an overview: the status of all nodes at one instant, as `raft top` shows it. */
 function toClusterOverview({ cluster: { isLinkBlocked }, nodes, atMs, faults }: SimView): ClusterOverview {
   const userCuts = nodes.flatMap((from) =>
-    nodes
-      .filter((to) => from !== to && isLinkBlocked(from, to))
-      .map((to) => ({ from: from.address, to: to.address })),
+    nodes.filter((to) => from !== to && isLinkBlocked(from, to)).map((to) => ({ from: from.address, to: to.address })),
   );
   const known = nodes.map(({ id, address }) => ({ id, name: `node${id}`, url: address }));
   const probeResults = nodes.map((node) => simulateProbe(node, atMs));

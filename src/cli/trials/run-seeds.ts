@@ -19,26 +19,17 @@ export interface SeedsRequest extends Scenario {
   readonly jobs: number;
 }
 
-/**
- * A line of `raft simulate --json`. Its `transcript` contains the last events after a violation, and is empty
- * otherwise.
- */
+/** A line of `raft simulate --json`. Its `transcript` contains the last events after a violation, and is empty otherwise. */
 export interface SeedReport extends Omit<SimulationReport, 'plan' | 'violation'> {
   readonly violation: Violation | null;
-  /**
-   * The injected faults, by their number in the seed's fault plan. After a violation, only those needed to reproduce
-   * it.
-   */
+  /** The injected faults, by their number in the seed's fault plan. After a violation, only those needed to reproduce it. */
   readonly faults: readonly number[];
 }
 
 /** How many of the last transcript lines a report keeps. */
 const TRANSCRIPT_LINES_MAX = 60;
 
-/**
- * The most seeds that one child process runs. Batches are large, because each process needs several seeds to warm up
- * the JIT.
- */
+/** The most seeds that one child process runs. Batches are large, because each process needs several seeds to warm up the JIT. */
 const BATCH_SEEDS_MAX = 100;
 
 /** Runs the seeds, in parallel child processes if `jobs` is above 1, and yields each report as soon as it is ready. */
@@ -54,11 +45,7 @@ export async function* runSeeds(request: SeedsRequest): AsyncGenerator<SeedRepor
     while (nextSeed <= request.to) {
       const from = nextSeed;
       nextSeed += Math.min(BATCH_SEEDS_MAX, Math.ceil((request.to - request.from + 1) / request.jobs));
-      for await (const report of runInChildProcess({
-        ...request,
-        from,
-        to: Math.min(nextSeed - 1, request.to),
-      })) {
+      for await (const report of runInChildProcess({ ...request, from, to: Math.min(nextSeed - 1, request.to) })) {
         pendingReports.push(report);
         wakeConsumer();
       }
@@ -126,25 +113,15 @@ function toSeedReport(report: SimulationReport): SeedReport {
 async function* runInChildProcess(request: SeedsRequest): AsyncGenerator<SeedReport, void> {
   const { from, to } = request;
   const { execa } = await import('execa');
-  const programArgs = [
-    ...process.execArgv,
-    requirePresent(process.argv[1], 'the file that Node was started with'),
-  ];
+  const programArgs = [...process.execArgv, requirePresent(process.argv[1], 'the file that Node was started with')];
   const child = execa(
     process.execPath,
     [...programArgs, ...buildSimulateArguments(`${from}..${to}`, request), '--jobs', '1', '--json'],
-    {
-      stdin: 'ignore',
-      stderr: 'inherit',
-      buffer: false,
-      reject: false,
-    },
+    { stdin: 'ignore', stderr: 'inherit', buffer: false, reject: false },
   );
   let nextSeed = from;
   for await (const line of child) {
-    const report: SeedReport | { readonly error: Pick<RaftError, 'code' | 'message'> } = JSON.parse(
-      String(line),
-    );
+    const report: SeedReport | { readonly error: Pick<RaftError, 'code' | 'message'> } = JSON.parse(String(line));
     if ('error' in report) throw new RaftError(report.error.code, report.error.message);
     yield report;
     nextSeed++;

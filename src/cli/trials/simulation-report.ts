@@ -14,16 +14,11 @@ const USUAL_CAUSES: Readonly<Record<string, readonly string[]>> = {
   responses: ['  Check that the machine does not change the bytes that apply has returned.'],
 };
 
-/**
- * The exit codes of `raft simulate` and `raft chaos` for a safety violation, and for a cluster that did not recover.
- */
+/** The exit codes of `raft simulate` and `raft chaos` for a safety violation, and for a cluster that did not recover. */
 export const VIOLATION_EXIT_CODE = { safety: 4, liveness: 5 } as const;
 
 /** Renders the violation that a seed found, and the command that reproduces it. */
-export function renderSeedFailure(
-  { seed, violation, faults, transcript }: SeedReport,
-  scenario: Scenario,
-): string {
+export function renderSeedFailure({ seed, violation, faults, transcript }: SeedReport, scenario: Scenario): string {
   return [
     ...transcript,
     '',
@@ -49,8 +44,7 @@ export function formatSimulationSummary({
   answered,
   nodes,
   durationMs,
-}: Scenario &
-  Readonly<Record<'seeds' | 'failed' | 'undecided' | 'stuck' | 'skipped' | 'answered', number>>): string {
+}: Scenario & Readonly<Record<'seeds' | 'failed' | 'undecided' | 'stuck' | 'skipped' | 'answered', number>>): string {
   const scenarioText = `${pluralize(seeds, 'seed')}, up to ${pluralize(nodes, 'node')}, ${durationMs / 1_000} s of faults each`;
   const verdict = failed === 0 ? 'no violations' : `${pluralize(failed, 'seed')} failed`;
   const undecidedNote =

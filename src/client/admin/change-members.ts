@@ -25,10 +25,7 @@ export interface ChangeMembersOptions {
   readonly plan: MembershipPlanner;
   /** Whether `plan` builds on the current members. If so, it is recomputed after a concurrent change. */
   readonly dependsOnCurrentMembers: boolean;
-  /**
-   * If set, the change applies only if the log index of the current configuration equals this value
-   * (compare-and-swap).
-   */
+  /** If set, the change applies only if the log index of the current configuration equals this value (compare-and-swap). */
   readonly expect?: number | undefined;
   /** Whether to make the change even if the new voters have no live majority. */
   readonly isForced: boolean;
@@ -46,11 +43,7 @@ export interface MembershipChangeResult {
 }
 
 /** Runs a change and shows its progress. */
-export type ProgressRunner = <T>(
-  client: RaftClient,
-  view: ClusterView,
-  change: () => Promise<T>,
-) => Promise<T>;
+export type ProgressRunner = <T>(client: RaftClient, view: ClusterView, change: () => Promise<T>) => Promise<T>;
 
 /** The number of attempts if concurrent membership changes conflict with this one. */
 const CONFLICT_ATTEMPTS_MAX = 8;
@@ -60,10 +53,7 @@ const CONFLICT_RETRY_DELAY_MS = 500;
 const OUTCOME_WAIT_MS = 5_000;
 const OUTCOME_POLL_MS = 100;
 
-/**
- * Changes the members and waits for the result. Throws the errors of `RaftService.changeConfiguration` and of
- * `options.plan`.
- */
+/** Changes the members and waits for the result. Throws the errors of `RaftService.changeConfiguration` and of `options.plan`. */
 export async function changeMembers(
   options: ChangeMembersOptions,
   withProgress: ProgressRunner,
@@ -86,15 +76,7 @@ async function attemptChange(
   options: ChangeMembersOptions,
   withProgress: ProgressRunner,
 ): Promise<MembershipChangeResult> {
-  const {
-    targetCluster,
-    plan,
-    dependsOnCurrentMembers,
-    expect,
-    isForced,
-    isDryRun = false,
-    timeoutMs,
-  } = options;
+  const { targetCluster, plan, dependsOnCurrentMembers, expect, isForced, isDryRun = false, timeoutMs } = options;
   const view = await fetchClusterView(targetCluster, Math.min(timeoutMs, CLIENT_TIMEOUT_MS));
   const leader = requireLeader(view);
   const members = await plan(view, leader);
@@ -105,14 +87,11 @@ async function attemptChange(
   const request = { ...members, expectIndex, isForced, isDryRun };
   const client = createClient({ ...toClientOptions(view), timeoutMs });
   try {
-    const { index } = await withProgress(client, view, () =>
-      client.changeConfiguration(request, { timeoutMs }),
-    );
+    const { index } = await withProgress(client, view, () => client.changeConfiguration(request, { timeoutMs }));
     return { index, isChanged: true, members, view };
   } catch (thrown) {
     const error = addNodeNamesToError(toRaftError(thrown), view, members);
-    const index =
-      error.code === 'outcome-unknown' ? await findCompletedChangeIndex(targetCluster, members) : undefined;
+    const index = error.code === 'outcome-unknown' ? await findCompletedChangeIndex(targetCluster, members) : undefined;
     if (index === undefined) throw error;
     return { index, isChanged: true, members, view };
   } finally {
@@ -165,10 +144,7 @@ async function findCompletedChangeIndex(
 }
 
 /** Whether exactly these voters and learners are in effect, with the same addresses, and no change is in progress. */
-export function hasExactMembers(
-  { configuration, members }: NodeStatus,
-  { voters, learners }: Membership,
-): boolean {
+export function hasExactMembers({ configuration, members }: NodeStatus, { voters, learners }: Membership): boolean {
   const toKey = (suffrage: MemberStatus['part'], id: string, url: string | null | undefined): string =>
     `${suffrage} ${id} ${url ?? ''}`;
   const expected = [

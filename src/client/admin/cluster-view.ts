@@ -9,11 +9,7 @@ import type { Credentials } from '../../net/tls/credentials.ts';
 import type { ClientOptions } from '../client-types.ts';
 import { fetchServerReports } from '../fetch-statuses.ts';
 import { compareNodes } from '../protocol/compare-nodes.ts';
-import {
-  findLeaderNamedByQuorum,
-  findLeaderWithQuorum,
-  findNewestConfigStatus,
-} from '../protocol/leadership.ts';
+import { findLeaderNamedByQuorum, findLeaderWithQuorum, findNewestConfigStatus } from '../protocol/leadership.ts';
 import type { NodeStatus } from '../protocol/schema.ts';
 import { assertOneCluster, findClientRejection, type ServerReport } from '../survey.ts';
 
@@ -61,10 +57,7 @@ export interface ClusterView {
 const LEADER_POLL_MS = 100;
 
 /** Fetches the status of all nodes, and repeats for up to `waitMs` until there is a leader. */
-export async function fetchClusterView(
-  targetCluster: ClusterEndpoints,
-  waitMs: number,
-): Promise<ClusterView> {
+export async function fetchClusterView(targetCluster: ClusterEndpoints, waitMs: number): Promise<ClusterView> {
   const deadlineMs = performance.now() + waitMs;
   for (;;) {
     const reports = await fetchAllReports(targetCluster);
@@ -93,11 +86,7 @@ export function buildClusterView(
   );
   const nodesById = new Map<string, KnownNode>();
   for (const { id, name, url } of [...members, ...respondingNodes, ...directoryNodes])
-    nodesById.set(id, {
-      id,
-      name: name ?? nodesById.get(id)?.name ?? null,
-      url: nodesById.get(id)?.url || url,
-    });
+    nodesById.set(id, { id, name: name ?? nodesById.get(id)?.name ?? null, url: nodesById.get(id)?.url || url });
   const respondingCount = new Set(respondingNodes.map(({ id }) => id)).size;
   const turnout = `${respondingCount} of ${pluralize(nodesById.size || responses.length, 'node')} answered`;
   const silentLeader = leader === undefined ? findLeaderNamedByQuorum(statuses) : undefined;
@@ -131,13 +120,9 @@ export function getNodeNameOrId({ known }: Pick<ClusterView, 'known'>, id: strin
  */
 export function requireLeader(view: ClusterView): NodeStatus {
   if (view.leader !== undefined) return view.leader;
-  const error = new RaftError(
-    'no-leader',
-    `${describeMissingLeader(view)}: ${view.turnout}. Nothing was changed.`,
-    {
-      suggestions: ['raft status   # shows what is wrong'],
-    },
-  );
+  const error = new RaftError('no-leader', `${describeMissingLeader(view)}: ${view.turnout}. Nothing was changed.`, {
+    suggestions: ['raft status   # shows what is wrong'],
+  });
   throw view.refusal ?? error;
 }
 
@@ -168,10 +153,7 @@ async function fetchAllReports({
   const memberUrls = statuses.flatMap((status) => status.members).flatMap(({ url }) => url ?? []);
   const otherUrls = new Set(memberUrls.filter((url) => !urls.includes(url)));
   const clusterId = statuses[0]?.clusterId;
-  return [
-    ...configuredReports,
-    ...(await fetchServerReports([...otherUrls], { ...connectionOptions, clusterId })),
-  ];
+  return [...configuredReports, ...(await fetchServerReports([...otherUrls], { ...connectionOptions, clusterId }))];
 }
 
 function toStatusResponse(report: ServerReport): StatusResponse {

@@ -10,13 +10,7 @@ import type { LockState } from '../../raft/model/lock.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
 import type { Clock } from '../../raft/ports.ts';
 import { findKvErrorMessage, parseKvResponse } from '../kv-response.ts';
-import {
-  isOutage,
-  type KvCallOptions,
-  type KvConnection,
-  type KvResponses,
-  OUTAGE_RETRY_MS,
-} from './kv-connection.ts';
+import { isOutage, type KvCallOptions, type KvConnection, type KvResponses, OUTAGE_RETRY_MS } from './kv-connection.ts';
 import { LeaseKeeper, startStopwatch } from './lease-keeper.ts';
 import { LockRequest } from './lock-request.ts';
 import type {
@@ -46,10 +40,7 @@ interface LeasedKey {
   readonly index: number;
 }
 
-/**
- * Implements transactions, leases and locks on top of `command` and `query`. Shared by the HTTP client and the
- * simulator.
- */
+/** Implements transactions, leases and locks on top of `command` and `query`. Shared by the HTTP client and the simulator. */
 export abstract class Coordinator implements Coordination {
   readonly #closeController = new AbortController();
   readonly #connection: KvConnection;
@@ -58,11 +49,7 @@ export abstract class Coordinator implements Coordination {
 
   /** `owner` is the default name of this client as the holder of locks. */
   constructor(clock: Clock, owner: string) {
-    this.#connection = {
-      clock,
-      closed: this.closed,
-      send: (op, fields, options) => this.#send(op, fields, options),
-    };
+    this.#connection = { clock, closed: this.closed, send: (op, fields, options) => this.#send(op, fields, options) };
     this.#leaseKeeper = new LeaseKeeper(this.#connection);
     this.#defaultOwner = owner;
     // Every waiting request adds a listener to this signal, so lift the limit.
@@ -88,10 +75,7 @@ export abstract class Coordinator implements Coordination {
     const conditions = await this.#invalidateLostTokens(transaction.conditions, options);
     const response = await this.#send('txn', { ...transaction, conditions }, options);
     if (response.applied) return { applied: true, index: response.index };
-    return {
-      applied: false,
-      failed: response.failed.flatMap((position) => transaction.conditions?.[position] ?? []),
-    };
+    return { applied: false, failed: response.failed.flatMap((position) => transaction.conditions?.[position] ?? []) };
   }
 
   async lease({ ttlMs = LEASE_TTL_MS }: LeaseOptions = {}): Promise<Lease> {
@@ -115,13 +99,7 @@ export abstract class Coordinator implements Coordination {
   }
 
   async elect(name: string, options: ElectOptions = {}): Promise<Lock> {
-    const request = {
-      ...options,
-      name,
-      owner: options.owner ?? this.#defaultOwner,
-      slots: 1,
-      waitsForCluster: true,
-    };
+    const request = { ...options, name, owner: options.owner ?? this.#defaultOwner, slots: 1, waitsForCluster: true };
     return await new LockRequest(this.#connection, this.#leaseKeeper, request).acquire();
   }
 
@@ -150,8 +128,7 @@ export abstract class Coordinator implements Coordination {
     if (!Array.isArray(conditions)) return conditions;
     return await Promise.all(
       conditions.map(async (condition) =>
-        condition?.lock !== undefined &&
-        (await this.#leaseKeeper.isLockGone(condition.lock, condition.token, options))
+        condition?.lock !== undefined && (await this.#leaseKeeper.isLockGone(condition.lock, condition.token, options))
           ? { ...condition, token: INVALID_TOKEN }
           : condition,
       ),
@@ -170,11 +147,7 @@ export abstract class Coordinator implements Coordination {
     }
   }
 
-  async #send<Op extends keyof KvResponses>(
-    op: Op,
-    fields: object,
-    options?: KvCallOptions,
-  ): Promise<KvResponses[Op]> {
+  async #send<Op extends keyof KvResponses>(op: Op, fields: object, options?: KvCallOptions): Promise<KvResponses[Op]> {
     const request = encodeUtf8(JSON.stringify({ op, ...fields }));
     try {
       const response = QUERY_OPERATIONS.has(op)
@@ -184,9 +157,7 @@ export abstract class Coordinator implements Coordination {
         throw new RaftError('lease-lost', `Nothing was written: ${findKvErrorMessage(response)}.`);
       return parseKvResponse(response) as KvResponses[Op];
     } catch (error) {
-      throw isUnknownOperationMessage(toRaftError(error).message)
-        ? await this.createUpgradeNeededError()
-        : error;
+      throw isUnknownOperationMessage(toRaftError(error).message) ? await this.createUpgradeNeededError() : error;
     }
   }
 }
@@ -218,11 +189,7 @@ async function keepKeyRegistered(
         return onChange?.('written');
       }
       reason = result;
-      await sleepOnClock(
-        connection.clock,
-        isOutage(result) ? OUTAGE_RETRY_MS : REJECTION_RETRY_MS,
-        stopSignal,
-      );
+      await sleepOnClock(connection.clock, isOutage(result) ? OUTAGE_RETRY_MS : REJECTION_RETRY_MS, stopSignal);
     }
   };
   const restoreLoop = (async () => {

@@ -38,11 +38,7 @@ export interface KvConnection {
   readonly clock: Clock;
   /** Aborted when the client is closed. */
   readonly closed: AbortSignal;
-  send<Op extends keyof KvResponses>(
-    op: Op,
-    fields: object,
-    options?: KvCallOptions,
-  ): Promise<KvResponses[Op]>;
+  send<Op extends keyof KvResponses>(op: Op, fields: object, options?: KvCallOptions): Promise<KvResponses[Op]>;
 }
 
 const OUTAGE_CODES: ReadonlySet<RaftErrorCode> = new Set([

@@ -93,9 +93,7 @@ export class LeaseKeeper {
     store.closed.addEventListener('abort', () => this.#tick());
   }
 
-  /**
-   * Starts renewing a granted lease. Errors: `lease-lost` if the grant arrived too late to use, and those of a query.
-   */
+  /** Starts renewing a granted lease. Errors: `lease-lost` if the grant arrived too late to use, and those of a query. */
   async keepAlive(granted: GrantedLease): Promise<Lease> {
     const { id, ttlMs, holder } = granted;
     const times = { beganMs: holder?.sinceMs, sinceMs: holder?.sinceMs };
@@ -158,8 +156,7 @@ export class LeaseKeeper {
     const query = { lease: tracked.id, waitMs: options.delayMs };
     const { found, holder, beganMs } = await this.#connection.send('lease', query, options);
     if (!found) this.#markLost(tracked, LEASE_ENDED_REASON);
-    else if (holder !== undefined && !canBeHolder(tracked, holder))
-      this.#markLost(tracked, CLUSTER_RESET_REASON);
+    else if (holder !== undefined && !canBeHolder(tracked, holder)) this.#markLost(tracked, CLUSTER_RESET_REASON);
     else this.#checkIdentity(tracked, knownTimes, { beganMs, sinceMs: holder?.sinceMs });
     if (!tracked.isGone) tracked.holder ??= holder;
     return !tracked.isGone;
@@ -174,10 +171,7 @@ export class LeaseKeeper {
       (knownTimes.beganMs === undefined || beganMs === undefined || beganMs === knownTimes.beganMs) &&
       (knownTimes.sinceMs === undefined || sinceMs === knownTimes.sinceMs);
     if (isSameLease)
-      tracked.times = {
-        beganMs: tracked.times.beganMs ?? beganMs,
-        sinceMs: tracked.times.sinceMs ?? sinceMs,
-      };
+      tracked.times = { beganMs: tracked.times.beganMs ?? beganMs, sinceMs: tracked.times.sinceMs ?? sinceMs };
     else this.#markLost(tracked, CLUSTER_RESET_REASON);
   }
 
@@ -214,10 +208,7 @@ export class LeaseKeeper {
       this.#activeLeases.size === 0 ? undefined : this.#connection.clock.after(pauseMs, () => this.#tick());
   }
 
-  /**
-   * Returns whether the lease is still usable. Gives it up if the client is closed, or if renewal has failed for too
-   * long.
-   */
+  /** Returns whether the lease is still usable. Gives it up if the client is closed, or if renewal has failed for too long. */
   #keepOrGiveUp(tracked: TrackedLease, ageMs = tracked.getAgeMs()): boolean {
     if (this.#connection.closed.aborted)
       this.#stopRenewing(tracked, new RaftError('stopping', 'The client was closed.'));
@@ -244,9 +235,7 @@ export class LeaseKeeper {
         else this.#checkIdentity(tracked, knownTimes, response.times?.[position] ?? knownTimes);
       }
       if (response.times === undefined && batch.length <= VERIFIED_BATCH_SIZE_MAX)
-        await Promise.all(
-          batch.map((tracked) => tracked.holder && this.#verifyStillExists(tracked, options)),
-        );
+        await Promise.all(batch.map((tracked) => tracked.holder && this.#verifyStillExists(tracked, options)));
       for (const tracked of batch) if (!tracked.abortController.signal.aborted) tracked.getAgeMs = getAgeMs;
     } catch (error) {
       for (const tracked of batch) tracked.renewalError = toRaftError(error);
@@ -296,10 +285,7 @@ function createLeaseLostError(tracked: TrackedLease, reason: string): RaftError 
   return new RaftError(
     'lease-lost',
     `${describeLease(tracked)} was lost: ${reason}.${renewalError === undefined ? '' : ` ${renewalError.message}`}`,
-    {
-      suggestions: renewalError?.suggestions ?? [],
-      cause: renewalError,
-    },
+    { suggestions: renewalError?.suggestions ?? [], cause: renewalError },
   );
 }
 

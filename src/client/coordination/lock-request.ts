@@ -16,10 +16,7 @@ export interface LockRequestOptions extends LockOptions {
   readonly waitsForCluster: boolean;
 }
 
-/**
- * One call of `lock` or `elect`, until the lock is acquired. If its lease is lost while waiting, it joins the queue
- * again.
- */
+/** One call of `lock` or `elect`, until the lock is acquired. If its lease is lost while waiting, it joins the queue again. */
 export class LockRequest {
   readonly #connection: KvConnection;
   readonly #leaseKeeper: LeaseKeeper;
@@ -56,10 +53,7 @@ export class LockRequest {
     }
   }
 
-  /**
-   * Joins the lock's queue, or waits in it for one long poll. Once the lock is acquired, returns this client's holder
-   * record.
-   */
+  /** Joins the lock's queue, or waits in it for one long poll. Once the lock is acquired, returns this client's holder record. */
   async #joinOrWait(): Promise<LockHolder | undefined> {
     const lease = this.#lease;
     if (lease === undefined) return await this.#joinQueue();
@@ -95,9 +89,7 @@ export class LockRequest {
     return holder;
   }
 
-  /**
-   * Pauses before the next attempt if `error` is transient and this request may keep waiting. Rethrows it otherwise.
-   */
+  /** Pauses before the next attempt if `error` is transient and this request may keep waiting. Rethrows it otherwise. */
   async #pauseOrRethrow(error: unknown): Promise<undefined> {
     this.#throwIfCancelled();
     const waitsThroughOutage = this.#options.waitsForCluster || this.#contendedLock !== undefined;

@@ -62,10 +62,7 @@ export interface Lease {
 }
 
 export interface RegisterOptions extends LeaseOptions {
-  /**
-   * Called with `lost` for each new reason why the key may be gone, and with `written` once it is restored. Must not
-   * throw.
-   */
+  /** Called with `lost` for each new reason why the key may be gone, and with `written` once it is restored. Must not throw. */
   onChange?(state: 'lost' | 'written', reason?: Error): void;
 }
 

@@ -7,12 +7,7 @@ import { isPeerUrl } from '../../lib/node-url.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { type LogIndex, logIndex, type NodeId, parseNodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
-import type {
-  MembershipRequest,
-  MembershipResult,
-  TransferResult,
-  UpgradeResult,
-} from '../../raft/service.ts';
+import type { MembershipRequest, MembershipResult, TransferResult, UpgradeResult } from '../../raft/service.ts';
 
 /**
  * Builds the body of `POST /raft/configuration`. `expect` is the log index that the current configuration must have,
@@ -56,8 +51,7 @@ export function parseTransferRequest(body: Uint8Array): NodeId | null {
   const target = getField(tryParseJsonBytes(body), 'target');
   if (target === null) return null;
   const id = typeof target === 'string' ? parseNodeId(target) : undefined;
-  if (id === undefined)
-    throw createBadRequestError('"target" must be null, or a string with the id of a node.');
+  if (id === undefined) throw createBadRequestError('"target" must be null, or a string with the id of a node.');
   return id;
 }
 
@@ -97,10 +91,8 @@ function parseBooleanField(json: unknown, fieldName: string): boolean {
 }
 
 function parseAddresses(json: unknown, fieldName: string): readonly PeerAddress[] {
-  if (!Array.isArray(json))
-    throw createBadRequestError(`The body is not JSON with a list of "${fieldName}".`);
-  if (json.length > MEMBERS_MAX)
-    throw createBadRequestError(`"${fieldName}" has more than ${MEMBERS_MAX} members.`);
+  if (!Array.isArray(json)) throw createBadRequestError(`The body is not JSON with a list of "${fieldName}".`);
+  if (json.length > MEMBERS_MAX) throw createBadRequestError(`"${fieldName}" has more than ${MEMBERS_MAX} members.`);
   const addresses = json.map(parseAddress);
   const ids = new Set<NodeId>();
   for (const { id } of addresses) {
@@ -115,9 +107,7 @@ function parseAddress(json: unknown): PeerAddress {
   const url = getField(json, 'url');
   const parsedId = typeof id === 'string' ? parseNodeId(id) : undefined;
   if (parsedId === undefined)
-    throw createBadRequestError(
-      'The id of a peer must be a string with an integer from 1 to 18446744073709551615.',
-    );
+    throw createBadRequestError('The id of a peer must be a string with an integer from 1 to 18446744073709551615.');
   if (typeof url !== 'string' || !isPeerUrl(url) || !URL.canParse(url))
     throw createBadRequestError(
       `The url of peer ${parsedId} must be the base URL of a node, such as http://127.0.0.1:7600.`,
@@ -137,9 +127,7 @@ function parseExpectedIndex(json: unknown): LogIndex | null {
 }
 
 function createNotRaftNodeError(): RaftError {
-  return new RaftError('unsupported', 'The response is not from a Raft node.', {
-    suggestions: ['Check the address.'],
-  });
+  return new RaftError('unsupported', 'The response is not from a Raft node.', { suggestions: ['Check the address.'] });
 }
 
 function createBadRequestError(message: string): RaftError {

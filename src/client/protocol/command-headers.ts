@@ -10,16 +10,9 @@ import { logIndex, parseSessionId, term } from '../../raft/model/brands.ts';
 import { type SessionPlace, validateSessionPlace } from '../../raft/model/session-command.ts';
 import type { CommandResult } from '../../raft/service.ts';
 
-const SESSION_HEADERS = [
-  HEADERS.session,
-  HEADERS.sequence,
-  HEADERS.acknowledged,
-  HEADERS.sessionOpened,
-] as const;
+const SESSION_HEADERS = [HEADERS.session, HEADERS.sequence, HEADERS.acknowledged, HEADERS.sessionOpened] as const;
 
-/**
- * Builds the headers for `place`: a command's session id and sequence number, with which the cluster detects retries.
- */
+/** Builds the headers for `place`: a command's session id and sequence number, with which the cluster detects retries. */
 export function buildSessionHeaders(place: SessionPlace): Readonly<Record<string, string>> {
   return {
     [HEADERS.session]: place.session,
@@ -96,9 +89,7 @@ export function createOutcomeUnknownError(reason: string): RaftError {
  */
 export function toCommandOutcomeError(nodeLabel: string, error: RaftError): RaftError {
   if (error.code === 'machine-error') return createApplyError(error);
-  return error.code === 'unexpected'
-    ? createOutcomeUnknownError(`${nodeLabel} failed: ${error.message}`)
-    : error;
+  return error.code === 'unexpected' ? createOutcomeUnknownError(`${nodeLabel} failed: ${error.message}`) : error;
 }
 
 /**

@@ -48,8 +48,7 @@ export function parseCommandsResponse(body: Uint8Array): SeriesResult {
   for (const line of splitLines(body)) {
     const result = parseResultLine(line);
     if (result === undefined) {
-      const failure =
-        parseErrorBody(line) ?? createOutcomeUnknownError('The response is not from a Raft node.');
+      const failure = parseErrorBody(line) ?? createOutcomeUnknownError('The response is not from a Raft node.');
       return { results, failure };
     }
     results.push(result);

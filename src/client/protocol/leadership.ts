@@ -32,9 +32,7 @@ export function findNewestLeader(statuses: readonly NodeStatus[]): NodeStatus | 
 export function findUnanimousLeader(statuses: readonly (NodeStatus | undefined)[]): NodeStatus | undefined {
   const leader = statuses.find((status) => status?.role === 'leader');
   if (leader === undefined) return undefined;
-  const isUnanimous = statuses.every(
-    (status) => status?.leaderId === leader.id && status.term === leader.term,
-  );
+  const isUnanimous = statuses.every((status) => status?.leaderId === leader.id && status.term === leader.term);
   return isUnanimous ? leader : undefined;
 }
 

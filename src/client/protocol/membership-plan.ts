@@ -23,10 +23,7 @@ export function getStableMembership(status: NodeStatus): Membership {
   return { voters: listMemberAddresses(status, 'voter'), learners: listMemberAddresses(status, 'learner') };
 }
 
-/**
- * Returns the membership with `member` as a voter or learner, as `suffrage` says, replacing any existing member with
- * its id.
- */
+/** Returns the membership with `member` as a voter or learner, as `suffrage` says, replacing any existing member with its id. */
 export function planSetMember(
   { voters, learners }: Membership,
   member: PeerAddress,
@@ -86,10 +83,7 @@ export function buildMembershipRequest(
   return { voters, learners, expectIndex: logIndex(status.configuration.index), isForced };
 }
 
-function listMemberAddresses(
-  { members }: NodeStatus,
-  suffrage: MemberStatus['part'],
-): readonly PeerAddress[] {
+function listMemberAddresses({ members }: NodeStatus, suffrage: MemberStatus['part']): readonly PeerAddress[] {
   return members
     .filter((member) => member.part === suffrage)
     .map(({ id, url }) => ({ id: nodeId(id), url: url ?? undefined }));

@@ -54,23 +54,12 @@ export interface CommandResultLine {
   readonly responseBase64?: string;
 }
 
-/**
- * A line of `GET /raft/watch`. Clients must ignore lines with an unknown `type`, because newer versions may send them.
- */
+/** A line of `GET /raft/watch`. Clients must ignore lines with an unknown `type`, because newer versions may send them. */
 export type WatchLine = WatchEvent | WatchHeartbeatLine | WatchErrorLine;
 
-/**
- * A change to a key. `index` is the index of its log entry. `more` means that the next event belongs to the same
- * entry.
- */
+/** A change to a key. `index` is the index of its log entry. `more` means that the next event belongs to the same entry. */
 export type WatchEvent =
-  | {
-      readonly type: 'put';
-      readonly index: number;
-      readonly key: string;
-      readonly value: string;
-      readonly more?: true;
-    }
+  | { readonly type: 'put'; readonly index: number; readonly key: string; readonly value: string; readonly more?: true }
   | {
       readonly type: 'delete';
       readonly index: number;

@@ -39,9 +39,7 @@ Restore it with raft snapshot restore. Ctrl-C stops the command. Exit code 0 mea
     const stopController = new AbortController();
     // The first signal stops the backup cleanly. A second signal exits immediately, as does the first with `--once`.
     this.setSignalHandler((signal) =>
-      stopController.signal.aborted || flags.once
-        ? process.exit(getSignalExitCode(signal))
-        : stopController.abort(),
+      stopController.signal.aborted || flags.once ? process.exit(getSignalExitCode(signal)) : stopController.abort(),
     );
     // Keep backing up even if standard output is closed.
     this.continueWithoutOutput();

@@ -25,10 +25,7 @@ another terminal, it shows their output and stops them with the others.`;
   ];
 
   static override args = {
-    name: Args.string({
-      description: 'Name of the node. Default: nodeN with the next number.',
-      ignoreStdin: true,
-    }),
+    name: Args.string({ description: 'Name of the node. Default: nodeN with the next number.', ignoreStdin: true }),
   };
 
   static override flags = {
@@ -45,8 +42,7 @@ another terminal, it shows their output and stops them with the others.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(ClusterAdd);
-    if (args.name !== undefined && flags.nodes !== undefined)
-      throw createUsageError('Give a NAME or -n, not both.');
+    if (args.name !== undefined && flags.nodes !== undefined) throw createUsageError('Give a NAME or -n, not both.');
     // Record which nodes already have data, so that an empty data directory is later recognized as data loss.
     const cluster = await markEstablished(await requireCluster(flags.dir));
     const suffrage = flags.learner ? 'learner' : 'voter';

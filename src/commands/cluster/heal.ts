@@ -14,8 +14,7 @@ const RECONNECT_TIMEOUT_MS = 2_500;
 export class ClusterHeal extends BaseCommand {
   static override summary = 'End a partition of a local cluster.';
 
-  static override description =
-    prose`Also removes the network faults that raft chaos leaves behind if it is killed.`;
+  static override description = prose`Also removes the network faults that raft chaos leaves behind if it is killed.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %>'];
 
@@ -31,10 +30,7 @@ export class ClusterHeal extends BaseCommand {
       async () => (await hasBlockedLinks(cluster)) === false || undefined,
       RECONNECT_TIMEOUT_MS,
     );
-    this.printResult(
-      { dir: cluster.dir, network: NO_LINK_FAULTS },
-      () => 'All nodes reach each other again.',
-    );
+    this.printResult({ dir: cluster.dir, network: NO_LINK_FAULTS }, () => 'All nodes reach each other again.');
   }
 }
 

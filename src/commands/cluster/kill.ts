@@ -7,8 +7,7 @@ import { signalNodes } from '../../operate/local/node-actions.ts';
 export class ClusterKill extends BaseCommand {
   static override summary = 'Kill nodes of a local cluster with SIGKILL, like a crash.';
 
-  static override description =
-    prose`No acknowledged write is lost. To stop nodes cleanly, use raft cluster stop.`;
+  static override description = prose`No acknowledged write is lost. To stop nodes cleanly, use raft cluster stop.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %> node1 node2'];
 

@@ -27,9 +27,7 @@ until raft cluster heal, or until the cluster is started again with raft cluster
     const cluster = await requireCluster(flags.dir);
     const isolatedNodes = selectNodes(cluster, splitNodeNames(argv));
     if (isolatedNodes.length === cluster.nodes.length)
-      throw createUsageError(
-        'These are all nodes of the cluster. Name only those on one side of the partition.',
-      );
+      throw createUsageError('These are all nodes of the cluster. Name only those on one side of the partition.');
     const blockedLinks = selectBlockedLinks(
       cluster.nodes,
       (from, to) => isolatedNodes.includes(from) !== isolatedNodes.includes(to),

@@ -51,28 +51,19 @@ you add --purge, but the cluster cannot use it again.`;
     const ids = nodes.map(({ id }) => id);
     await removeFromClusterFile(cluster, ids);
     if (flags.purge) for (const node of nodes) await removeNodeFiles(node);
-    const removed = nodes.map(({ id, name, dataDir }) => ({
-      id,
-      name,
-      dataDir: flags.purge ? null : dataDir,
-    }));
+    const removed = nodes.map(({ id, name, dataDir }) => ({ id, name, dataDir: flags.purge ? null : dataDir }));
     this.printResult({ dir: cluster.dir, index: configurationIndex, removed }, () => {
       const keptDataLines = flags.purge
         ? []
         : [`Their data is kept: ${nodes.map(({ dataDir }) => dataDir).join(', ')}`];
-      return [
-        `Removed from the cluster: ${nodes.map(({ name }) => name).join(', ')}.`,
-        ...keptDataLines,
-      ].join('\n');
+      return [`Removed from the cluster: ${nodes.map(({ name }) => name).join(', ')}.`, ...keptDataLines].join('\n');
     });
   }
 
   /** Removes `nodes` from the membership and returns the log index of the new configuration. */
   async #removeMembers(cluster: Cluster, nodes: readonly ClusterNode[], isForced: boolean): Promise<number> {
     const planMembers: MembershipPlanner = async (_view, leader) => {
-      const memberIds = nodes
-        .map(({ id }) => id)
-        .filter((id) => leader.members.some((member) => member.id === id));
+      const memberIds = nodes.map(({ id }) => id).filter((id) => leader.members.some((member) => member.id === id));
       const members = memberIds.map(nodeId).reduce(planRemoval, getStableMembership(leader));
       if (members.voters.length > 0) return members;
       throw createUsageError('This would remove every voter.', ['To stop all nodes: raft cluster down']);

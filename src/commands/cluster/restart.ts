@@ -22,10 +22,7 @@ export class ClusterRestart extends BaseCommand {
     prose`Each node stops only if raft node may-stop allows it, and the next one waits until it has caught up. The leader comes
 last. The nodes start with this program, so this also upgrades them.`;
 
-  static override examples = [
-    '<%= config.bin %> <%= command.id %>',
-    '<%= config.bin %> <%= command.id %> node2',
-  ];
+  static override examples = ['<%= config.bin %> <%= command.id %>', '<%= config.bin %> <%= command.id %> node2'];
 
   static override strict = false;
   static override args = optionalNodesArgument;
@@ -60,10 +57,7 @@ last. The nodes start with this program, so this also upgrades them.`;
     this.printResult(document, () => renderClusterTable(document));
   }
 
-  /**
-   * Returns an `AbortSignal` that aborts at the first OS signal. The process exits `INTERRUPT_GRACE_MS` later at the
-   * latest.
-   */
+  /** Returns an `AbortSignal` that aborts at the first OS signal. The process exits `INTERRUPT_GRACE_MS` later at the latest. */
   #createInterruptSignal(): AbortSignal {
     const interruptController = new AbortController();
     this.setSignalHandler((signal) => {

@@ -11,10 +11,7 @@ export class ClusterStart extends BaseCommand {
     prose`The nodes run in the background. The command returns once they answer, before they have a leader. It skips nodes that
 are already running, and nodes that were removed from the cluster.`;
 
-  static override examples = [
-    '<%= config.bin %> <%= command.id %>',
-    '<%= config.bin %> <%= command.id %> node2 node3',
-  ];
+  static override examples = ['<%= config.bin %> <%= command.id %>', '<%= config.bin %> <%= command.id %> node2 node3'];
 
   static override strict = false;
   static override args = optionalNodesArgument;

@@ -12,10 +12,7 @@ export class ClusterStop extends BaseCommand {
   static override description =
     prose`A node that does not stop within ${STOP_GRACE_MS / 1000} s is killed. No acknowledged write is lost.`;
 
-  static override examples = [
-    '<%= config.bin %> <%= command.id %> node2',
-    '<%= config.bin %> <%= command.id %>',
-  ];
+  static override examples = ['<%= config.bin %> <%= command.id %> node2', '<%= config.bin %> <%= command.id %>'];
 
   static override strict = false;
   static override args = optionalNodesArgument;

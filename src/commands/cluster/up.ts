@@ -1,9 +1,5 @@
 import * as Flags from '@oclif/core/flags';
-import {
-  formatSnapshotPosition,
-  loadSnapshotArgument,
-  pointInTimeFlags,
-} from '../../cli/backup/snapshot-argument.ts';
+import { formatSnapshotPosition, loadSnapshotArgument, pointInTimeFlags } from '../../cli/backup/snapshot-argument.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
@@ -26,11 +22,7 @@ import {
   stopChildren,
 } from '../../operate/local/launch.ts';
 import { clearLinkFaults } from '../../operate/local/link-faults.ts';
-import {
-  DEFAULT_CLUSTER_DIR,
-  formatDirFlagIfNeeded,
-  substituteProgramName,
-} from '../../operate/local/names.ts';
+import { DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded, substituteProgramName } from '../../operate/local/names.ts';
 import { NodeNameResolver } from '../../operate/local/node-names.ts';
 import { CLUSTER_DEFAULTS, prepareCluster } from '../../operate/local/prepare.ts';
 import { type ReadyCluster, waitForLeader } from '../../operate/local/readiness.ts';
@@ -68,8 +60,7 @@ nodes keep running.`;
       helpValue: 'PORT',
     }),
     restore: Flags.string({
-      description:
-        'Start a new cluster with the state of this snapshot or backup, or with - from standard input.',
+      description: 'Start a new cluster with the state of this snapshot or backup, or with - from standard input.',
       helpValue: 'FILE',
     }),
     at: { ...pointInTimeFlags.at, dependsOn: ['restore'] },
@@ -132,9 +123,7 @@ nodes keep running.`;
     const children = await launchNodes(cluster, cluster.nodes, launchMode);
     try {
       const ready = await waitForLeader(children, this.#stopController.signal, ({ message, suggestions }) => {
-        this.note(
-          [message, ...suggestions.map((line) => `  ${this.rewriteSuggestedCommands(line)}`)].join('\n'),
-        );
+        this.note([message, ...suggestions.map((line) => `  ${this.rewriteSuggestedCommands(line)}`)].join('\n'));
       });
       await markEstablished(cluster);
       await this.#printReady(cluster, ready, launchMode);
@@ -157,8 +146,7 @@ nodes keep running.`;
   ): Promise<void> {
     const document = await readLocalClusterStatus(cluster, cluster.nodes);
     const running = document.nodes.filter(({ state }) => state !== 'stopped');
-    const isNotFollowing = ({ id }: Pick<ClusterNode, 'id'>) =>
-      nodesNotFollowing.some((node) => node.id === id);
+    const isNotFollowing = ({ id }: Pick<ClusterNode, 'id'>) => nodesNotFollowing.some((node) => node.id === id);
     const roles = new Map(
       running.map((node) => [node.id, isNotFollowing(node) ? 'no answer' : getDisplayRole(node, leader)]),
     );
@@ -189,9 +177,7 @@ nodes keep running.`;
         suggestions: ['raft cluster logs   # shows their last output'],
       });
     }
-    this.print(
-      this.rewriteSuggestedCommands('All nodes have stopped. To continue with their data: raft cluster up'),
-    );
+    this.print(this.rewriteSuggestedCommands('All nodes have stopped. To continue with their data: raft cluster up'));
   }
 
   /**
@@ -213,14 +199,10 @@ nodes keep running.`;
 }
 
 /** Initializes the data directory of every node of a new cluster from `snapshot`. */
-async function restoreAllNodes(
-  { clusterId, initialPeers, nodes }: Cluster,
-  snapshot: Snapshot,
-): Promise<void> {
+async function restoreAllNodes({ clusterId, initialPeers, nodes }: Cluster, snapshot: Snapshot): Promise<void> {
   const { restoreNode } = await import('../../operate/recovery/restore-node.ts');
   const members = initialPeers.map(({ id, url }) => ({ id: nodeId(id), url }));
-  for (const node of nodes)
-    await restoreNode({ snapshot, clusterId, members, node: { ...node, id: nodeId(node.id) } });
+  for (const node of nodes) await restoreNode({ snapshot, clusterId, members, node: { ...node, id: nodeId(node.id) } });
 }
 
 function getDisplayRole({ id }: Pick<ClusterNode, 'id'>, leader: NodeStatus): string {

@@ -1,11 +1,7 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
-import {
-  rejectDuplicateMembers,
-  resolveMemberAddress,
-  splitMemberArguments,
-} from '../../cli/members/arguments.ts';
+import { rejectDuplicateMembers, resolveMemberAddress, splitMemberArguments } from '../../cli/members/arguments.ts';
 import { MembershipCommand, membershipChangeFlags } from '../../cli/members/membership-command.ts';
 import type { ClusterView } from '../../client/admin/cluster-view.ts';
 
@@ -47,9 +43,7 @@ before they vote. The cluster keeps serving during the change. If the change fai
     const { argv, flags } = await this.parse(ConfigSet);
     const resolveMembers = (clusterView: ClusterView, memberArguments: readonly unknown[]) =>
       Promise.all(
-        splitMemberArguments(clusterView, memberArguments).map((text) =>
-          resolveMemberAddress(clusterView, text),
-        ),
+        splitMemberArguments(clusterView, memberArguments).map((text) => resolveMemberAddress(clusterView, text)),
       );
     const plan = async (clusterView: ClusterView) => {
       const members = {

@@ -30,10 +30,7 @@ and the key must not exist.`;
       required: true,
       ignoreStdin: true,
     }),
-    value: Args.string({
-      description: 'The new value, or - to read it from standard input.',
-      ignoreStdin: true,
-    }),
+    value: Args.string({ description: 'The new value, or - to read it from standard input.', ignoreStdin: true }),
   };
 
   static override flags = {

@@ -32,16 +32,10 @@ pipe or a file is exactly the value, without a trailing newline.`;
     const { key } = args;
     const consistency = flags.stale ? 'stale' : 'linearizable';
     const response = await withClient(flags, (client) => queryKv(client, { op: 'get', key }, consistency));
-    if (getField(response, 'found') !== true)
-      throw new RaftError('answered-no', `The key "${key}" does not exist.`);
+    if (getField(response, 'found') !== true) throw new RaftError('answered-no', `The key "${key}" does not exist.`);
     const value = requireStringField(response, 'value');
     if (this.jsonEnabled())
-      this.printJson({
-        key,
-        value,
-        index: requireNumberField(response, 'index'),
-        lease: getField(response, 'lease'),
-      });
+      this.printJson({ key, value, index: requireNumberField(response, 'index'), lease: getField(response, 'lease') });
     else if (process.stdout.isTTY) this.print(escapeMultilineIfTty(value));
     else await this.write(value);
   }

@@ -39,11 +39,7 @@ while it is read.`;
     const { args, flags } = await this.parse(KvList);
     const consistency = flags.stale ? 'stale' : 'linearizable';
     await withClient(flags, async (client) => {
-      for await (const item of listKvItems(client, {
-        prefix: args.prefix ?? '',
-        limit: flags.limit,
-        consistency,
-      }))
+      for await (const item of listKvItems(client, { prefix: args.prefix ?? '', limit: flags.limit, consistency }))
         await this.#printItem(item);
     });
   }

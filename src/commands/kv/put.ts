@@ -32,9 +32,7 @@ export class KvPut extends BaseCommand {
   };
 
   static override flags = {
-    ttl: leaseTtlFlag({
-      description: 'Delete the key after this time. It starts again with each new leader.',
-    }),
+    ttl: leaseTtlFlag({ description: 'Delete the key after this time. It starts again with each new leader.' }),
     'keep-alive': Flags.boolean({
       description: `Keep running, and keep the key as long. If this process dies, the key is deleted after --ttl, by default ${LEASE_TTL_MS / 1_000}s.`,
     }),
@@ -61,12 +59,7 @@ export class KvPut extends BaseCommand {
     this.#printWritten(key, index);
   }
 
-  async #keepKeyUntilSignal(
-    client: RaftClient,
-    key: string,
-    value: string,
-    ttlMs: number | undefined,
-  ): Promise<void> {
+  async #keepKeyUntilSignal(client: RaftClient, key: string, value: string, ttlMs: number | undefined): Promise<void> {
     const signalReceived = new Promise((resolve) => this.setSignalHandler(resolve));
     this.continueWithoutOutput();
     const onChange = (state: 'lost' | 'written', reason?: Error): void =>

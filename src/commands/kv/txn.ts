@@ -7,11 +7,7 @@ import { leaseTtlFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.t
 import { createUsageError } from '../../cli/flags/parse-values.ts';
 import { isInputPiped, readFileOrStdin } from '../../cli/io/standard-input.ts';
 import { applyTransaction } from '../../cli/kv/kv.ts';
-import {
-  parseTransactionInput,
-  rejectUnreadTransaction,
-  transactionFlags,
-} from '../../cli/kv/transaction-flags.ts';
+import { parseTransactionInput, rejectUnreadTransaction, transactionFlags } from '../../cli/kv/transaction-flags.ts';
 
 export class KvTxn extends BaseCommand {
   static override summary = 'Change several keys at once, if all conditions hold.';
@@ -29,8 +25,7 @@ is read only if FILE is -.`;
 
   static override args = {
     file: Args.string({
-      description:
-        'A file with {"conditions":[…],"changes":[…]}, or - for standard input. The flags add to it.',
+      description: 'A file with {"conditions":[…],"changes":[…]}, or - for standard input. The flags add to it.',
       ignoreStdin: true,
     }),
   };
@@ -50,8 +45,7 @@ is read only if FILE is -.`;
     if (file?.includes('=') && !existsSync(file))
       throw createUsageError(`"${file}" needs a flag of its own, such as --put.`);
     if (file === undefined) rejectUnreadTransaction();
-    const fileTransaction =
-      file === undefined ? undefined : parseTransactionInput(await readFileOrStdin(file));
+    const fileTransaction = file === undefined ? undefined : parseTransactionInput(await readFileOrStdin(file));
     const conditions = [
       fileTransaction?.conditions,
       flags.if,

@@ -25,9 +25,7 @@ code is 3 if the nodes no longer keep the changes since --from. Ctrl-C ends the 
     '<%= config.bin %> <%= command.id %> greeting --from 7 --count 1',
   ];
 
-  static override args = {
-    key: Args.string({ description: 'The key. Default: all keys.', ignoreStdin: true }),
-  };
+  static override args = { key: Args.string({ description: 'The key. Default: all keys.', ignoreStdin: true }) };
 
   static override flags = {
     prefix: Flags.string({ description: 'Watch all keys with this prefix.', helpValue: 'PREFIX' }),
@@ -51,8 +49,7 @@ code is 3 if the nodes no longer keep the changes since --from. Ctrl-C ends the 
     const { args, flags } = await this.parse(KvWatch);
     const { key } = args;
     const { prefix = '', from, count: changeLimit } = flags;
-    if (key !== undefined && flags.prefix !== undefined)
-      throw createUsageError('Give a KEY or --prefix, not both.');
+    if (key !== undefined && flags.prefix !== undefined) throw createUsageError('Give a KEY or --prefix, not both.');
     const target = key === undefined ? { prefix } : { key };
     await withClient(flags, async (client) => {
       const onNotice = (notice: WatchNotice): void => this.#printNotice(notice, target);

@@ -12,10 +12,7 @@ export class LeaderTransfer extends BaseCommand {
     prose`Requests wait during the transfer; none are lost. If the other node does not take over within an election
 timeout, the current leader stays and the exit code is 69.`;
 
-  static override examples = [
-    '<%= config.bin %> <%= command.id %>',
-    '<%= config.bin %> <%= command.id %> node3',
-  ];
+  static override examples = ['<%= config.bin %> <%= command.id %>', '<%= config.bin %> <%= command.id %> node3'];
 
   static override args = {
     node: Args.string({
@@ -28,11 +25,7 @@ timeout, the current leader stays and the exit code is 69.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LeaderTransfer);
-    const { id, name, url, term } = await transferLeadership(
-      await findCluster(flags),
-      args.node,
-      flags.timeout,
-    );
+    const { id, name, url, term } = await transferLeadership(await findCluster(flags), args.node, flags.timeout);
     this.printResult({ id, name, url, term }, () =>
       escapeMultilineIfTty(`${name || id} leads in term ${term} at ${url}`),
     );

@@ -35,11 +35,7 @@ The exit code is 3 if no entry makes it true. The command is read-only and works
   static override args = logArgument;
 
   static override flags = {
-    when: Flags.string({
-      description: 'The condition.',
-      helpValue: 'CONDITION',
-      required: true,
-    }),
+    when: Flags.string({ description: 'The condition.', helpValue: 'CONDITION', required: true }),
     ...secretsFlags,
     ...dirFlags,
   };

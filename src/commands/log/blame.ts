@@ -46,19 +46,11 @@ writing.`;
     const masker = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     const history = await withThroughputBar('Replaying', async (bar) => {
       const progress = await createLogProgress(location, bar.update);
-      const keyHistory = await readKeyHistory(createLogSource(location), key, {
-        writer,
-        progress,
-        secrets: masker,
-      });
+      const keyHistory = await readKeyHistory(createLogSource(location), key, { writer, progress, secrets: masker });
       if (keyHistory.startIndex > 0n)
-        this.note(
-          `A snapshot has replaced the log up to index ${keyHistory.startIndex}. Earlier changes are gone.`,
-        );
+        this.note(`A snapshot has replaced the log up to index ${keyHistory.startIndex}. Earlier changes are gone.`);
       if (keyHistory.indexAfterLastGap !== undefined)
-        this.note(
-          `Entries are missing before index ${keyHistory.indexAfterLastGap}. What they changed is not known.`,
-        );
+        this.note(`Entries are missing before index ${keyHistory.indexAfterLastGap}. What they changed is not known.`);
       const renderer = new KeyChangeRenderer(process.stdout.columns);
       for await (const change of keyHistory.changes) {
         bar.clear();

@@ -11,11 +11,7 @@ import { findLocalCluster, findLog } from '../../cli/log/find-log.ts';
 import { createMaskerFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import { type DiffEntry, type DiffSummary, diffLogs, isNothingCompared } from '../../inspect/report/diff.ts';
-import {
-  chooseRecoverySource,
-  type RecoveryChoice,
-  verifyNamedLog,
-} from '../../inspect/report/recovery-source.ts';
+import { chooseRecoverySource, type RecoveryChoice, verifyNamedLog } from '../../inspect/report/recovery-source.ts';
 import { throwIfDifferentClusters, throwIfDifferentPrograms } from '../../inspect/source/cluster-id.ts';
 import type { NamedLog } from '../../inspect/source/log-cursor.ts';
 import { createCombinedProgress } from '../../inspect/source/progress.ts';
@@ -43,8 +39,7 @@ common. The command is read-only and works while nodes are writing.`;
 
   static override args = {
     logs: Args.string({
-      description:
-        'Two logs or more: log files, data directories, or nodes of the cluster in this directory.',
+      description: 'Two logs or more: log files, data directories, or nodes of the cluster in this directory.',
       required: true,
       ignoreStdin: true,
     }),
@@ -65,8 +60,7 @@ common. The command is read-only and works while nodes are writing.`;
         `Expected 2 to ${MEMBERS_MAX} logs, not ${names.length}.`,
         await suggestDiffCommand(flags.dir),
       );
-    if (new Set(names).size < names.length)
-      throw createUsageError('One log is named twice.', ['Name each log once.']);
+    if (new Set(names).size < names.length) throw createUsageError('One log is named twice.', ['Name each log once.']);
     const { logs, namesWithoutLog: namesWithoutLog } = await this.#findLogs(names, flags.dir);
     const locations = logs.map(({ location }) => location);
     await throwIfDifferentPrograms(locations);
@@ -84,9 +78,7 @@ common. The command is read-only and works while nodes are writing.`;
       continueWith: recoveryChoice.best ?? null,
       withoutLog: namesWithoutLog,
     };
-    this.printResult(json, () =>
-      [renderDiffSummary(summary), ...this.#renderNextSteps(recoveryChoice)].join('\n'),
-    );
+    this.printResult(json, () => [renderDiffSummary(summary), ...this.#renderNextSteps(recoveryChoice)].join('\n'));
     const failureCode = findFailureCode(summary);
     if (failureCode !== undefined) this.exit(getExitCode(failureCode));
   }

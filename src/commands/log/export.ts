@@ -45,11 +45,7 @@ directory that records it. The command is read-only and works while a node is wr
   static override args = logArgument;
 
   static override flags = {
-    format: Flags.option({
-      description: 'Output format.',
-      options: FORMATS,
-      default: 'ndjson' as const,
-    })(),
+    format: Flags.option({ description: 'Output format.', options: FORMATS, default: 'ndjson' as const })(),
     output: Flags.string({
       char: 'o',
       description: 'Write to this new file instead of standard output (-).',
@@ -77,10 +73,8 @@ directory that records it. The command is read-only and works while a node is wr
         `raft log export ${quoteShellArg(args.log)} --format ${format} --output FILE`,
       );
     // `writer` tells whether a node is writing to the log.
-    const { location, writer } = await (format === 'original' ? findNativeLog : findLog)(
-      args.log,
-      flags.dir,
-      (text) => this.note(text),
+    const { location, writer } = await (format === 'original' ? findNativeLog : findLog)(args.log, flags.dir, (text) =>
+      this.note(text),
     );
     await throwIfNotALog(location);
     const selection = await resolveSelection(location, flags, (text) => this.note(text));
@@ -90,9 +84,7 @@ directory that records it. The command is read-only and works while a node is wr
     await withThroughputBar('Exporting', async ({ update }) => {
       // Hide the progress bar if the rows go to the terminal too: they would overwrite each other.
       const progress =
-        outputPath === undefined && process.stdout.isTTY
-          ? undefined
-          : await createLogProgress(location, update);
+        outputPath === undefined && process.stdout.isTTY ? undefined : await createLogProgress(location, update);
       const options = { writer, selection, progress, secrets: masker };
       await this.#writeOutput(
         await createExportStream(location, { format, committed: committedIndex }, counters, options),

@@ -11,12 +11,7 @@ import { resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { createMaskerFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import { describeNoMatch, describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
 import type { InspectRequest } from '../../cli/tui/inspector/run-inspector.ts';
-import {
-  type InspectRow,
-  inspectLog,
-  maskItemSecrets,
-  toInspectRow,
-} from '../../inspect/entry/output-rows.ts';
+import { type InspectRow, inspectLog, maskItemSecrets, toInspectRow } from '../../inspect/entry/output-rows.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import { MatchCount, Selector } from '../../inspect/entry/selection.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
@@ -42,10 +37,7 @@ and works while a node is writing: an unfinished write does not count as damage.
   static override args = logArgument;
 
   static override flags = {
-    follow: Flags.boolean({
-      char: 'f',
-      description: 'Keep printing new entries until --to or Ctrl-C.',
-    }),
+    follow: Flags.boolean({ char: 'f', description: 'Keep printing new entries until --to or Ctrl-C.' }),
     ...secretsFlags,
     ...selectionFlags,
     ...dirFlags,
@@ -63,17 +55,11 @@ and works while a node is writing: an unfinished write does not count as damage.
     const selection = await resolveSelection(location, flags, (text) => this.note(text));
     if (canUseFullScreen() && !this.jsonEnabled()) {
       const selectionLabel = describeSelection(flags);
-      const selectionOptions =
-        selectionLabel === undefined ? {} : { selection, selectionLabel: selectionLabel };
+      const selectionOptions = selectionLabel === undefined ? {} : { selection, selectionLabel: selectionLabel };
       const areSecretsMasked = !flags.secrets;
       const isFollowing = flags.follow;
       const request = { location, writer, ...selectionOptions, name: args.log };
-      await this.#runFullScreen({
-        ...request,
-        isFollowing,
-        areSecretsMasked,
-        parseTimeInput: parseSearchTimeMs,
-      });
+      await this.#runFullScreen({ ...request, isFollowing, areSecretsMasked, parseTimeInput: parseSearchTimeMs });
       return;
     }
     this.print(formatInspectHeading());
@@ -82,10 +68,7 @@ and works while a node is writing: an unfinished write does not count as damage.
     const warnIfSecretsShown = () => this.noteIfDefined(getSecretsWarning(flags, masker));
     if (flags.follow) {
       const selector = new Selector(selection, location, { isFollowing: true });
-      await this.#printAndFollow(location, selector, {
-        secrets: masker,
-        warnIfSecretsShown: warnIfSecretsShown,
-      });
+      await this.#printAndFollow(location, selector, { secrets: masker, warnIfSecretsShown: warnIfSecretsShown });
       return;
     }
     const matchCount = new MatchCount();
@@ -119,23 +102,17 @@ and works while a node is writing: an unfinished write does not count as damage.
   async #printAndFollow(
     location: LogLocation,
     selector: Selector,
-    {
-      secrets,
-      warnIfSecretsShown,
-    }: { readonly secrets: SecretMasker; readonly warnIfSecretsShown: () => void },
+    { secrets, warnIfSecretsShown }: { readonly secrets: SecretMasker; readonly warnIfSecretsShown: () => void },
   ): Promise<void> {
     for await (const event of tailLog(location)) {
       // The node has truncated its log, to replace entries.
       if (event.type === 'cut') {
-        this.note(
-          `Entries from offset ${event.offset} of ${event.segment.name} on were replaced by the next ones.`,
-        );
+        this.note(`Entries from offset ${event.offset} of ${event.segment.name} on were replaced by the next ones.`);
         continue;
       }
       const { isShown, shouldStop } = selector.evaluate(event.item);
       const hasWarned = secrets.hasShownSecret;
-      if (isShown)
-        await this.#printRow(toInspectRow(maskItemSecrets(event, secrets), this.#previewLengthMax));
+      if (isShown) await this.#printRow(toInspectRow(maskItemSecrets(event, secrets), this.#previewLengthMax));
       if (!hasWarned) warnIfSecretsShown();
       if (shouldStop) return;
     }

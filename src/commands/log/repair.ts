@@ -12,21 +12,11 @@ import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { findNativeLog, type ResolvedLog } from '../../cli/log/find-log.ts';
 import { formatInspectRow } from '../../cli/log/log-lines.ts';
 import { findMostCommittedPeer } from '../../cli/log/most-committed-node.ts';
-import {
-  formatRepairedFile,
-  formatRepairLoss,
-  type RepairLoss,
-  renderRepairPlan,
-} from '../../cli/log/repair-lines.ts';
+import { formatRepairedFile, formatRepairLoss, type RepairLoss, renderRepairPlan } from '../../cli/log/repair-lines.ts';
 import { applyRepair } from '../../inspect/repair/apply.ts';
 import { Donor } from '../../inspect/repair/donor.ts';
 import { planRepair, type RepairPlan } from '../../inspect/repair/plan.ts';
-import {
-  locateRepairedLog,
-  type PlanReport,
-  readLostRows,
-  toPlanReport,
-} from '../../inspect/repair/report.ts';
+import { locateRepairedLog, type PlanReport, readLostRows, toPlanReport } from '../../inspect/repair/report.ts';
 import { surveyLog } from '../../inspect/repair/survey.ts';
 import { requireSameCluster } from '../../inspect/source/cluster-id.ts';
 import { getDataDirectory, type LogLocation } from '../../inspect/source/locate.ts';
@@ -79,9 +69,7 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
     throwIfSegmentOfLog(damagedLog.location);
     if (flags.apply) throwIfInUse(damagedLog);
     const donorLog =
-      flags.from === undefined
-        ? undefined
-        : await findNativeLog(flags.from, flags.dir, (text) => this.note(text));
+      flags.from === undefined ? undefined : await findNativeLog(flags.from, flags.dir, (text) => this.note(text));
     if (donorLog !== undefined) {
       await throwIfSameLog(damagedLog, donorLog);
       await requireSameCluster(damagedLog.location, donorLog.location);
@@ -94,9 +82,7 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
     this.continueWithoutOutput();
     const directory = getDataDirectory(location);
     const directoryLock =
-      directory === undefined
-        ? undefined
-        : await acquireLock(directory, createSystemProcessTable(), { id: 'repair' });
+      directory === undefined ? undefined : await acquireLock(directory, createSystemProcessTable(), { id: 'repair' });
     try {
       // Plan while holding the lock, because the log may change until the lock is taken.
       const plan = await buildRepairPlan(location, donorLog);
@@ -121,15 +107,8 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
   async #printPlan(plan: RepairPlan): Promise<void> {
     const directory = getDataDirectory(plan.survey.location);
     const report = await fillInSuggestedDonor(toPlanReport(plan), directory);
-    this.printResult(report, () =>
-      this.rewriteSuggestedCommands(renderRepairPlan(report, directory !== undefined)),
-    );
-    const loss: RepairLoss = {
-      entryCount: 0,
-      damagedRangeCount: 0,
-      firstIndex: undefined,
-      lastIndex: undefined,
-    };
+    this.printResult(report, () => this.rewriteSuggestedCommands(renderRepairPlan(report, directory !== undefined)));
+    const loss: RepairLoss = { entryCount: 0, damagedRangeCount: 0, firstIndex: undefined, lastIndex: undefined };
     for await (const row of readLostRows(plan)) {
       if (loss.entryCount + loss.damagedRangeCount === 0) this.print('this would be lost:');
       if (row.type === 'entry') {
@@ -153,11 +132,9 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
     await withThroughputBar('Checking', async ({ update }) => {
       for await (const { file, ok, problems } of verifyLog(repaired, { onProgress: update })) {
         if (ok) continue;
-        throw new RaftError(
-          'damaged',
-          `${file} is still damaged: ${problems[0]?.detail ?? 'no problem is named'}.`,
-          { suggestions: ['The original files are kept as FILE.damaged-N.'] },
-        );
+        throw new RaftError('damaged', `${file} is still damaged: ${problems[0]?.detail ?? 'no problem is named'}.`, {
+          suggestions: ['The original files are kept as FILE.damaged-N.'],
+        });
       }
     });
     this.print(
@@ -177,10 +154,7 @@ async function fillInSuggestedDonor(report: PlanReport, directory: string | unde
   return { ...report, suggestions };
 }
 
-async function buildRepairPlan(
-  location: LogLocation,
-  donorLog: ResolvedLog | undefined,
-): Promise<RepairPlan> {
+async function buildRepairPlan(location: LogLocation, donorLog: ResolvedLog | undefined): Promise<RepairPlan> {
   const survey = await withThroughputBar('Reading', async ({ update }) =>
     surveyLog(location, await createLogProgress(location, update)),
   );

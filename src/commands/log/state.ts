@@ -39,9 +39,7 @@ command is read-only and works while a node is writing.`;
   static override args = logArgument;
 
   static override flags = {
-    at: createIndexOrTimeFlag(
-      'Show the state after this index or at this time. By default after the last entry.',
-    ),
+    at: createIndexOrTimeFlag('Show the state after this index or at this time. By default after the last entry.'),
     prefix: Flags.string({ description: 'Show only keys with this prefix.', helpValue: 'PREFIX' }),
     value: Flags.string({
       description: 'Print only the value of this key, byte for byte.',
@@ -55,13 +53,10 @@ command is read-only and works while a node is writing.`;
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogState);
     const { prefix = '', value: requestedKey } = flags;
-    const isWanted = (key: string) =>
-      requestedKey === undefined ? key.startsWith(prefix) : key === requestedKey;
+    const isWanted = (key: string) => (requestedKey === undefined ? key.startsWith(prefix) : key === requestedKey);
     // If the argument is a database or backup of another system, such as etcd, its keys can be read without a replay.
     const stateFileKeys =
-      flags.at === undefined && existsSync(args.log)
-        ? await readStateFileKeys(args.log, isWanted)
-        : undefined;
+      flags.at === undefined && existsSync(args.log) ? await readStateFileKeys(args.log, isWanted) : undefined;
     const {
       index,
       term,
@@ -77,13 +72,7 @@ command is read-only and works while a node is writing.`;
     if (requestedKey !== undefined) return await this.#writeValue(requestedKey, selectedItems[0], masker);
     const headingJson = { type: 'state', index, term, keys: allItems.length, committedThrough: commitIndex };
     this.printResult(headingJson, () =>
-      formatStateHeading({
-        index,
-        term,
-        keyCount: allItems.length,
-        prefix,
-        matchCount: selectedItems.length,
-      }),
+      formatStateHeading({ index, term, keyCount: allItems.length, prefix, matchCount: selectedItems.length }),
     );
     for (const item of selectedItems) {
       const value = masker.maskValue(item);
@@ -101,12 +90,7 @@ command is read-only and works while a node is writing.`;
     const source = createLogSource(location);
     const commitIndex = await source.readCommitIndex();
     const state = await withThroughputBar('Replaying', async ({ update }) =>
-      readKeyState(source, {
-        at,
-        writer,
-        needsValue: isWanted,
-        progress: await createLogProgress(location, update),
-      }),
+      readKeyState(source, { at, writer, needsValue: isWanted, progress: await createLogProgress(location, update) }),
     );
     this.noteIfDefined(state.note);
     if (typeof at === 'bigint' && state.index < at)
@@ -142,9 +126,7 @@ function toJsonItem({ key, index, revision, properties }: KeyStateItem, value: U
 
 function formatItemLine(item: KeyStateItem, value: Uint8Array): string {
   const { key, words: description, isSecret, index, revision, properties } = item;
-  const metadata = Object.entries({ index, revision, ...properties }).filter(
-    ([, field]) => field !== undefined,
-  );
+  const metadata = Object.entries({ index, revision, ...properties }).filter(([, field]) => field !== undefined);
   const metadataText = metadata.map((field) => field.join(' ')).join(', ');
   const preview = formatPreview(isSecret === true ? value : (description ?? value));
   return `${formatPreview(key)} = ${preview}${metadataText === '' ? '' : `  (${metadataText})`}\n`;

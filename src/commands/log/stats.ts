@@ -17,8 +17,7 @@ import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { KEY_BYTES_MAX } from '../../lib/limits.ts';
 
 export class LogStats extends BaseCommand {
-  static override summary =
-    'Show who writes most to a log, which keys are busiest or grow, and where the space is.';
+  static override summary = 'Show who writes most to a log, which keys are busiest or grow, and where the space is.';
 
   static override description =
     prose`Counts entries and bytes by kind, operation, key prefix, client, key, term and size. Bytes include the header of
@@ -58,9 +57,7 @@ writing.`;
     if (args.log === STDIO_PATH) requireRedirectedInput('A log');
     const file = args.log === STDIO_PATH ? await getSeekableInputPath() : args.log;
     // If the argument is a database or backup of another system, such as etcd, only its disk usage is reported.
-    const stateFileUsage = await withThroughputBar('Measuring', ({ update }) =>
-      measureStateFile(file, update),
-    );
+    const stateFileUsage = await withThroughputBar('Measuring', ({ update }) => measureStateFile(file, update));
     if (stateFileUsage !== undefined) {
       const space = { ...stateFileUsage, file: args.log };
       return this.printResult({ space }, () => renderSpaceReport(space));
@@ -84,9 +81,7 @@ writing.`;
     // Also measure the database next to the log, unless the user selected entries and so wants only their statistics.
     const space =
       describeSelection(flags) === undefined
-        ? await withThroughputBar('Measuring', ({ update }) =>
-            createLogSource(location).measureDiskUsage(update),
-          )
+        ? await withThroughputBar('Measuring', ({ update }) => createLogSource(location).measureDiskUsage(update))
         : undefined;
     this.printResult({ ...stats, space: space ?? null }, () => {
       const statsText = renderLogStats(stats, process.stdout.columns);

@@ -70,9 +70,7 @@ The command is read-only and works while a node is writing: an unfinished write 
     if (logName === STDIO_PATH) requireRedirectedInput('A log');
     const path = logName === STDIO_PATH ? await getSeekableInputPath() : logName;
     const quotedPath = logName === STDIO_PATH ? 'FILE' : quoteShellArg(logName);
-    const stateFile = await withThroughputBar('Checking', (bar) =>
-      checkStateFile(path, quotedPath, bar.update),
-    );
+    const stateFile = await withThroughputBar('Checking', (bar) => checkStateFile(path, quotedPath, bar.update));
     return stateFile && { ...stateFile, report: { ...stateFile.report, file: logName } };
   }
 

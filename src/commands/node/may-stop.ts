@@ -26,11 +26,7 @@ A reservation ends when the node has started again and caught up, or its time is
   ];
 
   static override args = {
-    node: Args.string({
-      description: 'The name, id or address of the node.',
-      required: true,
-      ignoreStdin: true,
-    }),
+    node: Args.string({ description: 'The name, id or address of the node.', required: true, ignoreStdin: true }),
   };
 
   static override flags = {
@@ -40,10 +36,7 @@ A reservation ends when the node has started again and caught up, or its time is
       dependsOn: ['reserve'],
     }),
     wait: longDurationFlag({ description: 'Wait this long for a yes.' }),
-    release: Flags.boolean({
-      description: 'End the reservation of the node.',
-      exclusive: ['reserve', 'wait'],
-    }),
+    release: Flags.boolean({ description: 'End the reservation of the node.', exclusive: ['reserve', 'wait'] }),
     ...serverFlags,
   };
 
@@ -53,9 +46,7 @@ A reservation ends when the node has started again and caught up, or its time is
     if (flags.release) {
       const releaseResult = await releaseStopReservations(targetCluster, args.node);
       return this.printResult(releaseResult, () =>
-        escapeLineIfTty(
-          `${releaseResult.name} ${releaseResult.index === null ? 'was not' : 'is no longer'} reserved.`,
-        ),
+        escapeLineIfTty(`${releaseResult.name} ${releaseResult.index === null ? 'was not' : 'is no longer'} reserved.`),
       );
     }
     const permit = await requestStopPermit(targetCluster, args.node, {
@@ -65,9 +56,7 @@ A reservation ends when the node has started again and caught up, or its time is
       onWait: (reason) => this.note(escapeLineIfTty(`Waiting: ${reason}`)),
     });
     const reservationNote =
-      flags.reserve === undefined
-        ? ''
-        : ` It is reserved for ${formatDuration(flags.reserve)}, or until it is back.`;
+      flags.reserve === undefined ? '' : ` It is reserved for ${formatDuration(flags.reserve)}, or until it is back.`;
     this.printResult(permit, () =>
       escapeLineIfTty(`${permit.name} may stop: the others are a majority.${reservationNote}`),
     );

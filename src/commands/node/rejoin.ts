@@ -62,14 +62,11 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     const [node] = selectNodes(cluster, [name]);
     if (node === undefined) return;
     const targetCluster = toTargetCluster(cluster);
-    const certificate = await loadCredentials(
-      isTlsNode(node) ? [getLocalCertificatePath(cluster, node)] : undefined,
-    );
+    const certificate = await loadCredentials(isTlsNode(node) ? [getLocalCertificatePath(cluster, node)] : undefined);
     await requireCanRejoin(targetCluster, { id: node.id, machine: cluster.machine, certificate });
     await stopNodes([node]);
     // The node rejoins with its previous suffrage: as a voter or as a learner.
-    const suffrage =
-      (await removeStoppedMember(targetCluster, node.id, this.withProgress)) ?? node.joins ?? 'voter';
+    const suffrage = (await removeStoppedMember(targetCluster, node.id, this.withProgress)) ?? node.joins ?? 'voter';
     this.note(`The old data is in ${await moveDataAside(node.dataDir, node.id)}.`);
     const resetNode = { ...node, joins: suffrage, established: false };
     const updatedCluster = await editCluster(cluster, async (current) => ({
@@ -108,9 +105,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
       throw new RaftError(
         'already-running',
         `Node ${startupSettings.id} is running. Stop it first. Nothing was changed.`,
-        {
-          suggestions: [`kill ${runningNodeLock.pid}   # then repeat this command`],
-        },
+        { suggestions: [`kill ${runningNodeLock.pid}   # then repeat this command`] },
       );
     }
     const targetCluster = { servers, localCluster: undefined, credentials: clientCredentials };
@@ -135,10 +130,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
  * Finds other members from `--server` or the cluster directory. Needed if the node has no initial peers, because it
  * joined later or bootstrapped the cluster alone.
  */
-async function findOtherMembers(
-  dataDir: string,
-  flags: ServerFlags,
-): Promise<{ readonly servers: readonly string[] }> {
+async function findOtherMembers(dataDir: string, flags: ServerFlags): Promise<{ readonly servers: readonly string[] }> {
   try {
     return await findCluster(flags);
   } catch (error) {

@@ -43,10 +43,7 @@ SIGINT and SIGHUP stop the node cleanly. Exit codes: 65 if the data is damaged, 
 if the configuration is inconsistent.`;
 
   static override examples = [
-    {
-      description: 'Restart a node:',
-      command: '<%= config.bin %> <%= command.id %> --data-dir ./node1',
-    },
+    { description: 'Restart a node:', command: '<%= config.bin %> <%= command.id %> --data-dir ./node1' },
     {
       description: 'Start a cluster of one node:',
       command: '<%= config.bin %> <%= command.id %> --id 1 --data-dir ./node1 --listen 127.0.0.1:7600',
@@ -113,9 +110,7 @@ if the configuration is inconsistent.`;
       description: 'With --join: wait until raft config add or set makes the node a member.',
       dependsOn: ['join'],
     }),
-    tls: createTlsFlag(
-      'Certificate of the node. All connections are encrypted, and clients need a certificate too.',
-    ),
+    tls: createTlsFlag('Certificate of the node. All connections are encrypted, and clients need a certificate too.'),
     'accept-plain': Flags.boolean({
       description: 'With --tls: also serve connections without TLS, while a cluster is moved to TLS.',
       dependsOn: ['tls'],
@@ -154,22 +149,15 @@ if the configuration is inconsistent.`;
       description: 'Serve every request with node:http. By default, a faster path serves simple requests.',
     }),
     established: Flags.boolean({
-      description:
-        'Refuse an empty data directory, because the node has run before and would have lost its data.',
+      description: 'Refuse an empty data directory, because the node has run before and would have lost its data.',
     }),
     // Set by `raft cluster up` in the foreground, which is then the node's supervisor.
-    supervised: Flags.boolean({
-      hidden: true,
-      description: 'Ignore SIGINT, and stop when standard input ends.',
-    }),
+    supervised: Flags.boolean({ hidden: true, description: 'Ignore SIGINT, and stop when standard input ends.' }),
     'output-file': Flags.string({
       hidden: true,
       description: 'The file that standard output goes to. The node limits its size.',
     }),
-    'network-file': Flags.string({
-      hidden: true,
-      description: 'A file with faults of the network, for tests.',
-    }),
+    'network-file': Flags.string({ hidden: true, description: 'A file with faults of the network, for tests.' }),
   };
 
   /** Does nothing: a node keeps running when its output is closed. */
@@ -190,8 +178,7 @@ if the configuration is inconsistent.`;
     };
     // With `--id`, `--listen` and `--machine`, the node can start without its saved settings, so tolerate damage to
     // that file.
-    const hasRequiredFlags =
-      flags.id !== undefined && flags.listen !== undefined && flags.machine !== undefined;
+    const hasRequiredFlags = flags.id !== undefined && flags.listen !== undefined && flags.machine !== undefined;
     const savedSettings = await readStartupSettings(dataDir).catch((error) => {
       if (!hasRequiredFlags) throw error;
       return undefined;
@@ -238,19 +225,14 @@ if the configuration is inconsistent.`;
     if (stopReason !== null) {
       const otherPeers = (await readInitialPeers(dataDir)).filter(({ id }) => id !== settings.id);
       logger.info(stopReason.message);
-      logger.info(
-        `To add it again: ${suggestRejoinCommand(dataDir, otherPeers.length > 0, settings.join?.servers)}`,
-      );
+      logger.info(`To add it again: ${suggestRejoinCommand(dataDir, otherPeers.length > 0, settings.join?.servers)}`);
     }
     logger.info(`${settings.name} has stopped`);
     // Exit explicitly: the open standard input of a supervised node would keep the process alive.
     this.exit(0);
   }
 
-  /**
-   * Creates the node's logger. It writes to an output file synchronously, so that the last lines before a crash are
-   * not lost.
-   */
+  /** Creates the node's logger. It writes to an output file synchronously, so that the last lines before a crash are not lost. */
   #createLogger(outputFile: string | undefined): Logger {
     return createLineLogger(this.jsonEnabled() ? 'json' : 'text', (line) => {
       if (outputFile === undefined) {
@@ -262,10 +244,7 @@ if the configuration is inconsistent.`;
     });
   }
 
-  /**
-   * Resolves with the reason when the node is asked to stop. Without a supervisor, a second signal exits the process
-   * at once.
-   */
+  /** Resolves with the reason when the node is asked to stop. Without a supervisor, a second signal exits the process at once. */
   #waitForStopRequest(isSupervised: boolean): Promise<string> {
     return new Promise((resolve) => {
       let isStopping = false;
@@ -288,14 +267,8 @@ async function readInitialPeers(dataDir: string): Promise<readonly IdentityPeer[
   return (await readNodeIdentity(dataDir))?.peers ?? [];
 }
 
-/**
- * Returns how the node joins: as `voter`, as `learner`, or as `none`, which means that it waits until an operator
- * adds it.
- */
-function getJoinSuffrage(flags: {
-  readonly learner: boolean;
-  readonly standby: boolean;
-}): JoinOptions['part'] {
+/** Returns how the node joins: as `voter`, as `learner`, or as `none`, which means that it waits until an operator adds it. */
+function getJoinSuffrage(flags: { readonly learner: boolean; readonly standby: boolean }): JoinOptions['part'] {
   if (flags.standby) return 'none';
   return flags.learner ? 'learner' : 'voter';
 }

@@ -35,12 +35,7 @@ refused.`;
 
   static override strict = false;
 
-  static override args = {
-    nodes: Args.string({
-      description: 'As for raft recover plan.',
-      ignoreStdin: true,
-    }),
-  };
+  static override args = { nodes: Args.string({ description: 'As for raft recover plan.', ignoreStdin: true }) };
 
   static override flags = {
     force: Flags.boolean({
@@ -56,9 +51,7 @@ refused.`;
       throw new RaftError(
         'answered-no',
         'The surviving nodes are a majority, so no recovery is needed. Start them, and nothing is lost.',
-        {
-          suggestions: localCluster === undefined ? [] : ['raft cluster start'],
-        },
+        { suggestions: localCluster === undefined ? [] : ['raft cluster start'] },
       );
     const [bestSurvivor] = plan.survivors;
     const planCommand = ['raft recover plan', ...argv.map((name) => quoteShellArg(String(name)))].join(' ');
@@ -66,9 +59,7 @@ refused.`;
       throw new RaftError(
         'answered-no',
         'Nothing was changed, because a damaged log can be repaired without losing data.',
-        {
-          suggestions: [planCommand],
-        },
+        { suggestions: [planCommand] },
       );
     if (bestSurvivor.damage !== undefined)
       throw new RaftError(

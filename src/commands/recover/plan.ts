@@ -24,8 +24,7 @@ has the newest entry, up to which entry nothing can be missing, and how the logs
 
   static override args = {
     nodes: Args.string({
-      description:
-        'Data directories, or nodes of the local cluster. Default: all of its nodes that have data.',
+      description: 'Data directories, or nodes of the local cluster. Default: all of its nodes that have data.',
       ignoreStdin: true,
     }),
   };

@@ -1,8 +1,4 @@
-import {
-  loadSnapshotArgument,
-  pointInTimeFlags,
-  snapshotArgument,
-} from '../../cli/backup/snapshot-argument.ts';
+import { loadSnapshotArgument, pointInTimeFlags, snapshotArgument } from '../../cli/backup/snapshot-argument.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { renderTable } from '../../cli/io/table.ts';
 import { computeSnapshotStats, type SnapshotStats } from '../../inspect/report/snapshot-stats.ts';
@@ -23,9 +19,7 @@ export class SnapshotInspect extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SnapshotInspect);
-    const stats = computeSnapshotStats(
-      await loadSnapshotArgument(args.file, flags, (text) => this.note(text)),
-    );
+    const stats = computeSnapshotStats(await loadSnapshotArgument(args.file, flags, (text) => this.note(text)));
     this.printResult({ file: args.file, ...stats }, () => formatSnapshotStats(args.file, stats));
   }
 }

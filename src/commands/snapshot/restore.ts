@@ -30,8 +30,7 @@ import type { PeerAddress } from '../../raft/model/configuration.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 
 export class SnapshotRestore extends BaseCommand {
-  static override summary =
-    'Restore a snapshot or a backup: as a new cluster, or some keys into a running one.';
+  static override summary = 'Restore a snapshot or a backup: as a new cluster, or some keys into a running one.';
 
   static override description =
     prose`With --peers and --output, it creates one data directory for each member. Copy each to its machine, and start the nodes. The new cluster has an id of
@@ -63,11 +62,7 @@ empty prefix and the backup of another cluster get a warning with the number of 
       exclusive: ['to'],
     }),
     ...pointInTimeFlags,
-    prefix: Flags.string({
-      description: 'Restore the keys with this prefix.',
-      helpValue: 'PREFIX',
-      dependsOn: ['to'],
-    }),
+    prefix: Flags.string({ description: 'Restore the keys with this prefix.', helpValue: 'PREFIX', dependsOn: ['to'] }),
     to: Flags.string({
       description: 'The running cluster: its directory, or addresses of nodes.',
       helpValue: 'CLUSTER',
@@ -84,10 +79,9 @@ empty prefix and the backup of another cluster get a warning with the number of 
     if (peers !== undefined && outputDir !== undefined)
       return await this.#createDataDirectories(await loadSnapshot(), peers, outputDir);
     if (prefix === undefined || targetDirOrAddresses === undefined)
-      throw createUsageError(
-        'Give --peers and --output for a new cluster, or --prefix and --to for a running one.',
-        [HELP_SUGGESTION],
-      );
+      throw createUsageError('Give --peers and --output for a new cluster, or --prefix and --to for a running one.', [
+        HELP_SUGGESTION,
+      ]);
     const clusterFlags = parseClusterTarget(targetDirOrAddresses, flags.tls);
     this.overrideClusterFlags(clusterFlags);
     const targetCluster = await findCluster(clusterFlags);
@@ -133,11 +127,7 @@ empty prefix and the backup of another cluster get a warning with the number of 
     );
   }
 
-  async #createDataDirectories(
-    snapshot: Snapshot,
-    members: readonly PeerAddress[],
-    outputDir: string,
-  ): Promise<void> {
+  async #createDataDirectories(snapshot: Snapshot, members: readonly PeerAddress[], outputDir: string): Promise<void> {
     const { restoreNode } = await import('../../operate/recovery/restore-node.ts');
     const clusterId = randomUUID();
     const nodes = members.map(({ id, url }) => ({

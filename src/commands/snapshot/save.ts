@@ -25,11 +25,7 @@ writes continue meanwhile. The command checks the file before it reports success
   static override examples = ['<%= config.bin %> <%= command.id %> backup.snapshot'];
 
   static override args = {
-    file: Args.string({
-      description: 'The new file, or - for standard output.',
-      required: true,
-      ignoreStdin: true,
-    }),
+    file: Args.string({ description: 'The new file, or - for standard output.', required: true, ignoreStdin: true }),
   };
 
   static override flags = { ...serverFlags, ...timeoutFlags };
@@ -40,16 +36,10 @@ writes continue meanwhile. The command checks the file before it reports success
     if (isStdout) {
       requireRedirectedOutput('A snapshot', 'raft snapshot save FILE');
       if (this.jsonEnabled())
-        throw createUsageError('--json and - both need standard output.', [
-          'Save to a FILE, or leave out --json.',
-        ]);
+        throw createUsageError('--json and - both need standard output.', ['Save to a FILE, or leave out --json.']);
     }
     const targetCluster = await findCluster(flags);
-    const chunks = fetchClusterSnapshot(
-      targetCluster.servers,
-      targetCluster,
-      flags.timeout ?? CLIENT_TIMEOUT_MS,
-    );
+    const chunks = fetchClusterSnapshot(targetCluster.servers, targetCluster, flags.timeout ?? CLIENT_TIMEOUT_MS);
     if (isStdout) return this.#streamToStdout(chunks);
     let info: SnapshotInfo | undefined;
     await writeNewFile(args.file, chunks, async (temporaryPath) => {

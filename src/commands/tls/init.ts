@@ -12,10 +12,7 @@ export class TlsInit extends BaseCommand {
     prose`Writes ca.crt, which is public, and ca.key, which must stay secret: it gives full control of the cluster. Do
 not copy the directory to the nodes. Use a separate authority for each cluster.`;
 
-  static override examples = [
-    '<%= config.bin %> <%= command.id %>',
-    '<%= config.bin %> <%= command.id %> ~/raft-tls',
-  ];
+  static override examples = ['<%= config.bin %> <%= command.id %>', '<%= config.bin %> <%= command.id %> ~/raft-tls'];
 
   static override args = {
     directory: Args.string({

@@ -33,16 +33,10 @@ name with each write. A token is for clients that cannot use a certificate: they
     '<%= config.bin %> <%= command.id %> prometheus --role read --token',
   ];
 
-  static override args = {
-    name: Args.string({ description: 'Name of a person or a program.', ignoreStdin: true }),
-  };
+  static override args = { name: Args.string({ description: 'Name of a person or a program.', ignoreStdin: true }) };
 
   static override flags = {
-    role: Flags.option({
-      options: CLIENT_ROLES,
-      description: 'What the owner may do.',
-      exclusive: ['node'],
-    })(),
+    role: Flags.option({ options: CLIENT_ROLES, description: 'What the owner may do.', exclusive: ['node'] })(),
     node: Flags.custom<NodeId>({
       description: 'Id of a node, instead of a NAME.',
       helpValue: 'ID',
@@ -84,9 +78,7 @@ name with each write. A token is for clients that cannot use a certificate: they
       throw new RaftError(
         'cannot-create',
         `${fileName}.pem has another certificate: ${existingIdentity.name}, ${existingIdentity.role}.`,
-        {
-          suggestions: ['Choose another name, or delete the file.'],
-        },
+        { suggestions: ['Choose another name, or delete the file.'] },
       );
     const file = await authority.issueFile(fileName, { ...identity, hosts: hosts ?? [], days });
     const rows = readLeafCertificates([file]);

@@ -13,11 +13,7 @@ export class TlsShow extends BaseCommand {
   static override examples = ['<%= config.bin %> <%= command.id %> tls/ann.pem'];
 
   static override args = {
-    file: Args.string({
-      description: 'A PEM file, or - for standard input.',
-      required: true,
-      ignoreStdin: true,
-    }),
+    file: Args.string({ description: 'A PEM file, or - for standard input.', required: true, ignoreStdin: true }),
   };
 
   async run(): Promise<void> {

@@ -72,9 +72,7 @@ export class RunLengthColumn {
 
   /** Returns the number of the run that contains `row`, or -1 if `row` is before the first run. */
   findRun(row: number): number {
-    return (
-      findPartitionPoint(this.#firstRows.length, (runNumber) => this.#firstRows.at(runNumber) <= row) - 1
-    );
+    return findPartitionPoint(this.#firstRows.length, (runNumber) => this.#firstRows.at(runNumber) <= row) - 1;
   }
 
   startRun(row: number, value: bigint): void {

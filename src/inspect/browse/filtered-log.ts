@@ -119,12 +119,8 @@ export class FilteredLog implements RowLookup {
     this.#truncationCount++;
     this.#pendingScannedTo = rowCount;
     if (rowCount >= this.#scannedTo) return;
-    for (const position of this.#damagedPositions)
-      if (position >= rowCount) this.#damagedPositions.delete(position);
-    if (
-      rowCount < this.#scannedFrom ||
-      (this.#matchesAbove.length > 0 && this.#matchesAbove.at(0) >= rowCount)
-    ) {
+    for (const position of this.#damagedPositions) if (position >= rowCount) this.#damagedPositions.delete(position);
+    if (rowCount < this.#scannedFrom || (this.#matchesAbove.length > 0 && this.#matchesAbove.at(0) >= rowCount)) {
       // The truncation reached the rows before `startPosition`, so start over from the top of the log.
       this.#matchesAbove = createNumberColumn();
       this.#scannedFrom = 0;
@@ -169,9 +165,7 @@ export class FilteredLog implements RowLookup {
     const aboveCount = this.#matchesAbove.length;
     if (row < 0) return -1;
     if (row >= this.rowCount) return this.#fullLog.rowCount;
-    return row < aboveCount
-      ? this.#matchesAbove.at(aboveCount - 1 - row)
-      : this.#matchesBelow.at(row - aboveCount);
+    return row < aboveCount ? this.#matchesAbove.at(aboveCount - 1 - row) : this.#matchesBelow.at(row - aboveCount);
   }
 
   /** Returns the first row at or after a position of the full log, or `rowCount` if there is none. */
@@ -200,10 +194,7 @@ export class FilteredLog implements RowLookup {
 
   findRowByOffset(offset: number, nearRow: number): number | undefined {
     if (this.rowCount === 0) return undefined;
-    const position = this.#fullLog.findRowByOffset(
-      offset,
-      this.toUnfilteredRow(Math.min(nearRow, this.rowCount - 1)),
-    );
+    const position = this.#fullLog.findRowByOffset(offset, this.toUnfilteredRow(Math.min(nearRow, this.rowCount - 1)));
     return position === undefined ? undefined : Math.min(this.fromUnfilteredRow(position), this.rowCount - 1);
   }
 

@@ -57,8 +57,7 @@ export async function findRowByTime(
   }
   if (!estimatedTimes.hasHints) throw createNoTimestampsError();
   const selectedRow = fromRow < log.rowCount ? log.getRow(fromRow) : undefined;
-  const selectedTime =
-    selectedRow?.type === 'entry' ? estimatedTimes.estimateTime(selectedRow.index) : undefined;
+  const selectedTime = selectedRow?.type === 'entry' ? estimatedTimes.estimateTime(selectedRow.index) : undefined;
   const { from: firstIndex } = estimatedTimes.findIndexRange(
     resolveTimeMs(selectedTime?.timeMs),
     Number.POSITIVE_INFINITY,
@@ -67,11 +66,7 @@ export async function findRowByTime(
   return indexMatch && { row: indexMatch.row, note: ESTIMATED_TIME_NOTE };
 }
 
-async function findFirstRowSince(
-  log: RowLookup,
-  timeMs: number,
-  signal: AbortSignal,
-): Promise<number | undefined> {
+async function findFirstRowSince(log: RowLookup, timeMs: number, signal: AbortSignal): Promise<number | undefined> {
   let [low, high] = [0, log.rowCount];
   let firstMatchingRow: number | undefined;
   let hasSeenTimestamp = false;
@@ -98,11 +93,7 @@ async function findFirstTimestampedRow(
   signal: AbortSignal,
 ): Promise<TimestampedRow | undefined> {
   let batchRows = PROBE_ROWS_MIN;
-  for (
-    let nextRow = from;
-    nextRow < to && !signal.aborted;
-    batchRows = Math.min(2 * batchRows, PROBE_ROWS_MAX)
-  ) {
+  for (let nextRow = from; nextRow < to && !signal.aborted; batchRows = Math.min(2 * batchRows, PROBE_ROWS_MAX)) {
     const start = nextRow;
     const rows = Array.from({ length: Math.min(batchRows, to - nextRow) }, (_, i) => log.getRow(start + i));
     nextRow += rows.length;

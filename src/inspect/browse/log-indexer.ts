@@ -108,13 +108,7 @@ export class LogIndexer implements Indexer {
       if (isLastSegment || this.#isPastSelection || signal?.aborted === true) return isChanged;
       this.#segmentNumber++;
       const { rowCount, skippedCount } = this.rows;
-      this.#checkpoint = {
-        ...this.#checkpoint,
-        endOffset: 0,
-        lastEntryOffset: undefined,
-        rowCount,
-        skippedCount,
-      };
+      this.#checkpoint = { ...this.#checkpoint, endOffset: 0, lastEntryOffset: undefined, rowCount, skippedCount };
     }
   }
 
@@ -136,10 +130,7 @@ export class LogIndexer implements Indexer {
     this.rows.startSegment(segment);
     const lastEntry = { offset: 0, end: 0, rowCount };
     const visitor = this.#createVisitor(lastEntry, requiredLastIndex);
-    const scan = scanLog(
-      { ...scanOptions, batchChecker: this.#crcChecker, startOffset, fileBytes: bytes },
-      visitor,
-    );
+    const scan = scanLog({ ...scanOptions, batchChecker: this.#crcChecker, startOffset, fileBytes: bytes }, visitor);
     let step = scan.next();
     while (!step.done) {
       const { position, length } = step.value;
@@ -155,11 +146,7 @@ export class LogIndexer implements Indexer {
         continuity: advanceContinuity(continuity, step.value),
         lastEntryOffset: lastEntry.offset,
       };
-    const missingEntriesProblem = findMissingCommittedEntries(
-      step.value,
-      scanOptions.firstIndex,
-      requiredLastIndex,
-    );
+    const missingEntriesProblem = findMissingCommittedEntries(step.value, scanOptions.firstIndex, requiredLastIndex);
     if (missingEntriesProblem !== undefined) visitor.problem(missingEntriesProblem);
     this.#scannedFileFingerprint = fileFingerprint;
     return true;
@@ -186,10 +173,8 @@ export class LogIndexer implements Indexer {
       },
       problem: (rawProblem) => {
         const problem = escalateTornTail(rawProblem, requiredLastIndex);
-        if (this.#isPastSelection || (this.#options.writer === 'running' && isUnfinishedTail(problem)))
-          return;
-        if (this.#selector?.evaluate({ type: 'problem', problem }).isShown !== false)
-          this.rows.addDamage(problem);
+        if (this.#isPastSelection || (this.#options.writer === 'running' && isUnfinishedTail(problem))) return;
+        if (this.#selector?.evaluate({ type: 'problem', problem }).isShown !== false) this.rows.addDamage(problem);
       },
     };
   }

@@ -13,20 +13,14 @@ const FIND_RANGES_SCRIPT = new Script(
   `items.map((text) => Array.from(text.matchAll(everywhere), (match) => [match.index, match.index + match[0].length]))`,
 );
 
-/**
- * A regular expression that runs in a `vm` context with a timeout, because some patterns would block the process
- * forever.
- */
+/** A regular expression that runs in a `vm` context with a timeout, because some patterns would block the process forever. */
 export class TimeLimitedPattern {
   readonly #context: Context;
 
   /** Throws `usage` if the expression is invalid. */
   constructor(source: string) {
     try {
-      this.#context = createContext({
-        pattern: new RegExp(source, 'u'),
-        everywhere: new RegExp(source, 'gu'),
-      });
+      this.#context = createContext({ pattern: new RegExp(source, 'u'), everywhere: new RegExp(source, 'gu') });
     } catch (error) {
       const reason = getErrorMessage(error);
       throw new RaftError('usage', reason, { cause: error });
@@ -49,9 +43,7 @@ export class TimeLimitedPattern {
       return script.runInContext(this.#context, { timeout: timeoutMs });
     } catch (error) {
       if (!isTimeout(error)) throw error;
-      throw new RaftError('usage', 'The regular expression takes too long. Use a simpler one.', {
-        cause: error,
-      });
+      throw new RaftError('usage', 'The regular expression takes too long. Use a simpler one.', { cause: error });
     }
   }
 }
@@ -59,9 +51,6 @@ export class TimeLimitedPattern {
 /** Whether a script timed out. The error comes from another `vm` context, so `instanceof` does not work. */
 function isTimeout(error: unknown): boolean {
   return (
-    typeof error === 'object' &&
-    error !== null &&
-    'code' in error &&
-    error.code === 'ERR_SCRIPT_EXECUTION_TIMEOUT'
+    typeof error === 'object' && error !== null && 'code' in error && error.code === 'ERR_SCRIPT_EXECUTION_TIMEOUT'
   );
 }

@@ -63,9 +63,7 @@ export async function readRowContents(
  * Reads the entries of the given rows in log order, skipping damaged rows. A long native entry is truncated to
  * `EXCERPT_BYTES_MAX` bytes. Errors: `not-permitted`, `disk-failed`.
  */
-export async function* readEntryExcerpts(
-  rows: readonly IndexedRow[],
-): AsyncGenerator<RowBytes<IndexedEntry>, void> {
+export async function* readEntryExcerpts(rows: readonly IndexedRow[]): AsyncGenerator<RowBytes<IndexedEntry>, void> {
   let lastRead: RowBytes | undefined;
   for (const row of rows) {
     if (row.type === 'damage') continue;
@@ -78,11 +76,7 @@ export async function* readEntryExcerpts(
       bytes = await readUntilEnough(row, (bytesRead) => getExcerptLength(row.segment, bytesRead));
       lastRead = { row, bytes };
     }
-    yield {
-      row,
-      bytes: bytes.subarray(0, getExcerptLength(row.segment, bytes)),
-      ...(await readEarlierRecords(row)),
-    };
+    yield { row, bytes: bytes.subarray(0, getExcerptLength(row.segment, bytes)), ...(await readEarlierRecords(row)) };
   }
 }
 
@@ -95,9 +89,7 @@ export async function readRowBytes(row: IndexedRow): Promise<RowBytes> {
 }
 
 async function readEarlierRecords({ earlierParts }: IndexedEntry): Promise<Pick<RowBytes, 'earlierRecords'>> {
-  return earlierParts === undefined
-    ? {}
-    : { earlierRecords: await Promise.all(earlierParts.map(readRecord)) };
+  return earlierParts === undefined ? {} : { earlierRecords: await Promise.all(earlierParts.map(readRecord)) };
 }
 
 async function readRecord(location: RecordLocation): Promise<Uint8Array> {
@@ -134,12 +126,7 @@ export function decodeRowEntry({ row, bytes, earlierRecords }: RowBytes<IndexedE
     const entry = format.decodeEntry(bytes, row.offset, earlierRecords);
     if (entry?.index !== row.index || entry.term !== row.term) return undefined;
     const { command, foreign } = entry;
-    return {
-      command,
-      size: command.length,
-      crc: foreign?.crc,
-      ...(foreign === undefined ? {} : { foreign }),
-    };
+    return { command, size: command.length, crc: foreign?.crc, ...(foreign === undefined ? {} : { foreign }) };
   }
   const header = decodeFrameHeader(bytes);
   if (header?.index !== row.index || header.term !== row.term) return undefined;

@@ -51,13 +51,7 @@ export interface RowExtent extends Position {
 /** A read-only view of a `RowIndex`. */
 export type RowLookup = Omit<
   RowIndex,
-  | 'startSegment'
-  | 'addEntry'
-  | 'addForeignEntry'
-  | 'skipEntry'
-  | 'addDamage'
-  | 'truncate'
-  | 'truncateListeners'
+  'startSegment' | 'addEntry' | 'addForeignEntry' | 'skipEntry' | 'addDamage' | 'truncate' | 'truncateListeners'
 >;
 
 interface SegmentStart {
@@ -70,10 +64,7 @@ interface DamagedRow {
   readonly problem: Problem;
 }
 
-/**
- * The location of every entry and damaged range in a log. Commands stay in the file, so an entry takes 16 bytes of
- * memory.
- */
+/** The location of every entry and damaged range in a log. Commands stay in the file, so an entry takes 16 bytes of memory. */
 export class RowIndex {
   readonly #offsets = createNumberColumn();
   /** The Raft index of each row. A damaged row repeats the preceding index, so that binary search still works. */
@@ -141,9 +132,7 @@ export class RowIndex {
     const areSafeIntegers = index <= Number.MAX_SAFE_INTEGER && term <= Number.MAX_SAFE_INTEGER;
     this.#addEntryRow(
       offset,
-      areSafeIntegers
-        ? { index: BigInt(index), term: BigInt(term) }
-        : decodeFrameUnchecked(bytes, frameStart, offset),
+      areSafeIntegers ? { index: BigInt(index), term: BigInt(term) } : decodeFrameUnchecked(bytes, frameStart, offset),
     );
   }
 
@@ -184,9 +173,7 @@ export class RowIndex {
     this.#addRow(problem.offset, damage.row === 0 ? 0n : this.#raftIndexes.at(damage.row - 1));
   }
 
-  /**
-   * Keeps only the first `rowCount` rows. `skippedCount` is the number of entries that were skipped up to that point.
-   */
+  /** Keeps only the first `rowCount` rows. `skippedCount` is the number of entries that were skipped up to that point. */
   truncate(rowCount: number, skippedCount: number): void {
     for (const listener of this.truncateListeners) listener(rowCount);
     this.#offsets.truncate(rowCount);

@@ -65,7 +65,5 @@ export async function findMatchingRows(
       listSearchableTexts(decodeEntryPayload(entry)).map((text) => text.slice(0, SEARCH_TEXT_CHARACTERS_MAX)),
     );
   }
-  return pattern
-    .findMatchingItems(textsPerEntry, SEARCH_STEP_MS_MAX)
-    .flatMap((i) => entryRowNumbers[i] ?? []);
+  return pattern.findMatchingItems(textsPerEntry, SEARCH_STEP_MS_MAX).flatMap((i) => entryRowNumbers[i] ?? []);
 }

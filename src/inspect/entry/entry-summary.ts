@@ -25,10 +25,7 @@ export function formatEntrySummary(payload: AnyPayload, charactersMax: number): 
   return 'command' in payload ? formatCommandPreview(payload.command, charactersMax) : '';
 }
 
-/**
- * Lists the texts that `--grep` and searches match, each separately: the entry's raw text, and the summary shown for
- * it.
- */
+/** Lists the texts that `--grep` and searches match, each separately: the entry's raw text, and the summary shown for it. */
 export function listSearchableTexts(payload: AnyPayload): readonly string[] {
   return [getLossyPayloadText(payload), ...listSummaryTexts(payload)];
 }

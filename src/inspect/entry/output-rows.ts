@@ -122,10 +122,7 @@ export interface OutputRowOptions extends ReadOptions {
   readonly secrets?: SecretMasker | undefined;
 }
 
-export async function* dumpLog(
-  location: LogLocation,
-  options: OutputRowOptions = {},
-): AsyncGenerator<DumpRow, void> {
+export async function* dumpLog(location: LogLocation, options: OutputRowOptions = {}): AsyncGenerator<DumpRow, void> {
   for await (const item of readSelectedItems(location, options)) yield toDumpRow(item, location);
 }
 
@@ -142,9 +139,7 @@ export async function* readSelectedItems(
   { selection, progress: onItemRead, matches: matchCount, secrets, ...options }: OutputRowOptions,
 ): AsyncGenerator<SegmentItem, void> {
   const selector = selection === undefined ? undefined : new Selector(selection, location);
-  for await (const segmentItem of createLogSource(selection?.skipEarlierSegments(location) ?? location).read(
-    options,
-  )) {
+  for await (const segmentItem of createLogSource(selection?.skipEarlierSegments(location) ?? location).read(options)) {
     onItemRead?.(segmentItem);
     const decision = selector?.evaluate(segmentItem.item) ?? { isShown: true, shouldStop: false };
     matchCount?.observe(segmentItem.item, decision);

@@ -24,10 +24,7 @@ export class OverwriteTracker {
     this.#lastIndex = index;
   }
 
-  /**
-   * Whether a later entry has replaced the one at `position`: the first rollback after it has the same or a lower
-   * index.
-   */
+  /** Whether a later entry has replaced the one at `position`: the first rollback after it has the same or a lower index. */
   isOverwritten(position: number, index: bigint): boolean {
     const nextRollbackNumber = findPartitionPoint(
       this.#rollbacks.length,

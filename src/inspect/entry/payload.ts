@@ -24,10 +24,7 @@ export function getPayloadTimeMs(payload: AnyPayload): number | undefined {
 }
 
 /** Returns the name of the client that sent a command; undefined if unknown. */
-export function findEntryCaller({
-  command,
-  foreign,
-}: Pick<LogEntry, 'command' | 'foreign'>): string | undefined {
+export function findEntryCaller({ command, foreign }: Pick<LogEntry, 'command' | 'foreign'>): string | undefined {
   return foreign === undefined ? decodeCallerName(command) : undefined;
 }
 
@@ -41,10 +38,7 @@ export function getEntrySizeOnDisk({ command, foreign }: Pick<LogEntry, 'command
   return foreign?.recordBytes ?? FRAME_HEADER_BYTES + command.length;
 }
 
-/**
- * Lists the changes that a transaction makes if its conditions hold. Empty for other commands, which have at most one
- * key.
- */
+/** Lists the changes that a transaction makes if its conditions hold. Empty for other commands, which have at most one key. */
 export function listTransactionChanges(command: KvCommand | null): readonly RequestedChange[] {
   return command?.op === 'txn' ? command.changes.map((change) => ({ value: '', ...change })) : [];
 }

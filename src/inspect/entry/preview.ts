@@ -7,14 +7,8 @@ import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 /** The default length of a preview. */
 export const PREVIEW_CHARACTERS_MAX = 60;
 
-/**
- * Formats a command on one line: as text if it is UTF-8, else as hexadecimal after `0x`. Control characters become
- * dots.
- */
-export function formatCommandPreview(
-  command: Uint8Array,
-  charactersMax: number = PREVIEW_CHARACTERS_MAX,
-): string {
+/** Formats a command on one line: as text if it is UTF-8, else as hexadecimal after `0x`. Control characters become dots. */
+export function formatCommandPreview(command: Uint8Array, charactersMax: number = PREVIEW_CHARACTERS_MAX): string {
   // A character has at most four bytes. With `stream`, the decoder ignores an incomplete last character.
   const leadingPart = command.subarray(0, 4 * (charactersMax + 1));
   const text = new TextDecoder('utf-8', { ignoreBOM: true }).decode(leadingPart, {

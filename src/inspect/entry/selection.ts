@@ -121,17 +121,12 @@ export class Selection {
     if (this.hasTimeRange && !this.#isInTimeRange(entry, timeMs)) return false;
     if (this.#term !== undefined && entry.term !== this.#term) return false;
     // Decoding is the expensive part, so skip it if no filter needs the payload.
-    if (this.#kinds === undefined && this.#grepPattern === undefined && this.#whereCondition === undefined)
-      return true;
-    const [firstValues, ...otherValues] = EntryValues.listPerChangedKey(
-      entry,
-      this.#whereCondition?.stringLiterals,
-    );
+    if (this.#kinds === undefined && this.#grepPattern === undefined && this.#whereCondition === undefined) return true;
+    const [firstValues, ...otherValues] = EntryValues.listPerChangedKey(entry, this.#whereCondition?.stringLiterals);
     if (firstValues === undefined) return false;
     if (this.#kinds?.includes(firstValues.kind) === false) return false;
     const grep = this.#grepPattern;
-    if (grep !== undefined && !listSearchableTexts(firstValues.payload).some((text) => grep.test(text)))
-      return false;
+    if (grep !== undefined && !listSearchableTexts(firstValues.payload).some((text) => grep.test(text))) return false;
     const where = this.#whereCondition;
     return where === undefined || [firstValues, ...otherValues].some((each) => where.evaluate(each));
   }
@@ -168,10 +163,7 @@ export class Selection {
 export class Selector {
   readonly #selection: Selection;
   readonly #isTailing: boolean;
-  /**
-   * Whether the log is append-only, so that a new leader overwrites entries by appending others with the same
-   * indexes.
-   */
+  /** Whether the log is append-only, so that a new leader overwrites entries by appending others with the same indexes. */
   readonly #canIndexesRepeat: boolean;
   readonly #timeTracker = new EntryTimeTracker();
   #currentIndex = 0n;
@@ -215,10 +207,7 @@ function compileGrepPattern(pattern: string): RegExp {
 class EntryTimeTracker {
   #latestTimeMs: number | undefined;
 
-  /**
-   * Returns the entry's timestamp, or else that of the nearest earlier entry that has one. Undefined if there is
-   * none.
-   */
+  /** Returns the entry's timestamp, or else that of the nearest earlier entry that has one. Undefined if there is none. */
   observe(entry: LogEntry): number | undefined {
     this.#latestTimeMs = getPayloadTimeMs(decodeEntryPayload(entry)) ?? this.#latestTimeMs;
     return this.#latestTimeMs;

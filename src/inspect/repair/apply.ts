@@ -89,10 +89,7 @@ function isSegmentUnchanged(plan: RepairPlan, segment: SegmentFile, pieces: read
 async function replaceSegment(
   segment: SegmentFile,
   pieces: readonly LogPiece[],
-  {
-    donor,
-    addProgress,
-  }: { readonly donor: Donor | undefined; readonly addProgress: (moreBytes: number) => void },
+  { donor, addProgress }: { readonly donor: Donor | undefined; readonly addProgress: (moreBytes: number) => void },
 ): Promise<RepairedFile> {
   const { path } = segment;
   const generateChunks = async function* () {
@@ -125,24 +122,16 @@ async function replaceFile(
   const checkOwnerAndPrepare = async (temporaryPath: string): Promise<void> => {
     const [oldStats, newStats] = await Promise.all([stat(path), stat(temporaryPath)]);
     if (oldStats.uid !== newStats.uid || oldStats.gid !== newStats.gid)
-      throw new RaftError(
-        'not-permitted',
-        `${path} belongs to another user, who could not read the repaired file.`,
-        { suggestions: [`Run the repair as the owner of the file: ls -ln ${quoteShellArg(path)}`] },
-      );
+      throw new RaftError('not-permitted', `${path} belongs to another user, who could not read the repaired file.`, {
+        suggestions: [`Run the repair as the owner of the file: ls -ln ${quoteShellArg(path)}`],
+      });
     await beforeRename();
   };
   await writeFileAtomic(path, chunks, { overwrite: true, beforeRename: checkOwnerAndPrepare });
 }
 
-/**
- * Creates a function that reports progress in bytes of the log under repair. The few bytes from the donor are not
- * counted.
- */
-function createProgressReporter(
-  pieces: readonly LogPiece[],
-  onProgress: OnProgress,
-): (moreBytes: number) => void {
+/** Creates a function that reports progress in bytes of the log under repair. The few bytes from the donor are not counted. */
+function createProgressReporter(pieces: readonly LogPiece[], onProgress: OnProgress): (moreBytes: number) => void {
   const totalBytes = sum(pieces.map(countRetainedBytes));
   let doneBytes = 0;
   return (moreBytes) => {

@@ -32,28 +32,22 @@ export class Donor {
   async hasEntry(fingerprint: EntryFingerprint | undefined): Promise<boolean> {
     if (fingerprint === undefined) return true;
     const entry = await this.findEntry(fingerprint.index);
-    return (
-      entry !== undefined && entry.term === fingerprint.term && crc32(entry.command) === fingerprint.checksum
-    );
+    return entry !== undefined && entry.term === fingerprint.term && crc32(entry.command) === fingerprint.checksum;
   }
 
   async hasAllEntries(from: bigint, to: bigint): Promise<boolean> {
-    for (let index = from; index <= to; index++)
-      if ((await this.findEntry(index)) === undefined) return false;
+    for (let index = from; index <= to; index++) if ((await this.findEntry(index)) === undefined) return false;
     return true;
   }
 
-  /**
-   * Reads the rest of the log. Returns an index that occurs twice, which means that the log is damaged, or undefined.
-   */
+  /** Reads the rest of the log. Returns an index that occurs twice, which means that the log is damaged, or undefined. */
   async findRepeatedIndex(): Promise<bigint | undefined> {
     while (this.#cursor.current !== undefined) await this.#cursor.advance();
     return this.#cursor.repeatedIndex;
   }
 
   async findEntry(index: bigint): Promise<LogEntry | undefined> {
-    while (this.#cursor.current !== undefined && this.#cursor.current.index < index)
-      await this.#cursor.advance();
+    while (this.#cursor.current !== undefined && this.#cursor.current.index < index) await this.#cursor.advance();
     return this.#cursor.current?.index === index ? this.#cursor.current : undefined;
   }
 

@@ -174,8 +174,7 @@ class RepairPlanner {
   }
 
   #dropJunk({ segment, offset, length, duplicateIndex }: JunkBytes): void {
-    const why =
-      duplicateIndex === undefined ? 'no entry is missing here' : `index ${duplicateIndex} is repeated`;
+    const why = duplicateIndex === undefined ? 'no entry is missing here' : `index ${duplicateIndex} is repeated`;
     this.#actions.push({ type: 'drop', segment, offset, length, why });
   }
 
@@ -206,11 +205,7 @@ class RepairPlanner {
     if (entryAfter === undefined) return await this.#tryFillTrailingHole(donor, hole, from);
     const to = entryAfter.index - 1n;
     if (!(await donor.hasAllEntries(from, to)) || !(await donor.hasEntry(entryAfter))) return false;
-    this.#copyFromDonor(hole, {
-      from,
-      to,
-      why: `both logs hold ${describeNeighbors(hole.entryBefore, entryAfter)}`,
-    });
+    this.#copyFromDonor(hole, { from, to, why: `both logs hold ${describeNeighbors(hole.entryBefore, entryAfter)}` });
     return true;
   }
 
@@ -251,8 +246,7 @@ class RepairPlanner {
     let lastLostIndex = boundLastLostIndex(hole, this.#repairedLastIndex + 1n);
     for (const part of parts.slice(parts.indexOf(hole) + 1)) {
       if (part.type === 'keep') lastLostIndex = maxBigInt(lastLostIndex, part.lastIndex);
-      if (part.type === 'hole')
-        lastLostIndex = maxBigInt(lastLostIndex, boundLastLostIndex(part, lastLostIndex + 1n));
+      if (part.type === 'hole') lastLostIndex = maxBigInt(lastLostIndex, boundLastLostIndex(part, lastLostIndex + 1n));
     }
     this.#abstainThrough = lastLostIndex;
   }
@@ -290,11 +284,7 @@ function createEmptyPlan(survey: LogSurvey): RepairPlan {
   };
 }
 
-function createRefusedPlan(
-  survey: LogSurvey,
-  refusal: string,
-  suggestions: readonly string[] = [],
-): RepairPlan {
+function createRefusedPlan(survey: LogSurvey, refusal: string, suggestions: readonly string[] = []): RepairPlan {
   const directory = getDataDirectory(survey.location);
   const rejoinSuggestions = directory === undefined ? [] : [suggestNodeRejoin(directory)];
   return { ...createEmptyPlan(survey), refusal, suggestions: [...suggestions, ...rejoinSuggestions] };

@@ -14,18 +14,12 @@ export interface PlanReport {
   /** What to try instead, one line each. */
   readonly suggestions: readonly string[];
   readonly actions: readonly ActionReport[];
-  /**
-   * The node will not campaign until a leader has sent it all entries up to this index; null if nothing is
-   * lost.
-   */
+  /** The node will not campaign until a leader has sent it all entries up to this index; null if nothing is lost. */
   readonly abstainThrough: string | null;
 }
 
 export interface ActionReport {
-  /**
-   * `fill` copies entries from another node's log (the donor), `drop` removes junk bytes, and `cut` truncates the
-   * log.
-   */
+  /** `fill` copies entries from another node's log (the donor), `drop` removes junk bytes, and `cut` truncates the log. */
   readonly type: RepairAction['type'];
   readonly segment: string;
   readonly offset: number;
@@ -74,18 +68,13 @@ export async function* readLostRows(plan: RepairPlan): AsyncGenerator<InspectRow
   const segments = survey.location.segments.slice(survey.location.segments.indexOf(lastAction.segment));
   const [first, ...rest] = segments;
   if (first === undefined) return;
-  const location: LogLocation = {
-    ...survey.location,
-    segments: [first, ...rest],
-    omitsEarlierSegments: true,
-  };
+  const location: LogLocation = { ...survey.location, segments: [first, ...rest], omitsEarlierSegments: true };
   for await (const segmentItem of readLog(location)) {
     const { item } = segmentItem;
     const offset = item.type === 'entry' ? item.frame.offset : item.problem.offset;
     if (segmentItem.segment.path === lastAction.segment.path && offset < lastAction.offset) continue;
     // A `zero-tail` is preallocated space, so removing it loses nothing.
-    const isNotLost =
-      item.type === 'entry' ? item.frame.index <= lastRefilledIndex : item.problem.kind === 'zero-tail';
+    const isNotLost = item.type === 'entry' ? item.frame.index <= lastRefilledIndex : item.problem.kind === 'zero-tail';
     if (!isNotLost) yield toInspectRow(segmentItem);
   }
 }

@@ -72,10 +72,7 @@ export interface LogSurvey {
   readonly hasStoppedEarly: boolean;
   /** The entries up to this index are known to be committed. */
   readonly commitHint: bigint;
-  /**
-   * The first index at which the log jumps backward, if any. From there on, valid and stale entries cannot be told
-   * apart.
-   */
+  /** The first index at which the log jumps backward, if any. From there on, valid and stale entries cannot be told apart. */
   readonly repeatedIndex: bigint | undefined;
   /** Whether the file has no valid entry. */
   readonly hasNoEntries: boolean;
@@ -136,14 +133,7 @@ class Surveyor {
     // Preallocated zeros are damage only if another segment follows; the scan then marks them `fatal`.
     const isZeros = kind === 'zero-tail';
     if (isZeros && !fatal) return;
-    this.#addDamage({
-      segment,
-      offset,
-      kind,
-      detail,
-      damagedBytes: isZeros ? 0 : length,
-      highestValidFrameIndex: 0n,
-    });
+    this.#addDamage({ segment, offset, kind, detail, damagedBytes: isZeros ? 0 : length, highestValidFrameIndex: 0n });
   }
 
   addEntry(segment: SegmentFile, frame: LogEntry): void {
@@ -186,17 +176,11 @@ class Surveyor {
   }
 
   get #nextExpectedIndex(): bigint | undefined {
-    return this.#lastValidEntry === undefined
-      ? this.#location.segments[0].firstIndex
-      : this.#lastValidEntry.index + 1n;
+    return this.#lastValidEntry === undefined ? this.#location.segments[0].firstIndex : this.#lastValidEntry.index + 1n;
   }
 
   /** Records the damage before a valid entry as a hole if indexes are missing, and otherwise as junk. */
-  #classifyPendingDamage(
-    segment: SegmentFile,
-    { offset, index }: LogEntry,
-    fingerprint: EntryFingerprint,
-  ): void {
+  #classifyPendingDamage(segment: SegmentFile, { offset, index }: LogEntry, fingerprint: EntryFingerprint): void {
     const expectedIndex = this.#nextExpectedIndex;
     const damage = this.#pendingDamage;
     this.#pendingDamage = undefined;

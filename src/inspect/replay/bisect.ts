@@ -34,10 +34,7 @@ export interface BisectOptions extends ReplayReadOptions {
 }
 
 export interface BisectChange extends ReplayedChange {
-  /**
-   * A description of the change in the terms of the system that wrote the log. Only for etcd, Consul, Nomad and
-   * Vault.
-   */
+  /** A description of the change in the terms of the system that wrote the log. Only for etcd, Consul, Nomad and Vault. */
   readonly words?: string;
 }
 
@@ -121,11 +118,7 @@ export async function bisectLog(
   return { type: 'none', lastIndex, holdsThroughout, heldBefore, gaps: describeGaps(replay.gaps) };
 }
 
-function describeGaps({
-  startIndex,
-  isInitialStateUnknown,
-  indexesAfterGaps,
-}: ReplayGaps): readonly string[] {
+function describeGaps({ startIndex, isInitialStateUnknown, indexesAfterGaps }: ReplayGaps): readonly string[] {
   const gaps: string[] = [];
   if (isInitialStateUnknown)
     gaps.push(`The state after index ${startIndex} is not known. Only keys that changed later count.`);
@@ -148,11 +141,7 @@ function toBisectChanges(
     const values = { key: change.key, before: formatValue(change.before), after: formatValue(change.after) };
     if (change.describe === undefined) return values;
     const { text: description, suffix: details } = change.describe();
-    const descriptionParts = [
-      isMasked ? decodeUtf8(SECRET_MASK) : description,
-      details,
-      formatAssumption(change),
-    ];
+    const descriptionParts = [isMasked ? decodeUtf8(SECRET_MASK) : description, details, formatAssumption(change)];
     return { ...values, words: descriptionParts.filter(Boolean).join(', ') };
   });
 }

@@ -47,8 +47,7 @@ export async function readKeyHistory(
     add: (change) => pendingChanges.push(change),
     findLatest: () => pendingChanges.findLast(({ isRefused }) => isRefused !== true)?.item,
   };
-  const takePendingChanges = () =>
-    pendingChanges.splice(0).map(({ item }) => recorder.toKeyChange(item, key));
+  const takePendingChanges = () => pendingChanges.splice(0).map(({ item }) => recorder.toKeyChange(item, key));
   if (recorder.mayReviseEarlierChanges)
     for await (const batch of replay.batches) for (const entry of batch) recorder.record(entry, sink);
   async function* streamChanges(): AsyncGenerator<KeyChange, void> {

@@ -107,18 +107,13 @@ export class ChangeWindow<Item> {
     this.#windowBytes += link.bytes;
     // Up to the target, drop old changes to keep half of the window's memory free. Past the target, fill the rest,
     // then fix the window's end.
-    if (index <= this.#targetIndex)
-      while (this.#windowBytes > this.#halfWindowBytesMax && this.#dropOldestChange());
+    if (index <= this.#targetIndex) while (this.#windowBytes > this.#halfWindowBytesMax && this.#dropOldestChange());
     else if (this.#windowBytes > 2 * this.#halfWindowBytesMax) this.#lastIndex ??= index;
   }
 
   findAdjacent(key: string, index: bigint): AdjacentChanges<Item> {
     let [change, previous, next]: (Pick<ChangeLink<Item>, 'index' | 'item'> | undefined)[] = [];
-    for (
-      let link = this.#latestByKey.get(key);
-      link !== undefined && previous === undefined;
-      link = link.previous
-    ) {
+    for (let link = this.#latestByKey.get(key); link !== undefined && previous === undefined; link = link.previous) {
       if (link.index === index) change ??= link;
       else if (link.isRefused) continue;
       else if (link.index > index) next = link;
@@ -127,18 +122,13 @@ export class ChangeWindow<Item> {
     for (const rangeChange of this.#rangeChanges) {
       if (rangeChange.coversKey?.(key) !== true) continue;
       if (rangeChange.index === index) change ??= rangeChange;
-      else if (rangeChange.index < index && rangeChange.index > (previous?.index ?? 0n))
-        previous = rangeChange;
-      else if (rangeChange.index > index && (next === undefined || rangeChange.index < next.index))
-        next = rangeChange;
+      else if (rangeChange.index < index && rangeChange.index > (previous?.index ?? 0n)) previous = rangeChange;
+      else if (rangeChange.index > index && (next === undefined || rangeChange.index < next.index)) next = rangeChange;
     }
     return { change: change?.item, previous: previous?.item, next: next?.item };
   }
 
-  /**
-   * Returns the key's latest accepted change. Undefined if that change is past the window, where later changes are
-   * not kept.
-   */
+  /** Returns the key's latest accepted change. Undefined if that change is past the window, where later changes are not kept. */
   findLatest(key: string): Item | undefined {
     let link = this.#latestByKey.get(key);
     while (link?.isRefused) link = link.previous;

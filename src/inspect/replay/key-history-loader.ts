@@ -48,9 +48,7 @@ interface LogPass {
   failure: RaftError | undefined;
 }
 
-/**
- * The largest snapshot or database from which all keys are loaded. From a larger one, only the queried key is loaded.
- */
+/** The largest snapshot or database from which all keys are loaded. From a larger one, only the queried key is loaded. */
 const FULL_STATE_BYTES_MAX = 128 * 1024 * 1024;
 
 export interface NearbyChangesOptions {
@@ -226,19 +224,10 @@ function computeResult(pass: LogPass, { key, index }: KeyAtEntry): KeyHistoryRes
   const adjacent = changes.findAdjacentChanges(key, index);
   const resumedAt = changes.findIndexAfterGap(index);
   const gapField = resumedAt === undefined ? {} : { resumedAt };
-  return {
-    type: 'story',
-    key,
-    ...adjacent,
-    ...gapField,
-    isReading: adjacent.next === undefined && !hasEnded,
-  };
+  return { type: 'story', key, ...adjacent, ...gapField, isReading: adjacent.next === undefined && !hasEnded };
 }
 
-/**
- * The changes to all keys near one entry, with decoded values. It covers only the part of the log that has been read
- * so far.
- */
+/** The changes to all keys near one entry, with decoded values. It covers only the part of the log that has been read so far. */
 class NearbyChanges {
   readonly window: ChangeWindow<unknown>;
   /** The index of the last entry that was read. */
@@ -262,10 +251,7 @@ class NearbyChanges {
     const { key, writer = 'none', areSecretsMasked } = this.#options;
     const stateBytesMax = key === undefined ? FULL_STATE_BYTES_MAX : undefined;
     const replay = await this.#source.replay({ goal: 'changes', key, writer, stateBytesMax, signal });
-    const recorder = replay.createRecorder({
-      secrets: new SecretMasker(areSecretsMasked),
-      decodesValues: true,
-    });
+    const recorder = replay.createRecorder({ secrets: new SecretMasker(areSecretsMasked), decodesValues: true });
     this.#recorder = recorder;
     this.#indexesAfterGaps = replay.gaps.indexesAfterGaps;
     const sink: ChangeSink<unknown> = {
@@ -289,14 +275,11 @@ class NearbyChanges {
 
   findAdjacentChanges(key: string, index: bigint): AdjacentChanges<KeyChange> {
     const { change, previous, next } = this.window.findAdjacent(key, index);
-    const toKeyChange = (item: unknown) =>
-      item === undefined ? undefined : this.#recorder?.toKeyChange(item, key);
+    const toKeyChange = (item: unknown) => (item === undefined ? undefined : this.#recorder?.toKeyChange(item, key));
     return { change: toKeyChange(change), previous: toKeyChange(previous), next: toKeyChange(next) };
   }
 
-  /**
-   * Returns the index at which the log resumes after the last gap before `index`; undefined if there is no such gap.
-   */
+  /** Returns the index at which the log resumes after the last gap before `index`; undefined if there is no such gap. */
   findIndexAfterGap(index: bigint): bigint | undefined {
     return this.#indexesAfterGaps.findLast((each) => each <= index);
   }

@@ -66,9 +66,7 @@ export function formatLockChange({ name, slot, before, after }: LockChange): {
   readonly after: string | null;
 } {
   const formatHolder = (holder: LockHolder | undefined) =>
-    holder === undefined
-      ? null
-      : `${holder.owner} since ${formatLocalTime(holder.sinceMs)}, token ${holder.token}`;
+    holder === undefined ? null : `${holder.owner} since ${formatLocalTime(holder.sinceMs)}, token ${holder.token}`;
   return {
     key: `lock ${name}${slot === 1 ? '' : `, slot ${slot}`}`,
     before: formatHolder(before),

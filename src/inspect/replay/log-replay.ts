@@ -53,10 +53,7 @@ export interface ChangeHistoryRequest extends ReplayReadOptions {
   readonly key?: string | undefined;
   /** Whether to fill in `ReplayedEntry.restored`, the keys loaded from a saved state. */
   readonly needsRestored?: boolean;
-  /**
-   * The size limit for a foreign database or snapshot. The replay fails with `too-large` instead of loading a larger
-   * one.
-   */
+  /** The size limit for a foreign database or snapshot. The replay fails with `too-large` instead of loading a larger one. */
   readonly stateBytesMax?: number | undefined;
   /** Aborts a long read between two batches; the replay then throws. */
   readonly signal?: AbortSignal | undefined;
@@ -180,10 +177,7 @@ export interface KeyChange {
 }
 
 /** Replays a log and returns the keys after an entry or at a time. Errors: `usage`, `unsupported`, `damaged`. */
-export async function readKeyState(
-  source: ReplaySource,
-  options: Omit<StateRequest, 'goal'>,
-): Promise<KeyState> {
+export async function readKeyState(source: ReplaySource, options: Omit<StateRequest, 'goal'>): Promise<KeyState> {
   const replay = await source.replay({ ...options, goal: 'state' });
   let lastApplied = replay.startPosition;
   for await (const batch of replay.batches) lastApplied = batch.at(-1)?.frame ?? lastApplied;

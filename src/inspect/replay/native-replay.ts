@@ -1,6 +1,4 @@
-/**
- * Adapts `Replay`, which rebuilds the key-value state of a native log (one that this project wrote), to `LogReplay`.
- */
+/** Adapts `Replay`, which rebuilds the key-value state of a native log (one that this project wrote), to `LogReplay`. */
 
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
 import { TimeSlice } from '../browse/time-slice.ts';
@@ -10,13 +8,7 @@ import type { LogLocation } from '../source/locate.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { LockChange } from './lock-changes.ts';
 import type { ChangeRecorder, KeyChange, LogReplay, RecorderOptions, ReplayRequest } from './log-replay.ts';
-import {
-  type ReplayedChange,
-  type ReplayedEffect,
-  type ReplayStep,
-  replayLog,
-  startReplay,
-} from './replay.ts';
+import { type ReplayedChange, type ReplayedEffect, type ReplayStep, replayLog, startReplay } from './replay.ts';
 import { startReplayToTime } from './replay-to-time.ts';
 
 /** Batches are small so that they are short-lived: the garbage collector then frees them without copying them. */
@@ -27,16 +19,11 @@ export async function openNativeReplay(
   location: LogLocation,
   request: ReplayRequest,
 ): Promise<LogReplay<ReplayedEffect>> {
-  const [stopIndexOrTime, key] =
-    request.goal === 'state' ? [request.at, undefined] : [undefined, request.key];
+  const [stopIndexOrTime, key] = request.goal === 'state' ? [request.at, undefined] : [undefined, request.key];
   const { replay, at, note } =
     stopIndexOrTime instanceof Date
       ? await startReplayToTime(location, stopIndexOrTime, request)
-      : {
-          replay: await startReplay(location, { at: stopIndexOrTime, key }),
-          at: stopIndexOrTime,
-          note: undefined,
-        };
+      : { replay: await startReplay(location, { at: stopIndexOrTime, key }), at: stopIndexOrTime, note: undefined };
   return {
     startPosition: { index: replay.startIndex, term: replay.startTerm },
     startValues: replay.values,
@@ -76,8 +63,7 @@ function createNativeRecorder(options: RecorderOptions): ChangeRecorder<KeyChang
         sink.add({ key, index: entry.index, item, valueBytes });
       };
       for (const change of changes) addChange(change.key, buildKeyChange(entry, change));
-      if (lock !== undefined && lock.name === options.key)
-        addChange(lock.name, buildHolderChange(entry, lock));
+      if (lock !== undefined && lock.name === options.key) addChange(lock.name, buildHolderChange(entry, lock));
     },
     toKeyChange: (item) => item,
   };

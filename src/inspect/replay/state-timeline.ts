@@ -169,10 +169,7 @@ export class StateTimeline {
 }
 
 /** Yields the items of a growing log until the node truncates it. */
-async function* tailUntilTruncated(
-  location: LogLocation,
-  signal: AbortSignal,
-): AsyncGenerator<SegmentItem, void> {
+async function* tailUntilTruncated(location: LogLocation, signal: AbortSignal): AsyncGenerator<SegmentItem, void> {
   for await (const event of tailLog(location, { signal })) {
     if (event.type === 'cut') return;
     yield event;
@@ -183,14 +180,8 @@ async function* tailUntilTruncated(
  * Whether the replay applied an entry with this index but another term. By Log Matching (§5.3), a new leader has then
  * truncated the log.
  */
-function hasConflictingEntry(
-  { terms, startIndex, appliedIndex }: ReplayRun,
-  index: bigint,
-  term: bigint,
-): boolean {
-  return (
-    index > startIndex && index <= appliedIndex && terms.getRunValue(terms.findRun(Number(index))) !== term
-  );
+function hasConflictingEntry({ terms, startIndex, appliedIndex }: ReplayRun, index: bigint, term: bigint): boolean {
+  return index > startIndex && index <= appliedIndex && terms.getRunValue(terms.findRun(Number(index))) !== term;
 }
 
 /**

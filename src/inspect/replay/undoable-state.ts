@@ -93,11 +93,7 @@ export class UndoableState {
       this.#appliedCount++;
       next = this.#undoRecords[this.#appliedCount];
     }
-    for (
-      let last = this.#findLastApplied();
-      last !== undefined && last.index > index;
-      last = this.#findLastApplied()
-    ) {
+    for (let last = this.#findLastApplied(); last !== undefined && last.index > index; last = this.#findLastApplied()) {
       this.#setOrDelete(last.key, last.before);
       this.#appliedCount--;
     }

@@ -86,9 +86,7 @@ export interface DiffSummary {
   readonly newest: readonly string[];
 }
 
-/**
- * Compares the logs of a cluster. Yields an entry for each index from the first difference on, and returns a summary.
- */
+/** Compares the logs of a cluster. Yields an entry for each index from the first difference on, and returns a summary. */
 export async function* diffLogs(
   logs: readonly NamedLog[],
   { secrets }: Pick<OutputRowOptions, 'secrets'> = {},
@@ -155,9 +153,7 @@ class LogComparison {
     const versions = collectVersions(index, this.#cursors);
     const cursorsWithoutEntry = this.#cursors.filter(({ current }) => current?.index !== index);
     const ended = cursorsWithoutEntry.filter(({ hasReachedCleanEnd }) => hasReachedCleanEnd);
-    const unreadable = listLogNames(
-      cursorsWithoutEntry.filter(({ hasReachedCleanEnd }) => !hasReachedCleanEnd),
-    );
+    const unreadable = listLogNames(cursorsWithoutEntry.filter(({ hasReachedCleanEnd }) => !hasReachedCleanEnd));
     if (this.#firstDivergentIndex === undefined && versions.length === 1 && ended.length === 0) {
       if (unreadable.length === 0) this.#lastAgreedIndex = index;
       else this.#notComparedCount++;
@@ -180,9 +176,7 @@ class LogComparison {
   summarize(): DiffSummary {
     // A log's standing says how it compares with the newest log. If the logs conflict, none of them can be trusted.
     const standings = this.#conflictCount === 0 ? computeStandings(this.#cursors) : [];
-    const logs = this.#cursors.map((cursor, position) =>
-      toLogSummary(cursor, standings[position] ?? UNKNOWN_STANDING),
-    );
+    const logs = this.#cursors.map((cursor, position) => toLogSummary(cursor, standings[position] ?? UNKNOWN_STANDING));
     return {
       type: 'summary',
       logs,
@@ -226,8 +220,7 @@ function collectVersions(index: bigint, cursors: readonly LogCursor[]): readonly
     const sameVersion = versions.find(
       (version) =>
         version.frame.term === frame.term &&
-        (Buffer.compare(version.frame.command, frame.command) === 0 ||
-          (isSelfWritten && version.isSelfWritten)),
+        (Buffer.compare(version.frame.command, frame.command) === 0 || (isSelfWritten && version.isSelfWritten)),
     );
     if (sameVersion === undefined) versions.push({ frame, isSelfWritten: isSelfWritten, cursors: [cursor] });
     else sameVersion.cursors.push(cursor);
@@ -238,9 +231,7 @@ function collectVersions(index: bigint, cursors: readonly LogCursor[]): readonly
 /** Whether the versions of one index violate Raft: two have the same term, or two are committed. */
 function areContradictory(versions: readonly EntryVersion[]): boolean {
   const terms = new Set(versions.map(({ frame }) => frame.term));
-  const committedVersions = versions.filter(
-    ({ frame, cursors }) => getHighestCommitIndex(cursors) >= frame.index,
-  );
+  const committedVersions = versions.filter(({ frame, cursors }) => getHighestCommitIndex(cursors) >= frame.index);
   return terms.size < versions.length || committedVersions.length > 1;
 }
 

@@ -82,8 +82,7 @@ export async function* exportPeterbourgonLog(
       if (!item.problem.fatal) continue;
       throw createIncompleteLogError(location, lastIndex, throughIndex);
     }
-    if (item.frame.index !== lastIndex + 1n)
-      throw createIncompleteLogError(location, lastIndex, throughIndex);
+    if (item.frame.index !== lastIndex + 1n) throw createIncompleteLogError(location, lastIndex, throughIndex);
     progress?.(segmentItem);
     lastIndex = item.frame.index;
     counters.entries++;
@@ -105,10 +104,7 @@ function toTextRow(row: ExportRow): TextRow {
   };
 }
 
-/**
- * Formats a row as in RFC 4180, but ends it with a line feed. Null becomes an empty field, and an empty string is
- * quoted.
- */
+/** Formats a row as in RFC 4180, but ends it with a line feed. Null becomes an empty field, and an empty string is quoted. */
 function formatCsvLine(fields: TextRow): string {
   return `${EXPORT_COLUMNS.map((column) => formatCsvField(fields[column])).join(',')}\n`;
 }
@@ -119,23 +115,15 @@ function formatCsvField(value: string | number | null): string {
   return text === '' || /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }
 
-function createIncompleteLogError(
-  location: LogLocation,
-  lastValidIndex: bigint,
-  throughIndex: bigint,
-): RaftError {
+function createIncompleteLogError(location: LogLocation, lastValidIndex: bigint, throughIndex: bigint): RaftError {
   const problem =
     lastValidIndex === 0n
       ? 'does not begin with a valid entry of index 1'
       : `is only valid up to index ${lastValidIndex}`;
-  return new RaftError(
-    'damaged',
-    `${location.path} ${problem}, but the export needs entries up to ${throughIndex}.`,
-    {
-      suggestions: [
-        `raft log verify ${quoteShellArg(location.path)}   # lists all damage`,
-        `raft log repair ${quoteShellArg(location.path)}   # shows what can be done`,
-      ],
-    },
-  );
+  return new RaftError('damaged', `${location.path} ${problem}, but the export needs entries up to ${throughIndex}.`, {
+    suggestions: [
+      `raft log verify ${quoteShellArg(location.path)}   # lists all damage`,
+      `raft log repair ${quoteShellArg(location.path)}   # shows what can be done`,
+    ],
+  });
 }

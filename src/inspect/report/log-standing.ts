@@ -52,10 +52,7 @@ export interface DeposedEntries {
 export function computeStandings(logs: readonly ComparedLog[]): readonly LogStanding[] {
   const [first, ...others] = logs;
   if (first === undefined) return [];
-  const logWithHighestCommit = others.reduce(
-    (a, b) => (b.committedThrough > a.committedThrough ? b : a),
-    first,
-  );
+  const logWithHighestCommit = others.reduce((a, b) => (b.committedThrough > a.committedThrough ? b : a), first);
   const commitIndex = logWithHighestCommit.committedThrough;
   const hasAllCommitted = ({ termRuns }: ComparedLog) =>
     (findLastSharedIndex(termRuns, logWithHighestCommit.termRuns) ?? 0n) >= commitIndex;

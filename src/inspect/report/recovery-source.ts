@@ -54,8 +54,7 @@ export async function chooseRecoverySource(
 ): Promise<RecoveryChoice> {
   const foreignFormat = logs[0]?.location.segments[0].format;
   const recoveryProcedure = foreignFormat?.quorumLossRecovery ?? createNativeRecovery(logs);
-  if (recoveryProcedure === undefined || summary.newest.length === 0)
-    return { best: undefined, damagedServers: [] };
+  if (recoveryProcedure === undefined || summary.newest.length === 0) return { best: undefined, damagedServers: [] };
   const damagedServers: string[] = [...directoriesWithoutLog];
   let newestSavedState: NamedSavedState | undefined;
   for (const path of directoriesWithoutLog)
@@ -88,9 +87,7 @@ function pickNewerSavedState(
   logName: string,
   candidate: RestorableState | undefined,
 ): NamedSavedState | undefined {
-  return candidate !== undefined && candidate.through > (current?.through ?? 0n)
-    ? { logName, ...candidate }
-    : current;
+  return candidate !== undefined && candidate.through > (current?.through ?? 0n) ? { logName, ...candidate } : current;
 }
 
 /** Finds a restorable state in a server's directory whose log is missing. */
@@ -101,10 +98,7 @@ async function findOrphanedSavedState(path: string): Promise<RestorableState | u
 
 /** Returns undefined if the log is damaged or has no entries. */
 function toCandidate(log: NamedLog, { logs, newest }: DiffSummary, logNumber: number): Candidate | undefined {
-  const { isDamaged, last, lastTerm, committedThrough } = requirePresent(
-    logs[logNumber],
-    'the summary of a log',
-  );
+  const { isDamaged, last, lastTerm, committedThrough } = requirePresent(logs[logNumber], 'the summary of a log');
   if (isDamaged || last === null || lastTerm === null) return undefined;
   const position = { index: BigInt(last), term: BigInt(lastTerm) };
   return {
@@ -127,13 +121,8 @@ export async function verifyNamedLog(
   }
 }
 
-function isBetterCandidate(
-  one: Candidate,
-  other: Candidate,
-  { discardsUncommitted }: QuorumLossRecovery,
-): boolean {
-  if (discardsUncommitted && one.commitIndex !== other.commitIndex)
-    return one.commitIndex > other.commitIndex;
+function isBetterCandidate(one: Candidate, other: Candidate, { discardsUncommitted }: QuorumLossRecovery): boolean {
+  if (discardsUncommitted && one.commitIndex !== other.commitIndex) return one.commitIndex > other.commitIndex;
   return one.hasNewestEntry === other.hasNewestEntry
     ? isNewerPosition(one.lastPosition, other.lastPosition)
     : one.hasNewestEntry;

@@ -182,11 +182,7 @@ class StatsCollector {
     this.#entryCount++;
     this.#totalBytes += bytesOnDisk;
     addToTally(this.#talliesByKind, kind, bytesOnDisk);
-    addToTally(
-      this.#talliesBySize,
-      commandBytes === 0 ? 0 : 2 ** Math.floor(Math.log2(commandBytes)),
-      bytesOnDisk,
-    );
+    addToTally(this.#talliesBySize, commandBytes === 0 ? 0 : 2 ** Math.floor(Math.log2(commandBytes)), bytesOnDisk);
     if (kind === 'command' || kind === 'session')
       addToBoundedTally(this.#talliesByClient, client, bytesOnDisk, STATS_GROUPS_MAX);
     for (const { op, key, group, valueBytes, isRead } of changes) {
@@ -253,8 +249,7 @@ class StatsCollector {
       const prefix = name.slice(0, separatorIndex);
       const clients = clientsByPrefix.get(prefix) ?? [];
       clientsByPrefix.set(prefix, clients);
-      if (clients.length < STATS_CLIENTS_MAX)
-        clients.push({ name: name.slice(separatorIndex + 1), entries, bytes });
+      if (clients.length < STATS_CLIENTS_MAX) clients.push({ name: name.slice(separatorIndex + 1), entries, bytes });
     }
     return clientsByPrefix;
   }

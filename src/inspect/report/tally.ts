@@ -34,14 +34,10 @@ export function addToBoundedTally(
 }
 
 /** Sorts groups by size, largest first. The overflow group of `addToBoundedTally`, whose key is null, comes last. */
-export function sortTalliesByBytes<Key>(
-  tallies: ReadonlyMap<Key, Tally>,
-): readonly (readonly [Key, Tally])[] {
+export function sortTalliesByBytes<Key>(tallies: ReadonlyMap<Key, Tally>): readonly (readonly [Key, Tally])[] {
   return [...tallies].sort(
     ([oneKey, one], [otherKey, other]) =>
-      Number(oneKey === null) - Number(otherKey === null) ||
-      other.bytes - one.bytes ||
-      other.entries - one.entries,
+      Number(oneKey === null) - Number(otherKey === null) || other.bytes - one.bytes || other.entries - one.entries,
   );
 }
 

@@ -48,10 +48,7 @@ export async function throwIfLogLost(path: string): Promise<void> {
   );
 }
 
-/**
- * Marks a torn tail (an incomplete last write) as fatal if it contains committed entries. Returns other problems
- * unchanged.
- */
+/** Marks a torn tail (an incomplete last write) as fatal if it contains committed entries. Returns other problems unchanged. */
 export function escalateTornTail(problem: Problem, commitHint: bigint): Problem {
   const { kind, index, detail } = problem;
   if (kind !== 'torn-tail' || index === undefined || index > commitHint) return problem;
@@ -82,8 +79,6 @@ export function findMissingCommittedEntries(
 
 /** Reads the commit hint of a data directory. Returns 0 if the file is missing or damaged. */
 export async function readCommitHintFile(dataDirectory: string): Promise<bigint> {
-  const decoded = decodeCommitHint(
-    await readBytes(join(dataDirectory, COMMIT_FILE), 0, SMALL_BODY_BYTES_MAX),
-  );
+  const decoded = decodeCommitHint(await readBytes(join(dataDirectory, COMMIT_FILE), 0, SMALL_BODY_BYTES_MAX));
   return decoded.type === 'value' ? BigInt(decoded.value) : 0n;
 }

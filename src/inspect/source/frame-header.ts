@@ -24,9 +24,6 @@ export function decodeFrameHeader(bytes: Uint8Array): FrameHeader | undefined {
 }
 
 /** Reads the frame header at an offset of a segment. Returns undefined if the file is too short or missing. */
-export async function readFrameHeader(
-  { path }: SegmentFile,
-  offset: number,
-): Promise<FrameHeader | undefined> {
+export async function readFrameHeader({ path }: SegmentFile, offset: number): Promise<FrameHeader | undefined> {
   return decodeFrameHeader(await readBytes(path, offset, FRAME_HEADER_BYTES));
 }

@@ -76,15 +76,12 @@ async function locateSegmentedLog(
     const [first, ...rest] = await listSegmentFiles(join(path, relativePath));
     if (first === undefined) continue;
     const snapshots = await listDirectory(join(path, relativePath, layout.snapshots)).catch(() => []);
-    const snapshotIndex = snapshots
-      .map((name) => layout.parseSnapshotIndex(name) ?? 0n)
-      .reduce(maxBigInt, 0n);
+    const snapshotIndex = snapshots.map((name) => layout.parseSnapshotIndex(name) ?? 0n).reduce(maxBigInt, 0n);
     return { kind: 'directory', path, segments: [first, ...rest], end: 'last', snapshotIndex };
   }
   const givenSegment = toSegment(path);
   if (givenSegment.firstIndex === undefined && !format.isLogStart(await readFileHead(path))) return undefined;
-  const siblings =
-    givenSegment.firstIndex === undefined ? [] : await listSegmentFiles(dirname(resolve(path)));
+  const siblings = givenSegment.firstIndex === undefined ? [] : await listSegmentFiles(dirname(resolve(path)));
   const hasLaterSegment = siblings.some(({ name }) => name > givenSegment.name);
   return { kind: 'file', path, segments: [givenSegment], end: hasLaterSegment ? 'earlier' : 'last' };
 }

@@ -104,10 +104,7 @@ export class LogCursor {
     return repeated === undefined || repeated > this.#commitHint ? this.#commitHint : repeated - 1n;
   }
 
-  /**
-   * Whether the cursor has reached the true end of the log. False if the log ends in damage that may hide more
-   * entries.
-   */
+  /** Whether the cursor has reached the true end of the log. False if the log ends in damage that may hide more entries. */
   get hasReachedCleanEnd(): boolean {
     return this.#current === undefined && this.log.location.end === 'last' && !this.#endsInDamage;
   }

@@ -16,9 +16,7 @@ export type LogItem =
   | {
       readonly type: 'entry';
       readonly frame: LogEntry;
-      /**
-       * Set if a later entry with the same index has replaced this one. Only in logs of other systems, such as etcd.
-       */
+      /** Set if a later entry with the same index has replaced this one. Only in logs of other systems, such as etcd. */
       readonly isOverwritten?: true;
       /** The estimated time of the entry. Set only if the log has no timestamps and the user filters by time. */
       readonly time?: TimeHint | undefined;
@@ -33,10 +31,7 @@ export interface SegmentItem {
 export type FileScanOptions = Omit<ScanOptions, 'fileBytes'>;
 
 export interface ScanHooks {
-  /**
-   * Verifies the checksums of many frames (entry records) at once, which is faster. Concurrent scans must not share
-   * one.
-   */
+  /** Verifies the checksums of many frames (entry records) at once, which is faster. Concurrent scans must not share one. */
   readonly crcChecker?: BatchCrcChecker | undefined;
   /** Called after each chunk with the number of bytes read so far. */
   readonly onBytes?: ((doneBytes: number) => void) | undefined;
@@ -74,10 +69,7 @@ export class LogFile {
   }
 
   /** Scans the whole file for damage, without creating an item for each entry. */
-  async scanForDamage(
-    options: FileScanOptions,
-    { crcChecker, onBytes }: ScanHooks = {},
-  ): Promise<ScanResult> {
+  async scanForDamage(options: FileScanOptions, { crcChecker, onBytes }: ScanHooks = {}): Promise<ScanResult> {
     const { bytes: fileBytes } = await this.readSizeAndMtime();
     const chunkOptions = crcChecker === undefined ? {} : { chunkBytes: BATCH_CRC_CHUNK_BYTES };
     const scan = scanLog({ ...options, fileBytes, batchChecker: crcChecker, ...chunkOptions });
@@ -148,10 +140,7 @@ export class LogFile {
   }
 }
 
-/**
- * Reads up to `length` bytes of a file. Returns no bytes if the file does not exist. Errors: `not-permitted`,
- * `disk-failed`.
- */
+/** Reads up to `length` bytes of a file. Returns no bytes if the file does not exist. Errors: `not-permitted`, `disk-failed`. */
 export async function readBytes(path: string, position: number, length: number): Promise<Uint8Array> {
   try {
     await using file = await LogFile.open(path);

@@ -53,8 +53,7 @@ export class NativeSource implements LogSource {
     }
     // If the log's start was compacted, a node starts only if an intact snapshot covers the missing entries.
     let ok =
-      !hasSnapshotBeforeLog(location) ||
-      hasSnapshotBeforeLog({ ...location, snapshotIndex: intactSnapshotIndex });
+      !hasSnapshotBeforeLog(location) || hasSnapshotBeforeLog({ ...location, snapshotIndex: intactSnapshotIndex });
     let isRepairable = false;
     for await (const report of verifyLog(location, options)) {
       yield report;
@@ -89,10 +88,7 @@ export class NativeSource implements LogSource {
   }
 }
 
-/**
- * Returns the path to suggest for `raft log repair`. Repair works on a complete log, so a segment maps to its data
- * directory.
- */
+/** Returns the path to suggest for `raft log repair`. Repair works on a complete log, so a segment maps to its data directory. */
 function getRepairPath(location: LogLocation): string {
   // `shownAs` is set if the real path would mean nothing to the user, so suggest a placeholder.
   if (location.segments[0].shownAs !== undefined) return 'FILE';

@@ -111,9 +111,7 @@ export class NativeTailer implements LogTailer {
     const lastEntry = this.#recentEntries.at(-1);
     if (lastEntry === undefined) return false;
     const segments = await listSegmentsFrom(this.#firstSegment);
-    return (
-      !segments.some(({ path }) => path === this.#currentSegment.path) || !(await isStillInLog(lastEntry))
-    );
+    return !segments.some(({ path }) => path === this.#currentSegment.path) || !(await isStillInLog(lastEntry));
   }
 
   /** Rewinds to the last entry that survived a truncation, or to the start of the log. */

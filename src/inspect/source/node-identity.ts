@@ -16,9 +16,7 @@ export async function readLogIdentity(location: LogLocation): Promise<NodeIdenti
   if (directory === undefined) return undefined;
   try {
     // Read one byte more than the limit, to detect an oversized file.
-    const decoded = decodeIdentity(
-      await readBytes(join(directory, IDENTITY_FILE), 0, SMALL_BODY_BYTES_MAX + 1),
-    );
+    const decoded = decodeIdentity(await readBytes(join(directory, IDENTITY_FILE), 0, SMALL_BODY_BYTES_MAX + 1));
     return decoded.type === 'value' ? decoded.value : undefined;
   } catch (error) {
     const { code } = toRaftError(error);

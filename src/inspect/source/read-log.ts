@@ -47,11 +47,7 @@ export async function* readLog(
       }
       step = await batches.next();
     }
-    const missingEntriesProblem = findMissingCommittedEntries(
-      step.value,
-      scanOptions.firstIndex,
-      requiredLastIndex,
-    );
+    const missingEntriesProblem = findMissingCommittedEntries(step.value, scanOptions.firstIndex, requiredLastIndex);
     if (missingEntriesProblem !== undefined)
       yield { segment, item: { type: 'problem', problem: missingEntriesProblem } };
     options.onScanned?.(step.value);
@@ -71,16 +67,10 @@ export async function readRequiredLastIndex(location: LogLocation, segment: Segm
  * Builds the options for scanning a segment. The expected first index comes from the preceding segments, or else from
  * the file name. The first segment must start at index 1 unless a snapshot covers the entries before it.
  */
-export function buildScanOptions(
-  location: LogLocation,
-  segment: SegmentFile,
-  continuity: Continuity,
-): FileScanOptions {
+export function buildScanOptions(location: LogLocation, segment: SegmentFile, continuity: Continuity): FileScanOptions {
   const isLastSegment = segment === location.segments.at(-1);
   const mustStartAtOne =
-    location.kind === 'directory' &&
-    location.omitsEarlierSegments !== true &&
-    !hasSnapshotBeforeLog(location);
+    location.kind === 'directory' && location.omitsEarlierSegments !== true && !hasSnapshotBeforeLog(location);
   const firstIndex = mustStartAtOne ? 1n : segment.firstIndex;
   return {
     // Only the `last` segment of a log may end in a torn write.
@@ -91,10 +81,7 @@ export function buildScanOptions(
 }
 
 /** Whether a snapshot covers the entries before the first segment. */
-export function hasSnapshotBeforeLog({
-  segments: [{ firstIndex = 1n }],
-  snapshotIndex = 0n,
-}: LogLocation): boolean {
+export function hasSnapshotBeforeLog({ segments: [{ firstIndex = 1n }], snapshotIndex = 0n }: LogLocation): boolean {
   return firstIndex > 1n && firstIndex <= snapshotIndex + 1n;
 }
 

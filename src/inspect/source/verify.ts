@@ -72,11 +72,7 @@ export async function* verifyLog(
   for (const segment of location.segments) {
     const requiredLastIndex = await readRequiredLastIndex(location, segment);
     const scanOptions = buildScanOptions(location, segment, continuity);
-    const result = await scanUntilStable(segment, {
-      scanOptions,
-      writerStatus,
-      hooks: { crcChecker, onBytes },
-    });
+    const result = await scanUntilStable(segment, { scanOptions, writerStatus, hooks: { crcChecker, onBytes } });
     earlierSegmentsBytes += result.bytes;
     const nameCheckedResult =
       location.kind === 'directory' ? addSegmentNameProblem(result, scanOptions, segment) : result;
@@ -99,11 +95,7 @@ async function scanUntilStable(
     scanOptions,
     writerStatus,
     hooks,
-  }: {
-    readonly scanOptions: FileScanOptions;
-    readonly writerStatus: WriterStatus;
-    readonly hooks: ScanHooks;
-  },
+  }: { readonly scanOptions: FileScanOptions; readonly writerStatus: WriterStatus; readonly hooks: ScanHooks },
 ): Promise<ScanResult> {
   await using file = await LogFile.open(segment.path);
   for (let rescans = 0; ; rescans++) {
@@ -111,8 +103,7 @@ async function scanUntilStable(
     const result = await file.scanForDamage(scanOptions, hooks);
     if (writerStatus === 'none' || !result.fatal || rescans === RESCANS_MAX) return result;
     const statsAfter = await file.readSizeAndMtime();
-    if (statsAfter.bytes === statsBefore.bytes && statsAfter.modifiedAtMs === statsBefore.modifiedAtMs)
-      return result;
+    if (statsAfter.bytes === statsBefore.bytes && statsAfter.modifiedAtMs === statsBefore.modifiedAtMs) return result;
   }
 }
 
@@ -142,26 +133,15 @@ function addSegmentNameProblem(
  * Makes a torn tail fatal if it contains committed entries, and adds a problem if the log ends before the commit
  * index that the node has stored.
  */
-function applyCommitHintToResult(
-  result: ScanResult,
-  { firstIndex }: FileScanOptions,
-  commitHint: bigint,
-): ScanResult {
+function applyCommitHintToResult(result: ScanResult, { firstIndex }: FileScanOptions, commitHint: bigint): ScanResult {
   const reclassified = result.problems.map((problem) => escalateTornTail(problem, commitHint));
   const missingEntriesProblem = findMissingCommittedEntries(result, firstIndex, commitHint);
-  const problems =
-    missingEntriesProblem === undefined ? reclassified : [...reclassified, missingEntriesProblem];
+  const problems = missingEntriesProblem === undefined ? reclassified : [...reclassified, missingEntriesProblem];
   return { ...result, problems, fatal: result.fatal || problems.some((problem) => problem.fatal) };
 }
 
-function buildVerifyReport(
-  segment: SegmentFile,
-  result: ScanResult,
-  writerStatus: WriterStatus,
-): VerifyReport {
-  const problems = result.problems.filter(
-    (problem) => writerStatus !== 'running' || !isUnfinishedTail(problem),
-  );
+function buildVerifyReport(segment: SegmentFile, result: ScanResult, writerStatus: WriterStatus): VerifyReport {
+  const problems = result.problems.filter((problem) => writerStatus !== 'running' || !isUnfinishedTail(problem));
   return {
     file: segment.shownAs ?? segment.path,
     bytes: result.bytes,

@@ -8,10 +8,7 @@ import type { PayloadKind } from '../../raft/model/entry.ts';
 export interface RequestedChange {
   readonly op: string;
   readonly key: string;
-  /**
-   * Set only for a range delete: tests whether a key is in the range. The `key` property is then the start of the
-   * range.
-   */
+  /** Set only for a range delete: tests whether a key is in the range. The `key` property is then the start of the range. */
   readonly includesKey?: (key: string) => boolean;
   /** The value as text; empty for a delete. */
   readonly value: string;
@@ -21,10 +18,7 @@ export interface RequestedChange {
   readonly isRead?: true;
   /** A readable multi-line rendering of the value, if the value is binary. */
   readonly text?: string | undefined;
-  /**
-   * The prefix under which operators group this key, such as `/registry/pods/`, if that is not its first path
-   * segment.
-   */
+  /** The prefix under which operators group this key, such as `/registry/pods/`, if that is not its first path segment. */
   readonly group?: string;
   /**
    * The check-and-set index: the change applies only if the key was last modified at this index. 0n means that the

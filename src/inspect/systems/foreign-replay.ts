@@ -96,10 +96,7 @@ export interface ForeignItem {
 }
 
 export interface ForeignReplayOptions {
-  /**
-   * Whether the replay will know every key, because it starts from an empty state at the first entry or from a saved
-   * state.
-   */
+  /** Whether the replay will know every key, because it starts from an empty state at the first entry or from a saved state. */
   readonly isComplete: boolean;
   /** Selects the keys whose values the caller needs. */
   readonly isRequested: (key: string) => boolean;

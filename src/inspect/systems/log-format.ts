@@ -55,10 +55,7 @@ export interface ForeignReader {
 
 /** How a log that consists of several files names them and stores its snapshots. */
 export interface LogFileLayout {
-  /**
-   * Returns the index of the first entry that a file was created for, or undefined if `name` is not a log file's
-   * name.
-   */
+  /** Returns the index of the first entry that a file was created for, or undefined if `name` is not a log file's name. */
   parseFirstIndex(name: string): bigint | undefined;
   /** The snapshot directory, relative to the log directory. */
   readonly snapshots: string;
@@ -77,9 +74,7 @@ export interface ServerFiles {
   readonly absoluteDirectory: string;
   /** Lists the names in a directory. Returns an empty list if it does not exist. */
   list(path: string): Promise<readonly string[]>;
-  /**
-   * Runs a parser (a generator that requests byte ranges) over a file. Returns undefined if the file does not exist.
-   */
+  /** Runs a parser (a generator that requests byte ranges) over a file. Returns undefined if the file does not exist. */
   read<T>(path: string, createSteps: (fileBytes: number) => ReadSteps<T>): Promise<T | undefined>;
 }
 
@@ -182,10 +177,7 @@ export interface MissingLogCase {
 
 /** How to restart a cluster from one server's data after a majority is lost. */
 export interface QuorumLossRecovery {
-  /**
-   * Whether the recovery discards entries that this server does not know to be committed. If false, it commits all of
-   * them.
-   */
+  /** Whether the recovery discards entries that this server does not know to be committed. If false, it commits all of them. */
   readonly discardsUncommitted: boolean;
   /** Returns the system's recovery command, given the path of the first log file. */
   suggestCommand(firstLogPath: string): string;
@@ -197,9 +189,7 @@ export interface ForeignFormat {
   readonly library: 'etcd' | 'hashicorp/raft';
   /** Whether several programs write this format. The entries then show which program wrote them. */
   readonly isSharedByPrograms: boolean;
-  /**
-   * Where to look for the log, relative to the path that the user gave. For a single-file log, these are file paths.
-   */
+  /** Where to look for the log, relative to the path that the user gave. For a single-file log, these are file paths. */
   readonly logDirectories: readonly string[];
   /** Whether a log file of this format can start with these bytes. */
   isLogStart(bytes: Uint8Array): boolean;

@@ -70,12 +70,7 @@ async function writeAndSync(
 }
 
 /** Error codes from a file system without hard links, as on most USB sticks. */
-const NO_HARD_LINK_CODES: ReadonlySet<string | undefined> = new Set([
-  'EPERM',
-  'ENOTSUP',
-  'EOPNOTSUPP',
-  'ENOSYS',
-]);
+const NO_HARD_LINK_CODES: ReadonlySet<string | undefined> = new Set(['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS']);
 
 /** Gives the temporary file its final name. Unlike `rename`, fails with EEXIST if `path` exists. */
 async function linkWithoutReplacing(temporaryPath: string, path: string): Promise<void> {

@@ -9,11 +9,7 @@ export function formatUtcTime(timeMs: number): string {
 /** Formats a time in the local time zone: `2026-12-21 14:05:00`. */
 export function formatLocalTime(timeMs: number): string {
   const date = shiftToLocalTime(timeMs);
-  const dateParts = [
-    date.getUTCFullYear(),
-    padTwoDigits(date.getUTCMonth() + 1),
-    padTwoDigits(date.getUTCDate()),
-  ];
+  const dateParts = [date.getUTCFullYear(), padTwoDigits(date.getUTCMonth() + 1), padTwoDigits(date.getUTCDate())];
   return `${dateParts.join('-')} ${formatUtcTimeOfDay(date)}`;
 }
 

@@ -99,8 +99,7 @@ function decodeZoneFile(file: Buffer): TimeZone | undefined {
 function decodeHeader(block: Buffer, timeBytes: number) {
   const readCount = (position: number) => block.readUInt32BE(20 + 4 * position);
   const [leapCount, changeCount] = [readCount(2), readCount(3)];
-  const tableBytes =
-    leapCount * (timeBytes + 4) + changeCount * (timeBytes + 1) + readCount(4) * TIME_TYPE_BYTES;
+  const tableBytes = leapCount * (timeBytes + 4) + changeCount * (timeBytes + 1) + readCount(4) * TIME_TYPE_BYTES;
   // Counts 0, 1 and 5 are byte lengths: of two arrays of indicators, and of the zone abbreviations.
   return {
     leapCount,
@@ -144,11 +143,9 @@ function parseRuleTimeMs(text: string): number {
  */
 function resolveRuleDay(day: string, year: number): number {
   const [dayOrMonth = 0, week = 0, weekday = 0] = day.replace(/^[JM]/, '').split('.').map(Number);
-  if (day.startsWith('J'))
-    return dayOrMonth < 60 ? Date.UTC(year, 0, dayOrMonth) : Date.UTC(year, 2, dayOrMonth - 59);
+  if (day.startsWith('J')) return dayOrMonth < 60 ? Date.UTC(year, 0, dayOrMonth) : Date.UTC(year, 2, dayOrMonth - 59);
   if (!day.startsWith('M')) return Date.UTC(year, 0, dayOrMonth + 1);
   const monthStartMs = Date.UTC(year, dayOrMonth - 1);
-  const dayMs =
-    monthStartMs + DAY_MS * (((weekday - new Date(monthStartMs).getUTCDay() + 7) % 7) + 7 * (week - 1));
+  const dayMs = monthStartMs + DAY_MS * (((weekday - new Date(monthStartMs).getUTCDay() + 7) % 7) + 7 * (week - 1));
   return dayMs < Date.UTC(year, dayOrMonth) ? dayMs : dayMs - 7 * DAY_MS;
 }

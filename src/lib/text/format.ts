@@ -24,11 +24,7 @@ export function formatDuration(ms: number | null, style: keyof typeof DURATION_S
   return ms === null ? UNKNOWN_VALUE : DURATION_STYLES[style](ms);
 }
 
-const BYTES_STYLES = {
-  sentence: formatSentenceBytes,
-  binary: formatBinaryBytes,
-  compact: formatCompactBytes,
-};
+const BYTES_STYLES = { sentence: formatSentenceBytes, binary: formatBinaryBytes, compact: formatCompactBytes };
 
 /**
  * Formats a size in one of these styles:

@@ -6,7 +6,6 @@ export function formatJsonLine(value: unknown): string {
   const text = JSON.stringify(value, (_key, nestedValue: unknown) =>
     typeof nestedValue === 'bigint' ? nestedValue.toString() : nestedValue,
   );
-  const escapeCharacter = (character: string): string =>
-    `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  const escapeCharacter = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
   return `${(text ?? 'null').replaceAll(/[\u007f-\u009f]/g, escapeCharacter)}\n`;
 }

@@ -5,10 +5,7 @@
  */
 import type { Denial } from '../denial.ts';
 
-/**
- * Matches the certificate date in a rejection message, in UTC: the day of expiry, or the day and time from which it
- * is valid.
- */
+/** Matches the certificate date in a rejection message, in UTC: the day of expiry, or the day and time from which it is valid. */
 const CERTIFICATE_DATE_PATTERN = /(expired on|not valid before) (\d{4}-\d\d-\d\d)(?: (\d\d:\d\d))?/;
 
 /**
@@ -26,16 +23,11 @@ const FORMAT_1_MESSAGES: readonly (readonly [now: string, before: string])[] = [
 
 /** Returns an error message of the key-value store as data format 1 worded it. */
 export function toFormat1Message(message: string): string {
-  const [currentStart, format1Start] = FORMAT_1_MESSAGES.find(([start]) => message.startsWith(start)) ?? [
-    '',
-    '',
-  ];
+  const [currentStart, format1Start] = FORMAT_1_MESSAGES.find(([start]) => message.startsWith(start)) ?? ['', ''];
   return format1Start + message.slice(currentStart.length);
 }
 
-/**
- * Parses why TLS rejected a connection or a request, for an error response that lacks the structured `denial` field.
- */
+/** Parses why TLS rejected a connection or a request, for an error response that lacks the structured `denial` field. */
 export function parseLegacyDenial(message: string): Denial | undefined {
   if (message.includes('does not use TLS')) return { cause: 'server-without-tls' };
   if (message.includes('requires TLS')) return { cause: 'client-without-tls' };
@@ -52,18 +44,12 @@ export function isUnknownOperationMessage(message: string): boolean {
   return message.includes('expected "put KEY VALUE"');
 }
 
-/**
- * Whether an error suggests a repair or a rejoin, which means that the node exited because its data is damaged or
- * gone.
- */
+/** Whether an error suggests a repair or a rejoin, which means that the node exited because its data is damaged or gone. */
 export function hasRepairSuggestion(suggestions: readonly string[]): boolean {
   return suggestions.some((text) => /\braft (log repair|node rejoin)\b/.test(text));
 }
 
-/**
- * Parses why a node was asked to stop, from its last lines of output. Returns undefined if it did not shut down
- * cleanly.
- */
+/** Parses why a node was asked to stop, from its last lines of output. Returns undefined if it did not shut down cleanly. */
 export function parseStopReason(output: readonly string[]): string | undefined {
   if (!output.at(-1)?.endsWith(' has stopped')) return undefined;
   return output.findLast((text) => text.includes(' stopping: '))?.split(' stopping: ')[1];

@@ -15,10 +15,7 @@ export function computeLineDiff(before: readonly string[], after: readonly strin
   let prefixLength = 0;
   while (prefixLength < shorterLength && before[prefixLength] === after[prefixLength]) prefixLength++;
   let suffixLength = 0;
-  while (
-    suffixLength < shorterLength - prefixLength &&
-    before.at(-1 - suffixLength) === after.at(-1 - suffixLength)
-  )
+  while (suffixLength < shorterLength - prefixLength && before.at(-1 - suffixLength) === after.at(-1 - suffixLength))
     suffixLength++;
   return [
     ...markLines('same', before.slice(0, prefixLength)),
@@ -40,8 +37,7 @@ function markLines(kind: DiffLine['kind'], texts: readonly string[]): readonly D
  */
 function diffByCommonSubsequence(before: readonly string[], after: readonly string[]): readonly DiffLine[] {
   const [rows, columns] = [before.length, after.length];
-  if (rows * columns > COMPARISONS_MAX)
-    return [...markLines('removed', before), ...markLines('added', after)];
+  if (rows * columns > COMPARISONS_MAX) return [...markLines('removed', before), ...markLines('added', after)];
   // `commonLengths[i * width + j]` is the length of the longest common subsequence of `before.slice(i)` and
   // `after.slice(j)`.
   const width = columns + 1;

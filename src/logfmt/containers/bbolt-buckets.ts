@@ -26,9 +26,7 @@ export interface BucketVisitor {
   readonly onItems: (items: readonly BoltItem[]) => void;
   /** Called with the size of each page that is read. Not called for an inline bucket. */
   readonly onPage?: (bytes: number) => void;
-  /**
-   * Called for each damaged page. The subtree of an undecodable page is skipped. `pageId` is 0 for an inline bucket.
-   */
+  /** Called for each damaged page. The subtree of an undecodable page is skipped. `pageId` is 0 for an inline bucket. */
   readonly onDamage: (pageId: number, reason: string) => void;
 }
 
@@ -38,9 +36,7 @@ type KeyBounds = readonly [Uint8Array | undefined, Uint8Array | undefined];
 /** Decodes the root of the bucket that an item holds as its value. */
 export function decodeBucketRoot({ value, valueOffset }: BoltItem): BucketRoot {
   const pageId = getUint64(value, 0);
-  return pageId === 0
-    ? decodeBoltPage(value.subarray(BUCKET_HEADER_BYTES), valueOffset + BUCKET_HEADER_BYTES)
-    : pageId;
+  return pageId === 0 ? decodeBoltPage(value.subarray(BUCKET_HEADER_BYTES), valueOffset + BUCKET_HEADER_BYTES) : pageId;
 }
 
 /**
@@ -92,18 +88,14 @@ export function* readBucket(
   yield* visit(root, [undefined, undefined], 0);
 }
 
-function areKeysInOrder(
-  items: readonly { readonly key: Uint8Array }[],
-  [lowerBound, upperBound]: KeyBounds,
-): boolean {
+function areKeysInOrder(items: readonly { readonly key: Uint8Array }[], [lowerBound, upperBound]: KeyBounds): boolean {
   let previousKey: Uint8Array | undefined;
   for (const { key } of items) {
     if (previousKey !== undefined && compareBytes(previousKey, key) >= 0) return false;
     previousKey = key;
   }
   const first = items[0]?.key;
-  const startsInRange =
-    first === undefined || lowerBound === undefined || compareBytes(lowerBound, first) <= 0;
+  const startsInRange = first === undefined || lowerBound === undefined || compareBytes(lowerBound, first) <= 0;
   return (
     startsInRange &&
     (previousKey === undefined || upperBound === undefined || compareBytes(previousKey, upperBound) < 0)

@@ -72,10 +72,7 @@ const TRUNCATED_PAGE = { type: 'damaged', reason: 'the file ends before it' } as
 /** How many leading bytes are needed to recognize a bbolt file, even if its first meta page is lost. */
 export const BOLT_HEAD_BYTES: number = PAGE_SIZE_MAX + PAGE_HEADER_BYTES + META_BYTES;
 
-/**
- * Whether `bytes` are the start of a bbolt file. Pass the first `BOLT_HEAD_BYTES`, or the entire file if it is
- * shorter.
- */
+/** Whether `bytes` are the start of a bbolt file. Pass the first `BOLT_HEAD_BYTES`, or the entire file if it is shorter. */
 export function isBoltFile(bytes: Uint8Array): boolean {
   if (hasMagic(bytes)) return true;
   // The first meta page is damaged, so look for the second one at each possible page size.
@@ -95,8 +92,7 @@ export function* readBoltMeta(): ReadSteps<BoltMeta | undefined> {
   const first = decodeMeta(yield { position: 0, length: PAGE_HEADER_BYTES + META_BYTES });
   // The second meta page starts at an offset of one page size. If the first is damaged, that size is unknown, so try
   // each.
-  const candidatePageSizes =
-    first === undefined ? listPowersOfTwo(PAGE_SIZE_MIN, PAGE_SIZE_MAX) : [first.pageSize];
+  const candidatePageSizes = first === undefined ? listPowersOfTwo(PAGE_SIZE_MIN, PAGE_SIZE_MAX) : [first.pageSize];
   for (const position of candidatePageSizes) {
     const second = decodeMeta(yield { position, length: PAGE_HEADER_BYTES + META_BYTES });
     if (second === undefined) continue;
@@ -111,8 +107,7 @@ export function* readBoltPage(pageId: number, { pageSize }: BoltMeta): ReadSteps
   let bytes = yield { position, length: pageSize };
   if (bytes.length < pageSize) return TRUNCATED_PAGE;
   const id = getUint64(bytes, 0);
-  if (id !== pageId)
-    return { type: 'damaged', reason: `Page expected to be: ${pageId}, but self identifies as ${id}` };
+  if (id !== pageId) return { type: 'damaged', reason: `Page expected to be: ${pageId}, but self identifies as ${id}` };
   const length = pageSize * (1 + getUint32(bytes, 12));
   if (length > OVERFLOW_PAGE_BYTES_MAX) return DAMAGED_PAGE;
   if (length > pageSize) bytes = yield { position, length };
@@ -125,10 +120,7 @@ export function decodeBoltPage(bytes: Uint8Array, position: number): BoltPage {
   const flags = getUint32(bytes, 8) & 0xffff;
   const elementCount = getUint32(bytes, 8) >>> 16;
   if (PAGE_HEADER_BYTES + elementCount * ELEMENT_HEADER_BYTES > bytes.length) return DAMAGED_PAGE;
-  const elementOffsets = Array.from(
-    { length: elementCount },
-    (_, i) => PAGE_HEADER_BYTES + i * ELEMENT_HEADER_BYTES,
-  );
+  const elementOffsets = Array.from({ length: elementCount }, (_, i) => PAGE_HEADER_BYTES + i * ELEMENT_HEADER_BYTES);
   if (flags === BRANCH_FLAG) {
     const children = elementOffsets.map((elementOffset) => {
       const keyStart = elementOffset + getUint32(bytes, elementOffset);

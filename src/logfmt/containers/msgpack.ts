@@ -4,14 +4,7 @@ import { decodeUtf8 } from '../../lib/bytes.ts';
  * A decoded MessagePack value. Strings and binary data both decode to bytes, because hashicorp/go-msgpack writes both
  * as the old spec's raw type.
  */
-export type MsgpackValue =
-  | null
-  | boolean
-  | number
-  | bigint
-  | Uint8Array
-  | readonly MsgpackValue[]
-  | MsgpackMap;
+export type MsgpackValue = null | boolean | number | bigint | Uint8Array | readonly MsgpackValue[] | MsgpackMap;
 export type MsgpackMap = ReadonlyMap<string, MsgpackValue>;
 
 const DEPTH_MAX = 32;
@@ -154,8 +147,7 @@ class MsgpackReader {
   #readUint(length: 1 | 2 | 4): number {
     const start = this.#advance(length);
     let value = 0;
-    for (let offset = start; offset < start + length; offset++)
-      value = value * 256 + (this.#bytes[offset] ?? 0);
+    for (let offset = start; offset < start + length; offset++) value = value * 256 + (this.#bytes[offset] ?? 0);
     return value;
   }
 

@@ -115,8 +115,7 @@ export class FieldReader {
   /** Combines the low 7 bits of each byte in the range, least significant byte first. */
   #decodeVarintRange(start: number, end: number): number {
     let value = 0;
-    for (let offset = end - 1; offset >= start; offset--)
-      value = value * 128 + ((this.#bytes[offset] ?? 0) & 127);
+    for (let offset = end - 1; offset >= start; offset--) value = value * 128 + ((this.#bytes[offset] ?? 0) & 127);
     return value;
   }
 

@@ -9,10 +9,7 @@ const SIZE_RANGE = [124, 136] as const;
 const TYPE_OFFSET = 156;
 const MAGIC_RANGE = [257, 262] as const;
 
-/**
- * The type of a PAX extended header, which holds attributes of the next file. Files of 8 GiB or more store their size
- * there.
- */
+/** The type of a PAX extended header, which holds attributes of the next file. Files of 8 GiB or more store their size there. */
 const PAX_HEADER_TYPE = 'x';
 
 /** A chunk of the content of one file in an archive. */
@@ -60,14 +57,12 @@ export class TarReader {
       this.zeroBlockCount++;
       return;
     }
-    const readField = ([from, to]: readonly [number, number]) =>
-      decodeUtf8(header.subarray(from, to)).split('\0')[0];
+    const readField = ([from, to]: readonly [number, number]) => decodeUtf8(header.subarray(from, to)).split('\0')[0];
     const paxSize = /(?:^|\n)\d+ size=(\d+)\n/.exec(this.#paxRecords)?.[1];
     this.#fileName = readField(NAME_RANGE) ?? '';
     this.#fileType = String.fromCharCode(header[TYPE_OFFSET] ?? 0);
     this.#paxRecords = '';
-    this.#contentBytesLeft =
-      paxSize === undefined ? Number.parseInt(readField(SIZE_RANGE) ?? '', 8) : Number(paxSize);
+    this.#contentBytesLeft = paxSize === undefined ? Number.parseInt(readField(SIZE_RANGE) ?? '', 8) : Number(paxSize);
     // The size is NaN if its field is not octal.
     this.isDamaged = readField(MAGIC_RANGE) !== 'ustar' || !(this.#contentBytesLeft >= 0);
     this.#paddingBytesLeft = (BLOCK_BYTES - (this.#contentBytesLeft % BLOCK_BYTES)) % BLOCK_BYTES;

@@ -11,11 +11,7 @@ export class HttpAgents {
   /** The cluster that responses must come from; undefined if any cluster is accepted. */
   readonly expectedCluster: ExpectedCluster | undefined;
 
-  constructor(
-    agentOptions: AgentOptions,
-    credentials: Credentials | undefined,
-    expectedCluster?: ExpectedCluster,
-  ) {
+  constructor(agentOptions: AgentOptions, credentials: Credentials | undefined, expectedCluster?: ExpectedCluster) {
     const options = { ...agentOptions, lookup: lookUpHost };
     this.expectedCluster = expectedCluster;
     this.#httpAgent = new Agent(options);

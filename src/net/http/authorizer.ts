@@ -56,28 +56,21 @@ export class Authorizer {
   ): Caller | undefined {
     const certificateCaller = this.#callersByTlsSocket.get(socket);
     // Undefined (as opposed to null) means that this is not a TLS connection.
-    if (certificateCaller === undefined && (this.#tls === undefined || this.#tls.acceptsPlain))
-      return undefined;
+    if (certificateCaller === undefined && (this.#tls === undefined || this.#tls.acceptsPlain)) return undefined;
     const token = /^Bearer +(.+)$/i.exec(headers.authorization ?? '')?.[1];
     const tokenClaims = token === undefined ? undefined : this.#verifyToken(token);
-    const tokenCaller =
-      tokenClaims !== undefined && tokenClaims.expiresAtMs > Date.now() ? tokenClaims : undefined;
+    const tokenCaller = tokenClaims !== undefined && tokenClaims.expiresAtMs > Date.now() ? tokenClaims : undefined;
     // A token takes precedence over the certificate, even if the token is invalid.
     const caller = token === undefined ? (certificateCaller ?? undefined) : tokenCaller;
-    if (requiredRole === null || (caller !== undefined && includesRole(caller.role, requiredRole)))
-      return caller;
+    if (requiredRole === null || (caller !== undefined && includesRole(caller.role, requiredRole))) return caller;
     const { description, suggestion, denial }: CallerProblem =
       caller !== undefined
-        ? {
-            description: `${caller.name} has the role ${caller.role}`,
-            suggestion: suggestIssueCommand(requiredRole),
-          }
+        ? { description: `${caller.name} has the role ${caller.role}`, suggestion: suggestIssueCommand(requiredRole) }
         : token !== undefined
           ? diagnoseToken(tokenClaims, requiredRole)
           : diagnoseCertificate(socket, requiredRole);
     const message = `${description}, and ${method} ${path} needs the role ${requiredRole}.`;
-    if (caller === undefined && asksForToken === true)
-      throw new TokenMissingError(message, denial, [suggestion]);
+    if (caller === undefined && asksForToken === true) throw new TokenMissingError(message, denial, [suggestion]);
     throw new DeniedError(message, denial, [suggestion]);
   }
 
@@ -127,8 +120,7 @@ function diagnoseCertificate(socket: Socket, requiredRole: Role): CallerProblem 
   const suggestion = suggestIssueCommand(requiredRole);
   const tlsSocket = socket instanceof TLSSocket ? socket : undefined;
   const certificate = tlsSocket?.getPeerX509Certificate();
-  if (certificate === undefined)
-    return { description: 'The request has no certificate or token', suggestion };
+  if (certificate === undefined) return { description: 'The request has no certificate or token', suggestion };
   const { subject } = certificate.toLegacyObject();
   const label = `The certificate of ${parseCertificateSubject({ ...subject })?.name ?? 'the client'}`;
   const { startsMs, endsMs } = getCertificateValidity(certificate);
@@ -148,11 +140,7 @@ function diagnoseCertificate(socket: Socket, requiredRole: Role): CallerProblem 
   // Despite its declared type, `authorizationError` is an error code, not an `Error`.
   return String(tlsSocket?.authorizationError) === 'INVALID_PURPOSE'
     ? { description: `${label} is not for clients (clientAuth)`, suggestion }
-    : {
-        description: `${label} is not from an authority that this node trusts`,
-        suggestion,
-        denial: UNTRUSTED_DENIAL,
-      };
+    : { description: `${label} is not from an authority that this node trusts`, suggestion, denial: UNTRUSTED_DENIAL };
 }
 
 /** Describes an expired certificate or token. Includes this node's current date, in case the node's clock is wrong. */

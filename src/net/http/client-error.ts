@@ -21,9 +21,7 @@ export function respondToClientError(error: Error, socket: Duplex): void {
 
 /** Creates the error that `node:http` raises for a client that is too slow. */
 export function createRequestTimeoutError(): Error {
-  return Object.assign(new Error('The request did not arrive in time.'), {
-    code: 'ERR_HTTP_REQUEST_TIMEOUT',
-  });
+  return Object.assign(new Error('The request did not arrive in time.'), { code: 'ERR_HTTP_REQUEST_TIMEOUT' });
 }
 
 /** Sends an error response on a connection that will not be served, and closes it. */

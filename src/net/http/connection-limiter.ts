@@ -96,9 +96,7 @@ export class ConnectionLimiter {
  * the log needs. If the OS reports no limit (`unlimited`, or on Windows), only `CONNECTIONS_MAX` applies.
  */
 export function computeConnectionLimit(processReport: object = process.report.getReport()): number {
-  const openFilesMax = Number(
-    getField(getField(getField(processReport, 'userLimits'), 'open_files'), 'soft'),
-  );
+  const openFilesMax = Number(getField(getField(getField(processReport, 'userLimits'), 'open_files'), 'soft'));
   if (Number.isNaN(openFilesMax)) return CONNECTIONS_MAX;
   return Math.max(1, Math.min(CONNECTIONS_MAX, openFilesMax - DESCRIPTORS_RESERVED));
 }

@@ -30,8 +30,7 @@ export function createCachingLookup(systemLookup: SystemLookup = lookup): Lookup
       else done(error, addresses[0]?.address ?? '', addresses[0]?.family);
     };
     const cachedAddresses = cache.get(name);
-    const fallbackTimer =
-      cachedAddresses && setTimeout(() => finish(null, cachedAddresses), CACHE_FALLBACK_DELAY_MS);
+    const fallbackTimer = cachedAddresses && setTimeout(() => finish(null, cachedAddresses), CACHE_FALLBACK_DELAY_MS);
     const waiters = waitersByName.get(name);
     if (waiters !== undefined) return void waiters.push(finish);
     const callbacks = [finish];

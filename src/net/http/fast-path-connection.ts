@@ -29,11 +29,7 @@ export interface FastPathCallbacks {
   /** Returns the route for a path, or undefined if `node:http` must serve it. */
   findRoute(path: string): FastPathRoute | undefined;
   /** See `Authorizer.authorize`. */
-  authorize(
-    socket: Socket,
-    headers: Readonly<Record<string, string>>,
-    route: FastPathRoute,
-  ): Caller | undefined;
+  authorize(socket: Socket, headers: Readonly<Record<string, string>>, route: FastPathRoute): Caller | undefined;
   /** Builds the response to a request that failed with `error`. */
   buildRejection(route: FastPathRoute, error: unknown): RouteResponse;
   /** Called when a request has arrived. */
@@ -46,9 +42,7 @@ export interface FastPathCallbacks {
   fallBackToNodeHttp(socket: Socket, bytes: Uint8Array): void;
 }
 
-/**
- * A parsed request line and headers. It is cached, because it is usually identical for all requests of a connection.
- */
+/** A parsed request line and headers. It is cached, because it is usually identical for all requests of a connection. */
 interface RequestHead {
   /** The raw head, including the empty line that ends it. */
   readonly bytes: Buffer;
@@ -104,10 +98,7 @@ export class FastPathConnection {
     this.#socket.unshift(chunk);
   };
 
-  /**
-   * Serves a chunk if it is exactly one simple request. Returns false if it is not, or if the socket is no longer
-   * writable.
-   */
+  /** Serves a chunk if it is exactly one simple request. Returns false if it is not, or if the socket is no longer writable. */
   #tryServe(chunk: Buffer): boolean {
     if (!this.#socket.writable) return false;
     const head = this.#findHead(chunk);
@@ -145,14 +136,12 @@ export class FastPathConnection {
   }
 
   readonly #replyWithError = (error: unknown): void => {
-    if (this.#currentHead !== undefined)
-      this.#reply(this.#callbacks.buildRejection(this.#currentHead.route, error));
+    if (this.#currentHead !== undefined) this.#reply(this.#callbacks.buildRejection(this.#currentHead.route, error));
   };
 
   readonly #reply = (response: RouteResponse): void => {
     const isFlushed =
-      !this.#socket.writable ||
-      this.#socket.write(formatResponse(response, this.closesAfterResponse), 'latin1');
+      !this.#socket.writable || this.#socket.write(formatResponse(response, this.closesAfterResponse), 'latin1');
     if (isFlushed) {
       this.#finishRequest();
       return;
@@ -194,13 +183,8 @@ const NEVER_ABORTED = new AbortController().signal;
 const NO_QUERY = new URLSearchParams();
 
 /** Parses the head of a simple request. Returns undefined for anything unusual, which `node:http` must handle. */
-function parseHead(
-  bytes: Buffer,
-  findRoute: (path: string) => FastPathRoute | undefined,
-): RequestHead | undefined {
-  const [requestLine = '', ...headerLines] = bytes
-    .toString('latin1', 0, bytes.length - HEAD_END.length)
-    .split('\r\n');
+function parseHead(bytes: Buffer, findRoute: (path: string) => FastPathRoute | undefined): RequestHead | undefined {
+  const [requestLine = '', ...headerLines] = bytes.toString('latin1', 0, bytes.length - HEAD_END.length).split('\r\n');
   const path = /^POST (\/[\w/]+) HTTP\/1\.1$/.exec(requestLine)?.[1];
   const route = path === undefined ? undefined : findRoute(path);
   if (route === undefined) return undefined;
@@ -213,11 +197,7 @@ function parseHead(
     headers[key] = value;
   }
   const contentLength = headers['content-length'] ?? '';
-  if (
-    headers.host === undefined ||
-    !/^\d{1,6}$/.test(contentLength) ||
-    Number(contentLength) > route.bodyBytesMax
-  )
+  if (headers.host === undefined || !/^\d{1,6}$/.test(contentLength) || Number(contentLength) > route.bodyBytesMax)
     return undefined;
   // Copy the head, so that caching it does not retain the request's large buffer.
   return { bytes: Buffer.from(bytes), route, headers, bodyBytes: Number(contentLength) };

@@ -7,8 +7,7 @@ import { createRequestTimeoutError, respondToClientError } from './client-error.
 import type { ConnectionLimiter } from './connection-limiter.ts';
 import { type FastPathCallbacks, FastPathConnection } from './fast-path-connection.ts';
 
-export interface FastPathServerOptions
-  extends Pick<FastPathCallbacks, 'findRoute' | 'authorize' | 'buildRejection'> {
+export interface FastPathServerOptions extends Pick<FastPathCallbacks, 'findRoute' | 'authorize' | 'buildRejection'> {
   readonly connections: ConnectionLimiter;
   /** If false, every connection goes straight to `node:http`. */
   readonly isEnabled: boolean;

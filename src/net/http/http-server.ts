@@ -57,10 +57,7 @@ export interface HttpServerOptions {
   readonly logger?: Logger;
   /** Time for a client to send all request headers, in milliseconds. */
   readonly headersTimeoutMs?: number;
-  /**
-   * Time for a client to send its complete request, and the longest it may pause while reading the response, in
-   * milliseconds.
-   */
+  /** Time for a client to send its complete request, and the longest it may pause while reading the response, in milliseconds. */
   readonly bodyTimeoutMs?: number;
   /** Default: `IDLE_CONNECTION_TIMEOUT_MS`. */
   readonly idleTimeoutMs?: number;
@@ -187,9 +184,7 @@ export class HttpServer {
     this.#server.on('checkContinue', serve('100-continue'));
     this.#server.on('checkExpectation', serve('unknown'));
     this.#server.on('connect', (request, socket, head) =>
-      pipelinedRequests.stopServing(socket as Socket, () =>
-        this.#handleConnect(request, socket as Socket, head),
-      ),
+      pipelinedRequests.stopServing(socket as Socket, () => this.#handleConnect(request, socket as Socket, head)),
     );
     this.#server.on('clientError', (error, socket) =>
       pipelinedRequests.stopServing(socket as Socket, () => respondToClientError(error, socket)),
@@ -250,26 +245,16 @@ export class HttpServer {
     });
   }
 
-  async #serveRequest(
-    request: IncomingMessage,
-    response: ServerResponse,
-    expectation: Expectation,
-  ): Promise<void> {
+  async #serveRequest(request: IncomingMessage, response: ServerResponse, expectation: Expectation): Promise<void> {
     try {
       const routeResponse = await this.#dispatch(request, response, expectation);
       if (routeResponse === undefined) return;
       if ('chunks' in routeResponse) await this.#sendStreamed(request, response, routeResponse);
       else this.#send(request, response, routeResponse);
     } catch (error) {
-      const routeResponse = buildErrorResponse(
-        this.#toClientError(`${request.method} ${request.url}`, error),
-      );
+      const routeResponse = buildErrorResponse(this.#toClientError(`${request.method} ${request.url}`, error));
       const needsToken = error instanceof TokenMissingError;
-      this.#sendError(
-        request,
-        response,
-        needsToken ? { ...routeResponse, ...BEARER_CHALLENGE } : routeResponse,
-      );
+      this.#sendError(request, response, needsToken ? { ...routeResponse, ...BEARER_CHALLENGE } : routeResponse);
     } finally {
       this.#connectionLimiter.markIdle(request.socket);
     }
@@ -295,12 +280,7 @@ export class HttpServer {
     if ('handleStream' in route) {
       if (expectation === '100-continue') response.writeContinue();
       return route.handleStream(
-        new NodeHttpRequest(
-          request,
-          response,
-          { caller, query, rest, body: EMPTY_BYTES },
-          this.#abortControllers,
-        ),
+        new NodeHttpRequest(request, response, { caller, query, rest, body: EMPTY_BYTES }, this.#abortControllers),
       );
     }
     const body = await this.#requestBodies.read(request, response, route, expectation);
@@ -329,12 +309,7 @@ export class HttpServer {
     this.#peerSockets.add(socket);
     socket.once('close', () => this.#peerSockets.delete(socket));
     socket.write('HTTP/1.1 200 Connected\r\n\r\n');
-    this.#onPeerStream({
-      socket,
-      initialBytes,
-      caller,
-      markAsPeer: () => this.#connectionLimiter.markAsPeer(socket),
-    });
+    this.#onPeerStream({ socket, initialBytes, caller, markAsPeer: () => this.#connectionLimiter.markAsPeer(socket) });
   }
 
   #findRoute(
@@ -350,14 +325,8 @@ export class HttpServer {
     if (route !== undefined) return { type: 'route', route };
     if (routesAtPath.length === 0) throw this.#createUnknownPathError(path);
     const allowed = routesAtPath.map((candidate) => candidate.method);
-    const error = new RaftError(
-      'method-not-allowed',
-      `${path} takes ${allowed.join(' and ')}, not ${method}.`,
-    );
-    return {
-      type: 'refused',
-      response: { ...buildErrorResponse(error), headers: { allow: allowed.join(', ') } },
-    };
+    const error = new RaftError('method-not-allowed', `${path} takes ${allowed.join(' and ')}, not ${method}.`);
+    return { type: 'refused', response: { ...buildErrorResponse(error), headers: { allow: allowed.join(', ') } } };
   }
 
   /**
@@ -387,8 +356,7 @@ export class HttpServer {
       response.destroy();
       return;
     }
-    const body =
-      typeof routeResponse.body === 'string' ? Buffer.from(routeResponse.body) : routeResponse.body;
+    const body = typeof routeResponse.body === 'string' ? Buffer.from(routeResponse.body) : routeResponse.body;
     response.writeHead(routeResponse.status, {
       'content-type': routeResponse.contentType,
       'content-length': body.length,
@@ -413,10 +381,7 @@ export class HttpServer {
     response: ServerResponse,
     routeResponse: StreamedRouteResponse,
   ): Promise<void> {
-    const slowClient = {
-      timeoutMs: this.#bodyTimeoutMs,
-      disconnect: () => this.#disconnectSlowClient(request.socket),
-    };
+    const slowClient = { timeoutMs: this.#bodyTimeoutMs, disconnect: () => this.#disconnectSlowClient(request.socket) };
     await sendResponseStream(response, routeResponse, this.#headers, slowClient);
     await discardUnreadBody(request);
     response.end();
@@ -424,9 +389,7 @@ export class HttpServer {
 
   /** Disconnects a client that does not read its response. It would otherwise hold memory and a connection forever. */
   #disconnectSlowClient(socket: Socket): void {
-    this.#logger?.info(
-      `A client did not read its response for ${this.#bodyTimeoutMs} ms and was disconnected.`,
-    );
+    this.#logger?.info(`A client did not read its response for ${this.#bodyTimeoutMs} ms and was disconnected.`);
     socket.destroy();
   }
 

@@ -21,8 +21,6 @@ export function createListenError(error: NodeJS.ErrnoException, host: string, po
         suggestions: ['Listen on 127.0.0.1, or on 0.0.0.0 for every address of this machine.'],
       });
     default:
-      return new RaftError('cannot-create', `Cannot listen on ${address}: ${error.message}.`, {
-        cause: error,
-      });
+      return new RaftError('cannot-create', `Cannot listen on ${address}: ${error.message}.`, { cause: error });
   }
 }

@@ -60,10 +60,7 @@ export const HEADERS = {
   forwarded: 'raft-forwarded',
   /** The name of the original client of a forwarded request. */
   caller: 'raft-caller',
-  /**
-   * Shows that the forwarding node has checked the request against its client's access role. Release 0.2.0 does not
-   * send it.
-   */
+  /** Shows that the forwarding node has checked the request against its client's access role. Release 0.2.0 does not send it. */
   roleChecked: 'raft-role-checked',
   /**
    * `clusterId`, `nodeId` and `incarnation` (the random id of the data directory) identify the responding node. A

@@ -13,10 +13,7 @@ export class RateLimitedLogger {
     this.#logger = logger;
   }
 
-  /**
-   * Logs `message` unless it occurred recently. Repeats are recognized by their text, so it must have no varying
-   * parts.
-   */
+  /** Logs `message` unless it occurred recently. Repeats are recognized by their text, so it must have no varying parts. */
   warn(message: string): void {
     const nowMs = performance.now();
     const lastOccurredAtMs = this.#lastOccurredAtMs.get(message) ?? Number.NEGATIVE_INFINITY;

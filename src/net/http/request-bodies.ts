@@ -32,8 +32,7 @@ export class RequestBodyReader {
     route: Route,
     expectation: Expectation,
   ): Promise<Uint8Array | undefined> {
-    if (Number(request.headers['content-length'] ?? 0) > route.bodyBytesMax)
-      throw createBodyTooLargeError(route);
+    if (Number(request.headers['content-length'] ?? 0) > route.bodyBytesMax) throw createBodyTooLargeError(route);
     if (expectation === '100-continue') response.writeContinue();
     if (!hasBody(request)) return EMPTY_BYTES;
     const budget = this.#getBudget(route);
@@ -61,9 +60,7 @@ export class RequestBodyReader {
 }
 
 function hasBody(request: IncomingMessage): boolean {
-  return (
-    request.headers['transfer-encoding'] !== undefined || Number(request.headers['content-length'] ?? 0) > 0
-  );
+  return request.headers['transfer-encoding'] !== undefined || Number(request.headers['content-length'] ?? 0) > 0;
 }
 
 /** Calls `resolve` with the complete body, or with undefined if the client disconnects. */

@@ -10,9 +10,7 @@ export interface Route {
   readonly path: string;
   /** The role that a caller needs; null if anyone may call the route. See `Authorizer`. */
   readonly role: Role | null;
-  /**
-   * If set, an unauthenticated caller gets 401 and `WWW-Authenticate`, as web clients expect. Otherwise it gets 403.
-   */
+  /** If set, an unauthenticated caller gets 401 and `WWW-Authenticate`, as web clients expect. Otherwise it gets 403. */
   readonly asksForToken?: true;
   /** Marks a route that other nodes call. A connection that uses it is not closed to make room for new connections. */
   readonly isForPeers?: true;
@@ -91,10 +89,7 @@ export function buildJsonResponse(status: number, value: unknown): RouteResponse
 }
 
 /** Builds an error response. The status defaults to the one for the error's code. */
-export function buildErrorResponse(
-  error: RaftError,
-  status: number = getHttpStatus(error.code),
-): RouteResponse {
+export function buildErrorResponse(error: RaftError, status: number = getHttpStatus(error.code)): RouteResponse {
   return buildJsonResponse(status, toErrorBody(error));
 }
 

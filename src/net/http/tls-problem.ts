@@ -31,10 +31,7 @@ export function classifyTlsError(code: string | undefined): TlsFailureCause | un
   return CAUSES_BY_ERROR_CODE[code ?? ''];
 }
 
-/**
- * Describes why a TLS connection failed, as a clause about the server. Returns undefined if `error` is not a known
- * TLS error.
- */
+/** Describes why a TLS connection failed, as a clause about the server. Returns undefined if `error` is not a known TLS error. */
 export function describeTlsError(error: NodeJS.ErrnoException): string | undefined {
   const cause = classifyTlsError(error.code);
   return cause && DESCRIPTIONS_BY_CAUSE[cause];

@@ -9,13 +9,7 @@ import { makeDirectories } from '../../lib/sys/owner.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import type { CertificateContent, Issuer } from './certificate.ts';
-import {
-  findPemPrivateKey,
-  isRootCertificate,
-  listCertificateHosts,
-  parsePemCertificates,
-  toPemFile,
-} from './pem.ts';
+import { findPemPrivateKey, isRootCertificate, listCertificateHosts, parsePemCertificates, toPemFile } from './pem.ts';
 import { hasEncryptedKey } from './pem-mistake.ts';
 import { type Caller, parseCertificateSubject, toOrganizationalUnit } from './roles.ts';
 import { signToken } from './token.ts';

@@ -50,8 +50,7 @@ export async function createCertificate(content: CertificateContent, issuer: Iss
     { CN: [{ utf8String: name }] },
     ...(organizationalUnit === undefined ? [] : [{ OU: [{ utf8String: organizationalUnit }] }]),
   ]);
-  const issuerCertificate =
-    issuer.certificate === undefined ? undefined : new X509Certificate(issuer.certificate);
+  const issuerCertificate = issuer.certificate === undefined ? undefined : new X509Certificate(issuer.certificate);
   const nowMs = Date.now();
   const expiresAtMs = Math.min(
     nowMs + days * DAY_MS,
@@ -69,9 +68,7 @@ export async function createCertificate(content: CertificateContent, issuer: Iss
     signingAlgorithm: ALGORITHM,
     extensions: [
       await SubjectKeyIdentifierExtension.create(publicKey),
-      ...(issuerCertificate === undefined
-        ? []
-        : [await AuthorityKeyIdentifierExtension.create(issuerCertificate)]),
+      ...(issuerCertificate === undefined ? [] : [await AuthorityKeyIdentifierExtension.create(issuerCertificate)]),
       ...buildExtensions(content.usage),
     ],
   });
@@ -89,13 +86,8 @@ function buildExtensions(usage: CertificateContent['usage']) {
     case 'client':
       return [new ExtendedKeyUsageExtension([clientAuth])];
     case 'node': {
-      const names = usage.hosts.map(
-        (host) => ({ type: isIP(host) === 0 ? 'dns' : 'ip', value: host }) as const,
-      );
-      return [
-        new ExtendedKeyUsageExtension([serverAuth, clientAuth]),
-        new SubjectAlternativeNameExtension(names),
-      ];
+      const names = usage.hosts.map((host) => ({ type: isIP(host) === 0 ? 'dns' : 'ip', value: host }) as const);
+      return [new ExtendedKeyUsageExtension([serverAuth, clientAuth]), new SubjectAlternativeNameExtension(names)];
     }
   }
 }

@@ -208,8 +208,7 @@ function readIdentity(files: readonly string[]): Identity {
     const mistake = isComplete ? undefined : pems.map(findPemMistake).find((each) => each !== undefined);
     if (mistake !== undefined) throw mistake;
     if (roots.length === 0) throw createInvalidError('has no CA certificate');
-    if (leaf !== undefined && key === undefined)
-      throw createInvalidError('has a certificate, but not its private key');
+    if (leaf !== undefined && key === undefined) throw createInvalidError('has a certificate, but not its private key');
     if (leaf !== undefined && !leaf.checkPrivateKey(createPrivateKey(key ?? '')))
       throw createInvalidError('has a private key that does not match its certificate');
     const pem = {

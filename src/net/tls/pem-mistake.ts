@@ -21,11 +21,7 @@ const TEXT_MISTAKES: readonly (readonly [RegExp, string, (file: string) => strin
     (file) =>
       `openssl pkey -in ${quoteShellArg(file)} -out ${formatOutputPathArg(file)}   # removes it; then add the new file to --tls`,
   ],
-  [
-    /BEGIN (NEW )?CERTIFICATE REQUEST/,
-    'has a certificate request, not a signed certificate',
-    () => ISSUE_SUGGESTION,
-  ],
+  [/BEGIN (NEW )?CERTIFICATE REQUEST/, 'has a certificate request, not a signed certificate', () => ISSUE_SUGGESTION],
   [
     /BEGIN PKCS7/,
     'has its certificates in the format PKCS#7, not in PEM',
@@ -50,10 +46,7 @@ export function hasEncryptedKey(text: string): boolean {
   return ENCRYPTED_KEY_PATTERN.test(text);
 }
 
-/**
- * Returns an error if a file shows a common mistake: it is empty, truncated, passphrase-protected or in another
- * format.
- */
+/** Returns an error if a file shows a common mistake: it is empty, truncated, passphrase-protected or in another format. */
 export function findPemMistake({ path, bytes, text }: PemFile): RaftError | undefined {
   // An empty `text` alone does not mean an empty file: it is also empty for a binary file.
   if (bytes.length === 0 || (text !== '' && text.trim() === ''))
@@ -68,11 +61,7 @@ function findBinaryMistake(file: string, bytes: Uint8Array): RaftError | undefin
   const suggestConversion = (command: string): string =>
     `openssl ${command} -in ${quoteShellArg(file)} -out ${formatOutputPathArg(file)}   # then use the new file`;
   if (isPkcs12(bytes))
-    return createMistakeError(
-      file,
-      'is in the format PKCS#12, not in PEM',
-      suggestConversion('pkcs12 -nodes'),
-    );
+    return createMistakeError(file, 'is in the format PKCS#12, not in PEM', suggestConversion('pkcs12 -nodes'));
   if (canParse(() => new X509Certificate(bytes)))
     return createMistakeError(
       file,
@@ -83,11 +72,7 @@ function findBinaryMistake(file: string, bytes: Uint8Array): RaftError | undefin
     canParse(() => createPrivateKey({ key: Buffer.from(bytes), format: 'der', type })),
   );
   return isKey
-    ? createMistakeError(
-        file,
-        'has a private key in the format DER, not in PEM',
-        suggestConversion('pkey -inform DER'),
-      )
+    ? createMistakeError(file, 'has a private key in the format DER, not in PEM', suggestConversion('pkey -inform DER'))
     : undefined;
 }
 

@@ -18,10 +18,7 @@ export interface Caller {
   readonly role: Role;
 }
 
-/**
- * A certificate's organizational unit (OU) is this prefix followed by the role. Its common name (CN) is the caller's
- * name.
- */
+/** A certificate's organizational unit (OU) is this prefix followed by the role. Its common name (CN) is the caller's name. */
 const ORGANIZATIONAL_UNIT_PREFIX = 'raft-';
 
 export function toOrganizationalUnit(role: Role): string {
@@ -29,9 +26,7 @@ export function toOrganizationalUnit(role: Role): string {
 }
 
 /** Returns the caller in a certificate's subject, or undefined if the name or role is missing or invalid. */
-export function parseCertificateSubject(
-  subject: Readonly<Record<string, unknown>> | undefined,
-): Caller | undefined {
+export function parseCertificateSubject(subject: Readonly<Record<string, unknown>> | undefined): Caller | undefined {
   const name = subject?.CN;
   const organizationalUnits = [subject?.OU].flat();
   const role = ROLES.findLast((each) => organizationalUnits.includes(toOrganizationalUnit(each)));

@@ -16,10 +16,7 @@ export interface TokenCaller extends Caller {
   readonly expiresAtMs: number;
 }
 
-/**
- * Returns the caller that a token names, or undefined if it is invalid or no CA in `roots` signed it. Does not check
- * expiry.
- */
+/** Returns the caller that a token names, or undefined if it is invalid or no CA in `roots` signed it. Does not check expiry. */
 export function verifyBearerToken(token: string, roots: readonly X509Certificate[]): TokenCaller | undefined {
   const [header, claims = '', signature = '', ...rest] = token.split('.');
   if (header !== JWT_HEADER || rest.length > 0) return undefined;
@@ -27,17 +24,14 @@ export function verifyBearerToken(token: string, roots: readonly X509Certificate
   const signatureBytes = Buffer.from(signature, 'base64url');
   const isSigned = roots.some(
     ({ publicKey: key }) =>
-      key.asymmetricKeyType === 'ec' &&
-      verify('sha256', content, { key, dsaEncoding: 'ieee-p1363' }, signatureBytes),
+      key.asymmetricKeyType === 'ec' && verify('sha256', content, { key, dsaEncoding: 'ieee-p1363' }, signatureBytes),
   );
   // Parse the claims only after the signature is verified.
   if (!isSigned) return undefined;
   const { sub, role, exp } = JSON.parse(Buffer.from(claims, 'base64url').toString());
   const clientRole = CLIENT_ROLES.find((each) => each === role);
   const isValid = typeof sub === 'string' && isValidCallerName(sub) && typeof exp === 'number';
-  return isValid && clientRole !== undefined
-    ? { name: sub, role: clientRole, expiresAtMs: exp * 1000 }
-    : undefined;
+  return isValid && clientRole !== undefined ? { name: sub, role: clientRole, expiresAtMs: exp * 1000 } : undefined;
 }
 
 function encodeJwtPart(value: unknown): string {

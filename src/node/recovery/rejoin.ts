@@ -105,10 +105,7 @@ export async function removeStoppedMember(
  * timeouts. Returns the member's status, or undefined if `id` is not a member. Throws `already-running` if the member
  * runs elsewhere.
  */
-async function waitUntilMemberDown(
-  targetCluster: ClusterEndpoints,
-  id: string,
-): Promise<MemberStatus | undefined> {
+async function waitUntilMemberDown(targetCluster: ClusterEndpoints, id: string): Promise<MemberStatus | undefined> {
   const startedAtMs = performance.now();
   const probe = new NodeProbe(targetCluster.credentials);
   try {
@@ -125,9 +122,7 @@ async function waitUntilMemberDown(
         throw new RaftError(
           'already-running',
           `Another process runs as node ${id} at ${member.url}, so the data here is only a copy. The node stays a member.`,
-          {
-            suggestions: ['Delete the copy. If it is the other process that must go, stop that one first.'],
-          },
+          { suggestions: ['Delete the copy. If it is the other process that must go, stop that one first.'] },
         );
       await delay(LEADER_POLL_MS);
     }
@@ -177,11 +172,7 @@ interface QuorumCheck {
 function checkQuorumWithout({ members }: NodeStatus, id: string): QuorumCheck {
   const voters = members.filter(({ part }) => part === 'voter');
   const reachableVoters = voters.filter((voter) => voter.id !== id && voter.isHeard === true).length;
-  return {
-    reachableVoters,
-    totalVoters: voters.length,
-    hasQuorum: reachableVoters >= getQuorumSize(voters.length),
-  };
+  return { reachableVoters, totalVoters: voters.length, hasQuorum: reachableVoters >= getQuorumSize(voters.length) };
 }
 
 function requireQuorumWithout(leader: NodeStatus, id: string): void {

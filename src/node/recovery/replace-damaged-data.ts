@@ -111,10 +111,7 @@ async function hasNoNodeFiles(dataDir: string): Promise<boolean> {
 }
 
 /** Collects the URLs of the other nodes from the node's options and from the readable part of its data directory. */
-async function collectPeerUrls(
-  options: NodeOptions,
-  identity: NodeIdentity | undefined,
-): Promise<readonly string[]> {
+async function collectPeerUrls(options: NodeOptions, identity: NodeIdentity | undefined): Promise<readonly string[]> {
   const { id, dataDir, peers = [], moved = [], join: joinOptions } = options;
   const members = [
     ...moved,

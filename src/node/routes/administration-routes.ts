@@ -38,9 +38,7 @@ export function createAdministrationRoutes(
     createPostRoute(PATHS.configuration, async (body, options) =>
       buildJsonResponse(200, await service.changeConfiguration(parseMembershipRequest(body), options)),
     ),
-    createPostRoute(PATHS.setConfiguration, (body, options) =>
-      handleSetConfiguration(service, body, options),
-    ),
+    createPostRoute(PATHS.setConfiguration, (body, options) => handleSetConfiguration(service, body, options)),
     createPostRoute(PATHS.transfer, async (body, options) =>
       buildJsonResponse(200, await service.transferLeadership(parseTransferRequest(body), options)),
     ),
@@ -48,9 +46,7 @@ export function createAdministrationRoutes(
     createPostRoute(PATHS.reserve, async (body, options) =>
       buildJsonResponse(200, await service.reserveStop(parseReservationRequest(body), options)),
     ),
-    createPostRoute(PATHS.upgrade, async (_, options) =>
-      buildJsonResponse(200, await service.finishUpgrade(options)),
-    ),
+    createPostRoute(PATHS.upgrade, async (_, options) => buildJsonResponse(200, await service.finishUpgrade(options))),
   ];
 }
 

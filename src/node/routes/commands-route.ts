@@ -14,10 +14,7 @@ const BATCH_COMMANDS_MAX = 1024;
 /** Result lines are buffered up to this many characters before they are sent. */
 const CHUNK_CHARACTERS_MAX = 64 * 1024;
 
-/**
- * Creates `POST /raft/commands`: each line of the body is a command, and each line of the response is one command's
- * result.
- */
+/** Creates `POST /raft/commands`: each line of the body is a command, and each line of the response is one command's result. */
 export function createCommandsRoute(
   service: RaftService,
   toRequestOptions: (request: StreamRequest) => RequestOptions,
@@ -62,10 +59,7 @@ async function* streamResults(
  * Yields batches of commands as they arrive, skipping empty lines. In a client session, the headers give the first
  * command's session id and sequence number, and the others get consecutive sequence numbers.
  */
-async function* readCommandBatches({
-  headers,
-  chunks,
-}: StreamRequest): AsyncGenerator<readonly ClientCommand[]> {
+async function* readCommandBatches({ headers, chunks }: StreamRequest): AsyncGenerator<readonly ClientCommand[]> {
   const firstPosition = parseSessionHeaders(headers);
   let commandCount = 0;
   for await (const lines of readLineBatches(chunks, {
@@ -81,9 +75,7 @@ async function* readCommandBatches({
 }
 
 function advanceSequence(firstPosition: SessionPlace | undefined, count: number): SessionPlace | undefined {
-  return firstPosition === undefined
-    ? undefined
-    : { ...firstPosition, sequence: firstPosition.sequence + count };
+  return firstPosition === undefined ? undefined : { ...firstPosition, sequence: firstPosition.sequence + count };
 }
 
 function createLineTooLongError(lineNumber: number): RaftError {

@@ -105,11 +105,7 @@ async function handleList(store: ItemStore, request: RouteRequest): Promise<Rout
 }
 
 /** Writes an item, or deletes it if the value is null. */
-async function handleWrite(
-  store: ItemStore,
-  request: RouteRequest,
-  value: string | null,
-): Promise<RouteResponse> {
+async function handleWrite(store: ItemStore, request: RouteRequest, value: string | null): Promise<RouteResponse> {
   const key = parseKey(request);
   throwIfUnsupportedParameter(request.query);
   const condition = parseWritePrecondition(request.headers);
@@ -123,16 +119,10 @@ async function handleWrite(
 }
 
 /** Returns the error response for a write that the store did not make, or undefined if it made it. */
-function findRejectionResponse(
-  key: string,
-  op: KvRequest['op'],
-  storeResponse: unknown,
-): RouteResponse | undefined {
+function findRejectionResponse(key: string, op: KvRequest['op'], storeResponse: unknown): RouteResponse | undefined {
   switch (op) {
     case 'delete':
-      return (storeResponse as StoreResponse<'delete'>)?.found === true
-        ? undefined
-        : buildNotFoundResponse(key);
+      return (storeResponse as StoreResponse<'delete'>)?.found === true ? undefined : buildNotFoundResponse(key);
     case 'cas':
       return (storeResponse as StoreResponse<'cas'>)?.swapped === true
         ? undefined
@@ -167,10 +157,7 @@ function buildWriteCommand(key: string, value: string | null, condition: WritePr
   throw new RaftError('bad-request', 'If-None-Match: * creates a key, so it cannot delete one.');
 }
 
-/**
- * Returns the key from the part of the request path after `/kv/` (`rest`), which may be percent-encoded or plain
- * UTF-8.
- */
+/** Returns the key from the part of the request path after `/kv/` (`rest`), which may be percent-encoded or plain UTF-8. */
 function parseKey({ rest = '' }: RouteRequest): string {
   const hasValidEscapes = !/%(?![0-9a-f]{2})/i.test(rest);
   // Decode each escape to one byte (a Latin-1 character), and then all bytes as UTF-8.
@@ -245,9 +232,7 @@ function parseWritePrecondition(headers: IncomingHttpHeaders): WritePrecondition
 
 /** Whether `If-None-Match` shows that the client already has this version of the item. */
 function isNotModified({ 'if-none-match': noneMatch }: IncomingHttpHeaders, index: number): boolean {
-  return (
-    noneMatch !== undefined && (noneMatch.trim() === '*' || parseEtags(noneMatch).includes(formatEtag(index)))
-  );
+  return noneMatch !== undefined && (noneMatch.trim() === '*' || parseEtags(noneMatch).includes(formatEtag(index)));
 }
 
 /** Whether a read satisfies `If-Match`. `index` is undefined if the item does not exist. */

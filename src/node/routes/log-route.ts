@@ -10,10 +10,7 @@ import type { RaftService } from '../../raft/service.ts';
  * Creates `GET /raft/log?from=INDEX`, which returns committed entries in the on-disk format of the log, for backups.
  * `checkRequest` returns the request, or throws to reject it.
  */
-export function createLogRoute(
-  service: RaftService,
-  checkRequest: (request: RouteRequest) => RouteRequest,
-): Route {
+export function createLogRoute(service: RaftService, checkRequest: (request: RouteRequest) => RouteRequest): Route {
   return {
     method: 'GET',
     path: PATHS.log,

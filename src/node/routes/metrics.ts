@@ -28,19 +28,11 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
     renderGauge('raft_has_leader', 'Whether this node knows a leader.', [[status.leaderId === null ? 0 : 1]]),
     renderGauge('raft_term', 'The current term.', [[status.term]]),
     renderGauge('raft_log_last_index', 'Index of the last entry in the log.', [[status.lastIndex]]),
-    renderGauge('raft_commit_index', 'Index of the last entry known to be committed.', [
-      [status.commitIndex],
-    ]),
-    renderGauge('raft_applied_index', 'Index of the last entry applied to the state machine.', [
-      [status.lastApplied],
-    ]),
+    renderGauge('raft_commit_index', 'Index of the last entry known to be committed.', [[status.commitIndex]]),
+    renderGauge('raft_applied_index', 'Index of the last entry applied to the state machine.', [[status.lastApplied]]),
     ...renderSizeMetrics(stats),
     ...renderLeaseMetrics(stats),
-    renderCounter(
-      'raft_commands_total',
-      'Client commands answered by this node as the leader.',
-      totals.commands,
-    ),
+    renderCounter('raft_commands_total', 'Client commands answered by this node as the leader.', totals.commands),
     renderCounter('raft_refused_total', 'Requests refused because too many were waiting.', totals.refused),
     renderCounter('raft_applied_entries_total', 'Entries applied to the state machine.', totals.applied),
     renderCounter(
@@ -50,16 +42,8 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
     ),
     renderCounter('raft_elections_total', 'Elections started by this node.', totals.elections),
     renderCounter('raft_leader_changes_total', 'Leaders seen by this node.', totals.leaderChanges),
-    renderHistogram(
-      'raft_disk_write_seconds',
-      'Duration of a write to the log with its sync.',
-      latencies.disk,
-    ),
-    renderHistogram(
-      'raft_commit_seconds',
-      'Time until a majority has written a command to disk.',
-      latencies.commit,
-    ),
+    renderHistogram('raft_disk_write_seconds', 'Duration of a write to the log with its sync.', latencies.disk),
+    renderHistogram('raft_commit_seconds', 'Time until a majority has written a command to disk.', latencies.commit),
     renderHistogram(
       'raft_apply_seconds',
       'Time from commit until the state machine has applied a command.',

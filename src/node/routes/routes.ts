@@ -1,11 +1,7 @@
 // The HTTP routes for clients and operators. The routes for messages between nodes are in the transport. A command's
 // `place` is its position in its client's session, by which retries are deduplicated.
 
-import {
-  parseCallerHeader,
-  parseSessionHeaders,
-  unwrapMachineError,
-} from '../../client/protocol/command-headers.ts';
+import { parseCallerHeader, parseSessionHeaders, unwrapMachineError } from '../../client/protocol/command-headers.ts';
 import type { NodeProbeResult } from '../../client/protocol/probe-result.ts';
 import type { NodeReport, NodeStatus } from '../../client/protocol/schema.ts';
 import { encodeUtf8 } from '../../lib/bytes.ts';
@@ -37,10 +33,7 @@ export interface ClientRoutesOptions {
   readonly service: RaftService;
   /** Fetches another member's status and statistics. Returns undefined if no member has this id. */
   probePeer?(id: string): Promise<NodeProbeResult> | undefined;
-  /**
-   * Checks whether the disk accepts writes. Called before `GET /raft/stats` responds, so that its disk status is
-   * current.
-   */
+  /** Checks whether the disk accepts writes. Called before `GET /raft/stats` responds, so that its disk status is current. */
   checkDisk?(): Promise<void>;
   /** The fields of the node's status that `RaftService` does not know. */
   readonly node: Pick<NodeStatus, 'clusterId' | 'incarnation' | 'version' | 'pid' | 'machine'>;
@@ -50,8 +43,7 @@ export interface ClientRoutesOptions {
 
 export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRoute[] {
   const { service, node } = options;
-  const toCheckedOptions = (request: RouteRequest) =>
-    toRequestOptions(requireSameCluster(node.clusterId, request));
+  const toCheckedOptions = (request: RouteRequest) => toRequestOptions(requireSameCluster(node.clusterId, request));
   return [
     {
       method: 'POST',
@@ -108,19 +100,13 @@ function createItemStore(service: RaftService, clusterId: string): ItemStore {
   return {
     sendCommand: async (request, command) => {
       const place = parseSessionHeaders(requireSameCluster(clusterId, request).headers);
-      const options = {
-        place,
-        forwarded: false,
-        caller: getCallerName(request),
-        lacksAdmin: lacksAdmin(request),
-      };
+      const options = { place, forwarded: false, caller: getCallerName(request), lacksAdmin: lacksAdmin(request) };
       const { index, response } = await service
         .command(encodeUtf8(JSON.stringify(command)), options)
         .catch(throwCommandError);
       const storeResponse = tryParseJsonBytes(response);
       const errorMessage = getField(getField(storeResponse, 'error'), 'message');
-      if (typeof errorMessage === 'string')
-        throw new RaftError('bad-request', `Nothing was written: ${errorMessage}.`);
+      if (typeof errorMessage === 'string') throw new RaftError('bad-request', `Nothing was written: ${errorMessage}.`);
       return { index, storeResponse };
     },
     query: async (request, query) => {
@@ -137,11 +123,7 @@ function createItemStore(service: RaftService, clusterId: string): ItemStore {
  * starting or has no leader.
  */
 export function createLivenessRoute(): Route {
-  return createGetRoute(PATHS.live, null, () => ({
-    status: 200,
-    contentType: TEXT_CONTENT_TYPE,
-    body: 'ok\n',
-  }));
+  return createGetRoute(PATHS.live, null, () => ({ status: 200, contentType: TEXT_CONTENT_TYPE, body: 'ok\n' }));
 }
 
 function createGetRoute(
@@ -214,10 +196,7 @@ function isForwarded(request: Pick<RouteRequest, 'headers'>): boolean {
   return request.headers[HEADERS.forwarded] !== undefined;
 }
 
-/**
- * Returns the name of the client that sent a command. For a forwarded command, the forwarding node supplies it in a
- * header.
- */
+/** Returns the name of the client that sent a command. For a forwarded command, the forwarding node supplies it in a header. */
 function getCallerName(request: Pick<RouteRequest, 'headers' | 'caller'>): string | undefined {
   const { headers, caller } = request;
   if (caller?.role !== 'peer' || !isForwarded(request)) return caller?.name;
@@ -255,17 +234,10 @@ async function handleReadiness(service: RaftService): Promise<RouteResponse> {
 
 function buildNodeReport(options: ClientRoutesOptions): NodeReport {
   const certificate = options.getCertificateValidity?.();
-  return {
-    status: buildNodeStatus(options),
-    stats: options.service.stats(),
-    ...(certificate && { certificate }),
-  };
+  return { status: buildNodeStatus(options), stats: options.service.stats(), ...(certificate && { certificate }) };
 }
 
-async function handlePeerProbe(
-  options: ClientRoutesOptions,
-  { query }: RouteRequest,
-): Promise<RouteResponse> {
+async function handlePeerProbe(options: ClientRoutesOptions, { query }: RouteRequest): Promise<RouteResponse> {
   const id = query.get('id') ?? '';
   const report = buildNodeReport(options);
   // Behind a load balancer, the requested member may be this node itself.

@@ -30,8 +30,7 @@ export function createSnapshotRoutes(
       path: PATHS.readIndex,
       role: 'peer',
       bodyBytesMax: SMALL_BODY_BYTES_MAX,
-      handle: async (request) =>
-        buildJsonResponse(200, { index: await service.readIndex(toRequestOptions(request)) }),
+      handle: async (request) => buildJsonResponse(200, { index: await service.readIndex(toRequestOptions(request)) }),
     },
   ];
 }

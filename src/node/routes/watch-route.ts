@@ -18,10 +18,7 @@ import type { ChangeSelector } from '../../raft/state-machine.ts';
  * Creates `GET /raft/watch`, which streams a JSON line for each change, with heartbeats in between. `checkRequest`
  * returns the request, or throws to reject it.
  */
-export function createWatchRoute(
-  service: RaftService,
-  checkRequest: (request: RouteRequest) => RouteRequest,
-): Route {
+export function createWatchRoute(service: RaftService, checkRequest: (request: RouteRequest) => RouteRequest): Route {
   return {
     method: 'GET',
     path: PATHS.watch,
@@ -86,11 +83,9 @@ function parseSelector(query: URLSearchParams): ChangeSelector {
   const keyOrPrefix = key ?? prefix ?? '';
   // Exactly one of `key` and `prefix` must be given, and only a prefix may be empty.
   if ((key === null) === (prefix === null) || key === '' || encodeUtf8(keyOrPrefix).length > KEY_BYTES_MAX) {
-    throw new RaftError(
-      'bad-request',
-      `A watch needs one key or one prefix, with at most ${KEY_BYTES_MAX} bytes.`,
-      { suggestions: ["curl -N 'URL/raft/watch?key=greeting'", "curl -N 'URL/raft/watch?prefix='"] },
-    );
+    throw new RaftError('bad-request', `A watch needs one key or one prefix, with at most ${KEY_BYTES_MAX} bytes.`, {
+      suggestions: ["curl -N 'URL/raft/watch?key=greeting'", "curl -N 'URL/raft/watch?prefix='"],
+    });
   }
   return key === null ? { type: 'prefix', prefix: keyOrPrefix } : { type: 'key', key };
 }

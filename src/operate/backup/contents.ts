@@ -35,10 +35,7 @@ export async function readBackupContents(backup: BackupListing): Promise<BackupC
     const info = await readBackupSnapshotInfo(chain.snapshot).catch(returnIfDamaged);
     // Start over without the damaged snapshot: a later one may still restore part of this range.
     if (info instanceof RaftError)
-      return await readBackupContents({
-        ...backup,
-        snapshots: snapshots.filter((file) => file !== chain.snapshot),
-      });
+      return await readBackupContents({ ...backup, snapshots: snapshots.filter((file) => file !== chain.snapshot) });
     clusterId = info.clusterId;
     ranges.push({
       from: toRestorePoint(info.index, info.timeMs),
@@ -57,9 +54,7 @@ export async function readBackupContents(backup: BackupListing): Promise<BackupC
   };
 }
 
-/**
- * Returns the latest entry timestamp of a chain, or `snapshotTimeMs` if no entry has one. Null if a file is damaged.
- */
+/** Returns the latest entry timestamp of a chain, or `snapshotTimeMs` if no entry has one. Null if a file is damaged. */
 async function readLastEntryTime(
   { entriesFiles }: RestoreChain,
   snapshotTimeMs: number | null,

@@ -117,8 +117,7 @@ async function listUntilStable(dir: string): Promise<string[]> {
 /** Lists the backup files in `dir`, ignoring all other files. Throws if the directory cannot be read. */
 export async function listBackup(dir: string): Promise<BackupListing> {
   const names = await listUntilStable(dir);
-  const matchNames = (pattern: RegExp) =>
-    names.map((name) => pattern.exec(name)).filter((match) => match !== null);
+  const matchNames = (pattern: RegExp) => names.map((name) => pattern.exec(name)).filter((match) => match !== null);
   const listIndexedFiles = (pattern: RegExp) =>
     matchNames(pattern).map(([name, index]) => ({ path: join(dir, name), index: Number(index) }));
   return {
@@ -146,23 +145,16 @@ export async function listBackup(dir: string): Promise<BackupListing> {
 async function requireBackup(dir: string): Promise<BackupListing> {
   const backup = await listBackup(dir);
   if (backup.snapshots.length > 0) return backup;
-  throw new RaftError(
-    'no-such-file',
-    `${dir} has no snapshot of a backup, so nothing can be restored from it.`,
-    {
-      suggestions: ['raft backup --help'],
-    },
-  );
+  throw new RaftError('no-such-file', `${dir} has no snapshot of a backup, so nothing can be restored from it.`, {
+    suggestions: ['raft backup --help'],
+  });
 }
 
 /**
  * Lists a backup and passes it to `read`. Retries if a running backup has deleted a file that `read` needed. Throws
  * `no-such-file` if the backup has no snapshot.
  */
-export async function withBackupListing<T>(
-  dir: string,
-  read: (backup: BackupListing) => Promise<T>,
-): Promise<T> {
+export async function withBackupListing<T>(dir: string, read: (backup: BackupListing) => Promise<T>): Promise<T> {
   for (let backup = await requireBackup(dir); ; ) {
     try {
       return await read(backup);
@@ -185,17 +177,12 @@ export async function requireBackupOrEmpty(dir: string): Promise<void> {
   const names = await listFileNames(dir);
   if (
     names.some((name) =>
-      [INCARNATION_MARKER_PATTERN, START_MARKER_PATTERN, ENTRIES_NAME_PATTERN].some((pattern) =>
-        pattern.test(name),
-      ),
+      [INCARNATION_MARKER_PATTERN, START_MARKER_PATTERN, ENTRIES_NAME_PATTERN].some((pattern) => pattern.test(name)),
     )
   )
     return;
   // A new volume can contain lost+found and hidden files.
-  if (
-    names.every((name) => name === 'lost+found' || name.startsWith('.') || TEMPORARY_NAME_PATTERN.test(name))
-  )
-    return;
+  if (names.every((name) => name === 'lost+found' || name.startsWith('.') || TEMPORARY_NAME_PATTERN.test(name))) return;
   throw new RaftError('configuration', `${dir} is not empty, and it is not a backup.`, {
     suggestions: ['Choose a new or empty directory.'],
   });
@@ -204,11 +191,7 @@ export async function requireBackupOrEmpty(dir: string): Promise<void> {
 /** Returns the listing without one snapshot or entries file. Deletes nothing on disk. */
 export function withoutBackupFile(backup: BackupListing, file: object): BackupListing {
   const isOther = (other: object) => other !== file;
-  return {
-    ...backup,
-    snapshots: backup.snapshots.filter(isOther),
-    entriesFiles: backup.entriesFiles.filter(isOther),
-  };
+  return { ...backup, snapshots: backup.snapshots.filter(isOther), entriesFiles: backup.entriesFiles.filter(isOther) };
 }
 
 /** Returns the highest log index in any file of the backup. */
@@ -216,10 +199,7 @@ export function getLastBackupIndex({ snapshots, entriesFiles }: BackupListing): 
   return entriesFiles.reduce((highest, { last }) => Math.max(highest, last), snapshots.at(-1)?.index ?? 0);
 }
 
-/**
- * Collects the entry files that follow `snapshot` without a gap. If files overlap, picks the one that reaches
- * furthest.
- */
+/** Collects the entry files that follow `snapshot` without a gap. If files overlap, picks the one that reaches furthest. */
 export function buildRestoreChain(
   snapshot: BackupSnapshotFile,
   { entriesFiles }: Pick<BackupListing, 'entriesFiles'>,

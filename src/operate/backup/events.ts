@@ -20,15 +20,7 @@ export type BackupEvent =
       readonly files: number;
       readonly bytes: number;
     }
-  /**
-   * The history before `index` was not deleted, because file times and entry timestamps disagree on whether it has
-   * expired.
-   */
-  | {
-      readonly type: 'kept';
-      readonly index: number;
-      readonly fileAgeMs: number;
-      readonly entryAgeMs: number;
-    };
+  /** The history before `index` was not deleted, because file times and entry timestamps disagree on whether it has expired. */
+  | { readonly type: 'kept'; readonly index: number; readonly fileAgeMs: number; readonly entryAgeMs: number };
 
 export type BackupReporter = (event: BackupEvent) => void;

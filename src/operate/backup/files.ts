@@ -30,10 +30,7 @@ const ENTRIES_FORMAT_NAME = 'raft-backup';
 const ENTRIES_FORMAT_VERSION = 1;
 const LINE_FEED = 0x0a;
 
-/**
- * The header is compressed as a separate gzip member, so it can be decompressed and verified from this many leading
- * bytes.
- */
+/** The header is compressed as a separate gzip member, so it can be decompressed and verified from this many leading bytes. */
 const HEADER_BYTES_MAX = 1_024;
 
 /** The position of an entry in the log of a particular cluster. */
@@ -70,22 +67,14 @@ function getLastPosition({ after, entries }: EntryBatch): ClusterLogPosition {
   return { clusterId: after.clusterId, index, term };
 }
 
-export async function writeEntriesFile(
-  dir: string,
-  batch: EntryBatch,
-  { isMerged = false } = {},
-): Promise<void> {
+export async function writeEntriesFile(dir: string, batch: EntryBatch, { isMerged = false } = {}): Promise<void> {
   const {
     after: { clusterId, index, term },
     entries,
     frames,
     stateHash,
   } = batch;
-  const header: EntriesHeader = {
-    after: { clusterId, index, term },
-    timesMs: computeTimeRange(entries),
-    stateHash,
-  };
+  const header: EntriesHeader = { after: { clusterId, index, term }, timesMs: computeTimeRange(entries), stateHash };
   const line = `${JSON.stringify({ format: ENTRIES_FORMAT_NAME, version: ENTRIES_FORMAT_VERSION, ...header })}\n`;
   const gzipMembers = [line, frames].map((part) => promisify(gzip)(part, { level: constants.Z_BEST_SPEED }));
   await writeBackupFile(
@@ -135,8 +124,7 @@ export async function writeBackupSnapshot(
   });
   const savedInfo = requirePresent(info, 'what was checked');
   const { startMarkers, snapshots } = await listBackup(dir);
-  if (startMarkers.length === 0)
-    await writeMarker(getStartMarkerPath(dir, (snapshots[0] ?? savedInfo).index));
+  if (startMarkers.length === 0) await writeMarker(getStartMarkerPath(dir, (snapshots[0] ?? savedInfo).index));
   return savedInfo;
 }
 
@@ -147,9 +135,7 @@ export function writeAnchor(dir: string, index: number, entries: readonly Entry[
 
 /** Reads the anchor of the snapshot at `index`. Returns no entries if the file is missing or damaged. */
 export async function readAnchor(dir: string, index: number): Promise<readonly Entry[]> {
-  const { entries, stopReason } = decodeEntries(
-    await readFile(getAnchorPath(dir, index)).catch(() => EMPTY_BYTES),
-  );
+  const { entries, stopReason } = decodeEntries(await readFile(getAnchorPath(dir, index)).catch(() => EMPTY_BYTES));
   return stopReason === 'complete' && entries.at(-1)?.index === index ? entries : [];
 }
 
@@ -199,9 +185,7 @@ async function decompressEntriesFile(
   file: EntriesFile,
   bytesMax?: number,
 ): Promise<{ header: EntriesHeader; frames: Uint8Array }> {
-  const compressed = await buffer(createReadStream(file.path, { end: bytesMax })).catch(
-    rethrowAsReadError(file),
-  );
+  const compressed = await buffer(createReadStream(file.path, { end: bytesMax })).catch(rethrowAsReadError(file));
   // `Z_SYNC_FLUSH` accepts truncated input, as when only the header is read.
   const finishFlush = bytesMax === undefined ? constants.Z_FINISH : constants.Z_SYNC_FLUSH;
   const bytes = await promisify(gunzip)(compressed, { finishFlush }).catch(() => Buffer.alloc(0));

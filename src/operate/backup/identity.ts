@@ -6,8 +6,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { getIncarnationMarkerPath, listBackup } from './directory.ts';
 import { type ClusterLogPosition, writeMarker } from './files.ts';
 
-const NEW_DIRECTORY_ADVICE =
-  'Choose a new directory. A cluster that was restored or recovered needs one, too.';
+const NEW_DIRECTORY_ADVICE = 'Choose a new directory. A cluster that was restored or recovered needs one, too.';
 
 /**
  * Checks that at least one responding node is known to the backup, and records the new nodes. Nodes are known by
@@ -17,11 +16,7 @@ const NEW_DIRECTORY_ADVICE =
  * Returns the path of one of the marker files that record an incarnation. Throws `configuration`, or `unreachable` if
  * a known node may be among those that do not respond.
  */
-export async function verifyAndRecordNodes(
-  dir: string,
-  view: ClusterView,
-  { isProven = false } = {},
-): Promise<string> {
+export async function verifyAndRecordNodes(dir: string, view: ClusterView, { isProven = false } = {}): Promise<string> {
   const statuses = view.answers.flatMap(({ status }) => status ?? []);
   if (statuses.length === 0) throw view.refusal ?? new RaftError('unreachable', 'No node answered.');
   const { incarnations, snapshots, entriesFiles } = await listBackup(dir);
@@ -31,10 +26,7 @@ export async function verifyAndRecordNodes(
   // The backup has data, but knows none of the responding nodes.
   if (!isProven && snapshots.length + entriesFiles.length > 0 && newIncarnations.length === statuses.length) {
     if (view.source?.members.some(({ id }) => !statuses.some((status) => status.id === id)))
-      throw new RaftError(
-        'unreachable',
-        `No node that this backup has seen before answers: ${view.turnout}.`,
-      );
+      throw new RaftError('unreachable', `No node that this backup has seen before answers: ${view.turnout}.`);
     throw new RaftError(
       'configuration',
       `${dir} may be the backup of another cluster: it has seen none of these nodes before.`,
@@ -42,10 +34,7 @@ export async function verifyAndRecordNodes(
     );
   }
   for (const name of newIncarnations) await writeMarker(getIncarnationMarkerPath(dir, name));
-  return getIncarnationMarkerPath(
-    dir,
-    requirePresent(newIncarnations[0] ?? incarnations[0], 'a node that was seen'),
-  );
+  return getIncarnationMarkerPath(dir, requirePresent(newIncarnations[0] ?? incarnations[0], 'a node that was seen'));
 }
 
 /**
@@ -61,9 +50,7 @@ export function createDivergedHistoryError(reason: string): RaftError {
   return new RaftError(
     'configuration',
     `The cluster does not continue this backup: ${reason}. It was rolled back or set up again.`,
-    {
-      suggestions: ['Keep this backup: it has entries that the cluster lacks. Back up into a new directory.'],
-    },
+    { suggestions: ['Keep this backup: it has entries that the cluster lacks. Back up into a new directory.'] },
   );
 }
 

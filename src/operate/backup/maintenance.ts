@@ -6,13 +6,7 @@ import { concatBytes } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { sum } from '../../lib/math.ts';
 import { HOUR_MS } from '../../lib/time.ts';
-import {
-  type BackupListing,
-  buildRestoreChain,
-  type EntriesFile,
-  listBackup,
-  listRestoreChains,
-} from './directory.ts';
+import { type BackupListing, buildRestoreChain, type EntriesFile, listBackup, listRestoreChains } from './directory.ts';
 import { type EntryBatch, readEntriesFile, returnIfDamagedOrMissing, writeEntriesFile } from './files.ts';
 
 /**
@@ -37,11 +31,7 @@ const SNAPSHOT_AGE_MS_MAX = 24 * HOUR_MS;
 const SNAPSHOT_TRIGGER_BYTES_MIN = 64 * 1024 * 1024;
 
 /** Whether a new snapshot is due, judging by the age of the newest one and the size of the entries after it. */
-export async function isSnapshotDue(
-  dir: string,
-  nowMs: number,
-  keepMs = Number.POSITIVE_INFINITY,
-): Promise<boolean> {
+export async function isSnapshotDue(dir: string, nowMs: number, keepMs = Number.POSITIVE_INFINITY): Promise<boolean> {
   const backup = await listBackup(dir);
   const newestSnapshot = backup.snapshots.at(-1);
   if (newestSnapshot === undefined) return true;
@@ -82,8 +72,7 @@ async function deleteSupersededFiles({ entriesFiles }: BackupListing, cutoffAtMs
   let coveringFile: EntriesFile | undefined;
   let canDelete: boolean | undefined;
   for (const file of entriesFiles.toSorted((a, b) => a.first - b.first || b.last - a.last)) {
-    if (coveringFile === undefined || file.last > coveringFile.last)
-      [coveringFile, canDelete] = [file, undefined];
+    if (coveringFile === undefined || file.last > coveringFile.last) [coveringFile, canDelete] = [file, undefined];
     else {
       canDelete ??=
         (await isOlderThan(coveringFile.path, cutoffAtMs)) && (await isIntact(readEntriesFile(coveringFile)));
@@ -118,12 +107,7 @@ async function mergeFiles(dir: string, files: readonly EntriesFile[]): Promise<v
     const { after } = batches[0] ?? lastBatch;
     await writeEntriesFile(
       dir,
-      {
-        ...lastBatch,
-        after,
-        entries: batches.flatMap(({ entries }) => entries),
-        frames: concatBytes(frames),
-      },
+      { ...lastBatch, after, entries: batches.flatMap(({ entries }) => entries), frames: concatBytes(frames) },
       { isMerged: true },
     );
     batches = [];

@@ -58,10 +58,7 @@ export class BackupReplay {
       throw createDamagedFileError(file, `does not follow entry ${index} of term ${term}`);
     for (const entry of entries.slice(index - after.index, throughIndex - after.index)) {
       if (entry.term < this.#info.term)
-        throw createDamagedFileError(
-          file,
-          `does not follow entry ${this.#info.index} of term ${this.#info.term}`,
-        );
+        throw createDamagedFileError(file, `does not follow entry ${this.#info.index} of term ${this.#info.term}`);
       this.#isHashVerified = false;
       this.#kvReplay?.apply({
         offset: 0,
@@ -79,8 +76,7 @@ export class BackupReplay {
       };
     }
     // The entries may have raised the cluster's feature level beyond what this release supports.
-    if ((this.#kvReplay?.level ?? 0) > LEVEL_MAX)
-      throw createOtherVersionError(`Could not apply ${file.path}`);
+    if ((this.#kvReplay?.level ?? 0) > LEVEL_MAX) throw createOtherVersionError(`Could not apply ${file.path}`);
     if (throughIndex < file.last || stateHash === undefined || this.stateHash === undefined) return false;
     if (this.stateHash !== stateHash)
       throw createDamagedFileError(file, `leads to another state than a node had after entry ${file.last}`);
@@ -99,9 +95,7 @@ export class BackupReplay {
       throw new RaftError(
         'unsupported',
         'This backup is not of the key-value store, so only its snapshots can be restored.',
-        {
-          suggestions: [`The nearest one: --index ${index}`],
-        },
+        { suggestions: [`The nearest one: --index ${index}`] },
       );
     const state = this.#kvReplay.serializeState();
     return { info: { ...this.#info, level: this.#kvReplay.level }, state, bytes: state.length };

@@ -58,8 +58,7 @@ export async function fetchLiveState(targetCluster: TargetCluster, timeoutMs: nu
 /** Compares the keys with `prefix` in a backup's snapshot with those in the live cluster. */
 export function compareKeys(backupSnapshot: Snapshot, liveSnapshot: Snapshot, prefix: string): KeyComparison {
   const [savedState, liveState] = [decodeKvState(backupSnapshot), decodeKvState(liveSnapshot)];
-  if (savedState === undefined)
-    throw new RaftError('unsupported', 'This is not a backup of the key-value store.');
+  if (savedState === undefined) throw new RaftError('unsupported', 'This is not a backup of the key-value store.');
   if (liveState === undefined) throw createNotKvStoreError();
   const keysWithLease = new Set([...savedState.leases, ...liveState.leases].flatMap(({ keys }) => keys));
   const savedItems = new Map<string, KvItem>();
@@ -101,9 +100,7 @@ function decodeKvState({ state }: Snapshot): ReturnType<typeof decodeKvSnapshot>
  */
 export function buildRestoreTransaction(differences: readonly KeyDifference[]): Transaction {
   const transaction: Transaction = {
-    conditions: differences.map(({ key, index }) =>
-      index === null ? { key, exists: false } : { key, index },
-    ),
+    conditions: differences.map(({ key, index }) => (index === null ? { key, exists: false } : { key, index })),
     changes: differences.map(({ key, restored }) =>
       restored === null ? { op: 'delete', key } : { op: 'put', key, value: restored },
     ),
@@ -122,9 +119,7 @@ export function buildRestoreTransaction(differences: readonly KeyDifference[]): 
   throw new RaftError(
     'too-large',
     `The changes of ${pluralize(differences.length, 'key')} exceed one transaction: ${COMMAND_BYTES_MAX / 2 ** 20} MiB, or ${TRANSACTION_ITEMS_MAX} keys. Nothing was written.`,
-    {
-      suggestions: ['Choose a longer --prefix, or restore a new cluster.'],
-    },
+    { suggestions: ['Choose a longer --prefix, or restore a new cluster.'] },
   );
 }
 

@@ -25,9 +25,7 @@ export interface ResumePoint extends ClusterLogPosition {
   readonly snapshot?: SnapshotInfo;
 }
 
-/**
- * Returns the entries from the last timestamped one on, or none if no entry has a timestamp. See `ResumePoint.tail`.
- */
+/** Returns the entries from the last timestamped one on, or none if no entry has a timestamp. See `ResumePoint.tail`. */
 export function sliceFromLastTimestamp(entries: readonly Entry[]): readonly Entry[] {
   const start = entries.findLastIndex((entry) => getEntryTimeMs(entry) !== undefined);
   return start < 0 ? [] : entries.slice(start);
@@ -58,9 +56,7 @@ export async function readResumePoint(backup: BackupListing, index: number): Pro
   const hasPreviousFile =
     backup.entriesFiles.some(({ last }) => last === after.index) ||
     backup.snapshots.some((snapshot) => snapshot.index === after.index);
-  return hasPreviousFile
-    ? advanceResumePoint(await readResumePoint(backup, after.index), entries)
-    : resumePoint;
+  return hasPreviousFile ? advanceResumePoint(await readResumePoint(backup, after.index), entries) : resumePoint;
 }
 
 /**

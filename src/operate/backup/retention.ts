@@ -76,9 +76,7 @@ export class Retention {
     }
   }
 
-  /**
-   * Whether a snapshot has expired by both its file time and its entry timestamp. Reports `kept` if the two disagree.
-   */
+  /** Whether a snapshot has expired by both its file time and its entry timestamp. Reports `kept` if the two disagree. */
   async #isExpired(
     { path, index }: BackupSnapshotFile,
     snapshotTimeMs: number,
@@ -89,11 +87,7 @@ export class Retention {
     const entryAgeMs = Math.max(0, Math.min(clusterNowMs, localNowMs) - snapshotTimeMs);
     const [minAgeMs, maxAgeMs] = [Math.min(fileAgeMs, entryAgeMs), Math.max(fileAgeMs, entryAgeMs)];
     if (minAgeMs >= this.#keepMs) return true;
-    if (
-      maxAgeMs >= this.#keepMs &&
-      maxAgeMs - minAgeMs > CLOCK_SKEW_TOLERANCE_MS &&
-      index > this.#skewReportedIndex
-    ) {
+    if (maxAgeMs >= this.#keepMs && maxAgeMs - minAgeMs > CLOCK_SKEW_TOLERANCE_MS && index > this.#skewReportedIndex) {
       this.#skewReportedIndex = index;
       this.#report({ type: 'kept', index, fileAgeMs, entryAgeMs });
     }
@@ -131,9 +125,7 @@ function findFilesBefore(
 ): readonly { readonly path: string }[] {
   return [
     // The last start marker is renamed, not deleted.
-    ...[...snapshots, ...anchors, ...startMarkers.slice(0, -1)].filter(
-      ({ index }) => index < baseSnapshot.index,
-    ),
+    ...[...snapshots, ...anchors, ...startMarkers.slice(0, -1)].filter(({ index }) => index < baseSnapshot.index),
     ...[...entriesFiles, ...gaps].filter(({ last }) => last <= baseSnapshot.index),
   ];
 }
@@ -143,20 +135,14 @@ function findFilesBefore(
  * entries). The snapshot itself records the highest timestamp in the log, which stays too high once a leader's clock
  * has been ahead.
  */
-async function readSnapshotTime(
-  { dir }: BackupListing,
-  snapshot: BackupSnapshotFile,
-): Promise<number | null> {
+async function readSnapshotTime({ dir }: BackupListing, snapshot: BackupSnapshotFile): Promise<number | null> {
   const [timestampedEntry] = await readAnchor(dir, snapshot.index);
   if (timestampedEntry !== undefined) return getEntryTimeMs(timestampedEntry) ?? null;
   const info = await readBackupSnapshotInfo(snapshot).catch(returnIfDamagedOrMissing);
   return info instanceof RaftError ? null : info.timeMs;
 }
 
-/**
- * Moves the start marker to `index`. Renames it if possible, because a full disk may have no room even for an empty
- * file.
- */
+/** Moves the start marker to `index`. Renames it if possible, because a full disk may have no room even for an empty file. */
 async function moveStartMarker({ dir, startMarkers }: BackupListing, index: number): Promise<void> {
   const [marker, path] = [startMarkers.at(-1), getStartMarkerPath(dir, index)];
   if (marker === undefined) return await writeMarker(path);

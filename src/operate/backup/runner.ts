@@ -127,9 +127,7 @@ class BackupRunner {
     }
   }
 
-  /**
-   * Saves all entries up to `index`. Unlike `#runFetchLoop`, throws if an outage lasts longer than `OUTAGE_GRACE_MS`.
-   */
+  /** Saves all entries up to `index`. Unlike `#runFetchLoop`, throws if an outage lasts longer than `OUTAGE_GRACE_MS`. */
   async #catchUp(index: number): Promise<void> {
     for (let failingSinceMs: number | undefined; ; ) {
       const result = await this.#enqueueStep();
@@ -137,9 +135,7 @@ class BackupRunner {
       failingSinceMs = result === 'more' ? undefined : (failingSinceMs ?? performance.now());
       if (failingSinceMs === undefined) continue;
       if (performance.now() - failingSinceMs >= OUTAGE_GRACE_MS)
-        throw result instanceof RaftError
-          ? result
-          : new RaftError('unreachable', `No node has entry ${index}.`);
+        throw result instanceof RaftError ? result : new RaftError('unreachable', `No node has entry ${index}.`);
       await sleep(POLL_MS);
     }
   }
@@ -201,10 +197,7 @@ class BackupRunner {
 
   async #prune(): Promise<void> {
     this.#hasPruned = true;
-    await this.#retention?.prune({
-      clusterNowMs: await this.#source.readEarliestClockMs(),
-      localNowMs: Date.now(),
-    });
+    await this.#retention?.prune({ clusterNowMs: await this.#source.readEarliestClockMs(), localNowMs: Date.now() });
     await deleteLeftovers(this.#options.dir, Date.now());
   }
 
@@ -239,8 +232,7 @@ class BackupRunner {
     const newestSnapshot = backup.snapshots.at(-1);
     if (newestSnapshot === undefined) return `${backup.dir} has no snapshot.`;
     const { last } = buildRestoreChain(newestSnapshot, backup);
-    if (last < Math.max(savedIndex, getLastBackupIndex(backup)))
-      return `The file with entry ${last + 1} is missing.`;
+    if (last < Math.max(savedIndex, getLastBackupIndex(backup))) return `The file with entry ${last + 1} is missing.`;
     return testsRestore ? (await findRestoreProblem(backup, newestSnapshot, last))?.message : undefined;
   }
 }

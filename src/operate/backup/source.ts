@@ -14,10 +14,7 @@ import type { TargetCluster } from '../target-cluster.ts';
 import { createDivergedHistoryError } from './identity.ts';
 import { sliceFromLastTimestamp } from './resume-point.ts';
 
-/**
- * How long a node may send nothing before the next one is tried. The timeout doubles if no node can serve the
- * request.
- */
+/** How long a node may send nothing before the next one is tried. The timeout doubles if no node can serve the request. */
 const READ_TIMEOUT_MS = { min: 500, max: 16_000 } as const;
 
 /** How long to wait for an unreachable node that may still have entries that the others have compacted. */
@@ -26,10 +23,7 @@ const UNREACHABLE_NODE_WAIT_MS = 10_000;
 /** Timeout for reading a node's clock. */
 const CLOCK_READ_TIMEOUT_MS = 2_000;
 
-/**
- * A request for this index returns no entries, so it is the cheapest way to read a node's clock from the `Date`
- * header.
- */
+/** A request for this index returns no entries, so it is the cheapest way to read a node's clock from the `Date` header. */
 const INDEX_BEYOND_ANY_LOG = 10 ** 15 - 1;
 
 interface PageRequirements {
@@ -39,10 +33,7 @@ interface PageRequirements {
   readonly tail?: readonly Entry[];
 }
 
-/**
- * Reads entries and snapshots from a cluster for a backup. Sticks to one node as long as that node has all committed
- * entries.
- */
+/** Reads entries and snapshots from a cluster for a backup. Sticks to one node as long as that node has all committed entries. */
 export class BackupSource {
   readonly clusterId: string | undefined;
   readonly #targetCluster: TargetCluster;
@@ -70,10 +61,7 @@ export class BackupSource {
    * `requirements.throughIndex`. The page is empty if there are no more entries. Throws `compacted` if no responding
    * node still has the entry at `from`.
    */
-  async readPage(
-    from: number,
-    requirements: PageRequirements = { throughIndex: from - 1 },
-  ): Promise<FetchedLog> {
+  async readPage(from: number, requirements: PageRequirements = { throughIndex: from - 1 }): Promise<FetchedLog> {
     for (;;) {
       const result = await this.#tryEachNode(from, requirements);
       if (!Array.isArray(result)) {
@@ -144,9 +132,7 @@ export class BackupSource {
         toRaftError,
       );
       const failure =
-        page instanceof RaftError
-          ? page
-          : this.#checkStaleness(server, page, from, requirements.throughIndex);
+        page instanceof RaftError ? page : this.#checkStaleness(server, page, from, requirements.throughIndex);
       if (failure !== undefined) {
         failures.push(failure);
         this.#servers = [...this.#servers.filter((other) => other !== server), server];
@@ -225,13 +211,9 @@ function ignoreCompactedOrUnsupported(error: unknown): undefined {
   if (code !== 'compacted' && code !== 'unsupported') throw error;
 }
 
-/**
- * Orders the servers for reading: responding followers, then the leader (which has the most work), then unresponsive
- * nodes.
- */
+/** Orders the servers for reading: responding followers, then the leader (which has the most work), then unresponsive nodes. */
 function rankServers({ answers, known }: ClusterView): string[] {
-  const rank = ({ status }: (typeof answers)[number]) =>
-    status === undefined ? 2 : Number(status.role === 'leader');
+  const rank = ({ status }: (typeof answers)[number]) => (status === undefined ? 2 : Number(status.role === 'leader'));
   return answers
     .filter(({ url, status }) => status !== undefined || known.some((node) => node.url === url))
     .sort((a, b) => rank(a) - rank(b))

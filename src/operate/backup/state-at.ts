@@ -41,17 +41,11 @@ export function findRestoreProblem(
   baseSnapshot: BackupSnapshotFile,
   index: number,
 ): Promise<RaftError | undefined> {
-  return replayTo({ ...backup, snapshots: [baseSnapshot] }, index, () => undefined).catch(
-    returnIfDamagedOrMissing,
-  );
+  return replayTo({ ...backup, snapshots: [baseSnapshot] }, index, () => undefined).catch(returnIfDamagedOrMissing);
 }
 
 /** Replays up to `index` and returns the result of `getResult`. If a file is damaged, tries again without it. */
-async function replayTo<T>(
-  backup: BackupListing,
-  index: number,
-  getResult: (replay: BackupReplay) => T,
-): Promise<T> {
+async function replayTo<T>(backup: BackupListing, index: number, getResult: (replay: BackupReplay) => T): Promise<T> {
   let firstDamageError: RaftError | undefined;
   for (let remainingBackup = backup; ; ) {
     const baseSnapshot = remainingBackup.snapshots.findLast((snapshot) => snapshot.index <= index);
@@ -99,11 +93,7 @@ export async function findBackupIndexAt(backup: BackupListing, timeMs: number): 
   let firstDamageError: RaftError | undefined;
   for (let remainingBackup = backup; ; ) {
     const search = new TimeSearch(timeMs);
-    const failure = await feedTimestamps(
-      search,
-      listRestoreChains(remainingBackup),
-      getLastBackupIndex(backup),
-    );
+    const failure = await feedTimestamps(search, listRestoreChains(remainingBackup), getLastBackupIndex(backup));
     if (failure === undefined) {
       // `--index` is the flag that the error suggests if the time is ambiguous.
       const index = search.findIndex('--index');
@@ -149,10 +139,7 @@ type EntryTime = readonly [index: number, timeMs: number];
  * only the header if its time range shows that the file has no crossing. `timesMs` is that range, as [earliest,
  * latest].
  */
-async function readEntryTimes(
-  file: EntriesFile,
-  { timeMs, isPastTarget }: TimeSearch,
-): Promise<readonly EntryTime[]> {
+async function readEntryTimes(file: EntriesFile, { timeMs, isPastTarget }: TimeSearch): Promise<readonly EntryTime[]> {
   const { timesMs } = await readEntriesHeader(file);
   if (timesMs === null || (isPastTarget && timesMs[0] > timeMs)) return [];
   if (timesMs[1] <= timeMs) return [[file.last, timesMs[1]]];

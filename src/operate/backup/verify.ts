@@ -8,12 +8,7 @@ import {
   getLastBackupIndex,
   listBackup,
 } from './directory.ts';
-import {
-  createDamagedFileError,
-  readBackupSnapshot,
-  readEntriesFile,
-  returnIfDamagedOrMissing,
-} from './files.ts';
+import { createDamagedFileError, readBackupSnapshot, readEntriesFile, returnIfDamagedOrMissing } from './files.ts';
 import { sumFileSizes } from './maintenance.ts';
 import { BackupReplay } from './replay.ts';
 
@@ -21,10 +16,7 @@ import { BackupReplay } from './replay.ts';
 export interface BackupVerifyResult extends BackupContents {
   readonly ok: boolean;
   readonly problems: readonly string[];
-  /**
-   * How many times the replayed state matched a node's state hash. 0 for state machines other than the key-value
-   * store.
-   */
+  /** How many times the replayed state matched a node's state hash. 0 for state machines other than the key-value store. */
   readonly hashes: number;
 }
 
@@ -69,8 +61,7 @@ class BackupVerifier {
       doneBytes += await sumFileSizes([file]);
       onProgress(doneBytes, totalBytes);
     }
-    for (const file of this.#pendingSnapshots.splice(0))
-      await this.#runCheck(file, () => this.#checkSnapshot(file));
+    for (const file of this.#pendingSnapshots.splice(0)) await this.#runCheck(file, () => this.#checkSnapshot(file));
     this.#extendLastRange();
     const lastIndex = getLastBackupIndex(this.#backup);
     if (this.#missingFileError !== undefined && this.#ranges.at(-1)?.to.index !== lastIndex)
@@ -129,8 +120,7 @@ class BackupVerifier {
     const snapshotState = new BackupReplay(await readBackupSnapshot(file));
     const { clusterId, index, timeMs } = snapshotState.info;
     this.#clusterId ??= clusterId;
-    if (clusterId !== this.#clusterId)
-      throw createDamagedFileError(file, `belongs to another cluster, ${clusterId}`);
+    if (clusterId !== this.#clusterId) throw createDamagedFileError(file, `belongs to another cluster, ${clusterId}`);
     const replayedState = this.#replay?.info.index === index ? this.#replay : undefined;
     if (replayedState?.stateHash !== undefined) {
       if (snapshotState.stateHash !== replayedState.stateHash) {
@@ -162,19 +152,10 @@ class BackupVerifier {
  * entries that the backup could not fetch. From the start on, every entry must be in a file or a gap, and there must
  * be a snapshot at the start and at the end of each gap.
  */
-function describeMissingFiles({
-  dir,
-  snapshots,
-  entriesFiles,
-  startMarkers,
-  gaps,
-}: BackupListing): readonly string[] {
+function describeMissingFiles({ dir, snapshots, entriesFiles, startMarkers, gaps }: BackupListing): readonly string[] {
   const startIndex = (startMarkers.at(-1) ?? snapshots[0])?.index ?? 0;
   const problems = [startIndex, ...gaps.map(({ last }) => last)]
-    .filter(
-      (requiredIndex) =>
-        requiredIndex >= startIndex && !snapshots.some(({ index }) => index === requiredIndex),
-    )
+    .filter((requiredIndex) => requiredIndex >= startIndex && !snapshots.some(({ index }) => index === requiredIndex))
     .map((index) => `${getBackupSnapshotPath(dir, index)} is missing.`);
   let coveredThroughIndex = startIndex;
   for (const { first, last } of [...entriesFiles, ...gaps].sort((a, b) => a.first - b.first)) {

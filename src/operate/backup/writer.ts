@@ -11,25 +11,14 @@ import type { Entry } from '../../raft/model/entry.ts';
 import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
 import { buildRestoreChain, getGapMarkerPath, getLastBackupIndex, listBackup } from './directory.ts';
 import type { BackupReporter } from './events.ts';
-import {
-  returnIfDamagedOrMissing,
-  writeAnchor,
-  writeBackupSnapshot,
-  writeEntriesFile,
-  writeMarker,
-} from './files.ts';
+import { returnIfDamagedOrMissing, writeAnchor, writeBackupSnapshot, writeEntriesFile, writeMarker } from './files.ts';
 import {
   createDivergedHistoryError,
   createOtherClusterBackupError,
   isClusterBehind,
   verifyAndRecordNodes,
 } from './identity.ts';
-import {
-  advanceResumePoint,
-  canTailPrecedeSnapshot,
-  type ResumePoint,
-  readResumePoint,
-} from './resume-point.ts';
+import { advanceResumePoint, canTailPrecedeSnapshot, type ResumePoint, readResumePoint } from './resume-point.ts';
 import type { BackupSource } from './source.ts';
 
 /** Largest tail that is refetched from an idle cluster on every poll. Polls happen several times a second. */
@@ -65,13 +54,9 @@ export class BackupWriter {
 
   throwIfDirectoryGone(): void {
     if (this.#markerPath === undefined || existsSync(this.#markerPath)) return;
-    throw new RaftError(
-      'no-such-file',
-      `The backup in ${this.#dir} is gone: it was unmounted, emptied or replaced.`,
-      {
-        suggestions: ['Mount its disk again, then restart the backup.'],
-      },
-    );
+    throw new RaftError('no-such-file', `The backup in ${this.#dir} is gone: it was unmounted, emptied or replaced.`, {
+      suggestions: ['Mount its disk again, then restart the backup.'],
+    });
   }
 
   /**
@@ -95,9 +80,7 @@ export class BackupWriter {
     const resumePoint = this.#resumePoint;
     const view = await this.#source.refreshMembers();
     if (resumePoint !== undefined && isClusterBehind(view, resumePoint))
-      throw createDivergedHistoryError(
-        `it does not have entry ${resumePoint.index} of term ${resumePoint.term}`,
-      );
+      throw createDivergedHistoryError(`it does not have entry ${resumePoint.index} of term ${resumePoint.term}`);
     const historyMatch = resumePoint && (await this.#canProveSameHistory(resumePoint).catch(returnIfOutage));
     this.throwIfDirectoryGone();
     // Check the nodes before throwing an outage error, because a recreated cluster without a leader also looks like
@@ -142,8 +125,7 @@ export class BackupWriter {
    * cheap. It is expensive if the tail is large, or if there is none and a snapshot would be needed.
    */
   async #isStillIdle(resumePoint: ResumePoint): Promise<boolean> {
-    const isComparisonCheap =
-      resumePoint.tail.length > 0 && sumCommandBytes(resumePoint.tail) <= POLLED_TAIL_BYTES_MAX;
+    const isComparisonCheap = resumePoint.tail.length > 0 && sumCommandBytes(resumePoint.tail) <= POLLED_TAIL_BYTES_MAX;
     if (resumePoint !== this.#idleResumePoint || isComparisonCheap) return false;
     try {
       return (await this.#source.readPage(resumePoint.index + 1)).entries.length === 0;
@@ -167,11 +149,7 @@ export class BackupWriter {
     // Start the gap after the highest saved entry, even if an earlier file was lost: a lost file must not be recorded
     // as a gap.
     const gapStartIndex =
-      1 +
-      [...entriesFiles, ...gaps].reduce(
-        (max, { last }) => Math.max(max, last),
-        startMarkers.at(-1)?.index ?? 0,
-      );
+      1 + [...entriesFiles, ...gaps].reduce((max, { last }) => Math.max(max, last), startMarkers.at(-1)?.index ?? 0);
     if (gapStartIndex <= index) await writeMarker(getGapMarkerPath(this.#dir, gapStartIndex, index));
     if (gapStartIndex < index) this.#report({ type: 'gap', from: gapStartIndex, to: index - 1 });
     // Write the anchor (the file that stores the snapshot's tail) last. If the process is killed before this, the
@@ -211,10 +189,7 @@ export class BackupWriter {
         return await this.#source.readTail(info.index);
       });
       if (!canTailPrecedeSnapshot(tail, info))
-        throw new RaftError(
-          'unreachable',
-          'The cluster was rolled back or replaced while it sent a snapshot.',
-        );
+        throw new RaftError('unreachable', 'The cluster was rolled back or replaced while it sent a snapshot.');
     });
     this.#report({ type: 'snapshot', index: snapshot.index });
     return { snapshot, tail };
@@ -227,9 +202,7 @@ export class BackupWriter {
       const newestSnapshot = backup.snapshots.at(-1);
       const restorableThroughIndex = newestSnapshot && buildRestoreChain(newestSnapshot, backup).last;
       if (restorableThroughIndex === undefined || restorableThroughIndex >= this.lastSavedIndex) return;
-      const resumePoint = await readResumePoint(backup, restorableThroughIndex).catch(
-        returnIfDamagedOrMissing,
-      );
+      const resumePoint = await readResumePoint(backup, restorableThroughIndex).catch(returnIfDamagedOrMissing);
       if (resumePoint instanceof RaftError) return;
       const page = await this.#source.readAfter(resumePoint.tail);
       if (page === undefined || page.entries.length === 0) return;

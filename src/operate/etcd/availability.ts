@@ -27,8 +27,7 @@ export function computeAvailability(observation: EtcdObservation): Availability 
   );
   // Followers that are disconnected from each other cannot vote for each other, so exclude all but one of them. If
   // there is only one such follower, exclude it.
-  const excludedCount =
-    disconnectedFollowers.length === 0 ? 0 : Math.max(1, disconnectedFollowers.length - 1);
+  const excludedCount = disconnectedFollowers.length === 0 ? 0 : Math.max(1, disconnectedFollowers.length - 1);
   return {
     voterCount,
     quorum,

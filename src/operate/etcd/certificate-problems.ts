@@ -25,13 +25,9 @@ export function diagnoseClientCertificate({ cert, ca }: MemberTlsOptions): strin
 }
 
 /** Suggests a fix if this host rejected a member's certificate. Returns undefined if `failure` has another cause. */
-export function suggestServerCertificateFix(
-  failure: ProbeFailure | undefined,
-  memberName: string,
-): string | undefined {
+export function suggestServerCertificateFix(failure: ProbeFailure | undefined, memberName: string): string | undefined {
   const cause = failure?.denial?.cause;
-  if (cause === 'server-expired')
-    return `Renew the certificate of ${memberName}, which is in its --cert-file.`;
+  if (cause === 'server-expired') return `Renew the certificate of ${memberName}, which is in its --cert-file.`;
   if (!isCertificateProblem(cause)) return undefined;
   return `Compare the certificate in the --cert-file of ${memberName} with its address, and with the authority in --cacert here.`;
 }

@@ -71,22 +71,15 @@ export async function detectEtcd(
   if (detected === undefined && hashicorpStatuses.size > 0)
     throw createUnsupportedProgramError(urls, hashicorpStatuses);
   if (detected === undefined && grpcUrl !== undefined)
-    throw new RaftError(
-      'unreachable',
-      `${grpcUrl} answers only gRPC, as etcd does with --listen-client-http-urls.`,
-      {
-        suggestions: ['Give the addresses in that flag of etcd, or those in its --listen-metrics-urls.'],
-      },
-    );
-  if (!hasResponse && detected === undefined && urls.every((url) => new URL(url).port === ETCD_PORT))
-    return urls;
+    throw new RaftError('unreachable', `${grpcUrl} answers only gRPC, as etcd does with --listen-client-http-urls.`, {
+      suggestions: ['Give the addresses in that flag of etcd, or those in its --listen-metrics-urls.'],
+    });
+  if (!hasResponse && detected === undefined && urls.every((url) => new URL(url).port === ETCD_PORT)) return urls;
   if (detected !== 'certificate') return detected;
   throw new RaftError(
     'not-permitted',
     `${urls.map(toHttpsUrl).join(', ')} ${urls.length === 1 ? 'asks' : 'ask'} for the certificate of a client.`,
-    {
-      suggestions: ['Of etcd: --cacert FILE --cert FILE --key FILE. Of a node of this program: --tls FILE'],
-    },
+    { suggestions: ['Of etcd: --cacert FILE --cert FILE --key FILE. Of a node of this program: --tls FILE'] },
   );
 }
 
@@ -94,16 +87,10 @@ function createUnsupportedProgramError(
   urls: readonly string[],
   hashicorpStatuses: ReadonlyMap<string, HashicorpStatus>,
 ): RaftError {
-  const descriptions = urls.map(
-    (url) => hashicorpStatuses.get(url)?.description ?? `The state of ${url} is unknown.`,
-  );
-  return new RaftError(
-    'unsupported',
-    `${descriptions.join(' ')} raft does not diagnose this program while it runs.`,
-    {
-      suggestions: urls.flatMap((url) => hashicorpStatuses.get(url)?.commands ?? []),
-    },
-  );
+  const descriptions = urls.map((url) => hashicorpStatuses.get(url)?.description ?? `The state of ${url} is unknown.`);
+  return new RaftError('unsupported', `${descriptions.join(' ')} raft does not diagnose this program while it runs.`, {
+    suggestions: urls.flatMap((url) => hashicorpStatuses.get(url)?.commands ?? []),
+  });
 }
 
 /**
@@ -159,8 +146,7 @@ async function probeHashicorpServer(
   if (program !== 'Vault') {
     // Even with `-stale`, Consul lists no peers if it has had no leader since it started.
     const consulSubcommand = json === '' ? 'members' : 'operator raft list-peers -stale';
-    const nomadCommands =
-      program === 'Consul' ? [] : [`nomad operator raft list-peers -stale -address=${address}`];
+    const nomadCommands = program === 'Consul' ? [] : [`nomad operator raft list-peers -stale -address=${address}`];
     return buildStatus(
       unknownStateText ?? describeReportedLeader(json),
       `consul ${consulSubcommand} -http-addr=${address}`,
@@ -169,8 +155,7 @@ async function probeHashicorpServer(
   }
   const formatVaultCommand = (command: string) => `vault ${command} -address=${address}`;
   if (unknownStateText !== undefined) return buildStatus(unknownStateText, formatVaultCommand('status'));
-  if (getField(json, 'initialized') === false)
-    return buildStatus('is not initialized', formatVaultCommand('status'));
+  if (getField(json, 'initialized') === false) return buildStatus('is not initialized', formatVaultCommand('status'));
   if (getField(json, 'sealed') === true)
     return buildStatus(
       'is sealed',
@@ -180,9 +165,7 @@ async function probeHashicorpServer(
     return buildStatus('does not report Raft as its storage', formatVaultCommand('status'));
   const leaderExchange = await getVerified('/v1/sys/leader');
   const leader =
-    leaderExchange.type === 'answered'
-      ? getField(tryParseJsonBytes(leaderExchange.body), 'leader_address')
-      : undefined;
+    leaderExchange.type === 'answered' ? getField(tryParseJsonBytes(leaderExchange.body), 'leader_address') : undefined;
   return leader
     ? buildStatus(
         describeReportedLeader(leader),

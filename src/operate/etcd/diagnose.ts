@@ -93,13 +93,8 @@ const RULES: readonly EtcdRule[] = [
   findUnlistedAddresses,
 ];
 
-/**
- * Runs all rules and returns the problems of an etcd cluster, root cause first. `etcdctl` formats suggested commands.
- */
-export function diagnoseEtcd(
-  observation: EtcdObservation,
-  etcdctl: EtcdRuleContext['etcdctl'],
-): readonly Problem[] {
+/** Runs all rules and returns the problems of an etcd cluster, root cause first. `etcdctl` formats suggested commands. */
+export function diagnoseEtcd(observation: EtcdObservation, etcdctl: EtcdRuleContext['etcdctl']): readonly Problem[] {
   const applyRule = (rule: EtcdRule, explained: ReadonlySet<EtcdMember>) =>
     rule(observation, { explainedMembers: explained, etcdctl });
   // `isLocal` is false because `raft cluster` cannot start or stop etcd members.

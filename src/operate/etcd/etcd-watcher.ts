@@ -10,12 +10,7 @@ import { addRootUser, type EtcdctlOptions, formatEtcdctlCommand } from './etcdct
 import { collectEtcdEvents } from './events.ts';
 import { EtcdLogin } from './login.ts';
 import { MemberClient, type MemberTlsOptions } from './member-client.ts';
-import {
-  buildEtcdObservation,
-  type EtcdObservation,
-  isMemberRunning,
-  type MemberPollResult,
-} from './observation.ts';
+import { buildEtcdObservation, type EtcdObservation, isMemberRunning, type MemberPollResult } from './observation.ts';
 import { buildEtcdOverview } from './overview.ts';
 import { CERTIFICATE_REJECTED_REASON, needsLogin, pollMember, ROOT_ONLY_REASON } from './poll-member.ts';
 import { KEEP_ALIVE_WINDOW_MS } from './traffic.ts';
@@ -118,10 +113,7 @@ export class EtcdWatcher {
     }
   }
 
-  /**
-   * Whether a member that was healthy in the last poll is now unresponsive, has no leader, or follows a different
-   * one.
-   */
+  /** Whether a member that was healthy in the last poll is now unresponsive, has no leader, or follows a different one. */
   #hasNewProblem(previous: EtcdObservation): boolean {
     const isHealthy = ({ members, leader }: EtcdObservation, id: string | null): boolean => {
       const facts = members.find((member) => member.id === id)?.facts;
@@ -159,17 +151,10 @@ export class EtcdWatcher {
   /** Polls only the addresses that responded last time. The others would time out again. */
   async #pollResponsive(metricsMaxAgeMs: number): Promise<void> {
     const urls = this.#listSuccessfulPolls().map(({ url }) => url);
-    await this.#pollAddresses(urls, {
-      waitMs: RESPONSE_TIMEOUT_MS,
-      freshSinceMs: performance.now(),
-      metricsMaxAgeMs,
-    });
+    await this.#pollAddresses(urls, { waitMs: RESPONSE_TIMEOUT_MS, freshSinceMs: performance.now(), metricsMaxAgeMs });
   }
 
-  #pollAddresses(
-    urls: readonly string[],
-    options: PollOptions & { readonly metricsMaxAgeMs: number },
-  ): Promise<void> {
+  #pollAddresses(urls: readonly string[], options: PollOptions & { readonly metricsMaxAgeMs: number }): Promise<void> {
     const failure = { type: 'silent', reason: 'there was no answer yet' } as const;
     const requests = urls.map((url) => ({
       key: url,
@@ -195,13 +180,8 @@ export class EtcdWatcher {
       if (this.#login?.token !== token) result = await pollWithToken(this.#login?.token, 0);
     }
     const isLoginPending = this.#login !== undefined && this.#login.token === undefined;
-    const refusal =
-      isLoginPending && result.refusal === ROOT_ONLY_REASON ? LOGIN_NEEDS_LEADER_REASON : result.refusal;
-    return {
-      ...result,
-      refusal,
-      answeredAtMs: result.failure === undefined ? Date.now() : previous?.answeredAtMs,
-    };
+    const refusal = isLoginPending && result.refusal === ROOT_ONLY_REASON ? LOGIN_NEEDS_LEADER_REASON : result.refusal;
+    return { ...result, refusal, answeredAtMs: result.failure === undefined ? Date.now() : previous?.answeredAtMs };
   }
 
   #listSuccessfulPolls(): readonly MemberPollResult[] {
@@ -216,33 +196,24 @@ export class EtcdWatcher {
   #throwIfForbidden(): void {
     const results = this.#poller.listLastResponses();
     const hasNoData = results.every(({ status, readings }) => status === undefined && readings.length === 0);
-    const rejectedPoll = results.find(
-      ({ refusal, failure }) => refusal !== undefined || failure?.type === 'forbidden',
-    );
+    const rejectedPoll = results.find(({ refusal, failure }) => refusal !== undefined || failure?.type === 'forbidden');
     if (!hasNoData || rejectedPoll === undefined) return;
     const reason = rejectedPoll.refusal ?? rejectedPoll.failure?.reason ?? '';
     const { tls = {}, etcdctl } = this.#target;
-    const certificateProblem =
-      reason === CERTIFICATE_REJECTED_REASON ? diagnoseClientCertificate(tls) : undefined;
+    const certificateProblem = reason === CERTIFICATE_REJECTED_REASON ? diagnoseClientCertificate(tls) : undefined;
     const fullReason =
       certificateProblem === undefined
         ? reason
         : `${reason} (${etcdctl.flags.cert ?? 'that of ETCDCTL_CERT'}): ${certificateProblem}`;
     const advice =
-      (reason === LOGIN_NEEDS_LEADER_REASON
-        ? 'Start the members that are down, then try again.'
-        : undefined) ??
+      (reason === LOGIN_NEEDS_LEADER_REASON ? 'Start the members that are down, then try again.' : undefined) ??
       suggestServerCertificateFix(rejectedPoll.failure, stripScheme(rejectedPoll.url)) ??
       (certificateProblem === undefined
         ? 'Give the same as to etcdctl: --cacert FILE, --cert FILE and --key FILE, or --user NAME.'
         : 'Give another one: --cert FILE --key FILE');
-    throw new RaftError(
-      'not-permitted',
-      `The state of this etcd is not known. ${rejectedPoll.url}: ${fullReason}.`,
-      {
-        suggestions: [advice],
-      },
-    );
+    throw new RaftError('not-permitted', `The state of this etcd is not known. ${rejectedPoll.url}: ${fullReason}.`, {
+      suggestions: [advice],
+    });
   }
 
   #recordObservation(observation: EtcdObservation): void {
@@ -260,7 +231,5 @@ export class EtcdWatcher {
  * changes.
  */
 function computeDataFingerprint({ members }: EtcdObservation): string {
-  return JSON.stringify(
-    members.map(({ id, name, isLearner, facts }) => [id, name, isLearner, facts?.revision]),
-  );
+  return JSON.stringify(members.map(({ id, name, isLearner, facts }) => [id, name, isLearner, facts?.revision]));
 }

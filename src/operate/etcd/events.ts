@@ -2,10 +2,7 @@ import type { ClusterEvent } from '../health/overview.ts';
 import { getGauge } from './metrics.ts';
 import type { EtcdMember, EtcdObservation } from './observation.ts';
 
-/**
- * Returns an event for each member's process start, and one for any change of leader since the previous poll, newest
- * first.
- */
+/** Returns an event for each member's process start, and one for any change of leader since the previous poll, newest first. */
 export function collectEtcdEvents(
   current: EtcdObservation,
   previous: EtcdObservation | undefined,

@@ -11,10 +11,7 @@ import type { MemberRequest } from './requests.ts';
 /** TLS options, with certificates in PEM. Without `ca`, the system's certificate authorities are trusted. */
 export type MemberTlsOptions = Pick<AgentOptions, 'ca' | 'cert' | 'key' | 'rejectUnauthorized'>;
 
-/**
- * Interval at which TLS connections are reopened. Only a new handshake shows that a certificate was renewed or has
- * expired.
- */
+/** Interval at which TLS connections are reopened. Only a new handshake shows that a certificate was renewed or has expired. */
 const HANDSHAKE_INTERVAL_MS = 60_000;
 
 interface MemberConnection {
@@ -60,11 +57,7 @@ export class MemberClient {
       responseBytesMax: bytesMax,
     };
     // `expectedCluster` is undefined because only our own nodes check a cluster id.
-    const exchange = await sendHttpRequest(
-      { findAgent: () => agent, expectedCluster: undefined },
-      url,
-      httpRequest,
-    );
+    const exchange = await sendHttpRequest({ findAgent: () => agent, expectedCluster: undefined }, url, httpRequest);
     // Retry a read once: the member may have closed the idle connection.
     const wasReset = exchange.type === 'failed' && exchange.code === 'ECONNRESET';
     return wasReset && request.writes !== true
@@ -94,12 +87,7 @@ export class MemberClient {
       reconnectedAtMs: performance.now(),
       agent: url.startsWith('https:')
         ? // Disable session resumption, which would skip the certificate check.
-          new Agent({
-            ...options,
-            ...this.#tls,
-            checkServerIdentity: recordAndCheckCertificate,
-            maxCachedSessions: 0,
-          })
+          new Agent({ ...options, ...this.#tls, checkServerIdentity: recordAndCheckCertificate, maxCachedSessions: 0 })
         : new PlainAgent(options),
     };
     this.#connections.set(url, connection);

@@ -75,10 +75,7 @@ export function computeCounterIncrease(
 /** A histogram of `count` measured durations. */
 export interface DurationHistogram {
   readonly count: number;
-  /**
-   * Returns the bounds, in milliseconds, of the bucket that contains a quantile such as 0.5. Undefined without
-   * samples.
-   */
+  /** Returns the bounds, in milliseconds, of the bucket that contains a quantile such as 0.5. Undefined without samples. */
   readonly findQuantileBucket: (quantile: number) => readonly [fromMs: number, toMs: number] | undefined;
 }
 
@@ -92,9 +89,7 @@ export function computeHistogram(
   { name, to }: { readonly name: string; readonly to?: string },
 ): DurationHistogram {
   const getBuckets = (reading: MetricsReading | undefined) =>
-    (reading?.metrics.get(`${name}_bucket`) ?? []).filter(
-      ({ labels }) => to === undefined || labels.To === to,
-    );
+    (reading?.metrics.get(`${name}_bucket`) ?? []).filter(({ labels }) => to === undefined || labels.To === to);
   const previousBuckets = getBuckets(previous);
   // Prometheus buckets are cumulative: each counts all samples up to its bound `le`, in seconds.
   const buckets = getBuckets(current).map(({ labels, value }) => ({

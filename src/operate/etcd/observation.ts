@@ -84,10 +84,7 @@ export interface EtcdMember extends ObservedNode {
   readonly isMissingPeerTraffic: boolean;
 }
 
-export type RunningMember = EtcdMember & {
-  readonly facts: MemberFacts;
-  readonly pollResult: MemberPollResult;
-};
+export type RunningMember = EtcdMember & { readonly facts: MemberFacts; readonly pollResult: MemberPollResult };
 
 export function isMemberRunning(member: EtcdMember): member is RunningMember {
   return member.facts !== null;
@@ -96,15 +93,10 @@ export function isMemberRunning(member: EtcdMember): member is RunningMember {
 /** The overhead that etcd adds to each write when it checks the quota. */
 const WRITE_OVERHEAD_BYTES = 256;
 
-/**
- * Whether a member has no room for even the smallest write. The next write raises the alarm that stops writes on all
- * members.
- */
+/** Whether a member has no room for even the smallest write. The next write raises the alarm that stops writes on all members. */
 export function isAtQuota({ facts }: EtcdMember): boolean {
   const { dbBytes = null, quotaBytes = null } = facts ?? {};
-  return (
-    dbBytes !== null && quotaBytes !== null && quotaBytes > 0 && dbBytes + WRITE_OVERHEAD_BYTES >= quotaBytes
-  );
+  return dbBytes !== null && quotaBytes !== null && quotaBytes > 0 && dbBytes + WRITE_OVERHEAD_BYTES >= quotaBytes;
 }
 
 /** The state of an etcd cluster at one point in time. */
@@ -138,13 +130,9 @@ export interface EtcdObservation {
  */
 const STALE_TRAFFIC_WINDOW_MS = 10_000;
 
-export function buildEtcdObservation(
-  pollResults: readonly MemberPollResult[],
-  atMs: number,
-): EtcdObservation {
+export function buildEtcdObservation(pollResults: readonly MemberPollResult[], atMs: number): EtcdObservation {
   const clusterId = pollResults.find(({ status }) => status !== undefined)?.status?.clusterId ?? null;
-  const isOtherCluster = ({ status }: MemberPollResult) =>
-    status !== undefined && status.clusterId !== clusterId;
+  const isOtherCluster = ({ status }: MemberPollResult) => status !== undefined && status.clusterId !== clusterId;
   const clusterResults = pollResults.filter((pollResult) => !isOtherCluster(pollResult));
   // The largest group counts as the cluster. Any further group has split off from it.
   const splitBrainResults = findMajorityGroups(clusterResults).slice(1).flat();
@@ -176,8 +164,7 @@ export function buildEtcdObservation(
     const hasStarted = listEntry === undefined || listEntry.name !== '' || pollResult !== undefined;
     const failure =
       pollResult === undefined ? classifyMissingMember(clientUrls, clusterResults, hasStarted) : undefined;
-    const answeredAtMs = (pollResult ?? clusterResults.find((each) => clientUrls.includes(each.url)))
-      ?.answeredAtMs;
+    const answeredAtMs = (pollResult ?? clusterResults.find((each) => clientUrls.includes(each.url)))?.answeredAtMs;
     const isRecentlyGone =
       pollResult === undefined && atMs - (answeredAtMs ?? Number.NEGATIVE_INFINITY) < STALE_TRAFFIC_WINDOW_MS;
     const isHeardPerMetrics = isHeardByPeers(running, id, leaderId);
@@ -186,8 +173,7 @@ export function buildEtcdObservation(
       id,
       name: listEntry?.name || stripScheme(url),
       url,
-      state:
-        failure === undefined ? 'running' : isHeard === true ? 'unreachable' : classifyMemberState(failure),
+      state: failure === undefined ? 'running' : isHeard === true ? 'unreachable' : classifyMemberState(failure),
       report: null,
       isLate: pollResult?.isLate === true,
       answeredAtMs,
@@ -201,8 +187,7 @@ export function buildEtcdObservation(
       clientUrls,
       isHeard,
       isConnected:
-        isHeard ??
-        (incomingLinks.length > 0 && incomingLinks.every(({ value }) => value === 0) ? false : null),
+        isHeard ?? (incomingLinks.length > 0 && incomingLinks.every(({ value }) => value === 0) ? false : null),
       isMissingPeerTraffic:
         pollResult !== undefined &&
         isMissingKeepAlives(
@@ -241,17 +226,13 @@ export function buildEtcdObservation(
 
 function findNewestMemberList(pollResults: readonly MemberPollResult[]): readonly ListedMember[] {
   const resultsWithList = pollResults.filter(({ members }) => members !== undefined);
-  const [newest] = resultsWithList.toSorted(
-    (a, b) => (b.status?.commitIndex ?? 0) - (a.status?.commitIndex ?? 0),
-  );
+  const [newest] = resultsWithList.toSorted((a, b) => (b.status?.commitIndex ?? 0) - (a.status?.commitIndex ?? 0));
   return newest?.members ?? [];
 }
 
 function isUnlisted({ url, failure }: MemberPollResult, memberList: readonly ListedMember[]): boolean {
   return (
-    failure !== undefined &&
-    memberList.length > 0 &&
-    !memberList.some(({ clientUrls }) => clientUrls.includes(url))
+    failure !== undefined && memberList.length > 0 && !memberList.some(({ clientUrls }) => clientUrls.includes(url))
   );
 }
 
@@ -259,9 +240,7 @@ function isUnlisted({ url, failure }: MemberPollResult, memberList: readonly Lis
  * Groups the responses by leader, and returns the groups that are a majority of their own member list, largest first.
  * Raft allows only one such group, but `--force-new-cluster` rewrites the list and keeps the cluster id.
  */
-function findMajorityGroups(
-  pollResults: readonly MemberPollResult[],
-): readonly (readonly MemberPollResult[])[] {
+function findMajorityGroups(pollResults: readonly MemberPollResult[]): readonly (readonly MemberPollResult[])[] {
   // Key by member id: a member may respond at two addresses and, during an election, name a different leader at each.
   const leaderIdByMember = new Map(pollResults.map(({ status }) => [status?.id, status?.leaderId]));
   return [...new Set(leaderIdByMember.values())]
@@ -360,10 +339,7 @@ function classifyMissingMember(
   const [otherMemberResult] = resultsAtUrls;
   // Many members advertise http://localhost:2379, which leads to whichever member runs on this host.
   if (otherMemberResult !== undefined)
-    return {
-      type: 'stranger',
-      reason: `another member answers at its address ${stripScheme(otherMemberResult.url)}`,
-    };
+    return { type: 'stranger', reason: `another member answers at its address ${stripScheme(otherMemberResult.url)}` };
   return { type: 'unresolved', reason: 'it announces no address for clients' };
 }
 

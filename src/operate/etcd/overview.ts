@@ -7,11 +7,7 @@ import { diagnoseEtcd } from './diagnose.ts';
 import { collectGauges, computeCounterIncrease, getGauge } from './metrics.ts';
 import { type EtcdMember, type EtcdObservation, isMemberRunning } from './observation.ts';
 import type { EtcdRuleContext } from './rule.ts';
-import {
-  computeFsyncHistogram,
-  findMedianRoundTripBucket,
-  getLastTwoReadings,
-} from './rules/performance-rules.ts';
+import { computeFsyncHistogram, findMedianRoundTripBucket, getLastTwoReadings } from './rules/performance-rules.ts';
 
 /** What is known from earlier polls of the cluster. */
 export interface PollHistory {
@@ -95,9 +91,7 @@ function buildMemberOverview(member: EtcdMember, { leader }: EtcdObservation): N
     commitIndex,
     lastApplied: facts?.appliedIndex ?? null,
     lagEntries:
-      leaderCommitIndex === null || commitIndex === null
-        ? null
-        : Math.max(0, leaderCommitIndex - commitIndex),
+      leaderCommitIndex === null || commitIndex === null ? null : Math.max(0, leaderCommitIndex - commitIndex),
     lagMs: null,
     lastContactMs: null,
     // Each latency is the upper bound of the histogram bucket that contains the quantile.
@@ -105,10 +99,7 @@ function buildMemberOverview(member: EtcdMember, { leader }: EtcdObservation): N
     diskP99Ms: toFiniteOrNull(fsyncHistogram?.findQuantileBucket(0.99)?.[1]),
     roundTripMs: member === leader ? null : toFiniteOrNull(findMedianRoundTripBucket(leader, member)?.[1]),
     loopDelayMs: null,
-    cpu:
-      cpuSeconds === null || !previous || !current
-        ? null
-        : (1000 * cpuSeconds) / (current.atMs - previous.atMs),
+    cpu: cpuSeconds === null || !previous || !current ? null : (1000 * cpuSeconds) / (current.atMs - previous.atMs),
     memoryBytes: getGauge(current?.metrics, 'process_resident_memory_bytes'),
     logBytes: null,
     diskFreeBytes: null,

@@ -37,17 +37,10 @@ export async function pollMember(
   const sentAtMs = performance.now();
   const statusExchange = await client.send(url, ETCD_REQUESTS.status, options);
   if (statusExchange.type === 'failed')
-    return {
-      url,
-      readings: [],
-      failure: classifyRequestFailure(url, statusExchange),
-      members: previous?.members,
-    };
-  const status =
-    statusExchange.status === 200 ? parseEtcdStatus(tryParseJsonBytes(statusExchange.body)) : undefined;
+    return { url, readings: [], failure: classifyRequestFailure(url, statusExchange), members: previous?.members };
+  const status = statusExchange.status === 200 ? parseEtcdStatus(tryParseJsonBytes(statusExchange.body)) : undefined;
   const hasCorruptAlarm = parseAlarms(status?.errors ?? []).some(({ type }) => type === 'CORRUPT');
-  const isHashCurrent =
-    previous?.hash?.generation === options.hashGeneration && previous.status?.id === status?.id;
+  const isHashCurrent = previous?.hash?.generation === options.hashGeneration && previous.status?.id === status?.id;
   const result: MemberPollResult = {
     url,
     status,
@@ -67,13 +60,10 @@ export async function pollMember(
     status === undefined ? client.send(url, ETCD_REQUESTS.health, options) : undefined,
   ]);
   const hashExchange =
-    hasCorruptAlarm && result.hash === undefined
-      ? await client.send(url, ETCD_REQUESTS.hash, options)
-      : undefined;
+    hasCorruptAlarm && result.hash === undefined ? await client.send(url, ETCD_REQUESTS.hash, options) : undefined;
   return {
     ...result,
-    members:
-      parseBodyIfOk(membersExchange, (body) => parseMemberList(tryParseJsonBytes(body))) ?? result.members,
+    members: parseBodyIfOk(membersExchange, (body) => parseMemberList(tryParseJsonBytes(body))) ?? result.members,
     alarms: healthExchange?.type === 'answered' ? parseHealthAlarms(healthExchange.body) : undefined,
     hash:
       hashExchange === undefined
@@ -87,13 +77,9 @@ export async function pollMember(
   };
 }
 
-/**
- * Whether to log in now: the member requires a login or a new token, and it has a leader, without which a login
- * fails.
- */
+/** Whether to log in now: the member requires a login or a new token, and it has a leader, without which a login fails. */
 export function needsLogin({ refusal, readings }: MemberPollResult, token: string | undefined): boolean {
-  const isLoginRequired =
-    refusal === INVALID_TOKEN_REASON || (refusal === ROOT_ONLY_REASON && token === undefined);
+  const isLoginRequired = refusal === INVALID_TOKEN_REASON || (refusal === ROOT_ONLY_REASON && token === undefined);
   return isLoginRequired && getGauge(readings.at(-1)?.metrics, 'etcd_server_has_leader') !== 0;
 }
 
@@ -115,10 +101,7 @@ function appendReading(
 ): readonly MetricsReading[] {
   if (metrics === undefined) return readings;
   const atMs = performance.now();
-  return [
-    ...readings.filter((reading) => atMs - reading.atMs < READINGS_RETENTION_MS),
-    { atMs, metrics, term },
-  ];
+  return [...readings.filter((reading) => atMs - reading.atMs < READINGS_RETENTION_MS), { atMs, metrics, term }];
 }
 
 function parseHealthAlarms(body: Uint8Array): MemberPollResult['alarms'] {
@@ -150,10 +133,7 @@ function estimateOffsetFromDate(exchange: ExchangeResult, sentAtMs: number): Mem
  * Classifies a failed request. A connection that closes after the request was sent counts as `forbidden`: with TLS
  * 1.3, a server rejects a client certificate only after the connection is established.
  */
-function classifyRequestFailure(
-  url: string,
-  exchange: Extract<ExchangeResult, { type: 'failed' }>,
-): ProbeFailure {
+function classifyRequestFailure(url: string, exchange: Extract<ExchangeResult, { type: 'failed' }>): ProbeFailure {
   const { cause, code = '', sent } = exchange;
   if (/CERTIFICATE_REQUIRED|HANDSHAKE_FAILURE/.test(code))
     return { type: 'forbidden', reason: 'it asks for the certificate of a client (--cert, --key)' };

@@ -20,12 +20,7 @@ export const ETCD_REQUESTS = {
   version: { method: 'GET', path: '/version', bytesMax: 64 * KIB },
   status: { method: 'POST', path: '/v3/maintenance/status', body: '{}', bytesMax: 256 * KIB },
   // By default this request is linearizable, and hangs without a leader.
-  members: {
-    method: 'POST',
-    path: '/v3/cluster/member/list',
-    body: '{"linearizable":false}',
-    bytesMax: 1024 * KIB,
-  },
+  members: { method: 'POST', path: '/v3/cluster/member/list', body: '{"linearizable":false}', bytesMax: 1024 * KIB },
   // Reports alarms without a login, and does not wait for an election.
   health: { method: 'GET', path: '/health?serializable=true', bytesMax: 64 * KIB },
   metrics: { method: 'GET', path: '/metrics', bytesMax: 8 * 1024 * KIB },
@@ -33,10 +28,7 @@ export const ETCD_REQUESTS = {
   hash: { method: 'POST', path: '/v3/maintenance/hash', body: '{}', bytesMax: 64 * KIB },
 } as const satisfies Record<string, MemberRequest>;
 
-/**
- * Builds the login request. It appends one log entry, so it is sent only if the user gives credentials, and once per
- * token.
- */
+/** Builds the login request. It appends one log entry, so it is sent only if the user gives credentials, and once per token. */
 export function buildLoginRequest(name: string, password: string): MemberRequest {
   const body = JSON.stringify({ name, password });
   return { method: 'POST', path: '/v3/auth/authenticate', body, bytesMax: 64 * KIB, writes: true };

@@ -14,10 +14,7 @@ export interface EtcdRuleContext {
 /** Finds one kind of problem in an observation of an etcd cluster. */
 export type EtcdRule = (observation: EtcdObservation, context: EtcdRuleContext) => readonly Finding[];
 
-/**
- * Returns the running members in the order for a rolling operation: the leader last, because clients notice its pause
- * most.
- */
+/** Returns the running members in the order for a rolling operation: the leader last, because clients notice its pause most. */
 export function listRunningLeaderLast({ members, leader }: EtcdObservation): readonly EtcdMember[] {
   const running = members.filter(({ facts }) => facts !== null);
   return [...running.filter((member) => member !== leader), ...running.filter((member) => member === leader)];

@@ -3,10 +3,7 @@
 
 import { getGauge, type MetricsReading } from './metrics.ts';
 
-/**
- * A time span that contains several heartbeats, which a leader and its followers exchange ten times a second by
- * default.
- */
+/** A time span that contains several heartbeats, which a leader and its followers exchange ten times a second by default. */
 const HEARTBEAT_WINDOW_MS = 900;
 
 /** etcd sends a 30-byte keep-alive on each peer connection at this interval, regardless of other traffic. */
@@ -53,15 +50,12 @@ export function isMissingKeepAlives(
 ): boolean {
   // etcd counts all keep-alives under the peer id `0`.
   const received = measureReceivedBytes(readings, '0', KEEP_ALIVE_WINDOW_MS - JITTER_MS);
-  if (received === null || !peerReadings.every((each) => hasRunSince(each, received.before.atMs)))
-    return false;
+  if (received === null || !peerReadings.every((each) => hasRunSince(each, received.before.atMs))) return false;
   const keepAliveIntervals = Math.floor(
     (received.now.atMs - received.before.atMs - JITTER_MS) / KEEP_ALIVE_INTERVAL_MS,
   );
   // Expect one keep-alive per connection and interval, and tolerate the loss of one.
-  return (
-    received.bytes < KEEP_ALIVE_BYTES * (CONNECTIONS_PER_PEER * peerReadings.length * keepAliveIntervals - 1)
-  );
+  return received.bytes < KEEP_ALIVE_BYTES * (CONNECTIONS_PER_PEER * peerReadings.length * keepAliveIntervals - 1);
 }
 
 /** Whether not even keep-alives reach a member. False if unknown. */
@@ -92,8 +86,7 @@ function measureReceivedBytes(readings: readonly MetricsReading[], peerId: strin
   const before = readings.findLast(({ atMs }) => now !== undefined && now.atMs - atMs >= minAgeMs);
   if (now === undefined || before === undefined || !now.metrics.has(RECEIVED_BYTES_METRIC)) return null;
   const [earlierBytes, latestBytes] = [before, now].map(
-    ({ metrics }) =>
-      metrics.get(RECEIVED_BYTES_METRIC)?.find(({ labels }) => labels.From === peerId)?.value ?? 0,
+    ({ metrics }) => metrics.get(RECEIVED_BYTES_METRIC)?.find(({ labels }) => labels.From === peerId)?.value ?? 0,
   );
   const bytes = (latestBytes ?? 0) - (earlierBytes ?? 0);
   return bytes < 0 ? null : { before, now, bytes };

@@ -30,8 +30,7 @@ export function buildOverview(observation: Observation, context: SuggestionConte
     leaderForMs: leader?.stats.leaderForMs ?? null,
     canWrite: classifyWrites(observation) === 'accepted',
     writes: classifyWrites(observation),
-    canElect:
-      membershipSource !== null && isMajority(findLargestVoterGroup(observation), membershipSource.members),
+    canElect: membershipSource !== null && isMajority(findLargestVoterGroup(observation), membershipSource.members),
     // If a link is slow, the remaining nodes may fail to elect a new leader, so no failure counts as tolerated.
     toleratedFailures:
       findSlowLink(observation) === undefined ? countToleratedFailures(markLostLogsAsDown(observation)) : 0,
@@ -52,8 +51,7 @@ function classifyWrites(observation: Observation): ClusterOverview['writes'] {
     if (isStateFull(leader) || !hasWriteQuorum(observation)) return 'refused';
     const { commitIndex, lastIndex } = leader.status;
     // With frequent elections, a new leader may be deposed before it commits its first entry.
-    const mayBeDeposed =
-      commitIndex < lastIndex && isNewlyElected(leader) && countFrequentElections(observation) > 0;
+    const mayBeDeposed = commitIndex < lastIndex && isNewlyElected(leader) && countFrequentElections(observation) > 0;
     return isQuorumKeepingUp(observation) && !mayBeDeposed ? 'accepted' : 'unknown';
   }
   // Only a process on this host can be known to be stopped or paused; any other may just be unreachable.
@@ -89,18 +87,13 @@ function buildNodeOverview(node: ObservedNode, { leader, membershipSource }: Obs
     role: report?.status.role ?? null,
     // `part` is the membership status. A node that is not a member was removed, unless it has never had a
     // configuration.
-    part:
-      id === null || membershipSource === null
-        ? null
-        : (member?.part ?? (hasNoConfiguration ? null : 'removed')),
+    part: id === null || membershipSource === null ? null : (member?.part ?? (hasNoConfiguration ? null : 'removed')),
     term: report?.status.term ?? null,
     lastIndex: report?.status.lastIndex ?? null,
     commitIndex: report?.status.commitIndex ?? null,
     lastApplied: report?.status.lastApplied ?? null,
     lagEntries:
-      leader === null || knownLastIndex === null
-        ? null
-        : Math.max(0, leader.status.lastIndex - knownLastIndex),
+      leader === null || knownLastIndex === null ? null : Math.max(0, leader.status.lastIndex - knownLastIndex),
     lagMs: isLeader ? 0 : (peer?.lagMs ?? null),
     lastContactMs: isLeader ? 0 : (peer?.lastContactMs ?? null),
     diskP50Ms: disk?.recent.p50Ms ?? null,
@@ -130,8 +123,7 @@ function buildRecentHistory(
   const periodsWithoutMetrics = listLeaderships({ atMs, events }).filter(({ node, fromMs }) => {
     const isStillRunning = nodes.some((each) => each.name === node && isRunning(each));
     return (
-      !isStillRunning ||
-      events.some((event) => event.type === 'started' && event.node === node && event.atMs > fromMs)
+      !isStillRunning || events.some((event) => event.type === 'started' && event.node === node && event.atMs > fromMs)
     );
   });
   const lacksMetricsAt = (secondEndMs: number): boolean =>
@@ -154,9 +146,7 @@ function combineSeries(
   const length = Math.max(0, ...seriesPerNode.map((values) => values.length));
   return Array.from({ length }, (_, i) => {
     // Align the series at their ends, where the newest value is.
-    const samples = seriesPerNode
-      .map((values) => values.at(i - length) ?? null)
-      .filter((value) => value !== null);
+    const samples = seriesPerNode.map((values) => values.at(i - length) ?? null).filter((value) => value !== null);
     return samples.length === 0 ? null : samples.reduce((a, b) => combine(a, b));
   });
 }

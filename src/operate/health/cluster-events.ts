@@ -14,15 +14,12 @@ export function mergeNodeEvents(nodes: readonly ObservedNode[]): readonly Cluste
   const getName = (id: string): string => nodes.find((node) => node.id === id)?.name ?? id;
   const events = nodes.flatMap((node) =>
     (node.report?.stats.events ?? []).flatMap((event, i, nodeEvents): readonly ClusterEvent[] => {
-      const message = shouldListEvent(event, nodeEvents.slice(0, i))
-        ? describeServiceEvent(event, getName)
-        : undefined;
+      const message = shouldListEvent(event, nodeEvents.slice(0, i)) ? describeServiceEvent(event, getName) : undefined;
       if (message === undefined) return [];
       const { atMs } = event;
       const base = { atMs, node: node.name, type: toClusterEventType(event), message };
       if (event.type === 'leader') return [{ ...base, node: getName(event.leaderId), term: event.term }];
-      if (event.type === 'slow')
-        return [event.what === 'process' ? { ...base, pausedMs: event.tookMs } : base];
+      if (event.type === 'slow') return [event.what === 'process' ? { ...base, pausedMs: event.tookMs } : base];
       if (event.type !== 'started' && event.type !== 'role') return [base];
       const nextLeaderEvent = nodeEvents.slice(i + 1).find(({ type }) => type === 'leader');
       const leaderlessField = nextLeaderEvent && { leaderlessMs: nextLeaderEvent.atMs - atMs };
@@ -107,8 +104,7 @@ function describeServiceEvent(event: ServiceEvent, getName: (id: string) => stri
       return event.previous === 'leader' ? `stopped leading: ${event.reason}` : undefined;
     case 'configuration': {
       const voters = event.voters.map(getName).join(', ');
-      const learners =
-        event.learners.length === 0 ? '' : `; learners ${event.learners.map(getName).join(', ')}`;
+      const learners = event.learners.length === 0 ? '' : `; learners ${event.learners.map(getName).join(', ')}`;
       return event.oldVoters === null
         ? `members are now ${voters}${learners}`
         : `members are changing from ${event.oldVoters.map(getName).join(', ')} to ${voters}${learners}`;

@@ -11,9 +11,7 @@ import { STUCK_WRITE_MS } from './slow-writes.ts';
 import { canVote } from './voter-groups.ts';
 import { canAcknowledgeWrites } from './write-quorum.ts';
 
-/**
- * A voter that could become leader. `supporterIds` holds its own id and those of the voters that accept its messages.
- */
+/** A voter that could become leader. `supporterIds` holds its own id and those of the voters that accept its messages. */
 export interface PotentialLeader {
   readonly id: string;
   readonly supporterIds: ReadonlySet<string>;
@@ -39,9 +37,7 @@ export function canReplaceLeader(observation: Observation): boolean {
 /** Whether some node could lead if the nodes in `failedIds` failed. */
 export function canSurviveWithout(observation: Observation, failedIds: ReadonlySet<string>): boolean {
   const voterSets = getVoterSets(observation.leader?.status.members ?? []);
-  return listPotentialLeaders(observation).some(
-    (candidate) => countSpareVotes(candidate, failedIds, voterSets) >= 0,
-  );
+  return listPotentialLeaders(observation).some((candidate) => countSpareVotes(candidate, failedIds, voterSets) >= 0);
 }
 
 /** Returns the ids of the voters that follow the leader and are healthy. */
@@ -82,21 +78,16 @@ function listPotentialLeaders(observation: Observation): readonly PotentialLeade
           isDiskResponsive(node),
       };
     });
-  const canRequestVote = (
-    from: ObservedNode | undefined,
-    to: ObservedNode | undefined,
-  ): boolean | undefined => from && to && isAcceptedBy(from, to);
+  const canRequestVote = (from: ObservedNode | undefined, to: ObservedNode | undefined): boolean | undefined =>
+    from && to && isAcceptedBy(from, to);
   const ableToVote = voters.filter(
     ({ node, isHealthyFollower }) =>
-      isHealthyFollower ||
-      (node !== undefined && canVote(node) && canRequestVote(leaderNode, node) === false),
+      isHealthyFollower || (node !== undefined && canVote(node) && canRequestVote(leaderNode, node) === false),
   );
   return ableToVote
     .filter(({ isHealthyFollower }) => isHealthyFollower)
     .map(({ id, node }) => {
-      const supporters = ableToVote.filter(
-        (other) => canRequestVote(node, other.node) ?? other.isHealthyFollower,
-      );
+      const supporters = ableToVote.filter((other) => canRequestVote(node, other.node) ?? other.isHealthyFollower);
       return { id, supporterIds: new Set(supporters.map((other) => other.id)) };
     });
 }

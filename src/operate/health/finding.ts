@@ -10,10 +10,7 @@ import type { Problem } from './overview.ts';
  * Finds one kind of problem in an observation. `explained` holds the nodes for which an earlier rule found a problem,
  * which may be the cause of this one.
  */
-export type HealthRule = (
-  observation: Observation,
-  explained: ReadonlySet<ObservedNode>,
-) => readonly Finding[];
+export type HealthRule = (observation: Observation, explained: ReadonlySet<ObservedNode>) => readonly Finding[];
 
 /** A problem as a rule returns it, before formatting. The best suggestion comes first. */
 export interface Finding extends Omit<Problem, 'nodes' | 'suggestions'> {
@@ -63,9 +60,7 @@ export function suggestRestarts(nodes: readonly ObservedNode[]): readonly Sugges
   // Unresponsive and unreachable nodes may still be running, and a restart could destroy evidence of the cause.
   const unresponsive = others.filter(({ probeFailure }) => probeFailure?.type === 'silent');
   const unreachable = others.filter(({ probeFailure }) => probeFailure?.type === 'unreachable');
-  const notListening = others.filter(
-    (node) => ![stopped, unresolved, unresponsive, unreachable].flat().includes(node),
-  );
+  const notListening = others.filter((node) => ![stopped, unresolved, unresponsive, unreachable].flat().includes(node));
   return [
     ...suggestIfAny(paused, (nodeArguments) => ({
       localClusterArgs: `cluster resume ${nodeArguments}`,
@@ -83,9 +78,7 @@ export function suggestRestarts(nodes: readonly ObservedNode[]): readonly Sugges
       text: `Check the machine and the network of ${formatNodeNames(unreachable)}.`,
     })),
     ...suggestIfAny(unresolved, () => ({ text: `Check the address of ${formatNodeNames(unresolved)}.` })),
-    ...withOwnSuggestions.flatMap(({ probeFailure }) =>
-      (probeFailure?.suggestions ?? []).map((text) => ({ text })),
-    ),
+    ...withOwnSuggestions.flatMap(({ probeFailure }) => (probeFailure?.suggestions ?? []).map((text) => ({ text }))),
   ];
 }
 

@@ -21,8 +21,7 @@ export class HealedLinkFilter {
     blockedLinks: readonly BlockedLink[],
     nowMs: number,
   ): readonly ProbeResult[] {
-    const isBlocked = ({ from, to }: BlockedLink) =>
-      blockedLinks.some((link) => link.from === from && link.to === to);
+    const isBlocked = ({ from, to }: BlockedLink) => blockedLinks.some((link) => link.from === from && link.to === to);
     const justHealed = this.#blockedLinks.filter((link) => !isBlocked(link));
     this.#blockedLinks = blockedLinks;
     this.#recentlyHealed = [
@@ -43,10 +42,7 @@ export class HealedLinkFilter {
         ({ id }) => !this.#recentlyHealed.some(({ from, to }) => from === url && to === urlsById.get(id)),
       );
       if (links === undefined) return result;
-      return {
-        ...result,
-        response: { ...response, report: { ...response.report, stats: { ...stats, links } } },
-      };
+      return { ...result, response: { ...response, report: { ...response.report, stats: { ...stats, links } } } };
     });
   }
 }

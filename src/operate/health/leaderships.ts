@@ -12,10 +12,7 @@ export interface Leadership {
  * Derives the leadership periods from cluster events, oldest first. A period ends when the leader steps down, another
  * leader is elected, or its successor (any node, if there is no successor yet) loses contact with it.
  */
-export function listLeaderships({
-  atMs,
-  events,
-}: Pick<ClusterOverview, 'atMs' | 'events'>): readonly Leadership[] {
+export function listLeaderships({ atMs, events }: Pick<ClusterOverview, 'atMs' | 'events'>): readonly Leadership[] {
   // A `role` event with a term is an election. Without one, the node stepped down or lost contact with its leader.
   const roleEvents = events.filter(({ type }) => type === 'role').toReversed();
   return roleEvents.flatMap(({ node, term, atMs: fromMs }, i): readonly Leadership[] => {
@@ -23,11 +20,7 @@ export function listLeaderships({
     const laterEvents = roleEvents.slice(i + 1);
     const successor = laterEvents.find((event) => event.term !== undefined)?.node;
     const endEvent = laterEvents.find(
-      (event) =>
-        event.term !== undefined ||
-        event.node === node ||
-        successor === undefined ||
-        event.node === successor,
+      (event) => event.term !== undefined || event.node === node || successor === undefined || event.node === successor,
     );
     return [{ node, term, fromMs, toMs: endEvent?.atMs ?? atMs }];
   });

@@ -23,10 +23,7 @@ export function isAcceptedBy(sender: ObservedNode, receiver: ObservedNode): bool
   return isLinkUp(sender, receiver, 'acceptedMs');
 }
 
-/**
- * Lists the broken links between running nodes. Links that the user blocked appear at once, others after a few
- * seconds.
- */
+/** Lists the broken links between running nodes. Links that the user blocked appear at once, others after a few seconds. */
 export function listCutLinks({ nodes, userCuts }: Observation): readonly CutLink[] {
   // Skip stopped nodes: they are unreachable too, but their links may be intact.
   const running = nodes.filter(({ report }) => report !== null);

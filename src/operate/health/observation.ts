@@ -71,10 +71,7 @@ export interface ObservedNode {
   readonly probeFailure: ProbeFailure | undefined;
   /** When the node last responded to this host, possibly in an earlier poll. */
   readonly answeredAtMs: number | undefined;
-  /**
-   * The node's clock offset. Undefined unless it responded directly, because the timing of a relayed report is
-   * unknown.
-   */
+  /** The node's clock offset. Undefined unless it responded directly, because the timing of a relayed report is unknown. */
   readonly clock: ClockOffset | undefined;
 }
 
@@ -146,14 +143,9 @@ export function buildObservation(
     to,
     response: rejectOtherNode(rejectOtherCluster(response, clusterId), to),
   }));
-  const directResults = results.map((each) => ({
-    ...each,
-    response: rejectOtherCluster(each.response, clusterId),
-  }));
+  const directResults = results.map((each) => ({ ...each, response: rejectOtherCluster(each.response, clusterId) }));
   const relayedReports = new Map(
-    peerProbes.flatMap(({ to, response }) =>
-      response.type === 'report' ? [[to, response.report] as const] : [],
-    ),
+    peerProbes.flatMap(({ to, response }) => (response.type === 'report' ? [[to, response.report] as const] : [])),
   );
   const members = [
     ...directResults.map(({ response }) => response),
@@ -166,8 +158,7 @@ export function buildObservation(
   );
   const isAtConfiguredAddress = ({ url, response }: ProbeResult): boolean =>
     response.type === 'report' &&
-    newestStatus?.members.some((member) => member.id === response.report.status.id && member.url === url) ===
-      true;
+    newestStatus?.members.some((member) => member.id === response.report.status.id && member.url === url) === true;
   // If two processes have the same id, prefer the one at the configured address.
   const corrected = rejectMisroutedResults(directResults, newestStatus?.members ?? []);
   const configuredAddressFirst = [
@@ -177,8 +168,7 @@ export function buildObservation(
   for (const { url, response, answeredAtMs, clock, isLate = false } of configuredAddressFirst) {
     const directReport = response.type === 'report' ? response.report : null;
     const knownNode = knownNodes.find((node) => node.url === url);
-    const id =
-      directReport?.status.id ?? knownNode?.id ?? members.find((member) => member.url === url)?.id ?? null;
+    const id = directReport?.status.id ?? knownNode?.id ?? members.find((member) => member.url === url)?.id ?? null;
     const report = directReport ?? relayedReports.get(id ?? '') ?? null;
     const name = report?.status.name || knownNodes.find((node) => node.id === id)?.name || stripScheme(url);
     const existing = nodes.get(id ?? url);
@@ -214,8 +204,7 @@ export function buildObservation(
     const nodeAtUrl = [...nodes.values()].find((node) => node.url === url);
     if (nodes.has(id) || url === null || nodeAtUrl === undefined) continue;
     const name = knownNodes.find((node) => node.id === id)?.name ?? `node ${id}`;
-    const probeFailure =
-      nodeAtUrl.report === null ? nodeAtUrl.probeFailure : toAddressTakenFailure(nodeAtUrl.report);
+    const probeFailure = nodeAtUrl.report === null ? nodeAtUrl.probeFailure : toAddressTakenFailure(nodeAtUrl.report);
     const node = { id, name, url, report: null, probeFailure, state: classifyNodeState(null, probeFailure) };
     nodes.set(id, { ...node, isLate: false, answeredAtMs: undefined, clock: undefined });
   }
@@ -256,8 +245,7 @@ function rejectMisroutedResults(
     const { url, response } = each;
     if (response.type !== 'report') return each;
     const { status } = response.report;
-    const isOtherMembersAddress =
-      members.some((member) => member.url === url) && getConfiguredUrl(status.id) !== url;
+    const isOtherMembersAddress = members.some((member) => member.url === url) && getConfiguredUrl(status.id) !== url;
     return isOtherMembersAddress && respondsAtConfiguredAddress(status)
       ? { ...each, response: toAddressTakenFailure(response.report) }
       : each;
@@ -269,10 +257,7 @@ function rejectMisroutedResults(
  * failed too, because that is more recent than the leader's view of the node. True if its certificate is rejected,
  * because it keeps its existing connections.
  */
-function mayBeOnlyOutOfReach(
-  { id, report, probeFailure }: ObservedNode,
-  peerProbes: readonly PeerProbe[],
-): boolean {
+function mayBeOnlyOutOfReach({ id, report, probeFailure }: ObservedNode, peerProbes: readonly PeerProbe[]): boolean {
   if (report !== null || probeFailure === undefined) return false;
   if (probeFailure.type === 'forbidden') return true;
   const hasFailedProbe = peerProbes.some(({ to, response }) => to === id && response.type !== 'report');
@@ -282,10 +267,7 @@ function mayBeOnlyOutOfReach(
 /** Longer than any delay of a heartbeat from a live leader. */
 const HEARTBEAT_TIMEOUT_MS = 2_000;
 
-/**
- * Returns the node's status, with `leaderId` cleared if it no longer hears from that leader. Empty without a current
- * report.
- */
+/** Returns the node's status, with `leaderId` cleared if it no longer hears from that leader. Empty without a current report. */
 function getFreshStatus({ report, isLate }: ObservedNode): readonly NodeStatus[] {
   if (report === null || isLate) return [];
   const { status, stats } = report;
@@ -303,23 +285,16 @@ function mayStillLead({ state, report }: ObservedNode): boolean {
 
 /** Returns the id of the cluster whose configuration contains the most probed addresses. */
 function inferClusterId(results: readonly ProbeResult[]): string | undefined {
-  const statuses = results.flatMap(({ response }) =>
-    response.type === 'report' ? response.report.status : [],
-  );
+  const statuses = results.flatMap(({ response }) => (response.type === 'report' ? response.report.status : []));
   const countClaimedAddresses = (clusterId: string): number => {
-    const members = statuses
-      .filter((status) => status.clusterId === clusterId)
-      .flatMap((status) => status.members);
+    const members = statuses.filter((status) => status.clusterId === clusterId).flatMap((status) => status.members);
     return results.filter(({ url }) => members.some((member) => member.url === url)).length;
   };
   // Break ties by responding nodes: after a restore, the old and the new cluster claim the same addresses.
-  const countNodes = (candidateId: string) =>
-    statuses.filter(({ clusterId }) => clusterId === candidateId).length;
+  const countNodes = (candidateId: string) => statuses.filter(({ clusterId }) => clusterId === candidateId).length;
   return statuses
     .map(({ clusterId }) => clusterId)
-    .toSorted(
-      (a, b) => countClaimedAddresses(b) - countClaimedAddresses(a) || countNodes(b) - countNodes(a),
-    )[0];
+    .toSorted((a, b) => countClaimedAddresses(b) - countClaimedAddresses(a) || countNodes(b) - countNodes(a))[0];
 }
 
 /** Turns a report into a failure if it is from a node other than `id`. */
@@ -330,18 +305,11 @@ function rejectOtherNode(response: ProbeResult['response'], id: string): ProbeRe
 }
 
 function toAddressTakenFailure({ status }: NodeReport): ProbeFailure {
-  return {
-    type: 'stranger',
-    responderId: status.id,
-    reason: `${status.name || `node ${status.id}`} answers there`,
-  };
+  return { type: 'stranger', responderId: status.id, reason: `${status.name || `node ${status.id}`} answers there` };
 }
 
 /** Turns a report into a failure if it is from another cluster. */
-function rejectOtherCluster(
-  response: ProbeResult['response'],
-  clusterId: string | undefined,
-): ProbeResult['response'] {
+function rejectOtherCluster(response: ProbeResult['response'], clusterId: string | undefined): ProbeResult['response'] {
   if (response.type !== 'report' || response.report.status.clusterId === clusterId) return response;
   const { id, name, pid, clusterId: otherClusterId, commitIndex } = response.report.status;
   return {
@@ -352,10 +320,7 @@ function rejectOtherCluster(
   };
 }
 
-function classifyNodeState(
-  report: NodeReport | null,
-  probeFailure: ProbeFailure | undefined,
-): NodeOverview['state'] {
+function classifyNodeState(report: NodeReport | null, probeFailure: ProbeFailure | undefined): NodeOverview['state'] {
   if (report !== null || probeFailure === undefined) return 'running';
   switch (probeFailure.type) {
     case 'refused':
@@ -371,9 +336,7 @@ function classifyNodeState(
   }
 }
 
-/**
- * Estimates a node's clock offset from one request. `sentAtMs` and `receivedAtMs` are times on this program's clock.
- */
+/** Estimates a node's clock offset from one request. `sentAtMs` and `receivedAtMs` are times on this program's clock. */
 export function estimateClockOffset(nodeTimeMs: number, sentAtMs: number, receivedAtMs: number): ClockOffset {
   return { aheadMs: nodeTimeMs - (sentAtMs + receivedAtMs) / 2, errorMs: (receivedAtMs - sentAtMs) / 2 };
 }

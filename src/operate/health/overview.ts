@@ -1,9 +1,7 @@
 import type { ConfigurationStatus, MemberStatus, NodeStatus } from '../../client/protocol/schema.ts';
 import type { LockSummary } from '../../raft/model/lock.ts';
 
-/**
- * A cluster at one point in time, as `raft status --json` and `raft top --json` print it. Times are in milliseconds.
- */
+/** A cluster at one point in time, as `raft status --json` and `raft top --json` print it. Times are in milliseconds. */
 export interface ClusterOverview {
   /** When the nodes were polled, in milliseconds since 1970. */
   readonly atMs: number;
@@ -64,10 +62,7 @@ export interface NodeOverview {
   readonly name: string | null;
   readonly url: string;
   readonly reachable: boolean;
-  /**
-   * Why the node does not respond to this host, as a clause; null if it does. A peer may still have relayed its
-   * report.
-   */
+  /** Why the node does not respond to this host, as a clause; null if it does. A peer may still have relayed its report. */
   readonly reason: string | null;
   /** When the node last responded to this host, in milliseconds since 1970; null if it never has. */
   readonly answeredAtMs: number | null;
@@ -118,9 +113,7 @@ export interface UpgradeProgress {
   readonly level: number | null;
   /** The highest level that any node supports; null if no node responds. */
   readonly levelMax: number | null;
-  /**
-   * Names of the members that keep the cluster below `levelMax`, because they run an older version or do not respond.
-   */
+  /** Names of the members that keep the cluster below `levelMax`, because they run an older version or do not respond. */
   readonly heldBackBy: readonly string[];
 }
 

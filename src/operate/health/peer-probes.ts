@@ -23,9 +23,7 @@ export function planPeerProbes({
   unresponsiveLeader,
   membershipSource,
 }: Observation): readonly PeerProbeRequest[] {
-  const members = nodes.filter(
-    ({ id }) => membershipSource?.members.some((member) => member.id === id) === true,
-  );
+  const members = nodes.filter(({ id }) => membershipSource?.members.some((member) => member.id === id) === true);
   const responding = members.filter(({ probeFailure }) => probeFailure === undefined);
   // `unresponsiveLeader` is a leader that its followers hear from but whose report is unavailable.
   if (leader === null && unresponsiveLeader === null)
@@ -40,7 +38,5 @@ export function planPeerProbes({
 }
 
 function buildProbeRequest(from: ObservedNode, to: ObservedNode): readonly PeerProbeRequest[] {
-  return from.id === null || to.id === null || from === to
-    ? []
-    : [{ url: from.url, from: from.id, to: to.id }];
+  return from.id === null || to.id === null || from === to ? [] : [{ url: from.url, from: from.id, to: to.id }];
 }

@@ -22,16 +22,11 @@ export class ProblemDebouncer {
   update(problems: readonly Problem[], nowMs: number): readonly Problem[] {
     const currentKeys = new Set(problems.map(getProblemKey));
     for (const problem of problems)
-      if (FLAPPING_CODES.has(problem.code))
-        this.#lastDetected.set(getProblemKey(problem), { problem, atMs: nowMs });
-    for (const [key, { atMs }] of this.#lastDetected)
-      if (nowMs - atMs > LINGER_MS) this.#lastDetected.delete(key);
+      if (FLAPPING_CODES.has(problem.code)) this.#lastDetected.set(getProblemKey(problem), { problem, atMs: nowMs });
+    for (const [key, { atMs }] of this.#lastDetected) if (nowMs - atMs > LINGER_MS) this.#lastDetected.delete(key);
     const affectedNodes = new Set(problems.flatMap(({ nodes }) => nodes));
     const lingering = [...this.#lastDetected]
-      .filter(
-        ([key, { problem }]) =>
-          !currentKeys.has(key) && !problem.nodes.some((name) => affectedNodes.has(name)),
-      )
+      .filter(([key, { problem }]) => !currentKeys.has(key) && !problem.nodes.some((name) => affectedNodes.has(name)))
       .map(([, { problem }]) => problem);
     return [...problems, ...lingering];
   }

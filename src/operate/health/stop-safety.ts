@@ -32,8 +32,7 @@ export function findStopBlocker(
   const describeUnavailability = (voterId: string, node: ObservedNode | undefined): string | undefined => {
     if (reserved.includes(voterId)) return 'is reserved to stop';
     if (node?.report == null) return 'does not answer';
-    const lagMs =
-      voterId === leader.status.id ? 0 : leader.stats.peers.find((peer) => peer.id === voterId)?.lagMs;
+    const lagMs = voterId === leader.status.id ? 0 : leader.stats.peers.find((peer) => peer.id === voterId)?.lagMs;
     // An unknown lag counts as still catching up.
     if ((lagMs ?? CATCHING_UP_LAG_MS) >= CATCHING_UP_LAG_MS || unready.includes(voterId))
       return 'has not confirmed the latest entries';

@@ -9,23 +9,17 @@ import type { ClusterOverview, NodeOverview, UpgradeProgress } from './overview.
 
 export function computeUpgradeProgress({ nodes, membershipSource }: Observation): UpgradeProgress {
   // A node that has not been added yet does not know the cluster's feature level.
-  const statuses = nodes
-    .flatMap(({ report }) => report?.status ?? [])
-    .filter(({ members }) => members.length > 0);
+  const statuses = nodes.flatMap(({ report }) => report?.status ?? []).filter(({ members }) => members.length > 0);
   if (statuses.length === 0) return { level: null, levelMax: null, heldBackBy: [] };
   const level = Math.max(...statuses.map((status) => status.level ?? 0));
   const levelMax = Math.max(...statuses.map(getLevelMax));
-  const isMember = ({ id }: ObservedNode) =>
-    membershipSource?.members.some((member) => member.id === id) === true;
-  const blocksUpgrade = ({ report }: ObservedNode) =>
-    report === null || getLevelMax(report.status) < levelMax;
+  const isMember = ({ id }: ObservedNode) => membershipSource?.members.some((member) => member.id === id) === true;
+  const blocksUpgrade = ({ report }: ObservedNode) => report === null || getLevelMax(report.status) < levelMax;
   const heldBackBy = level === levelMax ? [] : nodes.filter((node) => isMember(node) && blocksUpgrade(node));
   return { level, levelMax, heldBackBy: heldBackBy.map(({ name }) => name) };
 }
 
-/**
- * Returns the highest feature level that a node supports. A node of release 0.1.0 reports none, and supports level 0.
- */
+/** Returns the highest feature level that a node supports. A node of release 0.1.0 reports none, and supports level 0. */
 function getLevelMax({ levelMax = 0 }: NodeStatus): number {
   return levelMax;
 }
@@ -39,10 +33,7 @@ export function isUpgrading({
   return groupNamesByVersion(nodes).size > 1 || (leader !== null && upgrade.level !== upgrade.levelMax);
 }
 
-/**
- * Returns lines that show each node's version and what the upgrade is waiting for. The last line may be a command to
- * run.
- */
+/** Returns lines that show each node's version and what the upgrade is waiting for. The last line may be a command to run. */
 export function describeUpgrade({
   nodes,
   upgrade,

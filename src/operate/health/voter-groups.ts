@@ -39,9 +39,7 @@ function getLeaderlessDurationMs({ report }: ObservedNode): number {
   const lastRoleEvent = report.stats.events.findLast(
     ({ type }) => type === 'role' || type === 'leader' || type === 'started',
   );
-  return lastRoleEvent === undefined || lastRoleEvent.type === 'leader'
-    ? 0
-    : report.stats.atMs - lastRoleEvent.atMs;
+  return lastRoleEvent === undefined || lastRoleEvent.type === 'leader' ? 0 : report.stats.atMs - lastRoleEvent.atMs;
 }
 
 /** Whether a node is running and has not lost data. */
@@ -64,25 +62,15 @@ export function hasLostData({ report }: ObservedNode): boolean {
 export function findLargestVoterGroup(observation: Observation): readonly ObservedNode[] {
   const { membershipSource, nodes } = observation;
   const voters = nodes.filter((node) => canVote(node) && isVoter(node, membershipSource?.members ?? []));
-  const groups = voters.map((candidate) =>
-    voters.filter((other) => canRequestVote(candidate, other, observation)),
-  );
+  const groups = voters.map((candidate) => voters.filter((other) => canRequestVote(candidate, other, observation)));
   const members = membershipSource?.members ?? [];
-  return (
-    groups.find((group) => isMajority(group, members)) ??
-    groups.toSorted((a, b) => b.length - a.length)[0] ??
-    []
-  );
+  return groups.find((group) => isMajority(group, members)) ?? groups.toSorted((a, b) => b.length - a.length)[0] ?? [];
 }
 
-/**
- * Whether `group` is a majority of the voters. In a joint configuration (§6), it must be a majority of both C_old and
- * C_new.
- */
+/** Whether `group` is a majority of the voters. In a joint configuration (§6), it must be a majority of both C_old and C_new. */
 export function isMajority(group: readonly ObservedNode[], members: readonly MemberStatus[]): boolean {
   return getVoterSets(members).every(
-    (voters) =>
-      voters.filter(({ id }) => group.some((node) => node.id === id)).length >= getQuorumSize(voters.length),
+    (voters) => voters.filter(({ id }) => group.some((node) => node.id === id)).length >= getQuorumSize(voters.length),
   );
 }
 

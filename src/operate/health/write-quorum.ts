@@ -8,9 +8,7 @@ import type { Observation, ObservedNode } from './observation.ts';
 import { STUCK_WRITE_MS } from './slow-writes.ts';
 import { canVote } from './voter-groups.ts';
 
-/**
- * How long a follower may seem silent only because a leader that is short of CPU time has not read its messages yet.
- */
+/** How long a follower may seem silent only because a leader that is short of CPU time has not read its messages yet. */
 const CONTACT_GRACE_MS = 2_000;
 
 /**

@@ -66,13 +66,9 @@ export async function createCluster(directory: string, plan: ClusterPlan): Promi
     await writeFileAtomic(join(cluster.dir, CLUSTER_FILE), [encodeClusterFile(cluster)]);
   } catch (cause) {
     if (existsSync(join(cluster.dir, CLUSTER_FILE)))
-      throw new RaftError(
-        'already-running',
-        `Another command has just created a cluster in ${cluster.dir}.`,
-        {
-          suggestions: ['raft cluster status   # shows its nodes'],
-        },
-      );
+      throw new RaftError('already-running', `Another command has just created a cluster in ${cluster.dir}.`, {
+        suggestions: ['raft cluster status   # shows its nodes'],
+      });
     throw new RaftError(
       isPermissionError(cause) ? 'not-permitted' : 'cannot-create',
       `Could not create a cluster in ${cluster.dir}: ${describeSystemError(cause)}.`,
@@ -92,9 +88,7 @@ export async function editCluster(
 ): Promise<Cluster> {
   const lock = await lockForEdit(dir);
   try {
-    const before = await ensureClusterCredentials(
-      decodeClusterFile(await readFile(join(dir, CLUSTER_FILE)), dir),
-    );
+    const before = await ensureClusterCredentials(decodeClusterFile(await readFile(join(dir, CLUSTER_FILE)), dir));
     const after = await edit(before);
     if (after !== before)
       await writeFileAtomic(join(dir, CLUSTER_FILE), [encodeClusterFile(after)], { overwrite: true });
@@ -110,12 +104,9 @@ export async function editCluster(
  */
 export function markEstablished(cluster: Pick<Cluster, 'dir'>): Promise<Cluster> {
   return editCluster(cluster, async (before) => {
-    const isNewlyEstablished = (node: ClusterNode): boolean =>
-      !node.established && isDataDirInitialized(node);
+    const isNewlyEstablished = (node: ClusterNode): boolean => !node.established && isDataDirInitialized(node);
     if (!before.nodes.some(isNewlyEstablished)) return before;
-    const nodes = before.nodes.map((node) =>
-      isNewlyEstablished(node) ? { ...node, established: true } : node,
-    );
+    const nodes = before.nodes.map((node) => (isNewlyEstablished(node) ? { ...node, established: true } : node));
     return { ...before, nodes };
   });
 }

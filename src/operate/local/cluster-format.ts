@@ -11,9 +11,7 @@ import { CLUSTER_FILE } from './names.ts';
 
 const FORMAT_VERSION = 1;
 
-/**
- * A local cluster, whose nodes `raft cluster` runs on this host: the content of `cluster.json`, with absolute paths.
- */
+/** A local cluster, whose nodes `raft cluster` runs on this host: the content of `cluster.json`, with absolute paths. */
 export interface Cluster {
   /** The cluster directory. */
   readonly dir: string;
@@ -135,9 +133,7 @@ function isStoredCluster(value: unknown): value is StoredCluster {
     nodes.length <= MEMBERS_MAX &&
     nodes.every(isStoredNode) &&
     Array.isArray(removed) &&
-    removed.every(
-      (node) => isObjectOrArray(node) && typeof node.id === 'string' && typeof node.name === 'string',
-    )
+    removed.every((node) => isObjectOrArray(node) && typeof node.id === 'string' && typeof node.name === 'string')
   );
 }
 
@@ -157,7 +153,5 @@ function isStoredNode(value: unknown): value is StoredNode {
 function isClusterPeer(value: unknown): value is ClusterPeer {
   if (!isObjectOrArray(value)) return false;
   const { id, url } = value;
-  return (
-    typeof id === 'string' && parseNodeId(id) !== undefined && typeof url === 'string' && URL.canParse(url)
-  );
+  return typeof id === 'string' && parseNodeId(id) !== undefined && typeof url === 'string' && URL.canParse(url);
 }

@@ -52,29 +52,12 @@ async function readNodeRow(node: ClusterNode): Promise<Omit<ClusterNodeRow, 'rem
   const nodeProcess = await findNodeProcess(node);
   const { id, name, dataDir, outputPath } = node;
   const { pid, url } =
-    nodeProcess.state === 'stopped'
-      ? { pid: null, url: node.url }
-      : { ...nodeProcess.identity, url: nodeProcess.url };
-  return {
-    id,
-    name,
-    url,
-    pid,
-    state: nodeProcess.state,
-    dataDir,
-    log: join(dataDir, 'log'),
-    output: outputPath,
-  };
+    nodeProcess.state === 'stopped' ? { pid: null, url: node.url } : { ...nodeProcess.identity, url: nodeProcess.url };
+  return { id, name, url, pid, state: nodeProcess.state, dataDir, log: join(dataDir, 'log'), output: outputPath };
 }
 
-/**
- * Returns the ids of the stopped nodes that are not in the leader's configuration. Returns none if there is no
- * leader.
- */
-async function findRemovedNodeIds(
-  stopped: readonly ClusterNode[],
-  cluster: Cluster,
-): Promise<readonly string[]> {
+/** Returns the ids of the stopped nodes that are not in the leader's configuration. Returns none if there is no leader. */
+async function findRemovedNodeIds(stopped: readonly ClusterNode[], cluster: Cluster): Promise<readonly string[]> {
   const processes = await Promise.all(cluster.nodes.map((node) => findNodeProcess(node)));
   const urls = processes.flatMap((nodeProcess) => (nodeProcess.state === 'running' ? nodeProcess.url : []));
   const leader = findLeaderWithQuorum(

@@ -13,10 +13,7 @@ export function isTlsNode({ url }: Pick<ClusterNode, 'url'>): boolean {
 }
 
 /** Returns the path of a node's certificate. The file is named by id, because a name can be reused for another node. */
-export function getLocalCertificatePath(
-  { dir }: Pick<Cluster, 'dir'>,
-  { id }: Pick<ClusterNode, 'id'>,
-): string {
+export function getLocalCertificatePath({ dir }: Pick<Cluster, 'dir'>, { id }: Pick<ClusterNode, 'id'>): string {
   return join(dir, TLS_DIR, `node-${id}.pem`);
 }
 

@@ -72,8 +72,7 @@ async function waitForMembership(
 async function rollBackJoin(cluster: Cluster, node: ClusterNode, error: RaftError): Promise<RaftError> {
   const { code, message } = error;
   const { leader } = await fetchClusterView(toTargetCluster(cluster), LEADER_WAIT_MS);
-  const isKnownNonMember =
-    leader?.configuration.phase === 'stable' && !leader.members.some(({ id }) => id === node.id);
+  const isKnownNonMember = leader?.configuration.phase === 'stable' && !leader.members.some(({ id }) => id === node.id);
   if (!isKnownNonMember || code === 'outcome-unknown') {
     const suggestions = [
       ...error.suggestions,

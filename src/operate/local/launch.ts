@@ -123,10 +123,7 @@ async function openOutputFile(node: ClusterNode): Promise<OutputFile> {
     throw new RaftError(
       isPermissionError(cause) ? 'not-permitted' : 'cannot-create',
       `No node was started: ${node.name} cannot write its output to ${node.outputPath} (${describeSystemError(cause)}).`,
-      {
-        suggestions: [`ls -ld ${quoteShellArg(node.outputPath)}   # shows what it is, and who owns it`],
-        cause,
-      },
+      { suggestions: [`ls -ld ${quoteShellArg(node.outputPath)}   # shows what it is, and who owns it`], cause },
     );
   }
 }

@@ -43,9 +43,7 @@ export async function startStoppedNodes(
     const [message = '', ...suggestions] = renderRemovedNodes(removedNames, cluster.dir);
     throw new RaftError('configuration', message, { suggestions });
   }
-  const toStart = nodes.filter(
-    (_, position) => rows[position]?.state === 'stopped' && !rows[position].removed,
-  );
+  const toStart = nodes.filter((_, position) => rows[position]?.state === 'stopped' && !rows[position].removed);
   // A port that is in use must not keep the other nodes from starting.
   const isPortFreeByPosition = await Promise.all(toStart.map((node) => isPortFree(getNodePort(node))));
   const children = await launchNodes(

@@ -37,14 +37,7 @@ export async function addToClusterFile(
     assertNameUsable(current, chosenName, usedNames);
     const scheme = current.nodes.some(isTlsNode) ? 'https' : 'http';
     const url = `${scheme}://127.0.0.1:${await chooseNextPort(current)}`;
-    const node = {
-      id,
-      name: chosenName,
-      url,
-      ...getNodePaths(current.dir, chosenName),
-      established: false,
-      joins,
-    };
+    const node = { id, name: chosenName, url, ...getNodePaths(current.dir, chosenName), established: false, joins };
     return { ...current, nodes: [...current.nodes, node] };
   });
   return { cluster: updated, node: requirePresent(updated.nodes.at(-1), 'the new node') };
@@ -58,9 +51,7 @@ export function removeFromClusterFile(cluster: Cluster, ids: readonly string[]):
   return editCluster(cluster, async (current) => {
     const nodes = current.nodes.filter(({ id }) => !ids.includes(id));
     if (nodes.length === 0) return current;
-    const dropped = current.nodes
-      .filter((node) => !nodes.includes(node))
-      .map(({ id, name }) => ({ id, name }));
+    const dropped = current.nodes.filter((node) => !nodes.includes(node)).map(({ id, name }) => ({ id, name }));
     return { ...current, nodes, removed: [...current.removed, ...dropped] };
   });
 }

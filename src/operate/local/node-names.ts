@@ -9,10 +9,7 @@ const NODE_IDS_PATTERN = /(?<![\w/.=-]|--[\w-]+ )(?:node )?(\d{19,20}(?:, \d{19,
 /** Replaces node ids with names in the output of nodes, for human readers. Programs get the output unchanged. */
 export class NodeNameResolver {
   readonly #dir: string;
-  /**
-   * The value is undefined for an id that was looked up but is not in `cluster.json`, so that it causes no further
-   * reload.
-   */
+  /** The value is undefined for an id that was looked up but is not in `cluster.json`, so that it causes no further reload. */
   readonly #nameById = new Map<string, string | undefined>();
 
   constructor(dir: string) {
@@ -42,7 +39,6 @@ export class NodeNameResolver {
   async #loadNames(ids: readonly string[]): Promise<void> {
     const cluster = await readCluster(this.#dir).catch(() => undefined);
     for (const id of ids) this.#nameById.set(id, undefined);
-    for (const { id, name } of [...(cluster?.removed ?? []), ...(cluster?.nodes ?? [])])
-      this.#nameById.set(id, name);
+    for (const { id, name } of [...(cluster?.removed ?? []), ...(cluster?.nodes ?? [])]) this.#nameById.set(id, name);
   }
 }

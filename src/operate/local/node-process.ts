@@ -44,19 +44,12 @@ export type NodeSignal = 'SIGTERM' | 'SIGKILL' | 'SIGSTOP' | 'SIGCONT';
 
 const PROBE_TIMEOUT_MS = 500;
 
-/**
- * Finds the process that holds a node's lock. The state is `stopped` if that process has exited, even if its pid was
- * reused.
- */
-export async function findNodeProcess(
-  node: ClusterNode,
-  source = createHostProcessSource(),
-): Promise<NodeProcess> {
+/** Finds the process that holds a node's lock. The state is `stopped` if that process has exited, even if its pid was reused. */
+export async function findNodeProcess(node: ClusterNode, source = createHostProcessSource()): Promise<NodeProcess> {
   const lockHolder = await source.readLock(node.dataDir);
   if (lockHolder === undefined || lockHolder.id !== node.id || !isRunning(lockHolder, source))
     return { state: 'stopped' };
-  const runState =
-    (await readRunState(lockHolder.pid)) ?? (isRunning(lockHolder, source) ? 'running' : 'gone');
+  const runState = (await readRunState(lockHolder.pid)) ?? (isRunning(lockHolder, source) ? 'running' : 'gone');
   if (runState === 'gone') return { state: 'stopped' };
   const { pid, startTime, bootId, url = node.url, waits: waitReason } = lockHolder;
   return { state: runState, identity: { pid, startTime, bootId }, url, waitReason };
@@ -146,8 +139,7 @@ export async function readProgramArgs(node: ClusterNode): Promise<readonly strin
  * process, or if the system does not report its state.
  */
 async function readRunState(pid: number): Promise<'running' | 'paused' | 'gone' | undefined> {
-  const stateLetter =
-    process.platform === 'linux' ? await readStateFromProc(pid) : await readStateFromPs(pid);
+  const stateLetter = process.platform === 'linux' ? await readStateFromProc(pid) : await readStateFromPs(pid);
   if (stateLetter === undefined) return undefined;
   if (stateLetter === 'Z' || stateLetter === 'X') return 'gone';
   // Lowercase `t` counts as running: a process under a debugger or strace stops and continues all the time.

@@ -20,22 +20,14 @@ export function getRotatedOutputPath(path: string): string {
  * Once this process's output file has reached `bytesMax`, copies it to the rotated file and truncates it. It is not
  * renamed, because this process and its readers have it open.
  */
-export function rotateOutputIfFull(
-  path: string,
-  descriptor: number,
-  bytesMax: number = OUTPUT_BYTES_MAX,
-): void {
+export function rotateOutputIfFull(path: string, descriptor: number, bytesMax: number = OUTPUT_BYTES_MAX): void {
   if (fstatSync(descriptor).size < bytesMax) return;
   copyFileSync(path, getRotatedOutputPath(path));
   truncateSync(path, 0);
 }
 
 /** Returns the last `count` lines of a file after byte `startOffset`, or none if the file is missing. */
-export async function readLastLines(
-  path: string,
-  count: number,
-  startOffset = 0,
-): Promise<readonly string[]> {
+export async function readLastLines(path: string, count: number, startOffset = 0): Promise<readonly string[]> {
   return takeLastLines((await readToEnd(path, startOffset)).bytes, count);
 }
 
@@ -131,9 +123,7 @@ export function sortOutputByTime(lines: readonly OutputLine[]): readonly OutputL
     .map(({ line }) => line);
 }
 
-/**
- * Yields the output of several nodes as it is written. After `signal` aborts, yields the remaining lines and returns.
- */
+/** Yields the output of several nodes as it is written. After `signal` aborts, yields the remaining lines and returns. */
 export async function* tailOutputs(
   readers: ReadonlyMap<string, OutputTailer>,
   signal: AbortSignal,

@@ -28,10 +28,7 @@ const PORT_MAX = 65_535;
  * Reads or creates a cluster, and checks that its nodes can start. Throws `already-running`, `address-in-use`, or
  * `configuration` if the directory contains unrelated files or a cluster that contradicts the flags.
  */
-export async function prepareCluster(
-  request: ClusterUpOptions,
-  processSource?: ProcessSource,
-): Promise<Cluster> {
+export async function prepareCluster(request: ClusterUpOptions, processSource?: ProcessSource): Promise<Cluster> {
   const existing = await readCluster(request.dir);
   if (existing === undefined) return createNewCluster(request);
   if (request.mustBeNew === true)
@@ -74,10 +71,7 @@ async function choosePorts(count: number, basePort: number): Promise<readonly nu
 function assertFlagsMatchCluster(cluster: Cluster, { machine, tls }: ClusterUpOptions): void {
   const createMismatchError = (mismatch: string): RaftError =>
     new RaftError('configuration', `The cluster in ${cluster.dir} ${mismatch}.`, {
-      suggestions: [
-        'Continue with it: raft cluster up',
-        'Or create another one: add --base-port 0 --dir DIR',
-      ],
+      suggestions: ['Continue with it: raft cluster up', 'Or create another one: add --base-port 0 --dir DIR'],
     });
   if (machine !== undefined && machine !== cluster.machine) {
     throw createMismatchError(`runs the state machine "${cluster.machine}", not "${machine}"`);
@@ -85,10 +79,7 @@ function assertFlagsMatchCluster(cluster: Cluster, { machine, tls }: ClusterUpOp
   if (tls === true && !cluster.nodes.some(isTlsNode)) throw createMismatchError('does not use TLS');
 }
 
-async function assertNoNodeRunning(
-  cluster: Cluster,
-  processSource: ProcessSource | undefined,
-): Promise<void> {
+async function assertNoNodeRunning(cluster: Cluster, processSource: ProcessSource | undefined): Promise<void> {
   const processes = await Promise.all(cluster.nodes.map((node) => findNodeProcess(node, processSource)));
   const running = cluster.nodes.filter((_, position) => processes[position]?.state !== 'stopped');
   if (running.length === 0) return;
@@ -109,11 +100,7 @@ async function assertPortsFree(ports: readonly number[], ...suggestions: readonl
 }
 
 /** Creates an `address-in-use` error. `consequence` is a clause such as `no node was started`. */
-export function createPortInUseError(
-  port: number,
-  consequence: string,
-  ...suggestions: readonly string[]
-): RaftError {
+export function createPortInUseError(port: number, consequence: string, ...suggestions: readonly string[]): RaftError {
   return new RaftError('address-in-use', `Port ${port} on 127.0.0.1 is in use: ${consequence}.`, {
     suggestions: [`ss -ltnp 'sport = :${port}'   # shows the process that uses it`, ...suggestions],
   });

@@ -45,21 +45,16 @@ export async function waitForLeader(
   signal: AbortSignal,
   onFailure: (reason: RaftError) => void,
 ): Promise<ReadyCluster> {
-  const failuresMax = children.every(({ node }) => node.established)
-    ? Math.floor((children.length - 1) / 2)
-    : 0;
+  const failuresMax = children.every(({ node }) => node.established) ? Math.floor((children.length - 1) / 2) : 0;
   let latestAgreement: LeaderAgreement | undefined;
   const getAcceptableAgreement = () =>
-    latestAgreement !== undefined && latestAgreement.notFollowing.length <= failuresMax
-      ? latestAgreement
-      : undefined;
+    latestAgreement !== undefined && latestAgreement.notFollowing.length <= failuresMax ? latestAgreement : undefined;
   const pollForAgreement = async (running: readonly LaunchedNode[]) => {
     signal.throwIfAborted();
     const statuses = await fetchChildStatuses(running);
     // Fail at once: waiting does not fix a rejected certificate.
     const rejected = statuses.filter(({ certificateError }) => certificateError !== undefined);
-    if (rejected.length > failuresMax && rejected[0] !== undefined)
-      throw await createNotFollowingError(rejected[0]);
+    if (rejected.length > failuresMax && rejected[0] !== undefined) throw await createNotFollowingError(rejected[0]);
     latestAgreement = findLeaderAgreement(statuses);
     // A node that does not follow yet may only need more time. Finish early only if every such node has a certificate
     // error.
@@ -86,19 +81,14 @@ interface LeaderAgreement {
 function findLeaderAgreement(statuses: readonly ChildStatus[]): LeaderAgreement | undefined {
   const leader = findNewestLeader(statuses.flatMap(({ status }) => status ?? []));
   if (leader === undefined) return undefined;
-  return {
-    leader,
-    notFollowing: statuses.filter(({ status }) => findUnanimousLeader([leader, status]) === undefined),
-  };
+  return { leader, notFollowing: statuses.filter(({ status }) => findUnanimousLeader([leader, status]) === undefined) };
 }
 
 /** Waits until every newly launched node responds, with or without a leader. Throws the errors of `pollStartup`. */
 export async function waitForResponses(children: readonly LaunchedNode[]): Promise<void> {
   await pollStartup(children, async (running) => {
     const statuses = await fetchChildStatuses(running);
-    if (
-      statuses.some(({ status, certificateError }) => status === undefined && certificateError === undefined)
-    )
+    if (statuses.some(({ status, certificateError }) => status === undefined && certificateError === undefined))
       return undefined;
     const rejected = statuses.find(({ certificateError }) => certificateError !== undefined);
     if (rejected !== undefined) throw await createNotFollowingError(rejected);
@@ -106,10 +96,7 @@ export async function waitForResponses(children: readonly LaunchedNode[]): Promi
   });
 }
 
-/**
- * Waits until `isMember` is true for a node that was launched to join the cluster. Throws the errors of
- * `pollStartup`.
- */
+/** Waits until `isMember` is true for a node that was launched to join the cluster. Throws the errors of `pollStartup`. */
 export async function waitForJoin(
   child: LaunchedNode,
   isMember: () => Promise<boolean>,
@@ -217,10 +204,7 @@ async function formatLastOutput({ node, outputStartOffset }: LaunchedNode): Prom
   return namedLines.map((line) => `\n  ${node.name} | ${line}`).join('');
 }
 
-/**
- * Maps the exit code of `raft node run` to an error code, so that the command that started the node exits with the
- * same code.
- */
+/** Maps the exit code of `raft node run` to an error code, so that the command that started the node exits with the same code. */
 const ERROR_CODE_BY_EXIT_CODE: Readonly<Record<number, RaftErrorCode>> = {
   2: 'usage',
   3: 'answered-no',

@@ -3,12 +3,7 @@ import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import {
-  releaseStopPermit,
-  requestStopPermit,
-  type StopPermit,
-  type StopPermitOptions,
-} from '../stop-permit.ts';
+import { releaseStopPermit, requestStopPermit, type StopPermit, type StopPermitOptions } from '../stop-permit.ts';
 import { toTargetCluster } from '../target-cluster.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { startStoppedNodes } from './node-actions.ts';
@@ -41,13 +36,9 @@ export async function* runRollingRestart(
   const { id: leaderId, members } = requireLeader(clusterView);
   const voters = members.filter(({ part }) => part !== 'learner');
   if (voters.length < VOTERS_MIN && nodes.some(({ id }) => voters.some((voter) => voter.id === id)))
-    throw new RaftError(
-      'quorum-at-risk',
-      `With fewer than ${VOTERS_MIN} voters, a restart interrupts writes.`,
-      {
-        suggestions: ['raft cluster stop && raft cluster start   # if that is acceptable'],
-      },
-    );
+    throw new RaftError('quorum-at-risk', `With fewer than ${VOTERS_MIN} voters, a restart interrupts writes.`, {
+      suggestions: ['raft cluster stop && raft cluster start   # if that is acceptable'],
+    });
   // Unresponsive members go first (0), then responsive followers (1), and the leader last (2).
   const getRestartRank = (id: string) =>
     Number(clusterView.answers.some(({ status }) => status?.id === id)) + Number(id === leaderId);
@@ -70,11 +61,7 @@ export async function* runRollingRestart(
   }
 }
 
-function acquireStopPermit(
-  cluster: Cluster,
-  { id }: ClusterNode,
-  options: StopPermitOptions,
-): Promise<StopPermit> {
+function acquireStopPermit(cluster: Cluster, { id }: ClusterNode, options: StopPermitOptions): Promise<StopPermit> {
   const targetCluster = toTargetCluster(cluster);
   return requestStopPermit(targetCluster, id, {
     ...options,
@@ -91,11 +78,7 @@ function acquireStopPermit(
 }
 
 /** Waits until a restarted node knows a leader, and has applied the entries that were committed when the wait began. */
-async function waitForCatchUp(
-  cluster: Cluster,
-  { name, url }: ClusterNode,
-  timeoutMs: number,
-): Promise<void> {
+async function waitForCatchUp(cluster: Cluster, { name, url }: ClusterNode, timeoutMs: number): Promise<void> {
   let targetIndex: number | undefined;
   const check = async () => {
     targetIndex ??= (await fetchClusterView(toTargetCluster(cluster), 0)).leader?.commitIndex;
@@ -108,8 +91,6 @@ async function waitForCatchUp(
   throw new RaftError(
     'unreachable',
     `${name} has not caught up within ${timeoutMs / 1_000} s. No further node was restarted.`,
-    {
-      suggestions: ['raft status', `raft cluster logs ${quoteShellArg(name)}`],
-    },
+    { suggestions: ['raft status', `raft cluster logs ${quoteShellArg(name)}`] },
   );
 }

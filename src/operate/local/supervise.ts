@@ -38,8 +38,7 @@ export async function superviseCluster(
   try {
     while (!stopSignal.aborted) {
       const { nodes } = (await readCluster(cluster.dir)) ?? cluster;
-      for (const { name, outputPath } of nodes)
-        if (!tailers.has(name)) tailers.set(name, new OutputTailer(outputPath));
+      for (const { name, outputPath } of nodes) if (!tailers.has(name)) tailers.set(name, new OutputTailer(outputPath));
       const processes = await Promise.all(nodes.map((node) => findNodeProcess(node)));
       const running = nodes.filter((_, position) => processes[position]?.state !== 'stopped');
       if (running.length === 0) return await wereStoppedCleanly(lastRunning, children);

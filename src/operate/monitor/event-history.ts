@@ -25,9 +25,7 @@ export class ClusterEventHistory {
     }
     for (const node of overview.nodes) this.#recordStateChange(node, overview);
     this.#previousOverview = overview;
-    const events = [...this.#eventsByKey]
-      .sort(([, a], [, b]) => b.atMs - a.atMs)
-      .slice(0, RETAINED_EVENTS_MAX);
+    const events = [...this.#eventsByKey].sort(([, a], [, b]) => b.atMs - a.atMs).slice(0, RETAINED_EVENTS_MAX);
     this.#eventsByKey = new Map(events);
     return events.slice(0, OVERVIEW_EVENTS_MAX).map(([, event]) => event);
   }
@@ -48,16 +46,12 @@ export class ClusterEventHistory {
     const wasRunning = previousNode.state === 'running';
     const unresponsiveEvent = [...this.#eventsByKey.values()].find(
       (event) =>
-        event.node === name &&
-        event.message === UNRESPONSIVE_MESSAGE &&
-        atMs - event.atMs < SILENCE_BEFORE_DOWN_MS,
+        event.node === name && event.message === UNRESPONSIVE_MESSAGE && atMs - event.atMs < SILENCE_BEFORE_DOWN_MS,
     );
     // A node that was unresponsive just before it went down gets one event, dated at the start of the silence.
     if (unresponsiveEvent !== undefined && node.state === 'stopped')
       this.#eventsByKey.delete(getEventKey(unresponsiveEvent));
-    const changedAtMs = wasRunning
-      ? (findPhaseStart(node, overview) ?? atMs)
-      : (unresponsiveEvent?.atMs ?? atMs);
+    const changedAtMs = wasRunning ? (findPhaseStart(node, overview) ?? atMs) : (unresponsiveEvent?.atMs ?? atMs);
     const event: ClusterEvent = { atMs: Math.min(changedAtMs, atMs), node: name, type: 'answers', message };
     this.#eventsByKey.set(getEventKey(event), event);
   }

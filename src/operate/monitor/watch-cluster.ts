@@ -98,19 +98,13 @@ export async function* watchCluster(options: WatchClusterOptions): AsyncGenerato
   }
 }
 
-/**
- * Polls a cluster of native nodes, as opposed to etcd, Consul, Nomad or Vault. A probe is a request for a node's
- * report.
- */
+/** Polls a cluster of native nodes, as opposed to etcd, Consul, Nomad or Vault. A probe is a request for a node's report. */
 class NativeClusterPoller implements ClusterPoller {
   readonly #options: TargetCluster;
   readonly #probeClient: NodeProbe;
   /** The last response from each URL. */
   readonly #responses = new Poller<ProbeResult>();
-  /**
-   * Results of probes between nodes, keyed by both ids. The value is undefined if a node does not support such
-   * probes.
-   */
+  /** Results of probes between nodes, keyed by both ids. The value is undefined if a node does not support such probes. */
   readonly #peerProbes = new Poller<PeerProbe | undefined>();
   readonly #healedLinkFilter = new HealedLinkFilter();
   /** When the current poll started, on the monotonic clock. */
@@ -123,8 +117,7 @@ class NativeClusterPoller implements ClusterPoller {
   constructor(options: TargetCluster) {
     this.#options = options;
     this.#probeClient = new NodeProbe(options.credentials);
-    for (const { id, name, url } of options.localCluster?.nodes ?? [])
-      this.#knownNodes.set(id, { id, name, url });
+    for (const { id, name, url } of options.localCluster?.nodes ?? []) this.#knownNodes.set(id, { id, name, url });
   }
 
   async poll(waitMs: number): Promise<ClusterOverview> {
@@ -195,8 +188,7 @@ class NativeClusterPoller implements ClusterPoller {
     const context = { knownNodes, clusterId, isCutByUser: userCuts.length > 0, userCuts };
     const observation = buildObservation(results, context, Date.now());
     for (const { id, name, url, report } of observation.nodes)
-      if (id !== null && report !== null)
-        this.#knownNodes.set(id, { id, name: report.status.name ? name : null, url });
+      if (id !== null && report !== null) this.#knownNodes.set(id, { id, name: report.status.name ? name : null, url });
     return { results, context, observation };
   }
 
@@ -235,9 +227,7 @@ class NativeClusterPoller implements ClusterPoller {
     // pausing a process repeatedly, and such a process still responds.
     const processBeforeProbe = node && (await findNodeProcess(node).catch(toRaftError));
     const isPaused =
-      processBeforeProbe !== undefined &&
-      'state' in processBeforeProbe &&
-      processBeforeProbe.state === 'paused';
+      processBeforeProbe !== undefined && 'state' in processBeforeProbe && processBeforeProbe.state === 'paused';
     const sentAtMs = performance.now();
     const response = await this.#probeClient.fetchReport(url, { timeoutMs: RESPONSE_TIMEOUT_MS });
     if (response.type === 'report') {
@@ -258,17 +248,11 @@ class NativeClusterPoller implements ClusterPoller {
     // The process is running, but waits for its data to be repaired.
     if (nodeProcess.waitReason !== undefined) {
       const suggestions = [`raft log repair ${quoteShellArg(node.name)}   # shows what can be done`];
-      return {
-        url,
-        response: { type: 'starting', reason: nodeProcess.waitReason, suggestions, isDamaged: true },
-      };
+      return { url, response: { type: 'starting', reason: nodeProcess.waitReason, suggestions, isDamaged: true } };
     }
-    if (nodeProcess.url === url)
-      return { url, response: { type: 'starting', reason: 'it does not listen yet' } };
+    if (nodeProcess.url === url) return { url, response: { type: 'starting', reason: 'it does not listen yet' } };
     // The node listens at a new address. Its own report shows which members know that address.
-    const resultAtNewUrl = await this.#probeClient.fetchReport(nodeProcess.url, {
-      timeoutMs: RESPONSE_TIMEOUT_MS,
-    });
+    const resultAtNewUrl = await this.#probeClient.fetchReport(nodeProcess.url, { timeoutMs: RESPONSE_TIMEOUT_MS });
     if (resultAtNewUrl.type === 'report') return { url: nodeProcess.url, response: resultAtNewUrl };
     const movedFailure: ProbeFailure = { type: 'refused', reason: `it listens at ${nodeProcess.url} now` };
     return { url, response: movedFailure };

@@ -8,10 +8,7 @@ import {
   type WriteInterruptions,
 } from './interruptions.ts';
 
-/**
- * An interval between two leaders, or, if both leaders are undefined, one in which writes were refused under the same
- * leader.
- */
+/** An interval between two leaders, or, if both leaders are undefined, one in which writes were refused under the same leader. */
 export interface ServiceGap extends TimeSpan {
   /** Undefined if the gap does not start with the loss of a leader. */
   readonly previousLeader: LeadershipPeriod | undefined;
@@ -49,9 +46,7 @@ export function describeNodeFailure(
   const phrase = toMs === undefined ? ongoingPhrase : endedPhrase;
   const subject = joinWithAnd(names.map((name) => (name === leaderName ? `${name} (the leader)` : name)));
   const otherSideText =
-    reason === 'cut-off'
-      ? ` from the other ${otherSideCount === 1 ? 'node' : `${otherSideCount} nodes`}`
-      : '';
+    reason === 'cut-off' ? ` from the other ${otherSideCount === 1 ? 'node' : `${otherSideCount} nodes`}` : '';
   const durationText = toMs === undefined ? '' : ` for ${formatPreciseDuration(toMs - fromMs)}`;
   const sentence = `${subject} ${names.length > 1 ? phrase.replace(/^was /, 'were ') : phrase}${otherSideText}${durationText}.`;
   if (gap !== undefined) return `${sentence} ${describeGapOutcome(gap, interruptions)}`;
@@ -70,14 +65,9 @@ export function describeUnexplainedGap(gap: ServiceGap, interruptions: WriteInte
   const { previousLeader, nextLeader, fromMs, toMs } = gap;
   const outcomeText = describeGapOutcome(gap, interruptions);
   if (previousLeader === undefined) return outcomeText;
-  if (
-    nextLeader !== undefined &&
-    nextLeader.name !== previousLeader.name &&
-    toMs - fromMs < NOTICEABLE_GAP_MS
-  )
+  if (nextLeader !== undefined && nextLeader.name !== previousLeader.name && toMs - fromMs < NOTICEABLE_GAP_MS)
     return `${nextLeader.name} took over from ${previousLeader.name}. Writes were still possible.`;
-  const lossText =
-    previousLeader.nextPhase === 'no-contact' ? 'lost its majority' : 'was not the leader any more';
+  const lossText = previousLeader.nextPhase === 'no-contact' ? 'lost its majority' : 'was not the leader any more';
   return `${previousLeader.name} ${lossText}. ${outcomeText}`;
 }
 
@@ -90,8 +80,7 @@ function describeGapOutcome(gap: ServiceGap, { refusedSpans }: WriteInterruption
   if (nextLeader === undefined)
     return interruption === undefined ? 'No node has led since then.' : 'Since then, nobody could write.';
   const { name } = nextLeader;
-  const verb =
-    previousLeader === undefined ? 'was elected' : previousLeader.name === name ? 'led again' : 'took over';
+  const verb = previousLeader === undefined ? 'was elected' : previousLeader.name === name ? 'led again' : 'took over';
   if (interruption !== undefined)
     return `Nobody could write for ${formatPreciseDuration(interruption.toMs - interruption.fromMs)}, until ${name} ${verb}.`;
   return `${name} ${verb} ${toMs - fromMs < NOTICEABLE_GAP_MS ? 'at once' : `after ${formatPreciseDuration(toMs - fromMs)}`}.`;

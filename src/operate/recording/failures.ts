@@ -63,9 +63,7 @@ export function findNodeFailures(
     // reported with a delay.
     const isAffected = (name: string, atMs: number) =>
       names.includes(name) && atMs > fromMs - ELECTION_MS_MAX && atMs <= toMs;
-    const contactLosses = noContactOutages.filter((absence) =>
-      isAffected(absence.names[0] ?? '', absence.fromMs),
-    );
+    const contactLosses = noContactOutages.filter((absence) => isAffected(absence.names[0] ?? '', absence.fromMs));
     // A leadership has a `nextPhase` only if it ended during the recording.
     const lostLeaderships = leaderships.filter(
       (leadership) => leadership.nextPhase !== undefined && isAffected(leadership.name, leadership.toMs),
@@ -77,10 +75,7 @@ export function findNodeFailures(
         ...contactLosses.map((absence) => absence.fromMs),
         ...lostLeaderships.map((leadership) => leadership.toMs),
       ),
-      toMs:
-        toMs === recordingEndMs
-          ? undefined
-          : Math.max(...(recoveryTimes.length === 0 ? [toMs] : recoveryTimes)),
+      toMs: toMs === recordingEndMs ? undefined : Math.max(...(recoveryTimes.length === 0 ? [toMs] : recoveryTimes)),
       names,
       reason: 'cut-off',
       otherSideCount,
@@ -94,17 +89,13 @@ export function findNodeFailures(
         fromMs >= partition.fromMs &&
         fromMs <= (partition.toMs ?? recordingEndMs),
     );
-  return [
-    ...partitions,
-    ...groupSimultaneous(outages.filter((outage) => !isPartOfPartition(outage))),
-  ].toSorted((a, b) => a.fromMs - b.fromMs);
+  return [...partitions, ...groupSimultaneous(outages.filter((outage) => !isPartOfPartition(outage)))].toSorted(
+    (a, b) => a.fromMs - b.fromMs,
+  );
 }
 
 /** Returns the intervals in which one node was out of service, each as a failure with a single name. */
-function findOutages(
-  { name, periods }: Lane,
-  otherLeaderships: readonly LeadershipPeriod[],
-): readonly NodeFailure[] {
+function findOutages({ name, periods }: Lane, otherLeaderships: readonly LeadershipPeriod[]): readonly NodeFailure[] {
   // A streak is a run of consecutive outage periods. `no-contact` periods form streaks of their own.
   const streaks: (Period & { readonly phase: OutagePhase })[][] = [];
   for (const [i, period] of periods.entries()) {
@@ -128,13 +119,7 @@ function findOutages(
     if (reason === 'no-contact' && (isBrief || !hadLeaderDuring(otherLeaderships, span))) return [];
     const lastsUntilEnd = last.toMs === periods.at(-1)?.toMs;
     return [
-      {
-        fromMs: first.fromMs,
-        toMs: lastsUntilEnd ? undefined : last.toMs,
-        names: [name],
-        reason,
-        otherSideCount: 0,
-      },
+      { fromMs: first.fromMs, toMs: lastsUntilEnd ? undefined : last.toMs, names: [name], reason, otherSideCount: 0 },
     ];
   });
 }

@@ -104,15 +104,10 @@ export class OverviewDecoder {
       history: getField(line, 'history'),
     });
     if (overview === undefined) return undefined;
-    const { areAllEvents, events, history, ...rest } = overview as ClusterOverview & {
-      readonly areAllEvents?: true;
-    };
+    const { areAllEvents, events, history, ...rest } = overview as ClusterOverview & { readonly areAllEvents?: true };
     const elapsedSeconds = countSecondsBetween(previous, overview);
     const shiftHistory = (oldValues: readonly (number | null)[], newValues: readonly (number | null)[]) => {
-      const gap = Array.from(
-        { length: Math.min(HISTORY_SECONDS, elapsedSeconds - newValues.length) },
-        () => null,
-      );
+      const gap = Array.from({ length: Math.min(HISTORY_SECONDS, elapsedSeconds - newValues.length) }, () => null);
       return [...oldValues, ...gap, ...newValues].slice(-HISTORY_SECONDS);
     };
     return {
@@ -134,9 +129,7 @@ function parseOverview(value: unknown): ClusterOverview | undefined {
   const isOverview =
     typeof getField(value, 'atMs') === 'number' &&
     Array.isArray(nodes) &&
-    nodes.every(
-      (node) => typeof getField(node, 'url') === 'string' && typeof getField(node, 'state') === 'string',
-    ) &&
+    nodes.every((node) => typeof getField(node, 'url') === 'string' && typeof getField(node, 'state') === 'string') &&
     Array.isArray(getField(value, 'problems')) &&
     Array.isArray(getField(value, 'events')) &&
     Array.isArray(getField(getField(value, 'history'), 'writesPerSecond')) &&

@@ -10,10 +10,7 @@ export interface TimeSpan {
   readonly toMs: number;
 }
 
-/**
- * The intervals in which writes were refused, and those for which that is unknown. At all other times, writes were
- * accepted.
- */
+/** The intervals in which writes were refused, and those for which that is unknown. At all other times, writes were accepted. */
 export interface WriteInterruptions {
   readonly refusedSpans: readonly TimeSpan[];
   readonly unknownSpans: readonly TimeSpan[];
@@ -46,9 +43,7 @@ export function findWriteInterruptions(
   const leaderships = findLeadershipPeriods(lanes);
   // Ignore short unknown spans: they occur after every leader failure, while the other nodes still follow the old
   // leader.
-  const unknownSpans = findUnknownSpans(overviews).filter(
-    ({ fromMs, toMs }) => toMs - fromMs > ELECTION_MS_MAX,
-  );
+  const unknownSpans = findUnknownSpans(overviews).filter(({ fromMs, toMs }) => toMs - fromMs > ELECTION_MS_MAX);
   const leaderless = findLeaderlessSpans(leaderships, overviews).filter(
     (leaderlessSpan) => !unknownSpans.some((unknownSpan) => overlaps(leaderlessSpan, unknownSpan)),
   );
@@ -74,9 +69,7 @@ function findLeaderlessSpans(
     .filter(({ fromMs, toMs }) => toMs > fromMs);
 }
 
-/**
- * Returns a span for each overview in which writes were refused. It lasts until the next overview or the next leader.
- */
+/** Returns a span for each overview in which writes were refused. It lasts until the next overview or the next leader. */
 function findRefusedSpans(
   overviews: readonly ClusterOverview[],
   leaderships: readonly LeadershipPeriod[],

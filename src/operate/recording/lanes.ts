@@ -51,8 +51,7 @@ function refineOutageStarts(
     if (!isDownOrPaused(period.phase) && period.phase !== 'silent') return period.fromMs;
     const samples = overviews.flatMap(({ atMs, nodes }) => {
       const node = nodes.find((each) => (id === null ? each.url === url : each.id === id));
-      const isInPeriod =
-        atMs > period.fromMs && atMs <= period.toMs && node !== undefined && node.state !== 'running';
+      const isInPeriod = atMs > period.fromMs && atMs <= period.toMs && node !== undefined && node.state !== 'running';
       return isInPeriod ? [{ atMs, lastContactMs: node.lastContactMs }] : [];
     });
     const firstWithContact = samples.find(({ lastContactMs }) => lastContactMs !== null);

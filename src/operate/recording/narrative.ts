@@ -57,10 +57,7 @@ export function buildNarrative(
   const events: readonly SortableEvent[] = [
     // Failures come first, so that at equal times the cause sorts before its effect.
     ...failureEvents,
-    ...[...unexplainedGaps].map((gap) => ({
-      atMs: gap.fromMs,
-      text: describeUnexplainedGap(gap, interruptions),
-    })),
+    ...[...unexplainedGaps].map((gap) => ({ atMs: gap.fromMs, text: describeUnexplainedGap(gap, interruptions) })),
     ...interruptions.unknownSpans.map(describeUnknownSpan),
     ...collectClusterEvents(overviews),
     ...collectLastingProblems(overviews),
@@ -90,16 +87,11 @@ function findServiceGaps(
 ): readonly ServiceGap[] {
   const leaderGaps = [undefined, ...leaderships].flatMap((previous, i): readonly ServiceGap[] => {
     const successor = leaderships[i];
-    const span = {
-      fromMs: previous?.toMs ?? recordingSpan.fromMs,
-      toMs: successor?.fromMs ?? recordingSpan.toMs,
-    };
+    const span = { fromMs: previous?.toMs ?? recordingSpan.fromMs, toMs: successor?.fromMs ?? recordingSpan.toMs };
     // There is a gap before a first leader that was elected during the recording, and after each leadership that
     // ended (one with a `nextPhase`).
     const isLeaderGap =
-      previous === undefined
-        ? successor !== undefined && span.toMs > span.fromMs
-        : previous.nextPhase !== undefined;
+      previous === undefined ? successor !== undefined && span.toMs > span.fromMs : previous.nextPhase !== undefined;
     return isLeaderGap ? [{ ...span, previousLeader: previous, nextLeader: successor }] : [];
   });
   const withoutLeaderChange = refusedSpans.filter((each) => !leaderGaps.some((gap) => overlaps(each, gap)));
@@ -121,9 +113,7 @@ function didCauseGap(failure: NodeFailure, gap: ServiceGap, nodeCount: number): 
   const outlastsFailure = toMs - (failure.toMs ?? toMs) > ELECTION_MS_MAX;
   if (isFirstElection || outlastsFailure) return false;
   const didLeaderFail = previousLeader !== undefined && names.includes(previousLeader.name);
-  return (
-    Math.abs(fromMs - failure.fromMs) <= ELECTION_MS_MAX && (didLeaderFail || 2 * names.length >= nodeCount)
-  );
+  return Math.abs(fromMs - failure.fromMs) <= ELECTION_MS_MAX && (didLeaderFail || 2 * names.length >= nodeCount);
 }
 
 function describeStart(first: ClusterOverview): NarrativeEvent {
@@ -150,9 +140,7 @@ function describeEnd(last: ClusterOverview): NarrativeEvent {
         : [];
   return {
     atMs,
-    text: ['The recording ends.', ...outageSentences, ...dataSentences, describeWriteAvailability(last)].join(
-      ' ',
-    ),
+    text: ['The recording ends.', ...outageSentences, ...dataSentences, describeWriteAvailability(last)].join(' '),
   };
 }
 
@@ -201,8 +189,7 @@ function collectClusterEvents(overviews: readonly ClusterOverview[]): readonly S
     for (const { atMs, type, node, message } of events) {
       if (atMs <= (first?.atMs ?? 0)) continue;
       if (type === 'configuration') eventsByKey.set(message, { atMs, text: `The ${message}.` });
-      if (type === 'fault')
-        eventsByKey.set(`${atMs} ${message}`, { atMs, text: `Fault: ${message}.`, isFault: true });
+      if (type === 'fault') eventsByKey.set(`${atMs} ${message}`, { atMs, text: `Fault: ${message}.`, isFault: true });
       if (type === 'other') eventsByKey.set(`${atMs} ${node}`, { atMs, text: `${node} ${message}.` });
     }
   return [...eventsByKey.values()];
@@ -233,9 +220,7 @@ function collectLastingProblems(overviews: readonly ClusterOverview[]): readonly
       if (!PROBLEMS_SHOWN_IN_LANES.has(code))
         eventsByKey.set(key, { atMs, text: message, ...eventsByKey.get(key), lastSeenAtMs: atMs });
     }
-  return [...eventsByKey.values()].filter(
-    ({ atMs, lastSeenAtMs }) => lastSeenAtMs - atMs >= PROBLEM_DURATION_MS_MIN,
-  );
+  return [...eventsByKey.values()].filter(({ atMs, lastSeenAtMs }) => lastSeenAtMs - atMs >= PROBLEM_DURATION_MS_MIN);
 }
 
 /** Summarizes a recording in a sentence or two, starting with whether writes were possible. */

@@ -9,16 +9,10 @@ export interface InjectedFault {
 }
 
 /** Returns the overview with `faults` merged into its events. */
-export function withFaultEvents(
-  overview: ClusterOverview,
-  faults: readonly InjectedFault[],
-): ClusterOverview {
-  const faultEvents = faults.slice(-OVERVIEW_EVENTS_MAX).map(({ atMs, description }) => ({
-    atMs,
-    node: 'test',
-    type: 'fault' as const,
-    message: description,
-  }));
+export function withFaultEvents(overview: ClusterOverview, faults: readonly InjectedFault[]): ClusterOverview {
+  const faultEvents = faults
+    .slice(-OVERVIEW_EVENTS_MAX)
+    .map(({ atMs, description }) => ({ atMs, node: 'test', type: 'fault' as const, message: description }));
   const events = [...faultEvents, ...overview.events].toSorted((a, b) => b.atMs - a.atMs);
   return { ...overview, events: events.slice(0, OVERVIEW_EVENTS_MAX) };
 }

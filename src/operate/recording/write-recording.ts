@@ -35,14 +35,10 @@ export class RecordingWriter {
     try {
       writeFileSync(this.#fd, line);
     } catch (error) {
-      throw new RaftError(
-        classifyDiskError(error),
-        `Could not write ${this.#path}: ${describeSystemError(error)}.`,
-        {
-          suggestions: ['The file has what was recorded until then. Record to another disk.'],
-          cause: error,
-        },
-      );
+      throw new RaftError(classifyDiskError(error), `Could not write ${this.#path}: ${describeSystemError(error)}.`, {
+        suggestions: ['The file has what was recorded until then. Record to another disk.'],
+        cause: error,
+      });
     }
   }
 }

@@ -26,22 +26,10 @@ export interface BootstrapOptions {
  * Bootstraps a new single-node cluster from the log of one survivor. All entries of that log become committed. Throws
  * `damaged` or a disk error.
  */
-export async function bootstrapFromSurvivor({
-  survivor,
-  targetDir,
-  url,
-  clusterId,
-}: BootstrapOptions): Promise<void> {
+export async function bootstrapFromSurvivor({ survivor, targetDir, url, clusterId }: BootstrapOptions): Promise<void> {
   const { id, name, peers } = survivor.identity;
   const disk = await openDataDisk(targetDir);
-  const directoryOptions = {
-    disk,
-    directory: targetDir,
-    id,
-    name,
-    clusterId,
-    blankDirectory: 'initialize',
-  } as const;
+  const directoryOptions = { disk, directory: targetDir, id, name, clusterId, blankDirectory: 'initialize' } as const;
   // Record the old initial members, so that the node still accepts the flags that it was first started with.
   const { store, snapshots, self } = await openDataDirectory(directoryOptions, peers);
   try {

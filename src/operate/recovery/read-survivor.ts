@@ -1,11 +1,6 @@
 import { join } from 'node:path';
 import { readCommitHintFile } from '../../inspect/source/commit-hint.ts';
-import {
-  LOG_DIRECTORY_NAME,
-  type LogLocation,
-  listSegments,
-  locateLog,
-} from '../../inspect/source/locate.ts';
+import { LOG_DIRECTORY_NAME, type LogLocation, listSegments, locateLog } from '../../inspect/source/locate.ts';
 import { readBytes } from '../../inspect/source/log-file.ts';
 import { isUnfinishedTail, readLog } from '../../inspect/source/read-log.ts';
 import {
@@ -41,10 +36,7 @@ export interface Survivor {
   readonly lastTerm: bigint;
   /** The entries up to this index are known to be committed. */
   readonly committedThrough: bigint;
-  /**
-   * Each term with its first index (`from`), in order. The list starts at the snapshot's last entry, if there is a
-   * snapshot.
-   */
+  /** Each term with its first index (`from`), in order. The list starts at the snapshot's last entry, if there is a snapshot. */
   readonly terms: readonly { readonly from: bigint; readonly term: bigint }[];
   /** The latest configuration in the log; undefined if only the initial one is known. */
   readonly configuration: Configuration | undefined;
@@ -72,8 +64,7 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
   const identity = await readIdentity(directory);
   const installingSnapshotPath = await findHalfInstalledSnapshot(directory);
   const hasLog =
-    installingSnapshotPath === undefined &&
-    (await listSegments(join(directory, LOG_DIRECTORY_NAME))).length > 0;
+    installingSnapshotPath === undefined && (await listSegments(join(directory, LOG_DIRECTORY_NAME))).length > 0;
   const location = hasLog ? await locateLog(directory) : undefined;
   const commitHint = await readCommitHintFile(directory);
   const snapshotPaths =
@@ -87,8 +78,7 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
   const hardState = await tryReadAndDecode(join(directory, 'state'), decodeHardState);
   const describeMissingData = () => {
     if (firstIndex > snapshotIndex + 1n) return `no intact snapshot has the entries before ${firstIndex}`;
-    if (!hasLog && snapshotPaths.length > 0 && info === undefined)
-      return 'the snapshot that replaces it is damaged';
+    if (!hasLog && snapshotPaths.length > 0 && info === undefined) return 'the snapshot that replaces it is damaged';
     if (logContent.lastIndex < commitHint) return `it is gone, but entries up to ${commitHint} are committed`;
     // A node creates its log before it enters any term, so a missing log is normal only in term 0.
     return !hasLog && info === undefined && hardState?.currentTerm !== 0 ? 'it is gone' : undefined;
@@ -116,8 +106,7 @@ async function readPeersAndOutdatedMarker(
   directory: string,
   identity: NodeIdentity,
 ): Promise<Pick<Survivor, 'peers' | 'isMarkedOutdated'>> {
-  const peers =
-    (await tryReadAndDecode(join(directory, 'peers'), decodePeers)) ?? new Map<NodeId, PeerRecord>();
+  const peers = (await tryReadAndDecode(join(directory, 'peers'), decodePeers)) ?? new Map<NodeId, PeerRecord>();
   const outdatedMarker = await readBytes(join(directory, 'outdated'), 0, SMALL_BODY_BYTES_MAX);
   const reporter = findOutdatedReporter(
     identity,
@@ -131,9 +120,7 @@ async function readIdentity(directory: string): Promise<NodeIdentity> {
   const bytes = await readBytes(join(directory, 'node.json'), 0, SMALL_BODY_BYTES_MAX);
   if (bytes.length === 0)
     throw new RaftError('no-such-file', `${directory} has no data of a node.`, {
-      suggestions: [
-        `ls ${quoteShellArg(directory)}   # before-rejoin-N has what was there earlier, if it exists`,
-      ],
+      suggestions: [`ls ${quoteShellArg(directory)}   # before-rejoin-N has what was there earlier, if it exists`],
     });
   const decoded = decodeIdentity(bytes);
   if (decoded.type === 'unknown')
@@ -146,10 +133,7 @@ async function readIdentity(directory: string): Promise<NodeIdentity> {
 }
 
 interface LogContent
-  extends Pick<
-    Survivor,
-    'lastIndex' | 'lastTerm' | 'terms' | 'configurations' | 'damage' | 'readableThrough'
-  > {
+  extends Pick<Survivor, 'lastIndex' | 'lastTerm' | 'terms' | 'configurations' | 'damage' | 'readableThrough'> {
   /** The last index of the log itself, ignoring the snapshot. */
   readonly logEnd: bigint;
   /** The last index of the torn tail, if that tail may have been acknowledged; otherwise 0. */
@@ -202,10 +186,7 @@ async function readLogContent(
 }
 
 /** Reads and decodes a small file. Returns undefined if it is missing or damaged. */
-async function tryReadAndDecode<T>(
-  path: string,
-  decode: (bytes: Uint8Array) => Decoded<T>,
-): Promise<T | undefined> {
+async function tryReadAndDecode<T>(path: string, decode: (bytes: Uint8Array) => Decoded<T>): Promise<T | undefined> {
   const bytes = await readBytes(path, 0, SMALL_BODY_BYTES_MAX).catch(() => undefined);
   const decoded = bytes === undefined ? undefined : decode(bytes);
   return decoded?.type === 'value' ? decoded.value : undefined;

@@ -5,13 +5,7 @@ import { type DiffSummary, diffLogs } from '../../inspect/report/diff.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { compareBigInts, maxBigInt, minBigInt } from '../../lib/math.ts';
 import { readSurvivor, type Survivor } from './read-survivor.ts';
-import {
-  canVote,
-  canVoteAfterRepair,
-  canWinElection,
-  isOutdated,
-  mayHaveRunAlone,
-} from './vote-eligibility.ts';
+import { canVote, canVoteAfterRepair, canWinElection, isOutdated, mayHaveRunAlone } from './vote-eligibility.ts';
 
 export interface RecoveryPlan {
   /** All survivors, the best one first. */
@@ -62,10 +56,7 @@ export async function planRecovery(
     });
   const fromOtherCluster = survivors.find(({ identity }) => identity.clusterId !== first.identity.clusterId);
   if (fromOtherCluster !== undefined)
-    throw new RaftError(
-      'configuration',
-      `${fromOtherCluster.name} and ${first.name} belong to different clusters.`,
-    );
+    throw new RaftError('configuration', `${fromOtherCluster.name} and ${first.name} belong to different clusters.`);
   const differences = await diffSurvivorLogs(rankSurvivors(survivors));
   const possiblyDiverged = survivors.filter((each) =>
     (differences.conflicts > 0 ? isOutdated : mayHaveRunAlone)(each, survivors),
@@ -77,14 +68,11 @@ export async function planRecovery(
   const [best = first, ...others] = rankSurvivors(trusted);
   // Old copies of former members can form their own majority, so the winner must also have the committed entries.
   const canElectLeader = (voting: readonly Survivor[]) =>
-    voting.some(
-      (candidate) => !lacksCommittedEntries(candidate, mostCommitted) && canWinElection(candidate, voting),
-    );
+    voting.some((candidate) => !lacksCommittedEntries(candidate, mostCommitted) && canWinElection(candidate, voting));
   const voting = survivors.filter((survivor) => canVote(survivor, survivors));
   const repairable: Survivor[] = [];
   if (!canElectLeader(voting))
-    for (const survivor of others)
-      if (await canVoteAfterRepair(survivor, best, survivors)) repairable.push(survivor);
+    for (const survivor of others) if (await canVoteAfterRepair(survivor, best, survivors)) repairable.push(survivor);
   return {
     survivors: [best, ...others, ...strayed],
     safeThrough: computeSafeIndex(best, trusted),

@@ -44,11 +44,7 @@ export async function restoreNode({ snapshot, clusterId, members, node }: Restor
   const hardState = { currentTerm: snapshot.info.term, votedFor: null, abstainThrough: INDEX_ZERO };
   try {
     await opened.store.persist({ hardState, entries: [] });
-    await seedStoreWithSnapshot(
-      opened,
-      { ...snapshot.info, index: restoredIndex, clusterId, configuration },
-      state,
-    );
+    await seedStoreWithSnapshot(opened, { ...snapshot.info, index: restoredIndex, clusterId, configuration }, state);
   } finally {
     await opened.store.close();
   }

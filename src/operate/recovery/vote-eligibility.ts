@@ -25,10 +25,7 @@ export function canVote(survivor: Survivor, allSurvivors: readonly Survivor[]): 
   return survivor.damage === undefined && !survivor.isBehindSnapshot && hasNoDataLoss(survivor, allSurvivors);
 }
 
-/**
- * Whether `voters` would elect the candidate. The quorum is that of the configuration in the candidate's own log
- * (§6).
- */
+/** Whether `voters` would elect the candidate. The quorum is that of the configuration in the candidate's own log (§6). */
 export function canWinElection(candidate: Survivor, votingSurvivors: readonly Survivor[]): boolean {
   const supporters = votingSurvivors.filter(
     (voter) =>
@@ -38,9 +35,7 @@ export function canWinElection(candidate: Survivor, votingSurvivors: readonly Su
       // `isDataConfirmedFor` in the core.
       (voter.lastIndex > 0n || isQuorumAmong(votingSurvivors, getSurvivorVoterGroups(voter))),
   );
-  return (
-    mayCampaign(candidate, votingSurvivors) && isQuorumAmong(supporters, getSurvivorVoterGroups(candidate))
-  );
+  return mayCampaign(candidate, votingSurvivors) && isQuorumAmong(supporters, getSurvivorVoterGroups(candidate));
 }
 
 /** Whether `survivors` include a majority of each voter group. There are two groups during joint consensus. */
@@ -55,19 +50,11 @@ export async function canVoteAfterRepair(
   donorSurvivor: Survivor,
   allSurvivors: readonly Survivor[],
 ): Promise<boolean> {
-  if (
-    survivor.damage === undefined ||
-    donorSurvivor.damage !== undefined ||
-    !hasNoDataLoss(survivor, allSurvivors)
-  )
+  if (survivor.damage === undefined || donorSurvivor.damage !== undefined || !hasNoDataLoss(survivor, allSurvivors))
     return false;
   if (survivor.location === undefined || donorSurvivor.location === undefined) return false;
   const survey = await surveyLog(survivor.location);
-  await using donor = await Donor.open({
-    name: donorSurvivor.name,
-    location: donorSurvivor.location,
-    writer: 'none',
-  });
+  await using donor = await Donor.open({ name: donorSurvivor.name, location: donorSurvivor.location, writer: 'none' });
   const { verdict, abstainThrough } = await planRepair(survey, donor);
   return verdict === 'repairable' && abstainThrough === undefined;
 }
@@ -77,9 +64,7 @@ export async function canVoteAfterRepair(
  * peer noticing, so its log may have diverged from the cluster's.
  */
 export function mayHaveRunAlone(survivor: Survivor, allSurvivors: readonly Survivor[]): boolean {
-  return (
-    isOutdated(survivor, allSurvivors) && isSoleVoter(getSurvivorVoterGroups(survivor), survivor.identity.id)
-  );
+  return isOutdated(survivor, allSurvivors) && isSoleVoter(getSurvivorVoterGroups(survivor), survivor.identity.id);
 }
 
 /**
@@ -111,9 +96,7 @@ export function isOutdated(
  */
 function hasNoDataLoss(survivor: Survivor, allSurvivors: readonly Survivor[]): boolean {
   const isCandidateWithTruncatedEntries = (other: Survivor) =>
-    mayCampaign(other, allSurvivors) &&
-    coversTruncatedEntries(other, survivor) &&
-    canVote(other, allSurvivors);
+    mayCampaign(other, allSurvivors) && coversTruncatedEntries(other, survivor) && canVote(other, allSurvivors);
   if (survivor.state === undefined || isOutdated(survivor, allSurvivors)) return false;
   if (!isAbstaining(survivor)) return true;
   // A sole voter refuses to start after a truncation: see `restoreCore`.
@@ -154,9 +137,7 @@ function mayCampaign(survivor: Survivor, allSurvivors: readonly Survivor[]): boo
   return [...initialIds, ...eligibleIds].includes(identity.id) && !isAbstaining(survivor);
 }
 
-/**
- * Whether another usable node counts this survivor as a voter, but would be denied its vote for having an older log.
- */
+/** Whether another usable node counts this survivor as a voter, but would be denied its vote for having an older log. */
 function blocksCandidate(survivor: Survivor, allSurvivors: readonly Survivor[]): boolean {
   return allSurvivors.some(
     (other) =>
@@ -173,10 +154,7 @@ function blocksCandidate(survivor: Survivor, allSurvivors: readonly Survivor[]):
  */
 function coversTruncatedEntries(candidate: Survivor, { state }: Survivor): boolean {
   if (state === undefined || state.abstainThrough === 0) return true;
-  return !hasNewerLog(
-    { lastTerm: BigInt(state.currentTerm), lastIndex: BigInt(state.abstainThrough) },
-    candidate,
-  );
+  return !hasNewerLog({ lastTerm: BigInt(state.currentTerm), lastIndex: BigInt(state.abstainThrough) }, candidate);
 }
 
 /** Whether the log of `survivor` is more up to date than that of `other` (§5.4.1). */

@@ -28,10 +28,7 @@ export function receiveDataVerdict(
   }
   // A node that is on its first start and waits to be added cannot be running on an old copy of its data.
   const canBeOldCopy = !state.isFirstStart || isSelfMember(state, state.configuration);
-  if (
-    state.outdatedBy !== undefined ||
-    !(finding === 'outdated' ? canBeOldCopy : hasReplacedDataDir(state, asOf))
-  )
+  if (state.outdatedBy !== undefined || !(finding === 'outdated' ? canBeOldCopy : hasReplacedDataDir(state, asOf)))
     return;
   state.outdatedBy = by;
   draft.hardStateChanged = true;
@@ -56,14 +53,10 @@ export function hasReplacedDataDir(state: CoreState, peerCommitIndex: LogIndex =
  * Undefined if none does, as for an initial member.
  */
 export function findMembershipIndex(state: CoreState): LogIndex | undefined {
-  return state.configurations.findLast(({ configuration }) => listsSelfIncarnation(state, configuration))
-    ?.index;
+  return state.configurations.findLast(({ configuration }) => listsSelfIncarnation(state, configuration))?.index;
 }
 
-/**
- * Whether this node must withhold its vote from `candidate`, which may be the node itself, because it may have lost
- * data.
- */
+/** Whether this node must withhold its vote from `candidate`, which may be the node itself, because it may have lost data. */
 export function mustAbstain(state: CoreState, candidate: NodeId): boolean {
   return state.outdatedBy !== undefined || !(isDataConfirmed(state) || isDataConfirmedFor(state, candidate));
 }

@@ -32,8 +32,7 @@ export function recordConfigurations(state: CoreState, entries: readonly Entry[]
  */
 export function rollBackConfigurations(state: CoreState, index: LogIndex): boolean {
   const previousCount = state.configurations.length;
-  while (state.configurations.length > 1 && getLatestConfiguration(state).index >= index)
-    state.configurations.pop();
+  while (state.configurations.length > 1 && getLatestConfiguration(state).index >= index) state.configurations.pop();
   state.configuration = getLatestConfiguration(state).configuration;
   return state.configurations.length !== previousCount;
 }
@@ -53,8 +52,7 @@ export function isConfigurationCommitted(state: CoreState): boolean {
 
 /** Returns the index of the committed configuration that removes this node; null if it was not removed. */
 export function findSelfRemovalIndex(state: CoreState): LogIndex | null {
-  if (!state.hasBeenMember || !isConfigurationCommitted(state) || isSelfMember(state, state.configuration))
-    return null;
+  if (!state.hasBeenMember || !isConfigurationCommitted(state) || isSelfMember(state, state.configuration)) return null;
   return getLatestConfiguration(state).index;
 }
 

@@ -33,10 +33,7 @@ export interface RestoredCoreState {
 /** Creates the state of a starting node: a follower without a leader (§5.2). `CoreState` documents the fields. */
 export function createCore(options: CoreOptions, restored: RestoredCoreState): CoreState {
   assert(options.electionTimeoutMsMin <= options.electionTimeoutMsMax, 'The election timeout range is empty');
-  assert(
-    options.heartbeatMs < options.electionTimeoutMsMin,
-    'Heartbeats must be more frequent than elections',
-  );
+  assert(options.heartbeatMs < options.electionTimeoutMsMin, 'Heartbeats must be more frequent than elections');
   assert(restored.commitIndex <= restored.lastIndex, 'Committed entries are missing from the log');
   const prng = createPrng(`${options.id}/${options.seed}`);
   const log = createLog(restored.lastIndex, restored.termRuns);

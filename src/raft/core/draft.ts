@@ -1,11 +1,7 @@
 import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
-import {
-  createConfigurationEvent,
-  recordConfigurations,
-  rollBackConfigurations,
-} from './configuration-log.ts';
+import { createConfigurationEvent, recordConfigurations, rollBackConfigurations } from './configuration-log.ts';
 import type { CoreEvent, Effects, Halt, HardState, Outcome, OutgoingMessage } from './effects.ts';
 import type { LogRead } from './inputs.ts';
 import { appendToLog, getWindowRange, truncateFrom } from './log.ts';
@@ -61,10 +57,7 @@ export function appendEntries(draft: Draft, entries: readonly Entry[]): void {
   if (recordConfigurations(state, entries)) onConfigurationChanged(draft);
 }
 
-/**
- * Removes the entries from `index` on. Pending writes of these entries no longer advance `durableIndex` when they
- * complete.
- */
+/** Removes the entries from `index` on. Pending writes of these entries no longer advance `durableIndex` when they complete. */
 export function truncateLog(draft: Draft, index: LogIndex): void {
   const { state } = draft;
   truncateFrom(state.log, index);
@@ -76,10 +69,7 @@ export function truncateLog(draft: Draft, index: LogIndex): void {
   if (rollBackConfigurations(state, index)) onConfigurationChanged(draft);
 }
 
-/**
- * Records whether this node is a member of the new current configuration, and reports the configuration to the
- * runtime.
- */
+/** Records whether this node is a member of the new current configuration, and reports the configuration to the runtime. */
 export function onConfigurationChanged(draft: Draft): void {
   const { state } = draft;
   if (isSelfMember(state, state.configuration)) state.hasBeenMember = true;

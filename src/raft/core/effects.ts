@@ -58,19 +58,14 @@ export type ChangeRefusal =
   | { readonly reason: 'not-leader' | 'change-in-progress' }
   /** The current configuration, at `index`, is not the one that the client expected. */
   | { readonly reason: 'expectation-failed'; readonly index: LogIndex }
-  /**
-   * The new voters would have no majority once the nodes in `reserved`, which hold a permission to stop, have
-   * stopped.
-   */
+  /** The new voters would have no majority once the nodes in `reserved`, which hold a permission to stop, have stopped. */
   | { readonly reason: 'stop-reserved'; readonly reserved: readonly NodeId[] }
   /** The new voters would have no majority, because the nodes in `silent` do not respond to the leader. */
   | { readonly reason: 'quorum-at-risk'; readonly silent: readonly NodeId[]; readonly quorum: number }
   /** The new voters in `behind` did not catch up in time, or stopped responding. */
   | { readonly reason: 'catch-up-failed'; readonly behind: readonly NodeId[] };
 
-/**
- * Why a leadership transfer failed. This node continues as the leader, unless another one was elected independently.
- */
+/** Why a leadership transfer failed. This node continues as the leader, unless another one was elected independently. */
 export type TransferRejectReason =
   | 'not-leader'
   | 'transfer-in-progress'
@@ -90,11 +85,7 @@ export type Outcome =
    */
   | { readonly type: 'changeUnknown'; readonly changeId: number }
   | { readonly type: 'transferred'; readonly transferId: number; readonly leaderId: NodeId }
-  | {
-      readonly type: 'transferRejected';
-      readonly transferId: number;
-      readonly reason: TransferRejectReason;
-    }
+  | { readonly type: 'transferRejected'; readonly transferId: number; readonly reason: TransferRejectReason }
   | { readonly type: 'committed'; readonly proposalId: number; readonly index: LogIndex; readonly term: Term }
   | { readonly type: 'rejected'; readonly proposalId: number; readonly reason: RejectReason }
   /** The command may still be committed: the node lost contact with a majority after it had appended the entry. */
@@ -107,10 +98,7 @@ export type Outcome =
 export interface CommittedRange {
   readonly from: LogIndex;
   readonly through: LogIndex;
-  /**
-   * The entries, or null if the core no longer has all of them in memory. The runtime then reads them from the log
-   * store.
-   */
+  /** The entries, or null if the core no longer has all of them in memory. The runtime then reads them from the log store. */
   readonly entries: readonly Entry[] | null;
 }
 

@@ -4,11 +4,7 @@
 import { INDEX_ZERO, type LogIndex, type NodeId, type Term, term } from '../model/brands.ts';
 import { listAllMembers } from '../model/configuration.ts';
 import { hasCompleteData, mustAbstain } from './abstention.ts';
-import {
-  findSelfRemovalIndex,
-  getLatestConfiguration,
-  isConfigurationCommitted,
-} from './configuration-log.ts';
+import { findSelfRemovalIndex, getLatestConfiguration, isConfigurationCommitted } from './configuration-log.ts';
 import { type Draft, reply } from './draft.ts';
 import { getLastTerm } from './log.ts';
 import type { PreVote, PreVoteResponse, RequestVote, RequestVoteResponse, TimeoutNow } from './messages.ts';
@@ -67,19 +63,13 @@ function emitRemovalAfterDelay(draft: Draft, index: LogIndex): void {
 }
 
 /** Handles RequestVote (figure 2). */
-export function receiveRequestVote(
-  draft: Draft,
-  from: NodeId,
-  requestId: number,
-  request: RequestVote,
-): void {
+export function receiveRequestVote(draft: Draft, from: NodeId, requestId: number, request: RequestVote): void {
   const { state } = draft;
   // While there is a leader, a newer term alone must not depose it (dissertation 4.2.3), unless the leader requested
   // this election (3.10).
   const hasStableLeader = !request.isTransfer && (hasRecentLeaderContact(state) || isLeaderWithQuorum(state));
   const isDisruptive = request.term > state.currentTerm && hasStableLeader;
-  if (request.term > state.currentTerm && !isDisruptive)
-    becomeFollower(draft, request.term, null, 'newer-term');
+  if (request.term > state.currentTerm && !isDisruptive) becomeFollower(draft, request.term, null, 'newer-term');
   const voteGranted = !isDisruptive && mayVoteFor(state, request);
   if (voteGranted) {
     if (state.votedFor === null) {
@@ -153,8 +143,7 @@ function findCandidateRemovalIndex(state: CoreState, request: PreVote): LogIndex
     return undefined;
   const { index, configuration } = getLatestConfiguration(state);
   // The initial configuration cannot remove a node, and it is empty on a node that joins later.
-  if (index === INDEX_ZERO || containsId(listAllMembers(configuration), request.candidateId))
-    return undefined;
+  if (index === INDEX_ZERO || containsId(listAllMembers(configuration), request.candidateId)) return undefined;
   return index;
 }
 
@@ -295,10 +284,7 @@ function isCandidateLogUpToDate(state: CoreState, request: RequestVote | PreVote
  * `abstainThrough`. Their term is unknown, so the highest possible one, `startTerm`, is assumed. The node thus grants
  * no vote that it would have denied with those entries.
  */
-function coversTruncatedEntries(
-  { abstainThrough, startTerm }: CoreState,
-  request: RequestVote | PreVote,
-): boolean {
+function coversTruncatedEntries({ abstainThrough, startTerm }: CoreState, request: RequestVote | PreVote): boolean {
   if (abstainThrough === 0 || request.lastLogTerm > startTerm) return true;
   return request.lastLogTerm === startTerm && request.lastLogIndex >= abstainThrough;
 }
@@ -306,9 +292,7 @@ function coversTruncatedEntries(
 /** Whether this node is the leader and in contact with a quorum. That counts as having heard from a leader. */
 function isLeaderWithQuorum(state: CoreState): boolean {
   if (state.role !== 'leader') return false;
-  return isQuorum(state.configuration, (id) =>
-    hasRecentContact(state, id, state.options.electionTimeoutMsMin),
-  );
+  return isQuorum(state.configuration, (id) => hasRecentContact(state, id, state.options.electionTimeoutMsMin));
 }
 
 function isLeaderlessTooLong(state: CoreState): boolean {

@@ -10,10 +10,7 @@ const TARGET_QUEUE_DELAY_MS = 25;
 const LIMIT_BYTES_MIN = 64 * 1024;
 const LIMIT_BYTES_MAX = 4 * 1024 * 1024;
 
-/**
- * A request is sent only if at least this fraction of the limit is free. Otherwise requests would become ever
- * smaller.
- */
+/** A request is sent only if at least this fraction of the limit is free. Otherwise requests would become ever smaller. */
 const REQUEST_FRACTION_MIN = 1 / 4;
 
 /** The shortest interval from which a rate is computed, because clocks are imprecise. */
@@ -98,11 +95,7 @@ export function restartFlowMeasurement(flow: FlowControl, nowMs: number): void {
 }
 
 /** Updates the measured rate, the round-trip time and the limit after a peer has responded to a request. */
-export function updateFlowControl(
-  flow: FlowControl,
-  { bytes, sentAtMs, delivered }: SentRequest,
-  nowMs: number,
-): void {
+export function updateFlowControl(flow: FlowControl, { bytes, sentAtMs, delivered }: SentRequest, nowMs: number): void {
   // Heartbeats do not wait for the disk, so their timing does not apply to entries.
   if (bytes === 0) return;
   flow.deliveredBytes += bytes;

@@ -15,12 +15,7 @@ import { type CoreState, resetElectionTimer } from './state.ts';
  * Handles AppendEntries (figure 2). Every request gets a response, which is sent once all entries accepted so far are
  * durable. This also holds for a duplicate request, whose entries may still be being written.
  */
-export function receiveAppendEntries(
-  draft: Draft,
-  from: NodeId,
-  requestId: number,
-  request: AppendEntries,
-): void {
+export function receiveAppendEntries(draft: Draft, from: NodeId, requestId: number, request: AppendEntries): void {
   const { state } = draft;
   if (!isWellFormed(request) || !acceptLeader(draft, request)) {
     reply(draft, from, requestId, createAppendRejection(state));
@@ -35,19 +30,12 @@ export function receiveAppendEntries(
  * keeps sending chunks, until this node has the snapshot's last entry, either through `installSnapshot` or from log
  * entries that arrived in the meantime.
  */
-export function receiveInstallSnapshot(
-  draft: Draft,
-  from: NodeId,
-  requestId: number,
-  request: InstallSnapshot,
-): void {
+export function receiveInstallSnapshot(draft: Draft, from: NodeId, requestId: number, request: InstallSnapshot): void {
   const { state } = draft;
   const { lastIncludedIndex: snapshotIndex, lastIncludedTerm, offset, data } = request;
   const hasValidIndexAndTerm = snapshotIndex > 0 && lastIncludedTerm > 0 && lastIncludedTerm <= request.term;
   const success =
-    hasValidIndexAndTerm &&
-    acceptLeader(draft, request) &&
-    hasCommittedEntry(state, snapshotIndex, lastIncludedTerm);
+    hasValidIndexAndTerm && acceptLeader(draft, request) && hasCommittedEntry(state, snapshotIndex, lastIncludedTerm);
   if (success) adoptLeaderCommit(draft, snapshotIndex, snapshotIndex);
   const { currentTerm: term } = state;
   const receivedBytes = offset + data.length;
@@ -138,10 +126,7 @@ function checkSupportedOrHalt(draft: Draft, entries: readonly Entry[]): boolean 
       unknownKind === undefined
         ? `an entry that raises the level of the cluster to ${level}, and this program knows ${levelMax},`
         : `an entry of an unknown kind (${unknownKind})`;
-    draft.halt = {
-      reason: 'unknown-entry-kind',
-      message: `The leader sent ${description} at index ${entry.index}`,
-    };
+    draft.halt = { reason: 'unknown-entry-kind', message: `The leader sent ${description} at index ${entry.index}` };
     return false;
   }
   return true;

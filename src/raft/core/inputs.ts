@@ -51,17 +51,10 @@ export type Input =
    * This node has saved a snapshot of its state machine. The log may be compacted up to `coveredThrough`: a restart
    * does not need those entries, even if this snapshot turns out to be damaged.
    */
-  | {
-      readonly type: 'snapshotSaved';
-      readonly snapshot: SnapshotInfo;
-      readonly coveredThrough: LogIndex;
-    }
+  | { readonly type: 'snapshotSaved'; readonly snapshot: SnapshotInfo; readonly coveredThrough: LogIndex }
   /** Entries that the core requested from the log store (`LogRead`), to send them to peer `to`. */
   | { readonly type: 'logRead'; readonly to: NodeId; readonly entries: readonly Entry[] }
-  /**
-   * The transport could not deliver a request or got no response. This is only a hint: the request may have been
-   * processed.
-   */
+  /** The transport could not deliver a request or got no response. This is only a hint: the request may have been processed. */
   | { readonly type: 'lost'; readonly to: NodeId; readonly requestId: number };
 
 /** A client's command to append to the log. */

@@ -135,12 +135,7 @@ export function isInWindow(log: CoreLog, index: LogIndex): boolean {
  * Returns a batch of entries from the window, starting at `fromIndex`. It has at most `entriesMax` entries and
  * `bytesMax` bytes of commands, but the first entry is included whatever its size.
  */
-export function getWindowBatch(
-  log: CoreLog,
-  fromIndex: LogIndex,
-  bytesMax: number,
-  entriesMax: number,
-): Entry[] {
+export function getWindowBatch(log: CoreLog, fromIndex: LogIndex, bytesMax: number, entriesMax: number): Entry[] {
   const batch: Entry[] = [];
   let bytes = 0;
   for (let i = fromIndex - log.windowFirstIndex; i < log.window.length && batch.length < entriesMax; i++) {
@@ -153,11 +148,7 @@ export function getWindowBatch(
 }
 
 /** Returns the entries from `fromIndex` to `throughIndex`, inclusive; null if some are no longer in the window. */
-export function getWindowRange(
-  log: CoreLog,
-  fromIndex: LogIndex,
-  throughIndex: LogIndex,
-): readonly Entry[] | null {
+export function getWindowRange(log: CoreLog, fromIndex: LogIndex, throughIndex: LogIndex): readonly Entry[] | null {
   if (fromIndex < log.windowFirstIndex) return null;
   return log.window.slice(fromIndex - log.windowFirstIndex, throughIndex - log.windowFirstIndex + 1);
 }

@@ -2,12 +2,7 @@
 // up, commits C_old,new, and then commits C_new.
 
 import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
-import {
-  type Configuration,
-  createConfiguration,
-  getQuorumSize,
-  type Member,
-} from '../model/configuration.ts';
+import { type Configuration, createConfiguration, getQuorumSize, type Member } from '../model/configuration.ts';
 import { encodePayload } from '../model/entry.ts';
 import { getLatestConfiguration, isConfigurationCommitted } from './configuration-log.ts';
 import { appendEntries, type Draft } from './draft.ts';
@@ -35,10 +30,7 @@ type CatchUpProgress =
   | { readonly type: 'done' }
   | { readonly type: 'failed'; readonly behind: readonly NodeId[] };
 
-/**
- * Handles a request for a membership change. Only one change runs at a time; `advanceMembershipChange` performs its
- * steps.
- */
+/** Handles a request for a membership change. Only one change runs at a time; `advanceMembershipChange` performs its steps. */
 export function receiveMembershipChange(draft: Draft, request: ChangeRequest): void {
   const { state } = draft;
   const refusal = findChangeRefusal(state, request);
@@ -76,10 +68,8 @@ function findChangeRefusal(state: CoreState, request: ChangeRequest): ChangeRefu
   const { index, configuration } = getLatestConfiguration(state);
   if (state.role !== 'leader') return { reason: 'not-leader' };
   const isExpected = request.expectIndex === null || request.expectIndex === index;
-  if (!isExpected || wouldReplaceVoter(configuration, request))
-    return { reason: 'expectation-failed', index };
-  const isInProgress =
-    state.change !== null || configuration.oldVoters !== null || !isConfigurationCommitted(state);
+  if (!isExpected || wouldReplaceVoter(configuration, request)) return { reason: 'expectation-failed', index };
+  const isInProgress = state.change !== null || configuration.oldVoters !== null || !isConfigurationCommitted(state);
   // A non-voter can be the leader, but only to finish an interrupted change. It then steps down, which would abandon
   // a new change.
   return isInProgress || !isSelfCurrentVoter(state) ? { reason: 'change-in-progress' } : null;
@@ -185,16 +175,11 @@ function checkNewVotersResponsive(
   state: CoreState,
   { catchUps, isForced }: MembershipChange,
 ): ChangeAction | undefined {
-  const isForcedAndUpToDate = (id: NodeId) =>
-    isForced && (state.peers.get(id)?.matchIndex ?? 0) >= state.commitIndex;
-  const unresponsive = [...catchUps].filter(
-    ([id]) => !hasRecentContact(state, id) && !isForcedAndUpToDate(id),
-  );
+  const isForcedAndUpToDate = (id: NodeId) => isForced && (state.peers.get(id)?.matchIndex ?? 0) >= state.commitIndex;
+  const unresponsive = [...catchUps].filter(([id]) => !hasRecentContact(state, id) && !isForcedAndUpToDate(id));
   if (unresponsive.length === 0) return undefined;
   const behind = unresponsive.filter(([, catchUp]) => hasStalled(state, catchUp)).map(([id]) => id);
-  return behind.length === 0
-    ? { type: 'wait' }
-    : { type: 'fail', refusal: { reason: 'catch-up-failed', behind } };
+  return behind.length === 0 ? { type: 'wait' } : { type: 'fail', refusal: { reason: 'catch-up-failed', behind } };
 }
 
 /** Whether `member` is a learner of `configuration`, with the same address and incarnation. */
@@ -238,12 +223,8 @@ function findQuorumRisk(
     .filter((id) => !hasRecentContact(state, id) && !containsId(assumedAlive, id));
   const quorum = getQuorumSize(voters.length);
   if (voters.length - silent.length < quorum) return { reason: 'quorum-at-risk', silent, quorum };
-  const reserved = voters
-    .map(({ id }) => id)
-    .filter((id) => change.reserved.includes(id) && !silent.includes(id));
-  return voters.length - silent.length - reserved.length < quorum
-    ? { reason: 'stop-reserved', reserved }
-    : undefined;
+  const reserved = voters.map(({ id }) => id).filter((id) => change.reserved.includes(id) && !silent.includes(id));
+  return voters.length - silent.length - reserved.length < quorum ? { reason: 'stop-reserved', reserved } : undefined;
 }
 
 function rejectChange(draft: Draft, { changeId }: MembershipChange, refusal: ChangeRefusal): void {
@@ -286,10 +267,7 @@ export function listBlockingVoters(state: CoreState): readonly NodeId[] {
   );
 }
 
-/**
- * Updates the catch-up progress of all new voters. Returns `done` when all have caught up, and `failed` if any has
- * failed.
- */
+/** Updates the catch-up progress of all new voters. Returns `done` when all have caught up, and `failed` if any has failed. */
 function trackCatchUps(
   state: CoreState,
   catchUps: Map<NodeId, CatchUp>,

@@ -31,10 +31,7 @@ export interface CatchUp {
   roundBeganMs: number;
   /** The round ends when the learner has the entries up to this index. */
   throughIndex: LogIndex;
-  /**
-   * When the learner last received entries or part of a snapshot or, once it has caught up, when it was last in
-   * contact.
-   */
+  /** When the learner last received entries or part of a snapshot or, once it has caught up, when it was last in contact. */
   progressMs: number;
   matchIndex: LogIndex;
   /**

@@ -47,9 +47,7 @@ export function rejectReads(draft: Draft): void {
   state.waitingReads = [];
 }
 
-/**
- * Settles a membership change as unknown when this node loses leadership. The outcome depends on the next leader's log.
- */
+/** Settles a membership change as unknown when this node loses leadership. The outcome depends on the next leader's log. */
 export function abandonMembershipChange(draft: Draft): void {
   const { state } = draft;
   if (state.change === null) return;

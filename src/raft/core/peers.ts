@@ -43,14 +43,10 @@ export function hasRecentContact(
 
 /** Stops sending to a removed peer once it knows that its removal is committed. */
 export function dropRemovedPeerIfInformed(state: CoreState, peerId: NodeId, progress: PeerProgress): void {
-  if (progress.leaving !== null && progress.knownCommitIndex >= progress.leaving.index)
-    state.peers.delete(peerId);
+  if (progress.leaving !== null && progress.knownCommitIndex >= progress.leaving.index) state.peers.delete(peerId);
 }
 
-/**
- * Stops sending to removed peers that have not confirmed their removal in time. They learn of it when they request
- * pre-votes.
- */
+/** Stops sending to removed peers that have not confirmed their removal in time. They learn of it when they request pre-votes. */
 export function dropUnresponsiveRemovedPeers(state: CoreState): void {
   const timeoutMs = REMOVAL_NOTICE_TIMEOUTS * state.options.electionTimeoutMsMax;
   for (const [id, { leaving }] of state.peers) {

@@ -18,9 +18,7 @@ export function receiveProposals(draft: Draft, proposals: readonly Proposal[]): 
   else appendProposals(draft, proposals);
 }
 
-/**
- * Buffers proposals until the transfer ends (dissertation 3.10). They count towards the limits on pending proposals.
- */
+/** Buffers proposals until the transfer ends (dissertation 3.10). They count towards the limits on pending proposals. */
 function bufferProposals(draft: Draft, proposals: readonly Proposal[]): void {
   const { state } = draft;
   let refusal: ProposalRefusal | null = null;
@@ -85,9 +83,7 @@ function hasQuorumWithSpace(state: CoreState, { command, needsSpace = false }: P
     const isSelf = id === state.options.id;
     const spareBytes = isSelf ? state.spareBytes : (state.peers.get(id)?.spareBytes ?? 0);
     // A disk that accepts no more writes shows as -Infinity on this node, and as 0 in a peer's response.
-    const canStore = needsSpace
-      ? spareBytes >= neededBytes
-      : spareBytes > (isSelf ? Number.NEGATIVE_INFINITY : 0);
+    const canStore = needsSpace ? spareBytes >= neededBytes : spareBytes > (isSelf ? Number.NEGATIVE_INFINITY : 0);
     return canStore && (isNewLeader || hasRecentContact(state, id));
   });
 }
@@ -116,8 +112,7 @@ function findProposalRefusal(state: CoreState, proposal: Proposal): ProposalRefu
   if (state.role !== 'leader') return { reason: 'not-leader' };
   const isAtCountLimit = state.proposals.length + state.heldProposals.length >= pendingProposalsMax;
   const backlogBytes = state.pendingProposalBytes + state.heldProposalBytes;
-  if (isAtCountLimit || backlogBytes + proposal.command.length > pendingProposalBytesMax)
-    return { reason: 'too-many' };
+  if (isAtCountLimit || backlogBytes + proposal.command.length > pendingProposalBytesMax) return { reason: 'too-many' };
   if (isAnyNodeLowOnSpace(state) && !hasQuorumWithSpace(state, proposal)) return { reason: 'disk-full' };
   return null;
 }

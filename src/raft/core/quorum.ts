@@ -22,14 +22,9 @@ export function isQuorum({ voters, oldVoters }: Configuration, isCounted: (id: N
  * index that may be committed (§5.3). For acknowledged request ids, it shows how recently a quorum still followed the
  * leader (dissertation 6.4).
  */
-export function computeQuorumValue(
-  { voters, oldVoters }: Configuration,
-  getValue: (id: NodeId) => number,
-): number {
+export function computeQuorumValue({ voters, oldVoters }: Configuration, getValue: (id: NodeId) => number): number {
   const majorityValue = computeMajorityValue(voters, getValue);
-  return oldVoters === null
-    ? majorityValue
-    : Math.min(majorityValue, computeMajorityValue(oldVoters, getValue));
+  return oldVoters === null ? majorityValue : Math.min(majorityValue, computeMajorityValue(oldVoters, getValue));
 }
 
 /** Whether a node is a voter. In a joint configuration, C_old's voters are included. */
@@ -46,10 +41,7 @@ export function containsId(members: readonly Member[], id: NodeId): boolean {
   return members.some((member) => member.id === id);
 }
 
-/**
- * Whether two lists have the same members in the same order, with equal addresses and incarnations (data directory
- * ids).
- */
+/** Whether two lists have the same members in the same order, with equal addresses and incarnations (data directory ids). */
 export function areSameMembers(a: readonly Member[], b: readonly Member[]): boolean {
   return a.length === b.length && a.every((member, position) => isSameMember(member, b[position]));
 }

@@ -74,10 +74,7 @@ function countDeliveredBytes(
   return response.success ? 0 : Math.max(0, response.receivedBytes - (snapshot?.receivedBytes ?? 0));
 }
 
-/**
- * Records that the entries up to `request.lastIndex` are durable on the peer (§5.3). A late response never lowers
- * matchIndex.
- */
+/** Records that the entries up to `request.lastIndex` are durable on the peer (§5.3). A late response never lowers matchIndex. */
 function recordAcknowledgement(state: CoreState, progress: PeerProgress, request: InFlightRequest): void {
   if (request.lastIndex > progress.matchIndex) {
     progress.matchIndex = request.lastIndex;
@@ -91,10 +88,7 @@ function recordAcknowledgement(state: CoreState, progress: PeerProgress, request
   if (progress.nextIndex >= state.log.windowFirstIndex) progress.snapshot = null;
 }
 
-/**
- * Advances a snapshot transfer to the offset that the peer reports. Pauses for a heartbeat interval if there was no
- * progress.
- */
+/** Advances a snapshot transfer to the offset that the peer reports. Pauses for a heartbeat interval if there was no progress. */
 function advanceSnapshotTransfer(state: CoreState, progress: PeerProgress, receivedBytes: number): void {
   const { snapshot } = progress;
   if (snapshot === null || receivedBytes === snapshot.receivedBytes) {
@@ -127,11 +121,8 @@ function handleAppendRejection(
   }
   // A later response has shown that the logs match at prevLogIndex, so this rejection is stale.
   if (request.prevLogIndex <= progress.matchIndex) return;
-  const suggestedIndex =
-    conflict === undefined ? request.prevLogIndex : computeNextIndexAfterConflict(state, conflict);
-  progress.nextIndex = logIndex(
-    Math.max(progress.matchIndex + 1, Math.min(suggestedIndex, request.prevLogIndex)),
-  );
+  const suggestedIndex = conflict === undefined ? request.prevLogIndex : computeNextIndexAfterConflict(state, conflict);
+  progress.nextIndex = logIndex(Math.max(progress.matchIndex + 1, Math.min(suggestedIndex, request.prevLogIndex)));
   progress.mode = 'probe';
   dropInFlightAppends(progress);
 }
@@ -148,6 +139,5 @@ function computeNextIndexAfterConflict(state: CoreState, conflict: Conflict): Lo
 
 /** Drops the other in-flight requests with entries. The peer will reject them too, which adds no information. */
 function dropInFlightAppends(progress: PeerProgress): void {
-  for (const [requestId, request] of progress.flights)
-    if (!request.isHeartbeat) progress.flights.delete(requestId);
+  for (const [requestId, request] of progress.flights) if (!request.isHeartbeat) progress.flights.delete(requestId);
 }

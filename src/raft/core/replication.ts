@@ -39,12 +39,7 @@ export function replicateTo(draft: Draft, peer: NodeId, progress: PeerProgress):
     }
     const { appendEntriesMax } = state.options.limits;
     const bytesMax = computeRequestBytesMax(state, progress);
-    sendNextEntries(
-      draft,
-      peer,
-      progress,
-      getWindowBatch(state.log, progress.nextIndex, bytesMax, appendEntriesMax),
-    );
+    sendNextEntries(draft, peer, progress, getWindowBatch(state.log, progress.nextIndex, bytesMax, appendEntriesMax));
   }
 }
 
@@ -93,10 +88,7 @@ export function expireInFlightRequests(draft: Draft): void {
     for (const [requestId, request] of progress.flights) {
       // A request queues behind earlier ones, so its timeout also allows for their bytes.
       queuedBytes += request.bytes;
-      if (
-        state.nowMs - request.sentAtMs <
-        computeTransferTimeoutMs(state.options.requestTimeoutMs, queuedBytes)
-      )
+      if (state.nowMs - request.sentAtMs < computeTransferTimeoutMs(state.options.requestTimeoutMs, queuedBytes))
         continue;
       progress.flights.delete(requestId);
       rewindProgress(state, progress, request);
@@ -191,12 +183,7 @@ function sendSnapshotChunk(draft: Draft, peer: NodeId, progress: PeerProgress): 
 }
 
 /** Sends entries from nextIndex on. In `replicate` mode, nextIndex advances without waiting for the response. */
-function sendNextEntries(
-  draft: Draft,
-  peer: NodeId,
-  progress: PeerProgress,
-  entries: readonly Entry[],
-): void {
+function sendNextEntries(draft: Draft, peer: NodeId, progress: PeerProgress, entries: readonly Entry[]): void {
   const prevLogIndex = logIndex(progress.nextIndex - 1);
   sendAppendEntries(draft, peer, progress, prevLogIndex, entries, 'append');
   if (progress.mode === 'replicate') progress.nextIndex = logIndex(progress.nextIndex + entries.length);
@@ -240,10 +227,7 @@ function sendAppendEntries(
   });
 }
 
-/**
- * Whether another request may be sent: no log read is pending, no retry delay is running, and the in-flight limits
- * allow it.
- */
+/** Whether another request may be sent: no log read is pending, no retry delay is running, and the in-flight limits allow it. */
 function maySendAppend(state: CoreState, progress: PeerProgress): boolean {
   if (progress.readingSinceMs !== null || state.nowMs < progress.pausedUntilMs) return false;
   const inFlightMax = progress.mode === 'probe' ? 1 : state.options.appendsInFlightMax;
@@ -262,8 +246,7 @@ function sumCommandBytes(entries: readonly Entry[]): number {
 
 function countInFlight(progress: PeerProgress, purpose: 'append' | 'heartbeat'): number {
   let count = 0;
-  for (const request of progress.flights.values())
-    if (request.isHeartbeat === (purpose === 'heartbeat')) count++;
+  for (const request of progress.flights.values()) if (request.isHeartbeat === (purpose === 'heartbeat')) count++;
   return count;
 }
 

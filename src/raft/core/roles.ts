@@ -21,16 +21,8 @@ export type StepDownReason =
   | 'outdated'
   | 'removed';
 
-/**
- * Becomes a follower of `leaderId` in `newTerm` (§5.1). Within a term the vote is kept, because a node must not vote
- * twice.
- */
-export function becomeFollower(
-  draft: Draft,
-  newTerm: Term,
-  leaderId: NodeId | null,
-  reason: StepDownReason,
-): void {
+/** Becomes a follower of `leaderId` in `newTerm` (§5.1). Within a term the vote is kept, because a node must not vote twice. */
+export function becomeFollower(draft: Draft, newTerm: Term, leaderId: NodeId | null, reason: StepDownReason): void {
   const { state } = draft;
   const wasLeader = state.role === 'leader';
   if (newTerm > state.currentTerm) {

@@ -30,10 +30,7 @@ export interface CoreOptions {
   readonly requestTimeoutMs: number;
   /** The maximum number of in-flight AppendEntries to one peer, not counting heartbeats. */
   readonly appendsInFlightMax: number;
-  /**
-   * The id of the first request. It differs for each start of the process, so that responses to earlier requests are
-   * ignored.
-   */
+  /** The id of the first request. It differs for each start of the process, so that responses to earlier requests are ignored. */
   readonly firstRequestId: number;
   readonly limits: CoreLimits;
 }
@@ -47,10 +44,7 @@ export interface CoreLimits {
   readonly pendingProposalsMax: number;
   readonly pendingProposalBytesMax: number;
   readonly pendingReadsMax: number;
-  /**
-   * A message whose term exceeds currentTerm by more than this is rejected, so that no peer can exhaust the range of
-   * terms.
-   */
+  /** A message whose term exceeds currentTerm by more than this is rejected, so that no peer can exhaust the range of terms. */
   readonly termJumpMax: number;
 }
 
@@ -176,10 +170,7 @@ export interface Transfer {
 /** A disk write ("persist") that is not durable yet. Writes are numbered by `sequence`. */
 export interface PendingPersist {
   readonly sequence: number;
-  /**
-   * When the write started, or when the process last resumed after a pause, so that a pause does not look like a slow
-   * disk.
-   */
+  /** When the write started, or when the process last resumed after a pause, so that a pause does not look like a slow disk. */
   sinceMs: number;
   /** Entries up to this index are durable after the write. Lowered when a later step truncates the log. */
   lastIndex: LogIndex;
@@ -346,16 +337,13 @@ function isSelfVoter(state: CoreState, { voters, oldVoters }: Configuration): bo
  */
 function isSelf({ options }: CoreState, { id, incarnation }: Member): boolean {
   if (id !== options.id) return false;
-  return incarnation === null
-    ? containsId(options.configuration.voters, id)
-    : incarnation === options.incarnation;
+  return incarnation === null ? containsId(options.configuration.voters, id) : incarnation === options.incarnation;
 }
 
 /** Chooses a new random election timeout, which makes split votes rare (§5.2). */
 export function resetElectionTimer(state: CoreState): void {
   const { electionTimeoutMsMin, electionTimeoutMsMax } = state.options;
-  state.electionDeadlineMs =
-    state.nowMs + nextInteger(state.prng, electionTimeoutMsMin, electionTimeoutMsMax);
+  state.electionDeadlineMs = state.nowMs + nextInteger(state.prng, electionTimeoutMsMin, electionTimeoutMsMax);
 }
 
 /** A pre-candidate retries after a random number of heartbeat intervals in this range. */
@@ -368,11 +356,7 @@ const PRE_VOTE_HEARTBEATS_MAX = 6;
  */
 export function resetPreVoteTimer(state: CoreState): void {
   const { heartbeatMs } = state.options;
-  const delayMs = nextInteger(
-    state.prng,
-    PRE_VOTE_HEARTBEATS_MIN * heartbeatMs,
-    PRE_VOTE_HEARTBEATS_MAX * heartbeatMs,
-  );
+  const delayMs = nextInteger(state.prng, PRE_VOTE_HEARTBEATS_MIN * heartbeatMs, PRE_VOTE_HEARTBEATS_MAX * heartbeatMs);
   state.electionDeadlineMs = state.nowMs + delayMs;
 }
 
@@ -380,10 +364,7 @@ export function allocateRequestId(state: CoreState): number {
   return state.nextRequestId++;
 }
 
-/**
- * Whether this node heard from a leader within the minimum election timeout. If so, it grants no votes (dissertation
- * 4.2.3).
- */
+/** Whether this node heard from a leader within the minimum election timeout. If so, it grants no votes (dissertation 4.2.3). */
 export function hasRecentLeaderContact(state: CoreState): boolean {
   return (
     state.leaderId !== null &&

@@ -132,12 +132,7 @@ function rejectRequest(draft: Draft, to: NodeId, requestId: number, request: Req
     case 'appendEntries':
       return reply(draft, to, requestId, { type: 'appendEntriesResponse', term, success: false });
     case 'installSnapshot':
-      return reply(draft, to, requestId, {
-        type: 'installSnapshotResponse',
-        term,
-        success: false,
-        receivedBytes: 0,
-      });
+      return reply(draft, to, requestId, { type: 'installSnapshotResponse', term, success: false, receivedBytes: 0 });
     case 'timeoutNow':
       return reply(draft, to, requestId, { type: 'timeoutNowResponse', term });
     default:
@@ -155,8 +150,7 @@ function receivePersisted(draft: Draft, sequence: number): void {
     const pendingPersist = state.pendingPersists[0];
     if (pendingPersist === undefined || pendingPersist.sequence > sequence) break;
     state.pendingPersists.shift();
-    if (pendingPersist.lastIndex > state.durableIndex)
-      state.durableIndex = logIndex(pendingPersist.lastIndex);
+    if (pendingPersist.lastIndex > state.durableIndex) state.durableIndex = logIndex(pendingPersist.lastIndex);
     state.durableTerm = pendingPersist.term;
   }
   countSelfVote(draft, sequence);
@@ -164,10 +158,7 @@ function receivePersisted(draft: Draft, sequence: number): void {
   advanceMembershipChange(draft);
 }
 
-/**
- * Steps down if the response has a newer term (§5.1). Nothing else is needed: the transfer target starts its own
- * election.
- */
+/** Steps down if the response has a newer term (§5.1). Nothing else is needed: the transfer target starts its own election. */
 function receiveTimeoutNowResponse(draft: Draft, response: TimeoutNowResponse): void {
   if (response.term > draft.state.currentTerm) becomeFollower(draft, response.term, null, 'newer-term');
 }

@@ -27,9 +27,7 @@ export function receiveTick(draft: Draft, elapsedMs: number): void {
   if (state.nowMs >= state.electionDeadlineMs) campaign(draft);
 }
 
-/**
- * Resets all timers, so that a pause of this process counts neither as contact with other nodes nor as their failure.
- */
+/** Resets all timers, so that a pause of this process counts neither as contact with other nodes nor as their failure. */
 function resumeAfterPause(state: CoreState): void {
   resetElectionTimer(state);
   for (const progress of state.peers.values()) progress.contactMs = null;

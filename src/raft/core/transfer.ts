@@ -12,11 +12,7 @@ import { allocateRequestId, type CoreState, type PeerProgress, type Transfer } f
  * Proposals are buffered meanwhile. If the transfer does not succeed within an election timeout, this node continues
  * as the leader.
  */
-export function receiveTransferRequest(
-  draft: Draft,
-  transferId: number,
-  requestedTarget: NodeId | null,
-): void {
+export function receiveTransferRequest(draft: Draft, transferId: number, requestedTarget: NodeId | null): void {
   const { state } = draft;
   if (state.role !== 'leader') return rejectTransfer(draft, transferId, 'not-leader');
   if (state.transfer !== null) return rejectTransfer(draft, transferId, 'transfer-in-progress');
@@ -34,9 +30,7 @@ export function receiveTransferRequest(
   advanceTransfer(draft);
 }
 
-/**
- * Continues a transfer: sends TimeoutNow when the target has the complete log, and repeats it because it may be lost.
- */
+/** Continues a transfer: sends TimeoutNow when the target has the complete log, and repeats it because it may be lost. */
 export function advanceTransfer(draft: Draft): void {
   const { state } = draft;
   const { transfer } = state;
@@ -140,10 +134,6 @@ function takeHeldProposals(state: CoreState): CoreState['heldProposals'] {
   return held;
 }
 
-function rejectTransfer(
-  draft: Draft,
-  transferId: Transfer['transferId'],
-  reason: TransferRejectReason,
-): void {
+function rejectTransfer(draft: Draft, transferId: Transfer['transferId'], reason: TransferRejectReason): void {
   draft.outcomes.push({ type: 'transferRejected', transferId, reason });
 }

@@ -17,10 +17,7 @@ export function parseKvCommandAtLevel(bytes: Uint8Array, level: number): ParsedK
 /** Parses a command by the rules of data format 1, in which a lone CR also ended the line. */
 function parseFormat1(bytes: Uint8Array): ParsedKvCommand {
   const endsWithCarriageReturn = bytes.at(-1) === CARRIAGE_RETURN;
-  const parsed = parseKvCommand(
-    endsWithCarriageReturn ? concatBytes([bytes, LINE_FEED]) : bytes,
-    FORMAT_1_LEVEL,
-  );
+  const parsed = parseKvCommand(endsWithCarriageReturn ? concatBytes([bytes, LINE_FEED]) : bytes, FORMAT_1_LEVEL);
   if (parsed.ok) return parsed;
   const { code, message } = parsed.problem;
   return { ok: false, problem: { code, message: toFormat1Message(message) } };

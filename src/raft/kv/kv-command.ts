@@ -139,9 +139,7 @@ function copyString(text: string): string {
   return Buffer.from(text).toString();
 }
 
-/**
- * Parses `put KEY VALUE`, `get KEY` or `delete KEY`. Ignores one trailing line break, which tools such as `echo` add.
- */
+/** Parses `put KEY VALUE`, `get KEY` or `delete KEY`. Ignores one trailing line break, which tools such as `echo` add. */
 function parseTextCommand(text: string, level: number): ParsedKvCommand {
   const match = /^(put|get|delete) (\S+)/.exec(text);
   if (match === null) return rejectCommand(describeValidCommands(level));
@@ -178,11 +176,7 @@ function parseJsonCommand(fields: CommandFields, level: number): ParsedKvCommand
   const value = fields.value;
   switch (op) {
     case 'put':
-      if (
-        !hasOnlyFields(fields, ['op', 'key', 'value']) ||
-        typeof key !== 'string' ||
-        typeof value !== 'string'
-      ) {
+      if (!hasOnlyFields(fields, ['op', 'key', 'value']) || typeof key !== 'string' || typeof value !== 'string') {
         return rejectCommand('put takes a text "key" and a text "value", and nothing else');
       }
       return validateKey({ op, key, value });
@@ -197,9 +191,7 @@ function parseJsonCommand(fields: CommandFields, level: number): ParsedKvCommand
     case 'list':
       return parseList(fields);
     case 'replace':
-      return level < REPLACE_LEVEL
-        ? rejectCommand(describeValidCommands(level))
-        : parseReplace(fields, key, value);
+      return level < REPLACE_LEVEL ? rejectCommand(describeValidCommands(level)) : parseReplace(fields, key, value);
     default:
       if (level < LEASE_LEVEL) return rejectCommand(describeValidCommands(level));
       return op === 'txn'
@@ -216,9 +208,7 @@ function parseCas(fields: CommandFields, key: unknown, value: unknown): ParsedKv
     !hasKeyAndValue ||
     (typeof expect !== 'string' && expect !== null)
   ) {
-    return rejectCommand(
-      'cas takes a text "key", "expect" (a text, or null for an absent key) and a text "value"',
-    );
+    return rejectCommand('cas takes a text "key", "expect" (a text, or null for an absent key) and a text "value"');
   }
   return validateKey({ op: 'cas', key, expect, value });
 }

@@ -54,11 +54,7 @@ export class KvHistory implements ChangeHistory {
 
   /** Appends a change. Indexes must not decrease. */
   add(change: Change): void {
-    assert(
-      change.index >= (this.#getChange(this.#count - 1)?.index ?? 0),
-      'A change comes late:',
-      change.index,
-    );
+    assert(change.index >= (this.#getChange(this.#count - 1)?.index ?? 0), 'A change comes late:', change.index);
     if (this.#count === this.#limits.changesMax) this.#evictOldest();
     const slot = (this.#head + this.#count) % this.#limits.changesMax;
     const bytes = estimateChangeBytes(change);
@@ -92,8 +88,7 @@ export class KvHistory implements ChangeHistory {
       const change = this.#getChange(position);
       if (change === undefined) break;
       const isPageFull = position - start >= pageChangesMax || bytes >= pageBytesMax;
-      if (isPageFull && change.index !== this.#getChange(position - 1)?.index)
-        return { changes, next: change.index };
+      if (isPageFull && change.index !== this.#getChange(position - 1)?.index) return { changes, next: change.index };
       if (!isSelected(change, selector)) continue;
       changes.push(change);
       bytes += estimateChangeBytes(change);

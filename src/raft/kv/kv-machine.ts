@@ -187,11 +187,7 @@ export class KvMachine implements BuiltInMachine {
     this.#history.resetAfter(index);
   }
 
-  #execute(
-    index: LogIndex,
-    command: Exclude<KvCommand, { op: 'put' }>,
-    timeMs: number,
-  ): KvResponse | KvErrorResponse {
+  #execute(index: LogIndex, command: Exclude<KvCommand, { op: 'put' }>, timeMs: number): KvResponse | KvErrorResponse {
     switch (command.op) {
       case 'get':
       case 'list':
@@ -205,9 +201,7 @@ export class KvMachine implements BuiltInMachine {
       case 'txn':
         return this.#transact(index, command, timeMs);
       default:
-        return applyLeaseCommand(this.#leaseTable, command, { index, timeMs }, (key) =>
-          this.#delete(key, index),
-        );
+        return applyLeaseCommand(this.#leaseTable, command, { index, timeMs }, (key) => this.#delete(key, index));
     }
   }
 
@@ -216,13 +210,7 @@ export class KvMachine implements BuiltInMachine {
     const item = this.#items.get(query.key);
     return item === undefined
       ? { ok: true, found: false }
-      : {
-          ok: true,
-          found: true,
-          value: item.value,
-          index: item.index,
-          lease: this.#leaseTable.leaseOf(item.key),
-        };
+      : { ok: true, found: true, value: item.value, index: item.index, lease: this.#leaseTable.leaseOf(item.key) };
   }
 
   /** Writes an item. Without `lease`, the key becomes permanent, even if it had a lease before. */
@@ -267,10 +255,7 @@ export class KvMachine implements BuiltInMachine {
     return { ok: true, swapped: false, found: true, value: item.value };
   }
 
-  #replace(
-    index: LogIndex,
-    { key, value, ...expected }: Extract<KvCommand, { op: 'replace' }>,
-  ): KvResponse<'replace'> {
+  #replace(index: LogIndex, { key, value, ...expected }: Extract<KvCommand, { op: 'replace' }>): KvResponse<'replace'> {
     const item = this.#items.get(key);
     if (item === undefined) return { ok: true, replaced: false, found: false };
     if (expected.index !== null && expected.index !== item.index)
@@ -384,12 +369,7 @@ function runLeaseQuery(table: LeaseTable, query: LeaseQuery): KvResponse<LeaseQu
       };
     case 'lease': {
       const { lease: id } = query;
-      return {
-        ok: true,
-        found: table.leases.has(id),
-        holder: table.holder(id),
-        beganMs: table.times(id).beganMs,
-      };
+      return { ok: true, found: table.leases.has(id), holder: table.holder(id), beganMs: table.times(id).beganMs };
     }
     case 'locks': {
       const locks = table.locks(LIST_LOCKS_MAX + 1, query.prefix, query.after);

@@ -12,10 +12,7 @@ import { ReservationGuard, StopReservations } from './reservations.ts';
  * Creates the parts of the key-value store that are not replicated: lease expiry, requests that wait for a lock, and
  * the granting of stop reservations (locks that permit the planned stop of a node).
  */
-export function createKvService(
-  machine: LeaseStore & Pick<StateMachine, 'query'>,
-  host: MachineHost,
-): MachineService {
+export function createKvService(machine: LeaseStore & Pick<StateMachine, 'query'>, host: MachineHost): MachineService {
   const deps = { ...host, machine };
   const leaseExpiry = new LeaseExpiry(deps);
   const lockWaits = new LockWaiters(deps);

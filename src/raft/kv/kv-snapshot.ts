@@ -42,10 +42,7 @@ export function* encodeKvSnapshot(
   yield encodeUtf8(text);
 }
 
-function* generateRows(
-  items: readonly KvItem[],
-  leases: readonly SavedLease[],
-): Generator<readonly unknown[]> {
+function* generateRows(items: readonly KvItem[], leases: readonly SavedLease[]): Generator<readonly unknown[]> {
   yield leases.length === 0
     ? [FORMAT_NAME, VERSION_WITHOUT_LEASES, items.length]
     : [FORMAT_NAME, VERSION_WITH_LEASES, items.length, leases.length];

@@ -61,9 +61,7 @@ export function parseLeaseQuery(fields: CommandFields): ParseResult<LeaseQuery> 
         ? { ok: true, command: { op, lease, waitMs } }
         : rejectCommand(`lease takes the id of a "lease", and optionally "waitMs" up to ${LOCK_POLL_MS_MAX}`);
     case 'locks':
-      return hasOnlyFields(fields, ['op', 'prefix', 'after']) &&
-        typeof prefix === 'string' &&
-        typeof after === 'string'
+      return hasOnlyFields(fields, ['op', 'prefix', 'after']) && typeof prefix === 'string' && typeof after === 'string'
         ? { ok: true, command: { op, prefix, after } }
         : rejectCommand('locks takes an optional text "prefix" and text "after"');
     default:
@@ -74,16 +72,11 @@ export function parseLeaseQuery(fields: CommandFields): ParseResult<LeaseQuery> 
 function parseLockCommand(fields: CommandFields): ParseResult<LockCommand> {
   const { lock, owner, ttlMs, slots = 1, wait = false } = fields;
   if (!hasOnlyFields(fields, ['op', 'lock', 'owner', 'ttlMs', 'slots', 'wait']) || typeof wait !== 'boolean')
-    return rejectCommand(
-      'lock takes "lock", "owner" and "ttlMs", and optionally "slots" and "wait" (true or false)',
-    );
+    return rejectCommand('lock takes "lock", "owner" and "ttlMs", and optionally "slots" and "wait" (true or false)');
   if (!isValidLockName(lock) || !isValidLockName(owner))
-    return rejectCommand(
-      `the names of a "lock" and of its "owner" must have 1 to ${LOCK_NAME_BYTES_MAX} bytes`,
-    );
+    return rejectCommand(`the names of a "lock" and of its "owner" must have 1 to ${LOCK_NAME_BYTES_MAX} bytes`);
   if (!isValidTtl(ttlMs)) return rejectCommand(`lock takes ${TTL_DESCRIPTION}`);
-  if (!isIntegerInRange(slots, 1, LOCK_SLOTS_MAX))
-    return rejectCommand(`a lock has 1 to ${LOCK_SLOTS_MAX} "slots"`);
+  if (!isIntegerInRange(slots, 1, LOCK_SLOTS_MAX)) return rejectCommand(`a lock has 1 to ${LOCK_SLOTS_MAX} "slots"`);
   return { ok: true, command: { op: 'lock', lock, owner, ttlMs, slots, wait } };
 }
 

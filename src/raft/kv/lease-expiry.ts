@@ -14,19 +14,13 @@ const TICK_MS = 50;
  */
 const TICK_GAP_MS_MAX = 500;
 
-/**
- * Each lease is checked at least once a minute, so that a released lease is dropped from memory however long its TTL
- * was.
- */
+/** Each lease is checked at least once a minute, so that a released lease is dropped from memory however long its TTL was. */
 const CHECK_DELAY_TICKS_MAX = 60_000 / TICK_MS;
 
 /** Ended leases are dropped from memory when they outnumber the live leases by more than this. */
 const SWEEP_THRESHOLD = 1_000;
 
-/**
- * The limit of uncommitted expiry commands. Client commands must still get through if thousands of leases expire at
- * once.
- */
+/** The limit of uncommitted expiry commands. Client commands must still get through if thousands of leases expire at once. */
 const PENDING_EXPIRIES_MAX = 1_000;
 
 export interface LeaseExpiryDeps extends Pick<MachineHost, 'clock' | 'propose'> {
@@ -54,9 +48,7 @@ export class LeaseExpiry {
     if (this.#deps.core.role === 'leader') this.#timerWheel = new LeaseTimerWheel(this.#deps);
   }
 
-  /**
-   * Starts tracking the lease that the command at `index` created, if any. A lease's id is the index of that command.
-   */
+  /** Starts tracking the lease that the command at `index` created, if any. A lease's id is the index of that command. */
   onEntryApplied(index: LogIndex): void {
     this.#timerWheel?.track(index);
   }
@@ -174,23 +166,16 @@ class LeaseTimerWheel {
     if (!this.isActive) return;
     if (this.#expiryTickByLease.size > 2 * this.#deps.machine.leaseTable.leases.size + SWEEP_THRESHOLD)
       this.#dropEndedLeases();
-    for (
-      const currentTick = this.#updateElapsedMs() / TICK_MS;
-      this.#nextTick <= currentTick;
-      this.#nextTick++
-    ) {
+    for (const currentTick = this.#updateElapsedMs() / TICK_MS; this.#nextTick <= currentTick; this.#nextTick++) {
       const dueIds = this.#leaseIdsByTick.get(this.#nextTick) ?? [];
-      while (dueIds.length > 0 && this.#pendingExpiryCount < PENDING_EXPIRIES_MAX)
-        this.#expireIfDue(dueIds.pop() ?? 0);
+      while (dueIds.length > 0 && this.#pendingExpiryCount < PENDING_EXPIRIES_MAX) this.#expireIfDue(dueIds.pop() ?? 0);
       if (dueIds.length > 0) break;
       this.#leaseIdsByTick.delete(this.#nextTick);
     }
     if (this.#leaseIdsByTick.size > 0) this.#scheduleTick();
   }
 
-  /**
-   * Drops leases that no longer exist. They do not count toward the state size limit, so they must not pile up here.
-   */
+  /** Drops leases that no longer exist. They do not count toward the state size limit, so they must not pile up here. */
   #dropEndedLeases(): void {
     for (const id of this.#expiryTickByLease.keys()) if (this.#findLease(id) === undefined) this.#untrack(id);
     for (const [tick, ids] of this.#leaseIdsByTick) {

@@ -134,8 +134,7 @@ export class LeaseTable {
     // transaction.
     if (lease === undefined || lease.isForKeys)
       return { code: 'no-lease', message: `lease ${id} has ended, or was not granted to a client` };
-    const keyCount =
-      (this.#keysByLease.get(id)?.size ?? 0) + keys.filter((key) => this.leaseOf(key) !== id).length;
+    const keyCount = (this.#keysByLease.get(id)?.size ?? 0) + keys.filter((key) => this.leaseOf(key) !== id).length;
     return keyCount > LEASE_KEYS_MAX
       ? { code: 'lease-full', message: `a lease has at most ${LEASE_KEYS_MAX} keys` }
       : undefined;
@@ -171,9 +170,7 @@ export class LeaseTable {
     return claim && grant && { owner: claim.owner, lease: id, ...grant };
   }
 
-  /**
-   * Returns when a lease was created (`beganMs`) and when it acquired its lock (`sinceMs`), as far as they are known.
-   */
+  /** Returns when a lease was created (`beganMs`) and when it acquired its lock (`sinceMs`), as far as they are known. */
   times(id: number): LeaseTimes {
     const grant = this.#leases.get(id)?.grant;
     // If the lock was free, the entry that created the lease also granted the lock, so the two times are equal.

@@ -68,16 +68,13 @@ function needsNoCorrection(bytes: Uint8Array): boolean {
  */
 export function parseCommandInput(bytes: Uint8Array): CommandInput {
   const text = decodeTextFile(bytes);
-  if (text === undefined)
-    return toInputProblem('it is not UTF-8', ['Convert it: iconv -f LATIN1 -t UTF-8 FILE']);
+  if (text === undefined) return toInputProblem('it is not UTF-8', ['Convert it: iconv -f LATIN1 -t UTF-8 FILE']);
   const normalized = normalizeWhitespace(text);
   if (normalized === '') return { type: 'blank' };
   if (QUOTED_KEY_PATTERN.test(normalized))
     return toInputProblem('the store takes quotes as a part of the key', [suggestJsonForm(normalized)]);
   if (/^put [^\n]*\r(put|get|delete) /.test(normalized))
-    return toInputProblem('its lines end with CR alone', [
-      'Save the text with LF or CR LF at the end of lines.',
-    ]);
+    return toInputProblem('its lines end with CR alone', ['Save the text with LF or CR LF at the end of lines.']);
   const normalizedBytes = encodeUtf8(normalized);
   const command = areBytesEqual(normalizedBytes, bytes) ? bytes : normalizedBytes;
   const parsed = parseKvCommand(command);

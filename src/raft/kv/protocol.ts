@@ -18,12 +18,7 @@ export type KvCommand =
    * Replaces an item if it was last written at `index`; a null `index` matches any existing item. A null `value`
    * deletes the item. Requires cluster feature level 1: see `getRequiredLevel`.
    */
-  | {
-      readonly op: 'replace';
-      readonly key: string;
-      readonly index: number | null;
-      readonly value: string | null;
-    }
+  | { readonly op: 'replace'; readonly key: string; readonly index: number | null; readonly value: string | null }
   /** Lists keys that begin with `prefix`. For the next page, `after` is the last key of the previous one. */
   | { readonly op: 'list'; readonly prefix: string; readonly limit: number; readonly after: string | null }
   | TxnCommand
@@ -60,14 +55,9 @@ export interface LockCommand {
 export type LeaseQuery =
   /** Reports which of the leases no longer exist. The leader resets the TTL of the others: see `LeaseExpiry`. */
   | { readonly op: 'renew'; readonly leases: readonly number[] }
-  /**
-   * Reports whether a lease holds its lock. While the lease is queued, the node delays the response for up to
-   * `waitMs`.
-   */
+  /** Reports whether a lease holds its lock. While the lease is queued, the node delays the response for up to `waitMs`. */
   | { readonly op: 'lease'; readonly lease: number; readonly waitMs: number }
-  /**
-   * Lists the locks whose names begin with `prefix`. For the next page, `after` is the last name of the previous one.
-   */
+  /** Lists the locks whose names begin with `prefix`. For the next page, `after` is the last name of the previous one. */
   | { readonly op: 'locks'; readonly prefix: string; readonly after: string };
 
 /** A command or query as its sender writes it. A lock has one slot unless the sender says otherwise. */
@@ -79,9 +69,7 @@ export function encodeKvRequest(request: KvRequest): Uint8Array {
 }
 
 /** The store's response to an operation that it has accepted. */
-export type KvResponse<Op extends KvRequest['op'] = KvRequest['op']> = {
-  readonly ok: true;
-} & ResponseFields[Op];
+export type KvResponse<Op extends KvRequest['op'] = KvRequest['op']> = { readonly ok: true } & ResponseFields[Op];
 
 interface ResponseFields {
   readonly put: { readonly index: number };
@@ -105,11 +93,7 @@ interface ResponseFields {
    * `holder` is set if the lock was acquired. Otherwise `taken` shows who holds it, and `lease` is set only if the
    * command joined the queue.
    */
-  readonly lock: {
-    readonly lease?: number;
-    readonly holder?: LockHolder | undefined;
-    readonly taken?: LockState;
-  };
+  readonly lock: { readonly lease?: number; readonly holder?: LockHolder | undefined; readonly taken?: LockState };
   readonly release: { readonly found: boolean };
   readonly expire: { readonly found: boolean };
   /**

@@ -27,8 +27,7 @@ export async function executeQuery(
   const parsed = tryParseLeaseQuery(query);
   const leaseQuery = parsed?.ok === true ? parsed.command : undefined;
   if (leaseQuery?.op === 'renew') {
-    if (options.isReadOnly === true)
-      throw new RaftError('not-permitted', 'To renew a lease needs the role write.');
+    if (options.isReadOnly === true) throw new RaftError('not-permitted', 'To renew a lease needs the role write.');
     if (consistency === 'stale') throw new RaftError('bad-request', 'A stale query cannot renew a lease.');
     if (options.lacksAdmin === true) await reservationGuard.checkLeaseAccess(leaseQuery.leases, options);
     return await read(query, options, (term) => leaseExpiry.renew(leaseQuery.leases, term));

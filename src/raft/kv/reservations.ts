@@ -35,10 +35,7 @@ export interface ReservationsDeps extends MachineHost {
 
 type Reservation = ReservedNode & LockHolder;
 
-/**
- * When this node first saw a reservation, on its monotonic clock, and the reserved node's start count as known at
- * that time.
- */
+/** When this node first saw a reservation, on its monotonic clock, and the reserved node's start count as known at that time. */
 interface ReservationSighting {
   readonly seenAtMs: number;
   readonly startCount: number;
@@ -93,10 +90,7 @@ export class StopReservations {
       .concat(this.#proposedNodeId ?? []);
   }
 
-  /**
-   * Releases the reservations of nodes that have restarted and caught up, or are no longer members. Called
-   * periodically.
-   */
+  /** Releases the reservations of nodes that have restarted and caught up, or are no longer members. Called periodically. */
   async releaseFulfilled(): Promise<void> {
     const { core, propose } = this.#deps;
     const catchUpIndex = this.#previousCommitIndex;
@@ -107,13 +101,8 @@ export class StopReservations {
     for (const reservation of this.#listReservations()) {
       const id = this.#findMemberId(reservation);
       const isFulfilled =
-        id === undefined ||
-        (this.#isCaughtUp(id, catchUpIndex) && (await this.#hasRestarted(id, reservation)));
-      const release = {
-        op: 'release',
-        lease: reservation.lease,
-        lock: formatReservationName(reservation),
-      } as const;
+        id === undefined || (this.#isCaughtUp(id, catchUpIndex) && (await this.#hasRestarted(id, reservation)));
+      const release = { op: 'release', lease: reservation.lease, lock: formatReservationName(reservation) } as const;
       // After a failure, the next periodic call tries again.
       if (isFulfilled) await propose(encodeKvRequest(release)).catch(() => {});
     }
@@ -140,9 +129,7 @@ export class StopReservations {
     const keepsQuorum = () =>
       isQuorum(core.configuration, isRemainingVoter) &&
       (core.change === null || isQuorum(core.change.target, isRemainingVoter));
-    const sameOwnerReservation = reservations.find(
-      ({ id, owner }) => id === request.id && owner === request.owner,
-    );
+    const sameOwnerReservation = reservations.find(({ id, owner }) => id === request.id && owner === request.owner);
     // A repeated request reuses its owner's reservation, unless the node may have restarted since: that reservation
     // is about to be released.
     const isReusable = (reservation: Reservation) =>
@@ -162,11 +149,7 @@ export class StopReservations {
       if (keepsQuorum()) return { index, reserved: [], unready: [] };
       await propose(encodeKvRequest({ op: 'release', lease: index }));
     }
-    return {
-      index: null,
-      reserved,
-      unready: [...getVoterIds(core.configuration)].filter((id) => !isReady(id)),
-    };
+    return { index: null, reserved, unready: [...getVoterIds(core.configuration)].filter((id) => !isReady(id)) };
   }
 
   #buildLockCommand({ id, ttlMs, owner }: ReservationRequest, startCount: number): Uint8Array {
@@ -194,10 +177,7 @@ export class StopReservations {
     for (const reservation of this.#listReservations()) {
       const id = this.#findMemberId(reservation);
       if (id !== undefined && !this.#firstSightingByLease.has(reservation.lease))
-        this.#firstSightingByLease.set(reservation.lease, {
-          seenAtMs: clock.nowMs(),
-          startCount: getStartCount(id),
-        });
+        this.#firstSightingByLease.set(reservation.lease, { seenAtMs: clock.nowMs(), startCount: getStartCount(id) });
     }
   }
 
@@ -209,8 +189,7 @@ export class StopReservations {
     // Compare two durations, the node's uptime and the reservation's age, so that the clocks of the two nodes need
     // not agree.
     const reservedForMs =
-      clock.nowMs() -
-      (this.#firstSightingByLease.get(reservation.lease)?.seenAtMs ?? Number.POSITIVE_INFINITY);
+      clock.nowMs() - (this.#firstSightingByLease.get(reservation.lease)?.seenAtMs ?? Number.POSITIVE_INFINITY);
     const uptimeMs = await fetchUptimeMs(id);
     return uptimeMs !== undefined && uptimeMs < reservedForMs;
   }

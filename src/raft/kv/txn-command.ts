@@ -29,9 +29,7 @@ export function parseTxn(fields: CommandFields): ParseResult<TxnCommand> {
   if (ttlMs !== undefined && !isValidTtl(ttlMs)) return rejectCommand(`txn takes ${TTL_DESCRIPTION}`);
   if (lease !== undefined && (!isIntegerInRange(lease) || ttlMs !== undefined))
     return rejectCommand('txn takes either the id of a "lease" or "ttlMs"');
-  return (
-    rejectInvalidChanges(changes) ?? { ok: true, command: { op: 'txn', conditions, changes, ttlMs, lease } }
-  );
+  return rejectInvalidChanges(changes) ?? { ok: true, command: { op: 'txn', conditions, changes, ttlMs, lease } };
 }
 
 /** Returns a rejection if a key is invalid or is changed twice; undefined if the changes are valid. */
@@ -52,8 +50,7 @@ function isCondition(candidate: unknown): candidate is Condition {
   const { key, value, index, exists, lock, token } = candidate;
   if (typeof lock === 'string') return isIntegerInRange(token);
   return (
-    typeof key === 'string' &&
-    (typeof value === 'string' || isIntegerInRange(index) || typeof exists === 'boolean')
+    typeof key === 'string' && (typeof value === 'string' || isIntegerInRange(index) || typeof exists === 'boolean')
   );
 }
 
@@ -61,9 +58,7 @@ function isWrite(candidate: unknown): candidate is Write {
   if (!isObject(candidate) || typeof candidate.key !== 'string') return false;
   if (candidate.op === 'delete') return hasOnlyFields(candidate, ['op', 'key']);
   return (
-    candidate.op === 'put' &&
-    typeof candidate.value === 'string' &&
-    hasOnlyFields(candidate, ['op', 'key', 'value'])
+    candidate.op === 'put' && typeof candidate.value === 'string' && hasOnlyFields(candidate, ['op', 'key', 'value'])
   );
 }
 

@@ -21,10 +21,7 @@ export class ApplyError extends RaftError {
       'machine-error',
       `apply ${behavior} for the command at index ${index}, so the node stopped. The command is committed, and fails again after a restart until apply is corrected.`,
       {
-        suggestions: [
-          advice,
-          'Then restart the servers. Do not send the command again: they apply it from the log.',
-        ],
+        suggestions: [advice, 'Then restart the servers. Do not send the command again: they apply it from the log.'],
         cause,
       },
     );
@@ -43,8 +40,7 @@ export function diagnoseApplyException(cause: unknown): ApplyFault {
   const text = cause instanceof Error ? cause.message : String(cause);
   return {
     behavior: `threw "${text}"`,
-    advice:
-      'Correct apply on every server. Report an invalid command in the response, not with an exception.',
+    advice: 'Correct apply on every server. Report an invalid command in the response, not with an exception.',
     cause,
   };
 }
@@ -54,10 +50,7 @@ export function diagnoseApplyResult(value: unknown): ApplyFault {
   if (value instanceof Promise) {
     // An unhandled rejection would crash the whole process.
     value.catch(() => {});
-    return {
-      behavior: 'returned a promise',
-      advice: 'Make apply synchronous on every server: it cannot wait.',
-    };
+    return { behavior: 'returned a promise', advice: 'Make apply synchronous on every server: it cannot wait.' };
   }
   if (typeof value === 'string')
     return { behavior: 'returned a string', advice: 'Return Buffer.from(text) on every server.' };

@@ -31,10 +31,7 @@ export class Format1Sessions {
    * many deletions.
    */
   #oldestUsedAtMs = 0;
-  /**
-   * Sessions that expired, were evicted or failed to open, oldest first. `toTableState` uses them to reject late
-   * retries.
-   */
+  /** Sessions that expired, were evicted or failed to open, oldest first. `toTableState` uses them to reject late retries. */
   readonly #closedSessions = new Set<SessionId>();
 
   constructor(table: SessionTable, { sessionsMax }: Pick<SessionLimits, 'sessionsMax'>) {
@@ -63,13 +60,9 @@ export class Format1Sessions {
    * marked as acknowledged.
    */
   toTableState(index: LogIndex): SessionTableState {
-    const sessions = this.#table
-      .exportState()
-      .sessions.map((session) => ({ ...session, lastUsedIndex: index }));
+    const sessions = this.#table.exportState().sessions.map((session) => ({ ...session, lastUsedIndex: index }));
     const freeSlotCount = Math.max(0, this.#sessionsMax - sessions.length);
-    const recentlyClosedIds = [...this.#closedSessions].slice(
-      Math.max(0, this.#closedSessions.size - freeSlotCount),
-    );
+    const recentlyClosedIds = [...this.#closedSessions].slice(Math.max(0, this.#closedSessions.size - freeSlotCount));
     const closedRecords = recentlyClosedIds.map((id) => ({
       id,
       lastUsedIndex: index,

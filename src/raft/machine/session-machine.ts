@@ -73,9 +73,7 @@ export class SessionMachine {
     return this.#machine.canGrow?.(command) ?? true;
   }
 
-  /**
-   * Normalizes a command before it enters the log. If `isLine`, it is a line of text, whose trailing CR is not data.
-   */
+  /** Normalizes a command before it enters the log. If `isLine`, it is a line of text, whose trailing CR is not data. */
   correctCommand(command: Uint8Array, isLine: boolean): Uint8Array {
     return this.#machine.correctCommand?.(command, isLine) ?? command;
   }
@@ -175,18 +173,12 @@ export class SessionMachine {
   }
 }
 
-function* concatSnapshotParts(
-  encodedSessions: Uint8Array,
-  machineChunks: Iterable<Uint8Array>,
-): Generator<Uint8Array> {
+function* concatSnapshotParts(encodedSessions: Uint8Array, machineChunks: Iterable<Uint8Array>): Generator<Uint8Array> {
   yield encodedSessions;
   for (const chunk of machineChunks) {
     // Reject a string: it would be saved as the wrong bytes, and the log would then be compacted, losing the state.
     if (typeof chunk === 'string')
-      throw new RaftError(
-        'machine-error',
-        'snapshot returned text instead of bytes. Return Buffer.from(text).',
-      );
+      throw new RaftError('machine-error', 'snapshot returned text instead of bytes. Return Buffer.from(text).');
     yield chunk;
   }
 }
@@ -197,9 +189,7 @@ export function createSessionRefusalError(refusal: SessionRefusal): RaftError {
     case 'no-session':
       return createSessionExpiredError('The session has expired. The command was not applied.');
     case 'acknowledged':
-      return createSessionExpiredError(
-        'The client has already acknowledged this command. It was not applied again.',
-      );
+      return createSessionExpiredError('The client has already acknowledged this command. It was not applied again.');
     case 'answer-dropped':
       return createSessionExpiredError(
         `The command was applied as entry ${refusal.index} of term ${refusal.term}, but its response is no longer available.`,
@@ -207,13 +197,9 @@ export function createSessionRefusalError(refusal: SessionRefusal): RaftError {
     case 'sessions-full':
       return new RaftError('too-many', 'The cluster has too many sessions. The command was not applied.');
     case 'commands-full':
-      return new RaftError(
-        'too-many',
-        'This session has too many commands in progress. This one was not applied.',
-        {
-          suggestions: ['Acknowledge earlier responses, then send it again.'],
-        },
-      );
+      return new RaftError('too-many', 'This session has too many commands in progress. This one was not applied.', {
+        suggestions: ['Acknowledge earlier responses, then send it again.'],
+      });
   }
 }
 

@@ -58,8 +58,7 @@ export function decodeSessionSnapshot(bytes: Uint8Array): {
   readonly machineSnapshot: Uint8Array;
 } {
   const reader = new SnapshotReader(bytes);
-  if (!areBytesEqual(reader.readBytes(MAGIC.length), MAGIC))
-    throw createDamagedError('it has no valid header');
+  if (!areBytesEqual(reader.readBytes(MAGIC.length), MAGIC)) throw createDamagedError('it has no valid header');
   const version = reader.readUint32();
   if (version !== VERSION) throw createOtherVersionError(`Could not read sessions of version ${version}`);
   const evictedThroughIndex = logIndex(reader.readUint64());

@@ -30,10 +30,7 @@ export interface Member {
 export interface Configuration {
   readonly voters: readonly Member[];
   readonly oldVoters: readonly Member[] | null;
-  /**
-   * Members that receive the log but do not vote (dissertation 4.2.1). In a joint configuration, the learners of
-   * C_new.
-   */
+  /** Members that receive the log but do not vote (dissertation 4.2.1). In a joint configuration, the learners of C_new. */
   readonly learners: readonly Member[];
 }
 
@@ -68,10 +65,7 @@ export function createConfiguration(members: {
   };
 }
 
-/**
- * Lists all voters and learners once each, sorted by id. If a member is in both C_old and C_new, the record from
- * C_new wins.
- */
+/** Lists all voters and learners once each, sorted by id. If a member is in both C_old and C_new, the record from C_new wins. */
 export function listAllMembers(configuration: Configuration): readonly Member[] {
   const { voters, oldVoters, learners } = configuration;
   const members = new Map<NodeId, Member>();
@@ -109,10 +103,7 @@ function sortById(members: readonly Member[]): readonly Member[] {
   return members.toSorted((a, b) => compareNodeIds(a.id, b.id));
 }
 
-/**
- * Parses a list of members. It must be sorted by id and free of duplicates, so that each configuration has a single
- * encoding.
- */
+/** Parses a list of members. It must be sorted by id and free of duplicates, so that each configuration has a single encoding. */
 function parseMembers(json: unknown): readonly Member[] | undefined {
   if (!Array.isArray(json) || json.length > MEMBERS_MAX) return undefined;
   const members: Member[] = [];

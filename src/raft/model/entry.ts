@@ -42,20 +42,11 @@ export interface Entry {
  */
 export type Payload =
   /** A client's command. Commands written by peterbourgon/raft, the original Go implementation, have no time. */
-  | {
-      readonly kind: 'command';
-      readonly timeMs?: number;
-      readonly command: Uint8Array;
-    }
+  | { readonly kind: 'command'; readonly timeMs?: number; readonly command: Uint8Array }
   /** The first entry of each leader's term. */
   | { readonly kind: 'noop'; readonly timeMs?: number }
   /** A client's command with its position in the client's session. */
-  | {
-      readonly kind: 'session';
-      readonly place: SessionPlace;
-      readonly timeMs: number;
-      readonly command: Uint8Array;
-    }
+  | { readonly kind: 'session'; readonly place: SessionPlace; readonly timeMs: number; readonly command: Uint8Array }
   | Format1Session
   /** A new configuration. A node uses it as soon as the entry is in its log, committed or not (§6). */
   | { readonly kind: 'configuration'; readonly configuration: Configuration }
@@ -204,15 +195,10 @@ function decodeWithoutCaller(encoded: Uint8Array): Payload {
   return { kind: 'unknown', kindByte, body };
 }
 
-/**
- * Returns the kind byte of an entry that decodes as `unknown`; undefined for all others. Has a fast path for client
- * commands.
- */
+/** Returns the kind byte of an entry that decodes as `unknown`; undefined for all others. Has a fast path for client commands. */
 export function findUnknownKind(command: Uint8Array): number | undefined {
   const isTimedCommand =
-    command[ENTRY_MARK.length] === KIND_WRAPPED_COMMAND &&
-    command.length > TIMED_CONTENT_OFFSET &&
-    isMarked(command);
+    command[ENTRY_MARK.length] === KIND_WRAPPED_COMMAND && command.length > TIMED_CONTENT_OFFSET && isMarked(command);
   if (isTimedCommand && getWallTime(command, MARK_AND_KIND_BYTES) !== undefined) return undefined;
   const payload = decodePayload(command);
   return payload.kind === 'unknown' ? payload.kindByte : undefined;
@@ -266,10 +252,7 @@ function encodeMarked(kindByte: number, ...body: readonly Uint8Array[]): Uint8Ar
   return concatBytes([ENTRY_MARK, Uint8Array.of(kindByte), ...body]);
 }
 
-/**
- * Like `encodeMarked`, with a time before the content. Commands outside a session are encoded here, so it must be
- * fast.
- */
+/** Like `encodeMarked`, with a time before the content. Commands outside a session are encoded here, so it must be fast. */
 function encodeTimed(kindByte: number, timeMs: number, content: Uint8Array): Uint8Array {
   const bytes = allocateUnsafe(TIMED_CONTENT_OFFSET + content.length);
   bytes.set(ENTRY_MARK);

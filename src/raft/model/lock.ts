@@ -63,10 +63,7 @@ export interface ReservedNode {
 }
 
 /** Formats the holders of a lock, as in `held by a, b`. By default, a holder is shown as its owner. */
-export function formatLockHolders(
-  { holders }: LockState,
-  formatHolder = ({ owner }: LockHolder) => owner,
-): string {
+export function formatLockHolders({ holders }: LockState, formatHolder = ({ owner }: LockHolder) => owner): string {
   const unlistedCount = holders.length - LISTED_HOLDERS_MAX;
   return `held by ${holders.slice(0, LISTED_HOLDERS_MAX).map(formatHolder).join(', ')}${unlistedCount > 0 ? ` and ${unlistedCount} more` : ''}`;
 }

@@ -10,17 +10,11 @@ import { parseSessionId, type SessionId } from './brands.ts';
 /** A command's position in its client's session (§8; dissertation 6.3). */
 export interface SessionPlace {
   readonly session: SessionId;
-  /**
-   * The command's sequence number in the session, from 1. Each number is applied once, however often the command is
-   * sent.
-   */
+  /** The command's sequence number in the session, from 1. Each number is applied once, however often the command is sent. */
   readonly sequence: number;
   /** The client no longer needs the responses to commands below this sequence number. At most `sequence`. */
   readonly acknowledgedBelow: number;
-  /**
-   * When the client opened the session, as a log index: the highest applied index that the client had seen from any
-   * node.
-   */
+  /** When the client opened the session, as a log index: the highest applied index that the client had seen from any node. */
   readonly openedAt: number;
 }
 
@@ -68,10 +62,7 @@ export function encodeSessionBody({ place, timeMs, command }: SessionBody): Uint
   return concatBytes([header, command]);
 }
 
-/**
- * Decodes the body of a `session` entry; undefined if it is invalid. Leaders of this version never write an invalid
- * one.
- */
+/** Decodes the body of a `session` entry; undefined if it is invalid. Leaders of this version never write an invalid one. */
 export function decodeSessionBody(body: Uint8Array): SessionBody | undefined {
   if (body.length <= COMMAND_OFFSET || body[0] !== VERSION) return undefined;
   const place = {
@@ -94,23 +85,18 @@ export function validateSessionPlace(place: SessionPlace): string | undefined {
   if (!isInIndexRange(sequence) || sequence < 1) return 'its sequence is not an integer from 1 to 2^52';
   if (!isInIndexRange(acknowledgedBelow) || acknowledgedBelow < 1 || acknowledgedBelow > sequence)
     return 'its acknowledged sequence is not an integer from 1 to its own';
-  if (!isInIndexRange(openedAt))
-    return 'the index at which its session was opened is not an integer from 0 to 2^52';
+  if (!isInIndexRange(openedAt)) return 'the index at which its session was opened is not an integer from 0 to 2^52';
   return undefined;
 }
 
 export function encodeSessionId(session: SessionId): Uint8Array {
   const bytes = new Uint8Array(SESSION_ID_BYTES);
-  for (let i = 0; i < SESSION_ID_BYTES; i++)
-    bytes[i] = Number.parseInt(session.slice(2 * i, 2 * i + 2), HEX_RADIX);
+  for (let i = 0; i < SESSION_ID_BYTES; i++) bytes[i] = Number.parseInt(session.slice(2 * i, 2 * i + 2), HEX_RADIX);
   return bytes;
 }
 
 export function decodeSessionId(bytes: Uint8Array): SessionId {
-  assert(
-    bytes.length === SESSION_ID_BYTES,
-    `A session id has ${SESSION_ID_BYTES} bytes, not ${bytes.length}`,
-  );
+  assert(bytes.length === SESSION_ID_BYTES, `A session id has ${SESSION_ID_BYTES} bytes, not ${bytes.length}`);
   let digits = '';
   for (const byte of bytes) digits += BYTE_TO_HEX[byte] ?? '';
   const session = parseSessionId(digits);

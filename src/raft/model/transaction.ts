@@ -24,11 +24,8 @@ export type Write =
 
 /** Describes a condition as a clause, such as `"a" does not exist`. */
 export function describeCondition(condition: Condition): string {
-  if ('lock' in condition)
-    return `lock ${JSON.stringify(condition.lock)} is held with token ${condition.token}`;
+  if ('lock' in condition) return `lock ${JSON.stringify(condition.lock)} is held with token ${condition.token}`;
   const key = JSON.stringify(condition.key);
   if ('exists' in condition) return `${key} ${condition.exists ? 'exists' : 'does not exist'}`;
-  return 'index' in condition
-    ? `${key} has index ${condition.index}`
-    : `${key} is ${JSON.stringify(condition.value)}`;
+  return 'index' in condition ? `${key} has index ${condition.index}` : `${key} is ${JSON.stringify(condition.value)}`;
 }

@@ -120,9 +120,7 @@ export class Applier {
     assert(through >= this.#commitIndex, 'The commit index went back');
     this.#commitIndex = through;
     if (this.#isApplying || this.#isStopped) return;
-    this.#applyCommitted(entries ?? []).catch((error: unknown) =>
-      this.#handlers.onFailure(toRaftError(error)),
-    );
+    this.#applyCommitted(entries ?? []).catch((error: unknown) => this.#handlers.onFailure(toRaftError(error)));
   }
 
   /** Resolves when the entry at `index` is applied. Errors: `stopping`, `too-many`, `unreachable` (timeout). */
@@ -130,9 +128,7 @@ export class Applier {
     if (index <= this.lastApplied) return;
     if (this.#waitingReads.size >= PENDING_READS_MAX) throw createTooManyReadsError();
     const createTimeoutError = (timeoutPhrase: string) => createApplyTimeoutError(index, timeoutPhrase);
-    await this.#waitingReads.wait(limits, createTimeoutError, (readId) =>
-      this.#awaitedIndexes.set(readId, index),
-    );
+    await this.#waitingReads.wait(limits, createTimeoutError, (readId) => this.#awaitedIndexes.set(readId, index));
   }
 
   /** Rejects the waiting reads and stops applying entries. */
@@ -208,10 +204,7 @@ export class Applier {
         this.#handlers.onEntryApplied(entry, this.#applyCommand(entry, payload.command, level, entryTimeMs));
         break;
       case 'session':
-        this.#handlers.onEntryApplied(
-          entry,
-          this.#machine.applyInSession(entry, payload, level, entryTimeMs),
-        );
+        this.#handlers.onEntryApplied(entry, this.#machine.applyInSession(entry, payload, level, entryTimeMs));
         break;
       case 'configuration':
         configuration = { index: entry.index, configuration: payload.configuration };

@@ -104,8 +104,7 @@ export class ClientRequests {
         .screen(command, options)
         .then((screened) => this.submitCommand(screened, { ...options, lacksAdmin: false }));
     const request = { command, place, caller };
-    if (this.#deps.core.role !== 'leader')
-      return this.#sendToLeader([request], options, {}).then(getFirstResult);
+    if (this.#deps.core.role !== 'leader') return this.#sendToLeader([request], options, {}).then(getFirstResult);
     return this.#propose(request, toWaitLimits(options)).catch((error: unknown) => {
       if (toRaftError(error).code !== 'not-leader' || forwarded === true) throw error;
       return this.#sendToLeader([request], options, { expectsLeaderChange: true }).then(getFirstResult);
@@ -124,8 +123,7 @@ export class ClientRequests {
     while (remaining.length > 0) {
       const { results, failure } = await this.#sendToLeader(remaining, options, retryState);
       yield* results;
-      if (failure !== undefined && !isLeaderChangeError(failure))
-        throw retryState.outcomeUnknownError ?? failure;
+      if (failure !== undefined && !isLeaderChangeError(failure)) throw retryState.outcomeUnknownError ?? failure;
       remaining = remaining.slice(results.length);
     }
     if (refusal !== undefined) throw refusal;
@@ -191,9 +189,7 @@ export class ClientRequests {
         limits,
         () => this.#confirmReadIndex(limits),
         (leader, signal) =>
-          this.#forwardUntilLeaderChanges(leader, signal, (abortSignal) =>
-            forward.readIndex(leader, abortSignal),
-          ),
+          this.#forwardUntilLeaderChanges(leader, signal, (abortSignal) => forward.readIndex(leader, abortSignal)),
       ),
     );
   }
@@ -209,10 +205,7 @@ export class ClientRequests {
     return { info: { clusterId: self.clusterId, ...position }, state };
   }
 
-  /**
-   * Changes the members. It is not retried after a leader change, because the next leader may be completing the same
-   * change.
-   */
+  /** Changes the members. It is not retried after a leader change, because the next leader may be completing the same change. */
   async changeConfiguration(request: MembershipRequest, options: RequestOptions): Promise<MembershipResult> {
     validateMembershipRequest(request);
     const limits = toWaitLimits(options, MEMBERSHIP_CHANGE_WAIT_MS_MAX);
@@ -272,14 +265,11 @@ export class ClientRequests {
     const { pending, driver, clock, core, machine, stateBytesMax } = this.#deps;
     const isOverStateLimit = (machine.stateBytes ?? 0) > stateBytesMax;
     // Call `canGrow`, which inspects the command, only if the state is full or disk space is low.
-    const needsSpace =
-      !isInternal && (isOverStateLimit || isAnyNodeLowOnSpace(core)) && machine.canGrow(command);
+    const needsSpace = !isInternal && (isOverStateLimit || isAnyNodeLowOnSpace(core)) && machine.canGrow(command);
     if (isOverStateLimit && needsSpace) throw createStateFullError(stateBytesMax);
     const timeMs = clock.wallMs();
     const payload = encodePayload(
-      place === undefined
-        ? { kind: 'command', timeMs, command }
-        : { kind: 'session', place, timeMs, command },
+      place === undefined ? { kind: 'command', timeMs, command } : { kind: 'session', place, timeMs, command },
       caller,
     );
     return pending.trackCommand(limits, (proposalId) =>
@@ -291,8 +281,7 @@ export class ClientRequests {
     const pendingResults: Promise<CommandResult>[] = [];
     const results: CommandResult[] = [];
     try {
-      for (const command of commands)
-        pendingResults.push(this.#propose(command, limits, pendingResults.length > 0));
+      for (const command of commands) pendingResults.push(this.#propose(command, limits, pendingResults.length > 0));
     } catch (error) {
       pendingResults.push(Promise.reject(error));
     }
@@ -407,8 +396,7 @@ export class ClientRequests {
       } catch (error) {
         const failure = toRaftError(error);
         const { code, cause } = failure;
-        if (cause instanceof RaftError && cause.code === 'outcome-unknown')
-          retryState.outcomeUnknownError = cause;
+        if (cause instanceof RaftError && cause.code === 'outcome-unknown') retryState.outcomeUnknownError = cause;
         if (code === 'not-leader') retryWindowStartMs ??= clock.nowMs();
         // Retry only for a limited time after the first sign of a leader change.
         const isOutsideRetryWindow =
@@ -442,10 +430,7 @@ function getFirstResult({ results }: SeriesResult): CommandResult {
   return requirePresent(results[0], 'result');
 }
 
-/**
- * Whether the request was definitely not accepted for lack of a leader, so that it can be retried with the next
- * leader.
- */
+/** Whether the request was definitely not accepted for lack of a leader, so that it can be retried with the next leader. */
 function isLeaderChangeError({ code }: RaftError): boolean {
   return code === 'not-leader' || code === 'no-leader';
 }

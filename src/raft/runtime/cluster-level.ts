@@ -102,13 +102,9 @@ export class ClusterLevel {
     if (this.current >= level) return;
     throw (
       this.#findUpgradeBlocker(level) ??
-      new RaftError(
-        'unsupported',
-        'This needs a feature that is still off in this cluster. Nothing was done.',
-        {
-          suggestions: ['raft upgrade finish   # turns on new features; cannot be undone'],
-        },
-      )
+      new RaftError('unsupported', 'This needs a feature that is still off in this cluster. Nothing was done.', {
+        suggestions: ['raft upgrade finish   # turns on new features; cannot be undone'],
+      })
     );
   }
 
@@ -121,25 +117,18 @@ export class ClusterLevel {
     const level = this.#levelMax;
     if (core.role !== 'leader') throw createRejectionError('not-leader');
     // A peer runs a newer version, so this node is the one that still needs the upgrade.
-    if ([...this.#peerVersions.values()].some(({ levelMax }) => levelMax > level))
-      throw createNotUpgradedError([name]);
+    if ([...this.#peerVersions.values()].some(({ levelMax }) => levelMax > level)) throw createNotUpgradedError([name]);
     if (this.current >= level) return { level: this.current, isRaised: false };
     // A member may have just been stopped or replaced, so wait for a fresh `Hello` from each.
     const startedAtMs = clock.nowMs();
-    await pollUntil(
-      clock,
-      () => this.#findUpgradeBlocker(level, startedAtMs) === undefined,
-      HELLO_TIMEOUT_MS,
-    );
+    await pollUntil(clock, () => this.#findUpgradeBlocker(level, startedAtMs) === undefined, HELLO_TIMEOUT_MS);
     const blocker = this.#findUpgradeBlocker(level, startedAtMs);
     if (blocker !== undefined) throw blocker;
     await this.#raise(level, limits);
     return { level: this.current, isRaised: true };
   }
 
-  /**
-   * On the first leader of a new cluster, raises the feature level once all members are running. Called periodically.
-   */
+  /** On the first leader of a new cluster, raises the feature level once all members are running. Called periodically. */
   async raiseIfNewCluster(): Promise<void> {
     const { core } = this.#deps;
     const level = this.#levelMax;
@@ -181,9 +170,7 @@ export class ClusterLevel {
       (this.#peerVersions.get(id)?.lastHelloAtMs ?? Number.NEGATIVE_INFINITY) >= heardSinceMs;
     const supportsLevel = ({ id }: Member) => (this.#peerVersions.get(id)?.levelMax ?? 0) >= level;
     const getName = ({ id, url }: Member) => this.#peerVersions.get(id)?.name ?? url ?? id;
-    const namesToUpgrade = otherMembers
-      .filter((member) => isRunning(member) && !supportsLevel(member))
-      .map(getName);
+    const namesToUpgrade = otherMembers.filter((member) => isRunning(member) && !supportsLevel(member)).map(getName);
     const unresponsiveNames = otherMembers.filter((member) => !isRunning(member)).map(getName);
     return namesToUpgrade.length + unresponsiveNames.length === 0
       ? undefined

@@ -30,9 +30,7 @@ export interface DriverDeps {
   readonly tickMs: number;
 }
 
-/**
- * The data for the next disk write, and the messages that wait for it. Both accumulate while a write is in progress.
- */
+/** The data for the next disk write, and the messages that wait for it. Both accumulate while a write is in progress. */
 interface NextWrite {
   persist: Persist | null;
   readonly sendAfterPersist: OutgoingMessage[];
@@ -78,9 +76,7 @@ export class CoreDriver {
     this.#scheduleTick();
   }
 
-  /**
-   * Stops accepting input. Resolves when the current write has finished, or after `waitMs`, because a disk may hang.
-   */
+  /** Stops accepting input. Resolves when the current write has finished, or after `waitMs`, because a disk may hang. */
   async stop(waitMs: number): Promise<'ended' | 'timed out'> {
     this.#isStopped = true;
     this.#cancelTick();
@@ -206,19 +202,15 @@ export class CoreDriver {
    * If the hard state changes, all messages wait until it is durable; otherwise AppendEntries are sent immediately.
    */
   #queueWrite(batch: EffectsBatch): readonly OutgoingMessage[] {
-    const mustDeferAll =
-      batch.persist?.hardState !== undefined || this.#nextWrite?.persist?.hardState !== undefined;
+    const mustDeferAll = batch.persist?.hardState !== undefined || this.#nextWrite?.persist?.hardState !== undefined;
     const sendNow = mustDeferAll ? [] : batch.sendBeforePersist;
-    const deferred = mustDeferAll
-      ? [...batch.sendBeforePersist, ...batch.sendAfterPersist]
-      : batch.sendAfterPersist;
+    const deferred = mustDeferAll ? [...batch.sendBeforePersist, ...batch.sendAfterPersist] : batch.sendAfterPersist;
     const isDiskIdle = this.#currentWrite === null && this.#nextWrite === null;
     if (isDiskIdle && batch.persist === null) return [...sendNow, ...deferred];
     if (deferred.length === 0 && batch.persist === null) return sendNow;
     this.#nextWrite ??= { persist: null, sendAfterPersist: [] };
     this.#nextWrite.sendAfterPersist.push(...deferred);
-    if (batch.persist !== null)
-      this.#nextWrite.persist = mergePersist(this.#nextWrite.persist, batch.persist);
+    if (batch.persist !== null) this.#nextWrite.persist = mergePersist(this.#nextWrite.persist, batch.persist);
     return sendNow;
   }
 

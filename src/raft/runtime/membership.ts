@@ -61,8 +61,7 @@ export async function identifyMembers(
     // Reject a wildcard host only in new addresses: one that is already stored must not block other changes.
     if (url !== null) throwIfWildcardUrl(url);
     const reportedIdentity = await context.connection.identify(address);
-    const expectedIncarnation =
-      existingMember === undefined ? null : findKnownIncarnation(existingMember, context);
+    const expectedIncarnation = existingMember === undefined ? null : findKnownIncarnation(existingMember, context);
     verifyIdentity(address, reportedIdentity, context.self, expectedIncarnation);
     const dispute = context.connection.transport.findDispute?.(reportedIdentity);
     // A dispute means that the new node remembers this node with a different data directory, so its data is from an
@@ -70,8 +69,7 @@ export async function identifyMembers(
     if (dispute !== undefined && hasReplacedDataDir(context.core, dispute.asOf))
       throw createEarlierClusterDataError(address);
     // The node must support the cluster's current feature level.
-    if ((reportedIdentity.levelMax ?? 0) < context.clusterLevel.current)
-      throw createVersionTooOldError(address);
+    if ((reportedIdentity.levelMax ?? 0) < context.clusterLevel.current) throw createVersionTooOldError(address);
     return {
       id: address.id,
       url,
@@ -128,15 +126,9 @@ function verifyIdentity(
 ): void {
   const location = expected.url ?? 'in this process';
   if (reportedIdentity.id !== expected.id) {
-    throw new RaftError(
-      'configuration',
-      `The node at ${location} is ${reportedIdentity.id}, not ${expected.id}.`,
-      {
-        suggestions: [
-          `Check the address, or use the right id: ${reportedIdentity.id}=${expected.url ?? 'URL'}`,
-        ],
-      },
-    );
+    throw new RaftError('configuration', `The node at ${location} is ${reportedIdentity.id}, not ${expected.id}.`, {
+      suggestions: [`Check the address, or use the right id: ${reportedIdentity.id}=${expected.url ?? 'URL'}`],
+    });
   }
   if (reportedIdentity.clusterId !== self.clusterId) {
     throw new RaftError(
@@ -150,15 +142,11 @@ function verifyIdentity(
     );
   }
   if (expectedIncarnation !== null && expectedIncarnation !== reportedIdentity.incarnation) {
-    throw new RaftError(
-      'configuration',
-      `Node ${reportedIdentity.id} has lost its data, including its votes.`,
-      {
-        suggestions: [
-          'Restore its data directory, if it was moved or not mounted.',
-          `Or remove it: raft config remove ${reportedIdentity.id}   # then start it with an empty data directory and --join`,
-        ],
-      },
-    );
+    throw new RaftError('configuration', `Node ${reportedIdentity.id} has lost its data, including its votes.`, {
+      suggestions: [
+        'Restore its data directory, if it was moved or not mounted.',
+        `Or remove it: raft config remove ${reportedIdentity.id}   # then start it with an empty data directory and --join`,
+      ],
+    });
   }
 }

@@ -67,8 +67,7 @@ function mergeCommitted(earlier: CommittedRange | null, later: CommittedRange | 
  */
 export function mergePersist(earlier: Persist | null, later: Persist): Persist {
   if (earlier === null) return later;
-  if (later.snapshot !== undefined)
-    return { ...later, ...toHardStateField(later.hardState ?? earlier.hardState) };
+  if (later.snapshot !== undefined) return { ...later, ...toHardStateField(later.hardState ?? earlier.hardState) };
   const { truncateFrom } = later;
   const retainedEntries =
     truncateFrom === undefined ? earlier.entries : earlier.entries.filter((e) => e.index < truncateFrom);

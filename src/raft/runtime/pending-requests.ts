@@ -6,11 +6,7 @@ import { type ApplyResult, createSessionRefusalError } from '../machine/session-
 import type { LogIndex } from '../model/brands.ts';
 import type { Clock } from '../ports.ts';
 import type { CommandResult, MembershipResult, TransferResult } from '../service.ts';
-import {
-  createChangeRejectionError,
-  createRejectionError,
-  createTransferRejectionError,
-} from './rejection-errors.ts';
+import { createChangeRejectionError, createRejectionError, createTransferRejectionError } from './rejection-errors.ts';
 import type { StatsRecorder } from './telemetry/stats-recorder.ts';
 import { Waiters, type WaitLimits } from './waiting.ts';
 
@@ -54,9 +50,7 @@ export class PendingRequests {
    */
   trackRead(limits: WaitLimits, submit: (readId: number) => void): Promise<LogIndex> {
     const createTimeoutError = (timeoutPhrase: string): RaftError =>
-      new RaftError('no-leader', `No majority confirmed the read ${timeoutPhrase}.`, {
-        suggestions: ['raft status'],
-      });
+      new RaftError('no-leader', `No majority confirmed the read ${timeoutPhrase}.`, { suggestions: ['raft status'] });
     return this.#reads.wait(limits, createTimeoutError, submit);
   }
 
@@ -73,17 +67,12 @@ export class PendingRequests {
       new RaftError(
         'outcome-unknown',
         `Leadership was not transferred ${timeoutPhrase}. It may be transferred later.`,
-        {
-          suggestions: ['raft leader show   # shows the current leader'],
-        },
+        { suggestions: ['raft leader show   # shows the current leader'] },
       );
     return this.#transfers.wait(limits, createTimeoutError, submit);
   }
 
-  /**
-   * Settles the request for which the core has reported an outcome. A committed command still waits until it is
-   * applied.
-   */
+  /** Settles the request for which the core has reported an outcome. A committed command still waits until it is applied. */
   settle(outcome: Outcome): void {
     if ('reason' in outcome && outcome.reason === 'too-many') this.#recorder.recordOverloadRejection();
     switch (outcome.type) {
@@ -95,9 +84,7 @@ export class PendingRequests {
       case 'unknown':
         return this.#commands.reject(
           outcome.proposalId,
-          createCommandOutcomeUnknownError(
-            'was not committed before the leader lost contact with a majority',
-          ),
+          createCommandOutcomeUnknownError('was not committed before the leader lost contact with a majority'),
         );
       case 'readReady':
         return this.#reads.resolve(outcome.readId, outcome.readIndex);
@@ -133,14 +120,8 @@ export class PendingRequests {
     this.#awaitingApply.shift();
     const { proposalId, committedAtMs } = committed;
     this.#recorder.recordApplyLatency(this.#clock.nowMs() - committedAtMs);
-    if (result.type === 'refused')
-      this.#commands.reject(proposalId, createSessionRefusalError(result.refusal));
-    else
-      this.#commands.resolve(proposalId, {
-        index: result.index,
-        term: result.term,
-        response: result.response,
-      });
+    if (result.type === 'refused') this.#commands.reject(proposalId, createSessionRefusalError(result.refusal));
+    else this.#commands.resolve(proposalId, { index: result.index, term: result.term, response: result.response });
   }
 
   /** Rejects the command at which the state machine failed, and all commands that wait behind it. */

@@ -13,13 +13,9 @@ export function createRejectionError(reason: RejectReason): RaftError {
         suggestions: ['raft leader show   # shows where to send it'],
       });
     case 'overwritten':
-      return new RaftError(
-        'no-leader',
-        'The leader changed before the command was committed, so it was not applied.',
-        {
-          suggestions: ['Send it again.'],
-        },
-      );
+      return new RaftError('no-leader', 'The leader changed before the command was committed, so it was not applied.', {
+        suggestions: ['Send it again.'],
+      });
     case 'too-many':
       return new RaftError('too-many', 'The leader has too many waiting requests. This one was refused.', {
         suggestions: ['Retry it later, and send fewer at a time.'],
@@ -47,9 +43,7 @@ export function createChangeRejectionError(refusal: ChangeRefusal): RaftError {
       return new RaftError(
         'change-in-progress',
         'Another membership change is in progress. This one was not started.',
-        {
-          suggestions: ['raft config get   # shows its progress'],
-        },
+        { suggestions: ['raft config get   # shows its progress'] },
       );
     // The request named a configuration index (`expectIndex`) that is no longer the latest.
     case 'expectation-failed':
@@ -72,9 +66,7 @@ export function createChangeRejectionError(refusal: ChangeRefusal): RaftError {
       return new RaftError(
         'unreachable',
         `The new voters ${refusal.behind.join(', ')} did not catch up in time, or do not answer. The voters are unchanged.`,
-        {
-          suggestions: ['raft status   # shows whether they are running'],
-        },
+        { suggestions: ['raft status   # shows whether they are running'] },
       );
   }
 }
@@ -100,9 +92,7 @@ export function createTransferRejectionError(reason: TransferRejectReason): Raft
       return new RaftError(
         'usage',
         'Leadership cannot be transferred: the target is not a voter, or there is no other voter.',
-        {
-          suggestions: ['raft config get   # lists the voters'],
-        },
+        { suggestions: ['raft config get   # lists the voters'] },
       );
     case 'timed-out':
       return new RaftError('unreachable', 'The other node did not take over within an election timeout.', {
@@ -113,14 +103,10 @@ export function createTransferRejectionError(reason: TransferRejectReason): Raft
 
 function createStopReservedError(ids: readonly string[]): RaftError {
   const reasons = ids.map((id) => `node ${id} is reserved to stop`).join(', ');
-  return new RaftError(
-    'quorum-at-risk',
-    `The new voters could lose their majority: ${reasons}. Nothing was changed.`,
-    {
-      suggestions: [
-        ...ids.map((id) => `raft node may-stop ${id} --release   # if that is no longer needed`),
-        'To change the members anyway, add --force. The cluster may then stop serving.',
-      ],
-    },
-  );
+  return new RaftError('quorum-at-risk', `The new voters could lose their majority: ${reasons}. Nothing was changed.`, {
+    suggestions: [
+      ...ids.map((id) => `raft node may-stop ${id} --release   # if that is no longer needed`),
+      'To change the members anyway, add --force. The cluster may then stop serving.',
+    ],
+  });
 }

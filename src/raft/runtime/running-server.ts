@@ -1,11 +1,6 @@
 import { assertNever } from '../../lib/assert.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import {
-  APPEND_BYTES_MAX,
-  APPEND_ENTRIES_MAX,
-  LOG_PAGE_BYTES_MAX,
-  SNAPSHOT_LOG_BYTES_MIN,
-} from '../../lib/limits.ts';
+import { APPEND_BYTES_MAX, APPEND_ENTRIES_MAX, LOG_PAGE_BYTES_MAX, SNAPSHOT_LOG_BYTES_MIN } from '../../lib/limits.ts';
 import { ATTACH, type MachineHost, type MachineService } from '../built-in-machine.ts';
 import type { CommittedRange, CoreEvent, Outcome, OutgoingMessage } from '../core/effects.ts';
 import type { CoreState } from '../core/state.ts';
@@ -46,10 +41,7 @@ import { Watches } from './watches.ts';
 /** How long `stop` waits for a disk write in progress. */
 const STOP_WRITE_TIMEOUT_MS = 2_000;
 
-/**
- * How often the node runs its periodic checks of the disk, the cluster's feature level and the state machine's
- * service.
- */
+/** How often the node runs its periodic checks of the disk, the cluster's feature level and the state machine's service. */
 const CHECK_INTERVAL_MS = 1_000;
 
 export interface RunningServerDeps {
@@ -93,38 +85,15 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   #cancelPeriodicTasks: readonly (() => void)[] = [];
 
   constructor(deps: RunningServerDeps) {
-    const {
-      options,
-      machine,
-      recorder,
-      core,
-      storage,
-      connection,
-      stateHashes,
-      requestStop: onFailure,
-    } = deps;
+    const { options, machine, recorder, core, storage, connection, stateHashes, requestStop: onFailure } = deps;
     const { clock, timing, logger } = options;
     const { store, snapshots, self, peerMemory, recovered } = storage;
     const { clusterId } = self;
     const start = recovered.snapshot?.info ?? createInitialPosition(core.options.configuration);
     const driver = new CoreDriver({ core, store, clock, recorder, tickMs: timing.heartbeatMs / 2 }, this);
-    const applier = new Applier(
-      { store, snapshots, machine, clock, stateHashes, startPosition: start },
-      this,
-    );
+    const applier = new Applier({ store, snapshots, machine, clock, stateHashes, startPosition: start }, this);
     const pending = new PendingRequests(clock, recorder);
-    const sharedDeps = {
-      core,
-      driver,
-      applier,
-      pending,
-      machine,
-      store,
-      snapshots,
-      clusterId,
-      clock,
-      logger,
-    };
+    const sharedDeps = { core, driver, applier, pending, machine, store, snapshots, clusterId, clock, logger };
     const readIndex = (requestOptions: RequestOptions) => this.requests.readIndex(requestOptions);
     const clusterLevel = new ClusterLevel({ ...sharedDeps, name: options.name, readIndex });
     this.core = core;
@@ -186,9 +155,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       () => this.#logMaintenance.checkFiles(),
       () => this.machineService.maintain(),
     ];
-    this.#cancelPeriodicTasks = periodicTasks.map((task) =>
-      runPeriodically(options.clock, CHECK_INTERVAL_MS, task),
-    );
+    this.#cancelPeriodicTasks = periodicTasks.map((task) => runPeriodically(options.clock, CHECK_INTERVAL_MS, task));
     void this.#scrubber.start();
   }
 
@@ -216,10 +183,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   }
 
   readLog(from: LogIndex): Promise<LogPage> {
-    return readCommittedPage(
-      { ...this.#deps, store: this.#deps.storage.store, applier: this.#applier },
-      from,
-    );
+    return readCommittedPage({ ...this.#deps, store: this.#deps.storage.store, applier: this.#applier }, from);
   }
 
   /** Tests an idle disk, so that `getStats` can report whether it accepts writes. */
@@ -247,9 +211,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       watches: this.watches.count,
       ...this.machineService.getStats(),
       ...(links === undefined ? {} : { links }),
-      ...(stateBytes === undefined
-        ? {}
-        : { state: { bytes: stateBytes, bytesMax: getStateBytesMax(options) } }),
+      ...(stateBytes === undefined ? {} : { state: { bytes: stateBytes, bytesMax: getStateBytesMax(options) } }),
     };
   }
 
@@ -326,33 +288,23 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
    * Creates the interface through which the `MachineService` (the state machine's node-local part) uses this node.
    * Its methods look up `this.requests` lazily, because `ClientRequests` is created later and needs the service.
    */
-  #createMachineHost(
-    { core, options, storage, connection }: RunningServerDeps,
-    applier: Applier,
-  ): MachineHost {
+  #createMachineHost({ core, options, storage, connection }: RunningServerDeps, applier: Applier): MachineHost {
     return {
       core,
       clock: options.clock,
       getLastApplied: () => applier.lastApplied,
-      waitUntilApplied: (index, requestOptions) =>
-        applier.waitUntilApplied(index, toWaitLimits(requestOptions)),
+      waitUntilApplied: (index, requestOptions) => applier.waitUntilApplied(index, toWaitLimits(requestOptions)),
       readIndex: (requestOptions) => this.requests.readIndex(requestOptions),
-      read: (query, requestOptions, onConfirmed) =>
-        this.requests.readLinearizable(query, requestOptions, onConfirmed),
+      read: (query, requestOptions, onConfirmed) => this.requests.readLinearizable(query, requestOptions, onConfirmed),
       propose: (command) => this.requests.submitInternalCommand(command),
       requireLevel: (command, requestOptions) => this.clusterLevel.requireSupport(command, requestOptions),
       getStartCount: (id) =>
-        id === core.options.id
-          ? storage.recovered.startCount
-          : (storage.peerMemory.recall(id)?.startCount ?? 0),
+        id === core.options.id ? storage.recovered.startCount : (storage.peerMemory.recall(id)?.startCount ?? 0),
       fetchUptimeMs: (id) => connection.askUptime?.(id),
     };
   }
 
-  /**
-   * Closes the store. Saves the commit hint only after a clean stop, because nothing more may be written after a
-   * failure.
-   */
+  /** Closes the store. Saves the commit hint only after a clean stop, because nothing more may be written after a failure. */
   async #closeStore(reason: RaftError | null): Promise<void> {
     const { storage, options } = this.#deps;
     if (reason === null) await this.#logMaintenance.saveCommitHint();
@@ -381,10 +333,7 @@ function runPeriodically(clock: Clock, pauseMs: number, work: () => Promise<void
 }
 
 /** Reads one page of committed entries from the local log: see `RaftService.readLog`. */
-async function readCommittedPage(
-  { core, applier, machine, store }: LogPageDeps,
-  from: LogIndex,
-): Promise<LogPage> {
+async function readCommittedPage({ core, applier, machine, store }: LogPageDeps, from: LogIndex): Promise<LogPage> {
   const { lastApplied } = applier;
   const hashAtLastApplied = from > lastApplied ? undefined : machine.hash();
   const commitIndex = core.leaderId === null ? null : logIndex(Math.max(core.commitIndex, core.leaderCommit));
@@ -404,10 +353,7 @@ async function readCommittedPage(
     nextIndex += batch.length;
   }
   if (entries.length === 0 && from < store.firstIndex())
-    throw new RaftError(
-      'compacted',
-      `A snapshot has replaced entry ${from}. The log begins at ${store.firstIndex()}.`,
-    );
+    throw new RaftError('compacted', `A snapshot has replaced entry ${from}. The log begins at ${store.firstIndex()}.`);
   // The hash is of the state at `lastApplied`, so only the page that ends there carries it.
   return { entries, commitIndex, stateHash: nextIndex > lastApplied ? hashAtLastApplied : undefined };
 }

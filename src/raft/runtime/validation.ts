@@ -15,9 +15,7 @@ export function validateInitialMembers(id: NodeId, members: readonly PeerAddress
     throw new RaftError('usage', `A cluster has at most ${MEMBERS_MAX} members, not ${members.length}.`);
   }
   if (new Set(members.map((member) => member.id)).size !== members.length) {
-    throw new RaftError('usage', 'Two members have the same id.', {
-      suggestions: ['Give each node a different id.'],
-    });
+    throw new RaftError('usage', 'Two members have the same id.', { suggestions: ['Give each node a different id.'] });
   }
   for (const { url } of members) if (url !== undefined) throwIfWildcardUrl(url);
   if (!members.some((member) => member.id === id)) {
@@ -36,10 +34,7 @@ export function validateClientCommand(command: Uint8Array, place: SessionPlace |
     throw new RaftError('bad-request', 'A command must have at least one byte.');
   }
   if (command.length > COMMAND_BYTES_MAX) {
-    throw new RaftError(
-      'too-large',
-      `A command has at most ${COMMAND_BYTES_MAX} bytes, not ${command.length}.`,
-    );
+    throw new RaftError('too-large', `A command has at most ${COMMAND_BYTES_MAX} bytes, not ${command.length}.`);
   }
   const problem = place === undefined ? undefined : validateSessionPlace(place);
   if (problem !== undefined)
@@ -76,18 +71,11 @@ export function createServerNotRunningError(): RaftError {
   return new RaftError('stopping', 'This node is not running.');
 }
 
-/**
- * Creates the stop reason of a node that was removed from the cluster. The removal was requested, so this is not a
- * failure.
- */
+/** Creates the stop reason of a node that was removed from the cluster. The removal was requested, so this is not a failure. */
 export function createNodeRemovedError(index: LogIndex): RaftError {
-  return new RaftError(
-    'removed',
-    `This node was removed from the cluster by the configuration at index ${index}.`,
-    {
-      suggestions: [
-        'To add it again, start it with an empty data directory: raft node run --id ID --data-dir DIR --listen HOST:PORT --join URL-OF-A-MEMBER',
-      ],
-    },
-  );
+  return new RaftError('removed', `This node was removed from the cluster by the configuration at index ${index}.`, {
+    suggestions: [
+      'To add it again, start it with an empty data directory: raft node run --id ID --data-dir DIR --listen HOST:PORT --join URL-OF-A-MEMBER',
+    ],
+  });
 }

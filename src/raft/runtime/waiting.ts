@@ -36,10 +36,7 @@ export async function pollUntil(clock: Clock, isDone: () => boolean, timeoutMs: 
 }
 
 /** Returns the limits of a client's request, with a default for its timeout. */
-export function toWaitLimits(
-  options: RequestOptions,
-  defaultTimeoutMs: number = REQUEST_TIMEOUT_MS,
-): WaitLimits {
+export function toWaitLimits(options: RequestOptions, defaultTimeoutMs: number = REQUEST_TIMEOUT_MS): WaitLimits {
   return { timeoutMs: options.timeoutMs ?? defaultTimeoutMs, signal: options.signal };
 }
 
@@ -88,8 +85,7 @@ export class Waiters<T> {
     }
     const id = this.#nextId++;
     return new Promise<T>((resolve, reject) => {
-      const removeAbortListener =
-        signal === undefined ? undefined : this.#rejectOnAbort(signal, id, createError);
+      const removeAbortListener = signal === undefined ? undefined : this.#rejectOnAbort(signal, id, createError);
       this.#waiters.set(id, {
         startedAtMs: this.#clock.nowMs(),
         timeoutMs,

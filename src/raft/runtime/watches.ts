@@ -195,13 +195,9 @@ function truncateAtMultiKeyEntry(page: ChangePage): ChangePage {
   if (multiKeyPosition === -1) return page;
   const next = changes[multiKeyPosition]?.index;
   if (multiKeyPosition > 0) return { changes: changes.slice(0, multiKeyPosition), next };
-  throw new RaftError(
-    'unsupported',
-    `Entry ${next} changes several keys, and this watch expects one per index.`,
-    {
-      suggestions: [`Watch from index ${next} with together=true, or with watchBatches of the client.`],
-    },
-  );
+  throw new RaftError('unsupported', `Entry ${next} changes several keys, and this watch expects one per index.`, {
+    suggestions: [`Watch from index ${next} with together=true, or with watchBatches of the client.`],
+  });
 }
 
 function createWatchUnsupportedError(): RaftError {

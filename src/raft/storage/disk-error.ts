@@ -1,11 +1,6 @@
 import { dirname } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
-import {
-  classifyDiskError,
-  describeSystemError,
-  getSystemErrorCode,
-  isPermissionError,
-} from '../../lib/fs-errors.ts';
+import { classifyDiskError, describeSystemError, getSystemErrorCode, isPermissionError } from '../../lib/fs-errors.ts';
 
 /**
  * Wraps an operating system error from a file operation. `verb` names the operation in the message, such as `read`.

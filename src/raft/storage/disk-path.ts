@@ -27,8 +27,5 @@ export function getParentDirectory(path: string): string {
  * leave both names or neither.
  */
 export function assertSameDirectory(from: string, to: string): void {
-  assert(
-    getParentDirectory(from) === getParentDirectory(to),
-    `A rename from ${from} to ${to} leaves its directory`,
-  );
+  assert(getParentDirectory(from) === getParentDirectory(to), `A rename from ${from} to ${to} leaves its directory`);
 }

@@ -110,10 +110,7 @@ export class DurableStore implements LogStore {
     }
   }
 
-  /**
-   * Writes the parts of a batch in order, each durable before the next starts. See `Effects` for why this order is
-   * safe.
-   */
+  /** Writes the parts of a batch in order, each durable before the next starts. See `Effects` for why this order is safe. */
   async #persistInOrder(batch: PersistBatch): Promise<void> {
     // Skip the lock check if the lock was verified recently. Even an `await` that resolves at once would delay the
     // start of the write until the caller's synchronous code has finished.
@@ -164,10 +161,7 @@ function assertValidTransition(before: HardState, after: HardState): void {
     `currentTerm goes back from ${before.currentTerm} to ${after.currentTerm}`,
   );
   const keepsVote = before.votedFor === null || after.votedFor === before.votedFor;
-  assert(
-    after.currentTerm > before.currentTerm || keepsVote,
-    `The vote of term ${after.currentTerm} changes`,
-  );
+  assert(after.currentTerm > before.currentTerm || keepsVote, `The vote of term ${after.currentTerm} changes`);
 }
 
 function createStoreFailedError(failure: RaftError): RaftError {

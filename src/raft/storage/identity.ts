@@ -22,10 +22,7 @@ interface ExpectedIdentity {
   readonly name?: string;
   /** Required if the directory is empty. */
   readonly clusterId?: string | undefined;
-  /**
-   * The initial members, including this node. Required if the directory is empty, unless the node joins an existing
-   * cluster.
-   */
+  /** The initial members, including this node. Required if the directory is empty, unless the node joins an existing cluster. */
   readonly peers?: readonly IdentityPeer[] | undefined;
   /** Whether to initialize an empty directory without any members, for a node that joins an existing cluster. */
   readonly isJoining?: boolean;
@@ -83,16 +80,12 @@ async function initializeDirectory(disk: Disk, options: DirectoryOptions): Promi
   await requireInitializable(disk, options);
   const peers = expected.isJoining === true ? [] : expected.peers;
   if (expected.clusterId === undefined || peers === undefined) {
-    throw new RaftError(
-      'configuration',
-      `${directory} is empty. Node ${expected.id} needs to know its cluster.`,
-      {
-        suggestions: [
-          `raft node run --id ${expected.id} --data-dir ${quoteShellArg(directory)} --peers ID=URL,ID=URL,…`,
-          `raft node run --id ${expected.id} --data-dir ${quoteShellArg(directory)} --join URL-OF-A-MEMBER`,
-        ],
-      },
-    );
+    throw new RaftError('configuration', `${directory} is empty. Node ${expected.id} needs to know its cluster.`, {
+      suggestions: [
+        `raft node run --id ${expected.id} --data-dir ${quoteShellArg(directory)} --peers ID=URL,ID=URL,…`,
+        `raft node run --id ${expected.id} --data-dir ${quoteShellArg(directory)} --join URL-OF-A-MEMBER`,
+      ],
+    });
   }
   const identity: NodeIdentity = {
     formatVersion: IDENTITY_FORMAT_VERSION,
@@ -126,10 +119,7 @@ export async function finishFormatConversion(
   );
 }
 
-/**
- * Throws `damaged` if a directory without `node.json` must not be initialized: it has a log, or `blankDirectory` is
- * `refuse`.
- */
+/** Throws `damaged` if a directory without `node.json` must not be initialized: it has a log, or `blankDirectory` is `refuse`. */
 async function requireInitializable(disk: Disk, options: DirectoryOptions): Promise<void> {
   const { directory, identity } = options;
   if ((await disk.list(LOG_DIRECTORY)).some((name) => parseSegmentName(name) !== undefined)) {
@@ -144,34 +134,20 @@ async function requireInitializable(disk: Disk, options: DirectoryOptions): Prom
   throw new RaftError(
     'damaged',
     `${directory} is empty, but node ${identity.id} was a member of its cluster: its votes and entries are lost.`,
-    {
-      suggestions: ['Restore the data directory, if it was moved or not mounted.', suggestRejoin(directory)],
-    },
+    { suggestions: ['Restore the data directory, if it was moved or not mounted.', suggestRejoin(directory)] },
   );
 }
 
-async function requireMatchingIdentity(
-  disk: Disk,
-  stored: NodeIdentity,
-  options: DirectoryOptions,
-): Promise<void> {
+async function requireMatchingIdentity(disk: Disk, stored: NodeIdentity, options: DirectoryOptions): Promise<void> {
   const { directory, identity: expected } = options;
   if (stored.id !== expected.id) {
-    throw new RaftError(
-      'configuration',
-      `${directory} belongs to node ${stored.id}, not to node ${expected.id}.`,
-      {
-        suggestions: [`Use --id ${stored.id}, or another --data-dir for node ${expected.id}.`],
-      },
-    );
+    throw new RaftError('configuration', `${directory} belongs to node ${stored.id}, not to node ${expected.id}.`, {
+      suggestions: [`Use --id ${stored.id}, or another --data-dir for node ${expected.id}.`],
+    });
   }
   // A node that joined an existing cluster has no initial peers: it learns the members from its log.
   const joinedExistingCluster = stored.peers.length === 0;
-  if (
-    expected.peers !== undefined &&
-    !joinedExistingCluster &&
-    !haveSameAddresses(expected.peers, stored.peers)
-  ) {
+  if (expected.peers !== undefined && !joinedExistingCluster && !haveSameAddresses(expected.peers, stored.peers)) {
     const message =
       `${directory} was created with --peers ${formatPeers(stored.peers)}, ` +
       `not with --peers ${formatPeers(expected.peers)}.`;
@@ -208,8 +184,7 @@ export function suggestRejoin(directory: string): string {
  * moved to TLS since its first start.
  */
 function haveSameAddresses(left: readonly IdentityPeer[], right: readonly IdentityPeer[]): boolean {
-  const formatAddresses = (peers: readonly IdentityPeer[]) =>
-    formatPeers(peers).replaceAll('=https://', '=http://');
+  const formatAddresses = (peers: readonly IdentityPeer[]) => formatPeers(peers).replaceAll('=https://', '=http://');
   return formatAddresses(left) === formatAddresses(right);
 }
 

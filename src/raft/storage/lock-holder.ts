@@ -16,10 +16,7 @@ const POLL_MS = 100;
 /** The length limit for socket paths. Some systems silently truncate longer ones. */
 const SOCKET_PATH_BYTES_MAX = 100;
 
-/**
- * The device and inode of a directory. A lock records them, so that a lock file in a copy of the directory is
- * ignored.
- */
+/** The device and inode of a directory. A lock records them, so that a lock file in a copy of the directory is ignored. */
 export interface DirectoryInode {
   /** The device number, in decimal. */
   readonly dev: string;
@@ -48,11 +45,7 @@ export async function listenAsHolder(directory: string, token: string): Promise<
   const server = createServer((connection) => connection.destroy()).unref();
   try {
     // Let any user connect. Otherwise, a lock left by another user's dead process would seem to be in use.
-    server.listen({
-      path: getSocketPath(directory, directoryHandle, token),
-      exclusive: true,
-      writableAll: true,
-    });
+    server.listen({ path: getSocketPath(directory, directoryHandle, token), exclusive: true, writableAll: true });
     await once(server, 'listening');
   } catch {
     // Without a socket, other processes fall back to the heartbeat.
@@ -78,10 +71,7 @@ export async function checkHolderLiveness(
 }
 
 /** Whether the process is alive and visible in this pid namespace. */
-export function isRunning(
-  { pid, startTime, bootId }: ProcessIdentity,
-  processes: Pick<ProcessTable, 'find'>,
-): boolean {
+export function isRunning({ pid, startTime, bootId }: ProcessIdentity, processes: Pick<ProcessTable, 'find'>): boolean {
   const foundProcess = processes.find(pid);
   return foundProcess !== undefined && foundProcess.startTime === startTime && foundProcess.bootId === bootId;
 }

@@ -47,11 +47,7 @@ export interface LockContent extends LockDetails, LockHolder {}
  * be the other process's new lock. Instead, a process exclusively creates a claim file, named after a hash of the
  * stale lock. It then checks that the stale lock is still there, and renames its own lock file over it.
  */
-export async function acquireLock(
-  directory: string,
-  processes: ProcessTable,
-  details: LockDetails,
-): Promise<HeldLock> {
+export async function acquireLock(directory: string, processes: ProcessTable, details: LockDetails): Promise<HeldLock> {
   try {
     const inode = await readInode(directory);
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
@@ -85,18 +81,11 @@ export async function readLock(directory: string): Promise<LockContent | undefin
  * Reads a directory's lock; undefined unless its holder is alive. Never waits: a holder on another host counts as
  * alive if its last heartbeat is recent by this host's clock.
  */
-export async function readLiveLock(
-  directory: string,
-  processes: ProcessTable,
-): Promise<LockContent | undefined> {
+export async function readLiveLock(directory: string, processes: ProcessTable): Promise<LockContent | undefined> {
   const path = join(directory, LOCK_FILE);
   const content = parseLock(await readIfExists(path));
   if (content === undefined) return undefined;
-  const liveness = await checkHolderLiveness(content, {
-    directory,
-    inode: await readInode(directory),
-    processes,
-  });
+  const liveness = await checkHolderLiveness(content, { directory, inode: await readInode(directory), processes });
   if (liveness !== 'unknown') return liveness === 'alive' ? content : undefined;
   const { mtimeMs } = await stat(path);
   return Date.now() - mtimeMs < DATA_LOCK_STALE_MS ? content : undefined;
@@ -205,8 +194,7 @@ async function tryAcquire(context: LockContext, content: LockContent): Promise<H
     await precreateFileIfRoot(newLockPath);
     await writeFile(newLockPath, serializeLock(content));
     isAcquired =
-      (await tryLink(newLockPath, join(directory, LOCK_FILE))) ||
-      (await takeOverStaleLock(context, newLockPath));
+      (await tryLink(newLockPath, join(directory, LOCK_FILE))) || (await takeOverStaleLock(context, newLockPath));
   } finally {
     await tryUnlink(newLockPath);
     if (!isAcquired) await stopListening();
@@ -238,11 +226,7 @@ async function takeOverStaleLock(context: LockContext, newLockPath: string): Pro
  * takeover, and throws if a live process holds the claim. A dead process's claim is stale too, and is claimed
  * recursively.
  */
-async function claimStaleLock(
-  staleLock: Buffer,
-  context: LockContext,
-  newLockPath: string,
-): Promise<boolean> {
+async function claimStaleLock(staleLock: Buffer, context: LockContext, newLockPath: string): Promise<boolean> {
   const digest = createHash('sha256').update(staleLock).digest('hex').slice(0, CLAIM_DIGEST_LENGTH);
   const claimPath = join(context.directory, `${LOCK_FILE}.after-${digest}`);
   if (await tryLink(newLockPath, claimPath)) return true;
@@ -270,9 +254,7 @@ async function throwIfHolderAlive(path: string, bytes: Buffer, context: LockCont
   if (liveness === 'dead' || (liveness === 'unknown' && !(await waitForHeartbeat(path, bytes)))) return;
   const isVisibleProcess = isRunning(holder, processes);
   const address = holder.url === undefined ? '' : ` at ${holder.url}`;
-  const locationPhrase = isVisibleProcess
-    ? `as process ${holder.pid}`
-    : 'in another container or on another machine';
+  const locationPhrase = isVisibleProcess ? `as process ${holder.pid}` : 'in another container or on another machine';
   throw new RaftError(
     'already-running',
     `Node ${holder.id} is already running on ${directory}${address}, ${locationPhrase}.`,

@@ -145,9 +145,7 @@ class NodeDiskFile implements DiskFile {
   }
 
   async truncate(size: number): Promise<void> {
-    await this.#trackOperation(() =>
-      callFsVoid('truncate', this.#path, (done) => fs.ftruncate(this.#fd, size, done)),
-    );
+    await this.#trackOperation(() => callFsVoid('truncate', this.#path, (done) => fs.ftruncate(this.#fd, size, done)));
   }
 
   async isStillAtPath(): Promise<boolean> {
@@ -220,10 +218,7 @@ async function ignoreMissing<T>(action: () => Promise<T>): Promise<T | undefined
   }
 }
 
-/**
- * Calls `makeDirectories`, converting its error to a `RaftError`. Returns the topmost directory that it created, if
- * any.
- */
+/** Calls `makeDirectories`, converting its error to a `RaftError`. Returns the topmost directory that it created, if any. */
 async function createDirectories(absolutePath: string): Promise<string | undefined> {
   try {
     return await makeDirectories(absolutePath);
@@ -241,9 +236,7 @@ async function syncParents(absolutePath: string, topmostCreated: string): Promis
 }
 
 async function syncDirectory(absolutePath: string): Promise<void> {
-  const fd = await callFs<number>('open the directory', absolutePath, (done) =>
-    fs.open(absolutePath, 'r', done),
-  );
+  const fd = await callFs<number>('open the directory', absolutePath, (done) => fs.open(absolutePath, 'r', done));
   try {
     await callFsVoid('sync the directory', absolutePath, (done) => fs.fsync(fd, done));
   } finally {

@@ -48,10 +48,7 @@ export class OpenSegment {
     return this.#file.isStillAtPath();
   }
 
-  /**
-   * Counts how many of `entries`, from array position `start` on, fit into both this segment and one write of
-   * `bytesMax`.
-   */
+  /** Counts how many of `entries`, from array position `start` on, fit into both this segment and one write of `bytesMax`. */
   countFittingEntries(entries: readonly Entry[], start: number, bytesMax: number): number {
     const freeBytes = this.#limits.segmentBytesMax - this.segment.endOffset;
     let bytes = 0;
@@ -138,10 +135,7 @@ export class OpenSegment {
     const newEndOffset = this.segment.endOffset + frames.length;
     if (newEndOffset <= this.#fileBytes) return frames;
     const { segmentBytesMax, segmentFillBytes } = this.#limits;
-    const newFileBytes = Math.min(
-      segmentBytesMax,
-      Math.ceil(newEndOffset / segmentFillBytes) * segmentFillBytes,
-    );
+    const newFileBytes = Math.min(segmentBytesMax, Math.ceil(newEndOffset / segmentFillBytes) * segmentFillBytes);
     if (newFileBytes <= newEndOffset) return frames;
     const padded = new Uint8Array(newFileBytes - this.segment.endOffset);
     padded.set(frames);

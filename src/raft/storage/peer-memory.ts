@@ -46,8 +46,7 @@ export class DiskPeerMemory implements PeerMemory {
   remember(peer: NodeId, { incarnation, startCount, run, term, commitIndex }: RememberedPeer): void {
     const stored = this.#records.get(peer);
     const isUnchanged = stored?.run === run && stored.term === term && stored.commitIndex === commitIndex;
-    if (isUnchanged || (stored === undefined && this.#records.size >= MEMBERS_MAX + FORMER_MEMBERS_MAX))
-      return;
+    if (isUnchanged || (stored === undefined && this.#records.size >= MEMBERS_MAX + FORMER_MEMBERS_MAX)) return;
     this.#records.set(peer, { incarnation, startCount, run, term, commitIndex });
     this.#isDirty = true;
   }

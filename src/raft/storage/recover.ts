@@ -70,10 +70,7 @@ export async function recoverLog(
   };
 }
 
-/**
- * Returns the configurations in the log, preceded by the snapshot's configuration if its entry is no longer in the
- * log.
- */
+/** Returns the configurations in the log, preceded by the snapshot's configuration if its entry is no longer in the log. */
 function collectConfigurations(
   { configurations, firstIndex }: ScannedLog,
   snapshot: SnapshotInfo | undefined,
@@ -95,16 +92,12 @@ async function readStateFile(disk: Disk, directory: string): Promise<HardStateRe
   if (decoded?.type === 'unknown')
     throw createOtherVersionError(`Could not read ${directory}/${STATE_FILE} (${decoded.detail})`);
   const problem = decoded === undefined ? 'is missing' : `is damaged: ${decoded.detail}`;
-  throw new RaftError(
-    'damaged',
-    `${directory}/${STATE_FILE} ${problem}. The node no longer knows its term and vote.`,
-    {
-      suggestions: [
-        `Restore ${STATE_FILE} from a backup, but only if the node has not run since the backup: otherwise it could vote twice.`,
-        suggestRejoin(directory),
-      ],
-    },
-  );
+  throw new RaftError('damaged', `${directory}/${STATE_FILE} ${problem}. The node no longer knows its term and vote.`, {
+    suggestions: [
+      `Restore ${STATE_FILE} from a backup, but only if the node has not run since the backup: otherwise it could vote twice.`,
+      suggestRejoin(directory),
+    ],
+  });
 }
 
 /** Throws `damaged` if committed entries are missing: the node would vote with a log that is too short. */
@@ -130,11 +123,7 @@ function requireCommittedEntries(scanned: ScannedLog, commitIndex: LogIndex, dir
  * - If the torn tail contains a complete frame, the node may have acknowledged that entry. `abstainThrough` records
  *   its index, so that the node votes as if it still had the entry.
  */
-function buildStartupState(
-  storedState: HardStateRecord,
-  scanned: ScannedLog,
-  warnings: string[],
-): HardStateRecord {
+function buildStartupState(storedState: HardStateRecord, scanned: ScannedLog, warnings: string[]): HardStateRecord {
   let state = { ...storedState, startCount: storedState.startCount + 1 };
   const { lastTerm } = scanned.terms;
   if (lastTerm > state.currentTerm) {

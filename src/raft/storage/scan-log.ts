@@ -70,10 +70,7 @@ export async function scanSegments(
   return { segments, firstIndex, terms, configurations, lastSegmentScan };
 }
 
-/**
- * Returns a `TermRun` that starts at `index`, the last index before the log; undefined if that entry's term is not
- * known.
- */
+/** Returns a `TermRun` that starts at `index`, the last index before the log; undefined if that entry's term is not known. */
 function findPrecedingTermRun(index: LogIndex, snapshot: SnapshotInfo | undefined): TermRun | undefined {
   if (index === INDEX_ZERO) return { firstIndex: INDEX_ZERO, term: TERM_ZERO };
   return snapshot?.index === index ? { firstIndex: index, term: snapshot.term } : undefined;
@@ -126,8 +123,7 @@ async function scanSegment(disk: Disk, context: SegmentScanContext): Promise<Sca
       frame: (offset, index, frameTerm, commandBytes, bytes, frameStart) => {
         // Skip valid frames that follow a damaged one: either they are truncated with it as a torn tail, or the start
         // fails.
-        if (offset !== segment.endOffset || index !== segment.lastIndex + 1 || frameTerm < terms.lastTerm)
-          return;
+        if (offset !== segment.endOffset || index !== segment.lastIndex + 1 || frameTerm < terms.lastTerm) return;
         if (index > INDEX_MAX || !Number.isSafeInteger(frameTerm)) return;
         segment.append(FRAME_HEADER_BYTES + commandBytes);
         terms.append(logIndex(index), term(frameTerm));
@@ -155,9 +151,7 @@ export async function readLastMembers(disk: Disk): Promise<readonly Member[]> {
   const visitor: ScanVisitor = {
     frame: (_offset, _index, _term, commandBytes, bytes, frameStart) => {
       const commandStart = frameStart + FRAME_HEADER_BYTES;
-      const configuration = decodeConfigurationEntry(
-        bytes.subarray(commandStart, commandStart + commandBytes),
-      );
+      const configuration = decodeConfigurationEntry(bytes.subarray(commandStart, commandStart + commandBytes));
       if (configuration !== undefined) members = listAllMembers(configuration);
     },
   };

@@ -64,8 +64,6 @@ export class Segment {
   getOffset(index: LogIndex): number {
     const position = index - this.firstIndex;
     assert(position >= 0 && position <= this.#entryCount, `Entry ${index} is not in ${this.path}`);
-    return position === this.#entryCount
-      ? this.#endOffset
-      : requirePresent(this.#offsets[position], 'offset');
+    return position === this.#entryCount ? this.#endOffset : requirePresent(this.#offsets[position], 'offset');
   }
 }

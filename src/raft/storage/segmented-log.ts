@@ -67,10 +67,7 @@ export class SegmentedLog {
 
   /** The size of all entries, without preallocated space. */
   get bytes(): number {
-    return this.#closedSegments.reduce(
-      (sum, { endOffset }) => sum + endOffset,
-      this.#openSegment.segment.endOffset,
-    );
+    return this.#closedSegments.reduce((sum, { endOffset }) => sum + endOffset, this.#openSegment.segment.endOffset);
   }
 
   /** The term of `lastIndex`. */
@@ -105,10 +102,7 @@ export class SegmentedLog {
    * after each: if the file system reordered the deletions, a crash could leave a gap, which counts as damage.
    */
   async truncateFrom(index: LogIndex): Promise<void> {
-    assert(
-      index >= 1 && index <= this.lastIndex + 1,
-      `Cannot cut from ${index}: the log ends at ${this.lastIndex}`,
-    );
+    assert(index >= 1 && index <= this.lastIndex + 1, `Cannot cut from ${index}: the log ends at ${this.lastIndex}`);
     // Reads see the shorter log from here on. Reads in progress check `#removalCount` and retry.
     this.#removalCount++;
     this.#lastIndex = logIndex(index - 1);
@@ -214,18 +208,14 @@ export class SegmentedLog {
     await this.#disk.fsyncDir(LOG_DIRECTORY);
   }
 
-  /**
-   * Reads and verifies entries from the segment that contains `from`. Empty if entries were removed during the read.
-   */
+  /** Reads and verifies entries from the segment that contains `from`. Empty if entries were removed during the read. */
   async #readSegment(from: LogIndex, bytesMax: number, entriesMax: number): Promise<readonly Entry[]> {
     const segment = this.#findSegment(from);
     const startOffset = segment.getOffset(from);
     const availableCount = Math.min(segment.lastIndex, this.#lastIndex) - from + 1;
-    const getByteLength = (entryCount: number): number =>
-      segment.getOffset(logIndex(from + entryCount)) - startOffset;
+    const getByteLength = (entryCount: number): number => segment.getOffset(logIndex(from + entryCount)) - startOffset;
     const fits = (entryCount: number): boolean =>
-      getByteLength(entryCount) - entryCount * FRAME_HEADER_BYTES <=
-      Math.min(bytesMax, this.#limits.batchBytesMax);
+      getByteLength(entryCount) - entryCount * FRAME_HEADER_BYTES <= Math.min(bytesMax, this.#limits.batchBytesMax);
     let count = 1;
     while (count < Math.min(availableCount, entriesMax) && fits(count + 1)) count++;
     const length = getByteLength(count);

@@ -23,20 +23,13 @@ export async function replaceFile(disk: Disk, path: string, bytes: Uint8Array): 
 }
 
 /** Reads a file; undefined if it does not exist. Throws `damaged` if it is longer than `bytesMax`. */
-export async function readSmallFile(
-  disk: Disk,
-  path: string,
-  bytesMax: number,
-): Promise<Uint8Array | undefined> {
+export async function readSmallFile(disk: Disk, path: string, bytesMax: number): Promise<Uint8Array | undefined> {
   const file = await disk.open(path, { create: false });
   if (file === undefined) return undefined;
   try {
     const size = await file.size();
     if (size > bytesMax)
-      throw new RaftError(
-        'damaged',
-        `${path} is damaged: it has ${size} bytes, and at most ${bytesMax} are valid.`,
-      );
+      throw new RaftError('damaged', `${path} is damaged: it has ${size} bytes, and at most ${bytesMax} are valid.`);
     return await file.pread(0, size);
   } finally {
     await file.close();

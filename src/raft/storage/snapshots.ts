@@ -54,9 +54,7 @@ export class SnapshotFiles implements SnapshotStore {
   async findInterruptedInstall(): Promise<SnapshotInfo | undefined> {
     const names = await this.#disk.list(SNAPSHOT_DIRECTORY);
     const index = names.map(parseInstallingName).find((parsedIndex) => parsedIndex !== undefined);
-    return index === undefined
-      ? undefined
-      : await this.#readFile(getInstallingSnapshotPath(index), checkSnapshot);
+    return index === undefined ? undefined : await this.#readFile(getInstallingSnapshotPath(index), checkSnapshot);
   }
 
   /** Rereads the newest snapshot to verify it. If it is damaged, deletes it and returns false. */
@@ -101,8 +99,7 @@ export class SnapshotFiles implements SnapshotStore {
       await this.#disk.fsyncDir(SNAPSHOT_DIRECTORY);
       const indexes = await this.#listIndexes();
       const retainCount = options.kept();
-      for (const oldIndex of indexes.slice(0, -retainCount))
-        await this.#disk.unlink(getSnapshotPath(oldIndex));
+      for (const oldIndex of indexes.slice(0, -retainCount)) await this.#disk.unlink(getSnapshotPath(oldIndex));
       return { bytes: fileBytes, coveredThrough: indexes.at(-retainCount) ?? INDEX_ZERO };
     });
   }
@@ -119,10 +116,7 @@ export class SnapshotFiles implements SnapshotStore {
     });
   }
 
-  /**
-   * Finishes a transfer from the leader: syncs and verifies the file. Deletes it and returns undefined if it is
-   * damaged.
-   */
+  /** Finishes a transfer from the leader: syncs and verifies the file. Deletes it and returns undefined if it is damaged. */
   async received(index: LogIndex): Promise<SnapshotInfo | undefined> {
     return await this.#trackWrite(async () => {
       const path = getIncomingSnapshotPath(index);
@@ -151,11 +145,7 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   /** Writes and syncs a snapshot file, then reads it back to verify it. Returns its size. */
-  async #writeAndVerify(
-    path: string,
-    chunks: Iterable<Uint8Array>,
-    pause: SaveOptions['pause'],
-  ): Promise<number> {
+  async #writeAndVerify(path: string, chunks: Iterable<Uint8Array>, pause: SaveOptions['pause']): Promise<number> {
     await this.#createDirectory();
     const file = await this.#openOrCreate(path);
     let size = 0;
@@ -210,10 +200,7 @@ export class SnapshotFiles implements SnapshotStore {
     }
   }
 
-  /**
-   * Creates the directory if needed, and deletes partial snapshots from earlier transfers, which may have filled the
-   * disk.
-   */
+  /** Creates the directory if needed, and deletes partial snapshots from earlier transfers, which may have filled the disk. */
   async #deleteIncomingFiles(): Promise<void> {
     await this.#createDirectory();
     for (const name of await this.#disk.list(SNAPSHOT_DIRECTORY))
@@ -243,6 +230,5 @@ export class SnapshotFiles implements SnapshotStore {
 async function writeChunk(file: DiskFile, offset: number, bytes: Uint8Array): Promise<void> {
   await file.pwrite(offset, bytes);
   const end = offset + bytes.length;
-  if (Math.floor(offset / SYNC_INTERVAL_BYTES) !== Math.floor(end / SYNC_INTERVAL_BYTES))
-    await file.fdatasync();
+  if (Math.floor(offset / SYNC_INTERVAL_BYTES) !== Math.floor(end / SYNC_INTERVAL_BYTES)) await file.fdatasync();
 }

@@ -50,10 +50,7 @@ export interface AdmissionContext {
   readonly processAtAddress: 'it' | 'another process' | undefined;
   /** Whether only a leader sends this type of message. */
   readonly isFromLeader: boolean;
-  /**
-   * Whether the message is a response to this node's request, and so would count as the vote or acknowledgement of
-   * `member`.
-   */
+  /** Whether the message is a response to this node's request, and so would count as the vote or acknowledgement of `member`. */
   readonly isResponse: boolean;
 }
 
@@ -67,25 +64,18 @@ export function decideAdmission(hello: Hello, context: AdmissionContext): Admiss
       `${senderLabel} belongs to cluster ${hello.clusterId}, this node to ${selfHello.clusterId}`,
     );
   if (hello.format !== selfHello.format)
-    return refuse(
-      'foreign',
-      `${senderLabel} uses data format ${hello.format}, this node format ${selfHello.format}`,
-    );
+    return refuse('foreign', `${senderLabel} uses data format ${hello.format}, this node format ${selfHello.format}`);
   if ((hello.levelMax ?? 0) < clusterLevel)
     return refuse('foreign', `${senderLabel} runs a version of raft that is too old for this cluster`);
   if (hello.machine !== selfHello.machine && hello.machine !== null && selfHello.machine !== null)
-    return refuse(
-      'foreign',
-      `${senderLabel} runs the machine "${hello.machine}", this node "${selfHello.machine}"`,
-    );
+    return refuse('foreign', `${senderLabel} runs the machine "${hello.machine}", this node "${selfHello.machine}"`);
   if (hello.id === selfHello.id) return refuse('twin', `another process runs as ${senderLabel}`);
 
   // Check for older data before membership: a removed node may have been restarted on a copy from before its removal.
   const isRestarted = remembered?.incarnation === hello.incarnation && remembered.run !== hello.run;
   if (isRestarted && hasOlderData(hello, remembered))
     return refuse('outdated', `${senderLabel} was started with older data`);
-  if (member === undefined || hasOtherIncarnation(hello, context))
-    return decideForUnknownNode(hello, context);
+  if (member === undefined || hasOtherIncarnation(hello, context)) return decideForUnknownNode(hello, context);
   if (hello.isOutdated === true) return refuse('outdated', `${senderLabel} has lost data`);
   // This process was admitted before. A new process must first be verified at its node's address.
   if (remembered?.incarnation === hello.incarnation && !isRestarted) return { type: 'admitted' };
@@ -93,10 +83,7 @@ export function decideAdmission(hello: Hello, context: AdmissionContext): Admiss
     case undefined:
       return { type: 'unclear', reason: `${senderLabel} was restarted` };
     case 'another process':
-      return refuse(
-        'outdated',
-        `${senderLabel} runs with a copy of its data: another process responds at its address`,
-      );
+      return refuse('outdated', `${senderLabel} runs with a copy of its data: another process responds at its address`);
     case 'it':
       return { type: 'admitted' };
   }
@@ -109,8 +96,7 @@ export function decideAdmission(hello: Hello, context: AdmissionContext): Admiss
 function decideForUnknownNode(hello: Hello, context: AdmissionContext): Admission {
   const { member, processAtAddress, isFromLeader, isResponse } = context;
   const problem = member === undefined ? 'stranger' : 'replaced';
-  const description =
-    member === undefined ? 'is not a member' : 'does not have the data of the member with this id';
+  const description = member === undefined ? 'is not a member' : 'does not have the data of the member with this id';
   const reason = `node ${hello.id} ${description}`;
   const isRejoinedMember = hasRejoined(hello, context);
   const mayBeNewMember = member === undefined || isFromLeader || isRejoinedMember;
@@ -143,9 +129,7 @@ export function hasRejoined(
 /** Whether a restarted peer's data is older than what its previous process reported. */
 function hasOlderData(hello: Hello, remembered: RememberedPeer): boolean {
   const { term, lastIndex } = hello.atStart ?? hello;
-  return (
-    hello.startCount <= remembered.startCount || term < remembered.term || lastIndex < remembered.commitIndex
-  );
+  return hello.startCount <= remembered.startCount || term < remembered.term || lastIndex < remembered.commitIndex;
 }
 
 function refuse(problem: AdmissionProblem, reason: string): Admission {

@@ -10,10 +10,7 @@ import type { Entry } from '../model/entry.ts';
 
 const UINT64_BYTES = 8;
 
-/**
- * Encodes the numeric fields of an AppendEntries. The entries are sent separately, and the leader is implied by the
- * sender.
- */
+/** Encodes the numeric fields of an AppendEntries. The entries are sent separately, and the leader is implied by the sender. */
 export function encodeAppendHeader(message: AppendEntries): Uint8Array {
   const bytes = allocateUnsafe(4 * UINT64_BYTES);
   setUint64(bytes, 0, message.term);

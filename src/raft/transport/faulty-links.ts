@@ -55,10 +55,7 @@ export class FaultyLinks {
   }
 
   #createOneWayLink(isBlockedNow: () => boolean): OneWayLink {
-    const direction = new OneWayLink(this.#clock, {
-      isBlocked: isBlockedNow,
-      delayMs: () => this.#faults.delayMs,
-    });
+    const direction = new OneWayLink(this.#clock, { isBlocked: isBlockedNow, delayMs: () => this.#faults.delayMs });
     this.#oneWayLinks.add(direction);
     return direction;
   }

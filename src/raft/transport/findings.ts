@@ -19,10 +19,7 @@ export function toDataFinding(hello: Hello, admission: Admission): Finding | und
   return admission.type === 'refused' && isDataLoss(admission.problem) ? admission.problem : undefined;
 }
 
-/**
- * Returns the finding that a peer's hello carries, if it is about this process and not an earlier process of this
- * node.
- */
+/** Returns the finding that a peer's hello carries, if it is about this process and not an earlier process of this node. */
 export function findComparisonAboutSelf({ comparison }: Hello, selfHello: Hello): Comparison | undefined {
   return comparison?.run === selfHello.run ? comparison : undefined;
 }
@@ -72,8 +69,7 @@ export class DataFindings {
    */
   reportLoss(peerHello: Hello, finding: Exclude<Finding, 'complete'>, asOf: LogIndex | undefined): void {
     const { report, isMember, isSoleQuorum, onDeferred } = this.#options;
-    if (finding === 'outdated' || isMember(peerHello) || isSoleQuorum())
-      return report(peerHello.id, finding, { asOf });
+    if (finding === 'outdated' || isMember(peerHello) || isSoleQuorum()) return report(peerHello.id, finding, { asOf });
     if (this.#deferred.size < MEMBERS_MAX)
       this.#deferred.set(peerHello.id, { incarnation: peerHello.incarnation, asOf });
     onDeferred(peerHello.id);

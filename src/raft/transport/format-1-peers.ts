@@ -4,10 +4,7 @@ import { buildErrorResponse, type RouteRequest, type RouteResponse } from '../..
 import { type NodeId, parseNodeId } from '../model/brands.ts';
 import type { LocalIdentity } from '../ports.ts';
 
-/**
- * Returns a rejection if a request comes from a member that runs the first release (data format 1), otherwise
- * undefined.
- */
+/** Returns a rejection if a request comes from a member that runs the first release (data format 1), otherwise undefined. */
 export type Format1PeerGuard = (request: RouteRequest) => RouteResponse | undefined;
 
 /**
@@ -21,11 +18,7 @@ export function createFormat1PeerGuard(
   findMemberUrl: (member: NodeId) => string | null | undefined,
   warn: (message: string) => void,
 ): Format1PeerGuard {
-  const headers = {
-    [HEADERS.clusterId]: clusterId,
-    [HEADERS.nodeId]: id,
-    [HEADERS.incarnation]: incarnation,
-  };
+  const headers = { [HEADERS.clusterId]: clusterId, [HEADERS.nodeId]: id, [HEADERS.incarnation]: incarnation };
   const error = new RaftError(
     'configuration',
     'it runs a later release, which cannot work with this one: stop this node, then start it with the later release.',

@@ -42,19 +42,7 @@ export function parseHello(text: string): Hello | undefined {
 
 /** Whether all fields have valid types and ranges. See `Hello` for their meanings. */
 function isHello(value: { readonly [Key in keyof Hello]: unknown }): boolean {
-  const {
-    id,
-    url,
-    clusterId,
-    incarnation,
-    machine,
-    run,
-    format,
-    startCount,
-    levelMax = 0,
-    name = '',
-    atStart,
-  } = value;
+  const { id, url, clusterId, incarnation, machine, run, format, startCount, levelMax = 0, name = '', atStart } = value;
   const stringFields = [clusterId, incarnation, run, name];
   const isIntegerUpTo = (count: unknown, max: number) =>
     Number.isInteger(count) && Number(count) >= 0 && Number(count) <= max;
@@ -63,14 +51,9 @@ function isHello(value: { readonly [Key in keyof Hello]: unknown }): boolean {
     stringFields.every((text) => typeof text === 'string' && text.length <= HELLO_TEXT_LENGTH_MAX) &&
     (machine === null || (typeof machine === 'string' && machine.length <= HELLO_TEXT_LENGTH_MAX)) &&
     (url === null || (typeof url === 'string' && isPeerUrl(url) && URL.canParse(url))) &&
-    [format, startCount, value.term, levelMax].every((field) =>
-      isIntegerUpTo(field, Number.MAX_SAFE_INTEGER),
-    ) &&
-    [value.lastIndex, value.commitIndex, value.memberAt ?? 0].every((index) =>
-      isIntegerUpTo(index, INDEX_MAX),
-    ) &&
-    (atStart === undefined ||
-      ['term', 'lastIndex'].every((key) => Number.isInteger(getField(atStart, key)))) &&
+    [format, startCount, value.term, levelMax].every((field) => isIntegerUpTo(field, Number.MAX_SAFE_INTEGER)) &&
+    [value.lastIndex, value.commitIndex, value.memberAt ?? 0].every((index) => isIntegerUpTo(index, INDEX_MAX)) &&
+    (atStart === undefined || ['term', 'lastIndex'].every((key) => Number.isInteger(getField(atStart, key)))) &&
     isOptionalClusterDescription(value.group) &&
     (value.comparison === undefined || isComparison(value.comparison)) &&
     Array.isArray(value.stateHashes) &&
@@ -88,9 +71,7 @@ function isOptionalClusterDescription(value: unknown): boolean {
 function isComparison(value: unknown): boolean {
   const finding = getField(value, 'finding');
   const isFinding = finding === 'complete' || isDataLoss(finding);
-  return (
-    isFinding && Number.isInteger(getField(value, 'asOf') ?? 0) && areVoterGroups(getField(value, 'voters'))
-  );
+  return isFinding && Number.isInteger(getField(value, 'asOf') ?? 0) && areVoterGroups(getField(value, 'voters'));
 }
 
 /** Whether `value` is one list of voter ids, or two during joint consensus. */

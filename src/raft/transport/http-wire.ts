@@ -177,10 +177,7 @@ export function createIdRoute(id: NodeId): Route {
   };
 }
 
-/**
- * Builds the response with the node's id. It must not be cached: another process may take over the address at any
- * time.
- */
+/** Builds the response with the node's id. It must not be cached: another process may take over the address at any time. */
 function buildIdResponse(id: NodeId): RouteResponse {
   return { status: 200, contentType: TEXT_CONTENT_TYPE, body: id, headers: { 'cache-control': 'no-store' } };
 }
@@ -221,20 +218,12 @@ function deliverAndRespond(
     const timer = setTimeout(() => resolve(buildErrorResponse(REPLY_TIMEOUT_ERROR)), PEER_TIMEOUT_MS);
     receive(wireMessage, (reply) => {
       clearTimeout(timer);
-      resolve(
-        addHelloHeader(
-          reply.hello,
-          reply.type === 'answered' ? toResponse(reply) : buildFailureResponse(reply),
-        ),
-      );
+      resolve(addHelloHeader(reply.hello, reply.type === 'answered' ? toResponse(reply) : buildFailureResponse(reply)));
     });
   });
 }
 
-const REPLY_TIMEOUT_ERROR = new RaftError(
-  'too-many',
-  `This node did not answer within ${PEER_TIMEOUT_MS} ms.`,
-);
+const REPLY_TIMEOUT_ERROR = new RaftError('too-many', `This node did not answer within ${PEER_TIMEOUT_MS} ms.`);
 
 function buildFailureResponse(reply: Exclude<WireReply, { type: 'answered' }>): RouteResponse {
   if (reply.type === 'lost')
@@ -254,10 +243,5 @@ function addHelloHeader(hello: Hello | undefined, response: RouteResponse): Rout
  */
 function buildMalformedResponse(type: RequestType): RouteResponse {
   const body = `${encodeResponse(createEmptyResponse(type)).toString('latin1')}\n`;
-  return {
-    status: 400,
-    contentType: TEXT_CONTENT_TYPE,
-    body,
-    headers: { 'x-content-type-options': 'nosniff' },
-  };
+  return { status: 400, contentType: TEXT_CONTENT_TYPE, body, headers: { 'x-content-type-options': 'nosniff' } };
 }

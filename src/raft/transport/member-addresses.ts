@@ -56,10 +56,7 @@ export class MemberAddresses {
     return { id: member.id, url: this.getUrl(member) ?? undefined };
   }
 
-  /**
-   * Returns which process responded when the address of the sender `runId` was probed; undefined if that is not known
-   * yet.
-   */
+  /** Returns which process responded when the address of the sender `runId` was probed; undefined if that is not known yet. */
   getProbeResult(runId: string): ProcessAtAddress | undefined {
     const result = this.#probeResults.get(runId);
     return result === 'asked' ? undefined : result;
@@ -107,11 +104,7 @@ export class MemberAddresses {
     });
   }
 
-  #probeUrl(
-    url: string | null,
-    hello: Hello,
-    onResult: (result: ProcessAtAddress | undefined) => void,
-  ): void {
+  #probeUrl(url: string | null, hello: Hello, onResult: (result: ProcessAtAddress | undefined) => void): void {
     this.#greet({ id: hello.id, url: url ?? undefined }, (responderHello) => {
       // A configuration change in the meantime has cleared `#probeResults`, and made this result stale.
       if (!this.#probeResults.has(hello.run)) return;
@@ -121,10 +114,7 @@ export class MemberAddresses {
     });
   }
 
-  /**
-   * Stores a probe result. If the node did not respond, stores nothing, so that its next message starts another
-   * probe.
-   */
+  /** Stores a probe result. If the node did not respond, stores nothing, so that its next message starts another probe. */
   #recordResult(runId: string, result: ProcessAtAddress | undefined): void {
     if (result === undefined) this.#probeResults.delete(runId);
     else this.#probeResults.set(runId, result);
@@ -180,15 +170,9 @@ export function describeUnreachableSelf({
 }
 
 /** Returns the warning about a member that sends from a new address although nothing confirms that it has moved. */
-export function describeUnconfirmedMove(
-  id: NodeId,
-  { from, to }: AddressMove,
-  dataDir: string | undefined,
-): string {
+export function describeUnconfirmedMove(id: NodeId, { from, to }: AddressMove, dataDir: string | undefined): string {
   const problem = `Node ${id} sends messages from ${to}, but its known address is ${from}, where nothing answers. Its messages are ignored.`;
-  return dataDir === undefined
-    ? problem
-    : `${problem} If it has moved, ${suggestRestartWithMove(dataDir, id, to)}`;
+  return dataDir === undefined ? problem : `${problem} If it has moved, ${suggestRestartWithMove(dataDir, id, to)}`;
 }
 
 function suggestRestartWithMove(dataDir: string, id: NodeId, address: string): string {

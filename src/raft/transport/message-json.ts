@@ -4,15 +4,7 @@ import { assertNever } from '../../lib/assert.ts';
 import { isObjectOrArray } from '../../lib/json.ts';
 import { FRAME_COMMAND_BYTES_MAX, INDEX_MAX } from '../../lib/limits.ts';
 import type { AppendEntriesResponse, Conflict, Request, Response } from '../core/messages.ts';
-import {
-  type LogIndex,
-  logIndex,
-  type NodeId,
-  parseNodeId,
-  TERM_ZERO,
-  type Term,
-  term,
-} from '../model/brands.ts';
+import { type LogIndex, logIndex, type NodeId, parseNodeId, TERM_ZERO, type Term, term } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
 
 export type RequestType = Request['type'];
@@ -60,9 +52,7 @@ export function encodeRequest(request: Request): Buffer {
   }
 }
 
-/**
- * Encodes an entry as JSON. An empty command is omitted, as in peterbourgon/raft, whose field is marked `omitempty`.
- */
+/** Encodes an entry as JSON. An empty command is omitted, as in peterbourgon/raft, whose field is marked `omitempty`. */
 function encodeEntry({ index, term: entryTerm, command }: Entry): string {
   const head = `{"index":${index},"term":${entryTerm}`;
   return command.length === 0 ? `${head}}` : `${head},"command":"${toBase64(command)}"}`;
@@ -238,11 +228,7 @@ function parseResponse(type: RequestType, fields: Fields): Response {
   const termField = { term: requireTerm(fields, 'term') };
   switch (type) {
     case 'requestVote':
-      return {
-        type: 'requestVoteResponse',
-        ...termField,
-        voteGranted: requireBoolean(fields, 'vote_granted'),
-      };
+      return { type: 'requestVoteResponse', ...termField, voteGranted: requireBoolean(fields, 'vote_granted') };
     case 'preVote': {
       const removedAtField = 'removed_at' in fields ? { removedAt: requireIndex(fields, 'removed_at') } : {};
       return {
@@ -275,11 +261,7 @@ function parseAppendResult(fields: Fields): Omit<AppendEntriesResponse, 'type' |
   };
   if (success || !('conflict_index' in fields)) return { success, ...followerLoad };
   const conflictTerm = 'conflict_term' in fields ? { term: requireTerm(fields, 'conflict_term') } : {};
-  return {
-    success,
-    ...followerLoad,
-    conflict: { index: requireIndex(fields, 'conflict_index'), ...conflictTerm },
-  };
+  return { success, ...followerLoad, conflict: { index: requireIndex(fields, 'conflict_index'), ...conflictTerm } };
 }
 
 function requireObject(value: unknown): Fields {

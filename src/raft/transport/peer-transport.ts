@@ -48,10 +48,7 @@ const GREETING_INTERVAL_MS = 1_000;
 const STARTUP_GREETING_INTERVAL_MS = 100;
 const STARTUP_PERIOD_MS = 5_000;
 
-/**
- * The time after startup during which unconfirmed moves are not logged, because a leader may still send the new
- * addresses.
- */
+/** The time after startup during which unconfirmed moves are not logged, because a leader may still send the new addresses. */
 const NEW_ADDRESSES_GRACE_MS = 10_000;
 
 export interface PeerTransportOptions extends NetworkNode {
@@ -64,9 +61,7 @@ export interface PeerTransportOptions extends NetworkNode {
   readonly wire: Wire;
   readonly clock: Clock;
   readonly logger: Logger;
-  /**
-   * New member addresses that the operator has declared. Each applies until the member's configured address changes.
-   */
+  /** New member addresses that the operator has declared. Each applies until the member's configured address changes. */
   readonly moved?: ReadonlyMap<NodeId, string> | undefined;
   /** The data directory to name in suggested commands. Undefined if `raft node run` cannot start this node. */
   readonly dataDir?: string | undefined;
@@ -125,8 +120,7 @@ export class PeerTransport implements Transport {
     this.#helloCache = new SelfHelloCache(options);
     this.#findings = new DataFindings({
       report: (...finding) => this.#handlers?.compared(...finding),
-      isMember: (hello) =>
-        this.#peers.has(hello.id) && !hasOtherIncarnation(hello, this.#getPeerContext(hello)),
+      isMember: (hello) => this.#peers.has(hello.id) && !hasOtherIncarnation(hello, this.#getPeerContext(hello)),
       isSoleQuorum: () => options.isQuorum((each) => each === self.id),
       // Warn only if this node is an initial member, which its null `incarnation` in the configuration shows.
       onDeferred: (reporterId) =>
@@ -178,8 +172,7 @@ export class PeerTransport implements Transport {
     memory.retain(new Set(members.keys()));
     members.delete(self.id);
     this.#reachability.setMembers(members);
-    for (const [id, { member }] of this.#peers)
-      if (members.get(id)?.url !== member.url) this.#peers.delete(id);
+    for (const [id, { member }] of this.#peers) if (members.get(id)?.url !== member.url) this.#peers.delete(id);
     for (const [id, member] of members) {
       const peer = this.#peers.get(id) ?? { admitsThisNode: false, otherClusterSize: 0 };
       this.#peers.set(id, { ...peer, member });
@@ -195,10 +188,7 @@ export class PeerTransport implements Transport {
     return member && this.#addresses.getUrl(member);
   }
 
-  /**
-   * Checks whether `node` has claimed that this node's data directory was replaced, in a finding that is still
-   * deferred.
-   */
+  /** Checks whether `node` has claimed that this node's data directory was replaced, in a finding that is still deferred. */
   readonly findDispute: DataFindings['findDeferred'] = (node) => this.#findings.findDeferred(node);
 
   links(): readonly LinkStats[] {
@@ -238,8 +228,7 @@ export class PeerTransport implements Transport {
       clusterLevel: this.#options.level(),
     });
     const comparison = findComparisonAboutSelf(hello, selfHello);
-    if (isDataLoss(comparison?.finding))
-      this.#findings.reportLoss(hello, comparison.finding, comparison.asOf);
+    if (isDataLoss(comparison?.finding)) this.#findings.reportLoss(hello, comparison.finding, comparison.asOf);
     switch (admission.type) {
       case 'unclear':
         this.#probeSender(hello, isFromLeader);
@@ -264,8 +253,7 @@ export class PeerTransport implements Transport {
     if (message === null) return reply({ type: 'answered', hello: selfHello, response: null });
     if (getSenderId(message) !== hello.id || this.#handlers === undefined)
       return reply({ type: 'lost', hello: selfHello });
-    const respond = (response: Response) =>
-      reply({ type: 'answered', hello: this.#getSelfHello(), response });
+    const respond = (response: Response) => reply({ type: 'answered', hello: this.#getSelfHello(), response });
     this.#handlers.request(hello.id, message, respond, this.#reachability.isReachable(hello.id));
   }
 
@@ -279,11 +267,7 @@ export class PeerTransport implements Transport {
 
   #admitAndRecord(
     hello: Hello,
-    {
-      isFromLeader,
-      isResponse,
-      clusterLevel,
-    }: Pick<AdmissionContext, 'isFromLeader' | 'isResponse' | 'clusterLevel'>,
+    { isFromLeader, isResponse, clusterLevel }: Pick<AdmissionContext, 'isFromLeader' | 'isResponse' | 'clusterLevel'>,
   ): Admission {
     const atItsAddress = this.#addresses.getProbeResult(hello.run);
     const { selfHello, member, remembered } = this.#getPeerContext(hello);
@@ -299,12 +283,7 @@ export class PeerTransport implements Transport {
     const admission = decideAdmission(hello, context);
     // Record the sender only if its address was verified or its data directory is known: a request may claim any id.
     const isIdentified = atItsAddress === 'it' || remembered?.incarnation === hello.incarnation;
-    if (
-      admission.type === 'admitted' &&
-      member !== undefined &&
-      !hasOtherIncarnation(hello, context) &&
-      isIdentified
-    ) {
+    if (admission.type === 'admitted' && member !== undefined && !hasOtherIncarnation(hello, context) && isIdentified) {
       this.#rememberPeer(hello);
       this.#handlers?.progressed(hello);
     }
@@ -318,9 +297,7 @@ export class PeerTransport implements Transport {
     const isSameDataDirectory = remembered?.incarnation === hello.incarnation;
     // Keep the highest values: messages may be reordered, and a node that has just started does not know its commit
     // index yet.
-    const commitIndex = logIndex(
-      Math.max(hello.commitIndex, isSameDataDirectory ? remembered.commitIndex : 0),
-    );
+    const commitIndex = logIndex(Math.max(hello.commitIndex, isSameDataDirectory ? remembered.commitIndex : 0));
     const highestTerm = term(Math.max(hello.term, isSameDataDirectory ? remembered.term : 0));
     memory.remember(hello.id, { ...hello, commitIndex, term: highestTerm });
     if (!isNewProcess) return;
@@ -362,9 +339,7 @@ export class PeerTransport implements Transport {
     this.#cancelGreetingTimer = clock.after(intervalMs, () => this.#greetAll());
   }
 
-  /**
-   * Sends a message, and checks the reply for a report of data loss, even if this node does not admit the responder.
-   */
+  /** Sends a message, and checks the reply for a report of data loss, even if this node does not admit the responder. */
   #sendOnWire(to: PeerAddress, wireMessage: WireMessage, onReply: (reply: WireReply) => void): void {
     this.#options.wire.send(to, wireMessage, (reply) => {
       if (reply.type === 'refused' && isDataLoss(reply.problem))
@@ -375,25 +350,16 @@ export class PeerTransport implements Transport {
 
   #greetPeer(peer: Peer): void {
     const greeting = { hello: this.#buildGreetingHello(peer), message: null };
-    this.#sendOnWire(this.#addresses.getAddress(peer.member), greeting, (reply) =>
-      this.#handleReply(peer, reply),
-    );
+    this.#sendOnWire(this.#addresses.getAddress(peer.member), greeting, (reply) => this.#handleReply(peer, reply));
   }
 
-  /**
-   * Handles a reply from a peer's address. Returns whether the peer is admitted, so that its vote or acknowledgement
-   * counts.
-   */
+  /** Handles a reply from a peer's address. Returns whether the peer is admitted, so that its vote or acknowledgement counts. */
   #handleReply(peer: Peer, reply: WireReply): boolean {
     const { id } = peer.member;
     const { hello } = reply;
     if (hello === undefined || this.#handlers === undefined) return false;
     if (hello.clusterId === this.#options.self.clusterId && hello.id !== id) {
-      this.#reportOtherCluster(
-        peer,
-        hello,
-        `the node at ${this.findMemberUrl(id)} is ${hello.id}, not ${id}`,
-      );
+      this.#reportOtherCluster(peer, hello, `the node at ${this.findMemberUrl(id)} is ${hello.id}, not ${id}`);
       return false;
     }
     // A new process has replied at the member's address, so it needs no separate probe.
@@ -404,8 +370,7 @@ export class PeerTransport implements Transport {
     this.#recordFinding(peer, hello, admission);
     if (admission.type === 'refused' && admission.problem === 'foreign')
       this.#reportOtherCluster(peer, hello, admission.reason);
-    else if (admission.type === 'refused')
-      this.#warnOnce(`Ignoring the votes of a node: ${admission.reason}.`);
+    else if (admission.type === 'refused') this.#warnOnce(`Ignoring the votes of a node: ${admission.reason}.`);
     if (admission.type !== 'admitted') return false;
     this.#reachability.recordReached(id);
     peer.otherClusterSize = 0;
@@ -450,10 +415,7 @@ export class PeerTransport implements Transport {
       this.#reportOtherCluster(peer, reply.hello, reply.reason);
   }
 
-  /**
-   * Checks this node's address. After a move it also checks the old address, where the original process may still be
-   * running.
-   */
+  /** Checks this node's address. After a move it also checks the old address, where the original process may still be running. */
   #checkSelfAddresses(): void {
     const isStarted = this.#handlers !== undefined;
     this.#selfAddressChecker.setUrls(
@@ -507,10 +469,7 @@ function summarizeLocalCluster(selfMember: Member | undefined, peers: PeerSummar
     .join(',');
   return {
     members: members.length > MEMBERS_TEXT_LENGTH_MAX ? '' : members,
-    size:
-      1 +
-      others.filter(({ admitsThisNode, otherClusterSize }) => admitsThisNode && otherClusterSize === 0)
-        .length,
+    size: 1 + others.filter(({ admitsThisNode, otherClusterSize }) => admitsThisNode && otherClusterSize === 0).length,
   };
 }
 
@@ -518,16 +477,10 @@ function summarizeLocalCluster(selfMember: Member | undefined, peers: PeerSummar
  * Whether a new node should stop because some members were bootstrapped as another cluster: the remaining members are
  * not a majority, or do not outnumber that cluster. So at most one of the two clusters continues.
  */
-function isOutnumbered(
-  peers: PeerSummaries,
-  isQuorum: (includes: (id: NodeId) => boolean) => boolean,
-): boolean {
+function isOutnumbered(peers: PeerSummaries, isQuorum: (includes: (id: NodeId) => boolean) => boolean): boolean {
   const otherClusterSizes = [...peers.values()].map((peer) => peer.otherClusterSize);
   const remainingMemberCount = 1 + otherClusterSizes.filter((size) => size === 0).length;
-  return (
-    !isQuorum((id) => !peers.get(id)?.otherClusterSize) ||
-    Math.max(...otherClusterSizes) >= remainingMemberCount
-  );
+  return !isQuorum((id) => !peers.get(id)?.otherClusterSize) || Math.max(...otherClusterSizes) >= remainingMemberCount;
 }
 
 /**

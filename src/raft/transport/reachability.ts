@@ -21,10 +21,7 @@ interface Link {
   acceptedAtMs: number | null;
 }
 
-/**
- * Tracks which members this node can reach at their addresses, based on the replies to its messages and periodic
- * greetings.
- */
+/** Tracks which members this node can reach at their addresses, based on the replies to its messages and periodic greetings. */
 export class ReachabilityTracker {
   readonly #clock: Clock;
   readonly #links = new Map<NodeId, Link>();
@@ -44,12 +41,7 @@ export class ReachabilityTracker {
     for (const [id, { url }] of this.#links) if (members.get(id)?.url !== url) this.#links.delete(id);
     for (const [id, { url }] of members)
       if (!this.#links.has(id))
-        this.#links.set(id, {
-          url,
-          trackedSinceMs: this.#clock.nowMs(),
-          reachedAtMs: null,
-          acceptedAtMs: null,
-        });
+        this.#links.set(id, { url, trackedSinceMs: this.#clock.nowMs(), reachedAtMs: null, acceptedAtMs: null });
   }
 
   /** Records that this node is greeting all members now. */

@@ -40,8 +40,7 @@ export class SelfHelloCache {
     const nowMs = this.#options.clock.nowMs();
     const progress = this.#options.progress();
     const cached = this.#hello;
-    const isCurrent =
-      cached.term === progress.term && cached.url === url && cached.isOutdated === progress.isOutdated;
+    const isCurrent = cached.term === progress.term && cached.url === url && cached.isOutdated === progress.isOutdated;
     if (isCurrent && nowMs - this.#builtAtMs < HELLO_REUSE_MS) return cached;
     this.#builtAtMs = nowMs;
     this.#hello = { ...cached, ...progress, url, hasMoved };
@@ -59,10 +58,7 @@ interface SelfAddressCheckerOptions {
   readonly greet: Greet;
   readonly clock: Clock;
   readonly self: Pick<Hello, 'id' | 'clusterId' | 'run'>;
-  /**
-   * Called if another process responds as this node. One of the two runs on a copy of the data, and this one must
-   * stop.
-   */
+  /** Called if another process responds as this node. One of the two runs on a copy of the data, and this one must stop. */
   onDuplicateProcess(reason: string): void;
   /** Called if this node cannot be reached at its current address. */
   onUnreachable(url: string): void;

@@ -9,10 +9,7 @@ import { classifyTlsError, describeTlsError, type TlsFailureCause } from '../../
 import { parseCertificateSubject } from '../../net/tls/roles.ts';
 import type { Accept, Dial, Stream, StreamEvents } from './wire.ts';
 
-/**
- * The TCP keep-alive delay. Keep-alive is needed because a peer whose host has lost power never closes its
- * connections.
- */
+/** The TCP keep-alive delay. Keep-alive is needed because a peer whose host has lost power never closes its connections. */
 const KEEP_ALIVE_MS = 10_000;
 
 /**
@@ -90,9 +87,7 @@ export function wrapSocket(socket: Socket, head: Uint8Array, certifiedId: string
     socket.once('end', () => socket.destroy());
     socket.once('close', () => events.onClose());
     // Pass on a plain `Uint8Array`, because `Buffer.slice` does not copy, whereas `Uint8Array.slice` does.
-    socket.on('data', ({ buffer, byteOffset, length }) =>
-      events.onData(new Uint8Array(buffer, byteOffset, length)),
-    );
+    socket.on('data', ({ buffer, byteOffset, length }) => events.onData(new Uint8Array(buffer, byteOffset, length)));
     if (head.length > 0) socket.unshift(head);
     return {
       write: (bytes) => {

@@ -9,10 +9,7 @@ export interface StreamFrame {
   readonly kind: number;
   /** Matches a response to its request. */
   readonly requestId: number;
-  /**
-   * The encoded fields of the message: binary for AppendEntries and its plain success response, otherwise JSON or
-   * text.
-   */
+  /** The encoded fields of the message: binary for AppendEntries and its plain success response, otherwise JSON or text. */
   readonly fields: Uint8Array;
   /** The bulk payload: log entries or a snapshot chunk. */
   readonly data: Uint8Array;
@@ -65,8 +62,7 @@ export class StreamFrameReader {
     let offset = 0;
     for (;;) {
       const remainingBytes = bytes.length - offset;
-      this.#neededBytes =
-        remainingBytes < LENGTH_BYTES ? LENGTH_BYTES : LENGTH_BYTES + getUint32(bytes, offset);
+      this.#neededBytes = remainingBytes < LENGTH_BYTES ? LENGTH_BYTES : LENGTH_BYTES + getUint32(bytes, offset);
       if (this.#neededBytes > this.#frameBytesMax) return false;
       if (remainingBytes < this.#neededBytes) break;
       const frame = decodeStreamFrame(bytes, offset, offset + this.#neededBytes);

@@ -21,13 +21,7 @@ import {
   isPlainSuccess,
 } from './append-entries-codec.ts';
 import { encodeHello, parseHello } from './hello-header.ts';
-import {
-  decodeRequest,
-  decodeResponse,
-  encodeRequest,
-  encodeResponse,
-  type RequestType,
-} from './message-json.ts';
+import { decodeRequest, decodeResponse, encodeRequest, encodeResponse, type RequestType } from './message-json.ts';
 import { encodeStreamFrame, type StreamFrame, StreamFrameReader } from './stream-frames.ts';
 import type { Accept, Dial, Stream, Wire, WireMessage, WireReply } from './wire.ts';
 
@@ -115,11 +109,8 @@ export class StreamWire implements Wire {
   /** Closes the connections whose requests have timed out. One shared timer is cheaper than one per request. */
   #sweep(): void {
     const nowMs = this.#clock.nowMs();
-    const hasPendingRequests =
-      [...this.#streams.values()].filter((stream) => stream.closeIfTimedOut(nowMs)).length > 0;
-    this.#cancelSweepTimer = hasPendingRequests
-      ? this.#clock.after(SWEEP_INTERVAL_MS, () => this.#sweep())
-      : undefined;
+    const hasPendingRequests = [...this.#streams.values()].filter((stream) => stream.closeIfTimedOut(nowMs)).length > 0;
+    this.#cancelSweepTimer = hasPendingRequests ? this.#clock.after(SWEEP_INTERVAL_MS, () => this.#sweep()) : undefined;
   }
 }
 
@@ -162,8 +153,7 @@ class PeerStream {
     // Open the connection with a greeting, because a peer accepts long frames only after it has admitted the sender.
     // Only leaders send bulk data, so in that case the greeting says that it is from a leader.
     const greetingKind = isBulk(message) ? 'leaderGreeting' : 'greeting';
-    if (this.#nextRequestId === 1 && message !== null)
-      this.#writer.write(hello, createFrame(greetingKind, 0));
+    if (this.#nextRequestId === 1 && message !== null) this.#writer.write(hello, createFrame(greetingKind, 0));
     const id = this.#nextRequestId;
     this.#nextRequestId = (id % 0xffff_ffff) + 1;
     const frame = message === null ? createFrame('greeting', id) : toRequestFrame(id, message);
@@ -303,17 +293,10 @@ class FrameWriter {
 
 function isBulk(message: Request | null): boolean {
   if (message === null) return false;
-  return (
-    message.type === 'installSnapshot' || (message.type === 'appendEntries' && message.entries.length > 0)
-  );
+  return message.type === 'installSnapshot' || (message.type === 'appendEntries' && message.entries.length > 0);
 }
 
-function createFrame(
-  kind: FrameKind,
-  requestId: number,
-  fields = EMPTY_BYTES,
-  data = EMPTY_BYTES,
-): StreamFrame {
+function createFrame(kind: FrameKind, requestId: number, fields = EMPTY_BYTES, data = EMPTY_BYTES): StreamFrame {
   return { kind: FRAME_KINDS.indexOf(kind), requestId, fields, data };
 }
 
@@ -364,13 +347,8 @@ function decodeRequestFrame(
 function toReplyFrame(id: number, reply: WireReply): StreamFrame {
   switch (reply.type) {
     case 'answered':
-      if (isPlainSuccess(reply.response))
-        return createFrame('succeeded', id, encodeAppendSuccess(reply.response));
-      return createFrame(
-        'answered',
-        id,
-        reply.response === null ? EMPTY_BYTES : encodeResponse(reply.response),
-      );
+      if (isPlainSuccess(reply.response)) return createFrame('succeeded', id, encodeAppendSuccess(reply.response));
+      return createFrame('answered', id, reply.response === null ? EMPTY_BYTES : encodeResponse(reply.response));
     case 'refused':
       return createFrame('refused', id, encodeUtf8(`${reply.problem} ${reply.reason}`));
     case 'lost':

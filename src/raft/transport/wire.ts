@@ -25,12 +25,7 @@ export interface WireMessage {
  */
 export type WireReply =
   | { readonly type: 'answered'; readonly hello: Hello; readonly response: Response | null }
-  | {
-      readonly type: 'refused';
-      readonly hello: Hello;
-      readonly problem: AdmissionProblem;
-      readonly reason: string;
-    }
+  | { readonly type: 'refused'; readonly hello: Hello; readonly problem: AdmissionProblem; readonly reason: string }
   /** No valid response. The message may have arrived. */
   | { readonly type: 'lost'; readonly hello: Hello | undefined };
 

@@ -38,10 +38,7 @@ export interface BenchmarkResult {
   readonly errors: Readonly<Record<string, number>>;
   readonly seconds: number;
   readonly latency: LatencySummary;
-  /**
-   * The non-empty latency buckets. Counts are not cumulative: each covers the range from the previous bound to
-   * `upToMs`.
-   */
+  /** The non-empty latency buckets. Counts are not cumulative: each covers the range from the previous bound to `upToMs`. */
   readonly histogram: readonly { readonly upToMs: number; readonly count: number }[];
 }
 
@@ -176,16 +173,10 @@ function ignoreWriteFailure(error: unknown): null {
 }
 
 function createAllFailedError(errors: BenchmarkResult['errors']): RaftError {
-  const statuses = Object.entries(errors).map(
-    ([status, count]) => `${count} with ${formatHttpStatus(status)}`,
-  );
-  return new RaftError(
-    'unreachable',
-    `No request succeeded: ${statuses.join(', ') || 'none was answered'}.`,
-    {
-      suggestions: ['raft status'],
-    },
-  );
+  const statuses = Object.entries(errors).map(([status, count]) => `${count} with ${formatHttpStatus(status)}`);
+  return new RaftError('unreachable', `No request succeeded: ${statuses.join(', ') || 'none was answered'}.`, {
+    suggestions: ['raft status'],
+  });
 }
 
 /** Formats an HTTP status for display. Status 0 means that the connection closed. */
@@ -201,16 +192,11 @@ function isReadRequest(sequence: number, readShare: number): boolean {
 function buildRequestBody(sequence: number, isRead: boolean, { keys, valueBytes }: BenchmarkOptions): string {
   const key = `bench/${sequence % keys}`;
   if (isRead) return JSON.stringify({ op: 'get', key });
-  return JSON.stringify({
-    op: 'put',
-    key,
-    value: String(sequence).padEnd(valueBytes, 'v').slice(0, valueBytes),
-  });
+  return JSON.stringify({ op: 'put', key, value: String(sequence).padEnd(valueBytes, 'v').slice(0, valueBytes) });
 }
 
 function summarizeLatencies(latencies: RecordableHistogram): LatencySummary {
-  const getPercentileMs = (percentile: number): number =>
-    latencies.percentile(percentile) / MICROSECONDS_PER_MS;
+  const getPercentileMs = (percentile: number): number => latencies.percentile(percentile) / MICROSECONDS_PER_MS;
   return {
     p50Ms: getPercentileMs(50),
     p90Ms: getPercentileMs(90),
@@ -236,8 +222,7 @@ class LoadConnection {
       host: hostname.replace(/^\[|\]$/g, ''),
       port: Number(port || (protocol === 'https:' ? 443 : 80)),
     };
-    this.#socket =
-      protocol === 'https:' ? connectSecurely({ ...address, ...credentials?.client }) : connect(address);
+    this.#socket = protocol === 'https:' ? connectSecurely({ ...address, ...credentials?.client }) : connect(address);
     this.#socket.setNoDelay().setEncoding('latin1');
     this.#socket.on('data', (text) => this.#receive(String(text)));
     // Every `error` event is followed by `close`, which settles the pending request.

@@ -80,10 +80,7 @@ const PAUSE_RANGE_MS = [100, 1_500] as const;
 /** After the last fault, all nodes must agree on a leader within this time. */
 const RECOVERY_MS_MAX = 60_000;
 
-/**
- * Injects random faults into a cluster of real processes while clients read and write, then checks the clients'
- * history.
- */
+/** Injects random faults into a cluster of real processes while clients read and write, then checks the clients' history. */
 export class ChaosRun {
   readonly history = new History();
   readonly #options: ChaosOptions;
@@ -120,9 +117,7 @@ export class ChaosRun {
   /** Runs the test. Throws `no-leader` if the cluster has no leader before the first fault. */
   async run(): Promise<ChaosReport> {
     const { cluster, stopSignal, durationMs } = this.#options;
-    const originalMembers = getStableMembership(
-      requireLeader(await fetchClusterView(toTargetCluster(cluster), 5_000)),
-    );
+    const originalMembers = getStableMembership(requireLeader(await fetchClusterView(toTargetCluster(cluster), 5_000)));
     const stopFaults = new AbortController();
     stopSignal.addEventListener('abort', () => stopFaults.abort());
     const timer = setTimeout(() => stopFaults.abort(), durationMs);
@@ -165,8 +160,7 @@ export class ChaosRun {
   /** Injects one fault at a time until `stopFaults` is aborted. */
   async #injectFaults(stopFaults: AbortSignal): Promise<void> {
     const { cluster, actions, log } = this.#options;
-    const wait = ([min, max]: readonly [number, number]) =>
-      sleep(nextInteger(this.#prng, min, max), stopFaults);
+    const wait = ([min, max]: readonly [number, number]) => sleep(nextInteger(this.#prng, min, max), stopFaults);
     for (;;) {
       await wait(PAUSE_RANGE_MS);
       if (stopFaults.aborted) return;
@@ -224,10 +218,7 @@ export class ChaosRun {
     );
     if (leader !== undefined) return undefined;
     const seconds = RECOVERY_MS_MAX / 1_000;
-    return new RaftError(
-      'no-leader',
-      `${seconds} s after the last fault, the nodes still do not follow one leader.`,
-    );
+    return new RaftError('no-leader', `${seconds} s after the last fault, the nodes still do not follow one leader.`);
   }
 
   async #buildReport(runError: RaftError | undefined): Promise<ChaosReport> {
@@ -268,13 +259,10 @@ export class ChaosRun {
   async #findLostWrites(acknowledgedWrites: readonly Operation[]): Promise<readonly string[]> {
     const keys = [...new Set(this.history.operations.map(({ key }) => key))];
     const client = this.#connect();
-    const recordOutcomes = keys.map((key) =>
-      this.history.recordCall(FINAL_CHECK_CLIENT, key, { type: 'get' }),
-    );
+    const recordOutcomes = keys.map((key) => this.history.recordCall(FINAL_CHECK_CLIENT, key, { type: 'get' }));
     const finalValues = await readKeysWithPrefix(client, this.#prefix);
     client.close();
-    for (const [i, key] of keys.entries())
-      recordOutcomes[i]?.({ type: 'read', value: finalValues.get(key) ?? null });
+    for (const [i, key] of keys.entries()) recordOutcomes[i]?.({ type: 'read', value: finalValues.get(key) ?? null });
     return [...new Set(acknowledgedWrites.map(({ key }) => key))].filter((key) => !finalValues.has(key));
   }
 
@@ -288,11 +276,7 @@ export class ChaosRun {
 
   #connect(timeoutMs = RECOVERY_MS_MAX) {
     const { nodes, credentials } = this.#options.cluster;
-    return createClient({
-      servers: nodes.map(({ url }) => url),
-      credentials,
-      timeoutMs,
-    });
+    return createClient({ servers: nodes.map(({ url }) => url), credentials, timeoutMs });
   }
 }
 
@@ -309,9 +293,6 @@ function findViolation(
     return { kind: 'safety', detail, operations };
   }
   if (lockViolation !== undefined) return { kind: 'safety', detail: lockViolation, operations: [] };
-  if (lostKeys.length > 0)
-    return { kind: 'safety', detail: 'Acknowledged writes are missing.', operations: [] };
-  return livenessError === undefined
-    ? null
-    : { kind: 'liveness', detail: livenessError.message, operations: [] };
+  if (lostKeys.length > 0) return { kind: 'safety', detail: 'Acknowledged writes are missing.', operations: [] };
+  return livenessError === undefined ? null : { kind: 'liveness', detail: livenessError.message, operations: [] };
 }

@@ -41,11 +41,7 @@ export class ChaosClient {
 
   constructor(options: ChaosClientOptions) {
     this.#options = options;
-    this.#client = createClient({
-      servers: options.servers,
-      credentials: options.credentials,
-      timeoutMs: TIMEOUT_MS,
-    });
+    this.#client = createClient({ servers: options.servers, credentials: options.credentials, timeoutMs: TIMEOUT_MS });
   }
 
   /** Sends requests until `signal` is aborted. Resolves once the request in flight has finished. */
@@ -109,10 +105,7 @@ function parseStoreResponse(bytes: Uint8Array): {
 }
 
 /** Returns the values of all keys that start with `prefix`, by key. */
-export async function readKeysWithPrefix(
-  client: RaftClient,
-  prefix: string,
-): Promise<ReadonlyMap<string, string>> {
+export async function readKeysWithPrefix(client: RaftClient, prefix: string): Promise<ReadonlyMap<string, string>> {
   const valuesByKey = new Map<string, string>();
   for await (const { key, value } of listKvItems(client, { prefix })) valuesByKey.set(key, value);
   return valuesByKey;

@@ -37,10 +37,7 @@ export interface FaultContext {
 const MEMBERSHIP_CHANGE_TIMEOUT_MS = 5_000;
 const TRANSFER_TIMEOUT_MS = 2_000;
 
-/**
- * Chooses a random fault. It usually hits no more nodes than the cluster can tolerate; rarely, it kills all nodes but
- * one.
- */
+/** Chooses a random fault. It usually hits no more nodes than the cluster can tolerate; rarely, it kills all nodes but one. */
 export async function chooseFault(context: FaultContext): Promise<ChaosFault> {
   const { cluster, actions, prng } = context;
   const targets = await chooseTargets(context);
@@ -77,16 +74,10 @@ export async function chooseFault(context: FaultContext): Promise<ChaosFault> {
       heal: () => ignoreFailure(setSuffrage(cluster, firstTarget, 'voter')),
     };
   const [description, faults] = chooseNetworkFault(context, targets, `${namesWithVerb} cut off`);
-  return {
-    description,
-    inject: () => actions.setNetwork(faults),
-    heal: () => actions.setNetwork(NO_LINK_FAULTS),
-  };
+  return { description, inject: () => actions.setNetwork(faults), heal: () => actions.setNetwork(NO_LINK_FAULTS) };
 }
 
-/**
- * Returns a random network fault and its description. `cutOffText` describes a partition of `targets` from the rest.
- */
+/** Returns a random network fault and its description. `cutOffText` describes a partition of `targets` from the rest. */
 function chooseNetworkFault(
   { cluster: { nodes }, prng }: FaultContext,
   targets: readonly ClusterNode[],
@@ -136,23 +127,11 @@ async function chooseTargets({ cluster, prng, faultCount }: FaultContext): Promi
   return [firstTarget, ...[...others.slice(rotation), ...others.slice(0, rotation)].slice(0, count - 1)];
 }
 
-async function setSuffrage(
-  cluster: Cluster,
-  node: ClusterNode,
-  suffrage: 'voter' | 'learner',
-): Promise<void> {
+async function setSuffrage(cluster: Cluster, node: ClusterNode, suffrage: 'voter' | 'learner'): Promise<void> {
   const member = { id: nodeId(node.id), url: node.url };
-  const plan: MembershipPlanner = async (_view, leader) =>
-    planSetMember(getStableMembership(leader), member, suffrage);
-  const request = {
-    targetCluster: toTargetCluster(cluster),
-    plan,
-    dependsOnCurrentMembers: true,
-    isForced: false,
-  };
-  await changeMembers({ ...request, timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS }, (_client, _view, change) =>
-    change(),
-  );
+  const plan: MembershipPlanner = async (_view, leader) => planSetMember(getStableMembership(leader), member, suffrage);
+  const request = { targetCluster: toTargetCluster(cluster), plan, dependsOnCurrentMembers: true, isForced: false };
+  await changeMembers({ ...request, timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS }, (_client, _view, change) => change());
 }
 
 /** Awaits `work` and ignores its error: the cluster may reject the request, or may have no leader right now. */

@@ -18,8 +18,7 @@ export function checkLinearizability(operations: readonly Operation[]): Lineariz
   let undecidedKey: string | undefined;
   for (const [key, keyOperations] of groupByKey(operations)) {
     const verdict = new OrderSearch(dropIrrelevant(keyOperations)).run();
-    if (verdict === 'violated')
-      return { type: 'violated', key, operations: findShortestViolation(keyOperations) };
+    if (verdict === 'violated') return { type: 'violated', key, operations: findShortestViolation(keyOperations) };
     if (verdict === 'undecided') undecidedKey ??= key;
   }
   return undecidedKey === undefined ? { type: 'linearizable' } : { type: 'undecided', key: undecidedKey };
@@ -152,10 +151,7 @@ class OrderSearch {
     );
     const isUsefulAndApplicable = (operation: Operation | undefined): boolean =>
       operation !== undefined && usefulWrites.has(operation) && this.#canApply(operation);
-    return [
-      ...applicableIndexes,
-      ...unansweredIndexes.filter((i) => isUsefulAndApplicable(this.#operations[i])),
-    ];
+    return [...applicableIndexes, ...unansweredIndexes.filter((i) => isUsefulAndApplicable(this.#operations[i]))];
   }
 
   #canApply(operation: Operation): boolean {
@@ -211,10 +207,7 @@ function findUsefulWrites(
   return unanswered.filter((operation) => neededValues.has(getWrittenValue(operation)));
 }
 
-/**
- * Returns the value that the key must have had for the operation to get its outcome, or undefined if any value would
- * do.
- */
+/** Returns the value that the key must have had for the operation to get its outcome, or undefined if any value would do. */
 function getRequiredValue({ action, outcome }: Operation): string | null | undefined {
   if (outcome.type === 'read') return outcome.value;
   return action.type === 'cas' ? action.expect : undefined;

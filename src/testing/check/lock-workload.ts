@@ -72,21 +72,14 @@ export class LockWorkload {
     if (clientCount === 0) return;
     await Promise.all([
       ...Array.from({ length: clientCount }, (_, i) =>
-        this.#runClient(stopSignal, (client) =>
-          this.#runLockCycle(client, firstClientNumber + i, stopSignal),
-        ),
+        this.#runClient(stopSignal, (client) => this.#runLockCycle(client, firstClientNumber + i, stopSignal)),
       ),
-      this.#runClient(stopSignal, (client) =>
-        this.#updateKeyPair(client, firstClientNumber + clientCount, []),
-      ),
+      this.#runClient(stopSignal, (client) => this.#updateKeyPair(client, firstClientNumber + clientCount, [])),
     ]);
   }
 
   /** Repeats `step` until stopped. A step returns `'died'` to simulate a crash, after which the client reconnects. */
-  async #runClient(
-    stopSignal: AbortSignal,
-    step: (client: LockClient) => Promise<'died' | undefined>,
-  ): Promise<void> {
+  async #runClient(stopSignal: AbortSignal, step: (client: LockClient) => Promise<'died' | undefined>): Promise<void> {
     let client = this.#options.connect();
     while (!stopSignal.aborted) {
       const result = await step(client).catch(requireExpectedError);
@@ -100,11 +93,7 @@ export class LockWorkload {
   }
 
   /** Acquires the lock, updates the key pair, and then releases the lock or simulates a crash. */
-  async #runLockCycle(
-    client: LockClient,
-    clientNumber: number,
-    signal: AbortSignal,
-  ): Promise<'died' | undefined> {
+  async #runLockCycle(client: LockClient, clientNumber: number, signal: AbortSignal): Promise<'died' | undefined> {
     const { prefix, ttlMs, prng } = this.#options;
     const lock = await client.lock(`${prefix}lock`, { ttlMs, signal, owner: `client ${clientNumber}` });
     const previousLock = this.#lastAcquiredLock;
@@ -137,8 +126,7 @@ export class LockWorkload {
       conditions: [{ lock: name, token: previousLock.token }],
       changes: [],
     });
-    if (applied)
-      this.violation ??= `The token ${previousLock.token} was accepted after ${token} was given out.`;
+    if (applied) this.violation ??= `The token ${previousLock.token} was accepted after ${token} was given out.`;
     else this.#counts.fenced++;
   }
 
@@ -157,12 +145,9 @@ export class LockWorkload {
     );
     const expect: string | null = items[0]?.value ?? null;
     recordRead({ type: 'read', value: expect });
-    if (items[0]?.value !== items[1]?.value)
-      this.violation ??= `A client saw half of a transaction in ${pairPrefix}.`;
+    if (items[0]?.value !== items[1]?.value) this.violation ??= `A client saw half of a transaction in ${pairPrefix}.`;
     const value = `${clientNumber}.${++this.#valueCount}`;
-    const unchangedConditions = keys.map((key) =>
-      expect === null ? { key, exists: false } : { key, value: expect },
-    );
+    const unchangedConditions = keys.map((key) => (expect === null ? { key, exists: false } : { key, value: expect }));
     const changes = keys.map((key) => ({ op: 'put' as const, key, value }));
     const recordOutcome = history.recordCall(clientNumber, keys[0], { type: 'cas', expect, value });
     try {

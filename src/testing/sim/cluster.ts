@@ -152,9 +152,7 @@ export class SimCluster {
       const failure = toRaftError(error);
       // A release that rejects the data as unsupported must not modify it.
       const changedPath =
-        failure.code === 'unsupported'
-          ? findChangedFile(filesBeforeDowngrade, node.disk.copyFiles())
-          : undefined;
+        failure.code === 'unsupported' ? findChangedFile(filesBeforeDowngrade, node.disk.copyFiles()) : undefined;
       node.failure =
         changedPath === undefined
           ? failure
@@ -350,13 +348,7 @@ export class SimCluster {
       )
         return;
       // A partition also drops packets that are already in flight.
-      if (
-        sender !== undefined &&
-        receiver !== undefined &&
-        !hasArrived &&
-        this.isLinkBlocked(sender, receiver)
-      )
-        return;
+      if (sender !== undefined && receiver !== undefined && !hasArrived && this.isLinkBlocked(sender, receiver)) return;
       hasArrived = true;
       if (receiver?.pausedWork === undefined) onArrival();
       else receiver.pausedWork.push(deliver);
@@ -369,11 +361,7 @@ export class SimCluster {
   }
 
   #createDisk(getNode: () => SimNode, files: ReadonlyMap<string, Uint8Array> = new Map()): FakeDisk {
-    return new FakeDisk({
-      seed: nextUint32(this.#prng),
-      complete: () => this.#waitForDisk(getNode()),
-      files,
-    });
+    return new FakeDisk({ seed: nextUint32(this.#prng), complete: () => this.#waitForDisk(getNode()), files });
   }
 
   #waitForDisk(node: SimNode): Promise<void> | undefined {

@@ -27,10 +27,7 @@ export interface SimRunConfig {
   readonly hasUpgrades: boolean;
 }
 
-/**
- * Derives all settings of a run, except its faults, from the seed. With fixed settings, all seeds would miss the same
- * cases.
- */
+/** Derives all settings of a run, except its faults, from the seed. With fixed settings, all seeds would miss the same cases. */
 export function generateRunConfig(seed: number, nodeCount: number): SimRunConfig {
   const prng = createPrng(`variety ${seed}`);
   const electionTimeoutMs = pickRandom(prng, [150, 250, 250, 400, 600]);
@@ -75,10 +72,7 @@ export function generateRunConfig(seed: number, nodeCount: number): SimRunConfig
   };
 }
 
-/**
- * Chooses artificially small limits. The production limits are reached only under a load that is too slow to
- * simulate.
- */
+/** Chooses artificially small limits. The production limits are reached only under a load that is too slow to simulate. */
 function chooseSmallLimits(prng: Prng): Partial<CoreLimits> {
   return {
     ...(nextChance(prng, 0.5) ? { appendEntriesMax: pickRandom(prng, [1, 2, 8]) } : {}),

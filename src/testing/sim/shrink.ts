@@ -31,8 +31,5 @@ export async function shrinkFaults(
     if (chunkSize === 1 && !hasShrunk) break;
     chunkSize = chunkSize === 1 ? 1 : Math.ceil(chunkSize / 2);
   }
-  return {
-    ...smallestReport,
-    plan: smallestReport.plan.filter(({ number }) => faultNumbers.includes(number)),
-  };
+  return { ...smallestReport, plan: smallestReport.plan.filter(({ number }) => faultNumbers.includes(number)) };
 }

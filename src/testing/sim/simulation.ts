@@ -28,12 +28,7 @@ import { SimOperator } from './clients/operator.ts';
 import { SimClient } from './clients/workload.ts';
 import { SimCluster } from './cluster.ts';
 import { CRITICAL_MOMENTS, MomentDetector } from './faults/critical-moments.ts';
-import {
-  captureDisaster,
-  checkDisasterRecovery,
-  type Disaster,
-  type DisasterOutcome,
-} from './faults/disaster.ts';
+import { captureDisaster, checkDisasterRecovery, type Disaster, type DisasterOutcome } from './faults/disaster.ts';
 import { FaultInjector } from './faults/fault-injector.ts';
 import { ALL_FAULTS, type FaultKind } from './faults/fault-kinds.ts';
 import { type PlannedFault, planFaults } from './faults/fault-plan.ts';
@@ -41,12 +36,7 @@ import { createReleaseChooser, createReleaseMachine, NEXT_RELEASE } from './faul
 import type { SimNode } from './node.ts';
 import type { SimulationReport, Violation } from './report.ts';
 import { generateRunConfig, type SimRunConfig } from './run-config.ts';
-import {
-  captureState,
-  createUserMachine,
-  generateUserCommand,
-  type UserMachineModule,
-} from './user-machine.ts';
+import { captureState, createUserMachine, generateUserCommand, type UserMachineModule } from './user-machine.ts';
 import { classifyFailure, createNodeChooser, sendToNode } from './world/client-requests.ts';
 
 export interface SimulationOptions {
@@ -58,10 +48,7 @@ export interface SimulationOptions {
    * another's module-level variables.
    */
   readonly loadMachine?: (() => Promise<UserMachineModule>) | undefined;
-  /**
-   * How long faults are injected, in simulated milliseconds. Afterwards a majority is healed, and then the other
-   * nodes.
-   */
+  /** How long faults are injected, in simulated milliseconds. Afterwards a majority is healed, and then the other nodes. */
   readonly durationMs: number;
   /** The numbers of the planned faults to inject; all by default. */
   readonly faults?: readonly number[];
@@ -83,14 +70,7 @@ export interface SimView {
 }
 
 /** The faults that keep the nodes outside the minimal majority out of service. */
-const MINORITY_FAULT_KINDS: readonly FaultKind[] = [
-  'kill',
-  'pause',
-  'isolate',
-  'one-way',
-  'one-way',
-  'hung-disk',
-];
+const MINORITY_FAULT_KINDS: readonly FaultKind[] = ['kill', 'pause', 'isolate', 'one-way', 'one-way', 'hung-disk'];
 
 /**
  * The probabilities that a seed tests a disaster (all nodes stop and only some disks are left), and that a given disk
@@ -102,10 +82,7 @@ const SURVIVOR_PROBABILITY = 0.6;
 /** The simulated wall-clock time at the start of a run: 2026-01-01. */
 const WALL_START_MS = 1_767_225_600_000;
 
-/**
- * How often the nodes are checked and the operator acts, in simulated time. It is short enough to observe every
- * leader.
- */
+/** How often the nodes are checked and the operator acts, in simulated time. It is short enough to observe every leader. */
 export const SIM_POLL_INTERVAL_MS = 100;
 
 /** The deadline for each liveness requirement after the faults stop, in simulated time. */
@@ -161,11 +138,7 @@ class Simulation implements LivenessContext {
       createMachine: (release, node) =>
         machine === undefined
           ? createReleaseMachine(release, config.watchHistoryLimits)
-          : createUserMachine(
-              machine,
-              cluster.createNodeClock(node),
-              `${seed} ${node.id} ${node.generation}`,
-            ),
+          : createUserMachine(machine, cluster.createNodeClock(node), `${seed} ${node.id} ${node.generation}`),
       createTaps: (node) => [
         ...this.#checks.getTaps(node),
         this.#momentDetector.createTap(node),
@@ -216,8 +189,7 @@ class Simulation implements LivenessContext {
     });
   }
 
-  readonly getDurableState: LivenessContext['getDurableState'] = (node) =>
-    this.#checks.getNodeCheck(node).durable;
+  readonly getDurableState: LivenessContext['getDurableState'] = (node) => this.#checks.getNodeCheck(node).durable;
 
   async run(): Promise<SimulationReport> {
     const { seed, durationMs } = this.#options;
@@ -236,9 +208,7 @@ class Simulation implements LivenessContext {
             }),
           ];
     const haveClientsFinished = this.#trackCompletion(
-      Promise.all(
-        [...this.#clients, ...watchers, this.#lockWorkload].map((client) => client.run(stopClients.signal)),
-      ),
+      Promise.all([...this.#clients, ...watchers, this.#lockWorkload].map((client) => client.run(stopClients.signal))),
     );
     await this.#runUntil(durationMs, () => false);
     this.#maybeCaptureDisaster();
@@ -288,9 +258,7 @@ class Simulation implements LivenessContext {
     for (const fault of plan)
       if (faults?.includes(fault.number) !== false)
         this.cluster.clock.after(fault.atMs, () => this.#scheduleFault(fault));
-    const chooseRelease = hasUpgrades
-      ? createReleaseChooser(this.#derivePrng('releases'))
-      : () => NEXT_RELEASE;
+    const chooseRelease = hasUpgrades ? createReleaseChooser(this.#derivePrng('releases')) : () => NEXT_RELEASE;
     for (const [i, node] of this.cluster.nodes.entries()) {
       node.release = chooseRelease();
       node.hasOldDataLossRules = hasUpgrades && nextChance(this.#derivePrng(`rules of ${node.id}`), 0.5);
@@ -312,18 +280,12 @@ class Simulation implements LivenessContext {
         ALL_FAULTS[kind].isPossible?.(this.#injector, node) === false
       )
         return;
-      this.#injectFault(
-        `fault ${number}`,
-        node,
-        fault,
-        moment === undefined ? '' : `, ${CRITICAL_MOMENTS[moment]}`,
-      );
+      this.#injectFault(`fault ${number}`, node, fault, moment === undefined ? '' : `, ${CRITICAL_MOMENTS[moment]}`);
     };
     const { activeNodes } = this.operator;
     if (moment === undefined) return tryInject(activeNodes[targetRandom % activeNodes.length]);
     // A write consists of several disk operations, and the fault may fall between any two.
-    const delayMs =
-      targetRandom % 2 === 0 ? 0 : (targetRandom >>> 1) % (1 + 3 * this.#config.cluster.diskMsMax);
+    const delayMs = targetRandom % 2 === 0 ? 0 : (targetRandom >>> 1) % (1 + 3 * this.#config.cluster.diskMsMax);
     this.#momentDetector.onNext(moment, (node) => this.cluster.clock.after(delayMs, () => tryInject(node)));
   }
 
@@ -379,11 +341,9 @@ class Simulation implements LivenessContext {
         random: nextUint32(prng),
       };
       this.#injectFault('outside the majority', node, fault);
-      if (fault.random % 3 === 0)
-        this.#injectFault('outside the majority', node, { ...fault, kind: 'transfer' });
+      if (fault.random % 3 === 0) this.#injectFault('outside the majority', node, { ...fault, kind: 'transfer' });
     }
-    const hasAcceptedWrite = () =>
-      this.#clients.some(({ lastWriteSentAtMs }) => lastWriteSentAtMs >= countFromMs);
+    const hasAcceptedWrite = () => this.#clients.some(({ lastWriteSentAtMs }) => lastWriteSentAtMs >= countFromMs);
     await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX, hasAcceptedWrite);
     if (!hasAcceptedWrite()) this.operator.upgradeTooOldNodes(majority);
     // By bad luck, the clients may have spent all this time waiting for faulty nodes, so steer them to the majority.
@@ -410,9 +370,7 @@ class Simulation implements LivenessContext {
     await this.#requireProgress('recovery', 'the cluster is whole again', isRecovered);
     this.cluster.avoidedNodes = [];
     if (this.operator.activeNodes.some(({ release }) => release === NEXT_RELEASE))
-      await this.#requireProgress('progress', 'the upgrade is finished', () =>
-        this.operator.advanceUpgrade(),
-      );
+      await this.#requireProgress('progress', 'the upgrade is finished', () => this.operator.advanceUpgrade());
   }
 
   /**
@@ -479,26 +437,17 @@ class Simulation implements LivenessContext {
   }
 
   readonly #onUnexpectedError = (error: unknown): void =>
-    this.#failSafety(
-      'assertions',
-      (error instanceof Error ? error : toRaftError(error)).stack ?? String(error),
-    );
+    this.#failSafety('assertions', (error instanceof Error ? error : toRaftError(error)).stack ?? String(error));
 
   readonly #failSafety = (property: string, detail: string): void => this.#fail('safety', property, detail);
 
-  /**
-   * Records the first violation and closes the transcript, because everything later is a consequence of that
-   * violation.
-   */
+  /** Records the first violation and closes the transcript, because everything later is a consequence of that violation. */
   #fail(kind: Violation['kind'], property: string, rawDetail: string): void {
     if (this.#violation !== undefined) return;
     // Shorten the padding of the clients' values.
     const detail = rawDetail.replace(/_{9,}/g, '…');
     this.#log(`VIOLATION of ${property}: ${detail}`);
-    this.#injectedFaults.push({
-      atMs: this.#getWallMs(),
-      description: `VIOLATION of ${property}: ${detail}`,
-    });
+    this.#injectedFaults.push({ atMs: this.#getWallMs(), description: `VIOLATION of ${property}: ${detail}` });
     this.#violation = { kind, property, detail };
   }
 
@@ -523,9 +472,7 @@ class Simulation implements LivenessContext {
 class SimWatcher {
   readonly #options: SimWatcherOptions;
   readonly #prefix: string;
-  /**
-   * The index up to which the watcher has seen all changes. Undefined if the next watch starts at the current index.
-   */
+  /** The index up to which the watcher has seen all changes. Undefined if the next watch starts at the current index. */
   #seenThroughIndex: number | undefined = 0;
 
   constructor(options: SimWatcherOptions) {
@@ -559,11 +506,7 @@ class SimWatcher {
         const update = await sendToNode(cluster, node, WATCH_IDLE_TIMEOUT_MS, () => watch.next());
         if (update === undefined) return;
         const [firstChange] = update.changes;
-        if (
-          this.#seenThroughIndex === undefined &&
-          firstChange !== undefined &&
-          firstChange.index <= lastIndexAtStart
-        )
+        if (this.#seenThroughIndex === undefined && firstChange !== undefined && firstChange.index <= lastIndexAtStart)
           fail('watches', `a new watch reports the old entry ${firstChange.index}`);
         this.#seenThroughIndex ??= firstChange && firstChange.index - 1;
         this.#compareWithModel(update);

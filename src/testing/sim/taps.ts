@@ -21,10 +21,7 @@ export interface Tap {
   onResponseReceived?(from: NodeId, requestId: number, response: Response): void;
 }
 
-/**
- * Patches a store so that it reports its writes to the taps. `getTaps` returns an empty list once the process is
- * dead.
- */
+/** Patches a store so that it reports its writes to the taps. `getTaps` returns an empty list once the process is dead. */
 export function tapStore(openedStore: OpenedStore, getTaps: () => readonly Tap[]): OpenedStore {
   const { store } = openedStore;
   const persist = store.persist.bind(store);

@@ -28,10 +28,7 @@ export function generateUserCommand(userModule: UserMachineModule, prng: Prng): 
 export function createUserMachine(userModule: UserMachineModule, clock: Clock, seed: string): StateMachine {
   const prng = createPrng(seed);
   const skewMs = nextInteger(prng, 0, SKEW_MS_MAX);
-  const withSimulatedGlobals = createGlobalsOverride(
-    () => clock.wallMs() + skewMs,
-    createRandomFunction(prng),
-  );
+  const withSimulatedGlobals = createGlobalsOverride(() => clock.wallMs() + skewMs, createRandomFunction(prng));
   const machineOrApply = withSimulatedGlobals(() => userModule.createMachine())();
   const machine: StateMachine =
     typeof machineOrApply === 'function'

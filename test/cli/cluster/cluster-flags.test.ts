@@ -108,7 +108,5 @@ describe('a suggested command', () => {
 });
 
 it('adds nothing to the status of data directories', () => {
-  expect(appendClusterFlags('raft status DIR DIR', { server: ['http://a:2379'] })).toBe(
-    'raft status DIR DIR',
-  );
+  expect(appendClusterFlags('raft status DIR DIR', { server: ['http://a:2379'] })).toBe('raft status DIR DIR');
 });

@@ -17,15 +17,12 @@ describe('a value on the command line', () => {
   it('that is a whole number must be within its limits', () => {
     expect(parseWholeNumber('5', { min: 1, max: 5 })).toBe(5);
     for (const text of ['0', '6', '-1', '1.5', '1e0', '', ' 1', '0x1', '99999999999999999999']) {
-      expect(() => parseWholeNumber(text, { min: 1, max: 5 }), text).toThrow(
-        expect.objectContaining(refused),
-      );
+      expect(() => parseWholeNumber(text, { min: 1, max: 5 }), text).toThrow(expect.objectContaining(refused));
     }
   });
 
   it('that is an id must be a uint64, and is kept exactly', () => {
-    for (const text of ['1', '13529762455909600464', '18446744073709551615'])
-      expect(requireNodeId(text)).toBe(text);
+    for (const text of ['1', '13529762455909600464', '18446744073709551615']) expect(requireNodeId(text)).toBe(text);
     for (const text of ['0', '01', '-1', '18446744073709551616', 'node1', '']) {
       expect(() => requireNodeId(text), text).toThrow(expect.objectContaining(refused));
     }
@@ -35,16 +32,7 @@ describe('a value on the command line', () => {
     expect(parseHostPort('127.0.0.1:7600')).toEqual({ host: '127.0.0.1', port: 7600 });
     expect(parseHostPort('[::1]:80')).toEqual({ host: '::1', port: 80 });
     expect(parseHostPort('localhost:0')).toEqual({ host: 'localhost', port: 0 });
-    for (const text of [
-      '7600',
-      ':7600',
-      'host',
-      'host:',
-      'host:65536',
-      '::1:80',
-      'http://host:80',
-      'a b:80',
-    ]) {
+    for (const text of ['7600', ':7600', 'host', 'host:', 'host:65536', '::1:80', 'http://host:80', 'a b:80']) {
       expect(() => parseHostPort(text), text).toThrow(expect.objectContaining(refused));
     }
   });
@@ -135,20 +123,9 @@ describe('a value on the command line', () => {
 
   it('that is the address of a member cannot be a wildcard', () => {
     expect(parseMemberUrl('http://127.0.0.1:7600')).toBe('http://127.0.0.1:7600');
-    for (const host of [
-      '0.0.0.0',
-      '0',
-      '000.0.0.0',
-      '0x0',
-      '[::]',
-      '[::0]',
-      '[0:0::0]',
-      '[::ffff:0.0.0.0]',
-    ]) {
+    for (const host of ['0.0.0.0', '0', '000.0.0.0', '0x0', '[::]', '[::0]', '[0:0::0]', '[::ffff:0.0.0.0]']) {
       expect(() => parseMemberUrl(`http://${host}:7600`), host).toThrow(expect.objectContaining(refused));
-      expect(() => parsePeers(`1=http://a:1,2=http://${host}:7600`), host).toThrow(
-        expect.objectContaining(refused),
-      );
+      expect(() => parsePeers(`1=http://a:1,2=http://${host}:7600`), host).toThrow(expect.objectContaining(refused));
       // A client may connect to it.
       expect(parseNodeUrl(`http://${host}:7600`)).toMatch(/^http:/);
     }
@@ -160,15 +137,7 @@ describe('a value on the command line', () => {
       { id: '18446744073709551615', url: 'http://b:2' },
     ]);
     const many = Array.from({ length: MEMBERS_MAX + 1 }, (_, at) => `${at + 1}=http://a:${at + 1}`).join(',');
-    for (const text of [
-      '',
-      '1',
-      '=http://a:1',
-      '1=',
-      '1=http://a:1,1=http://b:2',
-      '1=http://a:1,2=http://a:1',
-      many,
-    ]) {
+    for (const text of ['', '1', '=http://a:1', '1=', '1=http://a:1,1=http://b:2', '1=http://a:1,2=http://a:1', many]) {
       expect(() => parsePeers(text), text).toThrow(expect.objectContaining(refused));
     }
   });

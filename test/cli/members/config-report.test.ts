@@ -46,10 +46,7 @@ describe('a view of a cluster', () => {
   it('without a leader has the newest configuration that a node knows', () => {
     const old = statusOf('1', { role: 'follower', leaderId: null, term: 9 });
     const blank = statusOf('3', { role: 'follower', leaderId: null, members: [] });
-    const view = buildClusterView(
-      [answer(old), answer({ ...follower('2'), leaderId: null }), answer(blank)],
-      [],
-    );
+    const view = buildClusterView([answer(old), answer({ ...follower('2'), leaderId: null }), answer(blank)], []);
 
     expect([view.leader, view.source?.id]).toEqual([undefined, '2']);
   });
@@ -133,11 +130,7 @@ describe('the progress of a change', () => {
   const view = buildClusterView([answer(leader), answer(follower('10'))], []);
 
   it('shows how much of the log each new voter has copied', () => {
-    const members = [
-      member('1'),
-      member('4', { part: 'learner', matchIndex: 250 }),
-      member('5', { matchIndex: null }),
-    ];
+    const members = [member('1'), member('4', { part: 'learner', matchIndex: 250 }), member('5', { matchIndex: null })];
     const configuration = { index: 2, phase: 'catching-up', waitsFor: ['4', '5'] } as const;
 
     expect(renderChangeProgress(statusOf('1', { lastIndex: 1000, members, configuration }), view)).toEqual([

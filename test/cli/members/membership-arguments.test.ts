@@ -1,9 +1,5 @@
 import { expect, it } from 'vitest';
-import {
-  rejectDuplicateMembers,
-  resolveMemberIds,
-  splitMemberArguments,
-} from '../../../src/cli/members/arguments.ts';
+import { rejectDuplicateMembers, resolveMemberIds, splitMemberArguments } from '../../../src/cli/members/arguments.ts';
 import { splitNodeNames } from '../../../src/cli/node/arguments.ts';
 import type { ClusterView } from '../../../src/client/admin/cluster-view.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
@@ -41,7 +37,5 @@ it('a complete list of members has each of them once', () => {
   expect(() => rejectDuplicateMembers(view, { voters: [one, one, two], learners: [] })).toThrow(
     'node1 is listed twice.',
   );
-  expect(() => rejectDuplicateMembers(view, { voters: [one, two], learners: [two] })).toThrow(
-    'node2 is listed twice.',
-  );
+  expect(() => rejectDuplicateMembers(view, { voters: [one, two], learners: [two] })).toThrow('node2 is listed twice.');
 });

@@ -18,8 +18,7 @@ beforeEach(async () => {
 afterEach(() => rm(dataDir, { recursive: true, force: true }));
 
 describe('the settings of a new node', () => {
-  const settings = (flags: NodeFlags) =>
-    resolveNodeSettings({ id: nodeId('1'), ...flags }, undefined, dataDir);
+  const settings = (flags: NodeFlags) => resolveNodeSettings({ id: nodeId('1'), ...flags }, undefined, dataDir);
 
   it('have the address that --peers gives it', () => {
     expect(settings({ peers: PEERS })).toMatchObject({
@@ -46,9 +45,7 @@ describe('the settings of a new node', () => {
     const listen = { host: '::1', port: 7600 };
 
     expect(settings({ listen }).peers).toEqual([{ id: '1', url: 'http://[::1]:7600' }]);
-    expect(settings({ listen, advertise: 'http://node1:80' }).peers).toEqual([
-      { id: '1', url: 'http://node1:80' },
-    ]);
+    expect(settings({ listen, advertise: 'http://node1:80' }).peers).toEqual([{ id: '1', url: 'http://node1:80' }]);
     expect(() => settings({ listen: { host: '127.0.0.1', port: 0 } })).toThrow(refused);
     expect(() => settings({ listen: { host: '0.0.0.0', port: 80 } })).toThrow(refused);
     expect(() => settings({})).toThrow(refused);
@@ -95,9 +92,7 @@ describe('the settings of a node', () => {
       electionTimeoutMs: 2000,
       heartbeatMs: 200,
     });
-    expect(
-      resolveNodeSettings({ listen: { host: '127.0.0.1', port: 1 } }, last, dataDir).advertise,
-    ).toBeUndefined();
+    expect(resolveNodeSettings({ listen: { host: '127.0.0.1', port: 1 } }, last, dataDir).advertise).toBeUndefined();
     expect(resolveNodeSettings({ listen: last.listen }, last, dataDir).advertise).toBe(last.advertise);
   });
 

@@ -87,17 +87,14 @@ describe('the frames of the inspector', () => {
     ['no-match', 80, 24, { grep: 'nothing like it' }, "--grep 'nothing like it'"],
     ['no-match', 40, 10, { grep: 'nothing like it' }, "--grep 'nothing like it'"],
     ['no-match-of-range', 80, 24, { from: 10n, to: 12n, kind: ['noop'] }, '--from 10 --to 12 --kind noop'],
-  ] as const)(
-    'say what was chosen, and of how many: %s, %dx%d',
-    async (name, columns, rows, request, words) => {
-      await using dir = await TempDir.make();
-      const path = await dir.write('tour.log', name === 'no-match' ? encodeFrames(plainLog(8, 20)) : tour());
-      const selection = await Selection.create(request);
-      const chosen = { selection, filter: { flagsText: words, hasIndexRange: selection.fromIndex > 0n } };
-      const inspected = await Inspected.open(path, { columns, rows }, 'node.log', chosen);
-      expectFrame(`${columns}x${rows}-${name}`, inspected.frame);
-    },
-  );
+  ] as const)('say what was chosen, and of how many: %s, %dx%d', async (name, columns, rows, request, words) => {
+    await using dir = await TempDir.make();
+    const path = await dir.write('tour.log', name === 'no-match' ? encodeFrames(plainLog(8, 20)) : tour());
+    const selection = await Selection.create(request);
+    const chosen = { selection, filter: { flagsText: words, hasIndexRange: selection.fromIndex > 0n } };
+    const inspected = await Inspected.open(path, { columns, rows }, 'node.log', chosen);
+    expectFrame(`${columns}x${rows}-${name}`, inspected.frame);
+  });
 
   it('of a log of the original with the largest numbers are as they were', async () => {
     const path = fixturePath('seed-log/uint64-extremes.log');

@@ -71,12 +71,7 @@ export class Inspected {
   }
 
   /** A log that is indexed as a whole. */
-  static async open(
-    path: string,
-    size: TerminalSize,
-    name = 'node.log',
-    chosen?: Chosen,
-  ): Promise<Inspected> {
+  static async open(path: string, size: TerminalSize, name = 'node.log', chosen?: Chosen): Promise<Inspected> {
     const inspected = new Inspected(await locateLog(path), name, size, chosen);
     await inspected.update();
     return inspected;
@@ -119,9 +114,7 @@ export class Inspected {
     const { kvState, entryEffect } = this.#shown();
     const answer = entryEffect?.history;
     return (
-      kvState?.type === 'replaying' ||
-      answer?.type === 'reading' ||
-      (answer?.type === 'story' && answer.isReading)
+      kvState?.type === 'replaying' || answer?.type === 'reading' || (answer?.type === 'story' && answer.isReading)
     );
   }
 
@@ -148,8 +141,7 @@ export class Inspected {
           : await findNearestMatch(this.#rows.rows, search, { signal }).then((row) =>
               row === undefined ? undefined : { row },
             );
-      const outcome =
-        found === undefined ? ({ type: 'nothing' } as const) : ({ type: 'found', ...found } as const);
+      const outcome = found === undefined ? ({ type: 'nothing' } as const) : ({ type: 'found', ...found } as const);
       await this.tell({ type: 'search-ended', id, outcome });
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;

@@ -73,12 +73,8 @@ function history(outage = 0): ClusterOverview['history'] {
   const seconds = Array.from({ length: 60 }, (_, second) => second);
   const hasLeader = (second: number) => second < 60 - outage;
   return {
-    writesPerSecond: seconds.map((second) =>
-      hasLeader(second) ? 1_204 + Math.round(500 * Math.sin(second / 5)) : 0,
-    ),
-    commitP99Ms: seconds.map((second) =>
-      hasLeader(second) ? 3 + (second % 17 === 0 ? 6 : second % 3) / 2 : null,
-    ),
+    writesPerSecond: seconds.map((second) => (hasLeader(second) ? 1_204 + Math.round(500 * Math.sin(second / 5)) : 0)),
+    commitP99Ms: seconds.map((second) => (hasLeader(second) ? 3 + (second % 17 === 0 ? 6 : second % 3) / 2 : null)),
   };
 }
 

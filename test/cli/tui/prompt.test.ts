@@ -47,18 +47,14 @@ describe('a time after :', () => {
     await using dir = await TempDir.make();
     const entries = entriesOf(
       Array.from({ length: 500 }, (_, i) =>
-        i % 5 === 0
-          ? [1, 'put k v']
-          : [1, { session: 1, sequence: i, text: 'put k v', timeMs: TIME_MS + i * HOUR_MS }],
+        i % 5 === 0 ? [1, 'put k v'] : [1, { session: 1, sequence: i, text: 'put k v', timeMs: TIME_MS + i * HOUR_MS }],
       ),
     );
     const screen = await Inspected.open(await dir.write('a.log', encodeFrames(entries)), SIZE);
     const clock = (i: number) => new Date(TIME_MS + i * HOUR_MS);
     const dayOf = (i: number) => {
       const date = clock(i);
-      return [date.getFullYear(), date.getMonth() + 1, date.getDate()]
-        .map((n) => String(n).padStart(2, '0'))
-        .join('-');
+      return [date.getFullYear(), date.getMonth() + 1, date.getDate()].map((n) => String(n).padStart(2, '0')).join('-');
     };
     const hour = (i: number) => `${String(clock(i).getHours()).padStart(2, '0')}:00`;
     for (const [keys, index] of [

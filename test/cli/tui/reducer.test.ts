@@ -16,12 +16,7 @@ async function inspected(dir: TempDir, count = 100): Promise<Inspected> {
 }
 
 /** Writes entries of term 3 behind what the log holds, from an index on, and has the screen take them in. */
-async function append(
-  dir: TempDir,
-  screen: Inspected,
-  first: number,
-  commands: readonly string[],
-): Promise<void> {
+async function append(dir: TempDir, screen: Inspected, first: number, commands: readonly string[]): Promise<void> {
   const entries = entriesOf(
     commands.map((command) => [3, command] as const),
     first,
@@ -259,17 +254,14 @@ describe('the keys of the inspector', () => {
     [80, '/user/7', 'N', 'No match above (n searches down): /user/7/'],
     [80, `/${'x'.repeat(60)}`, 'n', /^No match below \(N searches up\): \/x+…$/],
     [40, '/user/7', 'n', 'No match below (N searches up): /user/7/'],
-  ] as const)(
-    'say how to search on if nothing is found: %d columns, %s %s',
-    async (columns, search, key, words) => {
-      await using dir = await TempDir.make();
-      const path = await dir.write('a.log', encodeFrames(plainLog(10, 20)));
-      const screen = await Inspected.open(path, { columns, rows: 10 });
-      await screen.press(`${search}<enter>${key}`);
-      await screen.search();
-      expect(screen.frame.split('\n').at(-1)).toMatch(words);
-    },
-  );
+  ] as const)('say how to search on if nothing is found: %d columns, %s %s', async (columns, search, key, words) => {
+    await using dir = await TempDir.make();
+    const path = await dir.write('a.log', encodeFrames(plainLog(10, 20)));
+    const screen = await Inspected.open(path, { columns, rows: 10 });
+    await screen.press(`${search}<enter>${key}`);
+    await screen.search();
+    expect(screen.frame.split('\n').at(-1)).toMatch(words);
+  });
 
   it('move within a help that is longer than the screen, and words in it are whole', async () => {
     await using dir = await TempDir.make();

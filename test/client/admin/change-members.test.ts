@@ -21,7 +21,5 @@ it('a change counts as done only if exactly its members are in force', () => {
   expect(others.map((membership) => hasExactMembers(status, membership))).toEqual(others.map(() => false));
 
   const configuration = { index: 5, phase: 'joint', waitsFor: [] } as const;
-  expect(hasExactMembers({ ...status, configuration }, { voters: [one, two], learners: [three] })).toBe(
-    false,
-  );
+  expect(hasExactMembers({ ...status, configuration }, { voters: [one, two], learners: [three] })).toBe(false);
 });

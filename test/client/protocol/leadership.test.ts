@@ -65,9 +65,9 @@ describe('the leader of a report', () => {
   it('is the one of the highest term, even if an old one still leads', () => {
     const next = { leaderId: '10', term: 3 };
 
-    expect(
-      findLeaderWithQuorum([leader, status('10', { role: 'leader', ...next }), status(IDS[2], next)])?.id,
-    ).toBe('10');
+    expect(findLeaderWithQuorum([leader, status('10', { role: 'leader', ...next }), status(IDS[2], next)])?.id).toBe(
+      '10',
+    );
   });
 });
 

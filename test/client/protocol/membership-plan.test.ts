@@ -15,10 +15,7 @@ const status = statusOf('1', {
   configuration: { index: 7, phase: 'stable', waitsFor: [] },
 });
 const before = getStableMembership(status);
-const ids = ({ voters, learners }: typeof before) => [
-  voters.map(({ id }) => id),
-  learners.map(({ id }) => id),
-];
+const ids = ({ voters, learners }: typeof before) => [voters.map(({ id }) => id), learners.map(({ id }) => id)];
 
 describe('a plan for other members', () => {
   it('begins with those that the leader shows, and holds for that configuration alone', () => {

@@ -13,9 +13,7 @@ import { areGone } from '../commands/cluster-runner.ts';
 const ROOT = join(import.meta.dirname, '../../..');
 const ROUNDS = 10;
 
-it('npm run demo: two browsers and the cluster keep every item while nodes die ten times', async ({
-  skip,
-}) => {
+it('npm run demo: two browsers and the cluster keep every item while nodes die ten times', async ({ skip }) => {
   const executablePath = programOnPath('chromium');
   if (executablePath === undefined) return skip('there is no chromium on the PATH');
   const port = await firstOfFreePorts(4);
@@ -144,8 +142,7 @@ async function nodeIn(page: Page, state: 'leader' | 'follower'): Promise<Locator
 }
 
 async function allSaved(...pages: readonly Page[]): Promise<void> {
-  for (const page of pages)
-    await page.locator('li small:text("saving…")').first().waitFor({ state: 'detached' });
+  for (const page of pages) await page.locator('li small:text("saving…")').first().waitFor({ state: 'detached' });
 }
 
 /** Waits until a page has exactly these items. */

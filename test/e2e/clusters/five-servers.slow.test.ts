@@ -6,11 +6,10 @@ import { expect, it } from 'vitest';
 const ROOT = join(import.meta.dirname, '../../..');
 
 it('examples/five-servers.ts: each of five servers prints every command, in order', async () => {
-  const { stdout } = await promisify(execFile)(
-    process.execPath,
-    ['--import', 'tsx', 'examples/five-servers.ts', '3'],
-    { cwd: ROOT, timeout: 60_000 },
-  );
+  const { stdout } = await promisify(execFile)(process.execPath, ['--import', 'tsx', 'examples/five-servers.ts', '3'], {
+    cwd: ROOT,
+    timeout: 60_000,
+  });
   const lines = stdout.trimEnd().split('\n');
   const printed = lines.map((line) => /^(\d+), apply function: (command \d)$/.exec(line));
   expect(printed.every((match) => match !== null)).toBe(true);

@@ -83,9 +83,7 @@ class Fuzzer {
     await Promise.all(Array.from({ length: SENDERS }, () => this.#sendAll(queue)));
   }
 
-  async #sendAll(
-    queue: Iterable<{ readonly target: RealNode; readonly request: FuzzRequest }>,
-  ): Promise<void> {
+  async #sendAll(queue: Iterable<{ readonly target: RealNode; readonly request: FuzzRequest }>): Promise<void> {
     for (const { target, request } of queue) {
       const outcome = await sendUntilJudged(target, request);
       this.sent++;

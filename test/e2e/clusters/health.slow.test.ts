@@ -68,13 +68,9 @@ describe.skipIf(!hasPromtool)('what Prometheus is given', () => {
   });
 
   it('are alert rules that fire when they should', () => {
-    const { status, stdout } = spawnSync(
-      'promtool',
-      ['test', 'rules', join(DEPLOY, 'raft-alerts.test.yml')],
-      {
-        encoding: 'utf8',
-      },
-    );
+    const { status, stdout } = spawnSync('promtool', ['test', 'rules', join(DEPLOY, 'raft-alerts.test.yml')], {
+      encoding: 'utf8',
+    });
 
     expect({ status, stdout }).toMatchObject({ status: 0 });
   });

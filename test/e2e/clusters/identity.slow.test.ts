@@ -120,14 +120,7 @@ it('a process on old data at the old address of a member that has moved gets no 
   copyData(old.dataDir, `${old.dataDir}-moved`);
   const [port] = await findFreePorts(1);
   const url = `http://127.0.0.1:${port}`;
-  const moved = startRaft([
-    'node',
-    'run',
-    '--data-dir',
-    `${old.dataDir}-moved`,
-    '--listen',
-    `127.0.0.1:${port}`,
-  ]);
+  const moved = startRaft(['node', 'run', '--data-dir', `${old.dataDir}-moved`, '--listen', `127.0.0.1:${port}`]);
   onTestFinished(() => void moved.child.kill('SIGKILL'));
   await moved.line(/listens on/);
   const voters = cluster.nodes.map((node) => ({ id: nodeId(node.id), url: node === old ? url : node.url }));

@@ -95,8 +95,7 @@ async function changeInterrupted(
 function watchOf(cluster: ChangingCluster): { hears(value: string): Promise<void> } {
   const values: string[] = [];
   const following = (async () => {
-    for await (const event of cluster.client.watch({ key: 'watched', from: 1 }))
-      values.push(event.value ?? '');
+    for await (const event of cluster.client.watch({ key: 'watched', from: 1 })) values.push(event.value ?? '');
   })();
   following.catch(() => {});
   return {

@@ -18,10 +18,7 @@ it('a node that moves while another one is off names the command with which the 
   const advice = await lost.line(/Other nodes cannot reach this node/);
   lost.child.kill('SIGTERM');
   await lost.ended;
-  const [, command] = requirePresent(
-    /: raft (node run .*--moved .*)$/.exec(advice),
-    'a command with --moved',
-  );
+  const [, command] = requirePresent(/: raft (node run .*--moved .*)$/.exec(advice), 'a command with --moved');
   run(requirePresent(command, 'its arguments').split(' '));
 
   await cluster.client.command('put k after');

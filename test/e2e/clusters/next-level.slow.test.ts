@@ -28,11 +28,9 @@ it.runIf(hasReleaseHistory)(
     const next = await nextRelease();
     const cluster = await RealCluster.start(3, undefined, { program: old, flags: ['--machine', 'echo'] });
     const [first, second, third] = cluster.nodes;
-    if (first === undefined || second === undefined || third === undefined)
-      throw new Error('There are three');
+    if (first === undefined || second === undefined || third === undefined) throw new Error('There are three');
     const { client } = cluster;
-    const shout = () =>
-      client.command('shout hello').then(({ response }) => decodeUtf8(response), toRaftError);
+    const shout = () => client.command('shout hello').then(({ response }) => decodeUtf8(response), toRaftError);
     const upgrade = async (node: RealNode) => {
       await cluster.stop(node);
       cluster.restart(node, [], next);
@@ -83,16 +81,13 @@ it.runIf(hasReleaseHistory)(
     const members = [{ id, url }];
     const configuration = { index: INDEX_ZERO, configuration: createConfiguration({ voters: [] }) };
     const info = { clusterId: 'a', index: logIndex(7), term: term(1), timeMs: null, configuration };
-    const state = concatBytes([
-      ...requirePresent(new SessionMachine(new KvMachine()).snapshot(), 'a snapshot'),
-    ]);
+    const state = concatBytes([...requirePresent(new SessionMachine(new KvMachine()).snapshot(), 'a snapshot')]);
     const node = { id, name: 'node9', dataDir };
     await restoreNode({ snapshot: { info, state, bytes: 0 }, clusterId: 'b', members, node });
     const [name = ''] = readdirSync(join(dataDir, 'snapshots'));
-    const later = encodeSnapshot(
-      { ...info, index: logIndex(Number.parseInt(name, 10)), clusterId: 'b', level: 1 },
-      [state],
-    );
+    const later = encodeSnapshot({ ...info, index: logIndex(Number.parseInt(name, 10)), clusterId: 'b', level: 1 }, [
+      state,
+    ]);
     writeFileSync(join(dataDir, 'snapshots', name), concatBytes([...later]));
     const before = readdirSync(dataDir, { recursive: true });
 
@@ -105,11 +100,7 @@ it.runIf(hasReleaseHistory)(
 );
 
 /** Runs a node of another version until it ends by itself. */
-async function runOnce(
-  program: string,
-  flags: readonly string[],
-  dataDir = join(temporaryDirectory(), 'node'),
-) {
+async function runOnce(program: string, flags: readonly string[], dataDir = join(temporaryDirectory(), 'node')) {
   const [port] = await findFreePorts(1);
   const args = [program, 'node', 'run', '--data-dir', dataDir, '--listen', `127.0.0.1:${port}`, ...flags];
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'pipe'], timeout: 60_000 });

@@ -8,10 +8,7 @@ it('a rejoin waits for a voter that runs but is not heard yet, and refuses witho
   const cluster = await RealCluster.start(3, undefined, STEADY_LEADER);
   const leader = await cluster.leader();
   const followers = cluster.nodes.filter((node) => node !== leader);
-  const [returning, late] = [
-    requirePresent(followers[0], 'a follower'),
-    requirePresent(followers[1], 'another one'),
-  ];
+  const [returning, late] = [requirePresent(followers[0], 'a follower'), requirePresent(followers[1], 'another one')];
   const found = {
     servers: cluster.nodes.map(({ url }) => url),
     localCluster: undefined,

@@ -75,8 +75,7 @@ it('a series that any node takes outlasts leadership transfers', async () => {
       expect(await lines()).toMatchObject({ response: expect.stringContaining('"swapped":true') });
       if (count % Math.floor(COMMANDS / 3) !== 1) continue;
       const next = leaders.shift();
-      if (next !== undefined)
-        await eventually('it leads', () => cluster.client.transferLeadership(nodeId(next.id)));
+      if (next !== undefined) await eventually('it leads', () => cluster.client.transferLeadership(nodeId(next.id)));
     }
     expect(leaders).toEqual([]);
     expect(await lines()).toBeUndefined();
@@ -84,9 +83,7 @@ it('a series that any node takes outlasts leadership transfers', async () => {
 });
 
 function isSwapped(response: unknown): boolean {
-  return (
-    typeof response === 'object' && response !== null && 'swapped' in response && response.swapped === true
-  );
+  return typeof response === 'object' && response !== null && 'swapped' in response && response.swapped === true;
 }
 
 /** Reads the response line by line. */

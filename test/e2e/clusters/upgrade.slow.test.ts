@@ -43,36 +43,33 @@ const SCENARIOS = [
 
 for (const { size, isSecure, release } of SCENARIOS) {
   const name = `${size} nodes of ${release} ${isSecure ? 'with' : 'without'} TLS`;
-  it.runIf(hasReleaseHistory)(
-    `${name} are upgraded one by one under load, and go back`,
-    async ({ annotate }) => {
-      const old = await loadRelease(release);
-      const authority = isSecure ? await CertificateAuthority.create(temporaryDirectory()) : undefined;
-      const flags = ['--election-timeout-ms', String(ELECTION_TIMEOUT_MS)];
-      const cluster = await RealCluster.start(size, authority, { program: old.program, flags });
-      const counters = Counters.startWith(
-        cluster,
-        Array.from({ length: CLIENTS }, () => connectBoth(cluster, old)).flat(),
-        PAUSE_MS,
-      );
-      await counters.more(STEPS);
-      const stopLocks = release === '0.1.0' ? undefined : await contendForLocks(cluster, old);
-      const term = await newestTerm(cluster);
+  it.runIf(hasReleaseHistory)(`${name} are upgraded one by one under load, and go back`, async ({ annotate }) => {
+    const old = await loadRelease(release);
+    const authority = isSecure ? await CertificateAuthority.create(temporaryDirectory()) : undefined;
+    const flags = ['--election-timeout-ms', String(ELECTION_TIMEOUT_MS)];
+    const cluster = await RealCluster.start(size, authority, { program: old.program, flags });
+    const counters = Counters.startWith(
+      cluster,
+      Array.from({ length: CLIENTS }, () => connectBoth(cluster, old)).flat(),
+      PAUSE_MS,
+    );
+    await counters.more(STEPS);
+    const stopLocks = release === '0.1.0' ? undefined : await contendForLocks(cluster, old);
+    const term = await newestTerm(cluster);
 
-      await replaceAll(cluster, counters, THIS_PROGRAM);
-      await replaceAll(cluster, counters, old.program);
-      await counters.stop();
-      await stopLocks?.();
+    await replaceAll(cluster, counters, THIS_PROGRAM);
+    await replaceAll(cluster, counters, old.program);
+    await counters.stop();
+    await stopLocks?.();
 
-      const elections = (await newestTerm(cluster)) - term;
-      const [gapMs, writeMs] = [counters.longestGapMs, counters.longestStepMs].map(Math.round);
-      await annotate(
-        `${counters.acknowledged} writes, ${elections} elections, longest time without a write ${gapMs} ms, longest write ${writeMs} ms`,
-      );
-      expect(await counters.total()).toBe(counters.acknowledged);
-      await expectWhole(cluster);
-    },
-  );
+    const elections = (await newestTerm(cluster)) - term;
+    const [gapMs, writeMs] = [counters.longestGapMs, counters.longestStepMs].map(Math.round);
+    await annotate(
+      `${counters.acknowledged} writes, ${elections} elections, longest time without a write ${gapMs} ms, longest write ${writeMs} ms`,
+    );
+    expect(await counters.total()).toBe(counters.acknowledged);
+    await expectWhole(cluster);
+  });
 }
 
 it.runIf(hasReleaseHistory).each([

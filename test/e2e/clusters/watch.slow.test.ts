@@ -111,9 +111,7 @@ class Watcher {
   /** Resolves once the last of these changes has been told. */
   async reaches(changes: readonly WatchEvent[]): Promise<void> {
     const last = changes.at(-1)?.index ?? 0;
-    await eventually(`change ${last} is told`, () =>
-      (this.events.at(-1)?.index ?? 0) >= last ? true : undefined,
-    );
+    await eventually(`change ${last} is told`, () => ((this.events.at(-1)?.index ?? 0) >= last ? true : undefined));
   }
 
   async #watch(events: AsyncIterable<WatchEvent>): Promise<void> {

@@ -26,34 +26,18 @@ it('a backup survives its own death and that of nodes, and restores keys and a c
   );
   expect(await json(raft(['backup', 'verify', dir, '--json']))).toMatchObject({ ok: true, ranges: [{}] });
 
-  const restore = [
-    'snapshot',
-    'restore',
-    dir,
-    '--at',
-    at,
-    '--prefix',
-    'c/',
-    '--to',
-    cluster.dir,
-    '--timeout',
-    '60',
-  ];
+  const restore = ['snapshot', 'restore', dir, '--at', at, '--prefix', 'c/', '--to', cluster.dir, '--timeout', '60'];
   expect(await json(raft([...restore, '--dry-run', '--json']))).toMatchObject({
     writtenAt: null,
     leased: ['c/alive'],
   });
-  expect((await raft(restore)).stdout).toContain(
-    '~ c/limit: "0" -> "100"\n+ c/mode: (none) -> "safe"\n- c/test',
-  );
+  expect((await raft(restore)).stdout).toContain('~ c/limit: "0" -> "100"\n+ c/mode: (none) -> "safe"\n- c/test');
   expect((await cluster.run('kv', 'list')).stdout).toBe('c/alive\t1\nc/limit\t100\nc/mode\tsafe\nother\t1\n');
 
   await using restored = await TestCluster.create();
   await restored.do(`cluster up -n 1 --base-port 0 --detach --restore ${dir} --index ${good.index}`);
   expect((await restored.run('kv', 'list')).stdout).toBe('c/limit\t100\nc/mode\tsafe\n');
-  expect((await json(restored.run('kv', 'txn', '--put', 'a=1', '--json'))).index).toBeGreaterThan(
-    2 ** 32 + good.index,
-  );
+  expect((await json(restored.run('kv', 'txn', '--put', 'a=1', '--json'))).index).toBeGreaterThan(2 ** 32 + good.index);
   expect((await restored.run('backup', dir, '--once')).code).toBe(78);
 });
 

@@ -52,11 +52,7 @@ describe('a signal', () => {
   });
 
   it.each([
-    [
-      'of a key',
-      ['kv', 'put', 'key', 'value'],
-      /^Interrupted before the response\. The command may have been applied/,
-    ],
+    ['of a key', ['kv', 'put', 'key', 'value'], /^Interrupted before the response\. The command may have been applied/],
     ['of many commands', ['command', '-'], /^Interrupted before the response\. Line 1 may have been applied/],
   ])('ends a waiting write %s, and tells that it may have been applied', async (_what, args, said) => {
     const silent = await silentServer();

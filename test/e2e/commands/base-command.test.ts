@@ -9,23 +9,13 @@ import { raft, unusedUrl } from './runner.ts';
 const NOBODY = await unusedUrl();
 
 /** Failures that need no cluster, with their exit codes. */
-const FAILURES: readonly (readonly [
-  what: string,
-  args: readonly string[],
-  exitCode: number,
-  code: string,
-])[] = [
+const FAILURES: readonly (readonly [what: string, args: readonly string[], exitCode: number, code: string])[] = [
   ['a name that is no command', ['nonsense'], 2, 'usage'],
   ['a flag that there is not', ['status', '--nonsense'], 2, 'usage'],
   ['an argument that is missing, of a command without flags', ['tls', 'show'], 2, 'usage'],
   ['a value that cannot be', ['cluster', 'up', '-n', '0'], 2, 'usage'],
   ['a cluster that is not there', ['status'], 66, 'no-such-file'],
-  [
-    'a node that does not answer',
-    ['kv', 'get', 'k', '--server', NOBODY, '--timeout', '1'],
-    69,
-    'unreachable',
-  ],
+  ['a node that does not answer', ['kv', 'get', 'k', '--server', NOBODY, '--timeout', '1'], 69, 'unreachable'],
 ];
 
 describe('a command that fails', () => {

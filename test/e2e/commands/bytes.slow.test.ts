@@ -22,8 +22,7 @@ afterAll(async () => {
 });
 
 const at = (...args: string[]) => patient([...args, '--server', node.url]);
-const lastIndex = async () =>
-  /"lastIndex":\d+/.exec(await (await fetch(`${node.url}/raft/status`)).text())?.[0];
+const lastIndex = async () => /"lastIndex":\d+/.exec(await (await fetch(`${node.url}/raft/status`)).text())?.[0];
 
 describe('a value', () => {
   it('is returned unchanged: with line breaks, a byte-order mark, NUL, or empty', async () => {

@@ -38,9 +38,7 @@ it('nodes that were removed while they were down are shown as removed, and stop 
   await cluster.do('cluster remove node3');
 
   expect(named).toMatchObject({ code: 78, stdout: '' });
-  expect(named.stderr).toMatch(
-    /^Error: node3 was removed from the cluster\.\n {2}raft cluster remove node3 /,
-  );
+  expect(named.stderr).toMatch(/^Error: node3 was removed from the cluster\.\n {2}raft cluster remove node3 /);
   const advice = `raft cluster remove node3 reader --dir ${cluster.dir}   # also removes them from the cluster directory\n`;
   expect(start).toMatchObject({ code: 0, stdout: expect.stringContaining(advice) });
   expect(states).toEqual(['node1 running', 'node2 running', 'node3 removed', 'reader removed']);
@@ -71,9 +69,7 @@ it('nodes that the cluster refuses are deleted, and concurrent commands both suc
 
   await addWithoutPort(cluster);
   const { nodes } = await cluster.read();
-  expect((await cluster.leader()).members.map(({ id }) => id).sort()).toEqual(
-    nodes.map(({ id }) => id).sort(),
-  );
+  expect((await cluster.leader()).members.map(({ id }) => id).sort()).toEqual(nodes.map(({ id }) => id).sort());
 
   const together = await Promise.all([1, 2].map(() => cluster.run('cluster', 'add')));
 

@@ -28,9 +28,7 @@ async function voters(): Promise<readonly [leader: string, ...others: string[]]>
 
 describe('the members of a cluster', () => {
   it('can be replaced at once, by URL, name and id, and a removed node stops by itself', async () => {
-    const [one, two, reader] = await Promise.all(
-      ['node1', 'node2', 'reader'].map((name) => cluster.node(name)),
-    );
+    const [one, two, reader] = await Promise.all(['node1', 'node2', 'reader'].map((name) => cluster.node(name)));
     const { index } = (await cluster.leader()).configuration;
 
     const set = await cluster.run(
@@ -43,9 +41,7 @@ describe('the members of a cluster', () => {
       stdout: expect.stringMatching(/^Configuration \d+: voters node1, node2; learners reader\.\n$/),
     });
     await eventually('node3 has stopped', async () =>
-      / This node was removed from the cluster by .*\n[\s\S]* has stopped\n$/.test(
-        await cluster.output('node3'),
-      ),
+      / This node was removed from the cluster by .*\n[\s\S]* has stopped\n$/.test(await cluster.output('node3')),
     );
     const status = await cluster.run('status');
     expect(status.stdout).toMatch(/^node3 +removed +removed /m);
@@ -66,11 +62,7 @@ describe('the members of a cluster', () => {
     const website = `http://127.0.0.1:${typeof address === 'object' ? address?.port : ''}`;
     const { index } = (await cluster.leader()).configuration;
     const cases: readonly (readonly [args: readonly string[], code: number, RegExp])[] = [
-      [
-        ['add', await unusedUrl()],
-        69,
-        /^Error: No node answers at http:\/\/127\.0\.0\.1:\d+: .*ECONNREFUSED/,
-      ],
+      [['add', await unusedUrl()], 69, /^Error: No node answers at http:\/\/127\.0\.0\.1:\d+: .*ECONNREFUSED/],
       [['add', website], 78, /is not a Raft node\.\n/],
       [['add', foreign.url], 78, /belongs to another cluster \(.*, not /],
       [['add', `stranger=${foreign.url}`], 2, /^Error: No node is named "stranger"\./],

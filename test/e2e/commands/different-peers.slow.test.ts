@@ -7,9 +7,7 @@ import { patient, raft, startRaft, temporaryDirectory } from './runner.ts';
 it('new nodes that agree on --peers form their cluster, and the one with others ends and can be corrected', async () => {
   const directory = await temporaryDirectory();
   const ports = await findFreePorts(4);
-  const [one = '', two = '', three = '', four = ''] = ports.map(
-    (port, at) => `${at + 1}=http://127.0.0.1:${port}`,
-  );
+  const [one = '', two = '', three = '', four = ''] = ports.map((port, at) => `${at + 1}=http://127.0.0.1:${port}`);
   const dirOf = (id: string) => join(directory.path, id);
   const start = (id: string, ...peers: readonly string[]) =>
     startRaft(['node', 'run', '--id', id, '--data-dir', dirOf(id), '--peers', peers.join()]);

@@ -94,12 +94,9 @@ describe('a transaction from flags', () => {
 
   const JSON_LINE = '{"conditions":[{"key":"absent","exists":true}],"changes":[]}\n';
 
-  it.each([JSON_LINE, 'value("a") = "1"\n\nput b 2\n\n'])(
-    'is refused beside the unread file %j',
-    async (input) => {
-      await expect(shell('txn --put refused=1 < input', input)).rejects.toMatchObject({ code: 2 });
-    },
-  );
+  it.each([JSON_LINE, 'value("a") = "1"\n\nput b 2\n\n'])('is refused beside the unread file %j', async (input) => {
+    await expect(shell('txn --put refused=1 < input', input)).rejects.toMatchObject({ code: 2 });
+  });
 
   it('leaves the input of a loop alone', async () => {
     await shell('while read -r line; do txn --put "line=$line" || exit; done < input', `one\n${JSON_LINE}`);

@@ -37,9 +37,7 @@ describe('the built program', () => {
   it('contains its dependencies and their licences', async () => {
     const files = (await readdir(DIST, { recursive: true })).filter((file) => file.endsWith('.js'));
     for (const file of files) {
-      const imports = (await readFile(`${DIST}/${file}`, 'utf8')).matchAll(
-        /^import .*from "([^".][^"]*)";$/gm,
-      );
+      const imports = (await readFile(`${DIST}/${file}`, 'utf8')).matchAll(/^import .*from "([^".][^"]*)";$/gm);
       for (const [, name = ''] of imports) expect(isBuiltin(name), `${file} imports ${name}`).toBe(true);
     }
     const licences = await readFile(`${DIST}/LICENSES.txt`, 'utf8');

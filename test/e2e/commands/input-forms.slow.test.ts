@@ -38,17 +38,7 @@ describe('a value on the command line', () => {
   it('names the hosts of a certificate, also by their URLs', async () => {
     const ca = join(directory.path, 'tls');
     expect((await raft(['tls', 'init', ca])).code).toBe(0);
-    const issue = [
-      'tls',
-      'issue',
-      '--node',
-      '1',
-      '--host',
-      'https://host-a:7600, host-b',
-      '--ca',
-      ca,
-      '--json',
-    ];
+    const issue = ['tls', 'issue', '--node', '1', '--host', 'https://host-a:7600, host-b', '--ca', ca, '--json'];
     const { hosts } = JSON.parse((await raft(issue)).stdout);
     expect(hosts).toEqual(['localhost', '127.0.0.1', '::1', 'host-a', 'host-b']);
   });
@@ -70,8 +60,7 @@ describe('a value on the command line', () => {
 
 describe('commands from standard input', () => {
   const lastIndex = async () => JSON.parse((await node.run('status', '--json')).stdout).nodes[0].lastIndex;
-  const send = (input: string | Uint8Array) =>
-    raft(patient(['command', '-', '--server', node.url]), { input });
+  const send = (input: string | Uint8Array) => raft(patient(['command', '-', '--server', node.url]), { input });
   /** Sends a file as `< FILE` does. */
   const sendFile = (content: string) => {
     const file = join(directory.path, 'commands.txt');

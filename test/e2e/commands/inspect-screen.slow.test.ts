@@ -50,8 +50,7 @@ describe('raft log inspect on a terminal', () => {
       // The terminal itself moves the old lines about: only the whole frame is the new one.
       await terminal.shows((text) => {
         const lines = text.split('\n');
-        const isFramed =
-          /299 entries, 1 damage$/.test(lines[0] ?? '') && /^row 299 of 300/.test(lines[rows - 2] ?? '');
+        const isFramed = /299 entries, 1 damage$/.test(lines[0] ?? '') && /^row 299 of 300/.test(lines[rows - 2] ?? '');
         return isFramed && lines[0]?.length === columns && at(299).test(text);
       });
     }

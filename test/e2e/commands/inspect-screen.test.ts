@@ -87,10 +87,7 @@ describe('raft log inspect on a terminal of 80x24', () => {
         ':12\r',
         /^created: Pod, nginx:1.25, Pending\nno earlier change in the log {3}next \(c\): index 13, <1 s after$/m,
       ],
-      [
-        ']',
-        /^phase: Pending -> Running\nprevious change \(C\): index 12, <1 s before {3}next \(c\): index 28/m,
-      ],
+      [']', /^phase: Pending -> Running\nprevious change \(C\): index 12, <1 s before {3}next \(c\): index 28/m],
       ['c', /^DELETED\nprevious change \(C\): index 13, ~3.5 s before {3}no later change$/m],
       ['c', /^No later change of this key in the log\.$/m],
       ['C', at(13)],

@@ -7,11 +7,7 @@ import { type PtyOptions, PtyTerminal } from '../../support/pty-terminal.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 /** `raft log inspect` on a terminal, 80x24 unless said otherwise, that is closed when the test ends. */
-export function inspect(
-  log: string,
-  args: readonly string[] = [],
-  options: Partial<PtyOptions> = {},
-): PtyTerminal {
+export function inspect(log: string, args: readonly string[] = [], options: Partial<PtyOptions> = {}): PtyTerminal {
   const terminal = new PtyTerminal(['log', 'inspect', log, ...args], { columns: 80, rows: 24, ...options });
   onTestFinished(() => terminal.close());
   return terminal;
@@ -20,10 +16,7 @@ export function inspect(
 /** 300 entries in three terms, one of them damaged, in a directory of the test's own. */
 export function damagedLog(): string {
   const entries = entriesOf(
-    Array.from({ length: 300 }, (_, i) => [
-      1 + Math.floor(i / 100),
-      i % 100 === 0 ? NOOP : `put key${i + 1} value`,
-    ]),
+    Array.from({ length: 300 }, (_, i) => [1 + Math.floor(i / 100), i % 100 === 0 ? NOOP : `put key${i + 1} value`]),
   );
   const path = join(temporaryDirectory(), 'node.log');
   const bytes = encodeFrames(entries);

@@ -16,16 +16,7 @@ beforeAll(async () => {
 afterAll(() => cluster[Symbol.asyncDispose]());
 
 function lock(flags: string, ...command: readonly string[]) {
-  const running = startRaft([
-    'lock',
-    ...flags.split(' '),
-    '--timeout',
-    '60',
-    '--dir',
-    cluster.dir,
-    '--',
-    ...command,
-  ]);
+  const running = startRaft(['lock', ...flags.split(' '), '--timeout', '60', '--dir', cluster.dir, '--', ...command]);
   onTestFinished(() => void running.child.kill('SIGKILL'));
   return running;
 }
@@ -51,19 +42,12 @@ describe('raft lock', () => {
     expect((await lock('plain --try', '/dev/null/x').ended).code).toBe(127);
     expect((await lock('plain --try', 'sh', '-c', 'kill -INT $$').ended).signal).toBe('SIGINT');
     const fenced = '"$0" "$1" kv txn --timeout 60 --if-lock $RAFT_LOCK_NAME=$RAFT_LOCK_TOKEN';
-    expect((await lock('plain --try', 'sh', '-c', fenced, process.execPath, THIS_PROGRAM).ended).code).toBe(
-      0,
-    );
+    expect((await lock('plain --try', 'sh', '-c', fenced, process.execPath, THIS_PROGRAM).ended).code).toBe(0);
     expect((await cluster.run('lock', '--list', 'plain')).stdout).toBe('No such lock is held.\n');
   });
 
   it('shows its holder everywhere, and passes a signal and then the lock on', async () => {
-    const ann = lock(
-      'job --owner ann --ttl 1m',
-      'sh',
-      '-c',
-      'trap "exit 9" TERM; sleep 100 & echo ready; wait',
-    );
+    const ann = lock('job --owner ann --ttl 1m', 'sh', '-c', 'trap "exit 9" TERM; sleep 100 & echo ready; wait');
     await ann.line(/ready/);
     const bob = lock('job --owner bob --ttl 1m', 'true');
     await eventually('bob waits', async () =>
@@ -108,9 +92,7 @@ describe('raft lock', () => {
     job.child.kill('SIGCONT');
 
     expect(await job.ended).toMatchObject({ code: 75, stderr: expect.stringContaining('was lost') });
-    expect(
-      (await cluster.run('kv', 'txn', '--if-lock', `stopped=${job.token}`, '--put', 'late=1')).code,
-    ).toBe(3);
+    expect((await cluster.run('kv', 'txn', '--if-lock', `stopped=${job.token}`, '--put', 'late=1')).code).toBe(3);
   });
 
   it('ends its command when an operator ends its lease', async () => {
@@ -142,10 +124,9 @@ it('an interrupted job leaves the nodes that it has started running', async () =
 it('a transaction is one entry for watches and for the log tools', async () => {
   await cluster.do('kv put guard yes');
   const input = '\ufeff{"changes":[{"op":"put","key":"t/a=b","value":"1"}]}\r\n';
-  const sent = await raft(
-    ['kv', 'txn', '-', '--if', 'guard=yes', '--put', 't/c=x=y', '--json', '--dir', cluster.dir],
-    { input },
-  );
+  const sent = await raft(['kv', 'txn', '-', '--if', 'guard=yes', '--put', 't/c=x=y', '--json', '--dir', cluster.dir], {
+    input,
+  });
   const { index } = JSON.parse(sent.stdout);
   const refused = await cluster.run('kv', 'txn', '--if-absent', 'guard', '--delete', 't/c');
   const json = async (line: string) => jsonLines((await cluster.run(...line.split(' '), '--json')).stdout);
@@ -156,9 +137,7 @@ it('a transaction is one entry for watches and for the log tools', async () => {
     { index, type: 'put', key: 't/c', value: 'x=y' },
   ]);
   expect(await json('log blame t/c')).toMatchObject([{ index: String(index), op: 'txn', after: 'x=y' }]);
-  expect(await json('log inspect node1 --where key=="t/c"&&op=="put"')).toMatchObject([
-    { index: String(index) },
-  ]);
+  expect(await json('log inspect node1 --where key=="t/c"&&op=="put"')).toMatchObject([{ index: String(index) }]);
 });
 
 it('a key lives for its time, or as long as its client', async () => {
@@ -204,12 +183,7 @@ it.runIf(hasReleaseHistory).each(['leads', 'follows'])(
     // That release does not tell other nodes its name.
     const name = part === 'leads' ? 'node1' : second.url;
 
-    for (const line of [
-      'lock x -- true',
-      'kv txn --put a=1',
-      'kv put a 1 --ttl 5',
-      'kv put a 1 --keep-alive',
-    ]) {
+    for (const line of ['lock x -- true', 'kv txn --put a=1', 'kv put a 1 --ttl 5', 'kv put a 1 --keep-alive']) {
       const ended = await raft(line.split(' '), { env: { RAFT_SERVER: `${first.url},${second.url}` } });
       expect(ended).toMatchObject({
         code: 78,

@@ -90,14 +90,12 @@ async function writeCluster(
 }
 
 const writeParted = (dir: string) =>
-  writeCluster(
-    dir,
-    Object.fromEntries(Object.entries(PARTED).map(([name, log]) => [name, encodeFrames(log)])),
-    { node1: 3, node2: 3 },
-  );
+  writeCluster(dir, Object.fromEntries(Object.entries(PARTED).map(([name, log]) => [name, encodeFrames(log)])), {
+    node1: 3,
+    node2: 3,
+  });
 
-const writeDamaged = (dir: string) =>
-  writeCluster(dir, { node1: encodeFrames(WHOLE), node2: damaged() }, { node1: 5 });
+const writeDamaged = (dir: string) => writeCluster(dir, { node1: encodeFrames(WHOLE), node2: damaged() }, { node1: 5 });
 
 /** The words of a command as a shell takes them apart. */
 function wordsOf(call: string): readonly string[] {

@@ -15,10 +15,7 @@ const DAMAGED = fixturePath('damaged-log/two-bitflips.log');
 
 describe('raft log verify', () => {
   it('ends with 0 on a log on which a node starts, also if it mends the end', async () => {
-    const [whole, torn] = await Promise.all([
-      raft(['log', 'verify', MIXED]),
-      raft(['log', 'verify', TORN, '--json']),
-    ]);
+    const [whole, torn] = await Promise.all([raft(['log', 'verify', MIXED]), raft(['log', 'verify', TORN, '--json'])]);
 
     expect([whole.code, torn.code]).toEqual([0, 0]);
     expect(whole.stdout).toMatch(/: ok, \d+ entries/);
@@ -43,20 +40,14 @@ describe('raft log verify', () => {
       entries: 400,
       first: { index: '1', term: '1' },
       ok: false,
-      problems: [
-        { problem: 'checksum-mismatch', offset: 8850, fatal: true },
-        { problem: 'checksum-mismatch' },
-      ],
+      problems: [{ problem: 'checksum-mismatch', offset: 8850, fatal: true }, { problem: 'checksum-mismatch' }],
     });
   });
 });
 
 it('raft log verify says whether a server of another system would start, also as JSON', async () => {
   const member = fixturePath('etcd/end-lost');
-  const [plain, json] = await Promise.all([
-    raft(['log', 'verify', member]),
-    raft(['log', 'verify', member, '--json']),
-  ]);
+  const [plain, json] = await Promise.all([raft(['log', 'verify', member]), raft(['log', 'verify', member, '--json'])]);
 
   expect([plain.code, json.code]).toEqual([65, 65]);
   const failure = 'Do not start etcd: its log ends with entry 41, but its state has entry 80.';
@@ -111,15 +102,7 @@ describe('raft log dump and inspect', () => {
     const { stdout } = await raft(['log', 'inspect', fixturePath('seed-log/cluster-node1.log')]);
     const [heading, ...rows] = stdout.trimEnd().split('\n');
 
-    expect(heading?.trim().split(/ +/)).toEqual([
-      'offset',
-      'index',
-      'term',
-      'time',
-      'size',
-      'kind',
-      'command',
-    ]);
+    expect(heading?.trim().split(/ +/)).toEqual(['offset', 'index', 'term', 'time', 'size', 'kind', 'command']);
     expect(rows[0]).toMatch(/^ +0 +1 +1 +14 +command +SET key1 node0$/);
     expect(stdout).not.toContain('\u001b');
   });
@@ -213,9 +196,7 @@ describe('the key-value state of a log', () => {
     const again = await raft(['log', 'export', log, '--format', 'csv', '--output', table]);
 
     expect([plain.code, json.code, beyond.code]).toEqual([0, 0, 2]);
-    expect(plain.stdout).toBe(
-      'After index 2 (term 1) there are 2 keys:\na = 1  (index 1)\nb = 2  (index 2)\n',
-    );
+    expect(plain.stdout).toBe('After index 2 (term 1) there are 2 keys:\na = 1  (index 1)\nb = 2  (index 2)\n');
     expect(jsonLines(json.stdout)).toEqual([
       { type: 'state', index: '4', term: '1', keys: 1, committedThrough: '0' },
       { type: 'item', key: 'a', value: '3', index: 3 },

@@ -6,15 +6,7 @@ import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
-import {
-  jsonLines,
-  raft,
-  startNode,
-  startRaft,
-  type TestNode,
-  temporaryDirectory,
-  unusedUrl,
-} from './runner.ts';
+import { jsonLines, raft, startNode, startRaft, type TestNode, temporaryDirectory, unusedUrl } from './runner.ts';
 
 const RUN = fileURLToPath(new URL('../../../bin/run.js', import.meta.url));
 
@@ -100,23 +92,20 @@ describe('commands to a cluster of one', () => {
     expect((await node.run('kv', 'get', 'line4')).code).toBe(0);
   });
 
-  it.skipIf(!existsSync('/dev/full'))(
-    'are all sent even if the disk is full, but then it fails',
-    async () => {
-      const full = openSync('/dev/full', 'w');
-      const sending = spawn(process.execPath, [RUN, 'command', '-', '--server', node.url], {
-        stdio: ['pipe', full, 'pipe'],
-      });
-      closeSync(full);
-      const said = text(requirePresent(sending.stderr, 'standard error'));
-      sending.stdin?.end('put first 1\nput last 2\n');
-      const [code] = await once(sending, 'exit');
+  it.skipIf(!existsSync('/dev/full'))('are all sent even if the disk is full, but then it fails', async () => {
+    const full = openSync('/dev/full', 'w');
+    const sending = spawn(process.execPath, [RUN, 'command', '-', '--server', node.url], {
+      stdio: ['pipe', full, 'pipe'],
+    });
+    closeSync(full);
+    const said = text(requirePresent(sending.stderr, 'standard error'));
+    sending.stdin?.end('put first 1\nput last 2\n');
+    const [code] = await once(sending, 'exit');
 
-      expect(code).toBe(1);
-      expect(await said).toMatch(/^Error: Could not write the output: .*ENOSPC/);
-      expect((await node.run('kv', 'get', 'last')).code).toBe(0);
-    },
-  );
+    expect(code).toBe(1);
+    expect(await said).toMatch(/^Error: Could not write the output: .*ENOSPC/);
+    expect((await node.run('kv', 'get', 'last')).code).toBe(0);
+  });
 });
 
 describe('raft node run', () => {

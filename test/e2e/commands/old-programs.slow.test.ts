@@ -112,15 +112,7 @@ describe('a script of the first release (f11d6a8)', () => {
 
   it('counts keys by the prefixes that it chooses', async () => {
     const prefixes = async (...flags: readonly string[]) => {
-      const { stdout } = await cluster.run(
-        'log',
-        'stats',
-        'node1',
-        '--where',
-        'op == "put"',
-        '--json',
-        ...flags,
-      );
+      const { stdout } = await cluster.run('log', 'stats', 'node1', '--where', 'op == "put"', '--json', ...flags);
       return JSON.parse(stdout)
         .prefixes.map(({ name }: { readonly name: string }) => name)
         .toSorted();

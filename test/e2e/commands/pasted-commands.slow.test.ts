@@ -25,13 +25,7 @@ const ROWS: readonly Row[] = [
   {
     when: 'a cluster has started',
     typed: ['cluster up -n 3 --tls --base-port 0 --detach DIR'],
-    prints: [
-      "command 'put greeting hello'",
-      'kv get greeting',
-      'status',
-      'log inspect node1',
-      'cluster down',
-    ],
+    prints: ["command 'put greeting hello'", 'kv get greeting', 'status', 'log inspect node1', 'cluster down'],
     leavesStopped: ['node1', 'node2', 'node3'],
   },
   {
@@ -84,11 +78,7 @@ const ROWS: readonly Row[] = [
     when: 'a log is damaged',
     given: ['cluster stop node2', 'DAMAGE node2'],
     typed: ['log verify node2 DIR', 'log repair node2 DIR'],
-    prints: [
-      'log repair DIR/node2',
-      'log repair DIR/node2 --from DIR/node1',
-      'node rejoin --data-dir DIR/node2',
-    ],
+    prints: ['log repair DIR/node2', 'log repair DIR/node2 --from DIR/node1', 'node rejoin --data-dir DIR/node2'],
   },
   {
     when: 'a snapshot was restored',
@@ -98,12 +88,7 @@ const ROWS: readonly Row[] = [
   },
   {
     when: 'the command line is wrong',
-    typed: [
-      'kv set a b DIR',
-      'log diff node1 DIR',
-      'config set node1 node1 TLS',
-      'leader transfer nobody SERVER',
-    ],
+    typed: ['kv set a b DIR', 'log diff node1 DIR', 'config set node1 node1 TLS', 'leader transfer nobody SERVER'],
     prints: ['kv put a b', 'log diff node1 node2 node3', 'config get'],
   },
   {
@@ -119,9 +104,7 @@ let cwd: string;
 let env: Readonly<Record<string, string>>;
 
 beforeAll(async () => {
-  cluster = await TestCluster.create(
-    "Ann's cluster with a name that is too long for one line of a small terminal",
-  );
+  cluster = await TestCluster.create("Ann's cluster with a name that is too long for one line of a small terminal");
   cwd = dirname(cluster.dir);
   await mkdir(join(cwd, 'bin'));
   await symlink(join(ROOT, 'bin/run.js'), join(cwd, 'bin/raft'));

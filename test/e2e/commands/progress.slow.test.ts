@@ -65,9 +65,7 @@ describe('many commands from a file', () => {
     const interrupted = terminal(['bench', '--dir', cluster.dir]);
     await interrupted.shows(/^Measuring [█░]+ \d+% {2}\d+ requests\/s, \d+ s left$/m);
     interrupted.signal('SIGINT');
-    await interrupted.shows(
-      /^Interrupted after [\d.]+ of 10 s: \d+ requests were answered, \d+ per second\.$/m,
-    );
+    await interrupted.shows(/^Interrupted after [\d.]+ of 10 s: \d+ requests were answered, \d+ per second\.$/m);
 
     const { name } = await cluster.leader();
     const lost = terminal(['bench', '--dir', cluster.dir]);

@@ -35,8 +35,7 @@ async function restore(output: string, scheme: string): Promise<{ readonly url: 
 
 /** Runs each command to its end, and the last one until its node listens. */
 async function paste(commands: readonly (readonly string[])[]) {
-  for (const command of commands.slice(0, -1))
-    expect(await raft(command, { cwd })).toMatchObject({ code: 0 });
+  for (const command of commands.slice(0, -1)) expect(await raft(command, { cwd })).toMatchObject({ code: 0 });
   const node = startRaft(commands.at(-1) ?? [], { cwd });
   await node.line(/ listens on /);
   return node;

@@ -19,9 +19,7 @@ it('runs the chosen faults only', async () => {
   const { code, stdout } = await raft(['simulate', '--seeds', '5', '--duration', '3', '--faults', 'none']);
 
   expect(code).toBe(0);
-  expect(stdout).toMatch(
-    /^1 seed, up to 5 nodes, 3 s of faults each: \d+ requests answered, no violations\.\n$/,
-  );
+  expect(stdout).toMatch(/^1 seed, up to 5 nodes, 3 s of faults each: \d+ requests answered, no violations\.\n$/);
 });
 
 it('refuses a fault that a seed does not have, also in another process', async () => {
@@ -46,17 +44,7 @@ describe('--machine', () => {
     return file;
   };
   const simulateWith = (right: string | RegExp, wrong: string) =>
-    raft([
-      'simulate',
-      '--machine',
-      fileWith(right, wrong),
-      '--seeds',
-      '1..2',
-      '--duration',
-      '5',
-      '--jobs',
-      '2',
-    ]);
+    raft(['simulate', '--machine', fileWith(right, wrong), '--seeds', '1..2', '--duration', '5', '--jobs', '2']);
 
   it('passes a deterministic machine, even if it prints', async () => {
     const { code, stdout } = await simulateWith('let balances', 'console.log("new"); let balances');

@@ -84,8 +84,6 @@ describe.runIf(isPossible)('the single file', () => {
       encoding: 'utf8',
     });
     expect(status).toBe(73);
-    expect(stderr).toMatch(
-      /could not unpack itself: Permission denied\.\n {2}Set XDG_CACHE_HOME to .* \d+ MB/,
-    );
+    expect(stderr).toMatch(/could not unpack itself: Permission denied\.\n {2}Set XDG_CACHE_HOME to .* \d+ MB/);
   });
 });

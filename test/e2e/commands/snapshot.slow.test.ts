@@ -8,8 +8,7 @@ import { type Ended, patient, raft, startRaft } from './runner.ts';
 let cluster: TestCluster;
 let file: string;
 
-const run = (...args: readonly string[]): Promise<Ended> =>
-  raft(patient(args), { cwd: dirname(cluster.dir) });
+const run = (...args: readonly string[]): Promise<Ended> => raft(patient(args), { cwd: dirname(cluster.dir) });
 
 /** One cluster for these tests, which depend on their order. */
 beforeAll(async () => {
@@ -61,16 +60,7 @@ it('the data directories of other members start where they are', async () => {
   const url = `http://127.0.0.1:${port}`;
   const created = await run('snapshot', 'restore', file, '--peers', `7=${url}`, '--output', output, '--json');
   const { nodes } = JSON.parse(created.stdout);
-  const node = startRaft([
-    'node',
-    'run',
-    '--id',
-    '7',
-    '--data-dir',
-    nodes[0].dataDir,
-    '--listen',
-    `127.0.0.1:${port}`,
-  ]);
+  const node = startRaft(['node', 'run', '--id', '7', '--data-dir', nodes[0].dataDir, '--listen', `127.0.0.1:${port}`]);
   await node.line(/leader in term/);
   expect(await run('kv', 'get', 'user/bob', '--server', url)).toMatchObject({ code: 0, stdout: '2' });
   node.child.kill('SIGTERM');

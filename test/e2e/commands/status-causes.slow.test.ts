@@ -46,10 +46,7 @@ it('raft status names two followers that do not reach each other, and promises n
   const cuts = selectBlockedLinks(nodes, (from, to) => from.name !== leader && to.name !== leader);
   await setLinkFaults(cluster, { cuts, delayMs: 0 });
 
-  await printed(
-    cluster,
-    /^node\d and node\d do not reach each other within a second\. If node\d, the leader, fails,/m,
-  );
+  await printed(cluster, /^node\d and node\d do not reach each other within a second\. If node\d, the leader, fails,/m);
   const { stdout } = await cluster.run('status');
   expect(stdout).toMatch(/^Writes are accepted\. The next failure may stop writes\.$/m);
   expect(stdout).toContain('raft cluster heal');
@@ -60,44 +57,41 @@ it('raft status names two followers that do not reach each other, and promises n
 
 const hasPrlimit = spawnSync('prlimit', ['--version']).status === 0;
 
-it.skipIf(!hasPrlimit)(
-  'raft status knows that a leader which takes no new connections still leads',
-  async () => {
-    await using cluster = await TestCluster.up(3);
-    const { name, pid } = await cluster.leader();
-    const limit = readdirSync(`/proc/${pid}/fd`).length + 3;
-    execFileSync('prlimit', [`--nofile=${limit}:${limit}`, '--pid', String(pid)]);
-    const { port, hostname } = new URL((await cluster.node(name)).url);
-    const sockets = new Set<Socket>();
-    let isOver = false;
-    onTestFinished(() => {
-      isOver = true;
-    });
-    // The node closes those that send nothing, and then the next ones take their place.
-    const occupy = () => {
-      if (isOver) return;
-      const socket = connect(Number(port), hostname);
-      sockets.add(socket);
-      socket.on('error', () => {});
-      socket.once('close', () => {
-        sockets.delete(socket);
-        setTimeout(occupy, 10);
-      });
-    };
-    for (let i = 0; i < 8; i++) occupy();
-
-    await printed(
-      cluster,
-      new RegExp(`^${name}, the leader, accepts connections, but does not answer\\. The others`, 'm'),
-    );
-    const { code, stdout } = await cluster.run('status');
-    expect(stdout).not.toMatch(/electing|Writes are not possible/);
-    expect(code).toBe(0);
+it.skipIf(!hasPrlimit)('raft status knows that a leader which takes no new connections still leads', async () => {
+  await using cluster = await TestCluster.up(3);
+  const { name, pid } = await cluster.leader();
+  const limit = readdirSync(`/proc/${pid}/fd`).length + 3;
+  execFileSync('prlimit', [`--nofile=${limit}:${limit}`, '--pid', String(pid)]);
+  const { port, hostname } = new URL((await cluster.node(name)).url);
+  const sockets = new Set<Socket>();
+  let isOver = false;
+  onTestFinished(() => {
     isOver = true;
-    for (const socket of sockets) socket.destroy();
-    await printed(cluster, /^Writes are accepted\. 1 of 3 nodes can fail\.$/m);
-  },
-);
+  });
+  // The node closes those that send nothing, and then the next ones take their place.
+  const occupy = () => {
+    if (isOver) return;
+    const socket = connect(Number(port), hostname);
+    sockets.add(socket);
+    socket.on('error', () => {});
+    socket.once('close', () => {
+      sockets.delete(socket);
+      setTimeout(occupy, 10);
+    });
+  };
+  for (let i = 0; i < 8; i++) occupy();
+
+  await printed(
+    cluster,
+    new RegExp(`^${name}, the leader, accepts connections, but does not answer\\. The others`, 'm'),
+  );
+  const { code, stdout } = await cluster.run('status');
+  expect(stdout).not.toMatch(/electing|Writes are not possible/);
+  expect(code).toBe(0);
+  isOver = true;
+  for (const socket of sockets) socket.destroy();
+  await printed(cluster, /^Writes are accepted\. 1 of 3 nodes can fail\.$/m);
+});
 
 it('raft status names a node whose files cannot be read, and still answers for the others', async () => {
   await using cluster = await TestCluster.up(3);
@@ -108,8 +102,6 @@ it('raft status names a node whose files cannot be read, and still answers for t
   await mkdir(lock);
 
   await printed(cluster, /^node2(, the previous leader,)? is down: Cannot read .*node2\/lock: /m);
-  expect((await cluster.run('status')).stdout).toMatch(
-    /^Writes are accepted\. The next failure may stop writes\.$/m,
-  );
+  expect((await cluster.run('status')).stdout).toMatch(/^Writes are accepted\. The next failure may stop writes\.$/m);
   await rm(lock, { recursive: true });
 });

@@ -24,9 +24,7 @@ function valuesOf(setting: string): readonly string[] {
 
 /** The system calls in a set of systemd, and in the sets that it includes. */
 function callsIn(set: string): readonly string[] {
-  const [, ...lines] = execFileSync('systemd-analyze', ['syscall-filter', set], { encoding: 'utf8' }).split(
-    '\n',
-  );
+  const [, ...lines] = execFileSync('systemd-analyze', ['syscall-filter', set], { encoding: 'utf8' }).split('\n');
   const names = lines.map((line) => line.trim()).filter((name) => /^[@\w]/.test(name));
   return names.flatMap((name) => (name.startsWith('@') ? callsIn(name) : [name]));
 }

@@ -15,18 +15,7 @@ let cluster: TestCluster;
 
 beforeAll(async () => {
   cluster = await TestCluster.create('raft-data');
-  const up = await raft([
-    'cluster',
-    'up',
-    '-n',
-    '3',
-    '--tls',
-    '--base-port',
-    '0',
-    '-d',
-    '--dir',
-    cluster.dir,
-  ]);
+  const up = await raft(['cluster', 'up', '-n', '3', '--tls', '--base-port', '0', '-d', '--dir', cluster.dir]);
   expect(up).toMatchObject({ code: 0, stdout: expect.stringContaining('https://127.0.0.1:') });
 });
 
@@ -143,16 +132,7 @@ it('a new node with a certificate takes peers without a scheme, also when its cl
     expect((await raft(['tls', ...args, ...(args.length === 1 ? [tls] : [])])).code).toBe(0);
   const { host } = new URL(await unusedUrl());
   const run = async (name: string, ...flags: readonly string[]) => {
-    const node = [
-      'node',
-      'run',
-      '--id',
-      '7',
-      '--data-dir',
-      join(directory.path, name),
-      '--peers',
-      `7=${host}`,
-    ];
+    const node = ['node', 'run', '--id', '7', '--data-dir', join(directory.path, name), '--peers', `7=${host}`];
     const running = startRaft([...node, ...flags]);
     const line = await running.line(/ listens on |^Error/);
     running.child.kill('SIGTERM');

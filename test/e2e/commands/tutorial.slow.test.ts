@@ -60,9 +60,7 @@ it('docs/TUTORIAL.md works as it is typed', async () => {
       expect(exitCode, `${line}\n${all}`).toBe(Number(documented));
       if (output === undefined) continue;
       // A busy machine may have more to report.
-      expect(linesOf(all.replaceAll(`${cwd}/`, './')), line).toEqual(
-        expect.arrayContaining([...linesOf(output)]),
-      );
+      expect(linesOf(all.replaceAll(`${cwd}/`, './')), line).toEqual(expect.arrayContaining([...linesOf(output)]));
     }
   } finally {
     await raft(['cluster', 'down'], { cwd });

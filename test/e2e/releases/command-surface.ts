@@ -82,11 +82,7 @@ export function compareCommands(was: CommandSurface, is: CommandSurface): readon
   });
 }
 
-function compareArgs(
-  command: string,
-  was: readonly Parameter[],
-  is: readonly Parameter[],
-): readonly string[] {
+function compareArgs(command: string, was: readonly Parameter[], is: readonly Parameter[]): readonly string[] {
   const added = is.slice(was.length).filter(({ required }) => required);
   return [
     ...was.flatMap((before, i) => compareParameter(`${command} ${before.name.toUpperCase()}`, before, is[i])),

@@ -1,15 +1,6 @@
 import { expect, it } from 'vitest';
 import { eventually, type TestCluster } from '../commands/cluster-runner.ts';
-import {
-  answerTo,
-  dataSets,
-  expectedIn,
-  itemsInLog,
-  itemsOf,
-  logsIn,
-  membersOf,
-  unpack,
-} from './stored-data.ts';
+import { answerTo, dataSets, expectedIn, itemsInLog, itemsOf, logsIn, membersOf, unpack } from './stored-data.ts';
 
 it.concurrent.for(dataSets())('opens %s, whole', async (name) => {
   const expected = expectedIn(name);

@@ -68,15 +68,11 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
 
 /** Adds a data set for each scenario to the fixtures, and returns their names. */
 export function recordData(release: string): Promise<readonly string[]> {
-  const ports = dataSets().flatMap((name) =>
-    expectedIn(name).members.map(({ url }) => Number(new URL(url).port)),
-  );
+  const ports = dataSets().flatMap((name) => expectedIn(name).members.map(({ url }) => Number(new URL(url).port)));
   // Each data set has ports of its own, so that all can be open at the same time.
   const free = Math.max(...ports) + 1;
   return Promise.all(
-    Object.entries(SCENARIOS).map(([kind, scenario], i) =>
-      record(`${release}-${kind}`, scenario, free + 10 * i),
-    ),
+    Object.entries(SCENARIOS).map(([kind, scenario], i) => record(`${release}-${kind}`, scenario, free + 10 * i)),
   );
 }
 

@@ -102,9 +102,7 @@ export async function membersOf(cluster: TestCluster): Promise<readonly Member[]
   const { members }: { members: readonly Member[] } = JSON.parse(
     successful(await cluster.run('config', 'get', '--json')),
   );
-  return members
-    .map(({ id, name, url, part }) => ({ id, name, url, part }))
-    .sort((a, b) => (a.id < b.id ? -1 : 1));
+  return members.map(({ id, name, url, part }) => ({ id, name, url, part })).sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
 /** Sends a command in a session to the first node, again while its cluster has no leader. */
@@ -125,8 +123,7 @@ export async function answerTo(
 function shortened(items: readonly Item[]): readonly Item[] {
   return items.map(({ key, value, index }) => ({
     key,
-    value:
-      value.length > VALUE_LENGTH_MAX ? `sha256:${createHash('sha256').update(value).digest('hex')}` : value,
+    value: value.length > VALUE_LENGTH_MAX ? `sha256:${createHash('sha256').update(value).digest('hex')}` : value,
     index,
   }));
 }

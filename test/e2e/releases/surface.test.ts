@@ -22,20 +22,12 @@ it.for<readonly [Place, string]>([
 });
 
 it.for<readonly [Place, unknown, string]>([
-  [
-    ['commands', 'kv:put', 'flags', 'timeout', 'default'],
-    '9',
-    'raft kv put --timeout has the default 9, not 5',
-  ],
+  [['commands', 'kv:put', 'flags', 'timeout', 'default'], '9', 'raft kv put --timeout has the default 9, not 5'],
   [['commands', 'kv:put', 'flags', 'timeout', 'required'], true, 'raft kv put --timeout is now required'],
   [['types', 'createClient(0).timeoutMs', 'isOptional'], false, 'createClient(0).timeoutMs is now required'],
   [['types', 'createClient(0).timeoutMs', 'types'], ['string'], 'createClient(0).timeoutMs cannot be number'],
   [['usage', 'kv get missing', 'exitCode'], 1, 'raft kv get missing ends with 1, not 3'],
-  [
-    ['usage', 'kv get b', 'json', 'index'],
-    ['string'],
-    'raft kv get b --json has string at index, not number',
-  ],
+  [['usage', 'kv get b', 'json', 'index'], ['string'], 'raft kv get b --json has string at index, not number'],
   [['http', 'GET /livez', 'status'], 204, 'GET /livez has status 204, not 200'],
 ])('%j cannot become %j', ([place, value, sentence]) => {
   expect(compareSurfaces(surfaceOf(RELEASE), changed(place, value))).toEqual([sentence]);

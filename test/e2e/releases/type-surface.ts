@@ -104,19 +104,12 @@ class TypeWalk {
     }
   }
 
-  #signatures(
-    signatures: readonly ts.Signature[],
-    path: string,
-    flow: Flow,
-    within: readonly ts.Type[],
-  ): void {
+  #signatures(signatures: readonly ts.Signature[], path: string, flow: Flow, within: readonly ts.Type[]): void {
     for (const signature of signatures) {
       for (const [i, parameter] of signature.getParameters().entries()) {
         const declaration = parameter.valueDeclaration;
         const isOptional =
-          declaration !== undefined &&
-          ts.isParameter(declaration) &&
-          this.#checker.isOptionalParameter(declaration);
+          declaration !== undefined && ts.isParameter(declaration) && this.#checker.isOptionalParameter(declaration);
         this.#value(parameter, `${path}(${i})`, OPPOSITE[flow], within, isOptional);
       }
       this.#type(signature.getReturnType(), `${path}()`, flow, within);

@@ -46,12 +46,7 @@ const OPERATION: Steps = [
 /** On recorded data: node2 lacks the last entry, and the log of node3 is damaged. */
 const LOGS: Steps = [
   ['log inspect node1', 'log dump node1', 'log verify node1', 'log stats node1'],
-  [
-    'log state node1',
-    'log export node1',
-    'log blame changed',
-    `log bisect node1 --when 'state.changed == "2"'`,
-  ],
+  ['log state node1', 'log export node1', 'log blame changed', `log bisect node1 --when 'state.changed == "2"'`],
   ['log diff node1 node2 --entries', 'log diff node1 node3 --entries', 'log dump etcd', 'recover plan'],
   ['log verify node3', 'log inspect node3', 'log dump node3', 'log verify missing'],
   ['log repair node3 --from node1'],
@@ -122,8 +117,7 @@ export function compareUsage(was: UsageSurface, is: UsageSurface): readonly stri
   return Object.entries(was).flatMap(([line, before]) => {
     const now = is[line];
     if (now === undefined) return [`raft ${line} is not tested any more`];
-    if (now.exitCode !== before.exitCode)
-      return [`raft ${line} ends with ${now.exitCode}, not ${before.exitCode}`];
+    if (now.exitCode !== before.exitCode) return [`raft ${line} ends with ${now.exitCode}, not ${before.exitCode}`];
     return compareShapes(`raft ${line} --json`, before.json, now.json);
   });
 }

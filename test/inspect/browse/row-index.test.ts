@@ -165,9 +165,7 @@ describe('an index that is brought up to date', () => {
     await dir.write(segmentName(21), encodeFrames(entries.slice(20)));
     await indexer.update();
     expect(rowsOf(indexer.rows)).toEqual(
-      (await collect(readLog(await locateLog(dir.path))))
-        .map(rowOf)
-        .map((row) => expect.objectContaining(row)),
+      (await collect(readLog(await locateLog(dir.path)))).map(rowOf).map((row) => expect.objectContaining(row)),
     );
   });
 
@@ -202,9 +200,7 @@ describe('an index that is brought up to date', () => {
     await indexer.update();
     await appendFile(path, encodeFrames(entries.slice(23)));
     await indexer.update();
-    expect(rowsOf(indexer.rows).map(({ segment }) => `log/${segment.name}`)).toEqual(
-      [1, 21].map(segmentName),
-    );
+    expect(rowsOf(indexer.rows).map(({ segment }) => `log/${segment.name}`)).toEqual([1, 21].map(segmentName));
   });
 
   it.each(['k1', 'k3', 'k', 'other', 'nothing'])(

@@ -12,10 +12,7 @@ const { signal } = new AbortController();
 /** Two segments, and a frame longer than what is read at once in the first. */
 async function searched(dir: TempDir): Promise<RowIndex> {
   const entries = entriesOf(
-    Array.from({ length: 6_000 }, (_, i) => [
-      1,
-      i === 40 ? `${'x'.repeat(1_500_000)}needle` : `put key${i} v`,
-    ]),
+    Array.from({ length: 6_000 }, (_, i) => [1, i === 40 ? `${'x'.repeat(1_500_000)}needle` : `put key${i} v`]),
   );
   await dir.write(segmentName(1), encodeFrames(entries.slice(0, 5_000)));
   await dir.write(segmentName(5_001), encodeFrames(entries.slice(5_000)));
@@ -105,8 +102,7 @@ describe('a search in a log', () => {
   it('refuses what is no expression, and one that would take longer than anybody lives', async () => {
     await using dir = await TempDir.make();
     const log = await searched(dir);
-    const find = (pattern: string) =>
-      findNearestMatch(log, { pattern, direction: 'forward', fromRow: 0 }, { signal });
+    const find = (pattern: string) => findNearestMatch(log, { pattern, direction: 'forward', fromRow: 0 }, { signal });
     await expect(find('(')).rejects.toMatchObject({ code: 'usage' });
     await expect(find('(x+)+y')).rejects.toMatchObject({ message: expect.stringContaining('too long') });
   });

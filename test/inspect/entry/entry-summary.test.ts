@@ -24,10 +24,7 @@ describe('an entry in brief', () => {
   ])('says %s where there is little room', (_name, content, words) => {
     const [entry] = entriesOf([[1, content]]);
     expect(
-      formatEntrySummary(
-        decodePayload(entry?.command ?? new Uint8Array()),
-        words.endsWith('…') ? words.length : 24,
-      ),
+      formatEntrySummary(decodePayload(entry?.command ?? new Uint8Array()), words.endsWith('…') ? words.length : 24),
     ).toBe(words);
   });
 });

@@ -26,14 +26,7 @@ describe('dump', () => {
   });
 
   it('prints damage in its place: rows cover the file from its first byte to its last', async () => {
-    const names = [
-      'two-bitflips',
-      'bitflip-size',
-      'garbage-tail',
-      'torn-sector',
-      'zero-tail',
-      'missing-entry',
-    ];
+    const names = ['two-bitflips', 'bitflip-size', 'garbage-tail', 'torn-sector', 'zero-tail', 'missing-entry'];
     for (const name of names) {
       let end = 0;
       let damages = 0;
@@ -169,12 +162,7 @@ describe('inspect', () => {
     await using dir = await TempDir.make();
     const bytes = concatBytes([encodeFrames(plainLog(3, 76)), new Uint8Array(600)]);
     const location = await locateLog(await dir.write('node.log', bytes));
-    expect((await collect(inspectLog(location))).map((row) => row.type)).toEqual([
-      'entry',
-      'entry',
-      'entry',
-      'damage',
-    ]);
+    expect((await collect(inspectLog(location))).map((row) => row.type)).toEqual(['entry', 'entry', 'entry', 'damage']);
     expect((await collect(inspectLog(location, { writer: 'running' }))).length).toBe(3);
   });
 

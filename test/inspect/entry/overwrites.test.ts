@@ -5,10 +5,5 @@ it('takes an entry with index 0, which a damaged raft.db can contain, for a roll
   const indexes = [1n, 2n, 0n, 1n];
   const tracker = new OverwriteTracker();
   for (const [position, index] of indexes.entries()) tracker.observe(position, index);
-  expect(indexes.map((index, position) => tracker.isOverwritten(position, index))).toEqual([
-    true,
-    true,
-    false,
-    false,
-  ]);
+  expect(indexes.map((index, position) => tracker.isOverwritten(position, index))).toEqual([true, true, false, false]);
 });

@@ -31,9 +31,7 @@ const SECRETS = {
   ],
   'raft-boltdb/consul-kv.db': [
     '11111111-aaaa-bbbb-cccc-000000000001',
-    ...['kvpass', 'jsonpass', 'urlpass', 'txn', 'checkurl', 'hdr3', 'hdr4', 'proxy'].map(
-      (end) => `SECRET${end}`,
-    ),
+    ...['kvpass', 'jsonpass', 'urlpass', 'txn', 'checkurl', 'hdr3', 'hdr4', 'proxy'].map((end) => `SECRET${end}`),
     'PRIVATE KEY',
   ],
   'raft-boltdb/nomad-jobs.db': [
@@ -56,11 +54,7 @@ async function dumped(location: LogLocation, areMasked: boolean): Promise<string
 }
 
 /** All that the inspector shows: the list, and the detail of each row. */
-async function onScreen(
-  location: LogLocation,
-  form: InspectorState['chosenFormat'],
-  areSecretsMasked: boolean,
-) {
+async function onScreen(location: LogLocation, form: InspectorState['chosenFormat'], areSecretsMasked: boolean) {
   const indexer = new ForeignIndexer(location);
   await indexer.update();
   const log = indexer.rows;

@@ -94,9 +94,7 @@ describe('a selection', () => {
     await dir.write(segmentName(7), encodeFrames(LOG.slice(6)));
     const location = await locateLog(dir.path);
     const names = async (request: SelectionRequest) =>
-      (await Selection.create(request))
-        .skipEarlierSegments(location)
-        .segments.map(({ firstIndex }) => firstIndex);
+      (await Selection.create(request)).skipEarlierSegments(location).segments.map(({ firstIndex }) => firstIndex);
     expect(await names({})).toEqual([1n, 4n, 7n]);
     expect(await names({ from: 3n })).toEqual([1n, 4n, 7n]);
     expect(await names({ from: 4n })).toEqual([4n, 7n]);

@@ -72,9 +72,7 @@ describe('each damaged log', () => {
   });
 });
 
-const LOG = entriesOf(
-  Array.from({ length: 30 }, (_, i) => [1 + Math.floor(i / 10), `put k${i} ${'v'.repeat(60)}`]),
-);
+const LOG = entriesOf(Array.from({ length: 30 }, (_, i) => [1 + Math.floor(i / 10), `put k${i} ${'v'.repeat(60)}`]));
 
 function frames(from: number, to: number, entries: readonly Entry[] = LOG): Uint8Array {
   return encodeFrames(entries.slice(from - 1, to));
@@ -186,11 +184,7 @@ describe('a repair of a data directory', () => {
 
   it('loses nothing, and lets the node vote, where another log fills the hole', async () => {
     await using dir = await TempDir.make();
-    const node = await NodeDir.make(
-      dir,
-      { 1: frames(1, 10), 11: flipped(11, 20, 15), 21: frames(21, 30) },
-      28,
-    );
+    const node = await NodeDir.make(dir, { 1: frames(1, 10), 11: flipped(11, 20, 15), 21: frames(21, 30) }, 28);
     const other = await locateLog(await dir.write('other.log', frames(5, 30)));
     const location = await node.locate();
     await apply(location, other);
@@ -216,10 +210,7 @@ describe('a repair of a data directory', () => {
     expect(plan).toMatchObject({
       verdict: 'refused',
       refusal: expect.stringMatching(/up to 15 are committed and must not be cut\.$/),
-      suggestions: [
-        expect.stringContaining(`raft log repair ${node.path} --from NODE`),
-        suggestNodeRejoin(node.path),
-      ],
+      suggestions: [expect.stringContaining(`raft log repair ${node.path} --from NODE`), suggestNodeRejoin(node.path)],
     });
     const other = await locateLog(await dir.write('other.log', frames(1, 10)));
     expect(await planFor(await node.locate(), other)).toMatchObject({

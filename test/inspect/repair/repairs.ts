@@ -37,9 +37,7 @@ export function short(plan: RepairPlan): string {
   const { verdict, actions } = toPlanReport(plan);
   if (verdict !== 'repairable') return verdict;
   return actions
-    .map(({ type, from, to }) =>
-      type === 'fill' ? `fill ${from}-${to}` : type === 'cut' ? `cut ${from}` : type,
-    )
+    .map(({ type, from, to }) => (type === 'fill' ? `fill ${from}-${to}` : type === 'cut' ? `cut ${from}` : type))
     .join(', ');
 }
 
@@ -63,17 +61,12 @@ export class NodeDir {
     this.disk = disk;
   }
 
-  static async make(
-    dir: TempDir,
-    segments: Readonly<Record<number, Uint8Array>>,
-    hint = 0,
-  ): Promise<NodeDir> {
+  static async make(dir: TempDir, segments: Readonly<Record<number, Uint8Array>>, hint = 0): Promise<NodeDir> {
     const path = join(dir.path, 'node');
     await mkdir(path);
     const node = new NodeDir(path, await NodeDisk.create(path));
     await node.start();
-    for (const [first, bytes] of Object.entries(segments))
-      await dir.write(`node/${segmentName(Number(first))}`, bytes);
+    for (const [first, bytes] of Object.entries(segments)) await dir.write(`node/${segmentName(Number(first))}`, bytes);
     await dir.write('node/commit', encodeCommitHint(logIndex(hint)));
     return node;
   }

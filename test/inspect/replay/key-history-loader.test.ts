@@ -19,10 +19,7 @@ class Teller {
       return source.replay(...asked);
     };
     const onNews = () => this.#hasNews();
-    this.#stories = new KeyHistoryLoader(
-      { replay },
-      { areSecretsMasked: true, sideBytesMax, onUpdate: onNews },
-    );
+    this.#stories = new KeyHistoryLoader({ replay }, { areSecretsMasked: true, sideBytesMax, onUpdate: onNews });
   }
 
   async tell(key: string, index: bigint): Promise<Omit<KeyChangeContext, 'isReading'> | string> {

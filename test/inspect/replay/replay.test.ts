@@ -34,9 +34,7 @@ async function stateAt(at?: bigint): Promise<Readonly<Record<string, string>>> {
   await using dir = await TempDir.make();
   const replay = new Replay();
   await collect(replayLog(await logIn(dir), replay, { at }));
-  return Object.fromEntries(
-    [...replay.listItems()].map(([key, { value, index }]) => [key, `${value}@${index}`]),
-  );
+  return Object.fromEntries([...replay.listItems()].map(([key, { value, index }]) => [key, `${value}@${index}`]));
 }
 
 describe('the state after an entry', () => {
@@ -134,9 +132,7 @@ describe('the first entry that makes a condition true', () => {
     ],
   ])('is found in the log of another system: %s', async (name, condition, expected) => {
     const location = await locateAnyLog(join(import.meta.dirname, '../../fixtures', name));
-    expect(await bisectLog(createLogSource(location), await compileBisectCondition(condition))).toMatchObject(
-      expected,
-    );
+    expect(await bisectLog(createLogSource(location), await compileBisectCondition(condition))).toMatchObject(expected);
   });
 
   it('needs a condition over what there is', async () => {

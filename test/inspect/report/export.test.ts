@@ -2,11 +2,7 @@ import { readdirSync } from 'node:fs';
 import { parquetMetadata, parquetReadObjects } from 'hyparquet';
 import { describe, expect, it } from 'vitest';
 import { Selection } from '../../../src/inspect/entry/selection.ts';
-import {
-  type ExportCounters,
-  exportAsText,
-  exportPeterbourgonLog,
-} from '../../../src/inspect/report/export.ts';
+import { type ExportCounters, exportAsText, exportPeterbourgonLog } from '../../../src/inspect/report/export.ts';
 import { exportParquet } from '../../../src/inspect/report/export-parquet.ts';
 import { locateLog } from '../../../src/inspect/source/locate.ts';
 import { assert } from '../../../src/lib/assert.ts';
@@ -182,11 +178,7 @@ describe('an export as Parquet', () => {
     const mixed = entriesOf(
       Array.from({ length: 3_000 }, (_, i) => [
         1 + Math.floor(i / 1000),
-        i % 3 === 0
-          ? NOOP
-          : i % 3 === 1
-            ? `put ключ/${i % 50} ${i}`
-            : { session: 1, sequence: i, text: '\u0000' },
+        i % 3 === 0 ? NOOP : i % 3 === 1 ? `put ключ/${i % 50} ${i}` : { session: 1, sequence: i, text: '\u0000' },
       ]),
     );
     for (const [entries, groupsExpected] of [
@@ -236,9 +228,7 @@ describe('an export for the original', () => {
   it('is refused where the log begins later than with index 1', async () => {
     await using dir = await TempDir.make();
     const path = await dir.write('tail.log', encodeFrames(plainLog(110, 20).slice(99)));
-    await expect(
-      collect(exportPeterbourgonLog(await locateLog(path), 105n, noCount())),
-    ).rejects.toMatchObject({
+    await expect(collect(exportPeterbourgonLog(await locateLog(path), 105n, noCount()))).rejects.toMatchObject({
       code: 'damaged',
       message: `${path} does not begin with a valid entry of index 1, but the export needs entries up to 105.`,
     });

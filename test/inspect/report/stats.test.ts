@@ -106,9 +106,7 @@ describe('statistics', () => {
   it('are drawn as bars', async () => {
     const lines = renderLogStats(await stats()).split('\n');
     expect(lines).toContain('by key prefix');
-    expect(lines.find((line) => line.includes('job:'))).toMatch(
-      /^ {2}job: {4}1 entry {8}940 B +\d+% {2}█{30}$/,
-    );
+    expect(lines.find((line) => line.includes('job:'))).toMatch(/^ {2}job: {4}1 entry {8}940 B +\d+% {2}█{30}$/);
   });
 
   it('show the largest entries on one line each, as wide as the terminal or with a fixed part of each', async () => {

@@ -1,9 +1,6 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import {
-  throwIfDifferentClusters,
-  throwIfDifferentPrograms,
-} from '../../../src/inspect/source/cluster-id.ts';
+import { throwIfDifferentClusters, throwIfDifferentPrograms } from '../../../src/inspect/source/cluster-id.ts';
 import { locateAnyLog } from '../../../src/inspect/source/locate-any.ts';
 
 const locate = (names: readonly string[]) =>
@@ -25,7 +22,7 @@ it('a log that does not show its program is compared with those that do', async 
 });
 
 it('members of different clusters of etcd are not compared', async () => {
-  await expect(
-    throwIfDifferentClusters(await locate(['etcd/kubernetes', 'etcd/other'])),
-  ).rejects.toMatchObject({ code: 'configuration' });
+  await expect(throwIfDifferentClusters(await locate(['etcd/kubernetes', 'etcd/other']))).rejects.toMatchObject({
+    code: 'configuration',
+  });
 });

@@ -92,9 +92,7 @@ describe('a log in a data directory whose commit hint is known', () => {
       },
     ]);
     await dir.write(segmentName(1), new Uint8Array(0));
-    expect(await verify(dir.path)).toMatchObject([
-      { ok: false, problems: [{ ...gap, offset: 0, index: '1' }] },
-    ]);
+    expect(await verify(dir.path)).toMatchObject([{ ok: false, problems: [{ ...gap, offset: 0, index: '1' }] }]);
   });
 
   it('has to reach the hint with its last segment alone', async () => {
@@ -219,9 +217,7 @@ describe('the log of a node that runs', () => {
     const found = await locateLog(dir.path);
     await dir.write(segmentName(6), hundreds(6, 8));
     await dir.write('commit', encodeCommitHint(logIndex(8)));
-    expect(await collect(verifyLog(found, { writer: 'running' }))).toMatchObject([
-      { ok: true, problems: [] },
-    ]);
+    expect(await collect(verifyLog(found, { writer: 'running' }))).toMatchObject([{ ok: true, problems: [] }]);
   });
 
   it('may have an unfinished tail behind the hint, and has lost entries where it ends before it', async () => {

@@ -77,20 +77,14 @@ describe('following a log', () => {
   it('waits for the rest of an entry, in a file that grows and in one that was filled ahead', async () => {
     await using dir = await TempDir.make();
     const second = encodeFrame(entry(2, 'second'));
-    const growing = await dir.write(
-      'growing.log',
-      concatBytes([encodeFrame(entry(1, 'a')), second.subarray(0, 20)]),
-    );
+    const growing = await dir.write('growing.log', concatBytes([encodeFrame(entry(1, 'a')), second.subarray(0, 20)]));
     const growingReader = await Reader.of(growing);
     expect(await growingReader.next(1)).toEqual(['1 a']);
     await appendFile(growing, second.subarray(20));
     expect(await growingReader.next(1)).toEqual(['2 second']);
     await growingReader.stop();
 
-    const filled = await dir.write(
-      'filled.log',
-      concatBytes([encodeFrame(entry(1, 'a')), new Uint8Array(4096)]),
-    );
+    const filled = await dir.write('filled.log', concatBytes([encodeFrame(entry(1, 'a')), new Uint8Array(4096)]));
     const filledReader = await Reader.of(filled);
     expect(await filledReader.next(1)).toEqual(['1 a']);
     const handle = await open(filled, 'r+');

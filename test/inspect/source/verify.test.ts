@@ -61,9 +61,7 @@ describe('verify', () => {
       { file: join(dir.path, segmentName(1)), entries: 5, first: { index: '1' }, problems: [], ok: true },
       { file: join(dir.path, segmentName(6)), entries: 3, last: { index: '8' }, ok: true },
     ]);
-    expect(reports[1]?.problems).toMatchObject([
-      { problem: 'zero-tail', offset: 300, length: 512, index: null },
-    ]);
+    expect(reports[1]?.problems).toMatchObject([{ problem: 'zero-tail', offset: 300, length: 512, index: null }]);
   });
 
   it('finds entries that are missing between two segments', async () => {
@@ -80,10 +78,7 @@ describe('verify', () => {
     await dir.write(segmentName(6), hundreds(6, 7).subarray(0, 150));
     const [first, second] = await collect(verifyLog(await locateLog(dir.path)));
     expect(first).toMatchObject({ ok: false, problems: [{ problem: 'torn-tail', fatal: true }] });
-    expect(second?.problems).toMatchObject([
-      { problem: 'index-gap' },
-      { problem: 'torn-tail', fatal: false },
-    ]);
+    expect(second?.problems).toMatchObject([{ problem: 'index-gap' }, { problem: 'torn-tail', fatal: false }]);
   });
 
   it('judges a segment that is named by its path by its place among those beside it', async () => {
@@ -110,10 +105,7 @@ describe('verify', () => {
 
   it('takes the unfinished tail of a running node for no problem, and damage for one', async () => {
     await using dir = await TempDir.make();
-    const path = await dir.write(
-      segmentName(1),
-      concatBytes([hundreds(1, 3).subarray(0, 270), new Uint8Array(900)]),
-    );
+    const path = await dir.write(segmentName(1), concatBytes([hundreds(1, 3).subarray(0, 270), new Uint8Array(900)]));
     const unfinished = await collect(verifyLog(await locateLog(path), { writer: 'running' }));
     expect(unfinished).toMatchObject([{ entries: 2, problems: [], ok: true }]);
     const damaged = hundreds(1, 3);

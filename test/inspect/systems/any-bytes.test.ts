@@ -25,8 +25,7 @@ it.each([
     // Whatever is in them, a file is read a few times at most.
     expect(bytesRead, where).toBeLessThan(40 * bytes.length + 100_000_000);
     expect(entries.length, where).toBeLessThan(bytes.length);
-    for (const { offset, length } of problems)
-      expect(offset + length, where).toBeLessThanOrEqual(bytes.length);
+    for (const { offset, length } of problems) expect(offset + length, where).toBeLessThanOrEqual(bytes.length);
     for (const { foreign } of entries) expect(foreign?.payload.kind, where).toBe('foreign');
   }
 });

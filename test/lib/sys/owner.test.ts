@@ -25,44 +25,41 @@ async function lostTo(path: string): Promise<readonly string[]> {
   return names.filter((_, at) => owners[at]?.uid !== SERVICE.uid || owners[at]?.gid !== SERVICE.gid);
 }
 
-describe.skipIf(process.getuid?.() !== 0)(
-  'what root creates in the directory of a service (needs root)',
-  () => {
-    it('belongs to the service: a file', async () => {
-      const path = await ofService();
-      await writeFileAtomic(join(path, 'backup'), ['a']);
-      expect(await lostTo(path)).toEqual([]);
-    });
+describe.skipIf(process.getuid?.() !== 0)('what root creates in the directory of a service (needs root)', () => {
+  it('belongs to the service: a file', async () => {
+    const path = await ofService();
+    await writeFileAtomic(join(path, 'backup'), ['a']);
+    expect(await lostTo(path)).toEqual([]);
+  });
 
-    it('belongs to the service: certificates, which only their owner can read', async () => {
-      const path = await ofService();
-      const authority = await CertificateAuthority.create(join(path, 'new', 'tls'));
-      const file = await authority.issueFile('ann', { name: 'ann', role: 'read', hosts: [], days: 1 });
-      expect(await lostTo(path)).toEqual([]);
-      expect((await stat(file)).mode & 0o777).toBe(0o600);
-    });
+  it('belongs to the service: certificates, which only their owner can read', async () => {
+    const path = await ofService();
+    const authority = await CertificateAuthority.create(join(path, 'new', 'tls'));
+    const file = await authority.issueFile('ann', { name: 'ann', role: 'read', hosts: [], days: 1 });
+    expect(await lostTo(path)).toEqual([]);
+    expect((await stat(file)).mode & 0o777).toBe(0o600);
+  });
 
-    it('belongs to the service: the data of a node', async () => {
-      const path = await ofService();
-      const disk = await NodeDisk.create(join(path, 'node1'));
-      await disk.mkdir('log');
-      await (await disk.open('log/1', { create: true }))?.close();
-      expect(await lostTo(path)).toEqual([]);
-    });
+  it('belongs to the service: the data of a node', async () => {
+    const path = await ofService();
+    const disk = await NodeDisk.create(join(path, 'node1'));
+    await disk.mkdir('log');
+    await (await disk.open('log/1', { create: true }))?.close();
+    expect(await lostTo(path)).toEqual([]);
+  });
 
-    it('belongs to the service: a cluster', async () => {
-      const path = await ofService();
-      await createCluster(join(path, 'raft-data'), { machine: 'kv', ports: [7600] });
-      expect(await lostTo(path)).toEqual([]);
-    });
+  it('belongs to the service: a cluster', async () => {
+    const path = await ofService();
+    await createCluster(join(path, 'raft-data'), { machine: 'kv', ports: [7600] });
+    expect(await lostTo(path)).toEqual([]);
+  });
 
-    it('stays with its owner if it was there before', async () => {
-      const path = await ofService();
-      const disk = await NodeDisk.create(path);
-      await (await disk.open('own', { create: true }))?.close();
-      await chown(join(path, 'own'), 1, 1);
-      await (await disk.open('own', { create: true }))?.close();
-      expect(await lostTo(path)).toEqual(['own']);
-    });
-  },
-);
+  it('stays with its owner if it was there before', async () => {
+    const path = await ofService();
+    const disk = await NodeDisk.create(path);
+    await (await disk.open('own', { create: true }))?.close();
+    await chown(join(path, 'own'), 1, 1);
+    await (await disk.open('own', { create: true }))?.close();
+    expect(await lostTo(path)).toEqual(['own']);
+  });
+});

@@ -33,11 +33,7 @@ const DENIALS: readonly Sentence[] = [
   buildDenial('its certificate is from an authority that is not trusted here', BOTH, 'server-untrusted'),
   buildDenial('This node requires TLS: use https://.', BOTH, 'client-without-tls'),
   buildDenial('The token is not from an authority that this node trusts', SECOND, 'client-untrusted'),
-  buildDenial(
-    '<The certificate of ann> is not from an authority that this node trusts',
-    SECOND,
-    'client-untrusted',
-  ),
+  buildDenial('<The certificate of ann> is not from an authority that this node trusts', SECOND, 'client-untrusted'),
   buildDenial(
     '<The certificate of ann> expired on <2036-12-21>, by the clock of the node (<2037-01-01>)',
     SECOND,
@@ -110,9 +106,7 @@ it('this release keeps the wording of the sentences that have no code', () => {
 });
 
 it('other messages are not recognized', () => {
-  expect(
-    parseLegacyDenial('ann has the role read, and POST /raft/command needs the role write.'),
-  ).toBeUndefined();
+  expect(parseLegacyDenial('ann has the role read, and POST /raft/command needs the role write.')).toBeUndefined();
   expect(parseLegacyDenial('its certificate has expired')).toBeUndefined();
   expect(isUnknownOperationMessage('the key is too long')).toBe(false);
   expect(hasRepairSuggestion(['df -h', 'raft log verify node1'])).toBe(false);

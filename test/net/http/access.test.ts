@@ -209,9 +209,7 @@ describe('a server with TLS', () => {
     const expired = await authority.issueFile('anna', { ...anna, days: -0.01 });
     const untrusted = await other.issueFile('anna', { ...anna, days: DAYS });
     vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 2 * DAY_MS });
-    const early = await authority
-      .issueFile('soon', { ...anna, days: DAYS })
-      .finally(() => vi.useRealTimers());
+    const early = await authority.issueFile('soon', { ...anna, days: DAYS }).finally(() => vi.useRealTimers());
     const probe = async (address: string, ...pems: string[]) => {
       const prober = new NodeProbe(new Credentials(pems));
       const answer = await prober.fetchReport(address, { timeoutMs: 10_000 }).finally(() => prober.close());
@@ -312,10 +310,7 @@ it('takes up new certificates and a new authority while it serves, until the old
 
   const second = await first.rotate();
   await second.renew();
-  await eventually(
-    'the new certificate is in use',
-    async () => (await certificateOf(url)) !== before || undefined,
-  );
+  await eventually('the new certificate is in use', async () => (await certificateOf(url)) !== before || undefined);
   expect([await askWith(copy), await askWith(ann), await askWithToken()]).toEqual(['ann', 'ann', 'bob']);
   // The file has a certificate between that of ann and the old authority. Their order does not matter.
   const reversed = join(directory, 'reversed.pem');
@@ -324,10 +319,7 @@ it('takes up new certificates and a new authority while it serves, until the old
   expect(await askWith(reversed)).toBe('ann');
 
   await (await second.dropOldAuthorities()).renew();
-  await eventually(
-    'the old authority is forgotten',
-    async () => /^failed/.test(await askWith(copy)) || undefined,
-  );
+  await eventually('the old authority is forgotten', async () => /^failed/.test(await askWith(copy)) || undefined);
   expect(await askWith(ann)).toBe('ann');
   expect(await askWithToken()).toMatch(/needs the role write/);
 

@@ -57,12 +57,7 @@ describe.each([
 
   it.each([
     ['a tunnel', 'CONNECT a:1 HTTP/1.1\r\nHost: a\r\n\r\n', 405, 'not supported'],
-    [
-      'an expectation that it cannot meet',
-      'GET /get HTTP/1.1\r\nHost: a\r\nExpect: luck\r\n',
-      417,
-      '100-continue',
-    ],
+    ['an expectation that it cannot meet', 'GET /get HTTP/1.1\r\nHost: a\r\nExpect: luck\r\n', 417, '100-continue'],
     ['a request without a host', 'GET /get HTTP/1.1\r\n', 400, 'Host header'],
     ['a request for two hosts', 'POST /post HTTP/1.1\r\nHost: a\r\nHost: b\r\n', 400, 'Host header'],
   ])('says what is wrong with %s', async (_, head, status, words) => {
@@ -77,9 +72,7 @@ describe.each([
   it('refuses a body in a coding that it does not know', async () => {
     const { port } = await start();
     const client = connect(port);
-    client.end(
-      'POST /post HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: gzip, chunked\r\n\r\n1\r\nx\r\n0\r\n\r\n',
-    );
+    client.end('POST /post HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: gzip, chunked\r\n\r\n1\r\nx\r\n0\r\n\r\n');
     expect(await client.untilClosed()).toMatch(/^HTTP\/1\.1 501 .*"unsupported"/s);
   });
 
@@ -239,17 +232,14 @@ describe.each([
   it('ends a connection whose client takes nothing of its answer', async () => {
     const length = 64 * 1024 * 1024;
     let cutOff = latch();
-    const { port } = await start(
-      () => ({ status: 200, contentType: TEXT_CONTENT_TYPE, body: Buffer.alloc(length) }),
-      {
-        logger: {
-          info: (message) => message.includes('did not read its response') && cutOff.open(),
-          warn: () => {},
-        },
-        headersTimeoutMs: 100,
-        bodyTimeoutMs: 100,
+    const { port } = await start(() => ({ status: 200, contentType: TEXT_CONTENT_TYPE, body: Buffer.alloc(length) }), {
+      logger: {
+        info: (message) => message.includes('did not read its response') && cutOff.open(),
+        warn: () => {},
       },
-    );
+      headersTimeoutMs: 100,
+      bodyTimeoutMs: 100,
+    });
     for (const request of ['GET /get HTTP/1.1\r\n', 'POST /post HTTP/1.1\r\nContent-Length: 0\r\n']) {
       cutOff = latch();
       const client = connect(port);
@@ -261,38 +251,35 @@ describe.each([
     }
   });
 
-  itWithNode(
-    'refuses bodies that are too long together, and takes them again once there is room',
-    async () => {
-      let release: () => void = () => {};
-      let begun: () => void = () => {};
-      const handling = new Promise<void>((resolve) => {
-        begun = resolve;
-      });
-      const { port, url } = await start(
-        async (request) => {
-          if (request.body.length === 800) {
-            begun();
-            await new Promise<void>((resolve) => {
-              release = resolve;
-            });
-          }
-          return bodyLength(request);
-        },
-        { bodiesBytesMax: 1_000 },
-      );
-      const client = connect(port);
-      client.send(`POST /post HTTP/1.1\r\nHost: a\r\nContent-Length: 800\r\n\r\n${'x'.repeat(800)}`);
-      await handling;
-      const refused = await post(url, 'x'.repeat(201));
-      expect(refused.status).toBe(503);
-      expect(await refused.json()).toMatchObject({ error: { code: 'too-many' } });
-      expect(await (await post(url, 'x'.repeat(200))).text()).toBe('200');
-      release();
-      await client.until('800');
-      expect(await (await post(url, 'x'.repeat(1_000))).text()).toBe('1000');
-    },
-  );
+  itWithNode('refuses bodies that are too long together, and takes them again once there is room', async () => {
+    let release: () => void = () => {};
+    let begun: () => void = () => {};
+    const handling = new Promise<void>((resolve) => {
+      begun = resolve;
+    });
+    const { port, url } = await start(
+      async (request) => {
+        if (request.body.length === 800) {
+          begun();
+          await new Promise<void>((resolve) => {
+            release = resolve;
+          });
+        }
+        return bodyLength(request);
+      },
+      { bodiesBytesMax: 1_000 },
+    );
+    const client = connect(port);
+    client.send(`POST /post HTTP/1.1\r\nHost: a\r\nContent-Length: 800\r\n\r\n${'x'.repeat(800)}`);
+    await handling;
+    const refused = await post(url, 'x'.repeat(201));
+    expect(refused.status).toBe(503);
+    expect(await refused.json()).toMatchObject({ error: { code: 'too-many' } });
+    expect(await (await post(url, 'x'.repeat(200))).text()).toBe('200');
+    release();
+    await client.until('800');
+    expect(await (await post(url, 'x'.repeat(1_000))).text()).toBe('1000');
+  });
 
   itWithNode('cuts the upload off that has stalled the longest for one that comes in', async () => {
     const { port, url } = await start(bodyLength, { bodiesBytesMax: 1_000 });
@@ -329,9 +316,7 @@ describe.each([
       {},
     );
     const { port } = await server.listen({ port: 0 });
-    connect(port).send(
-      `POST /clients HTTP/1.1\r\nHost: a\r\nContent-Length: 1000\r\n\r\n${'x'.repeat(1_000)}`,
-    );
+    connect(port).send(`POST /clients HTTP/1.1\r\nHost: a\r\nContent-Length: 1000\r\n\r\n${'x'.repeat(1_000)}`);
     await isHandling;
     const send = (path: string) => fetch(`http://127.0.0.1:${port}${path}`, { method: 'POST', body: 'x' });
     expect((await send('/clients')).status).toBe(503);
@@ -434,9 +419,7 @@ describe.each([
         aborted = new Promise((gone) => request.signal.addEventListener('abort', () => gone()));
         resolve();
         return new Promise(() => {});
-      }).then(({ port }) =>
-        connect(port).send('POST /post HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\n\r\n'),
-      );
+      }).then(({ port }) => connect(port).send('POST /post HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\n\r\n'));
     });
     await handled;
     for (const client of clients) client.reset();

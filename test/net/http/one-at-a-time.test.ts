@@ -38,9 +38,7 @@ describe.each([
     client.send(`${request('bb')}${request('ccc')}`);
     client.send(request('dddd').slice(0, -2));
     client.send('dd');
-    client.send(
-      'POST /post HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n5\r\neeeee\r\n0\r\n\r\n',
-    );
+    client.send('POST /post HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n5\r\neeeee\r\n0\r\n\r\n');
     client.send(request('ffffff', 'Connection: close\r\n'));
     const answers = (await client.untilClosed()).split(/HTTP\/1\.1 200 OK\r\n/).slice(1);
     expect(answers.map((answer) => answer.split('\r\n\r\n')[1])).toEqual(['1', '2', '3', '4', '5', '6']);
@@ -58,10 +56,7 @@ describe.each([
   it.each([
     ['a byte more than was announced', 'x'],
     ['a malformed request', 'GET /get HTTP/1.1\r\nHost : a\r\n\r\n'],
-    [
-      'a request with a malformed body',
-      'POST /post HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n',
-    ],
+    ['a request with a malformed body', 'POST /post HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n'],
     ['a request that is cut short', 'POST /post HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\nx'],
   ])('answers a request before it refuses %s behind it', async (_, rest) => {
     const served: string[] = [];
@@ -75,8 +70,7 @@ describe.each([
       }
       return bodyLength(request);
     });
-    const request = (body: string) =>
-      `POST /post HTTP/1.1\r\nHost: a\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
+    const request = (body: string) => `POST /post HTTP/1.1\r\nHost: a\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
     const refused = /^HTTP\/1\.1 200 .*?\r\n\r\n\dHTTP\/1\.1 400 .*"bad-request"/s;
     const atOnce = connect(port);
     atOnce.end(`${request('one')}${rest}`);
@@ -103,9 +97,7 @@ describe.each([
     const client = connect(port);
     client.pause();
     const more = 'x'.repeat(8 * 1024 * 1024);
-    await client.sendAll(
-      `POST /post HTTP/1.1\r\nHost: a\r\nConnection: close\r\nContent-Length: 1\r\n\r\nx${more}`,
-    );
+    await client.sendAll(`POST /post HTTP/1.1\r\nHost: a\r\nConnection: close\r\nContent-Length: 1\r\n\r\nx${more}`);
     client.resume();
     expect(await client.untilClosed()).toMatch(/^HTTP\/1\.1 200 .*\r\n\r\n1$/s);
   });
@@ -233,8 +225,7 @@ describe.each([
       },
       { idleTimeoutMs: 50, headersTimeoutMs: 50 },
     );
-    const request = (body: string) =>
-      `POST /post HTTP/1.1\r\nHost: a\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
+    const request = (body: string) => `POST /post HTTP/1.1\r\nHost: a\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
     const idle = connect(port, { allowHalfOpen: true });
     idle.send(request('before'));
     await idle.until('200 OK');

@@ -78,18 +78,14 @@ function withoutLastRefusal(effect: Effect, other: Effect): Effect {
 async function logOf({ dataDir }: Node): Promise<readonly unknown[]> {
   const entries: unknown[] = [];
   for await (const row of dumpLog(await locateLog(dataDir)))
-    entries.push(
-      'command' in row ? { ...decodePayload(Buffer.from(row.command, 'base64')), timeMs: 0 } : row,
-    );
+    entries.push('command' in row ? { ...decodePayload(Buffer.from(row.command, 'base64')), timeMs: 0 } : row);
   return entries;
 }
 
 it('answers and applies the same with and without the quick way, whatever arrives in whatever packets', {
   timeout: 1_800_000,
 }, async () => {
-  onTestFailed(
-    () => void process.stderr.write(`SEED=${SEED} npx vitest run --project unit quick-and-node\n`),
-  );
+  onTestFailed(() => void process.stderr.write(`SEED=${SEED} npx vitest run --project unit quick-and-node\n`));
   const directory = temporaryDirectory();
   const quick = await startNode(directory, true);
   const node = await startNode(directory, false);

@@ -27,10 +27,7 @@ function write(name: string, content: string | Uint8Array): string {
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'raft-test-'));
   const authority = await CertificateAuthority.create(directory);
-  whole = readFileSync(
-    await authority.issueFile('ann', { name: 'ann', role: 'read', hosts: [], days: 9 }),
-    'utf8',
-  );
+  whole = readFileSync(await authority.issueFile('ann', { name: 'ann', role: 'read', hosts: [], days: 9 }), 'utf8');
   key = createPrivateKey(whole);
   certificate = new X509Certificate(whole.slice(whole.indexOf('-----BEGIN CERTIFICATE')));
   write('ann.key', key.export({ format: 'pem', type: 'pkcs8' }));
@@ -128,17 +125,7 @@ describe.skipIf(!hasOpenssl)('the command that is suggested mends it (needs open
     [
       'PKCS#12',
       'both',
-      () =>
-        openssl(
-          'pkcs12',
-          '-export',
-          '-in',
-          at('ann.crt'),
-          '-inkey',
-          at('ann.key'),
-          '-passout',
-          'pass:secret',
-        ),
+      () => openssl('pkcs12', '-export', '-in', at('ann.crt'), '-inkey', at('ann.key'), '-passout', 'pass:secret'),
     ],
   ])('%s: %s', (cause, part, content) => {
     const wrong = write('ann wrong', content());

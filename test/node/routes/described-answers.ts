@@ -48,8 +48,7 @@ export class DescribedAnswers {
     const { status, headers } = response;
     const described = this.#find(method, target.replace(/\?.*/, ''), status);
     const missing = Object.keys(described.headers ?? {}).filter((name) => !headers.has(name));
-    const problem =
-      missing.length > 0 ? `no ${missing}` : this.#problemWith(await bodyOf(response), described);
+    const problem = missing.length > 0 ? `no ${missing}` : this.#problemWith(await bodyOf(response), described);
     if (problem !== undefined) throw new Error(`${request} is answered with ${status}, but ${problem}`);
     return status;
   }
@@ -68,10 +67,7 @@ export class DescribedAnswers {
   #find(method: string, path: string, status: number): DescribedResponse {
     const { paths } = this.#description;
     const template = paths[path] === undefined ? path.replace(/[^/]+$/, '{key}') : path;
-    const operation = requirePresent(
-      paths[template]?.[method.toLowerCase()],
-      `the description of ${method} ${path}`,
-    );
+    const operation = requirePresent(paths[template]?.[method.toLowerCase()], `the description of ${method} ${path}`);
     if (status === 200) this.successes.add(`${method} ${template}`);
     return requirePresent(operation.responses[status], `the status ${status} of ${method} ${path}`);
   }

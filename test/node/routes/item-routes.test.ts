@@ -22,12 +22,7 @@ async function startStore() {
   });
   const node = await startNode({ identity: identity('1'), service });
   closing.push(() => node.stop());
-  return async (
-    method: string,
-    path: string,
-    body?: string | Uint8Array<ArrayBuffer>,
-    headers = {},
-  ): Promise<Seen> => {
+  return async (method: string, path: string, body?: string | Uint8Array<ArrayBuffer>, headers = {}): Promise<Seen> => {
     const response = await fetch(`${node.url}${path}`, {
       method,
       headers,
@@ -48,21 +43,9 @@ describe('an item of the store', () => {
     expect(await ask('PUT', '/kv/color', 'blue')).toEqual([200, '"1"', '{"index":1}\n']);
     expect(await ask('GET', '/kv/color')).toEqual([200, '"1"', 'blue']);
     expect(await ask('HEAD', '/kv/color')).toEqual([200, '"1"', '']);
-    expect(await ask('GET', '/kv/color', undefined, { 'if-none-match': '"7", "1"' })).toEqual([
-      304,
-      '"1"',
-      '',
-    ]);
-    expect(await ask('PUT', '/kv/color', 'green', { 'if-match': '"1"' })).toEqual([
-      200,
-      '"2"',
-      '{"index":2}\n',
-    ]);
-    expect(await ask('DELETE', '/kv/color', undefined, { 'if-match': '*' })).toEqual([
-      200,
-      null,
-      '{"index":3}\n',
-    ]);
+    expect(await ask('GET', '/kv/color', undefined, { 'if-none-match': '"7", "1"' })).toEqual([304, '"1"', '']);
+    expect(await ask('PUT', '/kv/color', 'green', { 'if-match': '"1"' })).toEqual([200, '"2"', '{"index":2}\n']);
+    expect(await ask('DELETE', '/kv/color', undefined, { 'if-match': '*' })).toEqual([200, null, '{"index":3}\n']);
     expect(errorIn(await ask('GET', '/kv/color'))).toEqual([404, 'answered-no']);
     expect(errorIn(await ask('DELETE', '/kv/color'))).toEqual([404, 'answered-no']);
   });
@@ -96,9 +79,7 @@ describe('an item of the store', () => {
     ] as const) {
       expect((await ask('PUT', path, key))[0]).toBe(200);
       expect((await ask('GET', path))[2]).toBe(key);
-      expect(JSON.parse((await ask('GET', `/kv/?prefix=${encodeURIComponent(key)}`))[2]).items[0].key).toBe(
-        key,
-      );
+      expect(JSON.parse((await ask('GET', `/kv/?prefix=${encodeURIComponent(key)}`))[2]).items[0].key).toBe(key);
     }
   });
 

@@ -40,9 +40,7 @@ it('the description has each request that a node serves, but for those between n
   expect(new Set(described)).toEqual(new Set(served.map(({ method, path }) => `${method} ${path}`)));
   expect(requestsIn(descriptionOf('kv')).toSorted()).toEqual(Object.keys(OPERATIONS).toSorted());
   const items = requestsIn(descriptionOf('kv')).filter((request) => request.includes('/kv'));
-  expect(requestsIn(descriptionOf('echo')).concat(items).toSorted()).toEqual(
-    Object.keys(OPERATIONS).toSorted(),
-  );
+  expect(requestsIn(descriptionOf('echo')).concat(items).toSorted()).toEqual(Object.keys(OPERATIONS).toSorted());
 });
 
 /** Starts a node with a store: the only voter of a cluster, or a learner in that of another node. */

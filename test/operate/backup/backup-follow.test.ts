@@ -33,8 +33,7 @@ beforeEach(async () => {
   const proxy = createServer((incoming, response) => {
     const { url: path = '', method, headers } = incoming;
     const code = intercept(path);
-    if (code !== undefined)
-      return void response.writeHead(410).end(JSON.stringify({ error: { code, message: '' } }));
+    if (code !== undefined) return void response.writeHead(410).end(JSON.stringify({ error: { code, message: '' } }));
     const forwarded = request(`${current.url}${path}`, { method, headers, agent: false }, (answer) =>
       answer.pipe(response.writeHead(answer.statusCode ?? 0, answer.headers)),
     );
@@ -81,8 +80,7 @@ async function startWithNewCluster(): Promise<RunningNode> {
 
 /** Sets a key for each letter. */
 async function put(keys: string, node = current): Promise<void> {
-  for (const key of keys)
-    expect((await fetch(`${node.url}/kv/${key}`, { method: 'PUT', body: '1' })).ok).toBe(true);
+  for (const key of keys) expect((await fetch(`${node.url}/kv/${key}`, { method: 'PUT', body: '1' })).ok).toBe(true);
 }
 
 /** Resolves with `ok` or the code of the error. */

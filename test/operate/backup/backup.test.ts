@@ -18,12 +18,7 @@ import {
   withBackupListing,
 } from '../../../src/operate/backup/directory.ts';
 import type { BackupEvent } from '../../../src/operate/backup/events.ts';
-import {
-  writeAnchor,
-  writeBackupSnapshot,
-  writeEntriesFile,
-  writeMarker,
-} from '../../../src/operate/backup/files.ts';
+import { writeAnchor, writeBackupSnapshot, writeEntriesFile, writeMarker } from '../../../src/operate/backup/files.ts';
 import { deleteLeftovers, isSnapshotDue, mergeSmallFiles } from '../../../src/operate/backup/maintenance.ts';
 import { buildRestoreTransaction } from '../../../src/operate/backup/restore-keys.ts';
 import { readResumePoint } from '../../../src/operate/backup/resume-point.ts';
@@ -101,9 +96,7 @@ async function verdict() {
 }
 
 /** Deletes what is older than an hour. By default, everything is. */
-async function prune(
-  clocks: ClockReadings = { localNowMs: Date.now() + 2 * HOUR_MS, clusterNowMs: Date.now() },
-) {
+async function prune(clocks: ClockReadings = { localNowMs: Date.now() + 2 * HOUR_MS, clusterNowMs: Date.now() }) {
   const events: BackupEvent[] = [];
   await new Retention(dir, HOUR_MS, (event) => events.push(event)).prune(clocks);
   return events;
@@ -144,15 +137,7 @@ describe('a backup', () => {
       'compacted',
     ]);
     const times = [999, 1_000, 3_999, 4_000, 6_500, 8_000, 99_000].map((ms) => new Date(ms));
-    expect(await Promise.all(times.map(restored))).toEqual([
-      'compacted',
-      '1',
-      '3',
-      '4',
-      'compacted',
-      '8',
-      '10',
-    ]);
+    expect(await Promise.all(times.map(restored))).toEqual(['compacted', '1', '3', '4', 'compacted', '8', '10']);
     expect(await verdict()).toMatchObject({ ok: true, hashes: 3, ranges: ['1-5', '8-10'] });
   });
 
@@ -197,23 +182,19 @@ describe('a backup', () => {
     expect((await state(Date.now())).info.index).toBe(1);
   });
 
-  it.each([0, 1, 2])(
-    'notices the loss of the oldest snapshot, or of a file before a snapshot: %d',
-    async (lost) => {
-      const paths = [getBackupSnapshotPath(dir, 1)];
-      for (const last of [3, 5]) {
-        paths.push(await saveThrough(last));
-        await saveSnapshot();
-      }
-      expect((await verdict()).problems).toEqual([]);
-      rmSync(paths[lost] ?? '');
-      expect((await verdict()).problems).toEqual([expect.stringContaining('missing')]);
-    },
-  );
+  it.each([0, 1, 2])('notices the loss of the oldest snapshot, or of a file before a snapshot: %d', async (lost) => {
+    const paths = [getBackupSnapshotPath(dir, 1)];
+    for (const last of [3, 5]) {
+      paths.push(await saveThrough(last));
+      await saveSnapshot();
+    }
+    expect((await verdict()).problems).toEqual([]);
+    rmSync(paths[lost] ?? '');
+    expect((await verdict()).problems).toEqual([expect.stringContaining('missing')]);
+  });
 
   it('can be read only by its owner', async () => {
-    for (const path of [await saveThrough(3), await saveSnapshot()])
-      expect(statSync(path).mode & 0o777).toBe(0o600);
+    for (const path of [await saveThrough(3), await saveSnapshot()]) expect(statSync(path).mode & 0o777).toBe(0o600);
   });
 
   it('does not begin among the snapshots of a node', async () => {
@@ -244,16 +225,13 @@ describe('a backup', () => {
     expect(await restored(3)).toBe('damaged');
   });
 
-  it.each([2, 3, 4])(
-    'does not restore index %d of another history, which only a later hash reveals',
-    async (index) => {
-      machine.apply(logIndex(1), encodeUtf8('put unlogged 1'));
-      await saveThrough(3, { hasHash: false });
-      await saveThrough(5);
-      expect(await restored(index)).toBe('damaged');
-      expect(await verdict()).toMatchObject({ ok: false, ranges: ['1-1'] });
-    },
-  );
+  it.each([2, 3, 4])('does not restore index %d of another history, which only a later hash reveals', async (index) => {
+    machine.apply(logIndex(1), encodeUtf8('put unlogged 1'));
+    await saveThrough(3, { hasHash: false });
+    await saveThrough(5);
+    expect(await restored(index)).toBe('damaged');
+    expect(await verdict()).toMatchObject({ ok: false, ranges: ['1-1'] });
+  });
 
   it('does not call another history restorable because a merged file has it, too', async () => {
     machine.apply(logIndex(1), encodeUtf8('put unlogged 1'));
@@ -271,10 +249,7 @@ describe('a backup', () => {
       frames: encodeFrames(entries),
       stateHash: undefined,
     });
-    expect((await readResumePoint(await listBackup(dir), 4)).tail).toMatchObject([
-      { index: 3 },
-      { index: 4 },
-    ]);
+    expect((await readResumePoint(await listBackup(dir), 4)).tail).toMatchObject([{ index: 3 }, { index: 4 }]);
   });
 });
 
@@ -320,11 +295,7 @@ describe('retention', () => {
     ['the files seem old', { fileSkewMs: -SKEW_MS }, {}],
     ['the clock of the leader was behind', { leaderSkewMs: -SKEW_MS }, {}],
     ['the local clock is ahead', {}, { localNowMs: NOW_MS + SKEW_MS }],
-    [
-      'the files seem old and the cluster is ahead',
-      { fileSkewMs: -SKEW_MS },
-      { clusterNowMs: NOW_MS + SKEW_MS },
-    ],
+    ['the files seem old and the cluster is ahead', { fileSkewMs: -SKEW_MS }, { clusterNowMs: NOW_MS + SKEW_MS }],
   ])('deletes no more if %s', async (_, skews, clocks) => {
     await saveHistory(skews);
     expect(await prune({ localNowMs: NOW_MS, clusterNowMs: NOW_MS, ...clocks })).toMatchObject([
@@ -429,10 +400,7 @@ describe('a restore', () => {
   it('of a cluster ends its locks and sessions, and lets leased keys expire', () => {
     apply(2, { op: 'lock', lock: 'job', owner: 'ann', ttlMs: 5_000 });
     apply(3, { op: 'txn', changes: [{ op: 'put', key: 'alive', value: '' }], lease: 2 });
-    machine.restore(
-      buildRestoredState(concatBytes([...(machine.snapshot() ?? [])]), logIndex(100)),
-      logIndex(100),
-    );
+    machine.restore(buildRestoredState(concatBytes([...(machine.snapshot() ?? [])]), logIndex(100)), logIndex(100));
 
     expect(store.leaseTable.save()).toEqual([{ id: 99, ttlMs: 5_000, isForKeys: true, keys: ['alive'] }]);
     const place = {
@@ -442,10 +410,7 @@ describe('a restore', () => {
       openedAt: 3,
     };
     expect(
-      machine.applyInSession(
-        { index: logIndex(101), term: term(1) },
-        { place, command: encodeUtf8('put a 1') },
-      ).type,
+      machine.applyInSession({ index: logIndex(101), term: term(1) }, { place, command: encodeUtf8('put a 1') }).type,
     ).toBe('refused');
   });
 

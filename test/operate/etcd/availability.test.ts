@@ -44,18 +44,14 @@ function runs(
     errors: [],
   };
   const peers = NAMES.filter((peer) => peer !== name).map(
-    (peer) =>
-      `etcd_network_active_peers{Local="${name}",Remote="${peer}"} ${connected.includes(peer) ? 1 : 0}`,
+    (peer) => `etcd_network_active_peers{Local="${name}",Remote="${peer}"} ${connected.includes(peer) ? 1 : 0}`,
   );
   const readings = (hears === undefined ? [0] : [0, 3_600]).flatMap((atMs) => {
     const received = ['0', ...(hears ?? [])].map(
-      (from) =>
-        `etcd_network_peer_received_bytes_total{From="${from}"} ${atMs === 0 ? 60 : 60 + 30 * keepAlives}`,
+      (from) => `etcd_network_peer_received_bytes_total{From="${from}"} ${atMs === 0 ? 60 : 60 + 30 * keepAlives}`,
     );
     const leads = `etcd_server_is_leader ${leaderId === name ? 1 : 0}`;
-    const metrics = parsePrometheusText(
-      ['etcd_server_has_leader 1', leads, ...peers, ...received].join('\n'),
-    );
+    const metrics = parsePrometheusText(['etcd_server_has_leader 1', leads, ...peers, ...received].join('\n'));
     return metrics === undefined ? [] : { atMs, metrics };
   });
   return { url: `http://${name}:2379`, status, members: MEMBERS, readings };
@@ -67,32 +63,20 @@ function fails(name: string, type: 'refused' | 'silent' | 'unreachable'): Member
 
 function verdict(...answers: readonly MemberPollResult[]) {
   const past = { leaderForMs: null, events: [] };
-  const { writes, leader, problems } = buildEtcdOverview(
-    buildEtcdObservation(answers, 0),
-    past,
-    () => 'etcdctl',
-  );
+  const { writes, leader, problems } = buildEtcdOverview(buildEtcdObservation(answers, 0), past, () => 'etcdctl');
   return { writes, leader, codes: problems.map(({ code }) => code) };
 }
 
 function tolerated(...answers: readonly MemberPollResult[]) {
   const past = { leaderForMs: null, events: [] };
-  const { toleratedFailures, problems } = buildEtcdOverview(
-    buildEtcdObservation(answers, 0),
-    past,
-    () => 'etcdctl',
-  );
+  const { toleratedFailures, problems } = buildEtcdOverview(buildEtcdObservation(answers, 0), past, () => 'etcdctl');
   return [toleratedFailures, ...problems.map(({ message }) => message)];
 }
 
 describe('a member of etcd that does not answer', () => {
   it('runs if the others get messages from it', () => {
     const hears = ['m2', 'm3'];
-    const answers = [
-      runs('m1', 'm1', ['m2', 'm3'], { hears }),
-      fails('m2', 'refused'),
-      fails('m3', 'refused'),
-    ];
+    const answers = [runs('m1', 'm1', ['m2', 'm3'], { hears }), fails('m2', 'refused'), fails('m3', 'refused')];
     expect(verdict(...answers)).toEqual({
       writes: 'accepted',
       leader: 'm1',
@@ -160,11 +144,7 @@ describe('what can fail', () => {
   });
 
   it('is unknown to a member without a leader that still says that it is connected', () => {
-    const answers = [
-      runs('m1', null, all, { hears: [] }),
-      fails('m2', 'unreachable'),
-      fails('m3', 'unreachable'),
-    ];
+    const answers = [runs('m1', null, all, { hears: [] }), fails('m2', 'unreachable'), fails('m3', 'unreachable')];
     expect(tolerated(...answers)).toEqual([0, expect.stringContaining('m1 has no leader.')]);
   });
 });
@@ -319,10 +299,7 @@ describe('a follower that misses another one', () => {
 
   it('is not the cause if nobody can connect to that one', () => {
     const answers = withLeaderConnectedTo(['m2']);
-    expect(tolerated(...answers)).toEqual([
-      0,
-      expect.stringContaining('cannot connect to m3 at http://m3:2380.'),
-    ]);
+    expect(tolerated(...answers)).toEqual([0, expect.stringContaining('cannot connect to m3 at http://m3:2380.')]);
     expect(advice(...answers)).toContain('http://m3:2380/version');
   });
 

@@ -7,10 +7,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 it('names what is wrong with the certificate that members do not accept', async () => {
   const [own, other] = [temporaryDirectory(), temporaryDirectory()];
-  const [authority, foreign] = [
-    await CertificateAuthority.create(own),
-    await CertificateAuthority.create(other),
-  ];
+  const [authority, foreign] = [await CertificateAuthority.create(own), await CertificateAuthority.create(other)];
   const ca = readFileSync(join(own, 'ca.crt'), 'utf8');
   const client = { name: 'anna', role: 'read', hosts: [], days: 1 } as const;
   const certificates = [

@@ -46,8 +46,7 @@ it('a hash is asked for again in the next round, and forgotten with the alarm', 
     getCertificateValidity: () => undefined,
     send: async (_, { path }) => {
       const header = { member_id: '1', cluster_id: '2', revision: '62' };
-      const body =
-        path === ETCD_REQUESTS.hash.path ? { header, hash: ++hash } : { header, version: '3.5.30', errors };
+      const body = path === ETCD_REQUESTS.hash.path ? { header, hash: ++hash } : { header, version: '3.5.30', errors };
       return { type: 'answered', status: 200, headers: {}, body: encodeUtf8(JSON.stringify(body)) };
     },
   };

@@ -100,9 +100,7 @@ it('a command replaces variables that are set, because etcdctl refuses a flag be
   expect(formatEtcdctlCommand(options, [], 'alarm disarm')).toBe(
     "etcdctl --cacert='/etc/my ca.crt' --user=root alarm disarm",
   );
-  const member = { url: 'http://a:1', clientUrls: [] } as unknown as Parameters<
-    typeof formatEtcdctlCommand
-  >[1][0];
+  const member = { url: 'http://a:1', clientUrls: [] } as unknown as Parameters<typeof formatEtcdctlCommand>[1][0];
   expect(formatEtcdctlCommand({ flags: {}, flagsFromEnvironment: ['endpoints'] }, [member], 'defrag')).toBe(
     'ETCDCTL_ENDPOINTS=http://a:1 etcdctl defrag',
   );
@@ -162,8 +160,6 @@ describe('an address of another program', () => {
   });
 
   it('does not hide a node at another address', async () => {
-    expect(
-      await detectEtcd([await serving(vault({})), await serving({ '/version': {} })], {}),
-    ).toBeUndefined();
+    expect(await detectEtcd([await serving(vault({})), await serving({ '/version': {} })], {})).toBeUndefined();
   });
 });

@@ -20,16 +20,8 @@ const EXPECTED: Readonly<Record<string, readonly [string, number, readonly strin
   'follower-paused': ['accepted', 0, ['node-paused: m1 accepts connections, but does not answer.']],
   'leader-paused': ['accepted', 0, ['node-paused: m2 accepts connections, but does not answer.']],
   'two-of-three-down': ['refused', 0, ['no-quorum: Writes are not possible: m1 and m3 do not answer']],
-  'version-mixed-after-auth-status': [
-    'refused',
-    0,
-    ['no-quorum: Writes are not possible: m2 and m3 do not answer'],
-  ],
-  nospace: [
-    'refused',
-    0,
-    ['state-full: Writes are refused: the database of m1 has reached its quota of 17 MB.'],
-  ],
+  'version-mixed-after-auth-status': ['refused', 0, ['no-quorum: Writes are not possible: m2 and m3 do not answer']],
+  nospace: ['refused', 0, ['state-full: Writes are refused: the database of m1 has reached its quota of 17 MB.']],
   'needs-defrag': [
     'refused',
     0,
@@ -42,11 +34,7 @@ const EXPECTED: Readonly<Record<string, readonly [string, number, readonly strin
     ['states-differ: Reads and writes are refused: the data of m1 differs from that of the others.'],
   ],
   'slow-disk-follower': ['accepted', 1, ['slow-disk: The disk of m1 is slow: a write takes 128 to 256 ms.']],
-  'slow-disk-leader': [
-    'accepted',
-    1,
-    ['slow-disk: The disk of m3, the leader, is slow: a write takes 128 to 256 ms.'],
-  ],
+  'slow-disk-leader': ['accepted', 1, ['slow-disk: The disk of m3, the leader, is slow: a write takes 128 to 256 ms.']],
   learner: ['accepted', 1, ['learner-ready: m4 has caught up, but does not vote yet.']],
   'learner-not-started': [
     'accepted',
@@ -101,8 +89,6 @@ describe('the commands for a recorded cluster', () => {
   });
 
   it('move the leader away from a slow disk, sent to the leader', async () => {
-    expect(await commandsFor('slow-disk-leader')).toEqual([
-      `${at(3)} move-leader f5f66d92905e6606   # to m1`,
-    ]);
+    expect(await commandsFor('slow-disk-leader')).toEqual([`${at(3)} move-leader f5f66d92905e6606   # to m1`]);
   });
 });

@@ -61,12 +61,10 @@ describe('the overview of a cluster', () => {
 
   it('promises writes after many elections only if the new leader has committed something', () => {
     const events = [2, 3, 4, 5, 6].map(
-      (each) =>
-        ({ atMs: 1_800_000_000_000, type: 'leader', leaderId: nodeId('1'), term: term(each) }) as const,
+      (each) => ({ atMs: 1_800_000_000_000, type: 'leader', leaderId: nodeId('1'), term: term(each) }) as const,
     );
     const told = (commitIndex: number) =>
-      overviewOf({ 1: { status: { commitIndex, lastIndex: 9 }, stats: { events, leaderForMs: 200 } } })
-        .writes;
+      overviewOf({ 1: { status: { commitIndex, lastIndex: 9 }, stats: { events, leaderForMs: 200 } } }).writes;
 
     expect([8, 9].map(told)).toEqual(['unknown', 'accepted']);
   });

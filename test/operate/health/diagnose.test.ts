@@ -28,9 +28,7 @@ describe('a healthy cluster', () => {
       latencies: { ...latencies, disk: latency(80), loopDelay: latency(30) },
     };
 
-    expect(problems(threeNodes({ 1: { stats: busy }, 2: { stats: busy }, 3: { stats: starting } }))).toEqual(
-      [],
-    );
+    expect(problems(threeNodes({ 1: { stats: busy }, 2: { stats: busy }, 3: { stats: starting } }))).toEqual([]);
   });
 });
 
@@ -41,13 +39,9 @@ describe('a node that does not answer', () => {
     const peers = (lastContactMs: number) => [{ ...contact, id: nodeId('3'), lastContactMs }];
 
     // It was a follower of this leader before it stopped.
-    const [later] = problems(
-      threeNodes({ 1: { stats: { events, leaderForMs, peers: peers(500) } }, 3: null }),
-    );
+    const [later] = problems(threeNodes({ 1: { stats: { events, leaderForMs, peers: peers(500) } }, 3: null }));
     expect(later?.message).toBe('node3 is down.');
-    expect(
-      problems(threeNodes({ 1: { stats: { events, leaderForMs, peers: peers(3_000) } }, 3: null })),
-    ).toEqual([
+    expect(problems(threeNodes({ 1: { stats: { events, leaderForMs, peers: peers(3_000) } }, 3: null }))).toEqual([
       {
         code: 'node-down',
         nodes: ['node3'],
@@ -177,9 +171,7 @@ describe('a node that does not answer', () => {
       response: { type: 'paused', reason: '' },
     });
 
-    expect(problems(answers)).toMatchObject([
-      { code: 'node-paused', suggestions: ['raft cluster resume node3'] },
-    ]);
+    expect(problems(answers)).toMatchObject([{ code: 'node-paused', suggestions: ['raft cluster resume node3'] }]);
   });
 
   it('is a reason for a lost quorum', () => {
@@ -241,9 +233,7 @@ describe('a slow node', () => {
     const late = { ...latencies, disk: latency(120), loopDelay: latency(80, 400) };
     const starved = { latencies: late, process: { cpu: 0.05, cpuMs: 0, memoryBytes: 0 } };
 
-    expect(problems(threeNodes({ 2: { stats: starved } }))).toMatchObject([
-      { code: 'starved', nodes: ['node2'] },
-    ]);
+    expect(problems(threeNodes({ 2: { stats: starved } }))).toMatchObject([{ code: 'starved', nodes: ['node2'] }]);
   });
 
   it('is behind if it lacks old entries', () => {

@@ -13,10 +13,7 @@ function membersOf(parts: readonly Part[]): readonly MemberStatus[] {
 }
 
 /** Each voter can lead; a link works if `works` says so. */
-function candidatesOf(
-  count: number,
-  works: (from: number, to: number) => boolean,
-): readonly PotentialLeader[] {
+function candidatesOf(count: number, works: (from: number, to: number) => boolean): readonly PotentialLeader[] {
   const all = Array.from({ length: count }, (_, i) => i);
   return all.map((from) => ({
     id: String(from),
@@ -33,8 +30,7 @@ function byTrial(candidates: readonly PotentialLeader[], members: readonly Membe
       runs(id) &&
       getVoterSets(members).every(
         (voters) =>
-          voters.filter((voter) => runs(voter.id) && supporterIds.has(voter.id)).length >=
-          getQuorumSize(voters.length),
+          voters.filter((voter) => runs(voter.id) && supporterIds.has(voter.id)).length >= getQuorumSize(voters.length),
       );
     if (!candidates.some(leads)) fewest = Math.min(fewest, members.filter(({ id }) => !runs(id)).length);
   }

@@ -10,9 +10,7 @@ it('names the nodes that keep new features off: old ones, and those that do not 
   const upgraded = { status: { version: '2.0.0', level: 0, levelMax: 1 } };
   const old = { status: { version: '1.0.0', level: 0, levelMax: 0 } };
   const wordsOf = (changes: Parameters<typeof threeNodes>[0]) =>
-    describeUpgrade(
-      buildOverview(buildObservation(threeNodes(changes), { knownNodes: KNOWN }, 0), { isLocal: true }),
-    );
+    describeUpgrade(buildOverview(buildObservation(threeNodes(changes), { knownNodes: KNOWN }, 0), { isLocal: true }));
 
   expect(wordsOf({ 1: upgraded, 2: upgraded, 3: null })).toEqual([
     'Version 2.0.0; unknown on node3. New features stay off until node3 answers.',

@@ -3,12 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
-import {
-  createCluster,
-  markEstablished,
-  readCluster,
-  selectNodes,
-} from '../../../src/operate/local/cluster-file.ts';
+import { createCluster, markEstablished, readCluster, selectNodes } from '../../../src/operate/local/cluster-file.ts';
 import { CLUSTER_FILE, formatDirFlagIfNeeded } from '../../../src/operate/local/names.ts';
 import { addToClusterFile, removeFromClusterFile } from '../../../src/operate/local/node-list.ts';
 import { parseNodeId } from '../../../src/raft/model/brands.ts';
@@ -121,9 +116,7 @@ describe('a cluster directory', () => {
   it('loses no concurrent edit', async () => {
     const made = await createCluster(dir, PLAN);
 
-    await Promise.all(
-      Array.from({ length: 5 }, () => addToClusterFile(made, { name: undefined, joins: 'voter' })),
-    );
+    await Promise.all(Array.from({ length: 5 }, () => addToClusterFile(made, { name: undefined, joins: 'voter' })));
 
     const { nodes } = requirePresent(await readCluster(dir), 'the cluster');
     expect(new Set(nodes.map(({ name }) => name)).size).toBe(8);
@@ -182,10 +175,7 @@ describe('a cluster directory', () => {
     ['a later format', (text: string) => text.replace('"formatVersion": 1', '"formatVersion": 2')],
     ['a node without a url', (text: string) => text.replace('"url"', '"uri"')],
     ['an id that is a number', (text: string) => text.replace(/"id": "(\d+)"/, '"id": $1')],
-    [
-      'a name that leads out of the directory',
-      (text: string) => text.replace('"name": "node1"', '"name": "../node1"'),
-    ],
+    ['a name that leads out of the directory', (text: string) => text.replace('"name": "node1"', '"name": "../node1"')],
     ['no nodes', (text: string) => text.replace(/"nodes": \[[\s\S]*\]/, '"nodes": []')],
   ])('is refused where its file is %s', async (_what, damage) => {
     await createCluster(dir, PLAN);
@@ -209,10 +199,7 @@ describe('a node of a cluster', () => {
   it('is selected once if it is named twice; without names, all are selected', async () => {
     const cluster = await createCluster(dir, PLAN);
 
-    expect(selectNodes(cluster, ['node3', 'node1', 'node3']).map((node) => node.name)).toEqual([
-      'node3',
-      'node1',
-    ]);
+    expect(selectNodes(cluster, ['node3', 'node1', 'node3']).map((node) => node.name)).toEqual(['node3', 'node1']);
     expect(selectNodes(cluster, [])).toBe(cluster.nodes);
     expect(() => selectNodes(cluster, ['node9'])).toThrow(/no node "node9"/);
   });

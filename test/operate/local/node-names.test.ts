@@ -23,9 +23,7 @@ it('the output of nodes names them, also those that came later or have left', as
   const { node } = await addToClusterFile(made, { name: 'reader', joins: 'learner' });
   await removeFromClusterFile(made, [one]);
   expect(await names.replaceIds(`learners ${node.id}`)).toBe('learners reader');
-  expect(await new NodeNameResolver(made.dir).replaceIds(`voters ${one}, ${two}`)).toBe(
-    'voters node1, node2',
-  );
+  expect(await new NodeNameResolver(made.dir).replaceIds(`voters ${one}, ${two}`)).toBe('voters node1, node2');
 
   const kept = [
     `raft node run --id ${one} --data-dir DIR --peers ${one}=http://127.0.0.1:7600`,

@@ -148,19 +148,8 @@ describe('an output file that is full', () => {
 it('merges the output of several nodes by time, and keeps together what has none', () => {
   const of = (node: string, ...all: readonly string[]) => all.map((line) => ({ node, line }));
   const merged = sortOutputByTime([
-    ...of(
-      'node1',
-      '2026-12-24T22:00:01.000Z info a',
-      '2026-12-24T22:00:03.000Z info b',
-      'Error: c',
-      '  raft d',
-    ),
-    ...of(
-      'node2',
-      'late',
-      '{"time":"2026-12-24T22:00:02.000Z","level":"info"}',
-      '2026-12-24T22:00:04.000Z info e',
-    ),
+    ...of('node1', '2026-12-24T22:00:01.000Z info a', '2026-12-24T22:00:03.000Z info b', 'Error: c', '  raft d'),
+    ...of('node2', 'late', '{"time":"2026-12-24T22:00:02.000Z","level":"info"}', '2026-12-24T22:00:04.000Z info e'),
   ]);
   expect(merged.map(({ line }) => line.slice(-6))).toEqual([
     'late',

@@ -5,11 +5,7 @@ import { HEALTHY } from '../../cli/tui/overviews.ts';
 
 const START_MS = HEALTHY.atMs;
 
-function at(
-  second: number,
-  events: readonly ClusterEvent[],
-  node3: Partial<NodeOverview> = {},
-): ClusterOverview {
+function at(second: number, events: readonly ClusterEvent[], node3: Partial<NodeOverview> = {}): ClusterOverview {
   const nodes = HEALTHY.nodes.map((node) => (node.name === 'node3' ? { ...node, ...node3 } : node));
   return { ...HEALTHY, atMs: START_MS + 1000 * second, events, nodes };
 }

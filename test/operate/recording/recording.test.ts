@@ -152,12 +152,7 @@ describe('the story of a recording', () => {
       return { ...overview, nodes, cutLinks: links, leader: '2', leaderForMs: 1_000 * at - 1_500 };
     };
 
-    const story = storyFor([
-      second(0),
-      second(1),
-      ...[2, 3, 4, 5].map((at) => withoutNode1(at)),
-      withoutNode1(6, []),
-    ]);
+    const story = storyFor([second(0), second(1), ...[2, 3, 4, 5].map((at) => withoutNode1(at)), withoutNode1(6, [])]);
 
     expect(story[1]).toBe(
       'node1 (the leader) was cut off from the other 2 nodes for 4.0 s. Nobody could write for 0.5 s, until node2 took over.',
@@ -178,8 +173,6 @@ describe('the story of a recording', () => {
 
     expect(idle).toBe('Writes were always possible. The leader did not change in 9 s.');
     expect(refused).toBe('Nobody could write for 10 s. The leader did not change in 11 s.');
-    expect(unknown).toMatch(
-      /^As far as is known, writes were always possible\. For 9\.0 s, this is unknown\./,
-    );
+    expect(unknown).toMatch(/^As far as is known, writes were always possible\. For 9\.0 s, this is unknown\./);
   });
 });

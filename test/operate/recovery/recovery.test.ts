@@ -59,10 +59,7 @@ class History {
       // Now and then, a leader without a majority appends entries that are never acknowledged.
       if (this.#running.size < this.#majority) await this.#write(nextInteger(this.#prng, 1, 5));
       const stopped = this.#ids.filter((each) => !this.#running.has(each));
-      while (
-        this.#running.size < this.#majority ||
-        (stopped.length > 0 && nextInteger(this.#prng, 0, 2) > 0)
-      ) {
+      while (this.#running.size < this.#majority || (stopped.length > 0 && nextInteger(this.#prng, 0, 2) > 0)) {
         const [next] = stopped.splice(nextInteger(this.#prng, 0, stopped.length - 1), 1);
         if (next === undefined) break;
         await this.#start(next);
@@ -111,10 +108,7 @@ class History {
 }
 
 /** The keys that a new cluster has which begins with the best survivor. */
-async function keysAfterRecovery(
-  { survivors: [from] }: RecoveryPlan,
-  directory: string,
-): Promise<ReadonlySet<string>> {
+async function keysAfterRecovery({ survivors: [from] }: RecoveryPlan, directory: string): Promise<ReadonlySet<string>> {
   const to = join(directory, 'new');
   await bootstrapFromSurvivor({ survivor: from, targetDir: to, url: 'local:', clusterId: 'the-new-cluster' });
   const server = createServer({ id: from.identity.id, dataDir: to, apply: new KvMachine() });
@@ -203,9 +197,7 @@ it('does not advise to start a majority that lacks committed entries', async () 
   for (const name of ['1', '2', '3']) await createLog(directory, name, [1], 1);
   await createLog(directory, '6', [1, 2, 2], 3);
 
-  const plan = await planRecovery(
-    ['1', '2', '3', '6'].map((name) => ({ name, directory: join(directory, name) })),
-  );
+  const plan = await planRecovery(['1', '2', '3', '6'].map((name) => ({ name, directory: join(directory, name) })));
 
   expect([plan.isMajority, plan.survivors[0].name]).toEqual([false, '6']);
 });
@@ -250,9 +242,7 @@ it.each([
   await createLog(directory, '1', [4], 1, logIndex(cut));
   for (const name of ['2', '3']) await createLog(directory, name, [4, 4], 1);
 
-  const plan = await planRecovery(
-    ['1', '2', '3'].map((name) => ({ name, directory: join(directory, name) })),
-  );
+  const plan = await planRecovery(['1', '2', '3'].map((name) => ({ name, directory: join(directory, name) })));
 
   expect(plan.isMajority).toBe(isMajority);
 });
@@ -272,8 +262,7 @@ it('counts on a learner that has a newer log than the leader that began to promo
   );
   await createLog(directory, '3', [[1, before]], 1);
   await createLog(directory, '4', [[1, before], 2], 1);
-  const plan = (...names: string[]) =>
-    planRecovery(names.map((name) => ({ name, directory: join(directory, name) })));
+  const plan = (...names: string[]) => planRecovery(names.map((name) => ({ name, directory: join(directory, name) })));
 
   expect((await plan('1', '3', '4')).isMajority).toBe(true);
   expect((await plan('1', '4')).isMajority).toBe(false);
@@ -283,12 +272,7 @@ it.each([
   ['the only voter', '1', {}, 'damaged'],
   ['its learner', '2', {}, 'started'],
   ['a node that is becoming the only voter', '1', { oldVoters: members('1', '3', '4') }, 'started'],
-  [
-    'a later node with its id',
-    '1',
-    { voters: [{ id: nodeId('1'), url: null, incarnation: 'lost' }] },
-    'started',
-  ],
+  ['a later node with its id', '1', { voters: [{ id: nodeId('1'), url: null, incarnation: 'lost' }] }, 'started'],
 ])('a cut entry keeps only a sole voter from starting: %s', async (_, id, change, expected) => {
   const directory = temporaryDirectory();
   await createLog(
@@ -318,9 +302,7 @@ it('does not count on the vote of a sole voter with a cut entry, even if a learn
   // It still takes node 2 for a voter, and so makes it campaign.
   await createLog(directory, '3', [1], 1);
 
-  const plan = await planRecovery(
-    ['1', '2', '3'].map((name) => ({ name, directory: join(directory, name) })),
-  );
+  const plan = await planRecovery(['1', '2', '3'].map((name) => ({ name, directory: join(directory, name) })));
 
   expect([plan.isMajority, plan.survivors[0].name]).toEqual([false, '2']);
 });

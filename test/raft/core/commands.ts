@@ -101,9 +101,7 @@ export class Interpreter {
       return;
     }
     const chosen =
-      args.length === 0
-        ? [...this.#sandbox.nodes.values()]
-        : args.map((id) => this.#sandbox.node(sandboxId(id)));
+      args.length === 0 ? [...this.#sandbox.nodes.values()] : args.map((id) => this.#sandbox.node(sandboxId(id)));
     const question = QUESTIONS[word];
     if (question === undefined) throw new Error(`Unknown command in a transcript: ${word}`);
     for (const node of chosen) this.#lines.note(...question(node));

@@ -84,26 +84,23 @@ it('a node whose data is outdated does not vote, whatever others say, and stops 
 it.each([
   ['before it is added', 'earlier', 'outdated'],
   ['after it is added', 'incarnation', 'replaced'],
-] as const)(
-  'a node is not outdated because of an earlier one that had its id, %s',
-  (_, incarnation, finding) => {
-    const core = restoredCore({ size: 3, entries: 0 });
-    const voters = ['1', '2', '3'].map((id) => ({ id: nodeId(id), url: null, incarnation }));
-    const command = encodePayload({ kind: 'configuration', configuration: createConfiguration({ voters }) });
-    const message = {
-      type: 'appendEntries',
-      term: term(1),
-      leaderId: nodeId('3'),
-      entries: [{ index: logIndex(1), term: term(1), command }],
-      prevLogIndex: logIndex(0),
-      prevLogTerm: term(0),
-      leaderCommit: logIndex(0),
-    } as const;
-    step(core, { type: 'receive', from: nodeId('3'), requestId: 1, message });
-    step(core, { type: 'compared', by: nodeId('2'), finding });
-    expect(core.outdatedBy).toBeUndefined();
-  },
-);
+] as const)('a node is not outdated because of an earlier one that had its id, %s', (_, incarnation, finding) => {
+  const core = restoredCore({ size: 3, entries: 0 });
+  const voters = ['1', '2', '3'].map((id) => ({ id: nodeId(id), url: null, incarnation }));
+  const command = encodePayload({ kind: 'configuration', configuration: createConfiguration({ voters }) });
+  const message = {
+    type: 'appendEntries',
+    term: term(1),
+    leaderId: nodeId('3'),
+    entries: [{ index: logIndex(1), term: term(1), command }],
+    prevLogIndex: logIndex(0),
+    prevLogTerm: term(0),
+    leaderCommit: logIndex(0),
+  } as const;
+  step(core, { type: 'receive', from: nodeId('3'), requestId: 1, message });
+  step(core, { type: 'compared', by: nodeId('2'), finding });
+  expect(core.outdatedBy).toBeUndefined();
+});
 
 it('a candidate that cannot be reached gets no pre-vote until there was no leader for three election timeouts', () => {
   const core = restoredCore({ size: 3, entries: 1 });

@@ -1,8 +1,5 @@
 import { decodeUtf8, startsWith } from '../../../src/lib/bytes.ts';
-import {
-  getLatestConfiguration,
-  isConfigurationCommitted,
-} from '../../../src/raft/core/configuration-log.ts';
+import { getLatestConfiguration, isConfigurationCommitted } from '../../../src/raft/core/configuration-log.ts';
 import type { ChangeRefusal, CoreEvent, Effects, Outcome, Persist } from '../../../src/raft/core/effects.ts';
 import type { Message } from '../../../src/raft/core/messages.ts';
 import type { CoreState } from '../../../src/raft/core/state.ts';
@@ -14,8 +11,7 @@ import type { PendingWrite } from './sandbox.ts';
 export function describeEffects(id: string, effects: Effects, isWaiting: boolean): string[] {
   const lines: string[] = [];
   for (const event of effects.events) lines.push(`${id} ${describeEvent(event)}`);
-  for (const { to, message } of effects.sendBeforePersist)
-    lines.push(`${id} -> ${to} ${describeMessage(message)}`);
+  for (const { to, message } of effects.sendBeforePersist) lines.push(`${id} -> ${to} ${describeMessage(message)}`);
   if (effects.persist !== null) lines.push(`${id} writes ${describePersist(effects.persist)}`);
   for (const { to, message } of effects.sendAfterPersist) {
     const when = effects.persist === null && !isWaiting ? '' : 'once written: ';
@@ -31,8 +27,7 @@ export function describeEffects(id: string, effects: Effects, isWaiting: boolean
 /** A write that was held back, and what may be sent now. */
 export function describeWrite(id: string, write: PendingWrite): string[] {
   const lines = write.persist === null ? [] : [`${id} has written ${describePersist(write.persist)}`];
-  for (const { to, message } of write.afterPersist)
-    lines.push(`${id} -> ${to} now: ${describeMessage(message)}`);
+  for (const { to, message } of write.afterPersist) lines.push(`${id} -> ${to} now: ${describeMessage(message)}`);
   return lines;
 }
 

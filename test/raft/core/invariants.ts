@@ -140,10 +140,7 @@ export class Invariants implements SandboxObserver {
     const { currentTerm, votedFor } = node.durable.hardState;
     const isDurable = currentTerm > message.term || (currentTerm === message.term && votedFor === to);
     check(isDurable, `${node.id} grants ${to} a vote in term ${message.term} that is not on its disk`);
-    check(
-      this.#witnessOf(node).hasBeenMember,
-      `${node.id} votes, and was never a member with the data that it has`,
-    );
+    check(this.#witnessOf(node).hasBeenMember, `${node.id} votes, and was never a member with the data that it has`);
     this.#votesFor(to, message.term).add(node.id);
   }
 
@@ -198,8 +195,7 @@ export class Invariants implements SandboxObserver {
       const isOwn = !this.#entries.has(`${entry.index}/${entry.term}`);
       const { core } = node;
       const termOfCommit = getTermAt(core.log, core.commitIndex) ?? core.currentTerm;
-      if (isOwn)
-        checkSuccession(node, expectedConfiguration(witness.log, witness.initial), entry, termOfCommit);
+      if (isOwn) checkSuccession(node, expectedConfiguration(witness.log, witness.initial), entry, termOfCommit);
       this.#checkLogMatching(node, entry, witness.log.at(-1));
       witness.log.push(entry);
       if (isMeantBy(node, decodeConfigurationEntry(entry.command))) witness.hasBeenMember = true;
@@ -295,8 +291,7 @@ export class Invariants implements SandboxObserver {
     const nodes = [...this.#nodes().values()];
     // A node that lost the entry to a damaged disk keeps its promise by abstaining.
     const holders = nodes.filter(
-      ({ durable }) =>
-        durable.entries[index - 1]?.term === entry.term || durable.hardState.abstainThrough >= index,
+      ({ durable }) => durable.entries[index - 1]?.term === entry.term || durable.hardState.abstainThrough >= index,
     );
     check(
       isMajorityOfAll(witness.configuration, new Set(holders.map(({ id }) => id))),
@@ -308,10 +303,7 @@ export class Invariants implements SandboxObserver {
   #checkApplicable(node: SandboxNode, { from, through, entries }: CommittedRange): void {
     const own = node.durable.entries[through - 1];
     const agreed = this.committed.get(through)?.entry;
-    check(
-      own !== undefined && own.term === agreed?.term,
-      `${node.id} may apply ${through}, which is not on its disk`,
-    );
+    check(own !== undefined && own.term === agreed?.term, `${node.id} may apply ${through}, which is not on its disk`);
     if (entries === null) return;
     check(entries.length === through - from + 1, `${node.id} may apply ${from} to ${through}, but not all`);
     for (const [position, { index, term }] of entries.entries()) {

@@ -24,10 +24,7 @@ export function expectedConfiguration(log: readonly Entry[], initial: Configurat
 }
 
 /** §6, said once more and independently of the core: a majority of C_new and, while there is a C_old, one of C_old. */
-export function isMajorityOfAll(
-  { voters, oldVoters }: Configuration,
-  ids: ReadonlySet<NodeId> | undefined,
-): boolean {
+export function isMajorityOfAll({ voters, oldVoters }: Configuration, ids: ReadonlySet<NodeId> | undefined): boolean {
   return [voters, oldVoters ?? voters].every(
     (members) => members.filter(({ id }) => ids?.has(id)).length * 2 > members.length,
   );
@@ -51,11 +48,7 @@ export function checkSuccession(node: SandboxNode, before: Expected, next: Entry
 }
 
 /** Whether a node goes by the latest configuration of its log, and leads only where that lets it. */
-export function checkConfiguration(
-  { id, core }: SandboxNode,
-  expected: Expected,
-  committedThrough: LogIndex,
-): void {
+export function checkConfiguration({ id, core }: SandboxNode, expected: Expected, committedThrough: LogIndex): void {
   const { configuration } = core;
   check(
     areSame(configuration.voters, expected.configuration.voters) &&

@@ -1,13 +1,6 @@
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import type { Message, Request, Response } from '../../../src/raft/core/messages.ts';
-import {
-  INDEX_ZERO,
-  type LogIndex,
-  logIndex,
-  type NodeId,
-  type Term,
-  term,
-} from '../../../src/raft/model/brands.ts';
+import { INDEX_ZERO, type LogIndex, logIndex, type NodeId, type Term, term } from '../../../src/raft/model/brands.ts';
 import { type Entry, encodePayload, type WritablePayload } from '../../../src/raft/model/entry.ts';
 import { sandboxId } from './sandbox.ts';
 

@@ -18,20 +18,13 @@ export function randomPast(prng: Prng, ids: readonly NodeId[]): ReadonlyMap<Node
   for (let number = 1; number <= terms; number++) leadOnce(prng, logs, number);
   // Nobody remembers a vote, so that all must have come to a term in which nobody has asked for one.
   const hardState = { currentTerm: term(terms + 1), votedFor: null, abstainThrough: INDEX_ZERO };
-  return new Map(
-    [...logs].map(([id, entries]) => [id, { ...blankDisk(), hardState, entries: [...entries] }]),
-  );
+  return new Map([...logs].map(([id, entries]) => [id, { ...blankDisk(), hardState, entries: [...entries] }]));
 }
 
 function leadOnce(prng: Prng, logs: Map<NodeId, readonly Entry[]>, number: number): void {
   const ids = [...logs.keys()];
-  const candidates = ids.filter(
-    (id) => ids.filter((voter) => isUpToDate(logs, id, voter)).length > ids.length / 2,
-  );
-  const leader = requirePresent(
-    candidates[nextInteger(prng, 0, candidates.length - 1)],
-    'somebody who can be elected',
-  );
+  const candidates = ids.filter((id) => ids.filter((voter) => isUpToDate(logs, id, voter)).length > ids.length / 2);
+  const leader = requirePresent(candidates[nextInteger(prng, 0, candidates.length - 1)], 'somebody who can be elected');
   const log = [...requirePresent(logs.get(leader), 'its log')];
   const firstNew = log.length;
   for (let count = nextInteger(prng, 1, ENTRIES_PER_TERM_MAX); count > 0; count--) {
@@ -40,8 +33,7 @@ function leadOnce(prng: Prng, logs: Map<NodeId, readonly Entry[]>, number: numbe
   }
   logs.set(leader, log);
   for (const id of ids) {
-    if (id !== leader && nextChance(prng, 0.4))
-      logs.set(id, log.slice(0, nextInteger(prng, firstNew, log.length)));
+    if (id !== leader && nextChance(prng, 0.4)) logs.set(id, log.slice(0, nextInteger(prng, firstNew, log.length)));
   }
 }
 

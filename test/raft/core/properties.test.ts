@@ -31,29 +31,25 @@ describe.skipIf(SEED === undefined)('one random walk over a cluster', () => {
   });
 });
 
-describe.skipIf(SEED !== undefined)(
-  'random walks over a cluster with every fault that a sandbox knows',
-  () => {
-    for (let first = 1; first <= WALKS; first += BATCH) {
-      const last = Math.min(first + BATCH - 1, WALKS);
-      it(`keep every property of the paper's figure 3 with seeds ${first} to ${last}`, () => {
-        const walks = Array.from({ length: last - first + 1 }, (_, i) => walkOrExplain(first + i));
-        const total = (what: keyof ReturnType<typeof walk>) =>
-          walks.reduce((sum, seen) => sum + seen[what], 0);
-        // A batch of walks on which nothing happens would prove nothing.
-        expect(total('leaders')).toBeGreaterThan(walks.length);
-        expect(total('acknowledged')).toBeGreaterThan(walks.length);
-        expect(total('reads')).toBeGreaterThan(walks.length / 2);
-        expect(total('truncations')).toBeGreaterThan(0);
-        expect(total('changes')).toBeGreaterThan(walks.length / 4);
-        expect(total('transfers')).toBeGreaterThan(0);
-        expect(total('installs')).toBeGreaterThan(0);
-      });
-    }
-
-    it('give the same transcript twice with the same seed, and another with another', () => {
-      expect(transcriptOf(7)).toBe(transcriptOf(7));
-      expect(transcriptOf(7)).not.toBe(transcriptOf(8));
+describe.skipIf(SEED !== undefined)('random walks over a cluster with every fault that a sandbox knows', () => {
+  for (let first = 1; first <= WALKS; first += BATCH) {
+    const last = Math.min(first + BATCH - 1, WALKS);
+    it(`keep every property of the paper's figure 3 with seeds ${first} to ${last}`, () => {
+      const walks = Array.from({ length: last - first + 1 }, (_, i) => walkOrExplain(first + i));
+      const total = (what: keyof ReturnType<typeof walk>) => walks.reduce((sum, seen) => sum + seen[what], 0);
+      // A batch of walks on which nothing happens would prove nothing.
+      expect(total('leaders')).toBeGreaterThan(walks.length);
+      expect(total('acknowledged')).toBeGreaterThan(walks.length);
+      expect(total('reads')).toBeGreaterThan(walks.length / 2);
+      expect(total('truncations')).toBeGreaterThan(0);
+      expect(total('changes')).toBeGreaterThan(walks.length / 4);
+      expect(total('transfers')).toBeGreaterThan(0);
+      expect(total('installs')).toBeGreaterThan(0);
     });
-  },
-);
+  }
+
+  it('give the same transcript twice with the same seed, and another with another', () => {
+    expect(transcriptOf(7)).toBe(transcriptOf(7));
+    expect(transcriptOf(7)).not.toBe(transcriptOf(8));
+  });
+});

@@ -33,8 +33,6 @@ it('a command that is chained to a refused one is refused too, and what follows 
     ],
   });
 
-  expect(outcomes).toEqual(
-    [1, 2, 3].map((proposalId) => ({ type: 'rejected', proposalId, reason: 'too-many' })),
-  );
+  expect(outcomes).toEqual([1, 2, 3].map((proposalId) => ({ type: 'rejected', proposalId, reason: 'too-many' })));
   expect(persist?.entries).toHaveLength(2);
 });

@@ -64,11 +64,7 @@ const TORN: readonly Torn[] = ['nothing', 'hard-state', 'truncation', 'first-ent
  * Plays `steps` random steps, then repairs everything and demands that the cluster gets well: one leader, and every
  * log the same. Throws where a property does not hold. Returns what was seen, and a transcript where it is wanted.
  */
-export function walk(
-  seed: number,
-  steps: number,
-  note: (line: string) => void = () => {},
-): Invariants['seen'] {
+export function walk(seed: number, steps: number, note: (line: string) => void = () => {}): Invariants['seen'] {
   const world = createWorld(seed, note);
   for (let i = 0; i < steps; i++) takeStep(world);
   recover(world);
@@ -305,9 +301,7 @@ function changeAt(
   wanted: { readonly voters: readonly NodeId[]; readonly learners: readonly NodeId[] },
   isForced: boolean,
 ): void {
-  box.change(id, wanted, { expectIndex: null, isForced }, (changeId) =>
-    invariants.asks(changeId, box.node(id)),
-  );
+  box.change(id, wanted, { expectIndex: null, isForced }, (changeId) => invariants.asks(changeId, box.node(id)));
 }
 
 function transfer(world: World): void {
@@ -320,9 +314,7 @@ function transfer(world: World): void {
 
 function loseFlight({ box, prng }: World): void {
   const flights = upNodes(box).flatMap(({ id, core }) =>
-    [...core.peers].flatMap(([to, { flights }]) =>
-      [...flights.keys()].map((requestId) => ({ id, to, requestId })),
-    ),
+    [...core.peers].flatMap(([to, { flights }]) => [...flights.keys()].map((requestId) => ({ id, to, requestId }))),
   );
   if (flights.length === 0) return;
   const { id, to, requestId } = pick(prng, flights);

@@ -57,9 +57,7 @@ class Log {
   /** Applies a command as this version writes it. */
   send(session: SessionId, sequence: number, openedAt: number): string {
     const place = { session, sequence, acknowledgedBelow: 1, openedAt };
-    return this.apply(
-      encodePayload({ kind: 'session', place, timeMs: TIME_MS, command: encodeUtf8('put k late') }),
-    );
+    return this.apply(encodePayload({ kind: 'session', place, timeMs: TIME_MS, command: encodeUtf8('put k late') }));
   }
 }
 

@@ -69,21 +69,7 @@ describe('a put in JSON', () => {
   }
 
   it('is read as JSON, also with a character too many, too few or escaped', () => {
-    const piece = fc.constantFrom(
-      'a',
-      'key',
-      '"',
-      '\\',
-      '\\"',
-      '\\u0041',
-      '\u007f',
-      '\n',
-      'ü',
-      '}',
-      ',',
-      ' ',
-      '"}',
-    );
+    const piece = fc.constantFrom('a', 'key', '"', '\\', '\\"', '\\u0041', '\u007f', '\n', 'ü', '}', ',', ' ', '"}');
     const text = fc.array(piece, { maxLength: 3 }).map((pieces) => pieces.join(''));
     let read = 0;
     fc.assert(

@@ -11,10 +11,7 @@ import { stateOf } from '../../support/state-of.ts';
 const EVERYTHING: ChangeSelector = { type: 'prefix', prefix: '' };
 
 /** A machine with these limits to which the commands were applied, from index 1 on. */
-function machineAfter(
-  commands: readonly (string | object)[],
-  limits: Partial<HistoryLimits> = {},
-): KvMachine {
+function machineAfter(commands: readonly (string | object)[], limits: Partial<HistoryLimits> = {}): KvMachine {
   const machine = new KvMachine(new KvHistory(limits));
   commands.forEach((command, at) => {
     const text = typeof command === 'string' ? command : JSON.stringify(command);
@@ -36,11 +33,7 @@ function changesFrom(history: ChangeHistory, from: number, selector = EVERYTHING
 
 describe('the history of the key-value machine', () => {
   it('has a put, a delete and a successful comparison, each under the index of its command', () => {
-    const { changes } = machineAfter([
-      'put a 1',
-      { op: 'cas', key: 'a', expect: '1', value: '2' },
-      'delete a',
-    ]);
+    const { changes } = machineAfter(['put a 1', { op: 'cas', key: 'a', expect: '1', value: '2' }, 'delete a']);
     expect(changesFrom(changes, 1)).toEqual([
       { index: 1, type: 'put', key: 'a', value: '1' },
       { index: 2, type: 'put', key: 'a', value: '2' },
@@ -61,8 +54,7 @@ describe('the history of the key-value machine', () => {
 
   it('shows the changes of one key, or of a prefix', () => {
     const { changes } = machineAfter(['put a 1', 'put a/b 2', 'put b 3', 'put a/c 4']);
-    const indexes = (selector: ChangeSelector) =>
-      changesFrom(changes, 1, selector).map((change) => change.index);
+    const indexes = (selector: ChangeSelector) => changesFrom(changes, 1, selector).map((change) => change.index);
     expect(indexes({ type: 'key', key: 'a' })).toEqual([1]);
     expect(indexes({ type: 'prefix', prefix: 'a/' })).toEqual([2, 4]);
     expect(indexes({ type: 'prefix', prefix: 'a' })).toEqual([1, 2, 4]);

@@ -57,8 +57,7 @@ describe('the key-value machine', () => {
 
   it('replaces an item by its index, from level 1 on', () => {
     const { say } = conversation(new KvMachine(), 0, 1);
-    const replace = (index: number | null, value: string | null) =>
-      say({ op: 'replace', key: 'k', index, value });
+    const replace = (index: number | null, value: string | null) => say({ op: 'replace', key: 'k', index, value });
     expect(replace(null, 'a')).toEqual({ ok: true, replaced: false, found: false });
     say('put k a');
     expect(replace(1, 'b')).toEqual({ ok: true, replaced: false, found: true, value: 'a', index: 2 });
@@ -162,8 +161,7 @@ describe('the key-value machine', () => {
 describe('lists of the key-value machine', () => {
   it('give keys by prefix in the order of their code units', () => {
     const { say, ask } = conversation();
-    for (const key of ['b', 'a/2', 'a/10', 'a', '\uffff', '\u{10000}', 'a/1'])
-      say({ op: 'put', key, value: 'v' });
+    for (const key of ['b', 'a/2', 'a/10', 'a', '\uffff', '\u{10000}', 'a/1']) say({ op: 'put', key, value: 'v' });
     const keys = (query: object) => listed(ask({ op: 'list', ...query })).map((item) => item.key);
     expect(keys({})).toEqual(['a', 'a/1', 'a/10', 'a/2', 'b', '\u{10000}', '\uffff']);
     expect(keys({ prefix: 'a/' })).toEqual(['a/1', 'a/10', 'a/2']);

@@ -12,9 +12,7 @@ class Store {
 
   apply(command: object, level = LEASE_LEVEL) {
     const index = logIndex(++this.index);
-    return JSON.parse(
-      decodeUtf8(this.machine.apply(index, encodeUtf8(JSON.stringify(command)), level, 1_000 * index)),
-    );
+    return JSON.parse(decodeUtf8(this.machine.apply(index, encodeUtf8(JSON.stringify(command)), level, 1_000 * index)));
   }
 
   query(query: object) {

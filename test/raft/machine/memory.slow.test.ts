@@ -30,10 +30,7 @@ it.each<[string, (n: number) => readonly (object | string)[]]>([
   ['waiters', (n) => [lock(wide(0), wide(n))]],
   ['keys with a lease', (n) => [put(wide(n)), { op: 'txn', changes: [put(wide(n))], ttlMs }]],
   ['keys and values beyond Latin-1', (n) => [put(wide(n), wide(n))]],
-  [
-    'keys that had a long value',
-    (n) => [`put a/long/key/${n} ${'x'.repeat(2_000)}`, `put a/long/key/${n} x`],
-  ],
+  ['keys that had a long value', (n) => [`put a/long/key/${n} ${'x'.repeat(2_000)}`, `put a/long/key/${n} x`]],
   ['a key that is written again and again', (n) => [put('key', `${n}`.padEnd(2_000))]],
 ])('the size of the state covers the heap of %s', (_, commandsFor) => {
   const before = measureHeap();

@@ -124,10 +124,7 @@ describe('answers that take too much room', () => {
     const position = { index: logIndex(1), term: term(1) };
     machine.applyInSession(position, { place, command: encodeUtf8('a') });
     bytes.fill(0);
-    const again = machine.applyInSession(
-      { ...position, index: logIndex(2) },
-      { place, command: encodeUtf8('a') },
-    );
+    const again = machine.applyInSession({ ...position, index: logIndex(2) }, { place, command: encodeUtf8('a') });
     expect(describeAnswer(again)).toBe('first @1.1');
   });
 });

@@ -60,11 +60,7 @@ describe('a command in a session', () => {
         const encoded = encodePayload(payload as WritablePayload, caller);
         expect([decodePayload(encoded), decodeCallerName(encoded)]).toEqual([payload, caller]);
         // A name in a name, a cut one, and one without a command.
-        for (const bytes of [
-          encodeTwice(encoded),
-          encoded.subarray(0, 11),
-          encoded.subarray(0, -command.length),
-        ])
+        for (const bytes of [encodeTwice(encoded), encoded.subarray(0, 11), encoded.subarray(0, -command.length)])
           expect(decodePayload(bytes).kind).toBe('unknown');
       }),
     );

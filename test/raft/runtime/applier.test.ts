@@ -40,8 +40,7 @@ function slowApplier() {
   };
   const commit = (from: number, through: number, entries: readonly Entry[] | null = null) =>
     applier.advance({ from: logIndex(from), through: logIndex(through), entries });
-  const wait = (index: number) =>
-    applier.waitUntilApplied(logIndex(index), { timeoutMs: 1_000, signal: undefined });
+  const wait = (index: number) => applier.waitUntilApplied(logIndex(index), { timeoutMs: 1_000, signal: undefined });
   return { clock, applier, applied, commit, giveEntries, wait };
 }
 

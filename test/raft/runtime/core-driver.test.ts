@@ -34,11 +34,7 @@ describe('a driver whose disk is slow', () => {
     node.finishWrite();
     expect(await node.run()).toEqual(['-> 2 appended, term 1', 'writes 2/1:b 3/1:c', 'may apply through 1']);
     node.finishWrite();
-    expect(await node.run()).toEqual([
-      '-> 2 appended, term 1',
-      '-> 2 appended, term 1',
-      'may apply through 3',
-    ]);
+    expect(await node.run()).toEqual(['-> 2 appended, term 1', '-> 2 appended, term 1', 'may apply through 3']);
   });
 
   it('applies as far as the last of several messages says', async () => {

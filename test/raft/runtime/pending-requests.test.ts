@@ -21,8 +21,7 @@ describe('a command that may still be committed has an unknown outcome', () => {
   const ENDINGS: Readonly<Record<string, (waiting: ReturnType<typeof proposed>) => unknown>> = {
     'when its time is up': ({ clock }) => clock.run(1_000),
     'when its client goes away': ({ client }) => client.abort(),
-    'when the leader loses its majority': ({ pending, proposalId }) =>
-      pending.settle({ type: 'unknown', proposalId }),
+    'when the leader loses its majority': ({ pending, proposalId }) => pending.settle({ type: 'unknown', proposalId }),
     'when the node stops': ({ pending }) => pending.stop(),
     'when the node stops before a committed entry is applied': ({ pending, proposalId }) => {
       pending.settle({ type: 'committed', proposalId, index: logIndex(1), term: term(1) });
@@ -59,15 +58,11 @@ it('a request that comes after the node has stopped, or its client has gone, is 
   const pending = new PendingRequests(clock, new StatsRecorder(clock, () => null));
   const begin = () => expect.unreachable('begun');
   const gone = AbortSignal.abort();
-  await expect(
-    pending.trackMembershipChange({ timeoutMs: 1_000, signal: gone }, begin),
-  ).rejects.toMatchObject({
+  await expect(pending.trackMembershipChange({ timeoutMs: 1_000, signal: gone }, begin)).rejects.toMatchObject({
     code: 'stopping',
   });
   pending.stop();
-  await expect(
-    pending.trackMembershipChange({ timeoutMs: 1_000, signal: undefined }, begin),
-  ).rejects.toMatchObject({
+  await expect(pending.trackMembershipChange({ timeoutMs: 1_000, signal: undefined }, begin)).rejects.toMatchObject({
     code: 'stopping',
   });
 });

@@ -138,9 +138,7 @@ describe('a watch of a server', () => {
 
   it('is refused where too many are open, until one is closed', async () => {
     const server = new WatchedMachine();
-    const opened = await Promise.all(
-      Array.from({ length: WATCHES_MAX }, () => server.watches.open(EVERYTHING, {})),
-    );
+    const opened = await Promise.all(Array.from({ length: WATCHES_MAX }, () => server.watches.open(EVERYTHING, {})));
     await expect(server.watches.open(EVERYTHING, {})).rejects.toMatchObject({ code: 'too-many' });
     opened[0]?.close();
     opened[0]?.close();

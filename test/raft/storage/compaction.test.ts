@@ -77,9 +77,7 @@ describe.each(DISKS)('a log $name', ({ make }) => {
     await disk.unlink('snapshots/00000000000000000020.snapshot');
     await expect(open(disk)).rejects.toMatchObject({
       code: 'damaged',
-      message: expect.stringContaining(
-        'begins with entry 19, and no intact snapshot has the entries before it',
-      ),
+      message: expect.stringContaining('begins with entry 19, and no intact snapshot has the entries before it'),
     });
   });
 
@@ -122,9 +120,7 @@ describe.each(DISKS)('a log $name', ({ make }) => {
       snapshot: snapshotAt(100, 3),
       entries: entriesOf({ from: 101, count: 2, term: 3, bytes: 10 }),
     });
-    expect(await reading).toSatisfy(
-      (entries: readonly unknown[]) => entries.length === 0 || entries.length > 1,
-    );
+    expect(await reading).toSatisfy((entries: readonly unknown[]) => entries.length === 0 || entries.length > 1);
     await first.store.close();
     const second = await open(disk);
     expect(second.recovered).toMatchObject({

@@ -181,14 +181,7 @@ describe('the real disk', () => {
     const file = await create(await NodeDisk.create(await temporaryDirectory()), 'data');
     const write = fs.write.bind(fs);
     const sizes: number[] = [];
-    const short = (
-      fd: number,
-      bytes: Uint8Array,
-      from: number,
-      length: number,
-      at: number,
-      done: () => void,
-    ) => {
+    const short = (fd: number, bytes: Uint8Array, from: number, length: number, at: number, done: () => void) => {
       sizes.push(length);
       write(fd, bytes, from, Math.min(length, 4), at, done);
     };
@@ -208,16 +201,13 @@ describe('the real disk', () => {
     });
   });
 
-  it.runIf(process.platform === 'linux')(
-    'calls every other failure disk-failed, and says what to do',
-    async () => {
-      const root = await temporaryDirectory();
-      // A device cannot be synced.
-      fs.symlinkSync('/dev/null', join(root, 'data'));
-      const file = await create(await NodeDisk.create(root), 'data');
-      const error = await file.fdatasync().catch((thrown: unknown) => thrown);
-      expect(error).toMatchObject({ code: 'disk-failed', message: expect.stringContaining('EINVAL') });
-      expect(error).toHaveProperty('suggestions', expect.arrayContaining([expect.stringContaining('dmesg')]));
-    },
-  );
+  it.runIf(process.platform === 'linux')('calls every other failure disk-failed, and says what to do', async () => {
+    const root = await temporaryDirectory();
+    // A device cannot be synced.
+    fs.symlinkSync('/dev/null', join(root, 'data'));
+    const file = await create(await NodeDisk.create(root), 'data');
+    const error = await file.fdatasync().catch((thrown: unknown) => thrown);
+    expect(error).toMatchObject({ code: 'disk-failed', message: expect.stringContaining('EINVAL') });
+    expect(error).toHaveProperty('suggestions', expect.arrayContaining([expect.stringContaining('dmesg')]));
+  });
 });

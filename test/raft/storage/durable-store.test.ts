@@ -31,9 +31,7 @@ async function watched(limits: Partial<typeof SMALL_LIMITS> = {}): Promise<Watch
   await store.persist({ hardState: hardStateOf(1), entries: [] });
   seen = [];
   const operations = (): readonly string[] => {
-    const lines = seen.map(
-      ({ kind, path, byteCount }) => `${kind} ${path}${byteCount > 0 ? ` ${byteCount}` : ''}`,
-    );
+    const lines = seen.map(({ kind, path, byteCount }) => `${kind} ${path}${byteCount > 0 ? ` ${byteCount}` : ''}`);
     seen = [];
     return lines;
   };
@@ -246,12 +244,7 @@ describe('the commit hint', () => {
     operations();
     await store.saveCommitHint(logIndex(5));
     await store.saveCommitHint(logIndex(9));
-    expect(operations().map((line) => line.split(' ')[0])).toEqual([
-      'pwrite',
-      'fdatasync',
-      'pwrite',
-      'fdatasync',
-    ]);
+    expect(operations().map((line) => line.split(' ')[0])).toEqual(['pwrite', 'fdatasync', 'pwrite', 'fdatasync']);
   });
 
   it('becomes one write for all that come while one is under way', async () => {

@@ -66,10 +66,7 @@ async function startChild(
 }
 
 async function startNode(): Promise<ChildProcess> {
-  const { child } = await startChild(process.execPath, [
-    '-e',
-    'console.log("up"); setInterval(() => {}, 1000)',
-  ]);
+  const { child } = await startChild(process.execPath, ['-e', 'console.log("up"); setInterval(() => {}, 1000)']);
   return child;
 }
 
@@ -243,16 +240,13 @@ describe('a lock', () => {
     await lock.release();
   });
 
-  it.each(['', '{"pid":', 'null', '{"pid":"1"}'])(
-    'that a power loss left as %j is taken over',
-    async (content) => {
-      await writeFile(join(directory, 'lock'), content);
-      expect(await readLock(directory)).toBeUndefined();
-      const lock = await acquireLock(directory, processes, { id: '1' });
-      expect(await readLock(directory)).toMatchObject(processes.self());
-      await lock.release();
-    },
-  );
+  it.each(['', '{"pid":', 'null', '{"pid":"1"}'])('that a power loss left as %j is taken over', async (content) => {
+    await writeFile(join(directory, 'lock'), content);
+    expect(await readLock(directory)).toBeUndefined();
+    const lock = await acquireLock(directory, processes, { id: '1' });
+    expect(await readLock(directory)).toMatchObject(processes.self());
+    await lock.release();
+  });
 
   it('is taken over from a process that died in the midst of taking it over itself', async () => {
     const child = await startHolder();
@@ -378,16 +372,13 @@ describe.each([
     expect(table.find(999_999_999)).toBeUndefined();
   });
 
-  it.runIf(existsSync('/bin/sh'))(
-    'does not count a zombie: it only waits for its parent to ask',
-    async () => {
-      const { line } = await startChild('/bin/sh', ['-c', '(exec sleep 0.05) & echo $!; exec sleep 60']);
-      const pid = Number(line);
-      await eventually('it is a zombie', () => (table.find(pid) === undefined ? true : undefined));
-      // The pid is still taken: only a zombie can have both.
-      expect(() => process.kill(pid, 0)).not.toThrow();
-    },
-  );
+  it.runIf(existsSync('/bin/sh'))('does not count a zombie: it only waits for its parent to ask', async () => {
+    const { line } = await startChild('/bin/sh', ['-c', '(exec sleep 0.05) & echo $!; exec sleep 60']);
+    const pid = Number(line);
+    await eventually('it is a zombie', () => (table.find(pid) === undefined ? true : undefined));
+    // The pid is still taken: only a zombie can have both.
+    expect(() => process.kill(pid, 0)).not.toThrow();
+  });
 });
 
 it('finds a process by a signal where nothing lists them', async () => {

@@ -60,8 +60,7 @@ async function faultAfter(life: Life, disk: FakeDisk): Promise<string | undefine
   if (wrong !== undefined) return wrong;
   disk.powerLoss();
   const again = await start(disk);
-  if (sameHardState(again.hardState, told.hardState) && sameEntries(again.entries, told.entries))
-    return undefined;
+  if (sameHardState(again.hardState, told.hardState) && sameEntries(again.entries, told.entries)) return undefined;
   return `a start told ${told.entries.length} entries and term ${told.hardState.currentTerm}, the next one others`;
 }
 

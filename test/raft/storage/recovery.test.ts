@@ -65,9 +65,7 @@ describe.each(DISKS)('a start $name', ({ make }) => {
       commitHint: 0,
       warnings: [],
     });
-    expect(await readAll(store, recovered.lastIndex)).toEqual(
-      entriesOf({ from: 1, count: 10, term: 2, bytes: 50 }),
-    );
+    expect(await readAll(store, recovered.lastIndex)).toEqual(entriesOf({ from: 1, count: 10, term: 2, bytes: 50 }));
     await store.close();
   });
 
@@ -159,10 +157,7 @@ describe.each(DISKS)('a start $name', ({ make }) => {
     await store.saveCommitHint(logIndex(10));
     await store.close();
     await flipBit(disk, FIRST, 9 * 74 + 40);
-    await expectRefusal(
-      disk,
-      /torn at offset 666 \(torn-tail\), after entry 9, but entries up to 10 are known/,
-    );
+    await expectRefusal(disk, /torn at offset 666 \(torn-tail\), after entry 9, but entries up to 10 are known/);
   });
 
   it('refuses a log that is whole but ends before an entry that is known to be committed', async () => {
@@ -172,20 +167,14 @@ describe.each(DISKS)('a start $name', ({ make }) => {
     await store.saveCommitHint(logIndex(7));
     await store.close();
     await tamper(disk, FIRST, 6 * 74, new Uint8Array(4 * 74));
-    await expectRefusal(
-      disk,
-      /The log in data ends with entry 6, but entries up to 7 are known to be committed/,
-    );
+    await expectRefusal(disk, /The log in data ends with entry 6, but entries up to 7 are known to be committed/);
   });
 
   it('refuses bit rot before the last frame, with file, offset and kind', async () => {
     const disk = await make();
     await withTenEntries(disk);
     await flipBit(disk, FIRST, 4 * 74 + 40);
-    await expectRefusal(
-      disk,
-      /data\/log\/00000000000000000001\.log is damaged at offset 296 \(checksum-mismatch\)/,
-    );
+    await expectRefusal(disk, /data\/log\/00000000000000000001\.log is damaged at offset 296 \(checksum-mismatch\)/);
   });
 
   it('refuses bytes behind the last frame that no write leaves', async () => {
@@ -255,9 +244,7 @@ describe.each(DISKS)('a start $name', ({ make }) => {
     await tamper(disk, 'state', 0, encodeHardState({ ...hardStateOf(1, '3'), startCount: 1 }));
     const { recovered } = await open(disk);
     expect(recovered.hardState).toEqual(hardStateOf(2));
-    expect(recovered.warnings).toEqual([
-      expect.stringContaining('term 1, but the log has entries of term 2'),
-    ]);
+    expect(recovered.warnings).toEqual([expect.stringContaining('term 1, but the log has entries of term 2')]);
     const again = await open(disk);
     expect(again.recovered.hardState).toEqual(hardStateOf(2));
     expect(again.recovered.warnings).toEqual([]);

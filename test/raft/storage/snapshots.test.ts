@@ -39,12 +39,8 @@ describe('a saved snapshot', () => {
   it('stays with the one before it, which is used if it is damaged', async () => {
     const disk = new FakeDisk({ seed: 1 });
     const files = new SnapshotFiles(disk.mount());
-    for (const index of [7, 8, 9])
-      await files.save(infoAt(index), [encodeUtf8(`state ${index}`)], { kept: () => 2 });
-    expect([...disk.copyFiles().keys()]).toEqual([
-      getSnapshotPath(logIndex(8)),
-      getSnapshotPath(logIndex(9)),
-    ]);
+    for (const index of [7, 8, 9]) await files.save(infoAt(index), [encodeUtf8(`state ${index}`)], { kept: () => 2 });
+    expect([...disk.copyFiles().keys()]).toEqual([getSnapshotPath(logIndex(8)), getSnapshotPath(logIndex(9))]);
     const newest = await disk.mount().open(getSnapshotPath(logIndex(9)), { create: false });
     const size = (await newest?.size()) ?? 0;
     for (let at = 0; at < size; at++) {
@@ -63,18 +59,13 @@ describe('a saved snapshot', () => {
     const files = new SnapshotFiles(disk.mount());
     await files.save(infoAt(7), [encodeUtf8('state 7')], { kept: () => 2 });
     disk.limitSpace(disk.getUsedBytes() + 100);
-    await expect(
-      files.save(infoAt(8), [new Uint8Array(BLOCK_BYTES_MAX)], { kept: () => 2 }),
-    ).rejects.toMatchObject({
+    await expect(files.save(infoAt(8), [new Uint8Array(BLOCK_BYTES_MAX)], { kept: () => 2 })).rejects.toMatchObject({
       code: 'disk-full',
     });
     expect((await newestOn(disk)).snapshot?.info.index).toBe(7);
     disk.limitSpace(Number.POSITIVE_INFINITY);
     await files.save(infoAt(9), [encodeUtf8('state 9')], { kept: () => 2 });
-    expect([...disk.copyFiles().keys()]).toEqual([
-      getSnapshotPath(logIndex(7)),
-      getSnapshotPath(logIndex(9)),
-    ]);
+    expect([...disk.copyFiles().keys()]).toEqual([getSnapshotPath(logIndex(7)), getSnapshotPath(logIndex(9))]);
   });
 
   it('is synced every few megabytes, so that the log does not wait long for the disk', async () => {

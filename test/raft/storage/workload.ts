@@ -100,8 +100,7 @@ export const BLANK: Content = { hardState: hardStateOf(0), entries: [] };
 
 /** What a store holds once a batch is durable. */
 export function after(content: Content, batch: Batch): Content {
-  const kept =
-    batch.truncateFrom === undefined ? content.entries : content.entries.slice(0, batch.truncateFrom - 1);
+  const kept = batch.truncateFrom === undefined ? content.entries : content.entries.slice(0, batch.truncateFrom - 1);
   return { hardState: batch.hardState ?? content.hardState, entries: [...kept, ...batch.entries] };
 }
 
@@ -109,11 +108,7 @@ export function after(content: Content, batch: Batch): Content {
  * What is wrong with `found`, where all of `acknowledged` was durable and `waitersByName` was being made so; undefined where
  * it is as it may be: hard state first, then the cut, from the end, then a prefix of the new entries.
  */
-export function contradiction(
-  found: Content,
-  acknowledged: Content,
-  inFlight: Batch | undefined,
-): string | undefined {
+export function contradiction(found: Content, acknowledged: Content, inFlight: Batch | undefined): string | undefined {
   const isOldState = sameHardState(found.hardState, acknowledged.hardState);
   const isNewState = inFlight?.hardState !== undefined && sameHardState(found.hardState, inFlight.hardState);
   if (!isOldState && !isNewState) return `hard state is ${JSON.stringify(found.hardState)}`;
@@ -123,11 +118,8 @@ export function contradiction(
     return `the log changed before the hard state: ${describe(found.entries)}`;
   const keptMin = (inFlight.truncateFrom ?? acknowledged.entries.length + 1) - 1;
   const isCut = found.entries.length >= keptMin && isPrefix(found.entries, acknowledged.entries);
-  const isRewritten =
-    found.entries.length >= keptMin && isPrefix(found.entries, after(acknowledged, inFlight).entries);
-  return isCut || isRewritten
-    ? undefined
-    : `the log is neither the old nor the new one: ${describe(found.entries)}`;
+  const isRewritten = found.entries.length >= keptMin && isPrefix(found.entries, after(acknowledged, inFlight).entries);
+  return isCut || isRewritten ? undefined : `the log is neither the old nor the new one: ${describe(found.entries)}`;
 }
 
 export function sameHardState(a: HardState, b: HardState): boolean {
@@ -153,9 +145,7 @@ function isPrefix(a: readonly Entry[], b: readonly Entry[]): boolean {
 }
 
 function sameEntry(a: Entry, b: Entry | undefined): boolean {
-  return (
-    b !== undefined && a.index === b.index && a.term === b.term && Buffer.from(a.command).equals(b.command)
-  );
+  return b !== undefined && a.index === b.index && a.term === b.term && Buffer.from(a.command).equals(b.command);
 }
 
 function describe(entries: readonly Entry[]): string {

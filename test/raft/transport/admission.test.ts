@@ -70,9 +70,9 @@ it('a node that was a member before the present one is refused', () => {
 
 it('the configuration counts for more than what was remembered', () => {
   const member = { id: nodeId('2'), url: 'http://two', incarnation: 'new' };
-  expect(
-    verdict({ incarnation: 'new', run: 'new', lastIndex: logIndex(0) }, { member, processAtAddress: 'it' }),
-  ).toBe('admitted');
+  expect(verdict({ incarnation: 'new', run: 'new', lastIndex: logIndex(0) }, { member, processAtAddress: 'it' })).toBe(
+    'admitted',
+  );
   expect(verdict({}, { member })).toBe('replaced');
 });
 

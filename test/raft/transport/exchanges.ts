@@ -21,8 +21,7 @@ export function readExchanges(): readonly RecordedExchange[] {
     .trimEnd()
     .split('\n')
     .map((line) => {
-      const { to, method, path, requestBase64, status, responseContentType, responseBase64 } =
-        JSON.parse(line);
+      const { to, method, path, requestBase64, status, responseContentType, responseBase64 } = JSON.parse(line);
       return {
         to,
         method,

@@ -94,8 +94,7 @@ describe('a request on the wire', () => {
   });
 
   it('may have null for a list of entries that Go never made', () => {
-    const text =
-      '{"term":1,"leader_id":7,"prev_log_index":0,"prev_log_term":0,"entries":null,"commit_index":0}';
+    const text = '{"term":1,"leader_id":7,"prev_log_index":0,"prev_log_term":0,"entries":null,"commit_index":0}';
     expect(decodeRequest('appendEntries', encodeUtf8(text))).toMatchObject({ entries: [] });
   });
 });
@@ -114,12 +113,7 @@ describe('a vote request that is refused', () => {
   });
 
   it('is one whose term is no safe integer', () => {
-    for (const high of [
-      '9007199254740992',
-      '9007199254740993',
-      '18446744073709551615',
-      `1${'0'.repeat(400)}`,
-    ]) {
+    for (const high of ['9007199254740992', '9007199254740993', '18446744073709551615', `1${'0'.repeat(400)}`]) {
       refuses({ term: high });
       refuses({ last_log_term: high });
     }
@@ -135,18 +129,7 @@ describe('a vote request that is refused', () => {
   });
 
   it('is one that lacks a field, or is followed by something', () => {
-    for (const text of [
-      '{}',
-      '{"term":1}',
-      '[]',
-      '',
-      ' ',
-      '{',
-      '{"term":1,}',
-      '{"term"}',
-      '{"a":"',
-      '{"a":"\\x"}',
-    ]) {
+    for (const text of ['{}', '{"term":1}', '[]', '', ' ', '{', '{"term":1,}', '{"term"}', '{"a":"', '{"a":"\\x"}']) {
       expect(decodeRequest('requestVote', encodeUtf8(text)), text).toBeUndefined();
     }
     const whole = '{"term":5,"candidate_id":7,"last_log_index":4,"last_log_term":3}';
@@ -224,16 +207,8 @@ describe('a response on the wire', () => {
       { type: 'requestVoteResponse', term: term(2), voteGranted: true },
       '{"term":2,"vote_granted":true}\n',
     ],
-    [
-      'preVote',
-      { type: 'preVoteResponse', term: term(2), voteGranted: false },
-      '{"term":2,"vote_granted":false}\n',
-    ],
-    [
-      'appendEntries',
-      { type: 'appendEntriesResponse', term: term(3), success: true },
-      '{"term":3,"success":true}\n',
-    ],
+    ['preVote', { type: 'preVoteResponse', term: term(2), voteGranted: false }, '{"term":2,"vote_granted":false}\n'],
+    ['appendEntries', { type: 'appendEntriesResponse', term: term(3), success: true }, '{"term":3,"success":true}\n'],
     [
       'appendEntries',
       {
@@ -259,28 +234,15 @@ describe('a response on the wire', () => {
   });
 
   it('is refused where it is malformed', () => {
-    const bad = [
-      '',
-      '{}',
-      '{"term":1}',
-      '{"success":true}',
-      '{"term":"1","success":true}',
-      '{"term":1,"success":1}',
-    ];
+    const bad = ['', '{}', '{"term":1}', '{"success":true}', '{"term":"1","success":true}', '{"term":1,"success":1}'];
     for (const text of bad) expect(decodeResponse('appendEntries', encodeUtf8(text)), text).toBeUndefined();
     const high = '{"term":18446744073709551615,"vote_granted":true}';
     expect(decodeResponse('requestVote', encodeUtf8(high))).toBeUndefined();
   });
 
   it('is all zero for a request that is malformed', () => {
-    expect(decodeUtf8(encodeResponse(createEmptyResponse('requestVote')))).toBe(
-      '{"term":0,"vote_granted":false}\n',
-    );
-    expect(decodeUtf8(encodeResponse(createEmptyResponse('preVote')))).toBe(
-      '{"term":0,"vote_granted":false}\n',
-    );
-    expect(decodeUtf8(encodeResponse(createEmptyResponse('appendEntries')))).toBe(
-      '{"term":0,"success":false}\n',
-    );
+    expect(decodeUtf8(encodeResponse(createEmptyResponse('requestVote')))).toBe('{"term":0,"vote_granted":false}\n');
+    expect(decodeUtf8(encodeResponse(createEmptyResponse('preVote')))).toBe('{"term":0,"vote_granted":false}\n');
+    expect(decodeUtf8(encodeResponse(createEmptyResponse('appendEntries')))).toBe('{"term":0,"success":false}\n');
   });
 });

@@ -11,11 +11,7 @@ import { serveStream } from '../../../src/raft/transport/stream-wire.ts';
 import type { WireReply } from '../../../src/raft/transport/wire.ts';
 import { helloOf } from './hellos.ts';
 
-export function identity(
-  id: string,
-  clusterId = 'cluster-a',
-  incarnation = `incarnation-${id}`,
-): LocalIdentity {
+export function identity(id: string, clusterId = 'cluster-a', incarnation = `incarnation-${id}`): LocalIdentity {
   return { id: nodeId(id), clusterId, incarnation };
 }
 
@@ -98,9 +94,7 @@ export const IDLE_STATUS: ServiceStatus = {
 };
 
 /** The layer above the user's routes, in as far as a test needs it. */
-export function fakeService(
-  parts: Partial<RaftService> & { readonly status?: () => ServiceStatus },
-): RaftService {
+export function fakeService(parts: Partial<RaftService> & { readonly status?: () => ServiceStatus }): RaftService {
   const unused = (what: string) => async () => {
     throw new Error(`this test ${what}`);
   };

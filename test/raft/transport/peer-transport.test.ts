@@ -35,9 +35,7 @@ class World {
     memory: PeerMemory = memoryOf(),
     address = `http://${hello.id}`,
     level = 0,
-    more: Partial<
-      Pick<PeerTransportOptions, 'moved' | 'members' | 'dataDir' | 'isQuorum' | 'isRefused'>
-    > = {},
+    more: Partial<Pick<PeerTransportOptions, 'moved' | 'members' | 'dataDir' | 'isQuorum' | 'isRefused'>> = {},
   ): Process {
     const heard: string[] = [];
     const members = ['1', '2', '3'].map((id) => ({ id: nodeId(id), url: `http://${id}`, incarnation: null }));
@@ -270,9 +268,7 @@ it('a node that does not find itself at its address warns once, with the command
   const lost = world.start(helloOf('2'), memoryOf(), 'http://127.0.0.1:7');
   await world.pass(20);
   const warnings = lost.heard.filter((text) => text.includes('raft config add'));
-  expect(warnings).toEqual([
-    expect.stringContaining('raft config add 2=http://HOST:7 --server http://127.0.0.1:7'),
-  ]);
+  expect(warnings).toEqual([expect.stringContaining('raft config add 2=http://HOST:7 --server http://127.0.0.1:7')]);
 });
 
 it('a node of another cluster, and another node at the address of a peer, are mismatches', async () => {
@@ -281,9 +277,7 @@ it('a node of another cluster, and another node at the address of a peer, are mi
   world.start(helloOf('2', { clusterId: 'cluster-b' }));
   world.start(helloOf('4'), memoryOf(), 'http://3');
   await world.pass(1);
-  expect(one.heard).toContainEqual(
-    expect.stringContaining('foreign at 2: node 2 belongs to cluster cluster-b'),
-  );
+  expect(one.heard).toContainEqual(expect.stringContaining('foreign at 2: node 2 belongs to cluster cluster-b'));
   expect(one.heard).toContain('outnumbered at 3: the node at http://3 is 4, not 3');
   expect(one.heard).not.toContain('complete says 2');
 });

@@ -64,9 +64,7 @@ describe('every request that was recorded between nodes of the original', () => 
       current = exchange;
       expectSame(await replay(urls.get(exchange.to) ?? '', exchange), exchange);
     }
-    const rpcs = EXCHANGES.filter(
-      ({ path, status }) => /requestvote|appendentries/.test(path) && status === 200,
-    );
+    const rpcs = EXCHANGES.filter(({ path, status }) => /requestvote|appendentries/.test(path) && status === 200);
     expect(received.map((message) => decodeUtf8(encodeRequest(message)))).toEqual(
       rpcs.map((exchange) => decodeUtf8(exchange.request)),
     );

@@ -36,10 +36,7 @@ describe('a node ends the stream of a client', () => {
   it.each<[string, readonly (readonly [kind: number, text: string, data?: Uint8Array<ArrayBuffer>])[]]>([
     ['that does not introduce itself', [[GREETING, '']]],
     ['whose hello is malformed', [[HELLO, '{']]],
-    [
-      'that gives an address which no node can have',
-      [[HELLO, encodeHello({ ...helloOf('7'), url: 'ftp://a' })]],
-    ],
+    ['that gives an address which no node can have', [[HELLO, encodeHello({ ...helloOf('7'), url: 'ftp://a' })]]],
     [
       'that sends an unknown kind of frame',
       [

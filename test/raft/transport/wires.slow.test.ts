@@ -3,13 +3,7 @@ import type { AddressInfo } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { PEER_BODY_BYTES_MAX, PEER_REQUESTS_MAX } from '../../../src/lib/limits.ts';
 import { systemClock } from '../../../src/raft/clock.ts';
-import type {
-  AppendEntries,
-  PreVote,
-  Request,
-  RequestVote,
-  Response,
-} from '../../../src/raft/core/messages.ts';
+import type { AppendEntries, PreVote, Request, RequestVote, Response } from '../../../src/raft/core/messages.ts';
 import { logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
 import { HttpWire } from '../../../src/raft/transport/http-wire.ts';
 import { createSocketDialer } from '../../../src/raft/transport/socket-stream.ts';
@@ -58,15 +52,9 @@ const WIRES: readonly { readonly name: string; readonly createWire: () => Wire }
 
 describe.each(WIRES)('$name', ({ createWire }) => {
   /** What comes back to node ONE from an address. */
-  const send = (
-    url: string | undefined,
-    message: Request | null,
-    wire = createWire(),
-  ): Promise<WireReply> => {
+  const send = (url: string | undefined, message: Request | null, wire = createWire()): Promise<WireReply> => {
     closing.push(() => wire.stop());
-    return new Promise((resolve) =>
-      wire.send({ id: nodeId(TWO), url }, { hello: helloOf(ONE), message }, resolve),
-    );
+    return new Promise((resolve) => wire.send({ id: nodeId(TWO), url }, { hello: helloOf(ONE), message }, resolve));
   };
 
   it('requests and greetings arrive, and come back with who answered', async () => {

@@ -38,9 +38,7 @@ interface Writing {
 
 async function transcriptOf(seed: number): Promise<readonly string[]> {
   const cluster = await survivesPowerLoss(seed);
-  return cluster.applied.map(
-    ({ node, index, command }) => `${node} ${index} ${Buffer.from(command).toString('hex')}`,
-  );
+  return cluster.applied.map(({ node, index, command }) => `${node} ${index} ${Buffer.from(command).toString('hex')}`);
 }
 
 async function survivesPowerLoss(seed: number): Promise<SimCluster> {

@@ -17,9 +17,7 @@ async function textIn(disk: Disk, path: string): Promise<string | undefined> {
 }
 
 /** Every different result of `scenario` over many seeds. */
-async function outcomes(
-  scenario: (disk: FakeDisk, seed: number) => Promise<string>,
-): Promise<readonly string[]> {
+async function outcomes(scenario: (disk: FakeDisk, seed: number) => Promise<string>): Promise<readonly string[]> {
   const results = new Set<string>();
   for (const seed of SEEDS) results.add(await scenario(new FakeDisk({ seed }), seed));
   return [...results].sort();
@@ -195,8 +193,7 @@ describe('a sync', () => {
       let finish = (): void => undefined;
       const disk = new FakeDisk({
         seed,
-        complete: ({ kind }) =>
-          kind === 'fdatasync' ? new Promise<void>((resolve) => (finish = resolve)) : undefined,
+        complete: ({ kind }) => (kind === 'fdatasync' ? new Promise<void>((resolve) => (finish = resolve)) : undefined),
       });
       const file = await create(disk.mount(), 'data');
       await disk.mount().fsyncDir('.');
@@ -215,8 +212,7 @@ describe('a sync', () => {
     let syncs = 0;
     const disk = new FakeDisk({
       seed: 2,
-      complete: ({ kind }) =>
-        kind === 'fdatasync' && ++syncs > 0 ? new Promise<void>(() => undefined) : undefined,
+      complete: ({ kind }) => (kind === 'fdatasync' && ++syncs > 0 ? new Promise<void>(() => undefined) : undefined),
     });
     const file = await create(disk.mount(), 'data');
     await file.pwrite(0, encodeUtf8('x'));

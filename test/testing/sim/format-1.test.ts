@@ -62,9 +62,7 @@ for (const seed of seeds(5, 300))
     // The client repeats its last command.
     const place = { session: sessionId(OLD_ENTRIES - 1), sequence: 1, acknowledgedBelow: 1, openedAt: 0 };
     const result = await outcomeOf(cluster, serverOf(leader).command(encodeUtf8('put k1 again'), { place }));
-    expect(typeof result === 'string' ? result : decodeUtf8(result.response)).toBe(
-      '{"ok":true,"index":1200}',
-    );
+    expect(typeof result === 'string' ? result : decodeUtf8(result.response)).toBe('{"ok":true,"index":1200}');
     await runUntil(cluster, 10_000, () =>
       cluster.nodes.every((node) => (getNodeStatus(node)?.lastApplied ?? 0) > OLD_ENTRIES),
     );

@@ -33,10 +33,7 @@ async function start(): Promise<void> {
 }
 
 /** Runs `between` before `ann` reaches the cluster again. */
-async function replaceData<T>(
-  between: () => Promise<T>,
-  files?: ReadonlyMap<string, Uint8Array>,
-): Promise<T> {
+async function replaceData<T>(between: () => Promise<T>, files?: ReadonlyMap<string, Uint8Array>): Promise<T> {
   isConnected = false;
   cluster.replaceDisk(node, files);
   await start();
@@ -84,9 +81,7 @@ describe.each([
   ['0.2.0', ClientOfOldLeader],
 ])('a lock of a cluster of %s that was set up again', (_, Client) => {
   async function lockTwice() {
-    const old = await result(
-      new Client(cluster, () => (isConnected ? node : undefined)).lock('job', OPTIONS),
-    );
+    const old = await result(new Client(cluster, () => (isConnected ? node : undefined)).lock('job', OPTIONS));
     const next = await replaceData(() => result(bob.lock('job', OPTIONS)));
     expect(next).toMatchObject({ id: old.id, token: old.token });
     return { old, next };

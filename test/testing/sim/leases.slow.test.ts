@@ -142,9 +142,7 @@ describe('a key', () => {
   it('expires with thousands of others, after more than a minute', async () => {
     await start(1);
     await result(
-      Promise.all(
-        Array.from({ length: 2_500 }, (_, i) => ann.transaction({ changes: [put(`${i}`)], ttlMs: 70_000 })),
-      ),
+      Promise.all(Array.from({ length: 2_500 }, (_, i) => ann.transaction({ changes: [put(`${i}`)], ttlMs: 70_000 }))),
     );
     await run(69_900);
     expect(serverOf(leader).stats().leases).toBe(2_500);
@@ -154,9 +152,7 @@ describe('a key', () => {
 
   it('that is registered comes back after an outage, and goes when it is released', async () => {
     const states: string[] = [];
-    const registration = await result(
-      ann.register('a', 'v', { ttlMs, onChange: (state) => states.push(state) }),
-    );
+    const registration = await result(ann.register('a', 'v', { ttlMs, onChange: (state) => states.push(state) }));
     const values: unknown[] = [];
     for (isConnected of [true, false, true]) {
       await run(2 * ttlMs);

@@ -1,14 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { getNodeStatus } from '../../../src/testing/sim/node.ts';
-import {
-  calmCluster,
-  nextLeader,
-  outcomeOf,
-  runUntil,
-  serverOf,
-  valueAt,
-} from '../../support/sim-scenario.ts';
+import { calmCluster, nextLeader, outcomeOf, runUntil, serverOf, valueAt } from '../../support/sim-scenario.ts';
 import { withoutNode3 } from './five-nodes.ts';
 
 const WAIT_MS = 10_000;
@@ -109,10 +102,7 @@ it('a copy is found by what it started with, also after it has caught up with a 
 });
 
 describe('a healthy cluster is not stopped by', () => {
-  async function expectHealthy(
-    { node, put, settle }: Awaited<ReturnType<typeof withoutNode3>>,
-    ids: number[],
-  ) {
+  async function expectHealthy({ node, put, settle }: Awaited<ReturnType<typeof withoutNode3>>, ids: number[]) {
     await settle();
     expect(ids.map((id) => getNodeStatus(node(id))?.isOutdated)).toEqual(ids.map(() => false));
     expect(await put('after')).toHaveProperty('index');

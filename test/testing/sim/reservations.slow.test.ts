@@ -9,16 +9,13 @@ let leader: SimNode;
 let requests = 0;
 
 const run = (ms: number) => cluster.clock.run(cluster.clock.nowMs() + ms);
-const follower = (at: number) =>
-  requirePresent(cluster.nodes.filter((node) => node !== leader)[at], 'a follower');
+const follower = (at: number) => requirePresent(cluster.nodes.filter((node) => node !== leader)[at], 'a follower');
 const reservations = () => serverOf(leader).stats().locks?.count;
 
 /** Asks for all at once, and counts those that are granted. */
 async function granted(nodes: readonly SimNode[], owner?: string): Promise<number> {
   const results = Promise.all(
-    nodes.map(({ id }) =>
-      serverOf(leader).reserveStop({ id, ttlMs: 20_000, owner: owner ?? `${++requests}` }),
-    ),
+    nodes.map(({ id }) => serverOf(leader).reserveStop({ id, ttlMs: 20_000, owner: owner ?? `${++requests}` })),
   );
   await outcomeOf(cluster, results);
   return (await results).filter(({ index }) => index !== null).length;
@@ -51,9 +48,7 @@ it('a node that has died this very moment does not count', async () => {
 
 it('a reservation is repeated only for the one who has it', async () => {
   const nodes = [follower(0)];
-  expect([await granted(nodes, 'ann'), await granted(nodes, 'ann'), await granted(nodes, 'bob')]).toEqual([
-    1, 1, 0,
-  ]);
+  expect([await granted(nodes, 'ann'), await granted(nodes, 'ann'), await granted(nodes, 'bob')]).toEqual([1, 1, 0]);
 });
 
 it('a reservation lasts until its node has been away and is back', async () => {
@@ -69,25 +64,22 @@ it('a reservation lasts until its node has been away and is back', async () => {
   expect(reservations()).toBe(0);
 });
 
-it.each(['the same', 'the next'])(
-  'a restart before the reservation does not end it under %s leader',
-  async (which) => {
-    const node = follower(0);
-    cluster.isLinkBlocked = (from, to) => from === node || to === node;
-    await restart(node);
-    expect(await granted([node])).toBe(1);
-    if (which === 'the next') {
-      await outcomeOf(cluster, serverOf(leader).transferLeadership(follower(1).id));
-      leader = await nextLeader(cluster, leader);
-    }
-    cluster.isLinkBlocked = () => false;
-    await run(5_000);
-    expect(reservations()).toBe(1);
+it.each(['the same', 'the next'])('a restart before the reservation does not end it under %s leader', async (which) => {
+  const node = follower(0);
+  cluster.isLinkBlocked = (from, to) => from === node || to === node;
+  await restart(node);
+  expect(await granted([node])).toBe(1);
+  if (which === 'the next') {
+    await outcomeOf(cluster, serverOf(leader).transferLeadership(follower(1).id));
+    leader = await nextLeader(cluster, leader);
+  }
+  cluster.isLinkBlocked = () => false;
+  await run(5_000);
+  expect(reservations()).toBe(1);
 
-    await restart(node);
-    expect(reservations()).toBe(0);
-  },
-);
+  await restart(node);
+  expect(reservations()).toBe(0);
+});
 
 it('the reservation of a node that is down ends when it is back', async () => {
   const node = follower(0);

@@ -89,11 +89,7 @@ for (const seed of seeds(3, 300))
     }
     cluster.start(away);
     await outcomeOf(cluster, serverOf(leader).command(Buffer.from('put key-0 last')));
-    await runUntil(
-      cluster,
-      10_000,
-      () => getNodeStatus(away)?.lastApplied === getNodeStatus(leader)?.lastApplied,
-    );
+    await runUntil(cluster, 10_000, () => getNodeStatus(away)?.lastApplied === getNodeStatus(leader)?.lastApplied);
 
     expect([await valueAt(away, 'key-9'), await valueAt(away, 'key-0')]).toEqual(['199', 'last']);
     const applied = new Set(cluster.applied.filter(({ node }) => node === away.id).map(({ index }) => index));

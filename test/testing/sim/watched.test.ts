@@ -8,8 +8,7 @@ it('a simulation that is watched runs as without', async () => {
   const watched = await simulate({
     ...options,
     watch: ({ cluster }) => {
-      for (const { server } of cluster.nodes)
-        if (server?.isRunning === true) seen += server.stats().events.length;
+      for (const { server } of cluster.nodes) if (server?.isRunning === true) seen += server.stats().events.length;
     },
   });
 

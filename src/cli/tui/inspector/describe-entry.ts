@@ -4,11 +4,7 @@
 import { formatKvCommand } from '../../../inspect/entry/entry-summary.ts';
 import { parseKvPayload } from '../../../inspect/entry/expression/entry-values.ts';
 import { type AnyPayload, getPayloadTimeMs } from '../../../inspect/entry/payload.ts';
-import {
-  parseJsonObjectOrArray,
-  renderIndentedJson,
-  renderValueLines,
-} from '../../../inspect/entry/preview.ts';
+import { parseJsonObjectOrArray, renderIndentedJson, renderValueLines } from '../../../inspect/entry/preview.ts';
 import type { RequestedChange } from '../../../inspect/systems/foreign-entry.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import { decodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
@@ -37,8 +33,7 @@ function renderPayload(payload: AnyPayload): readonly Line[] {
       // `place` is the command's position in its client session, by which retries are deduplicated.
       const { place } = payload;
       const { session, sequence, acknowledgedBelow } = place;
-      const openedAtText =
-        'openedAt' in place ? `index ${place.openedAt}` : `log time ${place.openedAtMs} ms`;
+      const openedAtText = 'openedAt' in place ? `index ${place.openedAt}` : `log time ${place.openedAtMs} ms`;
       return [
         ...renderTime(payload),
         renderField('session', `${session}, command ${sequence} in it`),
@@ -79,18 +74,14 @@ export function renderEntryText(payload: AnyPayload): readonly string[] {
 /** Whether an entry reads better as text than as hex: it is JSON, or it writes a JSON or decoded value. */
 export function shouldShowAsText(payload: AnyPayload): boolean {
   if (payload.kind === 'foreign')
-    return payload.changes.some(
-      ({ value, text }) => text !== undefined || parseJsonObjectOrArray(value) !== undefined,
-    );
+    return payload.changes.some(({ value, text }) => text !== undefined || parseJsonObjectOrArray(value) !== undefined);
   if (!('command' in payload)) return false;
   if (parseKvPayload(payload) !== null) return findJsonValueWrite(payload) !== undefined;
   return parseJsonObjectOrArray(tryDecodeUtf8(payload.command) ?? '') !== undefined;
 }
 
 /** Returns the key and value that an entry writes, if the value is JSON. */
-function findJsonValueWrite(
-  payload: AnyPayload,
-): { readonly key: string; readonly value: string } | undefined {
+function findJsonValueWrite(payload: AnyPayload): { readonly key: string; readonly value: string } | undefined {
   const command = parseKvPayload(payload);
   if (command === null || !('value' in command) || command.value === null) return undefined;
   const { key, value } = command;
@@ -101,18 +92,14 @@ function findJsonValueWrite(
 function renderForeignValues(changes: readonly RequestedChange[]): readonly string[] {
   return changes
     .filter(({ value }) => value !== '')
-    .flatMap(({ key, value, text = value }) => [
-      escapeControlCharacters(`${key}:`),
-      ...renderValueLines(text),
-    ]);
+    .flatMap(({ key, value, text = value }) => [escapeControlCharacters(`${key}:`), ...renderValueLines(text)]);
 }
 
 function renderCommand(payload: AnyPayload & { readonly command: Uint8Array }): readonly Line[] {
   const command = parseKvPayload(payload);
   if (command !== null) return [renderField('key-value', formatKvCommand(command))];
   const text = tryDecodeUtf8(payload.command);
-  if (text === undefined)
-    return [renderField('command', `${pluralize(payload.command.length, 'byte')}, not text`)];
+  if (text === undefined) return [renderField('command', `${pluralize(payload.command.length, 'byte')}, not text`)];
   const json = parseJsonObjectOrArray(text);
   return [json === undefined ? renderField('text', text) : renderField('JSON', JSON.stringify(json))];
 }
@@ -132,18 +119,12 @@ function renderConfiguration({ voters, oldVoters, learners }: Configuration): re
 
 function renderTime(payload: AnyPayload): readonly Line[] {
   const timeMs = getPayloadTimeMs(payload);
-  return timeMs === undefined
-    ? []
-    : [renderField('time', `${formatLocalTime(timeMs)} (${formatUtcTime(timeMs)})`)];
+  return timeMs === undefined ? [] : [renderField('time', `${formatLocalTime(timeMs)} (${formatUtcTime(timeMs)})`)];
 }
 
 /** Formats a member. Its incarnation is the random id of its data directory. */
 function formatMember({ id, url, incarnation }: Member): string {
-  return [
-    id,
-    url ?? 'in the same process',
-    ...(incarnation === null ? [] : [`incarnation ${incarnation}`]),
-  ].join('  ');
+  return [id, url ?? 'in the same process', ...(incarnation === null ? [] : [`incarnation ${incarnation}`])].join('  ');
 }
 
 function renderField(name: string, text: string): Line {

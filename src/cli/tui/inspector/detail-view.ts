@@ -1,18 +1,8 @@
 // Renders the inspector's detail pane: the fields of the selected row, and its content as text or as a hex dump. A
 // frame is one checksummed record of this program's native log. A foreign log is one of etcd, Consul, Nomad or Vault.
 
-import {
-  decodeRowEntry,
-  type RowBytes,
-  type RowEntry,
-  replaceCommand,
-} from '../../../inspect/browse/row-content.ts';
-import type {
-  IndexedDamage,
-  IndexedEntry,
-  IndexedRow,
-  RowLookup,
-} from '../../../inspect/browse/row-index.ts';
+import { decodeRowEntry, type RowBytes, type RowEntry, replaceCommand } from '../../../inspect/browse/row-content.ts';
+import type { IndexedDamage, IndexedEntry, IndexedRow, RowLookup } from '../../../inspect/browse/row-index.ts';
 import { decodeEntryPayload, findEntryCaller } from '../../../inspect/entry/payload.ts';
 import { SecretMasker } from '../../../inspect/entry/secrets.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
@@ -87,8 +77,7 @@ interface LazyLines {
   readonly renderRange: (from: number, to: number) => readonly Line[];
 }
 
-const SECRETS_MASKED_NOTE =
-  'Secrets are masked, so later bytes have other offsets in the file. --secrets shows them.';
+const SECRETS_MASKED_NOTE = 'Secrets are masked, so later bytes have other offsets in the file. --secrets shows them.';
 
 function buildEntryDetail(
   row: IndexedEntry,
@@ -105,21 +94,15 @@ function buildEntryDetail(
 ): DetailContent {
   const unmaskedEntry = decodeRowEntry({ row, bytes, earlierRecords });
   if (unmaskedEntry === undefined) {
-    const headerLines = [
-      line('This entry was replaced: a new leader has overwritten the end of the log.', 'note'),
-    ];
+    const headerLines = [line('This entry was replaced: a new leader has overwritten the end of the log.', 'note')];
     return { headerLines, body: createHexBody(bytes, row.offset, columns, 'bytes') };
   }
   const entry = new SecretMasker(areSecretsMasked).maskEntry(unmaskedEntry, row.segment);
   const payload = decodeEntryPayload(entry);
   const isNative = entry.foreign === undefined;
-  const recordFields = isNative
-    ? renderFrameFields(row, entry, columns)
-    : renderForeignFields(row, entry, columns);
+  const recordFields = isNative ? renderFrameFields(row, entry, columns) : renderForeignFields(row, entry, columns);
   const maskedNote =
-    entry === unmaskedEntry
-      ? []
-      : wrapParagraph(SECRETS_MASKED_NOTE, columns).map((text) => line(text, 'note'));
+    entry === unmaskedEntry ? [] : wrapParagraph(SECRETS_MASKED_NOTE, columns).map((text) => line(text, 'note'));
   const effectLines = renderEntryEffect(entryEffect, columns);
   const payloadSummary = highlightMatches(renderEntrySummary(payload, findEntryCaller(entry)), pattern);
   const effectSummary = highlightMatches(effectLines.summaryLines, pattern);
@@ -129,11 +112,7 @@ function buildEntryDetail(
     // The text is what the user came to read, so the metadata goes below it.
     const text = renderEntryText(payload).flatMap((each) => splitAtWidth(each, columns));
     const footer = [...maskedNote, ...payloadSummary, ...recordFields];
-    return {
-      headerLines: [...effectSummary, ...valueDiff],
-      body: createTextBody(text, footer, pattern),
-      format,
-    };
+    return { headerLines: [...effectSummary, ...valueDiff], body: createTextBody(text, footer, pattern), format };
   }
   const maskedBytes = replaceCommand(bytes, unmaskedEntry, entry);
   return {
@@ -146,25 +125,15 @@ function buildEntryDetail(
 function buildDamageDetail(
   row: IndexedDamage,
   { bytes }: RowBytes,
-  {
-    cursor,
-    log,
-    columns,
-  }: Pick<InspectorState, 'cursor'> & Pick<PaneSize, 'columns'> & { readonly log: RowLookup },
+  { cursor, log, columns }: Pick<InspectorState, 'cursor'> & Pick<PaneSize, 'columns'> & { readonly log: RowLookup },
 ): DetailContent {
-  const neighbours = [
-    describeNeighbour('before', log, cursor - 1),
-    describeNeighbour('after', log, cursor + 1),
-  ];
+  const neighbours = [describeNeighbour('before', log, cursor - 1), describeNeighbour('after', log, cursor + 1)];
   const { text: description, style } = renderDamage(row);
   const descriptionLines = wrapParagraph(description, columns).map((text) => line(text, style));
   const truncationNote = bytes.length < row.length ? `, of which the first ${bytes.length} are shown` : '';
   const range = `bytes ${row.offset}..${row.offset + row.length}${truncationNote}`;
   return {
-    headerLines: [
-      ...descriptionLines,
-      ...wrapSpans([span(range), ...neighbours.map((text) => span(text))], columns),
-    ],
+    headerLines: [...descriptionLines, ...wrapSpans([span(range), ...neighbours.map((text) => span(text))], columns)],
     body: createHexBody(bytes, row.offset, columns, 'bytes'),
   };
 }
@@ -172,9 +141,7 @@ function buildDamageDetail(
 function describeNeighbour(side: 'before' | 'after', log: RowLookup, rowNumber: number): string {
   const row = rowNumber >= 0 && rowNumber < log.rowCount ? log.getRow(rowNumber) : undefined;
   if (row === undefined) return `${side} it: nothing`;
-  return row.type === 'entry'
-    ? `${side} it: index ${row.index}, term ${row.term}`
-    : `${side} it: ${row.kind}`;
+  return row.type === 'entry' ? `${side} it: index ${row.index}, term ${row.term}` : `${side} it: ${row.kind}`;
 }
 
 /** Renders the header fields of a native frame, with their offsets in the file. */
@@ -192,11 +159,7 @@ function renderFrameFields(row: IndexedEntry, entry: RowEntry, columns: number):
 }
 
 /** Renders the byte range, checksum and size of a record in a foreign log (etcd, Consul, Nomad, Vault). */
-function renderForeignFields(
-  row: IndexedEntry,
-  { size, crc, foreign }: RowEntry,
-  columns: number,
-): readonly Line[] {
+function renderForeignFields(row: IndexedEntry, { size, crc, foreign }: RowEntry, columns: number): readonly Line[] {
   const end = row.offset + (foreign?.recordBytes ?? 0);
   const pieces = [
     span(`record ${row.offset}..${end}`),
@@ -208,12 +171,7 @@ function renderForeignFields(
 }
 
 /** Creates a hex dump. With the layout `frame`, the header fields are coloured; with `bytes`, nothing is. */
-function createHexBody(
-  bytes: Uint8Array,
-  offset: number,
-  columns: number,
-  layout: 'frame' | 'bytes',
-): LazyLines {
+function createHexBody(bytes: Uint8Array, offset: number, columns: number, layout: 'frame' | 'bytes'): LazyLines {
   const options = { offset, columns, isFrame: layout === 'frame' };
   return {
     lineCount: countHexLines(bytes, options),
@@ -222,11 +180,7 @@ function createHexBody(
 }
 
 /** Creates a body that shows `text`, with search matches highlighted, followed by `footer`. */
-function createTextBody(
-  text: readonly string[],
-  footer: readonly Line[],
-  pattern: string | undefined,
-): LazyLines {
+function createTextBody(text: readonly string[], footer: readonly Line[], pattern: string | undefined): LazyLines {
   const renderRange = (from: number, to: number) => [
     ...highlightMatches(
       text.slice(from, to).map((each) => line(each)),
@@ -282,11 +236,7 @@ function renderHexLines(
   for (let lineNumber = from; lineNumber < to && lineNumber * bytesPerLine < bytes.length; lineNumber++) {
     const lineOffset = lineNumber * bytesPerLine;
     lines.push(
-      renderHexLine(bytes.subarray(lineOffset, lineOffset + bytesPerLine), {
-        lineOffset,
-        bytesPerLine,
-        options,
-      }),
+      renderHexLine(bytes.subarray(lineOffset, lineOffset + bytesPerLine), { lineOffset, bytesPerLine, options }),
     );
   }
   return lines;

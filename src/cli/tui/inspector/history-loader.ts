@@ -4,11 +4,7 @@
 import { decodeRowEntry, type RowBytes } from '../../../inspect/browse/row-content.ts';
 import type { RowIndex, RowLookup } from '../../../inspect/browse/row-index.ts';
 import { parseKvPayload } from '../../../inspect/entry/expression/entry-values.ts';
-import {
-  type AnyPayload,
-  decodeEntryPayload,
-  listTransactionChanges,
-} from '../../../inspect/entry/payload.ts';
+import { type AnyPayload, decodeEntryPayload, listTransactionChanges } from '../../../inspect/entry/payload.ts';
 import {
   KeyHistoryLoader,
   type KeyHistoryLoaderOptions,
@@ -34,10 +30,7 @@ export interface EntryEffect {
   readonly keyCount: number;
   /** Whether the entry belongs to a client session, and so may be a retry of an earlier command. */
   readonly mayBeRetry: boolean;
-  /**
-   * The key's changes around this entry. Its type is `reading` while they load, and `refused` if they are not
-   * available.
-   */
+  /** The key's changes around this entry. Its type is `reading` while they load, and `refused` if they are not available. */
   readonly history: KeyHistoryResult;
 }
 
@@ -104,10 +97,7 @@ export class EntryEffectLoader {
       keyPosition: operations.indexOf(operation) + 1,
       keyCount: operations.length,
       mayBeRetry: payload?.kind === 'session',
-      history: this.#historyLoader.query(
-        { key: operation.key, index: row.index },
-        this.#findLastEntryIndex(),
-      ),
+      history: this.#historyLoader.query({ key: operation.key, index: row.index }, this.#findLastEntryIndex()),
     };
   }
 
@@ -140,14 +130,10 @@ export class EntryEffectLoader {
   }
 }
 
-/**
- * Lists the keys that an entry writes by name, once each. Range deletes are left out: their keys depend on the state.
- */
+/** Lists the keys that an entry writes by name, once each. Range deletes are left out: their keys depend on the state. */
 export function listKeyOperations(payload: AnyPayload): readonly KeyOperation[] {
   if (payload.kind === 'foreign') {
-    const writes = payload.changes.filter(
-      ({ includesKey, isRead }) => includesKey === undefined && isRead !== true,
-    );
+    const writes = payload.changes.filter(({ includesKey, isRead }) => includesKey === undefined && isRead !== true);
     return [...new Map(writes.map((write) => [write.key, write])).values()];
   }
   const command = parseKvPayload(payload);

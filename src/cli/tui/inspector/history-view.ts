@@ -92,9 +92,7 @@ function renderNeighbourChanges(
   columns: number,
 ): readonly Line[] {
   const noEarlierText =
-    resumedAt === undefined
-      ? 'no earlier change in the log'
-      : `unknown before index ${resumedAt}: entries are missing`;
+    resumedAt === undefined ? 'no earlier change in the log' : `unknown before index ${resumedAt}: entries are missing`;
   const describeNeighbour = (
     name: string,
     other: KeyChange | undefined,
@@ -137,8 +135,7 @@ function renderValueDiff(change: KeyChange, fitsInSummary: boolean): readonly Li
   const { op, before, after } = change;
   if (op === 'unknown' || before === null || before === after) return [];
   const lines =
-    diffCache.get(change) ??
-    computeLineDiff(renderValueLines(before), after === null ? [] : renderValueLines(after));
+    diffCache.get(change) ?? computeLineDiff(renderValueLines(before), after === null ? [] : renderValueLines(after));
   diffCache.set(change, lines);
   if (after !== null && fitsInSummary && lines.length <= 2) return [];
   return renderDiffHunks(lines);

@@ -44,11 +44,7 @@ const UINT64_MAX = 2n ** 64n - 1n;
 const INTEGER_PATTERN = /^\s*(\d+|0x[0-9a-fA-F]+)\s*$/;
 
 /** Returns the inspector's state after an event. */
-export function reduceInspector(
-  state: InspectorState,
-  event: InspectorEvent,
-  log: RowLookup,
-): InspectorState {
+export function reduceInspector(state: InspectorState, event: InspectorEvent, log: RowLookup): InspectorState {
   switch (event.type) {
     case 'key':
       return handleKey({ ...state, message: undefined }, event.key, log);
@@ -74,9 +70,7 @@ export function reduceInspector(
     case 'jump-target-found':
       return completeKeyChangeJump(state, event.indexOrMessage, log);
     case 'search-at':
-      return state.search?.id === event.id
-        ? { ...state, search: { ...state.search, reachedRow: event.row } }
-        : state;
+      return state.search?.id === event.id ? { ...state, search: { ...state.search, reachedRow: event.row } } : state;
     case 'search-ended':
       return handleSearchEnded(state, event, log);
     default:
@@ -86,9 +80,7 @@ export function reduceInspector(
 
 function handleResize(state: InspectorState, size: TerminalSize, log: RowLookup): InspectorState {
   const helpTop =
-    state.helpTop === undefined
-      ? undefined
-      : Math.min(state.helpTop, getPageScrollMax(buildInspectorHelp(size), size));
+    state.helpTop === undefined ? undefined : Math.min(state.helpTop, getPageScrollMax(buildInspectorHelp(size), size));
   return scrollToCursor({ ...state, size, helpTop }, log);
 }
 
@@ -98,10 +90,7 @@ function handleFilterProgress(
   {
     insertedAboveCount,
     scannedFraction,
-  }: Pick<
-    Extract<InspectorEvent, { readonly type: 'filter-progress' }>,
-    'insertedAboveCount' | 'scannedFraction'
-  >,
+  }: Pick<Extract<InspectorEvent, { readonly type: 'filter-progress' }>, 'insertedAboveCount' | 'scannedFraction'>,
   log: RowLookup,
 ): InspectorState {
   // Rows were inserted above: shift the list so that the selected row stays in place on the screen.
@@ -109,10 +98,7 @@ function handleFilterProgress(
   return handleRowsAdded({ ...state, cursor, listTop: top, filter: { ...filter, scannedFraction } }, log);
 }
 
-/**
- * Completes a pending jump if its target has been loaded. When following the log, as `tail -f` does, moves to the
- * last row.
- */
+/** Completes a pending jump if its target has been loaded. When following the log, as `tail -f` does, moves to the last row. */
 function handleRowsAdded(state: InspectorState, log: RowLookup): InspectorState {
   const { pendingJump } = state;
   const afterJump = { ...state, pendingJump: undefined, message: undefined };
@@ -125,11 +111,7 @@ function handleRowsAdded(state: InspectorState, log: RowLookup): InspectorState 
 }
 
 /** Jumps to the entry that changed the selected key, or shows why there is none. Ignored if the jump was cancelled. */
-function completeKeyChangeJump(
-  state: InspectorState,
-  indexOrMessage: bigint | string,
-  log: RowLookup,
-): InspectorState {
+function completeKeyChangeJump(state: InspectorState, indexOrMessage: bigint | string, log: RowLookup): InspectorState {
   if (!hasPendingKeyChangeJump(state)) return state;
   const afterJump = { ...state, pendingJump: undefined };
   return typeof indexOrMessage === 'string'
@@ -195,9 +177,7 @@ function handleSingleKey(state: InspectorState, key: Key, log: RowLookup): Inspe
   const scrollPages = (pages: number) => {
     const rows = Math.max(1, Math.floor(((pane === 'detail' ? detailRows : listRows) - 1) * Math.abs(pages)));
     const rowDelta = Math.sign(pages) * rows;
-    return pane === 'detail'
-      ? scrollDetail(state, rowDelta)
-      : moveCursor(state, state.cursor + rowDelta, log);
+    return pane === 'detail' ? scrollDetail(state, rowDelta) : moveCursor(state, state.cursor + rowDelta, log);
   };
   switch (key.type) {
     case 'text': {
@@ -282,11 +262,7 @@ function handleCharacterKey(state: InspectorState, character: string, log: RowLo
     case 'o':
       return { ...state, storeKeyPosition: state.storeKeyPosition + 1 };
     case 'x':
-      return {
-        ...state,
-        chosenFormat: state.screenMetrics.detailFormat === 'hex' ? 'text' : 'hex',
-        detailTop: 0,
-      };
+      return { ...state, chosenFormat: state.screenMetrics.detailFormat === 'hex' ? 'text' : 'hex', detailTop: 0 };
     case 'y':
       return { ...state, copyRequestCount: state.copyRequestCount + 1 };
     case 's':
@@ -299,10 +275,7 @@ function handleCharacterKey(state: InspectorState, character: string, log: RowLo
   }
 }
 
-/**
- * Shows or hides the key-value state. If showing it had to open the lower pane, hiding it restores the previous
- * layout.
- */
+/** Shows or hides the key-value state. If showing it had to open the lower pane, hiding it restores the previous layout. */
 function toggleKvView(state: InspectorState, log: RowLookup): InspectorState {
   const { pane, stateView } = state;
   const isLowerPaneVisible = computeInspectorLayout(state).detailRows > 0;
@@ -310,18 +283,12 @@ function toggleKvView(state: InspectorState, log: RowLookup): InspectorState {
     const withoutKvState = { ...state, stateView: undefined, pane: stateView.paneBefore ?? pane };
     return scrollToCursor({ ...withoutKvState, detailTop: 0 }, log);
   }
-  const paneWithDetail =
-    computeInspectorLayout({ ...state, pane: 'split' }).pane === 'split' ? 'split' : 'detail';
+  const paneWithDetail = computeInspectorLayout({ ...state, pane: 'split' }).pane === 'split' ? 'split' : 'detail';
   const withKvState = { ...state, stateView: { paneBefore: isLowerPaneVisible ? undefined : pane } };
-  return scrollToCursor(
-    { ...withKvState, pane: isLowerPaneVisible ? pane : paneWithDetail, detailTop: 0 },
-    log,
-  );
+  return scrollToCursor({ ...withKvState, pane: isLowerPaneVisible ? pane : paneWithDetail, detailTop: 0 }, log);
 }
 
-/**
- * Returns the layout that Enter switches to: split, detail, list, and around again. Skips `split` if it does not fit.
- */
+/** Returns the layout that Enter switches to: split, detail, list, and around again. Skips `split` if it does not fit. */
 function getNextPane(state: InspectorState): PaneMode {
   switch (computeInspectorLayout(state).pane) {
     case 'split':
@@ -335,10 +302,7 @@ function getNextPane(state: InspectorState): PaneMode {
 
 /** Scrolls the command column by half a screen, as `less` does, but not past the end of the longest command. */
 function scrollHorizontally(state: InspectorState, direction: 1 | -1): InspectorState {
-  const scrollColumns = Math.max(
-    0,
-    state.commandScrollColumns + direction * Math.floor(state.size.columns / 2),
-  );
+  const scrollColumns = Math.max(0, state.commandScrollColumns + direction * Math.floor(state.size.columns / 2));
   return scrollColumns > 0 && scrollColumns >= state.screenMetrics.commandWidthMax && direction > 0
     ? state
     : { ...state, commandScrollColumns: scrollColumns };
@@ -358,11 +322,7 @@ function handleKeySequence(state: InspectorState, key: Key, log: RowLookup): Ins
   if (pendingKeys === "'") return jumpToMark(withoutPendingKeys, character === "'" ? '' : character, log);
   if (DIGIT.test(character)) {
     const digits = `${pendingKeys}${character}`.slice(0, INDEX_DIGITS_MAX);
-    return {
-      ...state,
-      pendingKeys: digits,
-      message: `${digits}: G goes to this index, % to this part of the log`,
-    };
+    return { ...state, pendingKeys: digits, message: `${digits}: G goes to this index, % to this part of the log` };
   }
   if (pendingKeys === '') {
     if (character === 'm') return { ...setMark(withoutPendingKeys, '', log), pendingKeys: 'm' };
@@ -371,8 +331,7 @@ function handleKeySequence(state: InspectorState, key: Key, log: RowLookup): Ins
       : undefined;
   }
   // From here on, `pendingKeys` holds digits.
-  if (character === 'G' || character === 'g')
-    return jumpToIndex(withoutPendingKeys, BigInt(pendingKeys), log);
+  if (character === 'G' || character === 'g') return jumpToIndex(withoutPendingKeys, BigInt(pendingKeys), log);
   if (character !== '%') return undefined;
   return jumpRememberingOrigin(
     withoutPendingKeys,
@@ -381,14 +340,10 @@ function handleKeySequence(state: InspectorState, key: Key, log: RowLookup): Ins
   );
 }
 
-/**
- * Marks the selected row. `m` sets the unnamed mark (`name` is empty) at once; if a letter follows, a named mark
- * replaces it.
- */
+/** Marks the selected row. `m` sets the unnamed mark (`name` is empty) at once; if a letter follows, a named mark replaces it. */
 function setMark(state: InspectorState, name: string, log: RowLookup): InspectorState {
   const marks = new Map(state.marks).set(name, log.toUnfilteredRow(state.cursor));
-  if (name === '')
-    return { ...state, marks, message: "Row marked. '' returns to it. A letter now names the mark." };
+  if (name === '') return { ...state, marks, message: "Row marked. '' returns to it. A letter now names the mark." };
   marks.delete('');
   return { ...state, marks, message: `Row marked. '${name} returns to it.` };
 }
@@ -413,8 +368,7 @@ function handlePromptKey(state: InspectorState, prompt: Prompt, key: Key, log: R
 }
 
 function submitPrompt(state: InspectorState, { type, text }: Prompt, log: RowLookup): InspectorState {
-  if (type === 'search')
-    return searchForPattern({ ...state, pattern: text === '' ? state.pattern : text }, 'forward');
+  if (type === 'search') return searchForPattern({ ...state, pattern: text === '' ? state.pattern : text }, 'forward');
   if (type === 'filter') return setFilter(state, text);
   const number = parseUint64(text);
   // After `:`, anything that is not a number is taken as a time.

@@ -21,10 +21,7 @@ export interface Prompt {
 }
 
 /** A search in progress. Results with another `id` belong to an earlier search and are ignored. */
-export type RunningSearch = (SearchRequest | TimeSearch) & {
-  readonly id: number;
-  readonly reachedRow: number;
-};
+export type RunningSearch = (SearchRequest | TimeSearch) & { readonly id: number; readonly reachedRow: number };
 
 /** A search for the first entry at or after `time`, which is the unparsed text that the user typed. */
 export interface TimeSearch {
@@ -66,9 +63,7 @@ export interface InspectorState {
   /** The number of the first visible row. */
   readonly listTop: number;
   readonly pane: PaneMode;
-  /**
-   * The format that the user chose for the detail pane. If undefined, JSON is shown as text and anything else as hex.
-   */
+  /** The format that the user chose for the detail pane. If undefined, JSON is shown as text and anything else as hex. */
   readonly chosenFormat: DetailFormat | undefined;
   /** The first visible line of the detail pane. */
   readonly detailTop: number;
@@ -76,9 +71,7 @@ export interface InspectorState {
   readonly screenMetrics: ScreenMetrics;
   /** The horizontal scroll offset of the command column. */
   readonly commandScrollColumns: number;
-  /**
-   * Set while the key-value state is shown. `paneBefore` is the pane to restore, if showing the state switched panes.
-   */
+  /** Set while the key-value state is shown. `paneBefore` is the pane to restore, if showing the state switched panes. */
   readonly stateView: { readonly paneBefore: PaneMode | undefined } | undefined;
   /** Whether the cursor stays on the last row as the log grows. */
   readonly isFollowing: boolean;
@@ -219,10 +212,7 @@ const SPLIT_ROWS_MIN = 12;
 /** The minimum width for showing the detail pane and the key-value state side by side. */
 const SIDE_BY_SIDE_COLUMNS_MIN = 80;
 
-/**
- * The fraction of the width for the key-value state. At the minimum width, the hex dump still fits eight bytes per
- * line.
- */
+/** The fraction of the width for the key-value state. At the minimum width, the hex dump still fits eight bytes per line. */
 const KV_WIDTH_FRACTION = 0.42;
 
 export function computeInspectorLayout({ size, pane, stateView }: LayoutState): InspectorLayout {
@@ -245,10 +235,7 @@ export function computeInspectorLayout({ size, pane, stateView }: LayoutState): 
   }
 }
 
-function splitColumns(
-  columns: number,
-  isKvShown: boolean,
-): Pick<InspectorLayout, 'detailColumns' | 'kvColumns'> {
+function splitColumns(columns: number, isKvShown: boolean): Pick<InspectorLayout, 'detailColumns' | 'kvColumns'> {
   if (!isKvShown) return { detailColumns: columns, kvColumns: 0 };
   if (columns < SIDE_BY_SIDE_COLUMNS_MIN) return { detailColumns: 0, kvColumns: columns };
   const kvColumns = Math.floor(columns * KV_WIDTH_FRACTION);

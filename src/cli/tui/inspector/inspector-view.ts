@@ -51,17 +51,9 @@ export function renderInspectorScreen(state: InspectorState, data: InspectorData
   const { log } = data;
   if (layout.pane !== 'detail') {
     const minimap = renderMinimap(state, log, layout.listRows);
-    const [heading = EMPTY_LINE, ...listLines] = renderEntryList(
-      state,
-      log,
-      data.rowContents,
-      layout.listRows,
-    );
+    const [heading = EMPTY_LINE, ...listLines] = renderEntryList(state, log, data.rowContents, layout.listRows);
     const rows = addNoMatchNote(listLines, state, data);
-    lines.push(
-      [BLANK_MINIMAP, ...heading],
-      ...rows.map((row, i) => [...(minimap[i] ?? [BLANK_MINIMAP]), ...row]),
-    );
+    lines.push([BLANK_MINIMAP, ...heading], ...rows.map((row, i) => [...(minimap[i] ?? [BLANK_MINIMAP]), ...row]));
   }
   if (layout.pane !== 'list') {
     const { heading, lines: lowerLines } = renderLowerPane(state, data);
@@ -100,8 +92,7 @@ function addNoMatchNote(rows: readonly Line[], state: InspectorState, data: Insp
 }
 
 function renderTitle(state: InspectorState, { log, name, selectionLabel }: InspectorData): Line {
-  const damageText =
-    log.damageCount === 0 ? 'no damage' : formatCountWithNoun(log.damageCount, 'damage', 'damages');
+  const damageText = log.damageCount === 0 ? 'no damage' : formatCountWithNoun(log.damageCount, 'damage', 'damages');
   const soFarSuffix = areRowsLoaded(state) && state.filter?.isStopped !== true ? '' : ' so far';
   const filterLabels = listFilterLabels(state, selectionLabel).map((label) => span(`  ${label}`, 'note'));
   const counts = `${formatEntryCount(state, log, selectionLabel)}, ${damageText}${soFarSuffix}`;
@@ -109,10 +100,7 @@ function renderTitle(state: InspectorState, { log, name, selectionLabel }: Inspe
 }
 
 /** Lists the active filters: those from command-line flags, and the one typed after `&`. */
-function listFilterLabels(
-  { filter }: InspectorState,
-  selectionLabel: SelectionLabel | undefined,
-): readonly string[] {
+function listFilterLabels({ filter }: InspectorState, selectionLabel: SelectionLabel | undefined): readonly string[] {
   return [selectionLabel?.flagsText, filter && `&${escapeControlCharacters(filter.pattern)}`].filter(
     (label) => label !== undefined,
   );
@@ -133,13 +121,7 @@ function renderStatusLine(state: InspectorState, { log }: InspectorData): Line {
   return justifyLine([span(position), span('   ? help   q quit', 'dim')], activity, size.columns);
 }
 
-function listActivities({
-  progress,
-  search,
-  filter,
-  isFollowing,
-  pendingJump,
-}: InspectorState): readonly string[] {
+function listActivities({ progress, search, filter, isFollowing, pendingJump }: InspectorState): readonly string[] {
   const target = typeof pendingJump === 'bigint' ? `index ${pendingJump}` : `the ${pendingJump}`;
   return [
     search === undefined ? '' : describeSearch(search),
@@ -167,8 +149,7 @@ function formatEntryCount(
   { entryCount, readCount }: RowLookup,
   selectionLabel: SelectionLabel | undefined,
 ): string {
-  if (filter === undefined && selectionLabel === undefined)
-    return formatCountWithNoun(entryCount, 'entry', 'entries');
+  if (filter === undefined && selectionLabel === undefined) return formatCountWithNoun(entryCount, 'entry', 'entries');
   // With an index range, `readCount` may cover only a part of the log.
   const suffix = filter === undefined && selectionLabel?.hasIndexRange === true ? ' read' : '';
   return `${entryCount.toLocaleString('en')} of ${formatCountWithNoun(readCount, 'entry', 'entries')}${suffix}`;
@@ -219,9 +200,7 @@ function renderMinimap(state: InspectorState, log: RowLookup, height: number): r
     previousTerm = term;
     const isVisible = firstRow < visibleRange.to && endRow > visibleRange.from;
     const scrollbarCell =
-      state.cursor >= firstRow && state.cursor < endRow
-        ? span('█', 'bold')
-        : span(isVisible ? '│' : ' ', 'dim');
+      state.cursor >= firstRow && state.cursor < endRow ? span('█', 'bold') : span(isVisible ? '│' : ' ', 'dim');
     const termOrDamageCell = log.hasDamage(firstRow, endRow)
       ? span('!', 'fatal')
       : span(TERM_SHADES[shade] ?? ' ', 'term');

@@ -90,15 +90,11 @@ const SIZE_COLUMN: Column = {
  * Chooses the columns that fit the terminal. The command preview takes the remaining width: over half on a terminal
  * of 120 columns or more.
  */
-function chooseColumns({
-  size,
-  screenMetrics,
-}: Pick<InspectorState, 'size' | 'screenMetrics'>): readonly Column[] {
+function chooseColumns({ size, screenMetrics }: Pick<InspectorState, 'size' | 'screenMetrics'>): readonly Column[] {
   // No checksum column is needed: an entry with a bad checksum is listed as damage, and the detail pane shows the
   // checksum.
   const timeColumns = screenMetrics.hasTimestamps ? [TIME_COLUMN] : [];
-  if (size.columns >= 120)
-    return [OFFSET_COLUMN, INDEX_COLUMN, TERM_COLUMN, ...timeColumns, KIND_COLUMN, SIZE_COLUMN];
+  if (size.columns >= 120) return [OFFSET_COLUMN, INDEX_COLUMN, TERM_COLUMN, ...timeColumns, KIND_COLUMN, SIZE_COLUMN];
   if (size.columns >= 100) return [INDEX_COLUMN, TERM_COLUMN, ...timeColumns, KIND_COLUMN, SIZE_COLUMN];
   if (size.columns >= 60) return [INDEX_COLUMN, TERM_COLUMN, ...timeColumns, KIND_COLUMN];
   return [INDEX_COLUMN, TERM_COLUMN, KIND_COLUMN];
@@ -118,18 +114,12 @@ export function renderEntryList(
   const visibleCount = Math.max(0, Math.min(height, log.rowCount - state.listTop));
   const visibleRows = Array.from({ length: visibleCount }, (_, i) => {
     const row = log.getRow(state.listTop + i);
-    return {
-      number: state.listTop + i,
-      row,
-      content: contents.find((candidate) => isSameRow(candidate.row, row)),
-    };
+    return { number: state.listTop + i, row, content: contents.find((candidate) => isSameRow(candidate.row, row)) };
   });
   const columns = chooseColumns(state);
   const { extent } = log;
   const widths = columns.map((column) => {
-    const texts = visibleRows.map(({ row, content }) =>
-      row.type === 'entry' ? column.format(row, content) : '',
-    );
+    const texts = visibleRows.map(({ row, content }) => (row.type === 'entry' ? column.format(row, content) : ''));
     const longest = column.formatWidest?.(extent) ?? '';
     return Math.max(column.widthMin, column.title.length, ...[longest, ...texts].map(({ length }) => length));
   });
@@ -176,9 +166,7 @@ export function renderDamage(damage: IndexedDamage): Span {
   const { kind, detail, length, fatal } = damage;
   const consequence = fatal ? 'a node refuses to start with it' : 'a node can start with it';
   const description = `${kind}: ${detail} (${pluralize(length, 'byte')}; ${consequence})`;
-  return isPreallocated(damage)
-    ? span(description, 'dim')
-    : span(`!! ${description}`, fatal ? 'fatal' : 'note');
+  return isPreallocated(damage) ? span(description, 'dim') : span(`!! ${description}`, fatal ? 'fatal' : 'note');
 }
 
 export function formatPaddedHex(value: number, digits = 8): string {
@@ -191,13 +179,8 @@ export function isSameRow(a: IndexedRow, b: IndexedRow): boolean {
   return a.type !== 'entry' || b.type !== 'entry' || (a.index === b.index && a.term === b.term);
 }
 
-function renderDamageCells(
-  row: IndexedDamage,
-  widths: readonly number[],
-  columns: readonly Column[],
-): readonly Span[] {
-  const offset =
-    columns[0] === OFFSET_COLUMN ? padCell(String(row.offset), OFFSET_COLUMN, widths[0] ?? 0) : '';
+function renderDamageCells(row: IndexedDamage, widths: readonly number[], columns: readonly Column[]): readonly Span[] {
+  const offset = columns[0] === OFFSET_COLUMN ? padCell(String(row.offset), OFFSET_COLUMN, widths[0] ?? 0) : '';
   return [span(offset + COLUMN_GAP, 'dim'), renderDamage(row)];
 }
 

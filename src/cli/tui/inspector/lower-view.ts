@@ -17,10 +17,7 @@ import type { InspectorData } from './screen-content.ts';
 export interface LowerPane {
   readonly heading: Line;
   readonly lines: readonly Line[];
-  /**
-   * The total number of lines, including those scrolled out of view. If two panes are side by side, the longer one
-   * counts.
-   */
+  /** The total number of lines, including those scrolled out of view. If two panes are side by side, the longer one counts. */
   readonly lineCount: number;
   /** The format in which the detail is shown. */
   readonly format: DetailFormat;
@@ -32,9 +29,7 @@ export function renderLowerPane(
 ): LowerPane {
   const { detailRows: rows, detailColumns, kvColumns } = computeInspectorLayout(state);
   const kvPane =
-    kvState === undefined
-      ? undefined
-      : renderKvPane(kvState, { rows, columns: kvColumns, top: state.detailTop });
+    kvState === undefined ? undefined : renderKvPane(kvState, { rows, columns: kvColumns, top: state.detailTop });
   if (kvPane !== undefined && detailColumns === 0) {
     // Fill all rows, so that the status line stays at the bottom.
     const lines = Array.from({ length: rows }, (_, i) => kvPane.lines[i] ?? EMPTY_LINE);
@@ -75,10 +70,7 @@ const CONTEXT_KEY_COUNT = 2;
 const CHANGE_LINES_MAX = 3;
 
 /** Renders the key-value state after an entry, scrolled down by `top` lines. */
-function renderKvPane(
-  kvState: StateLookupResult,
-  { rows, columns, top }: PaneSize & { readonly top: number },
-): KvPane {
+function renderKvPane(kvState: StateLookupResult, { rows, columns, top }: PaneSize & { readonly top: number }): KvPane {
   switch (kvState.type) {
     case 'state':
       return renderKvContents(kvState, { rows, columns, top });
@@ -93,10 +85,7 @@ function renderKvPane(
   }
 }
 
-/**
- * Renders what the entry changed, followed by the locks and keys. Before the user scrolls, the changed key is in
- * view.
- */
+/** Renders what the entry changed, followed by the locks and keys. Before the user scrolls, the changed key is in view. */
 function renderKvContents(
   { index, keyCount, changes, items, locks }: Extract<StateLookupResult, { readonly type: 'state' }>,
   { rows, columns, top }: PaneSize & { readonly top: number },
@@ -126,9 +115,7 @@ function renderKvContents(
     );
   const bodyRows = Math.max(1, rows - summaryLines.length);
   const changedLine =
-    firstChange === undefined
-      ? -1
-      : locks.items.length + items.findIndex(({ key }) => key >= firstChange.key);
+    firstChange === undefined ? -1 : locks.items.length + items.findIndex(({ key }) => key >= firstChange.key);
   const topMax = Math.max(0, itemLines.length - bodyRows);
   const initialTop = Math.min(Math.max(0, changedLine - CONTEXT_KEY_COUNT), topMax);
   const firstLine = Math.min(initialTop + top, topMax);
@@ -140,10 +127,7 @@ function renderKvContents(
 }
 
 /** Renders one line for each key, with `*` in front of the changed ones. */
-function renderKeyValueLines(
-  { items, changes }: Omit<StateExcerpt, 'keyCount'>,
-  separator: string,
-): readonly Line[] {
+function renderKeyValueLines({ items, changes }: Omit<StateExcerpt, 'keyCount'>, separator: string): readonly Line[] {
   const changed = new Set(changes.map(({ key }) => key));
   return items.map(({ key, value }) =>
     line(
@@ -161,8 +145,7 @@ function describeLockChange({ key, before, after }: ReplayedChange): string {
 
 function describeKeyChange({ key, before, after }: ReplayedChange): string {
   const quote = (text: string) => JSON.stringify(text);
-  if (after === null)
-    return escapeControlCharacters(`removed ${quote(key)}, which was ${quote(before ?? '')}`);
+  if (after === null) return escapeControlCharacters(`removed ${quote(key)}, which was ${quote(before ?? '')}`);
   if (before === null) return escapeControlCharacters(`new ${quote(key)} = ${quote(after)}`);
   return escapeControlCharacters(`${quote(key)} was ${quote(before)}, is ${quote(after)}`);
 }

@@ -4,14 +4,8 @@
 import type { RowLookup } from '../../../inspect/browse/row-index.ts';
 import { areRowsLoaded, computeInspectorLayout, type InspectorState } from './inspector-state.ts';
 
-/**
- * Handles the keys that jump to damage or to a new term, and the key that toggles following the end of a growing log.
- */
-export function handleNavigationKey(
-  state: InspectorState,
-  character: string,
-  log: RowLookup,
-): InspectorState {
+/** Handles the keys that jump to damage or to a new term, and the key that toggles following the end of a growing log. */
+export function handleNavigationKey(state: InspectorState, character: string, log: RowLookup): InspectorState {
   const { cursor } = state;
   const yetSuffix = areRowsLoaded(state) ? '' : ' yet';
   switch (character) {
@@ -20,12 +14,7 @@ export function handleNavigationKey(
     case 'E':
       return jumpIfFound(state, log.findPreviousDamage(cursor), 'No damage before this row.', log);
     case 't':
-      return jumpIfFound(
-        state,
-        log.findNextTermChange(cursor),
-        `No new term after this row${yetSuffix}.`,
-        log,
-      );
+      return jumpIfFound(state, log.findNextTermChange(cursor), `No new term after this row${yetSuffix}.`, log);
     case 'T':
       return jumpIfFound(state, log.findPreviousTermChange(cursor), 'No new term before this row.', log);
     case 'F':

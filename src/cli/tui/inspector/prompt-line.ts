@@ -5,12 +5,7 @@ import { type Line, line, span } from '../screen/line.ts';
 import { measureText } from '../screen/text-width.ts';
 import type { InspectorState, Prompt } from './inspector-state.ts';
 
-const PROMPT_SYMBOLS: Readonly<Record<Prompt['type'], string>> = {
-  index: ':',
-  offset: '@',
-  search: '/',
-  filter: '&',
-};
+const PROMPT_SYMBOLS: Readonly<Record<Prompt['type'], string>> = { index: ':', offset: '@', search: '/', filter: '&' };
 
 const HISTORY_LINES_MAX = 100;
 
@@ -18,8 +13,7 @@ const HISTORY_LINES_MAX = 100;
 export function renderPrompt({ type, text, cursorOffset = text.length }: Prompt, columns: number): Line {
   const charsBeforeCursor = Array.from(`${PROMPT_SYMBOLS[type]}${text.slice(0, cursorOffset)}`);
   let isTruncated = false;
-  while (measureText(charsBeforeCursor.join('')) > columns - 2)
-    isTruncated = charsBeforeCursor.shift() !== undefined;
+  while (measureText(charsBeforeCursor.join('')) > columns - 2) isTruncated = charsBeforeCursor.shift() !== undefined;
   return [
     ...(isTruncated ? line('…', 'dim') : []),
     span(charsBeforeCursor.join(''), 'bold'),
@@ -84,9 +78,7 @@ export function editPrompt(prompt: Prompt, key: Key, history: InspectorState['pr
 function browseHistory(prompt: Prompt, direction: 1 | -1, history: InspectorState['promptHistory']): Prompt {
   const { type, historyPosition = { steps: 0, text: prompt.text } } = prompt;
   const isPattern = (each: Prompt['type']) => each === 'search' || each === 'filter';
-  const relevantHistory = history.filter(
-    (each) => each.type === type || (isPattern(type) && isPattern(each.type)),
-  );
+  const relevantHistory = history.filter((each) => each.type === type || (isPattern(type) && isPattern(each.type)));
   const stepsBack = Math.max(0, Math.min(historyPosition.steps + direction, relevantHistory.length));
   return {
     type,

@@ -49,9 +49,7 @@ export class RowFilter {
     const { rows } = this;
     // The filter has changed. Keep the selected position, as a row number of the unfiltered log.
     const unfilteredRow =
-      rows.rowCount === 0
-        ? (this.#activeFilter?.filteredRows.startPosition ?? 0)
-        : rows.toUnfilteredRow(cursor);
+      rows.rowCount === 0 ? (this.#activeFilter?.filteredRows.startPosition ?? 0) : rows.toUnfilteredRow(cursor);
     if (filter === undefined) {
       this.close();
       return { type: 'filter-changed', row: unfilteredRow };

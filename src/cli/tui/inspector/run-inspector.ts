@@ -57,10 +57,7 @@ const SEARCH_PROGRESS_INTERVAL_MS = 100;
 /** Delay until the first progress event, so that the first rows of a long log appear quickly. */
 const FIRST_PROGRESS_DELAY_MS = 10;
 
-/**
- * Shows a log on the full screen until the user quits. Standard input and output must be terminals; they are always
- * restored.
- */
+/** Shows a log on the full screen until the user quits. Standard input and output must be terminals; they are always restored. */
 export async function runInspector(request: InspectRequest): Promise<InspectorExit> {
   return new Inspector(request).run();
 }
@@ -244,8 +241,7 @@ class Inspector {
               row === undefined ? undefined : { row },
             );
       if (signal.aborted) return;
-      const outcome =
-        match === undefined ? ({ type: 'nothing' } as const) : ({ type: 'found', ...match } as const);
+      const outcome = match === undefined ? ({ type: 'nothing' } as const) : ({ type: 'found', ...match } as const);
       this.#dispatch({ type: 'search-ended', id, outcome });
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
@@ -259,12 +255,7 @@ class Inspector {
     const resolveTimeMs = (nearMs: number | undefined) => parseTimeInput(time, nearMs);
     for (;;) {
       const wereRowsLoaded = areRowsLoaded(this.#state);
-      const match = await findRowByTime(
-        location,
-        this.#filter.rows,
-        { resolveTimeMs: resolveTimeMs, fromRow },
-        signal,
-      );
+      const match = await findRowByTime(location, this.#filter.rows, { resolveTimeMs: resolveTimeMs, fromRow }, signal);
       if (match !== undefined || wereRowsLoaded || signal.aborted) return match;
       await sleep(SEARCH_PROGRESS_INTERVAL_MS, signal);
     }
@@ -287,8 +278,7 @@ export async function keepIndexed(
   while (!signal.aborted) {
     try {
       const isChanged = await indexer.update({ signal, onProgress });
-      if ((isChanged || didLastUpdateFail) && !signal.aborted)
-        await onEvent({ type: 'indexed', progress: undefined });
+      if ((isChanged || didLastUpdateFail) && !signal.aborted) await onEvent({ type: 'indexed', progress: undefined });
       didLastUpdateFail = false;
     } catch (error) {
       // The error may be transient, such as a renamed file, so report it and keep polling.

@@ -1,16 +1,10 @@
 import type { RowLookup } from '../../../inspect/browse/row-index.ts';
-import {
-  type StateLookupResult,
-  StateTimeline,
-  type TimelineOptions,
-} from '../../../inspect/replay/state-timeline.ts';
+import { type StateLookupResult, StateTimeline, type TimelineOptions } from '../../../inspect/replay/state-timeline.ts';
 import { createLogSource } from '../../../inspect/source/create-source.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
 import { computeInspectorLayout, type InspectorState } from './inspector-state.ts';
 
-/**
- * Provides the key-value state after the selected entry. The log is replayed only once the user opens the state view.
- */
+/** Provides the key-value state after the selected entry. The log is replayed only once the user opens the state view. */
 export class KvStateLoader {
   readonly #location: LogLocation;
   readonly #log: RowLookup;
@@ -31,8 +25,7 @@ export class KvStateLoader {
   getKvState(inspectorState: InspectorState): StateLookupResult | undefined {
     const { kvColumns, detailRows } = computeInspectorLayout(inspectorState);
     if (kvColumns === 0 || detailRows === 0) return undefined;
-    const row =
-      inspectorState.cursor < this.#log.rowCount ? this.#log.getRow(inspectorState.cursor) : undefined;
+    const row = inspectorState.cursor < this.#log.rowCount ? this.#log.getRow(inspectorState.cursor) : undefined;
     if (row === undefined) return { type: 'refused', reason: 'There is no entry.' };
     if (row.type === 'damage') {
       return { type: 'refused', reason: 'Select an entry to see the state after it.' };

@@ -8,10 +8,7 @@ export type Key = { readonly type: 'text'; readonly character: string } | NamedK
 export type NamedKey = { readonly [Name in KeyName]: CtrlModifier & { readonly type: Name } }[KeyName];
 
 interface CtrlModifier {
-  /**
-   * The capital letter that was pressed with Ctrl, if any: `U` for Ctrl-U. The prompt uses it for shell-style line
-   * editing.
-   */
+  /** The capital letter that was pressed with Ctrl, if any: `U` for Ctrl-U. The prompt uses it for shell-style line editing. */
   readonly ctrlLetter?: string;
 }
 

@@ -54,9 +54,7 @@ export const EMPTY_LINE: Line = line('');
 
 /** Highlights a span of the selected row. Warnings keep their colour. */
 export function highlightSelected(original: Span): Span {
-  return original.style === 'fatal' || original.style === 'note'
-    ? original
-    : { ...original, style: 'selected' };
+  return original.style === 'fatal' || original.style === 'note' ? original : { ...original, style: 'selected' };
 }
 
 export function toPlainText(spans: Line): string {

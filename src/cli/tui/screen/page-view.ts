@@ -62,11 +62,7 @@ function countTextRows({ legend }: Page, { rows }: TerminalSize): number {
 }
 
 /** Builds a page that lists keys and their descriptions in two columns. */
-export function buildHelpPage(
-  keys: readonly KeyHelp[],
-  legend: readonly Line[],
-  { columns }: TerminalSize,
-): Page {
+export function buildHelpPage(keys: readonly KeyHelp[], legend: readonly Line[], { columns }: TerminalSize): Page {
   const keysWidth = Math.max(...keys.map(([keyNames]) => keyNames.length)) + 2;
   const lines = keys.flatMap(([keyNames, description]) =>
     wrapParagraph(description, Math.max(1, columns - keysWidth)).map(

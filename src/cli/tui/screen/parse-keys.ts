@@ -4,10 +4,7 @@ type KeyName = NamedKey['type'];
 
 const ESCAPE = '\u001b';
 
-/**
- * Matches one key: an escape sequence or a character. A terminal sends a sequence in one piece, so a lone ESC is the
- * Esc key.
- */
+/** Matches one key: an escape sequence or a character. A terminal sends a sequence in one piece, so a lone ESC is the Esc key. */
 const KEY_PATTERN = new RegExp(String.raw`${ESCAPE}(?:\[\[?|O)[0-?]*[ -/]*[@-~]|[\s\S]`, 'gu');
 
 /**
@@ -40,10 +37,7 @@ const KEYS_BY_CHARACTER: ReadonlyMap<string, KeyName> = new Map([
   ['\u007f', 'backspace'],
 ]);
 
-/**
- * Key names by the letter pressed with Ctrl, with the same bindings as `less`. An `edit` key has a meaning only in a
- * prompt.
- */
+/** Key names by the letter pressed with Ctrl, with the same bindings as `less`. An `edit` key has a meaning only in a prompt. */
 const KEYS_BY_CTRL_LETTER: ReadonlyMap<string, KeyName> = new Map([
   ['A', 'edit'],
   ['B', 'page-up'],
@@ -66,15 +60,12 @@ const KEYS_BY_CTRL_LETTER: ReadonlyMap<string, KeyName> = new Map([
 
 /** Parses terminal input into keys. Keys that no view uses, such as F1, are dropped. */
 export function parseKeys(text: string): readonly Key[] {
-  return Array.from(text.matchAll(KEY_PATTERN), ([input]) => parseKey(input)).filter(
-    (key) => key !== undefined,
-  );
+  return Array.from(text.matchAll(KEY_PATTERN), ([input]) => parseKey(input)).filter((key) => key !== undefined);
 }
 
 function parseKey(input: string): Key | undefined {
   const [, number = '', finalCharacter = ''] = SEQUENCE_PATTERN.exec(input.slice(ESCAPE.length)) ?? [];
-  const type =
-    KEYS_BY_CHARACTER.get(input) ?? KEYS_BY_SEQUENCE.get(finalCharacter === '~' ? number : finalCharacter);
+  const type = KEYS_BY_CHARACTER.get(input) ?? KEYS_BY_SEQUENCE.get(finalCharacter === '~' ? number : finalCharacter);
   if (type !== undefined) return { type };
   const control = toControlLetter(input);
   const ctrlKeyName = KEYS_BY_CTRL_LETTER.get(control);

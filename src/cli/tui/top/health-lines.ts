@@ -27,13 +27,8 @@ export interface HeaderLayout {
   readonly isShortScreen: boolean;
 }
 
-/**
- * Renders the name of the monitored system, such as etcd. Returns no lines for a native cluster or on a short screen.
- */
-export function renderSystemTitle(
-  { system }: ClusterOverview,
-  { isShortScreen }: HeaderLayout,
-): readonly Line[] {
+/** Renders the name of the monitored system, such as etcd. Returns no lines for a native cluster or on a short screen. */
+export function renderSystemTitle({ system }: ClusterOverview, { isShortScreen }: HeaderLayout): readonly Line[] {
   return system === undefined || isShortScreen ? [] : [line(system.title, 'bold')];
 }
 
@@ -146,9 +141,7 @@ export function renderMembershipChange(
   const waitingText = awaitedNames.length === 0 ? '' : ` Waiting for ${awaitedNames.join(', ')}.`;
   const details = memberChanges.length === 0 ? '' : `: ${memberChanges.join(', ')}`;
   const text = `Changing members (${configuration.phase})${details}.${waitingText}`;
-  return wrapParagraph(text, isShortScreen ? Number.POSITIVE_INFINITY : columns).map((piece) =>
-    line(piece, 'note'),
-  );
+  return wrapParagraph(text, isShortScreen ? Number.POSITIVE_INFINITY : columns).map((piece) => line(piece, 'note'));
 }
 
 /** Renders the node versions during an upgrade. Omitted on a short screen, to leave room for the nodes. */
@@ -157,9 +150,7 @@ export function renderUpgradeStatus(
   { columns, isShortScreen }: Pick<HeaderLayout, 'columns' | 'isShortScreen'>,
 ): readonly Line[] {
   if (isShortScreen || !isUpgrading(overview)) return [];
-  return describeUpgrade(overview).flatMap((text) =>
-    wrapParagraph(text, columns).map((piece) => line(piece, 'note')),
-  );
+  return describeUpgrade(overview).flatMap((text) => wrapParagraph(text, columns).map((piece) => line(piece, 'note')));
 }
 
 /** Renders one line per event, newest first: time, node and message. */

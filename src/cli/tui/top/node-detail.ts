@@ -2,13 +2,7 @@
 // the time `atMs`.
 
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
-import {
-  formatBytes,
-  formatCount,
-  formatDuration,
-  formatPercent,
-  UNKNOWN_VALUE,
-} from '../../../lib/text/format.ts';
+import { formatBytes, formatCount, formatDuration, formatPercent, UNKNOWN_VALUE } from '../../../lib/text/format.ts';
 import { parseStopReason } from '../../../lib/text/legacy-messages.ts';
 import { formatNodeRole, getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
@@ -49,9 +43,7 @@ export function renderNodeDetail(
     renderFields(node, columns),
     renderClusterEvents(events, overview),
   ];
-  return sections
-    .filter(({ length }) => length > 0)
-    .flatMap((lines, i) => (i === 0 ? lines : [EMPTY_LINE, ...lines]));
+  return sections.filter(({ length }) => length > 0).flatMap((lines, i) => (i === 0 ? lines : [EMPTY_LINE, ...lines]));
 }
 
 /** How many lines of process output to show for a node that is down. The last ones usually explain why it exited. */
@@ -71,8 +63,7 @@ function renderOutage(
       ? 'It has not answered since this command began.'
       : `Last sign of life at ${formatRecentTime(downSinceMs, atMs)}, ${formatDuration(atMs - downSinceMs, 'compact')} ago.`;
   const reason = node.reason || (node.state === 'stopped' ? inferExitReason(output) : '');
-  const reasonLines =
-    reason === '' ? [] : wrapParagraph(`${reason[0]?.toUpperCase()}${reason.slice(1)}.`, columns);
+  const reasonLines = reason === '' ? [] : wrapParagraph(`${reason[0]?.toUpperCase()}${reason.slice(1)}.`, columns);
   const outputLines = output.slice(-OUTPUT_LINES_MAX).flatMap((text) => wrapParagraph(text, columns - 2));
   return [
     line(lastSeenText),

@@ -41,8 +41,7 @@ export function filterAndSortNodes(
 ): readonly NodeOverview[] {
   const shouldFilter = page?.type !== 'output';
   const matching = allNodes.filter(
-    (node) =>
-      !shouldFilter || includesIgnoreCase(`${getNodeLabel(node)} ${formatNodeRole(node, leader)}`, filter),
+    (node) => !shouldFilter || includesIgnoreCase(`${getNodeLabel(node)} ${formatNodeRole(node, leader)}`, filter),
   );
   const nodes = matching.length === 0 ? allNodes : matching;
   const getValue = SORT_VALUE_GETTERS[sort];

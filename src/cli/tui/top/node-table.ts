@@ -1,12 +1,6 @@
 // Renders the node table of `raft top` from an overview: the status of all nodes at one point in time.
 
-import {
-  formatBytes,
-  formatCount,
-  formatDuration,
-  formatPercent,
-  UNKNOWN_VALUE,
-} from '../../../lib/text/format.ts';
+import { formatBytes, formatCount, formatDuration, formatPercent, UNKNOWN_VALUE } from '../../../lib/text/format.ts';
 import { formatNodeRole, getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview, ProblemCode } from '../../../operate/health/overview.ts';
 import { fitLine, highlightSelected, type Line, type Span, type Style, span } from '../screen/line.ts';
@@ -54,19 +48,8 @@ const COLUMNS: readonly Column[] = [
     format: ({ loopDelayMs }) => formatDuration(loopDelayMs, 'compact'),
     problemCodes: ['starved'],
   },
-  {
-    priority: 6,
-    title: 'cpu',
-    widthMin: 4,
-    format: ({ cpu }) => formatPercent(cpu),
-    problemCodes: ['overload'],
-  },
-  {
-    priority: 7,
-    title: 'memory',
-    widthMin: 6,
-    format: ({ memoryBytes }) => formatBytes(memoryBytes, 'compact'),
-  },
+  { priority: 6, title: 'cpu', widthMin: 4, format: ({ cpu }) => formatPercent(cpu), problemCodes: ['overload'] },
+  { priority: 7, title: 'memory', widthMin: 6, format: ({ memoryBytes }) => formatBytes(memoryBytes, 'compact') },
   {
     priority: 8,
     title: 'last contact',
@@ -74,30 +57,10 @@ const COLUMNS: readonly Column[] = [
     format: ({ lastContactMs }) => formatDuration(lastContactMs, 'compact'),
   },
   { priority: 9, title: 'term', widthMin: 4, format: ({ term }) => formatNullableNumber(term) },
-  {
-    priority: 10,
-    title: 'last index',
-    widthMin: 9,
-    format: ({ lastIndex }) => formatNullableNumber(lastIndex),
-  },
-  {
-    priority: 11,
-    title: 'committed',
-    widthMin: 9,
-    format: ({ commitIndex }) => formatNullableNumber(commitIndex),
-  },
-  {
-    priority: 12,
-    title: 'applied',
-    widthMin: 9,
-    format: ({ lastApplied }) => formatNullableNumber(lastApplied),
-  },
-  {
-    priority: 13,
-    title: 'log size',
-    widthMin: 6,
-    format: ({ logBytes }) => formatBytes(logBytes, 'compact'),
-  },
+  { priority: 10, title: 'last index', widthMin: 9, format: ({ lastIndex }) => formatNullableNumber(lastIndex) },
+  { priority: 11, title: 'committed', widthMin: 9, format: ({ commitIndex }) => formatNullableNumber(commitIndex) },
+  { priority: 12, title: 'applied', widthMin: 9, format: ({ lastApplied }) => formatNullableNumber(lastApplied) },
+  { priority: 13, title: 'log size', widthMin: 6, format: ({ logBytes }) => formatBytes(logBytes, 'compact') },
   { priority: 14, title: 'version', widthMin: 6, format: ({ version }) => version ?? UNKNOWN_VALUE },
 ];
 
@@ -120,12 +83,7 @@ export function renderNodeTable(
   // Measure all nodes, not only the visible ones, so that the layout does not shift while scrolling.
   const nameWidth = Math.max('node'.length, ...overview.nodes.map((node) => measureText(getNodeLabel(node))));
   const visibleColumns = chooseColumns(columns - MARKER_WIDTH - nameWidth - COLUMN_GAP.length - ROLE_WIDTH);
-  const titles = [
-    'node'.padEnd(nameWidth),
-    COLUMN_GAP,
-    'role'.padEnd(ROLE_WIDTH),
-    ...visibleColumns.map(formatTitle),
-  ];
+  const titles = ['node'.padEnd(nameWidth), COLUMN_GAP, 'role'.padEnd(ROLE_WIDTH), ...visibleColumns.map(formatTitle)];
   const heading = [span(' '.repeat(MARKER_WIDTH)), span(titles.join(''), 'heading')];
   const rows = nodes.map((node): Line => {
     const role = formatNodeRole(node, overview.leader);
@@ -136,10 +94,7 @@ export function renderNodeTable(
       ...visibleColumns.map((column) => renderCell(column, node, overview)),
     ];
     const isSelected = node.url === selectedUrl;
-    return [
-      span((isSelected ? '>' : '').padEnd(MARKER_WIDTH)),
-      ...(isSelected ? cells.map(highlightSelected) : cells),
-    ];
+    return [span((isSelected ? '>' : '').padEnd(MARKER_WIDTH)), ...(isSelected ? cells.map(highlightSelected) : cells)];
   });
   return [heading, ...rows];
 }

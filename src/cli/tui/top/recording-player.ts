@@ -47,10 +47,9 @@ class RecordingPlayer {
     this.#overviews = overviews;
     this.#timeline = new Timeline(header);
     for (const overview of overviews) this.#timeline.add(overview);
-    this.#eventTimesMs = buildNarrative(
-      buildRecordedTimeline(header.intervalMs, overviews).lanes,
-      overviews,
-    ).map(({ atMs }) => atMs);
+    this.#eventTimesMs = buildNarrative(buildRecordedTimeline(header.intervalMs, overviews).lanes, overviews).map(
+      ({ atMs }) => atMs,
+    );
   }
 
   async run(): Promise<TopExit> {
@@ -98,17 +97,14 @@ class RecordingPlayer {
     const name = key.type === 'text' ? key.character : key.type;
     if (this.#state.isTypingFilter || !this.#handlePlaybackKey(name)) this.#reduce({ type: 'key', key });
     const { exitReason } = this.#state;
-    if (exitReason !== undefined)
-      return this.#screen.finish(exitReason === 'interrupted' ? exitReason : 'quit');
+    if (exitReason !== undefined) return this.#screen.finish(exitReason === 'interrupted' ? exitReason : 'quit');
     this.#playFrom(this.#position);
   }
 
   /** Handles a playback key. Returns false if `key` is not one. */
   #handlePlaybackKey(key: string): boolean {
     const nextEventAtMs = this.#eventTimesMs.find((atMs) => this.#findPosition(atMs) > this.#position);
-    const previousEventAtMs = this.#eventTimesMs.findLast(
-      (atMs) => this.#findPosition(atMs) < this.#position,
-    );
+    const previousEventAtMs = this.#eventTimesMs.findLast((atMs) => this.#findPosition(atMs) < this.#position);
     switch (key) {
       case ' ':
         if (this.#position === this.#overviews.length - 1) this.#position = 0;
@@ -174,17 +170,12 @@ class RecordingPlayer {
   }
 
   #renderStatusLine(): Line {
-    const [startsAtMs, endsAtMs] = [this.#overviews[0], this.#overviews.at(-1)].map(
-      (overview) => overview?.atMs ?? 0,
-    );
+    const [startsAtMs, endsAtMs] = [this.#overviews[0], this.#overviews.at(-1)].map((overview) => overview?.atMs ?? 0);
     const elapsed = `${formatDuration(this.#currentTimeMs - (startsAtMs ?? 0), 'compact')} of ${formatDuration((endsAtMs ?? 0) - (startsAtMs ?? 0), 'compact')}`;
     const playbackLabel = this.#isPlaying ? `${this.#speedFactor}x` : 'stopped';
     const keys = 'Space plays and stops, ← → step, n N next event, < > speed, q quits';
     return [
-      span(
-        `${formatRecentTime(this.#currentTimeMs, this.#currentTimeMs)}  ${elapsed}  ${playbackLabel}  `,
-        'bold',
-      ),
+      span(`${formatRecentTime(this.#currentTimeMs, this.#currentTimeMs)}  ${elapsed}  ${playbackLabel}  `, 'bold'),
       ...line(keys, 'dim'),
     ];
   }

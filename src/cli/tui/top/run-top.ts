@@ -150,10 +150,7 @@ class TopScreen {
       clearTimeout(this.#messageTimer);
       // A message that is not a failure expires: the `read` event removes it.
       if (message?.isFailure === false)
-        this.#messageTimer = setTimeout(
-          () => this.#dispatch({ type: 'message-expired', message }),
-          MESSAGE_DISPLAY_MS,
-        );
+        this.#messageTimer = setTimeout(() => this.#dispatch({ type: 'message-expired', message }), MESSAGE_DISPLAY_MS);
     }
     if (exitReason !== undefined) this.#screen.finish(exitReason);
     if (pendingAction?.phase === 'running' && previousRequest?.phase !== 'running') {

@@ -6,22 +6,10 @@ import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { formatCount, formatDuration } from '../../../lib/text/format.ts';
 import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
-import {
-  computePhaseCells,
-  computeThroughputCells,
-  type TimeGrid,
-} from '../../../operate/monitor/timeline/cells.ts';
+import { computePhaseCells, computeThroughputCells, type TimeGrid } from '../../../operate/monitor/timeline/cells.ts';
 import type { Phase } from '../../../operate/monitor/timeline/phase.ts';
 import type { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
-import {
-  fitLine,
-  highlightSelected,
-  type Line,
-  type Span,
-  type Style,
-  span,
-  truncateLine,
-} from '../screen/line.ts';
+import { fitLine, highlightSelected, type Line, type Span, type Style, span, truncateLine } from '../screen/line.ts';
 import { measureText } from '../screen/text-width.ts';
 
 /** The symbol, label and style of each phase. The symbols differ, so that lanes are readable without colour. */
@@ -39,9 +27,7 @@ const PHASE_APPEARANCE: Readonly<Record<Phase, readonly [sign: string, words: st
 
 const PHASES = Object.keys(PHASE_APPEARANCE) as readonly Phase[];
 
-/**
- * The possible time spans of one cell, which is one terminal column of a lane. A "scale" is a position in this list.
- */
+/** The possible time spans of one cell, which is one terminal column of a lane. A "scale" is a position in this list. */
 const SECONDS_PER_CELL = [1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1_200, 1_800, 3_600, 7_200];
 
 const MARKER_WIDTH = 2;
@@ -71,10 +57,7 @@ const BAR_STEPS_PER_ROW = BAR_GLYPHS.length - 1;
  * Renders one lane per node, with the charts below. If `rows` is too small, omits in this order: the legend, the
  * latency chart, the write chart, some nodes.
  */
-export function renderTimeline(
-  input: TimelineInput,
-  { columns, rows, chartRows }: TimelineSize,
-): readonly Line[] {
+export function renderTimeline(input: TimelineInput, { columns, rows, chartRows }: TimelineSize): readonly Line[] {
   const { overview, timeline, nodes, zoom } = input;
   const labelWidth = computeLabelWidth(overview);
   const gutterWidth = computeGutterWidth(overview);
@@ -94,8 +77,7 @@ export function renderTimeline(
   const renderChart = (label: string, value: string, values: readonly (number | null)[]) =>
     renderSparkline(values, { columns: cellCount, rows: chartRows }).map((bars, i): Line => {
       // The label and the current value go on the bottom row of the chart.
-      const gutterText =
-        i === chartRows - 1 ? `${label.padEnd(labelWidth)} ${value.padStart(VALUE_WIDTH)}` : '';
+      const gutterText = i === chartRows - 1 ? `${label.padEnd(labelWidth)} ${value.padStart(VALUE_WIDTH)}` : '';
       return [span(`${' '.repeat(MARKER_WIDTH)}${gutterText}`.padEnd(gutterWidth)), span(bars, 'term')];
     });
   const visiblePhases = new Set(lanes.flatMap(({ phases }) => phases));
@@ -160,11 +142,7 @@ export function selectVisibleNodes(
 /** Returns the zoom changed by `steps`. Steps beyond the finest or coarsest scale are ignored. */
 export function adjustZoom(
   steps: number,
-  {
-    overview,
-    timeline,
-    zoom,
-  }: Pick<TimelineInput, 'overview' | 'zoom'> & { readonly timeline: TimelineStart },
+  { overview, timeline, zoom }: Pick<TimelineInput, 'overview' | 'zoom'> & { readonly timeline: TimelineStart },
   columns: number,
 ): number {
   const fittingScale = findFittingScale(overview, timeline, columns - computeGutterWidth(overview));
@@ -179,9 +157,7 @@ function findFittingScale(
   { firstOverviewAtMs = atMs }: TimelineStart,
   cellCount: number,
 ): number {
-  const fitting = SECONDS_PER_CELL.findIndex(
-    (seconds) => atMs - firstOverviewAtMs <= seconds * 1000 * (cellCount - 1),
-  );
+  const fitting = SECONDS_PER_CELL.findIndex((seconds) => atMs - firstOverviewAtMs <= seconds * 1000 * (cellCount - 1));
   return fitting === -1 ? SECONDS_PER_CELL.length - 1 : fitting;
 }
 
@@ -268,10 +244,7 @@ function getBarCharacter(eighths: number): string {
   return BAR_GLYPHS[Math.max(0, Math.min(eighths, BAR_STEPS_PER_ROW))] ?? ' ';
 }
 
-/**
- * Rounds up to 1, 2, 5, 10, 20, 50 and so on. An axis that tracked the exact maximum would rescale all bars every
- * second.
- */
+/** Rounds up to 1, 2, 5, 10, 20, 50 and so on. An axis that tracked the exact maximum would rescale all bars every second. */
 function roundUpAxisMax(value: number): number {
   if (value === 0) return 1;
   const power = 10 ** Math.floor(Math.log10(value));

@@ -164,10 +164,7 @@ function openOutputOrLog(state: TopState, key: Key, overview: ClusterOverview): 
       : { ...state, exitReason: 'inspect' };
   const program = overview.system === undefined ? 'raft' : 'etcd';
   const command = wantsOutput ? `journalctl -u ${program} -n 100` : `raft log inspect /var/lib/${program}`;
-  return {
-    ...state,
-    message: { text: `On the machine of ${getNodeLabel(node)}: ${command}`, isFailure: false },
-  };
+  return { ...state, message: { text: `On the machine of ${getNodeLabel(node)}: ${command}`, isFailure: false } };
 }
 
 /** Stores new output. If the output page was scrolled to its end, it stays at the end. */
@@ -177,9 +174,7 @@ function handleOutput(state: TopState, output: NodeOutput, overview: ClusterOver
   const newPage = buildCurrentPage(nextState, overview);
   if (oldPage === undefined || newPage === undefined || state.page?.type !== 'output') return nextState;
   const isAtEnd = state.page.top >= getPageScrollMax(oldPage, state.size);
-  return isAtEnd
-    ? { ...nextState, page: { ...state.page, top: getPageScrollMax(newPage, state.size) } }
-    : nextState;
+  return isAtEnd ? { ...nextState, page: { ...state.page, top: getPageScrollMax(newPage, state.size) } } : nextState;
 }
 
 /** Asks the user to confirm the action bound to `character` for the selected node. */
@@ -221,8 +216,5 @@ function scrollCurrentPage(state: TopState, key: Key, overview: ClusterOverview)
 function clampPageScroll(state: TopState, overview: ClusterOverview): TopState {
   const page = buildCurrentPage(state, overview);
   if (page === undefined || state.page === undefined) return state;
-  return {
-    ...state,
-    page: { ...state.page, top: Math.min(state.page.top, getPageScrollMax(page, state.size)) },
-  };
+  return { ...state, page: { ...state.page, top: Math.min(state.page.top, getPageScrollMax(page, state.size)) } };
 }

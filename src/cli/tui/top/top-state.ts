@@ -22,10 +22,7 @@ export interface TopState {
   readonly canChangeCluster: boolean;
   /** Whether the files of the nodes are on this host. */
   readonly isLocal: boolean;
-  /**
-   * The address of the selected node. If it is undefined or no longer listed, the first node in the table is
-   * selected.
-   */
+  /** The address of the selected node. If it is undefined or no longer listed, the first node in the table is selected. */
   readonly selectedUrl: string | undefined;
   readonly sort: SortKey;
   /** Whether the user has frozen the screen. Sampling continues. */
@@ -44,10 +41,7 @@ export interface TopState {
   readonly isTypingFilter: boolean;
   /** An action that is waiting for confirmation (`asked`) or for its result (`running`). */
   readonly pendingAction: (NodeActionRequest & { readonly phase: 'asked' | 'running' }) | undefined;
-  /**
-   * A status message, shown until the next key press. Unless it reports a failure, it also expires after a few
-   * seconds.
-   */
+  /** A status message, shown until the next key press. Unless it reports a failure, it also expires after a few seconds. */
   readonly message: { readonly text: string; readonly isFailure: boolean } | undefined;
   /**
    * Set when the view closes: `quit` by `q`, `interrupted` by Ctrl-C, or `inspect` by `i`, which closes it only while

@@ -33,12 +33,7 @@ import {
 } from './health-lines.ts';
 import { filterAndSortNodes, includesIgnoreCase } from './node-order.ts';
 import { renderNodeTable } from './node-table.ts';
-import {
-  countTimelineRows,
-  renderTimeline,
-  selectVisibleNodes,
-  type TimelineInput,
-} from './timeline-view.ts';
+import { countTimelineRows, renderTimeline, selectVisibleNodes, type TimelineInput } from './timeline-view.ts';
 import { buildCurrentPage, findSelectedNode } from './top-pages.ts';
 import type { NodeActionRequest, TopState } from './top-state.ts';
 
@@ -102,14 +97,11 @@ function renderContent(
     return [line(`${TERMINAL_SIZE_MIN.columns}x${TERMINAL_SIZE_MIN.rows} at least; q quits`)];
   const status = renderStatusChoices(state, overview);
   const openPage = buildCurrentPage(state, overview);
-  if (openPage !== undefined && page !== undefined)
-    return renderPage(openPage, size, page.top, status.notice);
+  if (openPage !== undefined && page !== undefined) return renderPage(openPage, size, page.top, status.notice);
   const renderTable = (rows: number) => renderVisibleTable(state, overview, rows);
   const isShortScreen = size.rows < FULL_HEADER_ROWS_MIN;
   const renderTimelineSection = (rows: number) => renderVisibleTimeline(state, { overview, timeline }, rows);
-  const events = overview.events.filter(({ node, message }) =>
-    includesIgnoreCase(`${node} ${message}`, state.filter),
-  );
+  const events = overview.events.filter(({ node, message }) => includesIgnoreCase(`${node} ${message}`, state.filter));
   const sections = buildSections({ ...overview, events }, { ...size, isShortScreen }, [
     renderTable,
     renderTimelineSection,
@@ -127,11 +119,7 @@ function buildSections(
   const { columns } = layout;
   return [
     () =>
-      addClock(
-        [...renderSystemTitle(overview, layout), ...renderHealthSummary(overview, layout)],
-        overview,
-        columns,
-      ),
+      addClock([...renderSystemTitle(overview, layout), ...renderHealthSummary(overview, layout)], overview, columns),
     () => renderProblemSummary(overview, layout),
     () => renderMembershipChange(overview, layout),
     () => renderUpgradeStatus(overview, layout),
@@ -142,16 +130,13 @@ function buildSections(
   ];
 }
 
-/**
- * Stacks the sections with `gap` blank lines between them. Each may use the rows that the earlier ones have not used.
- */
+/** Stacks the sections with `gap` blank lines between them. Each may use the rows that the earlier ones have not used. */
 function stackSections(sections: readonly SectionRenderer[], rows: number, gap: number): readonly Line[] {
   const lines: Line[] = [];
   for (const section of sections) {
     const gapRows = lines.length === 0 ? 0 : gap;
     const sectionLines = section(rows - lines.length - gapRows);
-    if (sectionLines.length > 0)
-      lines.push(...Array.from({ length: gapRows }, () => EMPTY_LINE), ...sectionLines);
+    if (sectionLines.length > 0) lines.push(...Array.from({ length: gapRows }, () => EMPTY_LINE), ...sectionLines);
   }
   return lines;
 }
@@ -180,9 +165,7 @@ function renderVisibleTimeline(
   const eventRows = Math.min(EVENT_ROWS_RESERVED, view.overview.events.length);
   const freeRowsPerChart = Math.floor((rows - countTimelineRows(nodes.length) - eventRows) / 2);
   const chartRows =
-    size.rows < TALL_SCREEN_ROWS_MIN
-      ? 1
-      : Math.max(CHART_ROWS.min, Math.min(freeRowsPerChart, CHART_ROWS.max));
+    size.rows < TALL_SCREEN_ROWS_MIN ? 1 : Math.max(CHART_ROWS.min, Math.min(freeRowsPerChart, CHART_ROWS.max));
   return renderTimeline({ ...view, nodes, selectedUrl, zoom }, { columns: size.columns, rows, chartRows });
 }
 
@@ -211,10 +194,7 @@ const ACTION_MESSAGES: Readonly<
   transfer: (node) => [`Transfer leadership to ${node}?`, `Transferring leadership to ${node}...`],
 };
 
-/**
- * Renders the two alternatives for the status line. The screen shows `notice` if there is one, and otherwise
- * `keyHints`.
- */
+/** Renders the two alternatives for the status line. The screen shows `notice` if there is one, and otherwise `keyHints`. */
 function renderStatusChoices(
   state: TopState,
   overview: ClusterOverview,
@@ -244,8 +224,7 @@ function renderStatusChoices(
 
 function renderNotice(state: TopState, atMs: number): Line | undefined {
   const { pendingAction, message, isPaused, filter, isTypingFilter } = state;
-  if (isTypingFilter)
-    return [span('/', 'bold'), span(`${filter}_`), span('   Enter keeps it, Esc shows all', 'dim')];
+  if (isTypingFilter) return [span('/', 'bold'), span(`${filter}_`), span('   Enter keeps it, Esc shows all', 'dim')];
   if (pendingAction !== undefined) {
     const [question, running] = ACTION_MESSAGES[pendingAction.action](pendingAction.nodeName);
     return pendingAction.phase === 'asked' ? line(`${question} y/n`, 'bold') : line(running, 'note');
@@ -273,9 +252,7 @@ function renderLocks({ locks, atMs, nodes }: ClusterOverview, rows: number): rea
     .map((lock) => [
       span('Lock '),
       span(formatLockName(lock.name), 'bold'),
-      span(
-        `: ${formatLockHolders(lock, describeHolder)}${lock.waiting === 0 ? '' : `, ${lock.waiting} waiting`}`,
-      ),
+      span(`: ${formatLockHolders(lock, describeHolder)}${lock.waiting === 0 ? '' : `, ${lock.waiting} waiting`}`),
     ]);
   const totalLine = line(`${pluralize(locks.count, 'lock')} in all: raft lock --list`, 'dim');
   return lines.length === locks.count ? lines : [...lines, totalLine];

@@ -68,9 +68,7 @@ export class EntryValues {
       ...candidateKeys.filter((key) => change.includesKey?.(key)).map((key) => ({ ...change, key })),
     ]);
     const changeValues = changes.map((change) => new EntryValues(entry, change));
-    return entry.foreign !== undefined && changeValues.length > 0
-      ? changeValues
-      : [wholeEntryValues, ...changeValues];
+    return entry.foreign !== undefined && changeValues.length > 0 ? changeValues : [wholeEntryValues, ...changeValues];
   }
 
   get index(): bigint {
@@ -131,10 +129,7 @@ export class EntryValues {
     return command !== null && 'value' in command ? command.value : null;
   }
 
-  /**
-   * The value that a `cas` compares with; null if the key must not exist, and for other commands. Not a `--where`
-   * variable.
-   */
+  /** The value that a `cas` compares with; null if the key must not exist, and for other commands. Not a `--where` variable. */
   get expectedValue(): string | null {
     const command = this.#getKvCommand();
     return command?.op === 'cas' ? command.expect : null;

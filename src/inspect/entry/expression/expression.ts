@@ -36,10 +36,7 @@ export class Expression<Values extends object> {
   }
 
   /** Parses and type-checks a condition. Throws `usage` with the position of the mistake. */
-  static async compile<Values extends object>(
-    text: string,
-    context: ExpressionContext,
-  ): Promise<Expression<Values>> {
+  static async compile<Values extends object>(text: string, context: ExpressionContext): Promise<Expression<Values>> {
     // Imported lazily, because loading the library takes as long as the rest of the command.
     const { Environment } = await import('@marcbachmann/cel-js');
     const environment = new Environment({
@@ -71,10 +68,7 @@ export class Expression<Values extends object> {
     );
   }
 
-  /**
-   * Evaluates the condition. A missing map key makes it false. Throws `usage` for other failures, such as a division
-   * by zero.
-   */
+  /** Evaluates the condition. A missing map key makes it false. Throws `usage` for other failures, such as a division by zero. */
   evaluate(values: Values): boolean {
     try {
       return this.#evaluateParsed(values) === true;
@@ -88,15 +82,8 @@ export class Expression<Values extends object> {
 /** Converts an error of the CEL library to a `usage` error. */
 function toUsageError(text: string, context: ExpressionContext, error: unknown): RaftError {
   const summary =
-    error instanceof Error && 'summary' in error
-      ? String(error.summary)
-      : error instanceof Error
-        ? error.message
-        : '';
-  return createExpressionError(text, context, {
-    range: findErrorRange(error),
-    summary: toLowercaseClause(summary),
-  });
+    error instanceof Error && 'summary' in error ? String(error.summary) : error instanceof Error ? error.message : '';
+  return createExpressionError(text, context, { range: findErrorRange(error), summary: toLowercaseClause(summary) });
 }
 
 function createExpressionError(

@@ -1,12 +1,7 @@
 import { dirname } from 'node:path';
 import type { Position } from '../../../logfmt/frame.ts';
 import { TimeSlice } from '../../browse/time-slice.ts';
-import type {
-  ChangeHistoryRequest,
-  LogReplay,
-  RecorderOptions,
-  ReplayedEntry,
-} from '../../replay/log-replay.ts';
+import type { ChangeHistoryRequest, LogReplay, RecorderOptions, ReplayedEntry } from '../../replay/log-replay.ts';
 import type { ForeignEffect, ForeignReplay, SavedReplay } from '../../systems/foreign-replay.ts';
 import type { ForeignFormat, ForeignReader } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
@@ -45,8 +40,7 @@ export class ForeignChangeReplay implements LogReplay<ForeignEffect> {
     const format = this.#format;
     const [{ path }] = location.segments;
     const isRequested = (name: string) => key === undefined || name === key;
-    const savedStates =
-      (await format.listSavedStates?.(createServerFiles(dirname(path), stateBytesMax))) ?? [];
+    const savedStates = (await format.listSavedStates?.(createServerFiles(dirname(path), stateBytesMax))) ?? [];
     const timeSlice = new TimeSlice();
     const readSavedState = async (index: bigint) =>
       await savedStates.find((savedState) => savedState.index === index)?.read(isRequested);
@@ -77,9 +71,7 @@ export class ForeignChangeReplay implements LogReplay<ForeignEffect> {
           replay = format.createReplay({ isComplete: knowsAllKeys, isRequested });
         }
         // If a snapshot ends just before this entry, continue from it, because it knows all keys.
-        const savedState: SavedReplay | undefined = knowsAllKeys
-          ? undefined
-          : await readSavedState(index - 1n);
+        const savedState: SavedReplay | undefined = knowsAllKeys ? undefined : await readSavedState(index - 1n);
         if (savedState !== undefined) [replay, knowsAllKeys] = [savedState.replay, true];
         const restoredItems =
           needsRestored && savedState !== undefined ? [...savedState.replay.listItems()] : undefined;

@@ -29,17 +29,12 @@ export async function measureLogAndDatabase(
  * Breaks down the disk usage of a database or backup of a foreign system, such as etcd. Returns undefined for other
  * files. Errors: `damaged`.
  */
-export async function measureStateFile(
-  path: string,
-  onProgress?: OnProgress,
-): Promise<DiskUsageReport | undefined> {
+export async function measureStateFile(path: string, onProgress?: OnProgress): Promise<DiskUsageReport | undefined> {
   const format = await detectStateFormat(path);
   if (format === undefined) return undefined;
   const usage = await measureFile(path, format, onProgress);
   if (usage !== undefined) return usage;
-  throw new RaftError('damaged', `${path} is damaged.`, {
-    suggestions: [`raft log verify ${quoteShellArg(path)}`],
-  });
+  throw new RaftError('damaged', `${path} is damaged.`, { suggestions: [`raft log verify ${quoteShellArg(path)}`] });
 }
 
 async function measureFile(
@@ -47,9 +42,7 @@ async function measureFile(
   format: StateFormat,
   onProgress: OnProgress = () => {},
 ): Promise<DiskUsageReport | undefined> {
-  const usage = await runFileParser(file, (bytes) =>
-    withProgress(format.readSpace(bytes), bytes, onProgress),
-  );
+  const usage = await runFileParser(file, (bytes) => withProgress(format.readSpace(bytes), bytes, onProgress));
   return usage && { file, ...usage };
 }
 

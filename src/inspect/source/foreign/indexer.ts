@@ -52,8 +52,7 @@ export class ForeignIndexer implements Indexer {
     if (item.type === 'entry')
       this.rows.addForeignEntry(item.frame, { isShown, ...this.#trackSplitCommand(segment, item) });
     else if (isShown) this.rows.addDamage(item.problem);
-    if (!isProvisional)
-      this.#confirmedCounts = { rowCount: this.rows.rowCount, skippedCount: this.rows.skippedCount };
+    if (!isProvisional) this.#confirmedCounts = { rowCount: this.rows.rowCount, skippedCount: this.rows.skippedCount };
   }
 
   /**

@@ -1,12 +1,6 @@
 import { decodeUtf8 } from '../../../lib/bytes.ts';
 import { formatUtcTime } from '../../../lib/sys/format-time.ts';
-import type {
-  ChangeRecorder,
-  ChangeSink,
-  KeyChange,
-  RecorderOptions,
-  ReplayedEntry,
-} from '../../replay/log-replay.ts';
+import type { ChangeRecorder, ChangeSink, KeyChange, RecorderOptions, ReplayedEntry } from '../../replay/log-replay.ts';
 import { type LogEntry, SECRET_MASK } from '../../systems/foreign-entry.ts';
 import {
   type ChangeDescription,
@@ -63,10 +57,7 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
     this.#options = options;
   }
 
-  record(
-    { segmentItem, frame, effect }: ReplayedEntry<ForeignEffect>,
-    sink: ChangeSink<ChangeAttempt>,
-  ): void {
+  record({ segmentItem, frame, effect }: ReplayedEntry<ForeignEffect>, sink: ChangeSink<ChangeAttempt>): void {
     const { index } = frame;
     const { key: onlyKey, secrets } = this.#options;
     if (effect.time !== undefined) this.#times.addHint(index, effect.time);
@@ -94,8 +85,7 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
     return toForeignKeyChange(attempt, {
       time: this.#times.estimateTime(attempt.index),
       shouldMaskValues: secrets?.isMaskingOn === true && this.#secretKeys.has(key),
-      decodeValue: (value) =>
-        (decodesValues ? this.#format.formatValue?.(value) : undefined) ?? decodeUtf8(value),
+      decodeValue: (value) => (decodesValues ? this.#format.formatValue?.(value) : undefined) ?? decodeUtf8(value),
     });
   }
 }
@@ -192,10 +182,7 @@ function toForeignKeyChange(
   };
 }
 
-function describeMaskedChange(
-  { isCreation }: ChangeDescription,
-  after: Uint8Array | null | undefined,
-): string {
+function describeMaskedChange({ isCreation }: ChangeDescription, after: Uint8Array | null | undefined): string {
   const verb = after === null ? 'DELETED' : isCreation === true ? 'created' : 'changed';
   return `${verb} (masked)`;
 }

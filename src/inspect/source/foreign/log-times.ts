@@ -18,9 +18,7 @@ export interface TimedIndexRange {
   readonly from: bigint;
   /** The last index of the range. Undefined if no entry is known to be newer than the span. */
   readonly to: bigint | undefined;
-  /**
-   * The nearest known times before and after the range, in Unix milliseconds. Undefined if the log has no such hint.
-   */
+  /** The nearest known times before and after the range, in Unix milliseconds. Undefined if the log has no such hint. */
   readonly earlierHintAtMs: number | undefined;
   readonly laterHintAtMs: number | undefined;
 }
@@ -66,14 +64,10 @@ export class LogTimes {
 
   /** Returns the entries that may have been written between two times, given in Unix milliseconds. */
   findIndexRange(sinceMs: number, untilMs: number): TimedIndexRange {
-    const earlierHint = this.#hints.findLast(
-      ({ timeMs, precision }) => precision !== 'after' && timeMs < sinceMs,
-    );
+    const earlierHint = this.#hints.findLast(({ timeMs, precision }) => precision !== 'after' && timeMs < sinceMs);
     const earlierFileEnd = this.#fileEnds.findLast(({ timeMs }) => timeMs < sinceMs);
     const laterHint = this.#hints.find(({ timeMs }) => timeMs > untilMs);
-    const lastEarlierIndex = [earlierHint?.index ?? 0n, earlierFileEnd?.index ?? 0n].reduce((a, b) =>
-      a > b ? a : b,
-    );
+    const lastEarlierIndex = [earlierHint?.index ?? 0n, earlierFileEnd?.index ?? 0n].reduce((a, b) => (a > b ? a : b));
     return {
       from: lastEarlierIndex + 1n,
       to: laterHint && laterHint.index - 1n,
@@ -105,8 +99,7 @@ export class LogTimes {
     if (previousHint?.index === index && previousHint.precision !== 'after')
       return { timeMs: previousHint.timeMs, precision: previousHint.precision };
     const areHintsClose =
-      nextHint !== undefined &&
-      nextHint.timeMs - (previousHint?.timeMs ?? nextHint.timeMs) < CLOSE_HINTS_MS_MAX;
+      nextHint !== undefined && nextHint.timeMs - (previousHint?.timeMs ?? nextHint.timeMs) < CLOSE_HINTS_MS_MAX;
     const nearest = previousHint?.precision === 'after' ? nextHint : (previousHint ?? nextHint);
     if (areHintsClose && nearest !== undefined && nearest.precision !== 'after')
       return { timeMs: nearest.timeMs, precision: 'about' };

@@ -116,8 +116,7 @@ class UncommittedBuffer {
   /** Removes and returns, in order, the items before the first entry that can still be overwritten. */
   takeCommitted(committedThrough: bigint): readonly SegmentItem[] {
     const firstUncommitted = this.#items.findIndex(
-      ({ item }) =>
-        item.type === 'entry' && item.isOverwritten !== true && item.frame.index > committedThrough,
+      ({ item }) => item.type === 'entry' && item.isOverwritten !== true && item.frame.index > committedThrough,
     );
     return firstUncommitted === -1 ? this.takeAll() : this.#items.splice(0, firstUncommitted);
   }

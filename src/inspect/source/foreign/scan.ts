@@ -38,11 +38,7 @@ export class ForeignScan {
     for (let rereads = 0; ; rereads++) {
       const statsBefore = await file.readSizeAndMtime();
       this.#fileBytes = statsBefore.bytes;
-      yield* this.#readOnce(file, {
-        name: segment.name,
-        fileBytes: statsBefore.bytes,
-        isLast: isLastSegment,
-      });
+      yield* this.#readOnce(file, { name: segment.name, fileBytes: statsBefore.bytes, isLast: isLastSegment });
       const statsAfter = await file.readSizeAndMtime();
       const isUnchanged =
         statsAfter.bytes === statsBefore.bytes && statsAfter.modifiedAtMs === statsBefore.modifiedAtMs;

@@ -11,10 +11,7 @@ import { createUnreadableLogError } from '../read-error.ts';
  * Gives the parser of a foreign log (etcd, Consul, Nomad, Vault) read access to the server's other files, by paths
  * relative to `directory`. Errors: `not-permitted`, `disk-failed`; `too-large` for a file over `fileBytesMax`.
  */
-export function createServerFiles(
-  directory: string,
-  fileBytesMax: number = Number.POSITIVE_INFINITY,
-): ServerFiles {
+export function createServerFiles(directory: string, fileBytesMax: number = Number.POSITIVE_INFINITY): ServerFiles {
   return {
     directory,
     absoluteDirectory: resolve(directory),
@@ -27,8 +24,7 @@ export function createServerFiles(
     },
     read: async (path, createParser) =>
       await runFileParser(join(directory, path), (fileBytes) => {
-        if (fileBytes > fileBytesMax)
-          throw new RaftError('too-large', `${path} has more than ${fileBytesMax} bytes.`);
+        if (fileBytes > fileBytesMax) throw new RaftError('too-large', `${path} has more than ${fileBytesMax} bytes.`);
         return createParser(fileBytes);
       }),
   };

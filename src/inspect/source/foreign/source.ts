@@ -5,25 +5,14 @@ import type { Position } from '../../../logfmt/frame.ts';
 import type { IndexerOptions } from '../../browse/log-indexer.ts';
 import type { LogReplay, ReplayRequest } from '../../replay/log-replay.ts';
 import type { ForeignDetails, ForeignMember, WritesExtractor } from '../../systems/foreign-entry.ts';
-import {
-  type CheckedLog,
-  type ForeignFormat,
-  type ForeignReader,
-  findFact,
-} from '../../systems/log-format.ts';
+import { type CheckedLog, type ForeignFormat, type ForeignReader, findFact } from '../../systems/log-format.ts';
 import type { LogLocation, SegmentFile } from '../locate.ts';
 import { readBytes, type SegmentItem } from '../log-file.ts';
 import type { DiskUsageReport, LogOrigin, LogSource, VerifyOutcome } from '../log-source.ts';
 import type { LogTailer, TailEvent } from '../native-tailer.ts';
 import { type LogProgress, type OnProgress, readFileSize, readLogSize } from '../progress.ts';
 import { isUnfinishedTail, type ReadOptions } from '../read-log.ts';
-import {
-  toPositionJson,
-  toProblemJson,
-  type VerifyOptions,
-  type VerifyProblem,
-  type VerifyReport,
-} from '../verify.ts';
+import { toPositionJson, toProblemJson, type VerifyOptions, type VerifyProblem, type VerifyReport } from '../verify.ts';
 import { ForeignChangeReplay } from './change-replay.ts';
 import { measureLogAndDatabase } from './disk-usage.ts';
 import { ForeignIndexer } from './indexer.ts';
@@ -80,8 +69,7 @@ export class ForeignSource implements LogSource {
       advice,
       restorable,
     } = await this.#format.diagnoseStartup(checkedLog, createServerFiles(directory));
-    const ok =
-      checkedLog.ok && failure === undefined && [...stateFileReports.values()].every((state) => state.ok);
+    const ok = checkedLog.ok && failure === undefined && [...stateFileReports.values()].every((state) => state.ok);
     return {
       ok,
       summary: { system: this.system, facts: checkedLog.facts },
@@ -107,9 +95,7 @@ export class ForeignSource implements LogSource {
   }
 
   async estimateTimes(progress?: LogProgress): Promise<LogTimes | undefined> {
-    return this.#format.createClock === undefined
-      ? undefined
-      : (await readLogTimes(this.#location, progress)).times;
+    return this.#format.createClock === undefined ? undefined : (await readLogTimes(this.#location, progress)).times;
   }
 
   async readCommitIndex(): Promise<bigint> {
@@ -151,8 +137,7 @@ export class ForeignSource implements LogSource {
       if (member !== undefined) members.set(member.id, { ...members.get(member.id), ...member });
     };
     for (const member of await this.#readSnapshotMembers()) mergeMember(member);
-    const onEntry = ({ foreign }: { readonly foreign?: ForeignDetails }) =>
-      mergeMember(foreign?.payload.member);
+    const onEntry = ({ foreign }: { readonly foreign?: ForeignDetails }) => mergeMember(foreign?.payload.member);
     await new ForeignScan(this.#location, { onEntry: onEntry, onProblem: () => {} }).readAll(this.#location);
     return members;
   }

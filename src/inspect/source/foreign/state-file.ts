@@ -52,11 +52,7 @@ export async function checkStateFile(
   if (!isBoltFile(head)) return (await checkSnapshotFile(path)) ?? (await checkEmptyFile(path, head));
   const bucketNames = await readBucketNames(path);
   const format = STATE_FORMATS.find(({ isState }) => isState(bucketNames));
-  if (
-    format === undefined &&
-    !bucketNames.includes(HASHICORP_LOG_BUCKET) &&
-    basename(path) !== HASHICORP_LOG_FILE
-  ) {
+  if (format === undefined && !bucketNames.includes(HASHICORP_LOG_BUCKET) && basename(path) !== HASHICORP_LOG_FILE) {
     const problems = ['the list of its buckets is damaged, so it is unknown which program has written it'];
     const advice = ['If it is a backup, use another one.'];
     return { report: { file: path, ok: false, facts: [], problems }, system: 'bbolt', advice };
@@ -65,9 +61,7 @@ export async function checkStateFile(
   if (report === undefined || format === undefined) return undefined;
   const { system } = format;
   const siblingFiles = await readdir(dirname(path)).catch(() => []);
-  const advice = report.ok
-    ? format.suggestUsage?.(quotedPath, report)
-    : format.suggestRepair(quotedPath, siblingFiles);
+  const advice = report.ok ? format.suggestUsage?.(quotedPath, report) : format.suggestRepair(quotedPath, siblingFiles);
   return { report: { file: path, ...report }, system, advice: advice ?? [] };
 }
 
@@ -120,9 +114,7 @@ async function checkEmptyFile(path: string, head: Uint8Array): Promise<StateFile
   if (LOG_NAME_PATTERN.test(basename(path)) || head.some((byte) => byte !== 0)) return undefined;
   const stats = await stat(path).catch(() => undefined);
   if (stats?.isFile() !== true) return undefined;
-  const dataEnd = await runFileParser(path, (bytes) =>
-    findDataEnd(new FileWindow(bytes, SCAN_CHUNK_BYTES), 0),
-  );
+  const dataEnd = await runFileParser(path, (bytes) => findDataEnd(new FileWindow(bytes, SCAN_CHUNK_BYTES), 0));
   if (dataEnd !== 0) return undefined;
   const problems = [stats.size === 0 ? 'it is empty' : `it has only zeros, ${pluralize(stats.size, 'byte')}`];
   const advice = ['If it is a backup, use another one.'];
@@ -141,9 +133,7 @@ async function checkBackup(
 ): Promise<StateFileCheck | undefined> {
   const checker = new BackupChecker();
   const totalBytes = await readFileSize(path);
-  const decompressionProblem = await decompressIntoChecker(path, checker, (bytes) =>
-    onProgress?.(bytes, totalBytes),
-  );
+  const decompressionProblem = await decompressIntoChecker(path, checker, (bytes) => onProgress?.(bytes, totalBytes));
   if (!checker.mayBeBackup) return undefined;
   const report = checker.finish(decompressionProblem);
   const advice = report.ok ? suggestBackupRestore(checker.program, quotedPath) : ['Use another backup.'];
@@ -154,10 +144,7 @@ async function checkBackup(
  * Reads the keys in a compressed backup of Consul, Nomad or Vault. Returns undefined if the file is damaged or is not
  * such a backup. Errors: `not-permitted`, `disk-failed`.
  */
-async function readBackupKeys(
-  path: string,
-  isRequested: (key: string) => boolean,
-): Promise<SavedReplay | undefined> {
+async function readBackupKeys(path: string, isRequested: (key: string) => boolean): Promise<SavedReplay | undefined> {
   const loader = new SnapshotLoader(isRequested);
   const checker = new BackupChecker((bytes) => loader.feed(bytes));
   const { ok, facts } = checker.finish(await decompressIntoChecker(path, checker, () => {}));

@@ -36,20 +36,13 @@ export async function openStateReplay(
       for (const segmentItem of batch) {
         progress?.(segmentItem);
         const { item } = segmentItem;
-        if (item.type === 'problem' || item.isOverwritten === true || item.frame.index <= appliedIndex)
-          continue;
+        if (item.type === 'problem' || item.isOverwritten === true || item.frame.index <= appliedIndex) continue;
         const { frame } = item;
         if (appliedIndex === targetIndex) return;
         const isContiguous = frame.index === appliedIndex + 1n;
         // Before the first entry: the log must continue from the saved state, or else start from an empty state.
-        if (
-          appliedIndex === start.index &&
-          (!isContiguous || (saved === undefined && startsFromNonEmptyState))
-        )
-          throw createUnknownStateError(
-            location,
-            skippedIndexes.filter((each) => each >= frame.index - 1n).at(-1),
-          );
+        if (appliedIndex === start.index && (!isContiguous || (saved === undefined && startsFromNonEmptyState)))
+          throw createUnknownStateError(location, skippedIndexes.filter((each) => each >= frame.index - 1n).at(-1));
         if (!isContiguous) throw createLogGapError(location, appliedIndex);
         appliedIndex = frame.index;
         yield [{ segmentItem, frame, effect: replay.apply(frame) }];
@@ -66,10 +59,7 @@ export async function openStateReplay(
   };
 }
 
-function describeTimeUncertainty({
-  index,
-  latestPossibleIndex = index,
-}: LastEntryEstimate): string | undefined {
+function describeTimeUncertainty({ index, latestPossibleIndex = index }: LastEntryEstimate): string | undefined {
   return latestPossibleIndex <= index
     ? undefined
     : `Entries of this log have no times. Those up to index ${latestPossibleIndex} may be from before that time, too.`;
@@ -86,8 +76,7 @@ async function findSavedState(
 ): Promise<{ readonly saved?: SavedReplay; readonly skippedIndexes: readonly bigint[] }> {
   const skippedIndexes: bigint[] = [];
   for (const candidate of (await format?.listSavedStates?.(createServerFiles(dirname(path)))) ?? []) {
-    const isAfterTarget =
-      targetIndex !== undefined && candidate.index !== undefined && candidate.index > targetIndex;
+    const isAfterTarget = targetIndex !== undefined && candidate.index !== undefined && candidate.index > targetIndex;
     const saved = isAfterTarget ? undefined : await candidate.read(isRequested);
     const index = saved?.index ?? candidate.index;
     if (saved !== undefined && (targetIndex === undefined || saved.index <= targetIndex))
@@ -122,8 +111,6 @@ async function findLastEntryByTime(location: LogLocation, time: Date): Promise<L
   throw new RaftError(
     'usage',
     `Nothing in ${location.path} tells which entries are older than ${time.toISOString()}.`,
-    {
-      suggestions: ['Use an index: --at INDEX'],
-    },
+    { suggestions: ['Use an index: --at INDEX'] },
   );
 }

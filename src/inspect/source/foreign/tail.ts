@@ -4,10 +4,7 @@ import { LogFile, type LogItem, type SegmentItem } from '../log-file.ts';
 import { ForeignScan } from './scan.ts';
 
 export interface TailItem extends SegmentItem {
-  /**
-   * Whether the item is damage at the tail of the log. It may be a write in progress, so the next poll reads it
-   * again.
-   */
+  /** Whether the item is damage at the tail of the log. It may be a write in progress, so the next poll reads it again. */
   readonly isProvisional: boolean;
 }
 
@@ -43,10 +40,7 @@ export class ForeignTailReader {
       const fingerprint = `${segment.path} ${bytes} ${modifiedAtMs}`;
       if (fingerprint === this.#lastFileFingerprint) continue;
       for await (const _ of this.#scan.readSegment(segment, this.#location)) {
-        yield this.#takeItems(
-          segment,
-          segment === remainingSegments.at(-1) ? bytes : Number.POSITIVE_INFINITY,
-        );
+        yield this.#takeItems(segment, segment === remainingSegments.at(-1) ? bytes : Number.POSITIVE_INFINITY);
       }
       this.#currentSegment = segment;
       this.#lastFileFingerprint = fingerprint;

@@ -54,9 +54,7 @@ export async function collectMemberCommandArgs(
       : [...logMembers.values()].filter(({ isRemoved }) => isRemoved !== true);
   const onlyMember = members.length === 1 ? members[0] : undefined;
   const knownMember =
-    id === undefined
-      ? onlyMember
-      : (databaseMembers.find((member) => member.id === id) ?? logMembers.get(id));
+    id === undefined ? onlyMember : (databaseMembers.find((member) => member.id === id) ?? logMembers.get(id));
   const thisMember = { id: '', ...PLACEHOLDER_MEMBER, ...knownMember };
   const isInDataDirectory = MEMBER_SUBDIRECTORY_PATTERN.test(files.directory);
   const takenNames = isInDataDirectory ? await files.list('../..') : [];
@@ -83,13 +81,7 @@ function formatInitialClusterEntry(member: ForeignMember): string {
 
 /** Returns the steps that re-add a member with an empty data directory, so that it copies the data from the others. */
 export function suggestMemberRejoin(
-  {
-    id = 'ID   # see `etcdctl member list`',
-    name,
-    peerUrls,
-    dataDirectory,
-    moveAsideDirectory,
-  }: MemberCommandArgs,
+  { id = 'ID   # see `etcdctl member list`', name, peerUrls, dataDirectory, moveAsideDirectory }: MemberCommandArgs,
   isAlreadyRemoved = false,
 ): readonly string[] {
   return [
@@ -109,15 +101,7 @@ export function suggestDatabaseRestore(
   args: MemberCommandArgs,
   database: EtcdDatabaseReport | undefined,
 ): readonly string[] {
-  const {
-    name,
-    peerUrls,
-    initialCluster,
-    hasOtherMembers,
-    dataDirectory,
-    moveAsideDirectory,
-    restoreDirectory,
-  } = args;
+  const { name, peerUrls, initialCluster, hasOtherMembers, dataDirectory, moveAsideDirectory, restoreDirectory } = args;
   const isIntact = database?.ok === true;
   const whichDatabaseText = hasOtherMembers
     ? 'that of the member with the highest consistent index'
@@ -132,9 +116,7 @@ export function suggestDatabaseRestore(
     `  mv ${dataDirectory}/member ${dataDirectory}/${moveAsideDirectory} && mv ${dataDirectory}/${restoreDirectory}/member ${dataDirectory}/`,
     `  rmdir ${dataDirectory}/${restoreDirectory}`,
     `  chown -R --reference=${dataDirectory} ${dataDirectory}/member`,
-    ...(hasOtherMembers
-      ? ['  # The same on each member, from the same file, with its own name and URL.']
-      : []),
+    ...(hasOtherMembers ? ['  # The same on each member, from the same file, with its own name and URL.'] : []),
   ];
 }
 

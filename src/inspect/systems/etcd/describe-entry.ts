@@ -38,8 +38,7 @@ export function decodeEtcdPayload(type: number, data: Uint8Array): ForeignPayloa
       describe: () => (changes.length === 0 ? 'leave the joint configuration' : changes.join(', ')),
     });
   }
-  const requestSummary =
-    message === undefined || type !== ENTRY_NORMAL ? undefined : summarizeRequest(message);
+  const requestSummary = message === undefined || type !== ENTRY_NORMAL ? undefined : summarizeRequest(message);
   return requestSummary === undefined
     ? createPayload('unknown', { describe: () => pluralize(data.length, 'byte') })
     : createPayload('command', requestSummary);
@@ -73,15 +72,13 @@ function summarizeConfChange(change: ProtoMessage): RequestSummary {
   const nameSuffix = member.name === undefined ? '' : ` (${member.name})`;
   const addressSuffix = member.peerUrls === undefined ? '' : ` at ${member.peerUrls.join(', ')}`;
   return {
-    describe: () =>
-      `${describeMemberChange(change.getUint64(2), change.getUint64(3))}${nameSuffix}${addressSuffix}`,
+    describe: () => `${describeMemberChange(change.getUint64(2), change.getUint64(3))}${nameSuffix}${addressSuffix}`,
     member,
   };
 }
 
 function describeMemberChange(type: bigint, id: bigint): string {
-  const verb =
-    ['add member', 'remove member', 'update member', 'add learner'][Number(type)] ?? 'change member';
+  const verb = ['add member', 'remove member', 'update member', 'add learner'][Number(type)] ?? 'change member';
   return `${verb} ${formatEtcdId(id)}`;
 }
 
@@ -111,17 +108,11 @@ function summarizeV2Request(request: ProtoMessage): RequestSummary {
   const value = request.getString(4);
   const id = MEMBER_PATH_PATTERN.exec(path)?.[1];
   if (id !== undefined && value !== '')
-    return {
-      describe: () => `describe member ${id}: ${value}`,
-      member: { id, ...parseMemberAttributes(value) },
-    };
+    return { describe: () => `describe member ${id}: ${value}`, member: { id, ...parseMemberAttributes(value) } };
   return { describe: () => `${request.getString(2)} ${path}${value === '' ? '' : ` = ${value}`}` };
 }
 
-/**
- * Describes the requests other than puts, deletes and transactions, by field number in
- * etcdserverpb.InternalRaftRequest.
- */
+/** Describes the requests other than puts, deletes and transactions, by field number in etcdserverpb.InternalRaftRequest. */
 const DESCRIBERS_BY_FIELD: Readonly<Record<number, (request: ProtoMessage) => string>> = {
   3: (range) => describeRead(range),
   7: (compaction) => `compact through revision ${compaction.getUint64(1)}`,
@@ -147,8 +138,7 @@ const DESCRIBERS_BY_FIELD: Readonly<Record<number, (request: ProtoMessage) => st
   1202: (role) => `show role ${quote(role.getString(1))}`,
   1203: (grant) =>
     `grant a permission on ${quote(grant.getMessage(2)?.getString(2) ?? '')} to role ${quote(grant.getString(1))}`,
-  1204: (revoke) =>
-    `revoke a permission on ${quote(revoke.getString(2))} from role ${quote(revoke.getString(1))}`,
+  1204: (revoke) => `revoke a permission on ${quote(revoke.getString(2))} from role ${quote(revoke.getString(1))}`,
   1300: (version) => `set the version of the cluster to ${version.getString(1)}`,
   1301: (member) =>
     `set the attributes of member ${formatEtcdId(member.getUint64(1))}: ${quote(member.getMessage(2)?.getString(1) ?? '')}`,
@@ -158,8 +148,7 @@ const DESCRIBERS_BY_FIELD: Readonly<Record<number, (request: ProtoMessage) => st
 
 function summarizeRequest(message: ProtoMessage): RequestSummary | undefined {
   // A v2 request has an HTTP method in field 2 and a path in field 3.
-  if (/^[A-Z]+$/.test(message.getString(2)) && message.getString(3).startsWith('/'))
-    return summarizeV2Request(message);
+  if (/^[A-Z]+$/.test(message.getString(2)) && message.getString(3).startsWith('/')) return summarizeV2Request(message);
   // etcdserverpb.InternalRaftRequest: put = 4, delete_range = 5, txn = 6.
   const put = message.getMessage(4);
   if (put !== undefined) return summarizePut(put);
@@ -170,8 +159,7 @@ function summarizeRequest(message: ProtoMessage): RequestSummary | undefined {
   for (const field of message.fieldNumbers) {
     const describeRequest = DESCRIBERS_BY_FIELD[field];
     const request = message.getMessage(field);
-    if (describeRequest !== undefined && request !== undefined)
-      return { describe: () => describeRequest(request) };
+    if (describeRequest !== undefined && request !== undefined) return { describe: () => describeRequest(request) };
   }
   return undefined;
 }
@@ -222,9 +210,7 @@ function summarizeDelete(deleteRange: ProtoMessage): RequestSummary {
   const isUnbounded = rangeEnd.length === 1 && rangeEnd[0] === 0;
   const covers = (candidateKey: string) => {
     const bytes = encodeUtf8(candidateKey);
-    return (
-      compareBytes(bytes, deleteRange.getBytes(1)) >= 0 && (isUnbounded || compareBytes(bytes, rangeEnd) < 0)
-    );
+    return compareBytes(bytes, deleteRange.getBytes(1)) >= 0 && (isUnbounded || compareBytes(bytes, rangeEnd) < 0);
   };
   return {
     describe: () => `delete ${describeKeyRange(deleteRange)}`,
@@ -256,10 +242,7 @@ function describeKeyRange(range: ProtoMessage): string {
     : `all keys from ${quotedKey} to before ${quote(decodeUtf8(rangeEnd))}`;
 }
 
-/**
- * Summarizes an etcdserverpb.TxnRequest (compare = 1, success = 2, failure = 3): first its operations, then its
- * conditions.
- */
+/** Summarizes an etcdserverpb.TxnRequest (compare = 1, success = 2, failure = 3): first its operations, then its conditions. */
 function summarizeTransaction(txn: ProtoMessage): RequestSummary {
   const successOps = txn.getMessages(2).map(summarizeRequestOp);
   const failureOps = txn.getMessages(3).map(summarizeRequestOp);

@@ -1,11 +1,5 @@
 import { quoteShellArg } from '../../../lib/text/quote.ts';
-import type {
-  CheckedLog,
-  RestorableState,
-  ServerFiles,
-  StartupDiagnosis,
-  StateReport,
-} from '../log-format.ts';
+import type { CheckedLog, RestorableState, ServerFiles, StartupDiagnosis, StateReport } from '../log-format.ts';
 import { findUnusedName } from '../log-format.ts';
 import {
   buildRestorableState,
@@ -21,10 +15,7 @@ import { findStartupFailure, type StartupFailure } from './startup-failure.ts';
 const MISSING_DATABASE_WARNING =
   'member/snap/db is missing or empty. etcd would make it again from its log, without what a restored backup had.';
 
-/**
- * Matches a `wal` directory outside `member`, as when a backup of `member` was unpacked directly into the data
- * directory.
- */
+/** Matches a `wal` directory outside `member`, as when a backup of `member` was unpacked directly into the data directory. */
 const MISPLACED_WAL_PATTERN = /^(.*)(?<!\/member)\/wal$/;
 
 const MEMBER_WAL_PATTERN = /^(.*)\/member\/wal$/;
@@ -34,9 +25,7 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
   // The member's other files matter only if the entire log was checked, not just one of its files.
   const memberFiles = log.isComplete ? await readMemberFiles(files) : undefined;
   const database = memberFiles?.database;
-  const reportsByPath = new Map<string, StateReport>(
-    database === undefined ? [] : [[ETCD_DATABASE_PATH, database]],
-  );
+  const reportsByPath = new Map<string, StateReport>(database === undefined ? [] : [[ETCD_DATABASE_PATH, database]]);
   const failure =
     memberFiles && (findStartupFailure(memberFiles, log) ?? (database && (await findMisplacedFiles(files))));
   if (failure === undefined && log.ok) {
@@ -65,9 +54,7 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
   };
 }
 
-/**
- * Returns advice for a member that has its database but no WAL. `files` is relative to the directory of the database.
- */
+/** Returns advice for a member that has its database but no WAL. `files` is relative to the directory of the database. */
 export async function suggestRecoveryWithoutWal(files: ServerFiles): Promise<readonly string[]> {
   const database = await readMemberDatabase(files);
   return [
@@ -113,10 +100,7 @@ async function findMisplacedFiles(files: ServerFiles): Promise<StartupFailure | 
   };
 }
 
-/**
- * Returns advice if stray `wal` and `snap` directories sit next to `member`. etcd ignored them when it created the
- * member.
- */
+/** Returns advice if stray `wal` and `snap` directories sit next to `member`. etcd ignored them when it created the member. */
 async function suggestStrayFileRecovery(files: ServerFiles): Promise<readonly string[]> {
   const directory = MEMBER_WAL_PATTERN.exec(files.absoluteDirectory)?.[1];
   if (directory === undefined || !(await files.list('../../snap')).includes('db')) return [];

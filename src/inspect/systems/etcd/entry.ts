@@ -25,13 +25,7 @@ export function decodeWalEntry(
   }
   const isEmpty = command.length === 0;
   // The highest raftpb.EntryType is 2 (EntryConfChangeV2).
-  if (
-    !reader.isValid ||
-    index === 0n ||
-    term === 0n ||
-    entryType > 2 ||
-    (isEmpty && entryType === ENTRY_CONF_CHANGE)
-  )
+  if (!reader.isValid || index === 0n || term === 0n || entryType > 2 || (isEmpty && entryType === ENTRY_CONF_CHANGE))
     return undefined;
   const foreign = new ForeignDetails(() => decodeEtcdPayload(entryType, command), recordBytes, { crc });
   return { offset, index, term, command, foreign };

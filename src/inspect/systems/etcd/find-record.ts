@@ -68,8 +68,7 @@ export function* findNextRecord(
     const previousCrc = type === 'crc' ? crc : previousCrcs.find((seed) => crc32c(data, seed) === crc);
     if (previousCrc !== undefined) return { offset, previousCrc: previousCrc };
     const candidateEndOffset = offset + head.recordBytes;
-    const successor =
-      candidateEndOffset < dataEndOffset ? yield* readWalRecord(window, candidateEndOffset) : undefined;
+    const successor = candidateEndOffset < dataEndOffset ? yield* readWalRecord(window, candidateEndOffset) : undefined;
     budget.bytesLeft -= successor?.head.recordBytes ?? 0;
     const isConfirmed =
       successor === undefined
@@ -104,7 +103,5 @@ export function* isTornRecord(window: FileWindow, offset: number): ReadSteps<boo
 
 function* isAllZeros(window: FileWindow, from: number, to: number): ReadSteps<boolean> {
   if (!(yield* window.load(from, to - from))) return false;
-  return window.bytes
-    .subarray(from - window.chunkOffset, to - window.chunkOffset)
-    .every((byte) => byte === 0);
+  return window.bytes.subarray(from - window.chunkOffset, to - window.chunkOffset).every((byte) => byte === 0);
 }

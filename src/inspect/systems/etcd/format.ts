@@ -3,11 +3,7 @@
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { ForeignFormat, QuorumLossRecovery, StateFormat } from '../log-format.ts';
 import { suggestOtherBackup, suggestRestoreWithoutHash } from './advice.ts';
-import {
-  diagnoseEtcdStartup,
-  findRestorableDatabase,
-  suggestRecoveryWithoutWal,
-} from './diagnose-startup.ts';
+import { diagnoseEtcdStartup, findRestorableDatabase, suggestRecoveryWithoutWal } from './diagnose-startup.ts';
 import { readEtcdDiskUsage } from './disk-usage.ts';
 import { decodeWalEntry } from './entry.ts';
 import { formatKubernetesValue } from './kubernetes/describe-object.ts';
@@ -48,9 +44,7 @@ const WAL_PATH_PATTERN = /(?:^|\/)member\/wal\/[^/]+$/;
 const FORCE_NEW_CLUSTER_RECOVERY: QuorumLossRecovery = {
   discardsUncommitted: true,
   suggestCommand: (walPath) => {
-    const directory = WAL_PATH_PATTERN.test(walPath)
-      ? walPath.replace(WAL_PATH_PATTERN, '') || '.'
-      : 'DIRECTORY';
+    const directory = WAL_PATH_PATTERN.test(walPath) ? walPath.replace(WAL_PATH_PATTERN, '') || '.' : 'DIRECTORY';
     return `etcd --data-dir ${quoteShellArg(directory)} --force-new-cluster   # only once, with its other options`;
   },
 };
@@ -83,9 +77,7 @@ export const ETCD_LOG_FORMAT: ForeignFormat = {
   createWritesExtractor: createEtcdWritesExtractor,
   createReplay: EtcdEffectReplay.create,
   state: { path: '../snap/db', format: ETCD_DATABASE_FORMAT },
-  listSavedStates: (files) => [
-    { read: (isRequested) => files.read('../snap/db', () => readSavedKeys(isRequested)) },
-  ],
+  listSavedStates: (files) => [{ read: (isRequested) => files.read('../snap/db', () => readSavedKeys(isRequested)) }],
   formatValue: formatKubernetesValue,
   quorumLossRecovery: FORCE_NEW_CLUSTER_RECOVERY,
   diagnoseStartup: diagnoseEtcdStartup,

@@ -25,11 +25,8 @@ export function findKubernetesWriter(value: Uint8Array): string | undefined {
   return envelope.readTag() === 2 ? findProtobufWriter(envelope.readMessage(), typeMeta) : undefined;
 }
 
-/**
- * Matches the manager and the time of a `managedFields` entry in JSON. Other string fields may come between the two.
- */
-const MANAGED_FIELDS_PATTERN =
-  /"manager":"([^"]+)","operation":"[^"]*"(?:,"[^"]*":"[^"]*")*?,"time":"([^"]*)"/g;
+/** Matches the manager and the time of a `managedFields` entry in JSON. Other string fields may come between the two. */
+const MANAGED_FIELDS_PATTERN = /"manager":"([^"]+)","operation":"[^"]*"(?:,"[^"]*":"[^"]*")*?,"time":"([^"]*)"/g;
 
 /**
  * Returns the latest manager of a custom resource. Uses a regular expression, because parsing the JSON takes several

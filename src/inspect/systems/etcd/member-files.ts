@@ -27,10 +27,7 @@ export interface MemberFiles {
   readonly sequenceGap: readonly [string, string] | undefined;
   /** The index of the newest usable snapshot; 0 if there is none. */
   readonly snapshotIndex: number;
-  /**
-   * Whether a database sent by the leader (`INDEX.snap.db`) exists for that snapshot. It replaces the member's own
-   * database.
-   */
+  /** Whether a database sent by the leader (`INDEX.snap.db`) exists for that snapshot. It replaces the member's own database. */
   readonly hasDatabaseFromLeader: boolean;
   /** Whether the WAL has a metadata record, which identifies the member. */
   readonly hasMetadata: boolean;
@@ -80,10 +77,7 @@ export async function readMemberDatabase(files: ServerFiles): Promise<EtcdDataba
  * Reads the WAL until there is no error or the error stays at the same offset. An error that moves means that etcd is
  * writing.
  */
-async function readWalUntilStable(
-  files: ServerFiles,
-  walNames: readonly string[],
-): Promise<StartupWalReader> {
+async function readWalUntilStable(files: ServerFiles, walNames: readonly string[]): Promise<StartupWalReader> {
   let previousRead: StartupWalReader | undefined;
   for (let rereads = 0; ; rereads++) {
     const wal = new StartupWalReader();
@@ -91,8 +85,7 @@ async function readWalUntilStable(
       const isLast = name === walNames.at(-1);
       await files.read(name, (fileBytes): ReadSteps<void> => wal.read({ name, fileBytes, isLast }));
     }
-    const isStable =
-      wal.stopPoint?.error === undefined || wal.stopPoint.offset === previousRead?.stopPoint?.offset;
+    const isStable = wal.stopPoint?.error === undefined || wal.stopPoint.offset === previousRead?.stopPoint?.offset;
     if (isStable || rereads === REREADS_MAX) return wal;
     previousRead = wal;
   }
@@ -129,8 +122,7 @@ function findSequenceGap(walNames: readonly string[]): readonly [string, string]
   const parseSequence = (name: string) => Number(`0x${WAL_NAME_PATTERN.exec(name)?.[1]}`);
   for (const [i, name] of walNames.entries()) {
     const previous = walNames[i - 1];
-    if (previous !== undefined && parseSequence(name) !== parseSequence(previous) + 1)
-      return [previous, name];
+    if (previous !== undefined && parseSequence(name) !== parseSequence(previous) + 1) return [previous, name];
   }
   return undefined;
 }

@@ -43,8 +43,7 @@ export class EtcdClock {
     const idTimeMs = TIMESTAMP_WRAP_MS + Number(BigInt.asUintN(48, id) >> BigInt(COUNTER_BITS));
     const memberIdSuffix = id >> 48n;
     // Counter overflow advances the time by one millisecond per 256 requests, so allow a small difference.
-    const isSameProcess =
-      idTimeMs - (this.#lastIdTimeMsByMember.get(memberIdSuffix) ?? 0) < RESTART_GAP_MS_MIN;
+    const isSameProcess = idTimeMs - (this.#lastIdTimeMsByMember.get(memberIdSuffix) ?? 0) < RESTART_GAP_MS_MIN;
     this.#lastIdTimeMsByMember.set(memberIdSuffix, idTimeMs);
     return isSameProcess ? undefined : { timeMs: idTimeMs, precision: 'after' };
   }
@@ -62,14 +61,11 @@ export class RequestOrigins {
   readonly #namesByIdSuffix = new Map<bigint, string>();
 
   addMember({ id, name }: ForeignMember): void {
-    if (name !== undefined)
-      this.#namesByIdSuffix.set(BigInt.asUintN(MEMBER_ID_BITS, BigInt(`0x${id}`)), name);
+    if (name !== undefined) this.#namesByIdSuffix.set(BigInt.asUintN(MEMBER_ID_BITS, BigInt(`0x${id}`)), name);
   }
 
   findMemberName({ id }: Pick<RequestHeader, 'id'>): string | undefined {
     const memberIdSuffix = id >> 48n;
-    return id === 0n
-      ? undefined
-      : (this.#namesByIdSuffix.get(memberIdSuffix) ?? `…${formatEtcdId(memberIdSuffix)}`);
+    return id === 0n ? undefined : (this.#namesByIdSuffix.get(memberIdSuffix) ?? `…${formatEtcdId(memberIdSuffix)}`);
   }
 }

@@ -18,8 +18,7 @@ export interface StartupFailure {
  * undefined if etcd would start and nothing is damaged.
  */
 export function findStartupFailure(memberFiles: MemberFiles, log: CheckedLog): StartupFailure | undefined {
-  const { database, stopPoint, sequenceGap, snapshotIndex, lastIndex, commitIndex, selfRemovalIndex } =
-    memberFiles;
+  const { database, stopPoint, sequenceGap, snapshotIndex, lastIndex, commitIndex, selfRemovalIndex } = memberFiles;
   const appliedIndex = database?.consistentIndex ?? 0;
   if (database?.isReadable === false) return { text: 'Do not start etcd: its state is damaged.' };
   if (sequenceGap !== undefined)
@@ -96,9 +95,7 @@ function findSilentTruncation(
   const isLossCertain = database?.members.length === 1 && committedThrough > lastIndex;
   const lastReadableIndex = Number(lastReadableEntry?.index ?? 0n);
   const deletedEntriesText =
-    lastReadableIndex > lastIndex + 1
-      ? `entries ${lastIndex + 1} to ${lastReadableIndex}`
-      : `entry ${lastIndex + 1}`;
+    lastReadableIndex > lastIndex + 1 ? `entries ${lastIndex + 1} to ${lastReadableIndex}` : `entry ${lastIndex + 1}`;
   return {
     text: `When etcd starts, it deletes ${deletedEntriesText} from its log${lastReadableIndex > lastIndex ? '' : ', and all after it'}.`,
     notes: isLossCertain
@@ -111,10 +108,7 @@ function findSilentTruncation(
 }
 
 /** Detects damage that etcd would not notice at startup. */
-function findUnnoticedDamage(
-  { database }: MemberFiles,
-  { ok: isLogIntact }: CheckedLog,
-): StartupFailure | undefined {
+function findUnnoticedDamage({ database }: MemberFiles, { ok: isLogIntact }: CheckedLog): StartupFailure | undefined {
   if (database?.ok === false)
     return { text: 'etcd would start, but the end of its state is missing, and maybe values with it.' };
   if (isLogIntact) return undefined;

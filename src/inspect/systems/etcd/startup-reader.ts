@@ -71,11 +71,7 @@ export class StartupWalReader {
       if (typeof record !== 'string' && error === undefined) offset = record.endOffset;
       // etcd truncates the last file here and starts. Any other error makes it exit.
       else if (isLast && (error === 'end' || error === 'unexpected EOF'))
-        this.stopPoint = {
-          file: name,
-          offset,
-          hasTrailingData: (yield* findDataEnd(window, offset)) > offset,
-        };
+        this.stopPoint = { file: name, offset, hasTrailingData: (yield* findDataEnd(window, offset)) > offset };
       else this.stopPoint = { file: name, offset, error: error ?? '' };
     }
   }
@@ -90,8 +86,7 @@ export class StartupWalReader {
     const length = (highWord & 0xff_ffff) * 2 ** 32 + lowWord;
     const padding = highWord >= 2 ** 31 ? (highWord >>> 24) & 7 : 0;
     const endOffset = offset + LENGTH_FIELD_BYTES + length + padding;
-    if (endOffset > window.fileBytes || !(yield* window.load(offset, endOffset - offset)))
-      return 'unexpected EOF';
+    if (endOffset > window.fileBytes || !(yield* window.load(offset, endOffset - offset))) return 'unexpected EOF';
     const start = offset - window.chunkOffset + LENGTH_FIELD_BYTES;
     const reader = new FieldReader(window.bytes, start, start + length);
     let type = 0;
@@ -111,8 +106,7 @@ export class StartupWalReader {
 
   /** Processes a decoded record. Returns etcd's error message if etcd would reject it, otherwise undefined. */
   #acceptRecord({ type, crc, data }: DecodedRecord, file: string): string | undefined {
-    if (type === CRC_RECORD && this.#previousCrc !== 0 && crc !== this.#previousCrc)
-      return 'wal: crc mismatch';
+    if (type === CRC_RECORD && this.#previousCrc !== 0 && crc !== this.#previousCrc) return 'wal: crc mismatch';
     this.#previousCrc = crc;
     if (type === CRC_RECORD) return undefined;
     if (type === ENTRY_RECORD) return this.#acceptEntry(data, file);

@@ -155,8 +155,7 @@ export class WalReader implements ForeignReader {
   /** Reports committed entries that are missing at the end of the log. etcd refuses to start without them. */
   #checkCommitIndex(offset: number): void {
     const { lastEntry, snapshotIndex, isGapAllowed } = this.#progress;
-    const lastIndex =
-      lastEntry === undefined || lastEntry.index < snapshotIndex ? snapshotIndex : lastEntry.index;
+    const lastIndex = lastEntry === undefined || lastEntry.index < snapshotIndex ? snapshotIndex : lastEntry.index;
     const { commit } = this.#hardState;
     if (isGapAllowed || commit <= lastIndex) return;
     const detail = `the log ends with entry ${lastIndex}, but entries up to ${commit} are committed`;
@@ -201,8 +200,7 @@ export class WalReader implements ForeignReader {
     // A `state` record with a damaged type field decodes as an entry, with the vote (a member ID) as its term. So
     // reject huge terms.
     if (entry === undefined || entry.term > (lastEntry?.term ?? 0n) + BigInt(TERM_JUMP_MAX)) return false;
-    const lastIndex =
-      lastEntry === undefined || lastEntry.index < snapshotIndex ? snapshotIndex : lastEntry.index;
+    const lastIndex = lastEntry === undefined || lastEntry.index < snapshotIndex ? snapshotIndex : lastEntry.index;
     if (!isGapAllowed && entry.index > lastIndex + 1n) {
       const detail = `index ${entry.index} follows ${lastIndex}`;
       const location = { offset: record.offset, length: 0, index: lastIndex + 1n };

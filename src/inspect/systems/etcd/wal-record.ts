@@ -46,8 +46,7 @@ export interface RecordHead {
  */
 export function decodeRecordHead(bytes: Uint8Array, offset: number): RecordHead | undefined {
   // Check the tags of `type` and `crc` first, which rejects nearly every offset without a record.
-  if (bytes[offset + LENGTH_FIELD_BYTES] !== 0x08 || bytes[offset + LENGTH_FIELD_BYTES + 2] !== 0x10)
-    return undefined;
+  if (bytes[offset + LENGTH_FIELD_BYTES] !== 0x08 || bytes[offset + LENGTH_FIELD_BYTES + 2] !== 0x10) return undefined;
   const reader = new FieldReader(
     bytes,
     offset + LENGTH_FIELD_BYTES,
@@ -59,8 +58,7 @@ export function decodeRecordHead(bytes: Uint8Array, offset: number): RecordHead 
   const crc = reader.readNumber();
   const shouldHaveData = type !== 'crc';
   const dataBytes = shouldHaveData && reader.readTag() === 3 ? reader.readLength() : 0;
-  const isInvalid =
-    type === undefined || !reader.isValid || crc > 0xffff_ffff || (dataBytes === 0) === shouldHaveData;
+  const isInvalid = type === undefined || !reader.isValid || crc > 0xffff_ffff || (dataBytes === 0) === shouldHaveData;
   if (isInvalid || dataBytes > DATA_BYTES_MAX) return undefined;
   const dataOffset = reader.offset - offset;
   const messageBytes = dataOffset + dataBytes - LENGTH_FIELD_BYTES;

@@ -45,14 +45,11 @@ export const PEERS_JSON_RECOVERY: QuorumLossRecovery = {
 
 /** Returns instructions for rebuilding a server: from the other servers, from its own state, or from a backup. */
 export function suggestServerReplacement(program: Program, server: ServerDetails): readonly string[] {
-  const { statePaths, idLocationHint, removePeer, joinSteps, restoreNewCluster, port } =
-    COMMANDS_BY_PROGRAM[program];
+  const { statePaths, idLocationHint, removePeer, joinSteps, restoreNewCluster, port } = COMMANDS_BY_PROGRAM[program];
   const { id, isOnlyServer, dataDirectory: directory = 'DATA-DIRECTORY', localStatePath } = server;
   const resetSteps = [...suggestMoveAside(statePaths, server).lines, `# Start ${program}.`];
   const localStateSteps =
-    localStatePath === undefined
-      ? undefined
-      : suggestLocalStateRecovery(program, { ...server, localStatePath });
+    localStatePath === undefined ? undefined : suggestLocalStateRecovery(program, { ...server, localStatePath });
   const recoverySummary =
     localStateSteps === undefined ? 'restore the last backup' : describeLocalStateRecovery(program);
   if (isOnlyServer)
@@ -127,10 +124,7 @@ function suggestPeersFile(directory: string, port: number): string {
   return `echo '[{"id":"ITS-ID","address":"ITS-ADDRESS:${port}"}]' > ${directory}/raft/peers.json`;
 }
 
-/**
- * Returns the commands (`lines`) that move the state files into a new subdirectory of the data directory
- * (`asideDirectory`).
- */
+/** Returns the commands (`lines`) that move the state files into a new subdirectory of the data directory (`asideDirectory`). */
 function suggestMoveAside(
   statePaths: readonly string[],
   { dataDirectory: directory = 'DATA-DIRECTORY', existingFileNames }: ServerDetails,
@@ -152,8 +146,7 @@ function indent(lines: readonly string[]): readonly string[] {
 
 /** Returns instructions for restoring an intact backup. */
 export function suggestBackupRestore(program: Program | undefined, quotedPath: string): readonly string[] {
-  const commandSets =
-    program === undefined ? Object.values(COMMANDS_BY_PROGRAM) : [COMMANDS_BY_PROGRAM[program]];
+  const commandSets = program === undefined ? Object.values(COMMANDS_BY_PROGRAM) : [COMMANDS_BY_PROGRAM[program]];
   return [
     'This gives a running cluster its state:',
     ...commandSets.map((commands) => `  ${commands.restoreRunningCluster(quotedPath)}`),

@@ -74,14 +74,10 @@ export class BackupChecker {
    */
   finish(readFailure: string | undefined): StateReport {
     const { program } = this;
-    const problems =
-      readFailure === undefined ? [...this.#checkFiles(), ...this.#checkPadding()] : [readFailure];
+    const problems = readFailure === undefined ? [...this.#checkFiles(), ...this.#checkPadding()] : [readFailure];
     return {
       ok: problems.length === 0,
-      facts: [
-        ...(program === undefined ? [] : [{ name: 'program', value: program }]),
-        ...this.#listMetadataFacts(),
-      ],
+      facts: [...(program === undefined ? [] : [{ name: 'program', value: program }]), ...this.#listMetadataFacts()],
       problems,
     };
   }
@@ -102,16 +98,11 @@ export class BackupChecker {
     });
   }
 
-  /**
-   * Reports extra zeros after the archive, which Consul, Nomad and Vault reject with "unread uncompressed bytes
-   * remain".
-   */
+  /** Reports extra zeros after the archive, which Consul, Nomad and Vault reject with "unread uncompressed bytes remain". */
   #checkPadding(): readonly string[] {
     return this.#archive.zeroBlockCount <= END_BLOCKS
       ? []
-      : [
-          'it has more zeros after its end than its program accepts. Unpack it, and pack it again with tar -b1',
-        ];
+      : ['it has more zeros after its end than its program accepts. Unpack it, and pack it again with tar -b1'];
   }
 
   #listMetadataFacts(): readonly ForeignFact[] {
@@ -121,10 +112,7 @@ export class BackupChecker {
         Term: term,
         Size: stateBytes,
       } = JSON.parse(tryDecodeUtf8(this.#getFilePrefix(META_FILE)) ?? '');
-      return Object.entries({ index, term, stateBytes }).map(([name, value]) => ({
-        name,
-        value: String(value),
-      }));
+      return Object.entries({ index, term, stateBytes }).map(([name, value]) => ({ name, value: String(value) }));
     } catch {
       // The file is damaged, which the checksums already report.
       return [];

@@ -12,12 +12,7 @@ import type { Position } from '../../../logfmt/frame.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
 import type { ForeignFact, ForeignFile, ForeignLogVisitor, ForeignReader } from '../log-format.ts';
 import { EntryDecoder } from './entry-decoder.ts';
-import {
-  decodeGoTimeMs,
-  decodeMsgpackTimeMs,
-  type HashicorpEntry,
-  listStableStoreFacts,
-} from './raft-log.ts';
+import { decodeGoTimeMs, decodeMsgpackTimeMs, type HashicorpEntry, listStableStoreFacts } from './raft-log.ts';
 
 /** How many times in a row reading may restart without progress because the file changed. */
 const REREADS_MAX = 200;
@@ -75,16 +70,8 @@ export class BoltReader implements ForeignReader {
       if (this.#lastEntry !== lastEntryBefore) rereads = 0;
     }
     const detail =
-      meta === undefined
-        ? 'both copies of its metadata are damaged'
-        : 'it changes faster than it can be read';
-    this.#visitor.onProblem({
-      kind: 'not-a-log',
-      offset: 0,
-      length: fileBytes,
-      detail,
-      fatal: meta === undefined,
-    });
+      meta === undefined ? 'both copies of its metadata are damaged' : 'it changes faster than it can be read';
+    this.#visitor.onProblem({ kind: 'not-a-log', offset: 0, length: fileBytes, detail, fatal: meta === undefined });
   }
 
   *#checkMetaCopies(): ReadSteps<void> {
@@ -103,8 +90,7 @@ export class BoltReader implements ForeignReader {
       into.push(...items);
       return true;
     };
-    if (!(yield* this.#walkTree(meta.rootPageId, { meta, startKey, onLeaf: createCollector(buckets) })))
-      return false;
+    if (!(yield* this.#walkTree(meta.rootPageId, { meta, startKey, onLeaf: createCollector(buckets) }))) return false;
     const confItems: BoltItem[] = [];
     const confBucket = findBucketRoot(buckets, 'conf');
     if (

@@ -54,10 +54,7 @@ export class ChunkAssembler {
   }
 
   /** Buffers a chunk. Returns the complete command if this was its last missing chunk. */
-  #addChunk(
-    { commandId, chunkNumber, chunkCount }: ChunkInfo,
-    { term, data }: HashicorpEntry,
-  ): Uint8Array | undefined {
+  #addChunk({ commandId, chunkNumber, chunkCount }: ChunkInfo, { term, data }: HashicorpEntry): Uint8Array | undefined {
     if (term !== this.#term || this.#bufferedBytes > BUFFERED_BYTES_MAX) {
       this.#chunksByCommandId.clear();
       this.#bufferedBytes = 0;
@@ -87,12 +84,8 @@ function decodeChunkInfo({ extensions }: HashicorpEntry): ChunkInfo | undefined 
   return chunk.chunkNumber < chunk.chunkCount ? chunk : undefined;
 }
 
-function createPartialCommandPayload(
-  { timeMs }: HashicorpEntry,
-  chunk: ChunkInfo | undefined,
-): ForeignPayload {
-  const description =
-    chunk === undefined ? '' : `part ${chunk.chunkNumber + 1} of ${chunk.chunkCount} of a command`;
+function createPartialCommandPayload({ timeMs }: HashicorpEntry, chunk: ChunkInfo | undefined): ForeignPayload {
+  const description = chunk === undefined ? '' : `part ${chunk.chunkNumber + 1} of ${chunk.chunkCount} of a command`;
   return {
     kind: 'foreign',
     shownKind: 'command',

@@ -36,8 +36,7 @@ export function formatMsgpackValue(value: MsgpackValue | undefined): string {
 
 function toJsonValue(value: MsgpackValue): unknown {
   if (value instanceof Uint8Array) return tryDecodeUtf8(value) ?? formatByteCount(value);
-  if (isMsgpackMap(value))
-    return Object.fromEntries([...value].map(([name, each]) => [name, toJsonValue(each)]));
+  if (isMsgpackMap(value)) return Object.fromEntries([...value].map(([name, each]) => [name, toJsonValue(each)]));
   if (typeof value === 'bigint') return String(value);
   return Array.isArray(value) ? value.map(toJsonValue) : value;
 }

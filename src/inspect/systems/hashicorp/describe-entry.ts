@@ -3,26 +3,14 @@
 import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { decodeMsgpack, isMsgpackMap, type MsgpackMap } from '../../../logfmt/containers/msgpack.ts';
 import type { ForeignPayload } from '../foreign-entry.ts';
-import {
-  type CommandSummary,
-  formatByteCount,
-  formatMsgpackValue,
-  formatTextOrSize,
-} from './command-summary.ts';
+import { type CommandSummary, formatByteCount, formatMsgpackValue, formatTextOrSize } from './command-summary.ts';
 import { summarizeConsulCommand } from './consul/describe-command.ts';
 import { summarizeNomadCommand } from './nomad/describe-command.ts';
 import type { HashicorpEntry } from './raft-log.ts';
 import { summarizeVaultCommand } from './vault/describe-command.ts';
 
 /** The entry kind for each `LogType` of hashicorp/raft. Types 2 and 3 are no longer written. */
-const KINDS_BY_LOG_TYPE = [
-  'command',
-  'noop',
-  'configuration',
-  'configuration',
-  'noop',
-  'configuration',
-] as const;
+const KINDS_BY_LOG_TYPE = ['command', 'noop', 'configuration', 'configuration', 'noop', 'configuration'] as const;
 const BARRIER_LOG_TYPE = 4;
 export const CONFIGURATION_LOG_TYPE = 5;
 
@@ -42,11 +30,7 @@ export function decodeHashicorpPayload({
     return { ...commonFields, description, changes, ...(client === undefined ? {} : { client }) };
   }
   const words =
-    type === CONFIGURATION_LOG_TYPE
-      ? describeConfiguration(data)
-      : type === BARRIER_LOG_TYPE
-        ? 'barrier'
-        : '';
+    type === CONFIGURATION_LOG_TYPE ? describeConfiguration(data) : type === BARRIER_LOG_TYPE ? 'barrier' : '';
   return { ...commonFields, description: words, changes: [] };
 }
 
@@ -68,9 +52,7 @@ export interface ConfiguredServer {
 
 function describeConfiguration(data: Uint8Array): string {
   const servers = decodeConfiguredServers(data);
-  return (
-    servers?.map(({ id, address, role }) => `${role} ${id} at ${address}`).join(', ') ?? formatByteCount(data)
-  );
+  return servers?.map(({ id, address, role }) => `${role} ${id} at ${address}`).join(', ') ?? formatByteCount(data);
 }
 
 /** Decodes the servers in a configuration entry. Returns undefined if the entry has an older format. */
@@ -92,11 +74,7 @@ function summarizeJsonCommand(data: Uint8Array): CommandSummary | undefined {
   try {
     const { op, key, value }: { op?: unknown; key?: unknown; value?: unknown } = JSON.parse(text);
     if (typeof key !== 'string') return undefined;
-    const change = {
-      op: typeof op === 'string' ? op : '',
-      key,
-      value: typeof value === 'string' ? value : '',
-    };
+    const change = { op: typeof op === 'string' ? op : '', key, value: typeof value === 'string' ? value : '' };
     return { description: text, changes: [change] };
   } catch {
     // A command does not have to be JSON.

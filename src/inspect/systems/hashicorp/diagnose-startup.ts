@@ -19,10 +19,7 @@ export interface LogStoreDetails {
   readonly damageConsequence: string;
   /** Why the server would not start, according to the store's other files. */
   readonly failure?: string | undefined;
-  /**
-   * Rereads the index of the last entry. Defined only for a store that refuses to append an entry after a gap
-   * (raft-wal).
-   */
+  /** Rereads the index of the last entry. Defined only for a store that refuses to append an entry after a gap (raft-wal). */
   readonly readLastIndex?: () => Promise<bigint | undefined>;
 }
 
@@ -38,15 +35,13 @@ export async function diagnoseHashicorpStartup(
   if (!log.isComplete && log.ok) return { stateReports: new Map(), advice: [] };
   const { raftDirectory } = store;
   const existingFileNames = await files.list(`${raftDirectory}/..`);
-  const program =
-    findProgramInLog(log) ?? inferProgramFromFiles(existingFileNames, await files.list(raftDirectory));
+  const program = findProgramInLog(log) ?? inferProgramFromFiles(existingFileNames, await files.list(raftDirectory));
   const state =
     program === 'Vault'
       ? await readVaultState(`${raftDirectory}/..`, files)
       : await checkSnapshots(raftDirectory, files);
   // A real data directory contains `serf` or `node-id`. Without them, the log was probably copied without its state.
-  const isOutsideDataDirectory =
-    !existingFileNames.includes('serf') && !existingFileNames.includes('node-id');
+  const isOutsideDataDirectory = !existingFileNames.includes('serf') && !existingFileNames.includes('node-id');
   const failureBesidesDamage = log.isComplete
     ? (store.failure ??
       findMissingVaultState(log, files, { state, program }) ??
@@ -65,10 +60,7 @@ export async function diagnoseHashicorpStartup(
       ([path, { problems }]) =>
         `${path.replace(raftDirectory, 'raft')} is damaged: ${problems.join(', ')}. The server starts ${fallbackText}.`,
     );
-    return {
-      stateReports: new Map(intactReports),
-      advice: [...notes, ...describeMissingFiles(log, state, program)],
-    };
+    return { stateReports: new Map(intactReports), advice: [...notes, ...describeMissingFiles(log, state, program)] };
   }
   const server = {
     ...(await collectServerDetails(log, files, { state, store, program })),
@@ -81,9 +73,7 @@ export async function diagnoseHashicorpStartup(
   return { stateReports: state.reports, failure: `${program ?? 'The server'} ${failure}.`, advice };
 }
 
-/**
- * Returns why the server would not start despite an intact log: its state is damaged, or ends before the log starts.
- */
+/** Returns why the server would not start despite an intact log: its state is damaged, or ends before the log starts. */
 function findStateFailure(
   { first: firstEntry }: CheckedLog,
   { reports, index: stateIndex, preventsStart }: StartupState,
@@ -96,8 +86,7 @@ function findStateFailure(
     (reports.size === 0 && isOutsideDataDirectory)
   )
     return undefined;
-  const stateText =
-    stateIndex === undefined ? 'it has no snapshot' : `its state ends with entry ${stateIndex}`;
+  const stateText = stateIndex === undefined ? 'it has no snapshot' : `its state ends with entry ${stateIndex}`;
   return `would not start: ${stateText}, but its log begins with entry ${firstEntry.index}`;
 }
 
@@ -126,12 +115,9 @@ function findMissingVaultState(
   { directory }: ServerFiles,
   context: { readonly state: StartupState; readonly program: Program | undefined },
 ): string | undefined {
-  if (context.program !== 'Vault' || last === undefined || !RAFT_DIRECTORY_PATTERN.test(directory))
-    return undefined;
+  if (context.program !== 'Vault' || last === undefined || !RAFT_DIRECTORY_PATTERN.test(directory)) return undefined;
   // A `vault.db` counts as present if it is damaged or has keys.
-  const hasState = [...context.state.reports.values()].some(
-    ({ ok, facts }) => !ok || findFact(facts, 'keys') !== '0',
-  );
+  const hasState = [...context.state.reports.values()].some(({ ok, facts }) => !ok || findFact(facts, 'keys') !== '0');
   if (hasState) return undefined;
   return `also needs ${VAULT_DATABASE_FILE}, which is missing or empty here. If this is only a copy of the log, copy that file too. Without it, Vault would run, but stay sealed and uninitialized`;
 }
@@ -149,9 +135,7 @@ function describeMissingFiles(
     ];
   if (first === undefined || first.index === 1n) return [];
   const name = program ?? 'its server';
-  return [
-    `The log begins with entry ${first.index}. To start, ${name} also needs raft/snapshots, which is not here.`,
-  ];
+  return [`The log begins with entry ${first.index}. To start, ${name} also needs raft/snapshots, which is not here.`];
 }
 
 function findProgramInLog({ facts }: CheckedLog): Program | undefined {
@@ -172,21 +156,15 @@ function inferProgramFromFiles(
 async function collectServerDetails(
   { ok: isLogIntact, facts, last }: CheckedLog,
   files: ServerFiles,
-  context: {
-    readonly state: StartupState;
-    readonly store: LogStoreDetails;
-    readonly program: Program | undefined;
-  },
+  context: { readonly state: StartupState; readonly store: LogStoreDetails; readonly program: Program | undefined },
 ): Promise<Omit<ServerDetails, 'existingFileNames'>> {
   const { state, store, program } = context;
   const id = (await files.read(`${store.raftDirectory}/../node-id`, readText))?.trim();
   // A log that is damaged or ends before the state may miss servers that joined later. Vault also lists them in its
   // state.
   const isLogUpToDate = isLogIntact && (last?.index ?? 0n) >= (state.index ?? 0n);
-  const stateServers =
-    isLogUpToDate || (program === 'Vault' && state.path !== undefined) ? state.servers : undefined;
-  const servers =
-    ((isLogUpToDate ? findFact(facts, 'servers') : undefined) ?? stateServers)?.split(', ') ?? [];
+  const stateServers = isLogUpToDate || (program === 'Vault' && state.path !== undefined) ? state.servers : undefined;
+  const servers = ((isLogUpToDate ? findFact(facts, 'servers') : undefined) ?? stateServers)?.split(', ') ?? [];
   return {
     id,
     isOnlyServer: servers.length === 1 && (id === undefined || servers[0]?.startsWith(`${id} at `) === true),

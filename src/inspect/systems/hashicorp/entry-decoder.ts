@@ -34,11 +34,7 @@ export class EntryDecoder {
     if (storedEntry.type === CONFIGURATION_LOG_TYPE)
       this.#servers = decodeConfiguredServers(storedEntry.data) ?? this.#servers;
     // Type 0 is a command.
-    if (
-      storedEntry.type === 0 &&
-      this.#program === undefined &&
-      this.#examinedCommandCount < EXAMINED_COMMANDS_MAX
-    ) {
+    if (storedEntry.type === 0 && this.#program === undefined && this.#examinedCommandCount < EXAMINED_COMMANDS_MAX) {
       this.#examinedCommandCount++;
       this.#program = summarizeCommand(storedEntry.data).program;
     }

@@ -28,10 +28,7 @@ const CONDITION_ASSUMPTION = 'its condition held';
 export class KeyReplay implements ForeignReplay {
   readonly #items = new Map<string, StoredItem>();
   readonly #isRequested: (key: string) => boolean;
-  /**
-   * The keys whose value or absence the log has shown. Undefined if the replay has the complete state, and so knows
-   * all keys.
-   */
+  /** The keys whose value or absence the log has shown. Undefined if the replay has the complete state, and so knows all keys. */
   readonly #seenKeys: Set<string> | undefined;
 
   constructor({ isComplete, isRequested }: ForeignReplayOptions) {
@@ -55,10 +52,7 @@ export class KeyReplay implements ForeignReplay {
       return this.#isSeen(key) && ifIndex !== (item?.modifyIndex ?? 0n);
     });
     if (hasFailedCondition) return { changes: [], refusal: 'its condition was false', ...timeField };
-    return {
-      changes: requestedChanges.flatMap((change) => this.#applyChange(change, index, isAssumed)),
-      ...timeField,
-    };
+    return { changes: requestedChanges.flatMap((change) => this.#applyChange(change, index, isAssumed)), ...timeField };
   }
 
   /** Sets a key without reporting a change, as when loading a saved state. */
@@ -74,8 +68,7 @@ export class KeyReplay implements ForeignReplay {
     for (const key of [...this.#items.keys()].sort()) {
       const item = this.#items.get(key);
       if (item === undefined) continue;
-      const descriptionField =
-        tryDecodeUtf8(item.value) === undefined ? { words: formatStoredValue(item.value) } : {};
+      const descriptionField = tryDecodeUtf8(item.value) === undefined ? { words: formatStoredValue(item.value) } : {};
       yield { key, value: item.value, revision: Number(item.modifyIndex) || undefined, ...descriptionField };
     }
   }

@@ -1,9 +1,4 @@
-import {
-  decodeMsgpack,
-  isMsgpackMap,
-  type MsgpackValue,
-  measureMsgpack,
-} from '../../../logfmt/containers/msgpack.ts';
+import { decodeMsgpack, isMsgpackMap, type MsgpackValue, measureMsgpack } from '../../../logfmt/containers/msgpack.ts';
 
 /** A command as Consul and Nomad write it: one byte for the message type, then the fields in MessagePack. */
 export interface MsgpackCommand {

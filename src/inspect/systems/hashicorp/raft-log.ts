@@ -46,9 +46,7 @@ export function decodeMsgpackTimeMs(bytes: Uint8Array): number | undefined {
 }
 
 function toUnixMs(seconds: bigint, nanoseconds: number): number | undefined {
-  return seconds === -UNIX_EPOCH_SECONDS
-    ? undefined
-    : Number(seconds) * 1_000 + Math.floor(nanoseconds / 1e6);
+  return seconds === -UNIX_EPOCH_SECONDS ? undefined : Number(seconds) * 1_000 + Math.floor(nanoseconds / 1e6);
 }
 
 /** Returns the term and, if the server has voted in that term, its vote, as name-value pairs for a report. */
@@ -60,8 +58,5 @@ export function listStableStoreFacts(
   const term = getNumber('CurrentTerm');
   const vote = values.get('LastVoteCand');
   const hasVoted = vote !== undefined && getNumber('LastVoteTerm') === term;
-  return [
-    { name: 'term', value: String(term) },
-    ...(hasVoted ? [{ name: 'votedFor', value: decodeUtf8(vote) }] : []),
-  ];
+  return [{ name: 'term', value: String(term) }, ...(hasVoted ? [{ name: 'votedFor', value: decodeUtf8(vote) }] : [])];
 }

@@ -10,10 +10,7 @@ import { readVaultKeys, VAULT_DATABASE_FILE } from './vault/database.ts';
  * Lists the states from which a replay can start: the snapshots of Consul or Nomad, and Vault's database.
  * `raftDirectory` is the path of `raft`, relative to the log directory.
  */
-export async function listSavedStates(
-  raftDirectory: string,
-  files: ServerFiles,
-): Promise<readonly SavedStateSource[]> {
+export async function listSavedStates(raftDirectory: string, files: ServerFiles): Promise<readonly SavedStateSource[]> {
   const snapshots = await listHashicorpSnapshots(raftDirectory, files);
   const vaultDatabasePath = `${raftDirectory}/../${VAULT_DATABASE_FILE}`;
   return [
@@ -29,9 +26,7 @@ export async function listSavedStates(
   ];
 }
 
-function* loadReplayFromSnapshot(
-  isRequested: (key: string) => boolean,
-): ReadSteps<ForeignReplay | undefined> {
+function* loadReplayFromSnapshot(isRequested: (key: string) => boolean): ReadSteps<ForeignReplay | undefined> {
   const loader = new SnapshotLoader(isRequested);
   for (let position = 0; ; ) {
     const chunk = yield { position, length: SCAN_CHUNK_BYTES };

@@ -1,10 +1,5 @@
 import { concatBytes, decodeUtf8 } from '../../../lib/bytes.ts';
-import {
-  decodeMsgpack,
-  isMsgpackMap,
-  type MsgpackValue,
-  measureMsgpack,
-} from '../../../logfmt/containers/msgpack.ts';
+import { decodeMsgpack, isMsgpackMap, type MsgpackValue, measureMsgpack } from '../../../logfmt/containers/msgpack.ts';
 import { createMaskedEntry, type EntryContent, SECRET_MASK } from '../foreign-entry.ts';
 import { isProtobufCommand } from './consul/describe-command.ts';
 import { decodeHashicorpPayload } from './describe-entry.ts';
@@ -56,10 +51,7 @@ function maskFields(bytes: Uint8Array, fields: MsgpackValue | undefined): Uint8A
   for (const secret of fields === undefined ? [] : findSecrets(fields)) {
     const secretOffset = secret.byteOffset - bytes.byteOffset;
     pieces.push(
-      bytes.subarray(
-        copiedUpToOffset,
-        secretOffset - measureStringHeader(bytes, secretOffset, secret.length),
-      ),
+      bytes.subarray(copiedUpToOffset, secretOffset - measureStringHeader(bytes, secretOffset, secret.length)),
       encodeMsgpackString(SECRET_MASK),
     );
     copiedUpToOffset = secretOffset + secret.length;
@@ -75,11 +67,7 @@ function findSecrets(value: MsgpackValue, path = '', name = ''): readonly Uint8A
     const key = value.get('Key');
     return [...value].flatMap(([field, child]) =>
       // In the key-value store, judge a `Value` by the name of its `Key`.
-      findSecrets(
-        child,
-        `${path}.${field}`,
-        field === 'Value' && key instanceof Uint8Array ? decodeUtf8(key) : field,
-      ),
+      findSecrets(child, `${path}.${field}`, field === 'Value' && key instanceof Uint8Array ? decodeUtf8(key) : field),
     );
   }
   return Array.isArray(value) ? value.flatMap((child) => findSecrets(child, path, name)) : [];
@@ -88,9 +76,7 @@ function findSecrets(value: MsgpackValue, path = '', name = ''): readonly Uint8A
 /** Whether a byte string is itself MessagePack with secrets in it, as in some of Consul's config entries. */
 function hasSecretsInside(value: Uint8Array, path: string): boolean {
   const fields = decodeMsgpack(value);
-  return (
-    isMsgpackMap(fields) && measureMsgpack(value) === value.length && findSecrets(fields, path).length > 0
-  );
+  return isMsgpackMap(fields) && measureMsgpack(value) === value.length && findSecrets(fields, path).length > 0;
 }
 
 /**
@@ -100,8 +86,7 @@ function hasSecretsInside(value: Uint8Array, path: string): boolean {
 function measureStringHeader(bytes: Uint8Array, offset: number, length: number): number {
   if (length < 32 && bytes[offset - 1] === 0xa0 + length) return 1;
   const isHeaderType = (type: number | undefined, ...types: readonly number[]) => types.includes(type ?? 0);
-  if (length < 2 ** 8 && bytes[offset - 1] === length && isHeaderType(bytes[offset - 2], 0xc4, 0xd9))
-    return 2;
+  if (length < 2 ** 8 && bytes[offset - 1] === length && isHeaderType(bytes[offset - 2], 0xc4, 0xd9)) return 2;
   return isHeaderType(bytes[offset - 3], 0xc5, 0xda) ? 3 : 5;
 }
 

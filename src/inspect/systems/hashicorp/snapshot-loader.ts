@@ -44,8 +44,7 @@ export class SnapshotLoader {
 
   /** A replay that starts from the loaded state; undefined if the snapshot is incomplete or damaged. */
   get replay(): ForeignReplay | undefined {
-    const isFullyLoaded =
-      this.#decodeRow !== undefined && !this.#isDamaged && this.#pendingBytes.length === 0;
+    const isFullyLoaded = this.#decodeRow !== undefined && !this.#isDamaged && this.#pendingBytes.length === 0;
     return isFullyLoaded
       ? new HashicorpReplay(this.#options, { consulReplay: this.#consulReplay, keyReplay: this.#keyReplay })
       : undefined;
@@ -89,10 +88,7 @@ export class SnapshotLoader {
     const body = bytes.subarray(1);
     const decoded = decodeMsgpackWithLength(body);
     if (decoded === undefined) return 1 + measureMsgpack(body);
-    return {
-      length: 1 + decoded.length,
-      apply: () => this.#restoreRow(getMessageType(bytes), decoded.value),
-    };
+    return { length: 1 + decoded.length, apply: () => this.#restoreRow(getMessageType(bytes), decoded.value) };
   }
 
   #restoreRow(type: number, fields: MsgpackValue): void {
@@ -104,9 +100,7 @@ export class SnapshotLoader {
   #decodeVaultRow(bytes: Uint8Array): RowOrNeededBytes {
     const varintBytes = bytes.findIndex((byte) => byte < 0x80) + 1;
     if (varintBytes === 0) return bytes.length + 1;
-    const messageBytes = bytes
-      .subarray(0, varintBytes)
-      .reduceRight((sum, byte) => sum * 128 + (byte & 127), 0);
+    const messageBytes = bytes.subarray(0, varintBytes).reduceRight((sum, byte) => sum * 128 + (byte & 127), 0);
     const length = varintBytes + messageBytes;
     if (length > bytes.length) return length;
     const row = ProtoMessage.decode(bytes.subarray(varintBytes, length));

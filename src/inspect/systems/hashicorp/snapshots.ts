@@ -25,9 +25,7 @@ export interface StartupState {
   readonly index: bigint | undefined;
   /** Whether the server would exit at startup, because it has a state but none that is intact. */
   readonly preventsStart: boolean;
-  /**
-   * The cluster's servers according to the state, each as `ID at ADDRESS`, separated by commas; undefined if unknown.
-   */
+  /** The cluster's servers according to the state, each as `ID at ADDRESS`, separated by commas; undefined if unknown. */
   readonly servers?: string | undefined;
 }
 
@@ -51,10 +49,7 @@ interface Snapshot extends Position {
 }
 
 /** Lists the snapshots, newest first. */
-export async function listHashicorpSnapshots(
-  raftDirectory: string,
-  files: ServerFiles,
-): Promise<readonly Snapshot[]> {
+export async function listHashicorpSnapshots(raftDirectory: string, files: ServerFiles): Promise<readonly Snapshot[]> {
   const directory = `${raftDirectory}/snapshots`;
   return (await files.list(directory))
     .flatMap((name) => {
@@ -81,13 +76,7 @@ export async function checkSnapshots(raftDirectory: string, files: ServerFiles):
     const facts = [{ name: 'index', value: String(index) }];
     reports.set(path, { ok: problem === undefined, facts, problems: problem === undefined ? [] : [problem] });
     if (problem === undefined)
-      return {
-        reports,
-        path: `raft/snapshots/${name}`,
-        index,
-        preventsStart: false,
-        servers: meta?.servers,
-      };
+      return { reports, path: `raft/snapshots/${name}`, index, preventsStart: false, servers: meta?.servers };
     preventsStart ||= meta !== undefined;
   }
   return { reports, path: undefined, index: undefined, preventsStart: preventsStart };
@@ -99,13 +88,11 @@ export async function findSnapshotProblem(
   files: ServerFiles,
   meta?: SnapshotMeta,
 ): Promise<string | undefined> {
-  const { stateBytes, crc: expectedCrc } =
-    meta ?? (await files.read(`${path}/meta.json`, readSnapshotMeta)) ?? {};
+  const { stateBytes, crc: expectedCrc } = meta ?? (await files.read(`${path}/meta.json`, readSnapshotMeta)) ?? {};
   if (stateBytes === undefined) return 'its meta.json is missing or damaged';
   const actual = await files.read(`${path}/state.bin`, computeStateChecksum);
   if (actual === undefined) return 'its state.bin is missing';
-  if (actual.stateBytes !== stateBytes)
-    return `its state.bin has ${actual.stateBytes} bytes instead of ${stateBytes}`;
+  if (actual.stateBytes !== stateBytes) return `its state.bin has ${actual.stateBytes} bytes instead of ${stateBytes}`;
   return actual.crc === expectedCrc ? undefined : 'the checksum of its state.bin does not match';
 }
 

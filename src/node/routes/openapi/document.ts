@@ -125,9 +125,7 @@ function buildHeadersObject(names: readonly string[]): unknown {
 
 /** Serializes the document, writing each named schema once and a `$ref` wherever it is used. */
 function serializeWithRefs(document: object): string {
-  const namesBySchema = new Map<unknown, string>(
-    Object.entries(SCHEMAS).map(([name, schema]) => [schema, name]),
-  );
+  const namesBySchema = new Map<unknown, string>(Object.entries(SCHEMAS).map(([name, schema]) => [schema, name]));
   return JSON.stringify(document, function (this: unknown, _, value: unknown) {
     // `this` is the object that contains `value`. Within `SCHEMAS`, write the definition itself.
     const name = this === SCHEMAS ? undefined : namesBySchema.get(value);

@@ -77,10 +77,7 @@ export const CONSISTENCY_PARAMETER = defineQueryParameter(
 
 /** The session headers, which ensure that a command is applied only once even if it is retried. */
 export const SESSION_PARAMETERS: readonly OperationParameter[] = [
-  defineHeaderParameter(
-    HEADERS.session,
-    'The id of a session: 32 hexadecimal digits. Send all four headers or none.',
-  ),
+  defineHeaderParameter(HEADERS.session, 'The id of a session: 32 hexadecimal digits. Send all four headers or none.'),
   defineHeaderParameter(HEADERS.sequence, 'The number of the command in its session, from 1.', integer),
   defineHeaderParameter(HEADERS.acknowledged, 'The lowest number without a response so far.', integer),
   defineHeaderParameter(HEADERS.sessionOpened, '`lastApplied` of a node when the session began.', integer),

@@ -79,8 +79,7 @@ const COMMON_COMMAND_FIELDS = {
   errors: WRITE_ERRORS,
 };
 
-const BAD_WRITE_DESCRIPTION =
-  '`bad-request`, also for a condition or an expiry in the query, such as `cas` or `ttl`.';
+const BAD_WRITE_DESCRIPTION = '`bad-request`, also for a condition or an expiry in the query, such as `cas` or `ttl`.';
 
 /**
  * Every operation of the client API, by method and path; messages between nodes are left out. A parameter at the end
@@ -231,13 +230,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     response: toJsonContent(probeResult),
     errors: ['bad-request'],
   },
-  'GET /raft/id': {
-    id: 'getId',
-    tag: 'cluster',
-    summary: 'The id of the node.',
-    response: TEXT_CONTENT,
-    errors: [],
-  },
+  'GET /raft/id': { id: 'getId', tag: 'cluster', summary: 'The id of the node.', response: TEXT_CONTENT, errors: [] },
   'POST /raft/configuration': {
     id: 'setMembers',
     tag: 'cluster',
@@ -262,14 +255,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     summary: 'Make another node the leader.',
     body: toJsonContent(transferRequest),
     response: toJsonContent(transferResult),
-    errors: [
-      ...LEADER_ERRORS,
-      'bad-request',
-      'usage',
-      'change-in-progress',
-      'unsupported',
-      'outcome-unknown',
-    ],
+    errors: [...LEADER_ERRORS, 'bad-request', 'usage', 'change-in-progress', 'unsupported', 'outcome-unknown'],
   },
   'POST /raft/upgrade': {
     id: 'finishUpgrade',

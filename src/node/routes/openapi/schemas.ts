@@ -12,20 +12,8 @@ import type {
 import type { Denial } from '../../../lib/denial.ts';
 import type { ErrorBody } from '../../../net/http/error-body.ts';
 import type { LockState } from '../../../raft/model/lock.ts';
-import type {
-  ReservationRequest,
-  ReservationResult,
-  TransferResult,
-  UpgradeResult,
-} from '../../../raft/service.ts';
-import type {
-  Latency,
-  LinkStats,
-  PeerStats,
-  RecentLatency,
-  ServiceEvent,
-  ServiceStats,
-} from '../../../raft/stats.ts';
+import type { ReservationRequest, ReservationResult, TransferResult, UpgradeResult } from '../../../raft/service.ts';
+import type { Latency, LinkStats, PeerStats, RecentLatency, ServiceEvent, ServiceStats } from '../../../raft/stats.ts';
 import {
   annotate,
   array,
@@ -117,12 +105,7 @@ const recentLatency = object<RecentLatency>({
   maxMs: nullable(number),
 });
 
-const latency = object<Latency>({
-  count: integer,
-  sumMs: number,
-  buckets: array(integer),
-  recent: recentLatency,
-});
+const latency = object<Latency>({ count: integer, sumMs: number, buckets: array(integer), recent: recentLatency });
 
 const peerStats = object<PeerStats>({
   id: string,
@@ -131,12 +114,7 @@ const peerStats = object<PeerStats>({
   lagMs: nullable(number),
   snapshotBytes: nullable(integer),
   restarts: optional(
-    object({
-      count: integer,
-      withinMs: nullable(number),
-      lastMs: nullable(number),
-      lastAwayMs: optional(number),
-    }),
+    object({ count: integer, withinMs: nullable(number), lastMs: nullable(number), lastAwayMs: optional(number) }),
   ),
 });
 

@@ -26,22 +26,13 @@ const STARTUP_WAIT_SUGGESTION: Suggestion = {
   text: 'After a start, etcd answers only once it reaches a majority. Its log shows what prevents that, such as an expired peer certificate.',
 };
 
-/**
- * Reports addresses that the user gave, but that belong to another cluster. All other rules look at one cluster only.
- */
+/** Reports addresses that the user gave, but that belong to another cluster. All other rules look at one cluster only. */
 export const findOtherEtcdClusters: EtcdRule = ({ otherClusterResults, clusterId }) => {
   if (otherClusterResults.length === 0) return [];
   const urls = otherClusterResults.map(({ url }) => url).join(', ');
   const ids = [...new Set(otherClusterResults.map(({ status }) => status?.clusterId))].join(', ');
   const message = `The addresses belong to different clusters: ${urls} to ${ids}, the others to ${clusterId}, which is shown.`;
-  return [
-    {
-      code: 'other-cluster',
-      nodes: [],
-      message,
-      suggestions: [{ text: 'Give the addresses of one cluster.' }],
-    },
-  ];
+  return [{ code: 'other-cluster', nodes: [], message, suggestions: [{ text: 'Give the addresses of one cluster.' }] }];
 };
 
 /** Reports two parts of one cluster that both commit writes. Only the operator knows which part to keep. */
@@ -94,9 +85,7 @@ export const findLostEtcdQuorum: EtcdRule = (observation) => {
     ? `Writes are not possible: ${reason}.`
     : `It is unknown whether writes are possible: ${reason}.${describeLeaderless(runningVoters)}`;
   const suggestions = [
-    ...(isOutageCertain
-      ? []
-      : [{ text: 'Run this command on the machine of a member that does not answer here.' }]),
+    ...(isOutageCertain ? [] : [{ text: 'Run this command on the machine of a member that does not answer here.' }]),
     ...suggestMemberRestarts(missing),
     ...suggestUpgradeCrashFix(observation),
     ...(isOutageCertain && alarms.length === 0 && missing.some(({ hasStarted }) => hasStarted)
@@ -106,10 +95,7 @@ export const findLostEtcdQuorum: EtcdRule = (observation) => {
   return [{ code: isOutageCertain ? 'no-quorum' : 'out-of-reach', nodes: missing, message, suggestions }];
 };
 
-/**
- * Returns a sentence if none of the responding members has a leader. Members that this host cannot reach may still
- * have one.
- */
+/** Returns a sentence if none of the responding members has a leader. Members that this host cannot reach may still have one. */
 function describeLeaderless(runningVoters: readonly EtcdMember[]): string {
   if (runningVoters.length === 0 || runningVoters.some(({ facts }) => facts?.hasLeader === true)) return '';
   return ` ${formatNodeNames(runningVoters)} ${runningVoters.length === 1 ? 'has' : 'have'} no leader.`;
@@ -162,15 +148,9 @@ function buildOutOfReachFinding(member: EtcdMember, isLeader: boolean): Finding 
   return { code: 'out-of-reach', nodes: [member], message, suggestions };
 }
 
-/**
- * Suggests how to bring back unresponsive members. Gives no start command, because how etcd is started is unknown
- * here.
- */
+/** Suggests how to bring back unresponsive members. Gives no start command, because how etcd is started is unknown here. */
 function suggestMemberRestarts(missing: readonly EtcdMember[]): readonly Suggestion[] {
-  const suggestionsByFailure: readonly (readonly [
-    EtcdMember[],
-    (memberNames: string) => readonly string[],
-  ])[] = [
+  const suggestionsByFailure: readonly (readonly [EtcdMember[], (memberNames: string) => readonly string[]])[] = [
     [
       missing.filter(({ probeFailure }) => probeFailure?.type === 'silent'),
       (memberNames) => [
@@ -251,10 +231,7 @@ export const findDisconnectedFollowers: EtcdRule = (observation, { explainedMemb
     !disconnectedFollowers.includes(closedMember)
   ) {
     const message = `The other members cannot connect to ${closedMember.name} at ${closedMember.peerUrls.join(', ')}. If the leader fails, there may be no new one.`;
-    const updateCommand = etcdctl(
-      pickCommandTarget(observation),
-      `member update ${closedMember.id} --peer-urls=URL`,
-    );
+    const updateCommand = etcdctl(pickCommandTarget(observation), `member update ${closedMember.id} --peer-urls=URL`);
     const suggestions = [
       ...suggestPeerTest(first, closedMember),
       { text: `${updateCommand}   # if ${closedMember.name} has another address` },
@@ -266,12 +243,7 @@ export const findDisconnectedFollowers: EtcdRule = (observation, { explainedMemb
       ? `${first.name} gets nothing from another follower. If the leader fails, there may be no new one.`
       : `${formatNodeNames(disconnectedFollowers)} get nothing from each other. If the leader fails, there may be no new one.`;
   return [
-    {
-      code: 'partition',
-      nodes: disconnectedFollowers,
-      message,
-      suggestions: suggestTwoWayPeerTest(first, second),
-    },
+    { code: 'partition', nodes: disconnectedFollowers, message, suggestions: suggestTwoWayPeerTest(first, second) },
   ];
 };
 
@@ -294,8 +266,7 @@ function findMemberClosedToPeers({ members }: EtcdObservation): EtcdMember | und
 export const findMissingEtcdLeader: EtcdRule = (observation) => {
   const { members, leader, hasLeader } = observation;
   const runningVoters = members.filter(isMemberRunning).filter(({ isLearner }) => !isLearner);
-  if (hasLeader || leader !== null || runningVoters.length < computeAvailability(observation).quorum)
-    return [];
+  if (hasLeader || leader !== null || runningVoters.length < computeAvailability(observation).quorum) return [];
   const peerTests = suggestTwoWayPeerTest(runningVoters[0], runningVoters[1]);
   // Also check the traffic: if packets are dropped, etcd still counts the connections as active.
   const areDisconnected = runningVoters.every(
@@ -319,14 +290,9 @@ export const findMissingEtcdLeader: EtcdRule = (observation) => {
 };
 
 /** Suggests testing the connection in both directions, because it may fail in only one. */
-function suggestTwoWayPeerTest(
-  one: EtcdMember | undefined,
-  other: EtcdMember | undefined,
-): readonly Suggestion[] {
+function suggestTwoWayPeerTest(one: EtcdMember | undefined, other: EtcdMember | undefined): readonly Suggestion[] {
   const [forwardTest, logHint] = suggestPeerTest(one, other);
-  return [forwardTest, ...suggestPeerTest(other, one).slice(0, 1), logHint].filter(
-    (each) => each !== undefined,
-  );
+  return [forwardTest, ...suggestPeerTest(other, one).slice(0, 1), logHint].filter((each) => each !== undefined);
 }
 
 /** Returns two suggestions: a `curl` command that tests the connection, and a hint to read the log. */

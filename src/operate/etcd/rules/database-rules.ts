@@ -22,9 +22,7 @@ export const findFullDatabases: EtcdRule = (observation, context) => {
   const alarms = observation.alarms.filter(({ type }) => type === 'NOSPACE');
   if (alarms.length === 0) return [];
   const disarmSuggestion = { text: context.etcdctl(pickCommandTarget(observation), 'alarm disarm') };
-  const alarmedMembers = observation.members.filter(({ id }) =>
-    alarms.some(({ memberId }) => memberId === id),
-  );
+  const alarmedMembers = observation.members.filter(({ id }) => alarms.some(({ memberId }) => memberId === id));
   const stillFullMembers = observation.members
     .filter(isMemberRunning)
     .filter((member) => getQuotaUsageRatio(member) >= QUOTA_WARNING_RATIO);
@@ -34,8 +32,7 @@ export const findFullDatabases: EtcdRule = (observation, context) => {
     return [{ code: 'state-full', nodes: alarmedMembers, message, suggestions: [disarmSuggestion] }];
   }
   const quotaBytes = alarmedMembers.find(isMemberRunning)?.facts.quotaBytes;
-  const quotaText =
-    typeof quotaBytes === 'number' && quotaBytes > 0 ? ` of ${toMegabytes(quotaBytes)} MB` : '';
+  const quotaText = typeof quotaBytes === 'number' && quotaBytes > 0 ? ` of ${toMegabytes(quotaBytes)} MB` : '';
   // An alarm can outlive the member that raised it.
   const affectedNames = alarmedMembers.length === 0 ? 'a member' : formatNodeNames(alarmedMembers);
   const [database, reachedText] =
@@ -57,9 +54,7 @@ const LARGER_QUOTA_SUGGESTION = {
 export const findNearlyFullDatabases: EtcdRule = (observation, context) => {
   const nearlyFull = observation.members
     .filter(isMemberRunning)
-    .filter(
-      (member) => getQuotaUsageRatio(member) >= QUOTA_WARNING_RATIO && !context.explainedMembers.has(member),
-    )
+    .filter((member) => getQuotaUsageRatio(member) >= QUOTA_WARNING_RATIO && !context.explainedMembers.has(member))
     .toSorted((a, b) => getQuotaUsageRatio(b) - getQuotaUsageRatio(a));
   const [fullest] = nearlyFull;
   if (fullest === undefined || observation.alarms.length > 0) return [];
@@ -92,8 +87,7 @@ function suggestCompactAndDefrag(
   const compactedRevision = Math.max(
     0,
     ...running.map(
-      ({ pollResult }) =>
-        getGauge(pollResult.readings.at(-1)?.metrics, 'etcd_debugging_mvcc_compact_revision') ?? 0,
+      ({ pollResult }) => getGauge(pollResult.readings.at(-1)?.metrics, 'etcd_debugging_mvcc_compact_revision') ?? 0,
     ),
   );
   const isCompacted = revision <= compactedRevision;
@@ -103,10 +97,7 @@ function suggestCompactAndDefrag(
     firstFullMember === undefined ? pickCommandTarget(observation) : [firstFullMember],
     `compact --physical ${revision}`,
   );
-  return [
-    ...(isCompacted || revision === 0 ? [] : [{ text: compactCommand }]),
-    { text: etcdctl(members, 'defrag') },
-  ];
+  return [...(isCompacted || revision === 0 ? [] : [{ text: compactCommand }]), { text: etcdctl(members, 'defrag') }];
 }
 
 /** Reports databases that are mostly free space. Skips members that have another problem, because this one can wait. */
@@ -147,12 +138,7 @@ export const findDivergedData: EtcdRule = (observation, { etcdctl }) => {
     const message = 'Reads and writes are refused: the data of the members differs.';
     const text = 'Replace the member whose hash differs from that of the majority, then turn off the alarm:';
     return [
-      {
-        code: 'states-differ',
-        nodes: diverged,
-        message,
-        suggestions: [compareSuggestion, { text }, disarmSuggestion],
-      },
+      { code: 'states-differ', nodes: diverged, message, suggestions: [compareSuggestion, { text }, disarmSuggestion] },
     ];
   }
   const [member] = diverged;
@@ -161,12 +147,7 @@ export const findDivergedData: EtcdRule = (observation, { etcdctl }) => {
     compareSuggestion,
     { text: etcdctl(healthy.slice(-1), `member remove ${member?.id}`) },
     { text: `Stop etcd on the machine of ${member?.name}, and move its data directory away.` },
-    {
-      text: etcdctl(
-        healthy.slice(-1),
-        `member add ${member?.name} --peer-urls=${member?.peerUrls.join(',')}`,
-      ),
-    },
+    { text: etcdctl(healthy.slice(-1), `member add ${member?.name} --peer-urls=${member?.peerUrls.join(',')}`) },
     { text: 'Start it with the settings that this prints.' },
     disarmSuggestion,
   ];
@@ -180,9 +161,7 @@ export const findDivergedData: EtcdRule = (observation, { etcdctl }) => {
 function findHashOutliers(members: readonly RunningMember[]): readonly EtcdMember[] {
   const hashed = members.flatMap((member) => {
     const { hash } = member.pollResult;
-    return hash?.value === undefined
-      ? []
-      : [{ member, hash, comparisonKey: `${hash.generation} ${hash.revision}` }];
+    return hash?.value === undefined ? [] : [{ member, hash, comparisonKey: `${hash.generation} ${hash.revision}` }];
   });
   const groupsByHash = hashed.map(({ comparisonKey, hash }) =>
     hashed.filter((each) => each.comparisonKey === comparisonKey && each.hash.value === hash.value),

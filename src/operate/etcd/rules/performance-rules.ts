@@ -11,12 +11,7 @@ import {
   getGauge,
   type MetricsReading,
 } from '../metrics.ts';
-import {
-  type EtcdMember,
-  type EtcdObservation,
-  isMemberRunning,
-  type RunningMember,
-} from '../observation.ts';
+import { type EtcdMember, type EtcdObservation, isMemberRunning, type RunningMember } from '../observation.ts';
 import { type EtcdRule, pickCommandTarget } from '../rule.ts';
 
 /**
@@ -76,23 +71,14 @@ export const findSlowEtcdDisks: EtcdRule = ({ members, leader }, { etcdctl }) =>
     const bucket = findSlowBucket(member);
     if (bucket === undefined) return [];
     const isLeader = member === leader;
-    const durationText = Number.isFinite(bucket[1])
-      ? `${bucket[0]} to ${bucket[1]} ms`
-      : `more than ${bucket[0]} ms`;
+    const durationText = Number.isFinite(bucket[1]) ? `${bucket[0]} to ${bucket[1]} ms` : `more than ${bucket[0]} ms`;
     const message = `The disk of ${member.name}${isLeader ? ', the leader,' : ''} is slow: a write takes ${durationText}.`;
     const moveLeaderSuggestions =
       isLeader && transferTarget !== undefined
         ? [{ text: `${etcdctl([member], `move-leader ${transferTarget.id}`)}   # to ${transferTarget.name}` }]
         : [];
     const diskSuggestion = { text: `iostat -x 1   # on the machine of ${member.name}` };
-    return [
-      {
-        code: 'slow-disk',
-        nodes: [member],
-        message,
-        suggestions: [...moveLeaderSuggestions, diskSuggestion],
-      },
-    ];
+    return [{ code: 'slow-disk', nodes: [member], message, suggestions: [...moveLeaderSuggestions, diskSuggestion] }];
   });
 };
 
@@ -110,9 +96,7 @@ export function findMedianRoundTripBucket(
   const recent = computeHistogram(readings[0], readings.at(-1), selector);
   // A single sample may be from a partition that has just healed.
   const hasRecentSamples = readings.length > 1 && recent.count > 1;
-  return (
-    hasRecentSamples ? recent : computeHistogram(undefined, readings.at(-1), selector)
-  ).findQuantileBucket(0.5);
+  return (hasRecentSamples ? recent : computeHistogram(undefined, readings.at(-1), selector)).findQuantileBucket(0.5);
 }
 
 /**
@@ -139,9 +123,7 @@ export const findLaggingMembers: EtcdRule = ({ members, leader }, { explainedMem
     const missingEntries = leaderCommitIndex - (member.facts.commitIndex ?? leaderCommitIndex);
     if (missingEntries < LAG_WARNING_ENTRIES || explainedMembers.has(member)) return [];
     const message = `${member.name} lacks ${missingEntries} entries and is catching up.`;
-    const suggestion = {
-      text: 'Check again: if the gap has grown, its network or disk is too slow for the load.',
-    };
+    const suggestion = { text: 'Check again: if the gap has grown, its network or disk is too slow for the load.' };
     return [{ code: 'node-behind', nodes: [member], message, suggestions: [suggestion] }];
   });
 };
@@ -153,8 +135,7 @@ export const findPromotableLearners: EtcdRule = (observation, { explainedMembers
   return members
     .filter(isMemberRunning)
     .filter(
-      ({ isLearner, facts }) =>
-        isLearner && leaderCommitIndex - (facts.commitIndex ?? 0) <= LEARNER_LAG_ENTRIES_MAX,
+      ({ isLearner, facts }) => isLearner && leaderCommitIndex - (facts.commitIndex ?? 0) <= LEARNER_LAG_ENTRIES_MAX,
     )
     .filter((member) => !explainedMembers.has(member))
     .map((member) => ({
@@ -217,8 +198,7 @@ function describeElectionsSinceStart({ members, atMs }: EtcdObservation): string
 function countLeaderChanges({ members }: EtcdObservation): number {
   const changesPerMember = members.filter(isMemberRunning).map(({ pollResult: { readings } }) => {
     const [first, last] = [readings[0], readings.at(-1)];
-    const leaderChangesSeen =
-      computeCounterIncrease(first, last, 'etcd_server_leader_changes_seen_total') ?? 0;
+    const leaderChangesSeen = computeCounterIncrease(first, last, 'etcd_server_leader_changes_seen_total') ?? 0;
     return Math.min(leaderChangesSeen, (last?.term ?? 0) - (first?.term ?? last?.term ?? 0));
   });
   return Math.max(0, ...changesPerMember);

@@ -23,19 +23,10 @@ export function findOtherClusters({ nodes, leader }: Observation): readonly Find
   const respondingNodes = nodes.filter(({ report }) => report !== null);
   if (respondingNodes.length === 0) {
     const message = `No node of this cluster answers, and another cluster uses its addresses: ${first.probeFailure?.reason}.`;
-    return [
-      {
-        code: 'other-cluster',
-        nodes: [first, ...others],
-        message,
-        suggestions: [{ raft: 'cluster status' }],
-      },
-    ];
+    return [{ code: 'other-cluster', nodes: [first, ...others], message, suggestions: [{ raft: 'cluster status' }] }];
   }
   // If no node has ever committed an entry, they probably never formed a cluster.
-  const haveNeverCommitted = [first, ...others].every(
-    ({ probeFailure }) => probeFailure?.isResponderNew === true,
-  );
+  const haveNeverCommitted = [first, ...others].every(({ probeFailure }) => probeFailure?.isResponderNew === true);
   if (
     leader === null &&
     haveNeverCommitted &&
@@ -47,9 +38,7 @@ export function findOtherClusters({ nodes, leader }: Observation): readonly Find
   }
   // Keep only nodes that respond with the expected node id. If a node with another id uses the address,
   // `findOtherPrograms` reports it.
-  const otherClusterNodes = [first, ...others].filter(
-    ({ id, probeFailure }) => probeFailure?.responderId === id,
-  );
+  const otherClusterNodes = [first, ...others].filter(({ id, probeFailure }) => probeFailure?.responderId === id);
   if (otherClusterNodes.length === 0) return [];
   const message = `${formatNodeNames(otherClusterNodes)} ${otherClusterNodes.length === 1 ? 'belongs' : 'belong'} to a different cluster than ${formatNodeNames(respondingNodes)}, so they refuse each other.`;
   const advice: readonly Suggestion[] = [
@@ -88,9 +77,7 @@ export function findMovedNodes({ leader, nodes, peerProbes }: Observation): read
     report?.status.members.find((member) => member.id === id)?.url;
   const moved = nodes.filter((node) => {
     const configuredUrl = getConfiguredUrl(node);
-    const hasFailedProbe = peerProbes.some(
-      ({ to, response }) => to === node.id && response.type !== 'report',
-    );
+    const hasFailedProbe = peerProbes.some(({ to, response }) => to === node.id && response.type !== 'report');
     return (
       configuredUrl != null &&
       areCertainlyDifferent(configuredUrl, node.url) &&
@@ -134,10 +121,7 @@ export function findCopiedNodes({ duplicateProcesses }: Observation): readonly F
 }
 
 /** Reports nodes whose address is taken by another program or node. */
-export function findOtherPrograms(
-  { nodes }: Observation,
-  explained: ReadonlySet<ObservedNode>,
-): readonly Finding[] {
+export function findOtherPrograms({ nodes }: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
   return nodes
     .filter(
       (node) =>
@@ -175,10 +159,7 @@ export function findWrongLeaderAddresses({ leader, nodes }: Observation): readon
   if (leader === null) return [];
   const findLeaderAddress = ({ status }: NodeReport): string | null | undefined =>
     status.members.find(({ id }) => id === leader.status.id)?.url;
-  const [leaderUrl, leaderName] = [
-    findLeaderAddress(leader),
-    nodes.find(({ report }) => report === leader)?.name,
-  ];
+  const [leaderUrl, leaderName] = [findLeaderAddress(leader), nodes.find(({ report }) => report === leader)?.name];
   return nodes.flatMap((node): readonly Finding[] => {
     const assumedLeaderUrl = node.report === null ? leaderUrl : findLeaderAddress(node.report);
     if (
@@ -212,8 +193,7 @@ export function findRejectedCertificates(
       const rejectingNodes = nodes.filter(({ id }) => rejections.some(({ from }) => from === id));
       // Trust a rejection by the leader or by several nodes. Any other single node may itself be misconfigured.
       const isConfirmed =
-        rejectingNodes.length > 1 ||
-        rejectingNodes.some(({ report }) => report !== null && report === leader);
+        rejectingNodes.length > 1 || rejectingNodes.some(({ report }) => report !== null && report === leader);
       const others = nodes.filter((other) => other !== node && other.report !== null);
       const isRejectedByAll = isConfirmed && rejectingNodes.length >= others.length;
       const rejectedBy =
@@ -229,9 +209,7 @@ export function findRejectedCertificates(
         code: 'certificate-refused',
         nodes: [node],
         message: `${name} runs, but ${rejectedBy} cannot connect to it: ${reason}.`,
-        suggestions: [
-          suggestCertificateFix(node, findDenial(failure)?.cause, isConfirmed ? undefined : rejectedBy),
-        ],
+        suggestions: [suggestCertificateFix(node, findDenial(failure)?.cause, isConfirmed ? undefined : rejectedBy)],
       };
     });
 }
@@ -245,12 +223,9 @@ function suggestCertificateFix(
   cause: DenialCause | undefined,
   suspectRejecterName: string | undefined,
 ): Suggestion {
-  if (cause === 'server-without-tls')
-    return { text: `Restart it with --tls FILE, on the machine of ${node.name}.` };
+  if (cause === 'server-without-tls') return { text: `Restart it with --tls FILE, on the machine of ${node.name}.` };
   if (cause === 'client-without-tls')
-    return {
-      text: `Restart ${node.name} with --accept-plain, until all nodes and clients use TLS.`,
-    };
+    return { text: `Restart ${node.name} with --accept-plain, until all nodes and clients use TLS.` };
   if (suspectRejecterName !== undefined && (cause === 'server-untrusted' || cause === 'client-untrusted'))
     return {
       text: `raft tls show FILE   # for the file of ${node.name} and that of ${suspectRejecterName}: they need the same authority`,
@@ -262,10 +237,7 @@ function suggestCertificateFix(
 }
 
 /** Reports nodes that other members reach but this host does not. The cluster itself is not affected. */
-export function findNodesOutOfReach(
-  { nodes }: Observation,
-  explained: ReadonlySet<ObservedNode>,
-): readonly Finding[] {
+export function findNodesOutOfReach({ nodes }: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
   // Skip stopped and paused nodes: their relayed report may be from just before they stopped.
   const outOfReach = nodes.filter(
     (node) =>
@@ -307,7 +279,6 @@ export function findExpiringCertificates({ nodes }: Observation): readonly Findi
 
 function describeExpiry(remainingMs: readonly number[]): string {
   const days = Math.floor(Math.min(...remainingMs) / DAY_MS);
-  const earliestText =
-    days < 0 ? 'has expired' : `expires ${days === 0 ? 'today' : `in ${pluralize(days, 'day')}`}`;
+  const earliestText = days < 0 ? 'has expired' : `expires ${days === 0 ? 'today' : `in ${pluralize(days, 'day')}`}`;
   return remainingMs.length === 1 ? earliestText : `expire soon: the first ${earliestText}`;
 }

@@ -40,14 +40,10 @@ const RECOVER_IF_LOST_SUGGESTION: Suggestion = {
   fallbackText: 'raft recover plan DIR   # if their data is permanently lost',
 };
 
-/**
- * For when nodes have lost data. `raft recover plan` compares all logs, because each may have entries that the others
- * lack.
- */
+/** For when nodes have lost data. `raft recover plan` compares all logs, because each may have entries that the others lack. */
 const REPAIR_SUGGESTION: Suggestion = {
   localClusterArgs: 'recover plan   # compares the data of all nodes, and shows what brings back a majority',
-  fallbackText:
-    'raft recover plan DIR DIR   # with copies of all data directories: shows what brings back a majority',
+  fallbackText: 'raft recover plan DIR DIR   # with copies of all data directories: shows what brings back a majority',
 };
 
 /** For when the nodes may be healthy and only this host is cut off. */
@@ -55,10 +51,7 @@ const OTHER_HOST_SUGGESTION: Suggestion = {
   text: 'Run this command on another machine: the network of this one may be down or slow.',
 };
 
-export const HEAL_SUGGESTION: Suggestion = {
-  localClusterArgs: 'cluster heal',
-  fallbackText: 'raft cluster heal',
-};
+export const HEAL_SUGGESTION: Suggestion = { localClusterArgs: 'cluster heal', fallbackText: 'raft cluster heal' };
 
 /** Probe failures that do not prove that a node is down: it may be running and serving others. */
 const INCONCLUSIVE_FAILURES: readonly ProbeFailure['type'][] = ['unreachable', 'unresolved', 'forbidden'];
@@ -66,9 +59,7 @@ const INCONCLUSIVE_FAILURES: readonly ProbeFailure['type'][] = ['unreachable', '
 /** A new node that asks to join becomes a member within this time after it starts. */
 const JOIN_GRACE_MS = 10_000;
 
-/**
- * Reports nodes of the first release (data format 1). They work with each other, but this program cannot query them.
- */
+/** Reports nodes of the first release (data format 1). They work with each other, but this program cannot query them. */
 export function findIncompatibleNodes({ nodes }: Observation): readonly Finding[] {
   const incompatible = nodes.filter(({ state }) => state === 'incompatible');
   if (incompatible.length === 0) return [];
@@ -77,10 +68,7 @@ export function findIncompatibleNodes({ nodes }: Observation): readonly Finding[
     'This program cannot see whether the cluster accepts writes there.';
   const nodeArguments = incompatible.map(({ name }) => name).join(' ');
   const suggestions: readonly Suggestion[] = [
-    {
-      localClusterArgs: `cluster stop ${nodeArguments}`,
-      fallbackText: `Stop ${formatNodeNames(incompatible)}.`,
-    },
+    { localClusterArgs: `cluster stop ${nodeArguments}`, fallbackText: `Stop ${formatNodeNames(incompatible)}.` },
     { text: 'Copy their data directories: the first release cannot open them after the next step.' },
     {
       localClusterArgs: `cluster start ${nodeArguments}   # with this release`,
@@ -91,13 +79,9 @@ export function findIncompatibleNodes({ nodes }: Observation): readonly Finding[
 }
 
 /** Reports that too few voters are running and connected to form a quorum. */
-export function findLostQuorum(
-  observation: Observation,
-  explained: ReadonlySet<ObservedNode>,
-): readonly Finding[] {
+export function findLostQuorum(observation: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
   const { leader, unresponsiveLeader, membershipSource, nodes, isCutByUser } = observation;
-  if (leader !== null || unresponsiveLeader !== null || nodes.some(({ state }) => state === 'incompatible'))
-    return [];
+  if (leader !== null || unresponsiveLeader !== null || nodes.some(({ state }) => state === 'incompatible')) return [];
   const nodesWithoutReport = nodes.filter(({ report }) => report === null);
   // No member responded, so the set of voters is unknown.
   if (membershipSource === null) {
@@ -112,8 +96,7 @@ export function findLostQuorum(
     return [{ code: 'no-quorum', nodes: nodesWithoutReport, message, suggestions }];
   }
   const largestGroup = findLargestVoterGroup(observation);
-  if (isMajority(largestGroup, membershipSource.members) || listUnreachableMajority(observation).length > 0)
-    return [];
+  if (isMajority(largestGroup, membershipSource.members) || listUnreachableMajority(observation).length > 0) return [];
   if (findOutdatedMajority(observation).length > 0) return [];
   const voters = findVoterSetWithoutQuorum(membershipSource.members, largestGroup);
   const voterNodes = nodes.filter((node) => voters.some(({ id }) => id === node.id));
@@ -123,15 +106,11 @@ export function findLostQuorum(
   // A firewall may block only one direction. If the partitioned nodes can reach the largest group, the broken
   // direction is from that group to them.
   const isOneWay = partitioned.every((from) => largestGroup.every((to) => canReach(from, to) === true));
-  const [blockedSenders, blockedTargets] = isOneWay
-    ? [largestGroup, partitioned]
-    : [partitioned, largestGroup];
+  const [blockedSenders, blockedTargets] = isOneWay ? [largestGroup, partitioned] : [partitioned, largestGroup];
   // If the partitioned nodes are numerous enough for a quorum, they must also be cut off from each other.
   const isSplitIntoManyGroups = partitioned.length >= getQuorumSize(voters.length);
   const partitionText =
-    largestGroup.length === 1
-      ? 'cannot reach each other'
-      : `are cut into groups of at most ${largestGroup.length}`;
+    largestGroup.length === 1 ? 'cannot reach each other' : `are cut into groups of at most ${largestGroup.length}`;
   // An earlier rule may explain them all, such as the one for nodes that have moved.
   const areAllExplained = [...absentVoters, ...partitioned].every((node) => explained.has(node));
   if (areAllExplained && outdated.length === 0) return [];
@@ -152,9 +131,7 @@ export function findLostQuorum(
   const needsRepair = !isOnlyPartitioned && absentVoters.every(hasDamagedData);
   const suggestions = [
     ...(isCutByUser && partitioned.length > 0 ? [HEAL_SUGGESTION] : []),
-    ...(needsRepair
-      ? [REPAIR_SUGGESTION]
-      : suggestRestarts(absentVoters.filter((node) => !explained.has(node)))),
+    ...(needsRepair ? [REPAIR_SUGGESTION] : suggestRestarts(absentVoters.filter((node) => !explained.has(node)))),
     ...(isOnlyPartitioned && !isCutByUser ? [suggestConnectionTest(blockedSenders, blockedTargets)] : []),
     ...(isOnlyPartitioned || needsRepair ? [] : [RECOVER_IF_LOST_SUGGESTION]),
   ];
@@ -183,10 +160,7 @@ function findVoterSetWithoutQuorum(
 }
 
 /** Suggests a command that tests the connection from the first node of one list to the first node of the other. */
-export function suggestConnectionTest(
-  [from]: readonly ObservedNode[],
-  [to]: readonly ObservedNode[],
-): Suggestion {
+export function suggestConnectionTest([from]: readonly ObservedNode[], [to]: readonly ObservedNode[]): Suggestion {
   // Test the address in the source node's own configuration: it may be a name that does not resolve there.
   const member = from?.report?.status.members.find(({ id }) => id === to?.id);
   const url = member?.url ?? to?.url ?? '';
@@ -206,10 +180,7 @@ export function findStuckMembershipChange({ leader, nodes }: Observation): reado
 }
 
 /** Reports each unresponsive member that no earlier rule, such as the one for lost quorum, has explained. */
-export function findMissingNodes(
-  observation: Observation,
-  explained: ReadonlySet<ObservedNode>,
-): readonly Finding[] {
+export function findMissingNodes(observation: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
   const { leader, unresponsiveLeader, membershipSource, nodes } = observation;
   const formerLeaderId = findFormerLeaderId(observation);
   const mayHaveLeader =
@@ -253,29 +224,19 @@ export function findPartitionedFollowers(
     (node) => !explained.has(node) && !node.isLate && !hasSlowDisk(node) && isCutOffFromLeader(node, leader),
   );
   if (cutOff.length === 0) return [];
-  const leaderProbe = peerProbes.find(
-    ({ from, to }) => from === leader.status.id && to === cutOff[0]?.id,
-  )?.response;
+  const leaderProbe = peerProbes.find(({ from, to }) => from === leader.status.id && to === cutOff[0]?.id)?.response;
   const reasonSuffix =
-    leaderProbe === undefined || leaderProbe.type === 'report' || cutOff.length > 1
-      ? ''
-      : `: ${leaderProbe.reason}`;
+    leaderProbe === undefined || leaderProbe.type === 'report' || cutOff.length > 1 ? '' : `: ${leaderProbe.reason}`;
   const message = `${formatNodeNames(cutOff)} ${cutOff.length === 1 ? 'runs' : 'run'}, but ${formatNodeNames(leaderNodes)}, the leader, does not hear from ${cutOff.length === 1 ? 'it' : 'them'}${reasonSuffix}.`;
   const host = cutOff.map(({ url }) => new URL(url).hostname)[0];
-  const dnsSuggestion = {
-    text: `getent hosts ${host}   # on the machine of ${formatNodeNames(leaderNodes)}`,
-  };
+  const dnsSuggestion = { text: `getent hosts ${host}   # on the machine of ${formatNodeNames(leaderNodes)}` };
   const isUnresolved = cutOff.length === 1 && leaderProbe?.type === 'unresolved';
   // If the nodes reach the leader, test the other direction: the leader may have a wrong address.
   const isLeaderReachable = cutOff.every((node) =>
     leaderNodes.every((leaderNode) => canReach(node, leaderNode) === true),
   );
   const [from, to] = isLeaderReachable ? [leaderNodes, cutOff] : [cutOff, leaderNodes];
-  const suggestion = isCutByUser
-    ? HEAL_SUGGESTION
-    : isUnresolved
-      ? dnsSuggestion
-      : suggestConnectionTest(from, to);
+  const suggestion = isCutByUser ? HEAL_SUGGESTION : isUnresolved ? dnsSuggestion : suggestConnectionTest(from, to);
   return [{ code: 'partition', nodes: cutOff, message, suggestions: [suggestion] }];
 }
 
@@ -286,11 +247,9 @@ export function findPartitionedFollowers(
 export function isCutOffFromLeader(node: ObservedNode, leader: NodeReport): boolean {
   const { id, report } = node;
   const member = leader.status.members.find((each) => each.id === id);
-  if (report === null || id === leader.status.id || member?.isHeard !== false || isNewlyElected(leader))
-    return false;
+  if (report === null || id === leader.status.id || member?.isHeard !== false || isNewlyElected(leader)) return false;
   const lastContactMs = leader.stats.peers.find((peer) => peer.id === id)?.lastContactMs;
-  const hasLostContact =
-    report.status.leaderId !== leader.status.id || (lastContactMs ?? 0) > CONTACT_TIMEOUT_MS;
+  const hasLostContact = report.status.leaderId !== leader.status.id || (lastContactMs ?? 0) > CONTACT_TIMEOUT_MS;
   return hasLostContact && hasRunLongEnough(node);
 }
 
@@ -299,8 +258,7 @@ export function findMissingLeader(
   { leader, unresponsiveLeader, membershipSource }: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
-  if (leader !== null || unresponsiveLeader !== null || membershipSource === null || explained.size > 0)
-    return [];
+  if (leader !== null || unresponsiveLeader !== null || membershipSource === null || explained.size > 0) return [];
   const message = 'No leader: an election is in progress.';
   return [{ code: 'no-leader', nodes: [], message, suggestions: [{ raft: 'top' }] }];
 }

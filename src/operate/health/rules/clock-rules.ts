@@ -49,14 +49,10 @@ function areInSync(a: NodeWithClock, b: NodeWithClock): boolean {
   return computeMinClockSkewMs(a.clock, b.clock) <= CLOCK_SKEW_MS_MAX;
 }
 
-function describeSkewFromMajority(
-  outliers: readonly NodeWithClock[],
-  [reference]: readonly NodeWithClock[],
-): string {
+function describeSkewFromMajority(outliers: readonly NodeWithClock[], [reference]: readonly NodeWithClock[]): string {
   const offsetsMs = outliers.map(({ clock }) => clock.aheadMs - (reference?.clock.aheadMs ?? 0));
   const [firstAheadMs = 0] = offsetsMs;
-  if (offsetsMs.length > 1)
-    return `The clocks of ${formatNodeNames(outliers)} differ from those of the other nodes`;
+  if (offsetsMs.length > 1) return `The clocks of ${formatNodeNames(outliers)} differ from those of the other nodes`;
   const direction = firstAheadMs > 0 ? 'ahead of' : 'behind';
   return `The clock of ${formatNodeNames(outliers)} is ${formatDuration(Math.abs(firstAheadMs))} ${direction} those of the other nodes`;
 }

@@ -2,13 +2,7 @@
 // under a running node, and state machines that differ.
 
 import { quoteShellArg } from '../../../lib/text/quote.ts';
-import {
-  type Finding,
-  formatNodeNames,
-  hasDamagedData,
-  type Suggestion,
-  suggestRestarts,
-} from '../finding.ts';
+import { type Finding, formatNodeNames, hasDamagedData, type Suggestion, suggestRestarts } from '../finding.ts';
 import { isRunning, type Observation, type ObservedNode } from '../observation.ts';
 import { canVote, hasLostData, isMajority } from '../voter-groups.ts';
 
@@ -18,9 +12,7 @@ const SAVE_AND_RESTORE_SUGGESTIONS: readonly Suggestion[] = [
   { text: 'Then start a new cluster from the backup: raft snapshot restore --help' },
 ];
 
-/**
- * Reports that so many voters are outdated that the rest can never elect a leader, as after a rollback of all nodes.
- */
+/** Reports that so many voters are outdated that the rest can never elect a leader, as after a rollback of all nodes. */
 export function findOutdatedMajority({ leader, nodes, membershipSource }: Observation): readonly Finding[] {
   const outdated = nodes.filter(({ report }) => report?.status.isOutdated === true);
   const otherNodes = nodes.filter((node) => !outdated.includes(node));
@@ -43,17 +35,13 @@ export function findOutdatedMajority({ leader, nodes, membershipSource }: Observ
         {
           text: `If the lost data still exists: stop ${formatNodeNames(outdated)}, put it back, and start ${them} again.`,
         },
-        {
-          text: `Otherwise stop all nodes, including ${witnesses}, and continue from the best data that is left:`,
-        },
+        { text: `Otherwise stop all nodes, including ${witnesses}, and continue from the best data that is left:` },
         {
           localClusterArgs: 'recover plan',
           fallbackText:
             'raft recover plan DIR DIR   # with copies of all data directories, also those of former members',
         },
-        {
-          text: `If the cluster was set up again on purpose, leave the data of ${witnesses} out of the plan.`,
-        },
+        { text: `If the cluster was set up again on purpose, leave the data of ${witnesses} out of the plan.` },
       ],
     },
   ];
@@ -64,8 +52,7 @@ export function findOutdatedNodes(
   { nodes, membershipSource }: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
-  const isMember = (node: ObservedNode) =>
-    membershipSource?.members.some(({ id }) => id === node.id) === true;
+  const isMember = (node: ObservedNode) => membershipSource?.members.some(({ id }) => id === node.id) === true;
   return nodes
     .filter((node) => hasLostData(node) && isMember(node) && !explained.has(node))
     .map((node) => {
@@ -91,9 +78,7 @@ export function findOutdatedNodes(
  */
 function formatWitnessNames(outdated: readonly ObservedNode[], nodes: readonly ObservedNode[]): string {
   const ids = new Set(outdated.flatMap(({ report }) => report?.status.outdatedBy ?? []));
-  return [...ids]
-    .map((id) => nodes.find((node) => node.id === id)?.name ?? `node ${id} (not a member)`)
-    .join(', ');
+  return [...ids].map((id) => nodes.find((node) => node.id === id)?.name ?? `node ${id} (not a member)`).join(', ');
 }
 
 /** Whether a node's log file was deleted or replaced while the node was running. */
@@ -122,12 +107,7 @@ export function findLostLogs({ nodes, membershipSource }: Observation): readonly
   const members = membershipSource?.members ?? [];
   if (isMajority(intact, members))
     return [
-      {
-        code: 'log-lost',
-        nodes: nodesWithoutLog,
-        message,
-        suggestions: [suggestRestartToCopyLog(nodesWithoutLog)],
-      },
+      { code: 'log-lost', nodes: nodesWithoutLog, message, suggestions: [suggestRestartToCopyLog(nodesWithoutLog)] },
     ];
   const absent = nodes.filter((node) => node.report === null && !hasDamagedData(node));
   const suggestions = isMajority([...intact, ...absent], members)

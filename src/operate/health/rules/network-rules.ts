@@ -36,20 +36,14 @@ const BLOCKED_LINK_SILENCE_MS = 500;
  */
 const LATENCY_WINDOW_MS = 5_000;
 
-/**
- * Reports members that follow the leader but cannot reach each other. Such a broken link does no harm until a node
- * fails.
- */
+/** Reports members that follow the leader but cannot reach each other. Such a broken link does no harm until a node fails. */
 export function findBrokenLinks(observation: Observation): readonly Finding[] {
   const { leader, nodes, isCutByUser } = observation;
   if (leader === null) return [];
   const memberIds = new Set(leader.status.members.map(({ id }) => id));
   const healthyMembers = nodes.filter(
     (node) =>
-      memberIds.has(node.id ?? '') &&
-      canVote(node) &&
-      !isCutOffFromLeader(node, leader) &&
-      !isNodeStalling(node),
+      memberIds.has(node.id ?? '') && canVote(node) && !isCutOffFromLeader(node, leader) && !isNodeStalling(node),
   );
   const links = healthyMembers.flatMap((from, i) =>
     healthyMembers.flatMap((to, j): readonly BrokenLink[] => {
@@ -140,8 +134,7 @@ export function findSlowLink(
     .filter(({ from, sampleCount }) => sampleCount * getElectionTimeoutMs(from) >= LATENCY_WINDOW_MS);
   const timeoutMs = Math.min(...running.map(getElectionTimeoutMs));
   const slowest = links.toSorted((a, b) => b.roundTripMs - a.roundTripMs)[0];
-  if (slowest === undefined || slowest.roundTripMs * ROUND_TRIPS_PER_TIMEOUT_MIN < timeoutMs)
-    return undefined;
+  if (slowest === undefined || slowest.roundTripMs * ROUND_TRIPS_PER_TIMEOUT_MIN < timeoutMs) return undefined;
   return { ...slowest, timeoutMs };
 }
 
@@ -156,9 +149,7 @@ function measureLink(from: NodeWithReport, to: NodeWithReport) {
   if (lastContactMs > 3 * roundTripMs + BLOCKED_LINK_SILENCE_MS) return [];
   const { disk, loopDelay } = to.report.stats.latencies;
   const processingMs = (disk.recent.p99Ms ?? 0) + (loopDelay.recent.p99Ms ?? 0);
-  return roundTripMs > 3 * processingMs
-    ? [{ from, to, roundTripMs, sampleCount: roundTrip?.count ?? 0 }]
-    : [];
+  return roundTripMs > 3 * processingMs ? [{ from, to, roundTripMs, sampleCount: roundTrip?.count ?? 0 }] : [];
 }
 
 function getElectionTimeoutMs({ report }: NodeWithReport): number {

@@ -9,12 +9,7 @@ import { pluralize } from '../../../lib/text/pluralize.ts';
 import { canTransferLeadership } from '../fault-tolerance.ts';
 import { type Finding, formatNodeNames, type Suggestion } from '../finding.ts';
 import { isRunning, type Observation, type ObservedNode } from '../observation.ts';
-import {
-  isCpuSaturated,
-  isEventLoopDelayed,
-  isProcessBusy,
-  OVERLOAD_PENDING_PROPOSALS,
-} from '../process-load.ts';
+import { isCpuSaturated, isEventLoopDelayed, isProcessBusy, OVERLOAD_PENDING_PROPOSALS } from '../process-load.ts';
 import { detectSlowWrites, STARTUP_GRACE_MS, STUCK_WRITE_MS } from '../slow-writes.ts';
 import { hasWriteQuorum, isReplicationStuck } from '../write-quorum.ts';
 import { suggestConnectionTest } from './availability-rules.ts';
@@ -50,9 +45,7 @@ export function findFailingDisks({ nodes }: Observation): readonly Finding[] {
     const { failure } = node.report.stats.disk;
     if (failure === undefined) return [];
     const message = `The disk of ${node.name} refuses writes: ${failure}.`;
-    const suggestion = {
-      text: `dmesg | tail   # on the machine of ${node.name}: what happened to its disk?`,
-    };
+    const suggestion = { text: `dmesg | tail   # on the machine of ${node.name}: what happened to its disk?` };
     return [{ code: 'disk-fails', nodes: [node], message, suggestions: [suggestion] }];
   });
 }
@@ -85,19 +78,14 @@ export function findSlowDisks(observation: Observation): readonly Finding[] {
     const suggestions = [
       ...(isLeader && wouldTransferHelp ? [{ raft: 'leader transfer' }] : []),
       { text: `iostat -x 1   # on the machine of ${node.name}` },
-      ...(mayLackCpu
-        ? [{ text: `ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the same machine` }]
-        : []),
+      ...(mayLackCpu ? [{ text: `ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the same machine` }] : []),
     ];
     return [{ code: 'slow-disk', nodes: [node], message, suggestions }];
   });
 }
 
 /** Reports a leader that has too many proposals waiting, or has recently rejected requests for that reason. */
-export function findOverload(
-  { leader, nodes }: Observation,
-  explained: ReadonlySet<ObservedNode>,
-): readonly Finding[] {
+export function findOverload({ leader, nodes }: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
   const leaderNode = nodes.find(({ report }) => report !== null && report === leader);
   if (leader === null || leaderNode === undefined || explained.has(leaderNode)) return [];
   const { proposals, refused } = leader.stats.queues;
@@ -114,8 +102,7 @@ export function findCpuStarvation(
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
   // Skip if a busy leader was already reported: under load, every process on a host waits for the CPU.
-  if ([...explained].some(({ report }) => report !== null && report === leader && isProcessBusy(report)))
-    return [];
+  if ([...explained].some(({ report }) => report !== null && report === leader && isProcessBusy(report))) return [];
   const starved = nodes.filter(isRunning).filter((node) => {
     if (explained.has(node) || isProcessBusy(node.report) || node.report.stats.uptimeMs < STARTUP_GRACE_MS)
       return false;
@@ -126,20 +113,13 @@ export function findCpuStarvation(
     const loopDelayMs = Math.round(stats.latencies.loopDelay.recent.p99Ms ?? 0);
     const cpuPercent = Math.round(100 * (stats.process?.cpu ?? 0));
     const message = `${node.name} is short of CPU: its timers fire up to ${loopDelayMs} ms late, and it uses ${cpuPercent}% of a core.`;
-    const suggestion = {
-      text: `ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the machine of ${node.name}`,
-    };
+    const suggestion = { text: `ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the machine of ${node.name}` };
     return { code: 'starved', nodes: [node], message, suggestions: [suggestion] };
   });
 }
 
-/**
- * Reports nodes that are receiving a snapshot, receive no entries, lag in replication, or have a long apply backlog.
- */
-export function findLaggingNodes(
-  observation: Observation,
-  explained: ReadonlySet<ObservedNode>,
-): readonly Finding[] {
+/** Reports nodes that are receiving a snapshot, receive no entries, lag in replication, or have a long apply backlog. */
+export function findLaggingNodes(observation: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
   const { leader, nodes } = observation;
   return nodes.filter(isRunning).flatMap((node): readonly Finding[] => {
     if (explained.has(node)) return [];
@@ -156,12 +136,7 @@ export function findLaggingNodes(
       const leaderNodes = nodes.filter(({ report }) => report === leader);
       const message = `${node.name} gets no entries from ${formatNodeNames(leaderNodes)}, although it hears from it: new connections between them may fail, or the entries are too large for the link.`;
       return [
-        {
-          code: 'node-behind',
-          nodes: [node],
-          message,
-          suggestions: [suggestConnectionTest(leaderNodes, [node])],
-        },
+        { code: 'node-behind', nodes: [node], message, suggestions: [suggestConnectionTest(leaderNodes, [node])] },
       ];
     }
     if (lagMs !== null && lagMs >= BEHIND_LAG_MS && missingEntries > 0) {
@@ -233,10 +208,7 @@ export function findLargeWrites({ nodes }: Observation): readonly Finding[] {
 }
 
 /** Reports nodes that are slow because they serve many watches. */
-export function findWatchOverload(
-  observation: Observation,
-  explained: ReadonlySet<ObservedNode>,
-): readonly Finding[] {
+export function findWatchOverload(observation: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
   return observation.nodes.filter(isRunning).flatMap((node): readonly Finding[] => {
     const { stats, status } = node.report;
     // Nodes of release 0.1.0, which may run in a mixed cluster, do not report `watches`.

@@ -24,9 +24,7 @@ interface RestartingNode {
   readonly withinMs: number;
 }
 
-/**
- * Lists the nodes that their peers have seen restart repeatedly, and that are running, starting or have just exited.
- */
+/** Lists the nodes that their peers have seen restart repeatedly, and that are running, starting or have just exited. */
 export function listRestartingNodes({ nodes }: Observation): readonly RestartingNode[] {
   return nodes.filter(mayBeRestarting).flatMap((node) => {
     // Take the highest count: each peer counts only the restarts since its own start. `lastMs` is the time since the
@@ -42,17 +40,11 @@ export function listRestartingNodes({ nodes }: Observation): readonly Restarting
 /** Whether a node is running or starting, or its process is known to have exited, as opposed to being unresponsive. */
 function mayBeRestarting({ state, probeFailure }: ObservedNode): boolean {
   return (
-    state === 'running' ||
-    state === 'starting' ||
-    probeFailure?.type === 'refused' ||
-    probeFailure?.type === 'stopped'
+    state === 'running' || state === 'starting' || probeFailure?.type === 'refused' || probeFailure?.type === 'stopped'
   );
 }
 
-function collectRestartsSeenByPeers(
-  { id }: ObservedNode,
-  nodes: readonly ObservedNode[],
-): readonly Restarts[] {
+function collectRestartsSeenByPeers({ id }: ObservedNode, nodes: readonly ObservedNode[]): readonly Restarts[] {
   const peers = nodes.flatMap(({ report }) => report?.stats.peers ?? []);
   return peers.flatMap((peer) => (peer.id === id ? (peer.restarts ?? []) : []));
 }
@@ -87,10 +79,7 @@ function findRestartLoops(
       code: 'node-restarts',
       nodes: [node],
       message,
-      suggestions: [
-        logsSuggestion,
-        ...(node.probeFailure?.type === 'stopped' ? suggestRestarts([node]) : []),
-      ],
+      suggestions: [logsSuggestion, ...(node.probeFailure?.type === 'stopped' ? suggestRestarts([node]) : [])],
     };
   });
 }

@@ -26,8 +26,7 @@ export function runRules<Rule, Node extends ObservedNode>(
   for (const rule of rules) {
     const ruleFindings = applyRule(rule, explained);
     findings.push(...ruleFindings);
-    for (const node of nodes)
-      if (ruleFindings.some((finding) => finding.nodes.includes(node))) explained.add(node);
+    for (const node of nodes) if (ruleFindings.some((finding) => finding.nodes.includes(node))) explained.add(node);
   }
   return findings.map(({ code, nodes: affected, message, suggestions }) => ({
     code,

@@ -16,10 +16,7 @@ export interface TimeGrid {
 export type ThroughputCell = Pick<ThroughputStep, 'writesPerSecond' | 'commitP99Ms'>;
 
 /** Returns the average write rate and the highest latency in each cell. */
-export function computeThroughputCells(
-  steps: readonly ThroughputStep[],
-  grid: TimeGrid,
-): readonly ThroughputCell[] {
+export function computeThroughputCells(steps: readonly ThroughputStep[], grid: TimeGrid): readonly ThroughputCell[] {
   const weightedRateSums = Array.from({ length: grid.count }, () => 0);
   const knownRateDurationsMs = Array.from({ length: grid.count }, () => 0);
   const maxLatenciesMs = Array.from({ length: grid.count }, (): number | null => null);
@@ -53,10 +50,7 @@ const PHASES_BY_SEVERITY: readonly Phase[] = [
  * Returns a node's phase in each cell. Periods are rounded to cell boundaries, but each covers at least one cell. If
  * several share a cell, the most severe wins, so that a short failure stays visible on a long timeline.
  */
-export function computePhaseCells(
-  periods: readonly Period[],
-  grid: TimeGrid,
-): readonly (Phase | undefined)[] {
+export function computePhaseCells(periods: readonly Period[], grid: TimeGrid): readonly (Phase | undefined)[] {
   const { toMs, cellMs, count } = grid;
   const cells = Array.from({ length: count }, (): Phase | undefined => undefined);
   const getSeverityRank = (phase: Phase | undefined) =>
@@ -65,9 +59,7 @@ export function computePhaseCells(
   for (const { phase, ...period } of dropBeforeGrid(periods, grid)) {
     const [startPosition, endPosition] = [toCellPosition(period.fromMs), toCellPosition(period.toMs)];
     const roundsToNoCell = Math.round(startPosition) === Math.round(endPosition);
-    const firstCell = roundsToNoCell
-      ? Math.floor((startPosition + endPosition) / 2)
-      : Math.round(startPosition);
+    const firstCell = roundsToNoCell ? Math.floor((startPosition + endPosition) / 2) : Math.round(startPosition);
     const endCell = roundsToNoCell ? firstCell + 1 : Math.round(endPosition);
     for (let cell = Math.max(0, firstCell); cell < Math.min(endCell, count); cell++)
       if (getSeverityRank(phase) < getSeverityRank(cells[cell])) cells[cell] = phase;
@@ -97,10 +89,7 @@ interface Span {
 }
 
 /** Drops the spans that end before the grid starts. The spans must be in time order. */
-function dropBeforeGrid<S extends Span>(
-  spans: readonly S[],
-  { toMs, cellMs, count }: TimeGrid,
-): readonly S[] {
+function dropBeforeGrid<S extends Span>(spans: readonly S[], { toMs, cellMs, count }: TimeGrid): readonly S[] {
   const gridStartMs = toMs - cellMs * count;
   return spans.slice(spans.findLastIndex((span) => span.toMs <= gridStartMs) + 1);
 }

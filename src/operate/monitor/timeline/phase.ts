@@ -15,9 +15,7 @@ export interface PhasePeriod {
   readonly term: number | null;
 }
 
-/**
- * A follower without contact for this long counts as `no-contact`. A leader hears from a healthy one far more often.
- */
+/** A follower without contact for this long counts as `no-contact`. A leader hears from a healthy one far more often. */
 const CONTACT_TIMEOUT_MS = 2_000;
 
 export function classifyPhase(node: NodeOverview, { leader }: Pick<ClusterOverview, 'leader'>): Phase {
@@ -58,9 +56,7 @@ export function findPhaseStart(node: NodeOverview, overview: ClusterOverview): n
   if (!isResponsivePhase(phase)) return pickLatest(lastHeardAtMs, node.answeredAtMs);
   const leaderElectedAtMs = leaderForMs === null ? null : atMs - leaderForMs;
   if (phase === 'leader') return leaderElectedAtMs;
-  const lastPhaseEvent = overview.events.find(
-    (event) => event.node === getNodeLabel(node) && isPhaseChange(event),
-  );
+  const lastPhaseEvent = overview.events.find((event) => event.node === getNodeLabel(node) && isPhaseChange(event));
   // A `role` event without a term means that the node lost contact with its leader, or stepped down.
   const hasLostContact = lastPhaseEvent?.type === 'role' && lastPhaseEvent.term === undefined;
   if (phase === 'no-contact') return hasLostContact ? lastPhaseEvent.atMs : lastHeardAtMs;
@@ -69,9 +65,8 @@ export function findPhaseStart(node: NodeOverview, overview: ClusterOverview): n
   // The node lost contact or stepped down, so it has been following since the next election (the next event with a
   // term; events are newest first). Without such an election, the time is unknown.
   return (
-    overview.events.findLast(
-      ({ term, atMs: eventAtMs }) => term !== undefined && eventAtMs > lastPhaseEvent.atMs,
-    )?.atMs ?? null
+    overview.events.findLast(({ term, atMs: eventAtMs }) => term !== undefined && eventAtMs > lastPhaseEvent.atMs)
+      ?.atMs ?? null
   );
 }
 

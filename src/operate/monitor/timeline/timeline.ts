@@ -54,9 +54,7 @@ const PHASES_BY_PRECEDENCE: readonly Phase[] = [
 export interface ThroughputStep {
   readonly fromMs: number;
   readonly toMs: number;
-  /**
-   * Derived from the growth of the commit index, which continues across leader changes. Null if no node reported it.
-   */
+  /** Derived from the growth of the commit index, which continues across leader changes. Null if no node reported it. */
   readonly writesPerSecond: number | null;
   readonly commitP99Ms: number | null;
 }
@@ -71,9 +69,7 @@ export class Timeline {
   #steps: ThroughputStep[] = [];
   #firstOverviewAtMs: number | undefined;
   #lastOverviewAtMs = Number.NEGATIVE_INFINITY;
-  /**
-   * The highest commit index reported so far. Its `atMs` is that of the latest sample, even if that sample was lower.
-   */
+  /** The highest commit index reported so far. Its `atMs` is that of the latest sample, even if that sample was lower. */
   #highestCommit: CommitSample | undefined;
   #highestCommitConfirmedAtMs = 0;
 
@@ -99,8 +95,7 @@ export class Timeline {
     const { atMs, nodes } = overview;
     const previousAtMs = this.#lastOverviewAtMs;
     // `atMs` can be earlier than the previous overview if this host's clock was set back.
-    const isContinuous =
-      atMs >= previousAtMs && atMs - previousAtMs <= MISSED_INTERVALS_MAX * this.#intervalMs;
+    const isContinuous = atMs >= previousAtMs && atMs - previousAtMs <= MISSED_INTERVALS_MAX * this.#intervalMs;
     for (const node of nodes) {
       const { periods } = this.#upsertLane(node);
       if (isContinuous) extendPeriods(periods, node, overview, previousAtMs);
@@ -128,10 +123,7 @@ export class Timeline {
     this.#highestCommit = isAccepted ? commit : { ...commit, index: highest };
   }
 
-  /**
-   * Finds or creates a node's lane. Matches by id if possible, so that a node keeps its lane when its address
-   * changes.
-   */
+  /** Finds or creates a node's lane. Matches by id if possible, so that a node keeps its lane when its address changes. */
   #upsertLane(node: NodeOverview): { readonly periods: PhasePeriod[] } {
     const { url, id } = node;
     const isNodeLane = (lane: Lane) => (id === null || lane.id === null ? lane.url === url : lane.id === id);
@@ -139,9 +131,7 @@ export class Timeline {
     const periods = existing?.periods ?? [];
     const lane = { url, id: id ?? existing?.id ?? null, name: node.name ?? existing?.name ?? url, periods };
     this.#lanes =
-      existing === undefined
-        ? [...this.#lanes, lane]
-        : this.#lanes.map((each) => (each === existing ? lane : each));
+      existing === undefined ? [...this.#lanes, lane] : this.#lanes.map((each) => (each === existing ? lane : each));
     return lane;
   }
 
@@ -188,11 +178,7 @@ function extendPeriods(
   while ((periods.at(-1)?.fromMs ?? Number.NEGATIVE_INFINITY) >= fromMs) periods.pop();
   const preceding = periods.at(-1);
   // A process that has exited looks unresponsive at first, so count a brief silence as part of the downtime.
-  if (
-    preceding?.phase === 'silent' &&
-    phase === 'down' &&
-    preceding.toMs - preceding.fromMs < SILENCE_BEFORE_DOWN_MS
-  ) {
+  if (preceding?.phase === 'silent' && phase === 'down' && preceding.toMs - preceding.fromMs < SILENCE_BEFORE_DOWN_MS) {
     periods[periods.length - 1] = { ...preceding, phase, toMs: atMs };
     return;
   }
@@ -223,11 +209,7 @@ function findHighestCommitSample({ nodes, atMs }: ClusterOverview): CommitSample
  * Reconstructs a node's periods after `afterMs` from the events in one overview, oldest first. Times without any
  * evidence are left out.
  */
-export function reconstructPeriods(
-  node: NodeOverview,
-  overview: ClusterOverview,
-  afterMs = 0,
-): readonly PhasePeriod[] {
+export function reconstructPeriods(node: NodeOverview, overview: ClusterOverview, afterMs = 0): readonly PhasePeriod[] {
   const { atMs } = overview;
   const phase = classifyPhase(node, overview);
   const candidates = [...listCandidatePeriods(node, overview)]
@@ -238,9 +220,7 @@ export function reconstructPeriods(
     }))
     .filter(({ fromMs, toMs }) => fromMs < toMs)
     .sort((a, b) => PHASES_BY_PRECEDENCE.indexOf(a.phase) - PHASES_BY_PRECEDENCE.indexOf(b.phase));
-  const boundaries = [...new Set(candidates.flatMap(({ fromMs, toMs }) => [fromMs, toMs]))].sort(
-    (a, b) => a - b,
-  );
+  const boundaries = [...new Set(candidates.flatMap(({ fromMs, toMs }) => [fromMs, toMs]))].sort((a, b) => a - b);
   const periods: PhasePeriod[] = [];
   for (const [i, toMs] of boundaries.entries()) {
     const fromMs = boundaries[i - 1] ?? toMs;

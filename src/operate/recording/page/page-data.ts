@@ -7,9 +7,7 @@ import { findWriteInterruptions, type TimeSpan } from '../interruptions.ts';
 import { buildRecordedTimeline } from '../lanes.ts';
 import { buildHeadline, buildNarrative, type NarrativeEvent } from '../narrative.ts';
 
-/**
- * The data embedded in the recording page for its script. All times except `fromMs` are milliseconds since `fromMs`.
- */
+/** The data embedded in the recording page for its script. All times except `fromMs` are milliseconds since `fromMs`. */
 export interface PageData {
   /** Start of the recording, as a Unix time. */
   readonly fromMs: number;
@@ -79,12 +77,7 @@ export function buildPageData(header: RecordingHeader, overviews: readonly Clust
     moments: buildNarrative(lanes, overviews).map(({ atMs, text }) => ({ atMs: toOffsetMs(atMs), text })),
     lanes: lanes.map(({ name, periods }) => ({
       name,
-      periods: periods.map(({ fromMs: from, toMs, phase, term }) => [
-        toOffsetMs(from),
-        toOffsetMs(toMs),
-        phase,
-        term,
-      ]),
+      periods: periods.map(({ fromMs: from, toMs, phase, term }) => [toOffsetMs(from), toOffsetMs(toMs), phase, term]),
     })),
     refused: toPageSpans(refusedSpans),
     unknown: toPageSpans(unknownSpans),
@@ -102,9 +95,7 @@ export function buildPageData(header: RecordingHeader, overviews: readonly Clust
         const { term, commitIndex } = node ?? {};
         // An etcd member does not report entries beyond its commit index.
         const lastIndex = node?.lastIndex ?? commitIndex;
-        return term == null || lastIndex == null || commitIndex == null
-          ? null
-          : [term, lastIndex, commitIndex];
+        return term == null || lastIndex == null || commitIndex == null ? null : [term, lastIndex, commitIndex];
       }),
     ]),
     remarks: remarks.values,

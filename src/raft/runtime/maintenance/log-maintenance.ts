@@ -34,10 +34,7 @@ export class LogMaintenance {
     if (this.#core.reportedCommitIndex !== this.#savedCommitIndex) await this.saveCommitHint();
   }
 
-  /**
-   * Saves the commit index as a hint. Losing it is safe: the next start just waits for a leader to report the commit
-   * index.
-   */
+  /** Saves the commit index as a hint. Losing it is safe: the next start just waits for a leader to report the commit index. */
   async saveCommitHint(): Promise<void> {
     this.#savedCommitIndex = this.#core.reportedCommitIndex;
     try {

@@ -95,10 +95,7 @@ export class Snapshotter {
     const { core, applier, machine, logBytesMin } = this.#deps;
     const newLogBytes = this.#getLogBytesSinceSnapshot();
     if (this.#isSaving || this.#hasFailed || newLogBytes === 0 || !machine.canSnapshot) return;
-    const intervalBytes = computeSnapshotIntervalBytes(
-      machine.stateBytes ?? this.#lastSnapshotBytes,
-      logBytesMin,
-    );
+    const intervalBytes = computeSnapshotIntervalBytes(machine.stateBytes ?? this.#lastSnapshotBytes, logBytesMin);
     // On a tight disk, take the snapshot early: once the new log reaches half of the spare space.
     const halfSpareBytes = this.spareBytes / 2;
     if (newLogBytes < Math.min(intervalBytes, halfSpareBytes)) return;
@@ -141,8 +138,7 @@ export class Snapshotter {
       // This is not fatal: the log still contains all entries.
       this.#hasFailed = true;
       const { code, message } = toRaftError(error);
-      if (code !== 'stopping')
-        logger.warn(`The snapshot after entry ${position.index} was not saved: ${message}`);
+      if (code !== 'stopping') logger.warn(`The snapshot after entry ${position.index} was not saved: ${message}`);
     } finally {
       this.#isSaving = false;
     }

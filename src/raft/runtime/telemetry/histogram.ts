@@ -12,9 +12,7 @@ interface BucketTotals {
   readonly maxMs: number;
 }
 
-/**
- * A latency histogram. It also retains its totals for each second of the last minute, to compute recent percentiles.
- */
+/** A latency histogram. It also retains its totals for each second of the last minute, to compute recent percentiles. */
 export class Histogram {
   /** One bucket for each of `LATENCY_BOUNDS_MS`, and one for longer durations. */
   readonly #counts = new Float64Array(LATENCY_BOUNDS_MS.length + 1);
@@ -51,9 +49,7 @@ export class Histogram {
 
   /** Returns the 99th percentile of each recent second in milliseconds, or null for a second without samples. */
   listP99PerSecond(): readonly (number | null)[] {
-    return this.#totalsBySecond
-      .slice(1)
-      .map((totals, i) => summarizeInterval(this.#totalsBySecond[i], totals).p99Ms);
+    return this.#totalsBySecond.slice(1).map((totals, i) => summarizeInterval(this.#totalsBySecond[i], totals).p99Ms);
   }
 }
 

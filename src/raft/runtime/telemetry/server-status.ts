@@ -3,11 +3,7 @@
 
 import type { LeaderHint } from '../../../lib/errors.ts';
 import { findMembershipIndex, isDataConfirmed } from '../../core/abstention.ts';
-import {
-  getLatestConfiguration,
-  isConfigurationCommitted,
-  listKnownMembers,
-} from '../../core/configuration-log.ts';
+import { getLatestConfiguration, isConfigurationCommitted, listKnownMembers } from '../../core/configuration-log.ts';
 import type { CoreEvent } from '../../core/effects.ts';
 import { listBlockingVoters } from '../../core/membership-change.ts';
 import { hasRecentContact } from '../../core/peers.ts';
@@ -161,10 +157,7 @@ export function describeCoreEvent(event: CoreEvent): string {
 }
 
 function formatConfiguration({ voters, oldVoters, learners }: Configuration): string {
-  const phrases = [
-    oldVoters === null ? '' : `voters ${formatIds(oldVoters)} and`,
-    `voters ${formatIds(voters)}`,
-  ];
+  const phrases = [oldVoters === null ? '' : `voters ${formatIds(oldVoters)} and`, `voters ${formatIds(voters)}`];
   if (learners.length > 0) phrases.push(`and learners ${formatIds(learners)}`);
   return phrases.filter((phrase) => phrase !== '').join(' ');
 }

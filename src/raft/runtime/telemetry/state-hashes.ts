@@ -72,8 +72,7 @@ export class StateHashes {
     if (lastMatchBeforeMismatch !== undefined) this.#lastMatchingIndexes.set(id, lastMatchBeforeMismatch[0]);
     // If the newest comparable hash matches, a later command has made the states equal again.
     if (mismatches.at(-1) !== comparableHashes.at(-1)) this.#differences.delete(id);
-    else if (firstMismatch !== undefined && !this.#differences.has(id))
-      this.#reportDifference(id, firstMismatch[0]);
+    else if (firstMismatch !== undefined && !this.#differences.has(id)) this.#reportDifference(id, firstMismatch[0]);
   }
 
   /** Records and logs that a peer's state has diverged between the last matching hash and `firstMismatchIndex`. */

@@ -70,14 +70,7 @@ export class StatsRecorder {
     apply: new Histogram(),
     loopDelay: new Histogram(),
   };
-  readonly #totals = {
-    commands: 0,
-    refused: 0,
-    applied: 0,
-    appliedBytes: 0,
-    elections: 0,
-    leaderChanges: 0,
-  };
+  readonly #totals = { commands: 0, refused: 0, applied: 0, appliedBytes: 0, elections: 0, leaderChanges: 0 };
   /** The totals of all log writes since the process started. */
   readonly #writeTotals = { count: 0, entries: 0, bytes: 0 };
   readonly #contacts = new Map<NodeId, PeerContact>();
@@ -288,22 +281,11 @@ export class StatsRecorder {
 
   #countRecentWrites(): RecentWrites {
     const { count, entries, bytes } = this.#writeTotals;
-    const baseline = this.#totalsBySecond.at(-RECENT_SECONDS - 1)?.writeTotals ?? {
-      count: 0,
-      entries: 0,
-      bytes: 0,
-    };
-    return {
-      count: count - baseline.count,
-      entries: entries - baseline.entries,
-      bytes: bytes - baseline.bytes,
-    };
+    const baseline = this.#totalsBySecond.at(-RECENT_SECONDS - 1)?.writeTotals ?? { count: 0, entries: 0, bytes: 0 };
+    return { count: count - baseline.count, entries: entries - baseline.entries, bytes: bytes - baseline.bytes };
   }
 
-  /**
-   * Returns the totals at the start of the recent window (`RECENT_SECONDS`), or the oldest ones if it is not full
-   * yet.
-   */
+  /** Returns the totals at the start of the recent window (`RECENT_SECONDS`), or the oldest ones if it is not full yet. */
   #getRecentBaseline(): CounterSample | undefined {
     return this.#totalsBySecond.slice(-RECENT_SECONDS - 1)[0];
   }

@@ -41,11 +41,7 @@ export class AppliedCheck {
 
   /** Returns a description of a violated upgrade rule, if any. `NEXT_RELEASE` is the highest feature level. */
   #checkLevel({ index, command, level, response }: AppliedCommand): string | undefined {
-    if (
-      level < NEXT_RELEASE &&
-      getSimCommandLevel(command) > level &&
-      escapeBytes(response).startsWith('{"ok":true')
-    )
+    if (level < NEXT_RELEASE && getSimCommandLevel(command) > level && escapeBytes(response).startsWith('{"ok":true'))
       return `${escapeBytes(command)} has an effect at index ${index}, where the level is ${level}`;
     const { first = index, last = index } = this.#indexRangesByLevel.get(level) ?? {};
     this.#indexRangesByLevel.set(level, { first: Math.min(first, index), last: Math.max(last, index) });
@@ -70,11 +66,7 @@ function describeDifference(current: AppliedCommand, first: AppliedCommand): str
     return `at index ${current.index}, ${describeMismatch(({ command, level }) => `applies ${escapeBytes(command)} at level ${level}`)}`;
   if (!areBytesEqual(current.response, first.response))
     return `to the command ${escapeBytes(current.command)} at index ${current.index}, ${describeMismatch(({ response }) => `responds ${escapeBytes(response)}`)}`;
-  if (
-    current.stateHash === undefined ||
-    first.stateHash === undefined ||
-    current.stateHash === first.stateHash
-  )
+  if (current.stateHash === undefined || first.stateHash === undefined || current.stateHash === first.stateHash)
     return undefined;
   return `after the command ${escapeBytes(current.command)} at index ${current.index}, ${describeNode(current)} has another state than ${describeNode(first)}${describeStateDifference(current, first)}`;
 }

@@ -52,10 +52,7 @@ export class DurableState {
     return { index, term: this.#termRuns.findLast(({ firstIndex }) => firstIndex <= index)?.term ?? 0 };
   }
 
-  /**
-   * Whether the log contains this entry. Entries that a snapshot has replaced, whose term reads as 0, count as
-   * present.
-   */
+  /** Whether the log contains this entry. Entries that a snapshot has replaced, whose term reads as 0, count as present. */
   hasEntry({ index, term }: LogPosition): boolean {
     return index <= this.lastIndex && [0, term].includes(this.getPosition(index).term);
   }
@@ -99,10 +96,7 @@ export function isLogBehind(position: LogPosition, other: LogPosition): boolean 
  * Whether the nodes that `isCounted` selects are a majority of the voters and, during joint consensus, also of the
  * old voters (§6).
  */
-export function hasJointMajority(
-  { voters, oldVoters }: Configuration,
-  isCounted: (id: NodeId) => boolean,
-): boolean {
+export function hasJointMajority({ voters, oldVoters }: Configuration, isCounted: (id: NodeId) => boolean): boolean {
   return [voters, oldVoters ?? voters].every(
     (group) => 2 * group.filter(({ id }) => isCounted(id)).length > group.length,
   );

@@ -19,10 +19,7 @@ export interface LivenessContext {
  * Chooses a random minimal set of nodes that must be able to serve: a majority of every configuration that any node
  * may be using.
  */
-export function chooseMinimalMajority(
-  { operator, getDurableState }: LivenessContext,
-  prng: Prng,
-): readonly SimNode[] {
+export function chooseMinimalMajority({ operator, getDurableState }: LivenessContext, prng: Prng): readonly SimNode[] {
   const { activeNodes, members, targetMemberships, damagedNode } = operator;
   const configurations = [
     // The current members, and those of the operator's next membership change.
@@ -34,9 +31,7 @@ export function chooseMinimalMajority(
   const isQuorum = (nodes: readonly SimNode[]) =>
     configurations.every((each) => hasJointMajority(each, (id) => nodes.some((node) => node.id === id)));
   let majority = activeNodes.filter((node) => node !== damagedNode);
-  const shuffled = majority
-    .map((node) => ({ node, sortKey: nextUint32(prng) }))
-    .sort((a, b) => a.sortKey - b.sortKey);
+  const shuffled = majority.map((node) => ({ node, sortKey: nextUint32(prng) })).sort((a, b) => a.sortKey - b.sortKey);
   for (const { node } of shuffled) {
     const withoutNode = majority.filter((each) => each !== node);
     if (isQuorum(withoutNode)) majority = withoutNode;
@@ -50,10 +45,7 @@ export function chooseMinimalMajority(
  *   (docs/decisions/0004-torn-tail.md).
  * - A node is indistinguishable from one with a new disk (0017-lost-data.md).
  */
-export function needsRecovery(
-  { operator, getDurableState }: LivenessContext,
-  nodes: readonly SimNode[],
-): boolean {
+export function needsRecovery({ operator, getDurableState }: LivenessContext, nodes: readonly SimNode[]): boolean {
   const statesById = new Map(
     nodes.filter((node) => node !== operator.damagedNode).map((node) => [node.id, getDurableState(node)]),
   );
@@ -68,18 +60,13 @@ export function needsRecovery(
     !hasJointMajority(state.latestConfiguration.configuration, isInitialMember);
   const wouldVoteFor = (id: NodeId, { lastPosition }: DurableState): boolean => {
     const voterState = statesById.get(id);
-    if (
-      voterState === undefined ||
-      isSeeminglyWiped(voterState) ||
-      isLogBehind(lastPosition, voterState.lastPosition)
-    )
+    if (voterState === undefined || isSeeminglyWiped(voterState) || isLogBehind(lastPosition, voterState.lastPosition))
       return false;
     if (!hasTruncatedTail(voterState)) return true;
     // A node with a truncated tail votes only for a log that reaches the truncated entry.
     const canStart = !isSoleVoter(getVoterGroups(voterState.latestConfiguration.configuration), id);
     return (
-      canStart &&
-      !isLogBehind(lastPosition, { index: voterState.hardState.abstainThrough, term: voterState.startTerm })
+      canStart && !isLogBehind(lastPosition, { index: voterState.hardState.abstainThrough, term: voterState.startTerm })
     );
   };
   const canWin = ([candidateId, state]: [NodeId, DurableState | undefined]): boolean => {
@@ -113,8 +100,7 @@ export function describeNodeStatuses(nodes: readonly SimNode[]): string {
   const describe = (node: SimNode) => {
     const status = getNodeStatus(node);
     return (
-      node.failure?.message ??
-      (status === undefined ? 'not running' : `${status.role}, applied ${status.lastApplied}`)
+      node.failure?.message ?? (status === undefined ? 'not running' : `${status.role}, applied ${status.lastApplied}`)
     );
   };
   return nodes.map((node) => `node${node.id}: ${describe(node)}`).join('; ');

@@ -22,9 +22,7 @@ export class LostDataCheck implements Tap {
    * `state` goes from `heard` to `promised` once the node has responded to a later request. Until then a crash may
    * make the node forget the report, as with a vote.
    */
-  #lossReport:
-    | { readonly reporterId: NodeId; readonly dataLosses: number; state: 'heard' | 'promised' }
-    | undefined;
+  #lossReport: { readonly reporterId: NodeId; readonly dataLosses: number; state: 'heard' | 'promised' } | undefined;
   #knewOfLossAtLastPoll = false;
 
   constructor(node: SimNode, nodeCheck: Pick<NodeCheck, 'durable'>, fail: ReportViolation) {
@@ -49,8 +47,7 @@ export class LostDataCheck implements Tap {
     // A report of a replaced disk counts only if a member sent it: a non-member may be left over from a deleted
     // cluster.
     const { configuration } = this.#nodeCheck.durable?.latestConfiguration ?? {};
-    const isMember =
-      configuration !== undefined && listAllMembers(configuration).some(({ id }) => id === reporterId);
+    const isMember = configuration !== undefined && listAllMembers(configuration).some(({ id }) => id === reporterId);
     if (finding === 'outdated' || (finding === 'replaced' && isInitialMember && isMember))
       this.#lossReport = { reporterId: reporterId, dataLosses, state: 'heard' };
   }
@@ -61,9 +58,7 @@ export class LostDataCheck implements Tap {
     return (response) => {
       report.state = 'promised';
       if ('candidateId' in request && 'voteGranted' in response && response.voteGranted)
-        this.#fail(
-          `votes for node${request.candidateId} after node${report.reporterId} has found that it lost data`,
-        );
+        this.#fail(`votes for node${request.candidateId} after node${report.reporterId} has found that it lost data`);
     };
   }
 

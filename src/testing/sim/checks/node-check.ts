@@ -82,8 +82,7 @@ export class NodeCheck implements Tap {
     const durable = this.#requiredDurable;
     const { abstainThrough } = durable.hardState;
     durable.pendingWrite = batch;
-    if (batch.entries.length > 0 || batch.snapshot !== undefined)
-      this.#lastPositionBeforeTruncation = undefined;
+    if (batch.entries.length > 0 || batch.snapshot !== undefined) this.#lastPositionBeforeTruncation = undefined;
     if (batch.hardState?.abstainThrough === 0 && durable.lastIndex < abstainThrough)
       this.#fail('durability', `forgets that it has cut entry ${abstainThrough} before it has it again`);
     this.#termCheck.onEntries(this.#node.id, durable, batch.entries);
@@ -92,10 +91,7 @@ export class NodeCheck implements Tap {
   onWriteDurable(batch: PersistBatch): void {
     this.#requiredDurable.recordDurableWrite(batch);
     if (!this.#honorsLastAcknowledgement())
-      this.#fail(
-        'durability',
-        `removes entry ${this.#lastAcknowledged?.entry.index}, which it has acknowledged`,
-      );
+      this.#fail('durability', `removes entry ${this.#lastAcknowledged?.entry.index}, which it has acknowledged`);
   }
 
   onRequestSent(_to: NodeId, { message }: Envelope<Request>): void {
@@ -106,8 +102,7 @@ export class NodeCheck implements Tap {
 
   onRequestReceived(request: Request): (response: Response) => void {
     if ('leaderId' in request) this.leaderRequestCount++;
-    const lastPositionAtRequest =
-      request.type === 'requestVote' ? this.#requiredDurable.lastPosition : undefined;
+    const lastPositionAtRequest = request.type === 'requestVote' ? this.#requiredDurable.lastPosition : undefined;
     return (response) => {
       if (
         request.type === 'requestVote' &&
@@ -146,13 +141,9 @@ export class NodeCheck implements Tap {
       );
   }
 
-  #checkVote(
-    { term, candidateId, lastLogIndex, lastLogTerm }: RequestVote,
-    lastPositionAtRequest: LogPosition,
-  ): void {
+  #checkVote({ term, candidateId, lastLogIndex, lastLogTerm }: RequestVote, lastPositionAtRequest: LogPosition): void {
     const voteText = `votes for node${candidateId} in term ${term}`;
-    if (!this.#isVoteDurable(term, candidateId))
-      this.#fail('durability', `${voteText} before that is on its disk`);
+    if (!this.#isVoteDurable(term, candidateId)) this.#fail('durability', `${voteText} before that is on its disk`);
     const candidateLastPosition = { index: lastLogIndex, term: lastLogTerm };
     const isForOtherNode = candidateId !== this.#node.id;
     if (
@@ -181,10 +172,7 @@ export class NodeCheck implements Tap {
     if (this.#lastAcknowledged?.leaderTerm !== term || this.#lastAcknowledged.entry.index < entry.index)
       this.#lastAcknowledged = { leaderTerm: term, entry };
     if (!this.#honorsLastAcknowledgement())
-      this.#fail(
-        'durability',
-        `acknowledges entry ${entry.index} of term ${entry.term}, which is not on its disk`,
-      );
+      this.#fail('durability', `acknowledges entry ${entry.index} of term ${entry.term}, which is not on its disk`);
     this.#termCheck.onAcknowledged(this.#node.id, term, entry.index);
   }
 
@@ -201,10 +189,7 @@ export class NodeCheck implements Tap {
     );
   }
 
-  /**
-   * Whether the hard state on disk has `term` and a vote for `candidate` (any vote, or none, if it is null), or a
-   * later term.
-   */
+  /** Whether the hard state on disk has `term` and a vote for `candidate` (any vote, or none, if it is null), or a later term. */
   #isVoteDurable(term: number, candidate: NodeId | null): boolean {
     const { currentTerm, votedFor } = this.#requiredDurable.hardState;
     return currentTerm > term || (currentTerm === term && (candidate === null || votedFor === candidate));

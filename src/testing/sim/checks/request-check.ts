@@ -33,8 +33,7 @@ export class RequestCheck {
     this.#appliedByIndex.set(index, applied);
     if (status === undefined) return;
     if (status === 'not-done') this.#failRejectedButApplied(text, index);
-    else if (status !== 'sent')
-      this.#fail('exactly once', `${text} is applied at index ${status} and at ${index}`);
+    else if (status !== 'sent') this.#fail('exactly once', `${text} is applied at index ${status} and at ${index}`);
     this.#statusByCommand.set(text, index);
   }
 

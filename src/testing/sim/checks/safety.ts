@@ -46,8 +46,7 @@ export class SafetyChecks {
   }
 
   getLostDataCheck(node: SimNode): LostDataCheck {
-    const check =
-      this.#lostDataChecks.get(node) ?? new LostDataCheck(node, this.getNodeCheck(node), this.#fail);
+    const check = this.#lostDataChecks.get(node) ?? new LostDataCheck(node, this.getNodeCheck(node), this.#fail);
     this.#lostDataChecks.set(node, check);
     return check;
   }
@@ -75,9 +74,7 @@ export class SafetyChecks {
     }));
     return () => {
       const wasReached = (id: string) =>
-        nodesAtStart.some(
-          (node) => node.id === id && node.check.leaderRequestCount > node.requestCountAtStart,
-        );
+        nodesAtStart.some((node) => node.id === id && node.check.leaderRequestCount > node.requestCountAtStart);
       const hasConfirmedLeader = nodesAtStart.some(
         ({ id: leaderId, check: { durable }, configurationIndexAtStart }) => {
           if (durable === undefined) return false;

@@ -43,10 +43,7 @@ export class StoreModel {
     // Each type of command reports its effect in a different field. `taken` means that another client holds the lock.
     const tookEffect = result.swapped ?? result.applied ?? result.found ?? result.taken === undefined;
     if (shouldTakeEffect !== tookEffect)
-      this.#fail(
-        'store',
-        `at index ${index}, ${decodeUtf8(bytes)} gets the wrong response ${decodeUtf8(response)}`,
-      );
+      this.#fail('store', `at index ${index}, ${decodeUtf8(bytes)} gets the wrong response ${decodeUtf8(response)}`);
   }
 
   /** Records that a client was told that its lease lasts until `untilMs`. */
@@ -56,18 +53,14 @@ export class StoreModel {
   }
 
   #checkNotExpiredEarly(lease: number): void {
-    if (
-      (this.#leaseExpiredAtMs.get(lease) ?? Number.POSITIVE_INFINITY) <
-      (this.#leaseValidUntilMs.get(lease) ?? 0)
-    )
+    if ((this.#leaseExpiredAtMs.get(lease) ?? Number.POSITIVE_INFINITY) < (this.#leaseValidUntilMs.get(lease) ?? 0))
       this.#fail('locks', `lease ${lease} expires early`);
   }
 
   /** Executes a command on the model, and returns whether it took effect. */
   #execute(index: number, command: KvCommand, nowMs: number): boolean {
     // A command with a TTL creates a lease, whose id is the command's log index.
-    if ('ttlMs' in command && command.ttlMs !== undefined)
-      this.#leaseValidUntilMs.set(index, nowMs + command.ttlMs);
+    if ('ttlMs' in command && command.ttlMs !== undefined) this.#leaseValidUntilMs.set(index, nowMs + command.ttlMs);
     switch (command.op) {
       case 'put':
         return this.#setOrDelete(index, command.key, command.value);

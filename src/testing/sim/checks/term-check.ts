@@ -36,10 +36,7 @@ export class TermCheck {
     const { votes } = this.#getTermRecord(term);
     const earlierVote = votes.get(voter) ?? candidate;
     if (earlierVote !== candidate)
-      this.#fail(
-        'Election Safety',
-        `node${voter} votes for node${earlierVote} and node${candidate} in term ${term}`,
-      );
+      this.#fail('Election Safety', `node${voter} votes for node${earlierVote} and node${candidate} in term ${term}`);
     votes.set(voter, candidate);
   }
 
@@ -56,10 +53,7 @@ export class TermCheck {
     matchIndexes.set(follower, Math.max(index, matchIndexes.get(follower) ?? 0));
   }
 
-  /**
-   * Records that a node writes or sends entries. The first node seen with an entry of a term is the leader of that
-   * term.
-   */
+  /** Records that a node writes or sends entries. The first node seen with an entry of a term is the leader of that term. */
   onEntries(id: NodeId, durable: DurableState, entries: readonly Entry[]): void {
     const term = entries.at(-1)?.term;
     if (term === undefined) return;
@@ -73,22 +67,16 @@ export class TermCheck {
         record.configurations.set(loggedConfiguration.index, loggedConfiguration);
   }
 
-  onAppendEntriesSent(
-    id: NodeId,
-    durable: DurableState,
-    { term, entries, leaderCommit }: AppendEntries,
-  ): void {
+  onAppendEntriesSent(id: NodeId, durable: DurableState, { term, entries, leaderCommit }: AppendEntries): void {
     this.onEntries(id, durable, entries);
     const record = this.#getTermRecord(term);
     const { leader, commitIndex = leaderCommit } = record;
     if (leader === undefined) return;
-    if (leader.id !== id)
-      this.#fail('Election Safety', `node${leader.id} and node${id} both lead term ${term}`);
+    if (leader.id !== id) this.#fail('Election Safety', `node${leader.id} and node${id} both lead term ${term}`);
     record.commitIndex = Math.max(commitIndex, leaderCommit);
     if (leaderCommit <= commitIndex) return;
     const commitText = `node${id} commits entry ${leaderCommit} in term ${term}`;
-    if (leaderCommit < leader.firstIndex)
-      this.#fail('commit rule', `${commitText}, which is of an earlier term`);
+    if (leaderCommit < leader.firstIndex) this.#fail('commit rule', `${commitText}, which is of an earlier term`);
     const hasEntry = (node: NodeId) =>
       node === id
         ? durable.hasEntry({ index: leaderCommit, term })
@@ -122,10 +110,7 @@ export class TermCheck {
         index >= leader.firstIndex &&
         !durable.hasEntry({ index, term: earlierTerm })
       )
-        this.#fail(
-          'Leader Completeness',
-          `node${id} leads term ${term} without the committed entry ${index}`,
-        );
+        this.#fail('Leader Completeness', `node${id} leads term ${term} without the committed entry ${index}`);
   }
 
   /**
@@ -142,11 +127,7 @@ export class TermCheck {
   }
 
   #getTermRecord(term: number): TermRecord {
-    const record = this.#terms.get(term) ?? {
-      votes: new Map(),
-      matchIndexes: new Map(),
-      configurations: new Map(),
-    };
+    const record = this.#terms.get(term) ?? { votes: new Map(), matchIndexes: new Map(), configurations: new Map() };
     this.#terms.set(term, record);
     return record;
   }

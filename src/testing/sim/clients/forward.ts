@@ -67,11 +67,7 @@ function simulateExchange(
   });
 }
 
-async function serveRequest(
-  service: Server,
-  clusterId: string,
-  request: ExchangeRequest,
-): Promise<ExchangeResult> {
+async function serveRequest(service: Server, clusterId: string, request: ExchangeRequest): Promise<ExchangeResult> {
   const nodeInfo = { clusterId, incarnation: '', version: '', pid: 0, machine: 'simulated' };
   const routes = routesByServer.get(service) ?? createClientRoutes({ service, node: nodeInfo });
   routesByServer.set(service, routes);
@@ -79,9 +75,7 @@ async function serveRequest(
     routes.find(({ path }) => path === request.path),
     request.path,
   );
-  const response = await callRoute(route, request).catch((error: unknown) =>
-    buildErrorResponse(toRaftError(error)),
-  );
+  const response = await callRoute(route, request).catch((error: unknown) => buildErrorResponse(toRaftError(error)));
   const { status } = response;
   if ('body' in response)
     return { type: 'answered', status, headers: response.headers ?? {}, body: toBytes(response.body) };

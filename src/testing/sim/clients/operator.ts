@@ -77,10 +77,7 @@ export class SimOperator {
     const { voters, learners } = this.members;
     const excludeNode = (nodes: readonly SimNode[]) => nodes.filter((each) => each !== node);
     this.damagedNode = node;
-    this.targetMemberships.push(
-      { voters: excludeNode(voters), learners: excludeNode(learners) },
-      this.members,
-    );
+    this.targetMemberships.push({ voters: excludeNode(voters), learners: excludeNode(learners) }, this.members);
     this.#nextRequestAtMs = this.#cluster.clock.nowMs() + REPLACE_DELAY_MS;
   }
 
@@ -106,8 +103,7 @@ export class SimOperator {
   advanceMembershipChange(onUnexpectedError: (error: unknown) => void): void {
     const [target] = this.targetMemberships;
     const nowMs = this.#cluster.clock.nowMs();
-    const leader =
-      target === undefined || nowMs < this.#nextRequestAtMs ? undefined : this.#cluster.findLeader();
+    const leader = target === undefined || nowMs < this.#nextRequestAtMs ? undefined : this.#cluster.findLeader();
     const status = leader && getNodeStatus(leader);
     if (target === undefined || leader === undefined || status === undefined) return;
     if (hasReachedMembership(status, target) && status.configuration.index > this.#configurationIndex)
@@ -152,10 +148,7 @@ export class SimOperator {
     for (const node of nodes) if (node.release < level) this.#upgrade(node);
   }
 
-  /**
-   * Starts a new member with an empty disk, or upgrades an existing one that is too old for the cluster's feature
-   * level.
-   */
+  /** Starts a new member with an empty disk, or upgrades an existing one that is too old for the cluster's feature level. */
   #prepareMember(node: SimNode, { level = 0 }: ServiceStatus): void {
     if (!this.activeNodes.includes(node)) {
       this.#joiningNodes.push(node);

@@ -88,11 +88,7 @@ export class SimClient {
       .slice(nextInteger(prng, 0, 1))
       .map((name) => ({ op: 'put', key: `brief/${name}`, value: this.#generateValue() }));
     return await this.#sendWithRetries(
-      this.#encodeAndTrack({
-        op: 'txn',
-        changes,
-        ttlMs: nextInteger(prng, 0, 2) === 0 ? undefined : load.lockTtlMs,
-      }),
+      this.#encodeAndTrack({ op: 'txn', changes, ttlMs: nextInteger(prng, 0, 2) === 0 ? undefined : load.lockTtlMs }),
     );
   }
 
@@ -101,9 +97,7 @@ export class SimClient {
     const recordOutcome = this.#options.history.recordCall(this.#clientNumber, key, { type: 'get' });
     const checkRead = this.#options.checks.beginRead();
     const query = encodeUtf8(JSON.stringify({ op: 'get', key }));
-    const response = await this.#request((server) => server.query(query, 'linearizable')).catch(
-      classifyFailure,
-    );
+    const response = await this.#request((server) => server.query(query, 'linearizable')).catch(classifyFailure);
     if (typeof response === 'string') return false;
     checkRead();
     const { value = null } = JSON.parse(decodeUtf8(response));
@@ -118,14 +112,10 @@ export class SimClient {
     const { type, ...fields } = action;
     // `set` is the next release's synonym for `put`. Clients try it as soon as any node runs that release.
     const usesSetOp =
-      type === 'put' &&
-      this.#valueCount % 2 === 0 &&
-      cluster.nodes.some(({ release }) => release === NEXT_RELEASE);
+      type === 'put' && this.#valueCount % 2 === 0 && cluster.nodes.some(({ release }) => release === NEXT_RELEASE);
     const recordOutcome = history.recordCall(this.#clientNumber, key, action);
     recordOutcome(
-      toOutcome(
-        await this.#sendWithRetries(this.#encodeAndTrack({ op: usesSetOp ? 'set' : type, key, ...fields })),
-      ),
+      toOutcome(await this.#sendWithRetries(this.#encodeAndTrack({ op: usesSetOp ? 'set' : type, key, ...fields }))),
     );
   }
 
@@ -173,8 +163,7 @@ export class SimClient {
   }
 
   async #resendEarlierCommand(): Promise<void> {
-    const sent =
-      this.#earlierCommands.at(-nextInteger(this.#options.prng, 1, 30)) ?? this.#earlierCommands[0];
+    const sent = this.#earlierCommands.at(-nextInteger(this.#options.prng, 1, 30)) ?? this.#earlierCommands[0];
     if (sent !== undefined) await this.#sendOnce(sent);
   }
 
@@ -211,10 +200,7 @@ export class SimClient {
     };
   }
 
-  /**
-   * Encodes a command and, unless it is a `delete`, registers it with the exactly-once check. Its value makes it
-   * unique.
-   */
+  /** Encodes a command and, unless it is a `delete`, registers it with the exactly-once check. Its value makes it unique. */
   #encodeAndTrack(fields: { readonly op: string; readonly [name: string]: unknown }): Uint8Array {
     const command = encodeUtf8(JSON.stringify(fields));
     if (fields.op !== 'delete') this.#options.checks.requests.trackUnique(command);

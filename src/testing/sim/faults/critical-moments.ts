@@ -29,9 +29,7 @@ export type CriticalMoment = keyof typeof CRITICAL_MOMENTS;
 export class MomentDetector {
   readonly #waitingActions = new Map<CriticalMoment, ((node: SimNode) => void)[]>();
 
-  /**
-   * Calls `action` once, with the next node that reaches `moment`. The call interrupts the node's work synchronously.
-   */
+  /** Calls `action` once, with the next node that reaches `moment`. The call interrupts the node's work synchronously. */
   onNext(moment: CriticalMoment, action: (node: SimNode) => void): void {
     this.#waitingActions.set(moment, [...(this.#waitingActions.get(moment) ?? []), action]);
   }
@@ -58,12 +56,7 @@ export class MomentDetector {
   }
 }
 
-function getMomentForBatch({
-  snapshot,
-  truncateFrom,
-  compactThrough,
-  hardState,
-}: PersistBatch): CriticalMoment {
+function getMomentForBatch({ snapshot, truncateFrom, compactThrough, hardState }: PersistBatch): CriticalMoment {
   if (snapshot !== undefined) return 'installation';
   if (truncateFrom !== undefined) return 'truncation';
   if (compactThrough !== undefined) return 'compaction';

@@ -16,15 +16,10 @@ const COPY_AGE_MS = 3_000;
 /** The size of the region at the end of a log in which corruption can be mistaken for a torn write. */
 const TAIL_BYTES = 1_500;
 
-/**
- * Whether a fault may destroy this node's data now. A majority must keep all data, so only one node at a time may
- * lose any.
- */
+/** Whether a fault may destroy this node's data now. A majority must keep all data, so only one node at a time may lose any. */
 export function mayLoseData({ operator }: FaultInjector, node: SimNode): boolean {
   const { isIdle, members, activeNodes } = operator;
-  return (
-    isIdle && members.voters.length >= 3 && activeNodes.includes(node) && getNodeStatus(node) !== undefined
-  );
+  return isIdle && members.voters.length >= 3 && activeNodes.includes(node) && getNodeStatus(node) !== undefined;
 }
 
 /** Faults that make a node lose data. The operator replaces the node shortly afterwards. */
@@ -41,9 +36,7 @@ export const DATA_FAULTS = {
       // Skip a sole initial member: with an empty disk, it would bootstrap a new cluster (docs/GUARANTEES.md).
       !(node.isInitialMember && injector.cluster.initialMembers.length === 1) &&
       // Every peer must remember the node's data, so that it can detect the loss.
-      injector.operator.activeNodes.every(
-        (each) => each === node || readRememberedCommitIndex(each, node) > 0,
-      ),
+      injector.operator.activeNodes.every((each) => each === node || readRememberedCommitIndex(each, node) > 0),
     inject: (injector, node) => injector.damageAndRestart(node, () => injector.cluster.replaceDisk(node)),
   },
   'bit-flip': {
@@ -65,8 +58,7 @@ export const DATA_FAULTS = {
 export const DATA_SEQUENCE_FAULTS = {
   // Rolls a node back, and for a while keeps it from connecting to the witnesses.
   'hidden-copy': {
-    description:
-      'will come back with the disk that it has now, and those who know will refuse its connections',
+    description: 'will come back with the disk that it has now, and those who know will refuse its connections',
     isPossible: (injector, node) => mayLoseData(injector, node) && !node.hasOldDataLossRules,
     inject: (injector, node, { random }) => {
       const { cluster, operator } = injector;
@@ -74,10 +66,7 @@ export const DATA_SEQUENCE_FAULTS = {
       const others = voters.filter((each) => each !== node);
       // Partition some voters away, so that they do not become witnesses.
       const unawareVoters = others.splice(random % others.length, Math.floor(others.length / 2));
-      injector.blockLinksFor(
-        COPY_AGE_MS,
-        (from, to) => unawareVoters.includes(from) !== unawareVoters.includes(to),
-      );
+      injector.blockLinksFor(COPY_AGE_MS, (from, to) => unawareVoters.includes(from) !== unawareVoters.includes(to));
       if (random & 0x100) {
         // In half of the cases, replace the other voters. The restored copy then knows neither that they were
         // removed, nor the new members that saw its later data.
@@ -103,10 +92,7 @@ export const DATA_SEQUENCE_FAULTS = {
       injector.edgeCaseClient.sendZeros(node);
       injector.after(durationMs % 60, () => {
         if (random % 2 === 0 && mayLoseData(injector, node))
-          corruptLogTail(injector, node, {
-            before: random & 2 ? 0 : (random >>> 5) % TAIL_BYTES,
-            bit: random >>> 2,
-          });
+          corruptLogTail(injector, node, { before: random & 2 ? 0 : (random >>> 5) % TAIL_BYTES, bit: random >>> 2 });
         else injector.restart(node);
       });
     },
@@ -132,11 +118,7 @@ function restoreOldCopyAfter(
     // A node that acts as release 0.2.0 can still vote with unaware peers after it was told of its rollback, so all
     // peers must be witnesses.
     const witnessesNeeded = node.hasOldDataLossRules ? others.length : 1;
-    if (
-      witnesses.length < witnessesNeeded ||
-      !mayLoseData(injector, node) ||
-      node.diskWipeCount !== diskWipeCount
-    )
+    if (witnesses.length < witnessesNeeded || !mayLoseData(injector, node) || node.diskWipeCount !== diskWipeCount)
       return;
     injector.damageAndRestart(node, () => {
       injector.cluster.replaceDisk(node, oldFiles);
@@ -154,9 +136,7 @@ function corruptLogTail(
 ): void {
   injector.damageAndRestart(node, () => {
     const files = node.disk.copyFiles();
-    const segments = [...files.keys()].filter(
-      (name) => name.startsWith(LOG_DIRECTORY) && name.endsWith('.log'),
-    );
+    const segments = [...files.keys()].filter((name) => name.startsWith(LOG_DIRECTORY) && name.endsWith('.log'));
     const path = segments.sort().at(-1) ?? '';
     const lastDataOffset = files.get(path)?.findLastIndex((byte) => byte !== 0) ?? -1;
     if (lastDataOffset >= 0)

@@ -58,9 +58,7 @@ export interface DisasterContext {
   readonly fail: ReportViolation;
 }
 
-/**
- * Copies all disks, so that the original cluster can keep running. Returns undefined if no survivor has usable data.
- */
+/** Copies all disks, so that the original cluster can keep running. Returns undefined if no survivor has usable data. */
 export function captureDisaster(
   { nodes }: SimCluster,
   survivors: readonly SimNode[],
@@ -83,10 +81,7 @@ export function captureDisaster(
 }
 
 /** Checks the verdict of `raft recover plan`, and that a recovered cluster keeps the entries that the plan promises. */
-export async function checkDisasterRecovery(
-  disaster: Disaster,
-  context: DisasterContext,
-): Promise<DisasterOutcome> {
+export async function checkDisasterRecovery(disaster: Disaster, context: DisasterContext): Promise<DisasterOutcome> {
   using directories = DataDirectories.create();
   if (directories === undefined) return 'skipped';
   try {
@@ -150,16 +145,12 @@ class RecoveryTrial {
   async checkRestart({ isMajority, survivors }: RecoveryPlan): Promise<void> {
     for (const node of this.#survivors) this.#cluster.start(node);
     const hasAcceptedWrite = await this.#probeWithWrite();
-    const isRunning = (id: string) =>
-      this.#survivors.some((node) => node.id === id && node.failure === undefined);
+    const isRunning = (id: string) => this.#survivors.some((node) => node.id === id && node.failure === undefined);
     const runningDamagedSurvivor = survivors.find(
       ({ identity, damage }) => damage !== undefined && isRunning(identity.id),
     );
     if (runningDamagedSurvivor !== undefined)
-      this.#context.fail(
-        CHECKED_PROPERTY,
-        `the plan calls ${runningDamagedSurvivor.name} damaged, but it starts`,
-      );
+      this.#context.fail(CHECKED_PROPERTY, `the plan calls ${runningDamagedSurvivor.name} damaged, but it starts`);
     else if (hasAcceptedWrite !== isMajority)
       this.#context.fail(
         CHECKED_PROPERTY,
@@ -206,11 +197,12 @@ class RecoveryTrial {
     const cluster = this.#cluster;
     let hasSucceeded = false;
     return this.#runUntil(() => {
-      sendToNode(cluster, cluster.findLeader(), RECOVERY_TIMEOUT_MS, (server) =>
-        server.command(PROBE_COMMAND),
-      ).then(() => {
-        hasSucceeded = true;
-      }, classifyFailure);
+      sendToNode(cluster, cluster.findLeader(), RECOVERY_TIMEOUT_MS, (server) => server.command(PROBE_COMMAND)).then(
+        () => {
+          hasSucceeded = true;
+        },
+        classifyFailure,
+      );
       return hasSucceeded;
     });
   }
@@ -234,14 +226,9 @@ class RecoveryTrial {
     );
     const lastInSnapshot = this.#disaster.applied.findLast(({ index }) => index <= restoredAt);
     if (lastInSnapshot !== undefined && lastInSnapshot.stateHash !== restoredHash)
-      fail(
-        CHECKED_PROPERTY,
-        `the snapshot after entry ${restoredAt} has another state than the cluster had there`,
-      );
+      fail(CHECKED_PROPERTY, `the snapshot after entry ${restoredAt} has another state than the cluster had there`);
     const reappliedIndexes = new Set(applied.map(({ index }) => index));
-    const lostCommand = promisedCommands.find(
-      ({ index }) => index > restoredAt && !reappliedIndexes.has(index),
-    );
+    const lostCommand = promisedCommands.find(({ index }) => index > restoredAt && !reappliedIndexes.has(index));
     if (lostCommand !== undefined)
       fail(CHECKED_PROPERTY, `entry ${lostCommand.index} is lost, although the plan keeps it`);
   }

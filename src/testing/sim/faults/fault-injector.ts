@@ -54,9 +54,7 @@ export class FaultInjector {
     // rollback (docs/GUARANTEES.md). So until the node is told of its loss, let it reach only its `witnesses`, the
     // peers that can detect it.
     const isHiddenFromPeer: LinkBlocker = (rolledBackNode, peer) =>
-      rolledBackNode.witnesses?.includes(peer) === false &&
-      rolledBackNode !== peer &&
-      !knowsOfDataLoss(rolledBackNode);
+      rolledBackNode.witnesses?.includes(peer) === false && rolledBackNode !== peer && !knowsOfDataLoss(rolledBackNode);
     cluster.isLinkBlocked = (from, to) =>
       isHiddenFromPeer(from, to) ||
       isHiddenFromPeer(to, from) ||
@@ -147,9 +145,7 @@ export class FaultInjector {
         const delayMs = this.duplicateDelaysMs.get(node);
         if (delayMs === undefined || this.#duplicatedRequests.has(request)) return undefined;
         this.#duplicatedRequests.add(request);
-        this.cluster
-          .createNodeClock(node)
-          .after(delayMs, () => node.server?.isRunning === true && redeliver());
+        this.cluster.createNodeClock(node).after(delayMs, () => node.server?.isRunning === true && redeliver());
         return undefined;
       },
     };

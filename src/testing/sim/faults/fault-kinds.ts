@@ -54,9 +54,7 @@ export const BASIC_FAULTS = {
     isPossible: ({ operator }) => operator.isIdle,
     inject: (injector, node, { random }) => {
       const { members, targetMemberships } = injector.operator;
-      const voters = injector.cluster.nodes.filter(
-        (each) => each === node || injector.isInRandomGroup(each, random),
-      );
+      const voters = injector.cluster.nodes.filter((each) => each === node || injector.isInRandomGroup(each, random));
       const learners = injector.cluster.nodes.filter(
         (each) => !voters.includes(each) && injector.isInRandomGroup(each, (random >> 8) & (random >> 16)),
       );
@@ -118,11 +116,7 @@ export const BASIC_FAULTS = {
   'bad-network': {
     description: 'and all others have a slow network that loses packets',
     inject: ({ cluster, after, healthyNetwork }, _, { durationMs, random }) => {
-      cluster.network = {
-        delayMsMin: 0,
-        delayMsMax: 2 + (random % 150),
-        lossProbability: (random % 30) / 100,
-      };
+      cluster.network = { delayMsMin: 0, delayMsMax: 2 + (random % 150), lossProbability: (random % 30) / 100 };
       after(durationMs, () => {
         cluster.network = healthyNetwork;
       });
@@ -147,11 +141,7 @@ export const BASIC_FAULTS = {
   'disk-error': {
     description: 'will have a disk error',
     inject: (injector, node, { durationMs, random }) => {
-      node.disk.scheduleFault({
-        kind: random % 2 === 0 ? 'pwrite' : 'fdatasync',
-        nth: 1 + (random % 5),
-        error: 'EIO',
-      });
+      node.disk.scheduleFault({ kind: random % 2 === 0 ? 'pwrite' : 'fdatasync', nth: 1 + (random % 5), error: 'EIO' });
       injector.nodesAwaitingCrash.add(node);
       injector.after(durationMs, () => injector.restart(node));
     },
@@ -191,11 +181,7 @@ export const UPGRADE_FAULTS = {
   'other-release': {
     description: 'restarts with the other release',
     inject: (injector, node, { durationMs }) =>
-      injector.restartWithRelease(
-        node,
-        node.release === OLD_RELEASE ? NEXT_RELEASE : OLD_RELEASE,
-        durationMs,
-      ),
+      injector.restartWithRelease(node, node.release === OLD_RELEASE ? NEXT_RELEASE : OLD_RELEASE, durationMs),
   },
   'rolling-upgrade': {
     description: 'is the first to be upgraded; the others follow, and shall finish the upgrade',
@@ -277,10 +263,7 @@ export const SEQUENCE_FAULTS = {
   },
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
-export type FaultKind =
-  | keyof typeof BASIC_FAULTS
-  | keyof typeof UPGRADE_FAULTS
-  | keyof typeof SEQUENCE_FAULTS;
+export type FaultKind = keyof typeof BASIC_FAULTS | keyof typeof UPGRADE_FAULTS | keyof typeof SEQUENCE_FAULTS;
 
 export const ALL_FAULTS: Readonly<Record<FaultKind, FaultDefinition>> = {
   ...BASIC_FAULTS,
@@ -297,9 +280,7 @@ function tryTransferLeadership({ cluster }: FaultInjector, node: SimNode): void 
   leader?.server?.transferLeadership(leader === node ? null : node.id).catch(() => {});
 }
 
-/**
- * Asks the leader to finish the upgrade. Ignores a rejection, because a node may be down or may run the old release.
- */
+/** Asks the leader to finish the upgrade. Ignores a rejection, because a node may be down or may run the old release. */
 function tryFinishUpgrade({ cluster }: FaultInjector): void {
   cluster
     .findLeader()

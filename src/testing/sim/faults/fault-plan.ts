@@ -32,8 +32,7 @@ const COMMON_FAULT_KINDS: readonly FaultKind[] = ['power-loss', 'isolate'];
  */
 export function planFaults(seed: number, durationMs: number, hasUpgrades: boolean): readonly PlannedFault[] {
   const prng = createPrng(`faults ${seed}`);
-  const sample = <T>(items: readonly T[], probability: number) =>
-    items.filter(() => nextChance(prng, probability));
+  const sample = <T>(items: readonly T[], probability: number) => items.filter(() => nextChance(prng, probability));
   const kinds = [
     ...sample(COMMON_FAULT_KINDS, 0.8),
     ...sample(Object.keys(BASIC_FAULTS) as FaultKind[], pickRandom(prng, [0.1, 0.2, 0.5])),
@@ -49,13 +48,9 @@ export function planFaults(seed: number, durationMs: number, hasUpgrades: boolea
   const maybeAddMoment = (fault: UnnumberedFault) =>
     nextChance(prng, 0.7) ? { ...fault, moment: pickRandom(prng, moments) } : fault;
   return [
-    ...draw(kinds.length === 0 ? COMMON_FAULT_KINDS : kinds, nextInteger(prng, 400, 3_000)).map(
-      maybeAddMoment,
-    ),
+    ...draw(kinds.length === 0 ? COMMON_FAULT_KINDS : kinds, nextInteger(prng, 400, 3_000)).map(maybeAddMoment),
     ...(hasMembershipChanges ? draw(['other-members'], nextInteger(prng, 1_000, 6_000)) : []),
-    ...(hasUpgrades
-      ? draw(Object.keys(UPGRADE_FAULTS) as FaultKind[], nextInteger(prng, 1_000, 10_000))
-      : []),
+    ...(hasUpgrades ? draw(Object.keys(UPGRADE_FAULTS) as FaultKind[], nextInteger(prng, 1_000, 10_000)) : []),
     ...sample(Object.keys(SEQUENCE_FAULTS) as FaultKind[], 0.1).flatMap((kind) => draw([kind], 5_000)),
   ]
     .sort((a, b) => a.atMs - b.atMs)
@@ -70,11 +65,7 @@ function drawFaults(
   durationMs: number,
 ): readonly UnnumberedFault[] {
   const faults: UnnumberedFault[] = [];
-  for (
-    let atMs = nextInteger(prng, 0, gapMsMax);
-    atMs <= durationMs;
-    atMs += nextInteger(prng, 20, gapMsMax)
-  ) {
+  for (let atMs = nextInteger(prng, 0, gapMsMax); atMs <= durationMs; atMs += nextInteger(prng, 20, gapMsMax)) {
     const forMs = nextInteger(prng, 20, pickRandom(prng, [200, 1_000, 2_000, 2_000, 6_000]));
     const kind = pickRandom(prng, kinds);
     faults.push({

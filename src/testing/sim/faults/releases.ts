@@ -17,10 +17,7 @@ export const NEXT_RELEASE = LEVEL_MAX;
 const SET_PREFIX = encodeUtf8('{"op":"set",');
 const PUT_PREFIX = encodeUtf8('{"op":"put",');
 
-/**
- * Returns the feature level that a command requires. Also knows the "set" command, which exists only in the
- * simulator.
- */
+/** Returns the feature level that a command requires. Also knows the "set" command, which exists only in the simulator. */
 export function getSimCommandLevel(command: Uint8Array): number {
   return startsWith(command, SET_PREFIX) ? NEXT_RELEASE : getRequiredLevel(command);
 }
@@ -55,10 +52,7 @@ function translateSetToPut(command: Uint8Array): Uint8Array {
   return put;
 }
 
-export function createReleaseMachine(
-  release: number,
-  historyLimits?: Partial<HistoryLimits>,
-): BuiltInMachine {
+export function createReleaseMachine(release: number, historyLimits?: Partial<HistoryLimits>): BuiltInMachine {
   return release < NEXT_RELEASE
     ? new KvMachine(new KvHistory(historyLimits))
     : new NextKvMachine(new KvHistory(historyLimits));

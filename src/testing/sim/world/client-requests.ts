@@ -42,9 +42,7 @@ export function sendToNode<T>(
   if (node === undefined || server?.isRunning !== true) return Promise.reject(NODE_DOWN_ERROR);
   return new Promise((resolve, reject) => {
     const cancelTimeout = cluster.clock.after(timeoutMs, () => reject(NO_RESPONSE_ERROR));
-    cluster
-      .createNodeClock(node)
-      .soon(() => void request(server).then(resolve, reject).finally(cancelTimeout));
+    cluster.createNodeClock(node).soon(() => void request(server).then(resolve, reject).finally(cancelTimeout));
   });
 }
 

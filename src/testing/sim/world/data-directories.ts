@@ -5,9 +5,7 @@ import { dirname, join, sep } from 'node:path';
 /** The files of a simulated disk, by path. */
 export type DiskFiles = ReadonlyMap<string, Uint8Array>;
 
-/**
- * Copies of simulated disks in a real temporary directory, for the offline tools that read the data of stopped nodes.
- */
+/** Copies of simulated disks in a real temporary directory, for the offline tools that read the data of stopped nodes. */
 export class DataDirectories implements Disposable {
   readonly #root: string;
 

@@ -55,9 +55,7 @@ export class FakeDirectory {
     this.#syncedCount += synced.length;
   }
 
-  /**
-   * Randomly keeps or drops each unsynced change, in this directory and in all files and subdirectories that remain.
-   */
+  /** Randomly keeps or drops each unsynced change, in this directory and in all files and subdirectories that remain. */
   losePower(prng: Prng): void {
     const scenario = nextInteger(prng, 0, 3);
     const keepProbability = scenario === 0 ? 0 : scenario === 1 ? 1 : 0.5;

@@ -74,10 +74,7 @@ export class FakeFileContent {
     applyFileChange(change, this.#pageCache);
   }
 
-  /**
-   * Returns what a crash leaves on disk: each sector, and the file size, reflects a random prefix of the unsynced
-   * changes.
-   */
+  /** Returns what a crash leaves on disk: each sector, and the file size, reflects a random prefix of the unsynced changes. */
   #buildSurvivingContent(prng: Prng): GrowableBytes {
     const changeCount = this.#unsyncedChanges.length;
     const chooseSurvivingCount = createSurvivalChooser(prng, changeCount);
@@ -100,9 +97,7 @@ export class FakeFileContent {
     for (const change of this.#unsyncedChanges) {
       const previousSize = sizes.at(-1) ?? 0;
       sizes.push(
-        change.type === 'truncate'
-          ? change.size
-          : Math.max(previousSize, change.position + change.bytes.length),
+        change.type === 'truncate' ? change.size : Math.max(previousSize, change.position + change.bytes.length),
       );
     }
     return sizes;
@@ -113,8 +108,7 @@ export class FakeFileContent {
     for (const change of this.#unsyncedChanges) {
       const from = change.type === 'truncate' ? change.size : change.position;
       const to = change.type === 'truncate' ? sizeMax : from + change.bytes.length;
-      for (let sector = Math.floor(from / SECTOR_BYTES); sector * SECTOR_BYTES < to; sector++)
-        sectors.add(sector);
+      for (let sector = Math.floor(from / SECTOR_BYTES); sector * SECTOR_BYTES < to; sector++) sectors.add(sector);
     }
     return sectors;
   }
@@ -145,8 +139,7 @@ function applyToSector(change: FileChange, sector: Uint8Array, start: number): v
   }
   const from = Math.max(change.position, start);
   const to = Math.min(change.position + change.bytes.length, start + SECTOR_BYTES);
-  if (from < to)
-    sector.set(change.bytes.subarray(from - change.position, to - change.position), from - start);
+  if (from < to) sector.set(change.bytes.subarray(from - change.position, to - change.position), from - start);
 }
 
 /** A growable byte array. Bytes that were never written are zero. */

@@ -59,11 +59,7 @@ export class FakeDisk implements DiskDevice {
   #spaceBytesMax: number;
   #currentMountId = 0;
   #mutationCount = 0;
-  #faults: {
-    readonly kind: DiskOperationKind;
-    readonly error: DiskFault['error'];
-    operationsLeft: number;
-  }[] = [];
+  #faults: { readonly kind: DiskOperationKind; readonly error: DiskFault['error']; operationsLeft: number }[] = [];
   #interruption: { readonly by: DiskInterruption['by']; readonly atMutationCount: number } | undefined;
 
   constructor(options: FakeDiskOptions) {
@@ -124,8 +120,7 @@ export class FakeDisk implements DiskDevice {
     const interruption = this.#countMutation(operation.kind);
     if (interruption !== undefined) this.#crashDuringOperation(interruption, steps);
     this.#assertMounted(mountId, operation);
-    const errorCode =
-      this.#takeDueFault(operation.kind) ?? this.#findSpaceError(steps.getGrowthBytes?.() ?? 0);
+    const errorCode = this.#takeDueFault(operation.kind) ?? this.#findSpaceError(steps.getGrowthBytes?.() ?? 0);
     if (errorCode !== undefined) {
       steps.fail?.(this.#prng);
       throw createFaultError(operation, errorCode);
@@ -139,8 +134,7 @@ export class FakeDisk implements DiskDevice {
 
   find(path: string): FakeInode | undefined {
     let inode: FakeInode | undefined = this.#root;
-    for (const name of splitDiskPath(path))
-      inode = inode instanceof FakeDirectory ? inode.get(name) : undefined;
+    for (const name of splitDiskPath(path)) inode = inode instanceof FakeDirectory ? inode.get(name) : undefined;
     return inode;
   }
 

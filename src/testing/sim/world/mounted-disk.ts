@@ -92,10 +92,7 @@ export class MountedDisk implements Disk {
     return content;
   }
 
-  #resolveParent(
-    kind: DiskOperationKind,
-    path: string,
-  ): { readonly parent: FakeDirectory; readonly name: string } {
+  #resolveParent(kind: DiskOperationKind, path: string): { readonly parent: FakeDirectory; readonly name: string } {
     const names = splitDiskPath(path);
     const parent = this.#device.find(names.slice(0, -1).join('/') || ROOT_DIRECTORY);
     if (!(parent instanceof FakeDirectory)) throw createNotFoundError(kind, path);
@@ -182,11 +179,7 @@ class MountedFile implements DiskFile {
 
   async #runOperation<T>(kind: DiskOperationKind, bytes: number, steps: OperationSteps<T>): Promise<T> {
     assert(!this.#isClosed, `${this.#path} is closed`);
-    return await this.#device.runOperation(
-      this.#mountId,
-      { kind, path: this.#path, byteCount: bytes },
-      steps,
-    );
+    return await this.#device.runOperation(this.#mountId, { kind, path: this.#path, byteCount: bytes }, steps);
   }
 }
 

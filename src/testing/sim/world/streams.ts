@@ -19,10 +19,7 @@ interface ConnectionDirection {
 interface Connection {
   readonly toListener: ConnectionDirection;
   readonly toDialer: ConnectionDirection;
-  /**
-   * `broken` means that one of the nodes has died. The other node finds out with its next packet, unless that packet
-   * is lost.
-   */
+  /** `broken` means that one of the nodes has died. The other node finds out with its next packet, unless that packet is lost. */
   state: 'open' | 'broken' | 'closed';
 }
 
@@ -105,9 +102,7 @@ export class SimStreams {
         if (connection.state === 'closed') return;
         direction.undeliveredPackets.push(bytes);
         const sequence = ++sentCount;
-        this.#sendPacket(from, direction.to, bytes.length, () =>
-          this.#deliver(connection, direction, sequence),
-        );
+        this.#sendPacket(from, direction.to, bytes.length, () => this.#deliver(connection, direction, sequence));
       },
       close: () => this.#close(connection),
     };

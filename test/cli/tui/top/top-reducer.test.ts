@@ -169,10 +169,7 @@ describe('a page', () => {
 });
 
 describe('from a row to its cause', () => {
-  const lines = [
-    '2026-05-12T14:03:00.000Z info stopping: SIGTERM',
-    '2026-05-12T14:03:00.100Z info node1 has stopped',
-  ];
+  const lines = ['2026-05-12T14:03:00.000Z info stopping: SIGTERM', '2026-05-12T14:03:00.100Z info node1 has stopped'];
 
   it('Enter on a node that is down says since when and why', () => {
     const screen = new Screen(LEADER_DIED);

@@ -17,9 +17,7 @@ const CLUSTERS = {
 };
 
 function frameOf(overview: ClusterOverview, columns: number, rows: number): readonly string[] {
-  return renderTopScreen(createTopState({ columns, rows }, { canChangeCluster: true }), overview).map(
-    toPlainText,
-  );
+  return renderTopScreen(createTopState({ columns, rows }, { canChangeCluster: true }), overview).map(toPlainText);
 }
 
 describe('the frames of raft top', () => {

@@ -72,9 +72,7 @@ describe('a condition', () => {
   });
 
   it('of several lines is pointed at in its line', async () => {
-    expect(await refusal('index > 3\n  && nothing')).toEqual(
-      expect.arrayContaining(['  && nothing', '     ^^^^^^^']),
-    );
+    expect(await refusal('index > 3\n  && nothing')).toEqual(expect.arrayContaining(['  && nothing', '     ^^^^^^^']));
   });
 
   it('that is nested too deep is refused, and does not exhaust the stack', async () => {
@@ -99,44 +97,8 @@ describe('a condition', () => {
 
 describe('any text at all', () => {
   const word = fc.constantFrom(
-    ...[
-      'index',
-      'key',
-      'text',
-      'size',
-      '"a"',
-      "'b'",
-      '1',
-      '18446744073709551615',
-      '-',
-      '(',
-      ')',
-      '[',
-      ']',
-      '{',
-      '}',
-    ],
-    ...[
-      '&&',
-      '||',
-      '==',
-      '!=',
-      '<',
-      '>=',
-      '+',
-      '*',
-      '/',
-      '%',
-      '!',
-      '?',
-      ':',
-      ',',
-      '.',
-      'in',
-      'true',
-      'null',
-      'x',
-    ],
+    ...['index', 'key', 'text', 'size', '"a"', "'b'", '1', '18446744073709551615', '-', '(', ')', '[', ']', '{', '}'],
+    ...['&&', '||', '==', '!=', '<', '>=', '+', '*', '/', '%', '!', '?', ':', ',', '.', 'in', 'true', 'null', 'x'],
     ...[
       '.startsWith',
       '.matches',

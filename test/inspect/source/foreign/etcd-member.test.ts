@@ -238,9 +238,7 @@ describe('a log of etcd without its state', () => {
     expect(await verdictOnFile('0000000000000000-0000000000000000.wal')).toBe(
       `${refusal}"wal: slice bounds out of range"`,
     );
-    expect(await verdictOnFile('0000000000000001-0000000000000055.wal')).toBe(
-      `${refusal}"wal: file not found"`,
-    );
+    expect(await verdictOnFile('0000000000000001-0000000000000055.wal')).toBe(`${refusal}"wal: file not found"`);
   });
 
   it('may have lost its last write together with the power', async () => {
@@ -267,11 +265,7 @@ describe('a backup of etcd', () => {
     ['with a wrong byte', changed, ['its SHA-256 is wrong']],
     ['without its end', whole.subarray(0, 20_000), ['16896 bytes are missing', 'its SHA-256']],
     ['without its last byte', whole.subarray(0, -1), ['a part of its SHA-256: "snapshot missing hash"']],
-    [
-      'without all that names its program',
-      whole.subarray(0, 9_000),
-      ['unknown which program has written it'],
-    ],
+    ['without all that names its program', whole.subarray(0, 9_000), ['unknown which program has written it']],
   ])('%s', async (_, bytes, problems) => {
     await using dir = await TempDir.make();
     const path = await dir.write('backup.db', bytes);

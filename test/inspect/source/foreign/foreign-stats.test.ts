@@ -63,9 +63,7 @@ it('of Consul, nodes are clients, and of Vault its mounts', async () => {
 it('the space is that of the log and of each part of the state beside it', async () => {
   const spaceOf = async (name: string) => {
     const space = await createLogSource(await locateAnyLog(join(FIXTURES, name))).measureDiskUsage();
-    return space?.isExact === true
-      ? Object.fromEntries(space.parts.map((part) => [part.name, part.bytes]))
-      : undefined;
+    return space?.isExact === true ? Object.fromEntries(space.parts.map((part) => [part.name, part.bytes])) : undefined;
   };
   expect(await spaceOf('etcd/kubernetes')).toEqual({
     log: 16_384,

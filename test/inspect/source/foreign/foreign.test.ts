@@ -58,9 +58,7 @@ describe('the log of a deposed leader of etcd', () => {
   it('agrees with the log of another member', async () => {
     const names = ['etcd/deposed', 'etcd/other'];
     const locations = await Promise.all(names.map((name) => locateAnyLog(join(FIXTURES, name))));
-    const comparison = diffLogs(
-      locations.map((location) => ({ name: location.path, location, writer: 'none' })),
-    );
+    const comparison = diffLogs(locations.map((location) => ({ name: location.path, location, writer: 'none' })));
     const { value } = await comparison.next();
     expect(value).toMatchObject({ type: 'summary', agreeThrough: '20', divergeAt: null, conflicts: 0 });
   });
@@ -98,10 +96,7 @@ async function compare(...paths: readonly string[]) {
 
 describe('a comparison of the logs of other systems', () => {
   it('finds that healthy servers agree, although each has written the first configuration itself', async () => {
-    const consul = await compare(
-      'raft-boltdb/consul-1.7.3/server-1.db',
-      'raft-boltdb/consul-1.7.3/server-2.db',
-    );
+    const consul = await compare('raft-boltdb/consul-1.7.3/server-1.db', 'raft-boltdb/consul-1.7.3/server-2.db');
     expect(consul.summary).toMatchObject({ agreeThrough: '22', divergeAt: null, conflicts: 0 });
     const vault = await compare('raft-boltdb/vault-2.0.1/server-1.db', 'raft-boltdb/vault-2.0.1/server-2.db');
     expect(vault.summary).toMatchObject({
@@ -150,9 +145,7 @@ describe('a condition about a key', () => {
   it('finds the transactions that change it, whatever else they change', async () => {
     expect(await entriesIn('etcd/member-1', { where: 'key == "config/item-2"' })).toEqual([
       '10 put "config/item-2" = "value 2 of the first round"',
-      expect.stringMatching(
-        /^55 put "config\/item-1" = "changed"; delete "config\/item-2", if the value of .*/,
-      ),
+      expect.stringMatching(/^55 put "config\/item-1" = "changed"; delete "config\/item-2", if the value of .*/),
     ]);
   });
 
@@ -232,9 +225,7 @@ describe('a log of etcd in several files', () => {
     const reports = await collect(verifyForeignLog(location));
     return reports.map(({ entries, problems }) => [
       entries,
-      ...problems
-        .filter(({ problem }) => problem !== 'zero-tail')
-        .map(({ problem, fatal }) => `${problem} ${fatal}`),
+      ...problems.filter(({ problem }) => problem !== 'zero-tail').map(({ problem, fatal }) => `${problem} ${fatal}`),
     ]);
   }
 
@@ -285,10 +276,7 @@ it('a range of indexes has the entries that are in force, also after damage', as
   const location = await locateAnyLog(await dir.write('log.wal', bytes));
   const selection = await Selection.create({ from: 2n, to: 2n });
   const rows = await collect(dumpLog(location, { selection }));
-  expect(rows.map((row) => ('index' in row ? `${row.index}.${row.term}` : row.problem))).toEqual([
-    '2.1',
-    '2.2',
-  ]);
+  expect(rows.map((row) => ('index' in row ? `${row.index}.${row.term}` : row.problem))).toEqual(['2.1', '2.2']);
 });
 
 it('the keys of Kubernetes are counted by their kind of resource, unless another prefix is asked for', async () => {

@@ -60,9 +60,9 @@ describe('a log in raft/wal', () => {
     await dir.write(`raft/wal/${segmentFile(1, 0)}`, first);
     await dir.write(`raft/wal/${segmentFile(9, 2)}`, new SegmentWriter(9, 2).batch(entry(9)).file(0));
     const reports = await collect(verifyForeignLog(await locateAnyLog(dir.path)));
-    expect(reports.flatMap(({ problems }) => problems.map(({ problem, fatal }) => [problem, fatal]))).toEqual(
-      [['index-gap', true]],
-    );
+    expect(reports.flatMap(({ problems }) => problems.map(({ problem, fatal }) => [problem, fatal]))).toEqual([
+      ['index-gap', true],
+    ]);
   });
 
   it('is followed while it is written, also if its newest file is replaced', async () => {
@@ -139,9 +139,7 @@ describe('whether a server would start', () => {
       'consul',
       async (dir) => await rm(join(dir.path, 'raft/snapshots'), { recursive: true }),
     );
-    expect(lost.failure).toBe(
-      'Consul would not start: it has no snapshot, but its log begins with entry 66.',
-    );
+    expect(lost.failure).toBe('Consul would not start: it has no snapshot, but its log begins with entry 66.');
     const damaged = await verdictOn('consul', damage(`${NEWEST}/state.bin`, 3_000));
     expect(damaged).toMatchObject({
       ok: false,
@@ -178,9 +176,7 @@ describe('whether a server would start', () => {
     const { failure, text } = await verdictOn('vault/v1', meta);
     expect(failure).toBe('Vault would not start, because its state is damaged.');
     expect(text).toContain('  mkdir DIR/damaged && mv DIR/raft DIR/vault.db DIR/damaged/\n');
-    expect(text).toContain(
-      '  vault operator raft remove-peer ID   # its id is node_id in its configuration\n',
-    );
+    expect(text).toContain('  vault operator raft remove-peer ID   # its id is node_id in its configuration\n');
   });
 
   it('cannot be known without vault.db, which is not there in a copy of the log', async () => {
@@ -240,9 +236,7 @@ describe('whether a server would start', () => {
       code: 'no-such-file',
       suggestions: [
         expect.stringContaining('If the other servers run, start this one'),
-        expect.stringMatching(
-          /^If it is the only one, do not start it yet, but begin anew with its last snapshot/,
-        ),
+        expect.stringMatching(/^If it is the only one, do not start it yet, but begin anew with its last snapshot/),
         `  mkdir ${dir.path}/damaged && mv ${dir.path}/raft ${dir.path}/damaged/`,
         expect.stringContaining(`  (cd ${moved} && sha256sum `),
         expect.stringContaining('# Start Consul'),
@@ -259,9 +253,7 @@ describe('whether a server would start', () => {
         await dir.write(segment, readFileSync(join(dir.path, segment)).subarray(0, 10_000));
       });
       expect(ok).toBe(false);
-      expect(failure).toMatch(
-        /^Vault may stay sealed or without a leader: its log ends with entry \d+, but its/,
-      );
+      expect(failure).toMatch(/^Vault may stay sealed or without a leader: its log ends with entry \d+, but its/);
       // With the others' help, or without it.
       expect(text).toContain('  mkdir DIR/damaged && mv DIR/raft DIR/vault.db DIR/damaged/\n');
       expect(text).toContain('  mkdir DIR/damaged && mv DIR/raft DIR/damaged/\n  mkdir DIR/raft && chown ');
@@ -311,9 +303,7 @@ describe('whether a server would start', () => {
       '  # Start Vault.',
       '  vault operator unseal',
     ]);
-    expect(suggestServerReplacement('Vault', { ...names, localStatePath: undefined })[1]).toContain(
-      'DIR/vault.db',
-    );
+    expect(suggestServerReplacement('Vault', { ...names, localStatePath: undefined })[1]).toContain('DIR/vault.db');
   });
 
   it('depends on whether its cluster still knows it, if Vault has lost its log', async () => {

@@ -50,11 +50,7 @@ describe('the history of a key in etcd', () => {
   });
 
   it('masks a secret, also its last value when it is deleted', async () => {
-    const [created] = await historyOf(
-      'etcd/kubernetes',
-      '/registry/secrets/default/db',
-      new SecretMasker(true),
-    );
+    const [created] = await historyOf('etcd/kubernetes', '/registry/secrets/default/db', new SecretMasker(true));
     expect(created).toMatchObject({ change: 'created (masked)', after: '(masked)' });
   });
 
@@ -101,9 +97,7 @@ describe('the keys of etcd', () => {
     const saved = await readStateFileKeys(join(FIXTURES, 'etcd/kubernetes/member/snap/db'), all);
     expect(before).toEqual(last.filter(([key]) => key !== 'end'));
     expect(textsOf(saved?.items ?? [])).toEqual(last);
-    expect(
-      textsOf((await readStateFileKeys(join(FIXTURES, 'etcd/backup.db'), all))?.items ?? []),
-    ).not.toEqual([]);
+    expect(textsOf((await readStateFileKeys(join(FIXTURES, 'etcd/backup.db'), all))?.items ?? [])).not.toEqual([]);
   });
 
   it('are unknown where the log begins with a restored state that is not there', async () => {
@@ -121,10 +115,7 @@ it('behind damage, no write is said to have failed because of what is missing', 
   const at = bytes.indexOf('web-1');
   bytes[at] = 0;
   await writeFile(log, bytes);
-  const history = await readKeyHistory(
-    createLogSource(await locateAnyLog(dir.path)),
-    '/registry/pods/default/web-1',
-  );
+  const history = await readKeyHistory(createLogSource(await locateAnyLog(dir.path)), '/registry/pods/default/web-1');
 
   expect(history.indexAfterLastGap).toBe(13n);
   expect(await collect(history.changes)).toMatchObject([

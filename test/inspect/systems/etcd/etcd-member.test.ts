@@ -59,9 +59,7 @@ function inMemory(files: ReadonlyMap<string, Uint8Array>, budget: { bytesLeft: n
     directory,
     absoluteDirectory: directory,
     list: async (path) =>
-      [...files.keys()]
-        .filter((file) => dirname(file) === join(directory, path))
-        .map((file) => basename(file)),
+      [...files.keys()].filter((file) => dirname(file) === join(directory, path)).map((file) => basename(file)),
     read: async (path, reading) => {
       const bytes = files.get(join(directory, path));
       if (bytes === undefined) return undefined;

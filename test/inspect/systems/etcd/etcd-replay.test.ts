@@ -26,9 +26,7 @@ async function replayed(name: string) {
     if (item.type !== 'entry' || request === undefined) continue;
     const { changes, refusal } = replay.apply(request);
     for (const { key, after } of changes)
-      effects.push(
-        `${item.frame.index} ${replay.keys.revision} ${after === undefined ? 'delete' : 'put'} ${key}`,
-      );
+      effects.push(`${item.frame.index} ${replay.keys.revision} ${after === undefined ? 'delete' : 'put'} ${key}`);
     if (refusal !== undefined) effects.push(`${item.frame.index} ${refusal}`);
   }
   return { replay, effects };
@@ -57,11 +55,7 @@ it('after requests of every kind, each key is as etcd has it', async () => {
     const item = replay.keys.get(toBinaryKey(Buffer.from(key ?? '', 'base64')));
     if (item === undefined) return [key];
     const { value, createRevision, modRevision, version, lease } = item;
-    return [
-      key,
-      Buffer.from(value).toString('base64'),
-      ...[createRevision, modRevision, version, lease].map(String),
-    ];
+    return [key, Buffer.from(value).toString('base64'), ...[createRevision, modRevision, version, lease].map(String)];
   });
   expect(replay.keys.revision).toBe(expected.revision);
   expect(replay.keys.size).toBe(expected.keys.length);

@@ -19,10 +19,7 @@ it.each(['kubernetes', 'mixed', 'member-1', 'overwritten/m3'])(
       const { kind, changes } = writesOf(item.frame);
       const payload = item.frame.foreign?.payload;
       counted?.push([kind, ...changes.map(({ op, key, group }) => [op, key, group])]);
-      whole?.push([
-        payload?.shownKind,
-        ...(payload?.changes ?? []).map(({ op, key, group }) => [op, key, group]),
-      ]);
+      whole?.push([payload?.shownKind, ...(payload?.changes ?? []).map(({ op, key, group }) => [op, key, group])]);
     }
     expect(counted?.length).toBeGreaterThan(0);
     expect(counted).toEqual(whole);
@@ -42,10 +39,7 @@ function object({ kind, namespace, writes, holder = '' }: Described): Uint8Array
   const fields = writes.map(([manager, seconds]) =>
     field(17, concatBytes([field(1, encodeUtf8(manager)), field(4, message(BigInt(seconds), 5n))])),
   );
-  const metadata = field(
-    1,
-    concatBytes([field(1, encodeUtf8('name')), field(3, encodeUtf8(namespace)), ...fields]),
-  );
+  const metadata = field(1, concatBytes([field(1, encodeUtf8('name')), field(3, encodeUtf8(namespace)), ...fields]));
   const specification = field(2, field(1, encodeUtf8(holder)));
   const type = field(1, concatBytes([field(1, encodeUtf8('v1')), field(2, encodeUtf8(kind))]));
   return concatBytes([encodeUtf8('k8s\0'), type, field(2, concatBytes([metadata, specification]))]);
@@ -68,9 +62,7 @@ it('each node is the writer of its own Lease, but a program that elects a leader
   const lease = { kind: 'Lease', holder: 'node-7', writes: [['kubelet', 1]] } as const;
   expect(findKubernetesWriter(object({ ...lease, namespace: 'kube-node-lease' }))).toBe('node-7');
   expect(findKubernetesWriter(object({ ...lease, namespace: 'kube-system' }))).toBe('kubelet');
-  expect(findKubernetesWriter(object({ ...lease, kind: 'ConfigMap', namespace: 'kube-node-lease' }))).toBe(
-    'kubelet',
-  );
+  expect(findKubernetesWriter(object({ ...lease, kind: 'ConfigMap', namespace: 'kube-node-lease' }))).toBe('kubelet');
 });
 
 it('custom resources are JSON, and have their programs too', () => {

@@ -25,9 +25,7 @@ describe.each(['server-1', 'server-4'])('the log of hashicorp/raft on %s', (serv
     expect(problems).toEqual([]);
     expect(reader.facts.filter(({ name }) => name !== 'servers')).toEqual([
       { name: 'term', value: String(summary.currentTerm) },
-      ...(summary.lastVoteTerm === summary.currentTerm
-        ? [{ name: 'votedFor', value: summary.lastVoteCandidate }]
-        : []),
+      ...(summary.lastVoteTerm === summary.currentTerm ? [{ name: 'votedFor', value: summary.lastVoteCandidate }] : []),
     ]);
   });
 

@@ -63,8 +63,7 @@ describe('the keys of Consul', () => {
 
   it('are known where a snapshot and the log meet, if the first entries are gone', async () => {
     const source = await sourceIn(join(FIXTURES, 'consul'));
-    const stateAt = async (at?: bigint) =>
-      asConsul(await readKeyState(source, { at, needsValue: all })).length;
+    const stateAt = async (at?: bigint) => asConsul(await readKeyState(source, { at, needsValue: all })).length;
 
     expect(await stateAt()).toBe(90);
     expect(await stateAt(90n)).toBe(79);
@@ -89,8 +88,7 @@ describe('the history of a key in Consul', () => {
     const { changes } = await readKeyHistory(await sourceIn(CONSUL), key, { secrets });
     return (await collect(changes)) as ForeignKeyChange[];
   };
-  const wordsOf = async (key: string) =>
-    (await historyOf(key)).map(({ index, change }) => `${index} ${change}`);
+  const wordsOf = async (key: string) => (await historyOf(key)).map(({ index, change }) => `${index} ${change}`);
 
   it('says why a write did nothing', async () => {
     expect(await wordsOf('config/db')).toEqual([

@@ -7,8 +7,7 @@ import { EMPTY_BYTES } from '../../../../src/lib/bytes.ts';
 /** A map of MessagePack with one field, whose value is nil. */
 const fields = (name: string) =>
   Buffer.concat([Buffer.of(0x81, 0xa0 + name.length), Buffer.from(name), Buffer.of(0xc0)]);
-const message = (type: number, name: string) =>
-  summarizeCommand(Buffer.concat([Buffer.of(type), fields(name)]));
+const message = (type: number, name: string) => summarizeCommand(Buffer.concat([Buffer.of(type), fields(name)]));
 
 describe('the time of an entry of Consul, as Go writes it', () => {
   it.each([

@@ -56,9 +56,6 @@ describe('a segment of raft-wal', () => {
 
   it('ends anywhere when its program is killed', () => {
     for (let end = secondEnd + 1; end < writer.length; end++)
-      expect(read(Buffer.from(whole).fill(0, end)), `${end} bytes`).toEqual([
-        [1, 2, 3, 4],
-        'torn-tail false',
-      ]);
+      expect(read(Buffer.from(whole).fill(0, end)), `${end} bytes`).toEqual([[1, 2, 3, 4], 'torn-tail false']);
   });
 });

@@ -53,9 +53,7 @@ describe('a node that this machine does not reach', () => {
 
   it('is asked for through the leader and one more node; without a leader, all are asked about all', () => {
     const asked = (answers: readonly ProbeResult[]) =>
-      planPeerProbes(buildObservation(answers, { knownNodes: KNOWN }, 0)).map(
-        ({ from, to }) => `${from} ${to}`,
-      );
+      planPeerProbes(buildObservation(answers, { knownNodes: KNOWN }, 0)).map(({ from, to }) => `${from} ${to}`);
     const alone = { status: { role: 'candidate', leaderId: null } } as const;
 
     expect(asked(threeNodes())).toEqual([]);
@@ -69,11 +67,7 @@ describe('a node that this machine does not reach', () => {
     expect(leader?.status.id).toBe('1');
     // What the leader said before is outdated if it cannot ask them now, either.
     const peerProbes = [seen('2', silent), seen('3', silent)];
-    const gone = buildObservation(
-      answersWith({ 2: silent, 3: silent }),
-      { knownNodes: KNOWN, peerProbes },
-      0,
-    );
+    const gone = buildObservation(answersWith({ 2: silent, 3: silent }), { knownNodes: KNOWN, peerProbes }, 0);
     expect(gone.leader).toBeNull();
   });
 
@@ -85,10 +79,7 @@ describe('a node that this machine does not reach', () => {
       ['certificate-refused', 'node3 runs, but node1 cannot connect to it: its certificate has expired.'],
     ]);
     expect(problems(answers)).toEqual([
-      [
-        'certificate-refused',
-        'node3 runs, but this machine cannot connect to it: its certificate has expired.',
-      ],
+      ['certificate-refused', 'node3 runs, but this machine cannot connect to it: its certificate has expired.'],
     ]);
   });
 
@@ -157,10 +148,7 @@ describe('a node of another cluster at its own address', () => {
       3: null,
     });
     expect(problems(answers, { clusterId: 'a' })).toEqual([
-      [
-        'other-cluster',
-        'node1 and node2 were started with different --peers, so they do not form a cluster.',
-      ],
+      ['other-cluster', 'node1 and node2 were started with different --peers, so they do not form a cluster.'],
     ]);
   });
 });
@@ -173,9 +161,7 @@ describe('an address at which somebody else answers', () => {
       url: 'http://node-3',
       response: { type: 'stranger', reason: 'etcd answers at node-3' },
     });
-    expect(problems(answers)).toEqual([
-      ['other-program', 'node3 is not at its address: etcd answers at node-3.'],
-    ]);
+    expect(problems(answers)).toEqual([['other-program', 'node3 is not at its address: etcd answers at node-3.']]);
   });
 
   it('is named with the other cluster whose node answers there', () => {
@@ -189,10 +175,7 @@ describe('an address at which somebody else answers', () => {
 
   it('is named with the node of this cluster that has taken it', () => {
     const answers = threeNodes({ 3: { status: { id: nodeId('9'), name: 'new' } } });
-    expect(problems(answers)).toContainEqual([
-      'other-program',
-      'node3 is not at its address: new answers there.',
-    ]);
+    expect(problems(answers)).toContainEqual(['other-program', 'node3 is not at its address: new answers there.']);
   });
 
   it('may have been given to a new node, so the old one is removed and not the new one stopped', () => {
@@ -245,10 +228,7 @@ describe('an address at which somebody else answers', () => {
       3: { status: { ...alone, clusterId: 'c' } },
     });
     expect(problems(answers)).toEqual([
-      [
-        'other-cluster',
-        'node2 and node3 belong to a different cluster than node1, so they refuse each other.',
-      ],
+      ['other-cluster', 'node2 and node3 belong to a different cluster than node1, so they refuse each other.'],
     ]);
   });
 
@@ -261,9 +241,7 @@ describe('an address at which somebody else answers', () => {
 });
 
 it('a member that runs elsewhere and follows the leader, which does not hear it, does not count', () => {
-  const peers = [
-    { id: nodeId('2'), lastContactMs: 9_000, roundTrip: NOTHING, lagMs: 0, snapshotBytes: null },
-  ];
+  const peers = [{ id: nodeId('2'), lastContactMs: 9_000, roundTrip: NOTHING, lagMs: 0, snapshotBytes: null }];
   const members = ['1', '2', '3'].map((id) => member(id, { isHeard: id !== '2' }));
   const answers = threeNodes({ 1: { status: { members }, stats: { peers } } }).map((each) =>
     each.url === 'http://node-2' ? { ...each, url: 'http://new-2' } : each,
@@ -294,9 +272,7 @@ it('a member that runs elsewhere is named with the flag that makes the others be
   // Another address of the same node, such as a forwarded port.
   expect(problems(answers).map(([code]) => code)).not.toContain('node-moved');
   // The name may lead there, and only the link be cut.
-  const byNumber = answers.map((each) =>
-    each.url === 'http://new-2' ? { ...each, url: 'http://10.0.0.2' } : each,
-  );
+  const byNumber = answers.map((each) => (each.url === 'http://new-2' ? { ...each, url: 'http://10.0.0.2' } : each));
   expect(problems(byNumber, { peerProbes }).map(([code]) => code)).not.toContain('node-moved');
 });
 
@@ -315,9 +291,7 @@ it('whether writes are possible is not known if only a node that is down was ask
   };
   expect(writes({ type: 'refused', reason: 'nothing listens at node-3' })).toBe('unknown');
   expect(writes({ type: 'stopped', reason: '' })).toBe('refused');
-  expect(buildOverview(buildObservation(threeNodes(), { knownNodes: KNOWN }, 0), place).writes).toBe(
-    'accepted',
-  );
+  expect(buildOverview(buildObservation(threeNodes(), { knownNodes: KNOWN }, 0), place).writes).toBe('accepted');
 });
 
 it('a member that was just paused is not called cut off', () => {
@@ -340,10 +314,7 @@ it('two nodes down and a third one cut off are too few voters, although three of
   const peerProbes = [seen('2', cut), { from: '2', to: '1', response: cut }];
 
   expect(problems(answers, { peerProbes })).toEqual([
-    [
-      'no-quorum',
-      'Writes are not possible: node3 is down, node2 cannot reach node1, and 2 of 3 voters are needed.',
-    ],
+    ['no-quorum', 'Writes are not possible: node3 is down, node2 cannot reach node1, and 2 of 3 voters are needed.'],
   ]);
 });
 
@@ -385,9 +356,7 @@ describe('two processes with one id', () => {
     const [, , copy] = threeNodes({
       3: { status: { members: old, pid: 77, isOutdated: true, leaderId: null } },
     });
-    const answers = [first, second, copy, third && { ...third, url: 'http://new-3' }].flatMap(
-      (each) => each ?? [],
-    );
+    const answers = [first, second, copy, third && { ...third, url: 'http://new-3' }].flatMap((each) => each ?? []);
     const overview = buildOverview(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: false });
     expect(overview).toMatchObject({
       writes: 'accepted',
@@ -395,8 +364,7 @@ describe('two processes with one id', () => {
       problems: [
         {
           code: 'node-copied',
-          message:
-            'Two processes run as node3: the members use the one at new-3, but another one runs at node-3.',
+          message: 'Two processes run as node3: the members use the one at new-3, but another one runs at node-3.',
           suggestions: ['Stop the one at node-3, and do not start it again.'],
         },
       ],
@@ -406,10 +374,7 @@ describe('two processes with one id', () => {
 
 it.each([
   ['it does not use TLS: use http://', 'Restart it with --tls FILE, on the machine of node3.'],
-  [
-    'This node requires TLS: use https://.',
-    'Restart node3 with --accept-plain, until all nodes and clients use TLS.',
-  ],
+  ['This node requires TLS: use https://.', 'Restart node3 with --accept-plain, until all nodes and clients use TLS.'],
 ])('a node that alone has or lacks TLS needs a flag, not a new certificate', (reason, suggestion) => {
   const answer: ProbeFailure = { type: 'forbidden', reason };
   const [problem] = diagnose(buildObservation(answersWith({ 3: answer }), { knownNodes: KNOWN }, 0), {

@@ -29,9 +29,7 @@ describe('a clock that differs from those of a majority', () => {
       {
         code: 'clock-differs',
         nodes: ['node2'],
-        message: expect.stringMatching(
-          /^The clock of node2 is 5 minutes ahead of those of the other nodes\. /,
-        ),
+        message: expect.stringMatching(/^The clock of node2 is 5 minutes ahead of those of the other nodes\. /),
         suggestions: ['timedatectl   # on the machine of node2: is the clock synchronized?'],
       },
     ]);

@@ -32,9 +32,7 @@ describe('slow writes', () => {
     const codes = ['slow-disk', 'slow-disk'];
 
     expect(problems(60, { count: 10, entries: 30, bytes: 2_000_000 }).map(({ code }) => code)).toEqual(codes);
-    expect(problems(60, { count: 10, entries: 3_000, bytes: 9_000_000 }).map(({ code }) => code)).toEqual(
-      codes,
-    );
+    expect(problems(60, { count: 10, entries: 3_000, bytes: 9_000_000 }).map(({ code }) => code)).toEqual(codes);
     expect(problems(60, { count: 0, entries: 0, bytes: 0 }).map(({ code }) => code)).toEqual(codes);
     expect(problems(60, undefined).map(({ code }) => code)).toEqual(codes);
   });

@@ -92,9 +92,7 @@ it('a link that is broken in one direction is named with it, and the other one i
   ]);
   expect(mistrusted).toMatchObject({
     toleratedFailures: 0,
-    problems: [
-      { message: expect.stringMatching(/although node3 reaches node2\. If node1, the leader, fails/) },
-    ],
+    problems: [{ message: expect.stringMatching(/although node3 reaches node2\. If node1, the leader, fails/) }],
   });
   expect(overviewOf({ 3: { 1: CUT } }).problems).toMatchObject([
     { message: 'node3 does not reach node1 within a second, although node1 reaches node3.' },
@@ -107,12 +105,9 @@ describe('a link is not called broken', () => {
     const cut = { from: 'http://node-2', to: 'http://node-3' };
     const answers = threeNodes({ 1: { stats: linksOf('1') }, 2: { stats: linksOf('2', { 3: CUT }) } });
     const problems = (userCuts: readonly BlockedLink[], nowMs: number) =>
-      buildOverview(
-        buildObservation(healing.dropStaleLinks(answers, userCuts, nowMs), { knownNodes: KNOWN }, 0),
-        {
-          isLocal: true,
-        },
-      ).problems;
+      buildOverview(buildObservation(healing.dropStaleLinks(answers, userCuts, nowMs), { knownNodes: KNOWN }, 0), {
+        isLocal: true,
+      }).problems;
 
     expect(problems([cut], 0)).toMatchObject([{ code: 'partition' }]);
     expect(problems([], 1_000)).toEqual([]);

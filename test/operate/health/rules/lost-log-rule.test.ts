@@ -26,9 +26,7 @@ describe('a node whose log was deleted', () => {
           code: 'log-lost',
           nodes: ['node2'],
           message: 'The log of node2 was deleted or replaced while it runs. Its data is lost when it stops.',
-          suggestions: [
-            'raft cluster stop node2 && raft cluster start node2   # copies the log from the others',
-          ],
+          suggestions: ['raft cluster stop node2 && raft cluster start node2   # copies the log from the others'],
         },
       ],
     });

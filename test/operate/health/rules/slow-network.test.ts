@@ -9,11 +9,7 @@ import { latency, statsWith, threeNodes } from '../reports.ts';
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
 
 /** The problems when node 2 is this far from the others. */
-function problems(
-  roundTripMs: number,
-  electionTimeoutMs: number | undefined,
-  status: Partial<NodeStatus> = {},
-) {
+function problems(roundTripMs: number, electionTimeoutMs: number | undefined, status: Partial<NodeStatus> = {}) {
   const peer = { lastContactMs: 5, lagMs: 0, snapshotBytes: null };
   const peers = [
     { ...peer, id: nodeId('2'), roundTrip: latency(roundTripMs).recent },
@@ -53,8 +49,7 @@ it('no node can fail for certain while a long way may keep the others from elect
   const toleratedWith = (electionTimeoutMs: number) => {
     const stats = { electionTimeoutMs };
     const answers = threeNodes({ 1: { stats: { peers, ...stats } }, 2: { stats }, 3: { stats } });
-    return buildOverview(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true })
-      .toleratedFailures;
+    return buildOverview(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true }).toleratedFailures;
   };
   expect([toleratedWith(250), toleratedWith(3_000)]).toEqual([0, 1]);
 });

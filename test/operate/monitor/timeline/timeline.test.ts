@@ -65,11 +65,7 @@ function timelineOf(...overviews: readonly ClusterOverview[]): Timeline {
 
 function lane(timeline: Timeline, name: string): readonly Told[] {
   const periods = timeline.lanes.find((each) => each.name === name)?.periods ?? [];
-  return periods.map(({ phase, fromMs, toMs }) => [
-    phase,
-    (fromMs - START_MS) / 1000,
-    (toMs - START_MS) / 1000,
-  ]);
+  return periods.map(({ phase, fromMs, toMs }) => [phase, (fromMs - START_MS) / 1000, (toMs - START_MS) / 1000]);
 }
 
 describe('the lane of a node', () => {
@@ -100,12 +96,7 @@ describe('the lane of a node', () => {
       ['follower', 0, 0.7],
       ['down', 0.7, 1],
     ]);
-    const later = timelineOf(
-      at(0),
-      at(1),
-      at(2),
-      at(3, { nodes: { node3: { ...down, lastContactMs: 1200 } } }),
-    );
+    const later = timelineOf(at(0), at(1), at(2), at(3, { nodes: { node3: { ...down, lastContactMs: 1200 } } }));
     expect(lane(later, 'node3')).toEqual([
       ['follower', 0, 1.8],
       ['down', 1.8, 3],

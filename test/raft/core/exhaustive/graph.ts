@@ -73,9 +73,7 @@ export class Graph {
     cluster[node] = site;
     for (const packet of sent) {
       const { arrivals, local, inbox } = cluster[packet.receiver] as Site;
-      const arrival = arrivals.once(packet, () =>
-        this.#settle(local, [...new Set([...inbox, packet])], [packet]),
-      );
+      const arrival = arrivals.once(packet, () => this.#settle(local, [...new Set([...inbox, packet])], [packet]));
       this.#apply(cluster, packet.receiver, arrival);
     }
   }

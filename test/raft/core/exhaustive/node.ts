@@ -71,8 +71,7 @@ export function actionsOf({ core, disk, writes }: NodeState): Action[] {
     for (const requestId of flights.keys()) actions.push({ type: 'lost', to, requestId });
   if (disk.entries.length > 0) actions.push({ type: 'cut' });
   if (writes.length === 0) return actions;
-  for (const torn of ['hard-state', 'truncation', 'first-entry'] as const)
-    actions.push({ type: 'crash', torn });
+  for (const torn of ['hard-state', 'truncation', 'first-entry'] as const) actions.push({ type: 'crash', torn });
   return [...actions, { type: 'written' }];
 }
 
@@ -130,16 +129,14 @@ export class Transition {
   #step(input: Input): void {
     const { core, disk, writes } = this.node;
     const { persist, sendBeforePersist, sendAfterPersist, committed, logReads, events } = step(core, input);
-    if (persist !== null)
-      writes.push({ persist: Object.freeze({ ...persist, sequence: 0 }), held: new Map() });
+    if (persist !== null) writes.push({ persist: Object.freeze({ ...persist, sequence: 0 }), held: new Map() });
     const future = { ...disk };
     for (const write of writes) applyPersist(future, write.persist);
     if (events.some((event) => event.type === 'role' && event.role === 'leader'))
       this.#note('elected', core.currentTerm, future.entries);
     this.#note('holds', 0, future.entries);
     this.#note('committed', core.currentTerm, future.entries.slice(0, core.commitIndex));
-    if (committed !== null)
-      this.#note('committed', core.currentTerm, disk.entries.slice(0, committed.through));
+    if (committed !== null) this.#note('committed', core.currentTerm, disk.entries.slice(0, committed.through));
     for (const outgoing of sendBeforePersist) this.#send(outgoing, persist?.hardState !== undefined);
     for (const outgoing of sendAfterPersist) this.#send(outgoing, true);
     for (const { to, from, entriesMax } of logReads)

@@ -1,9 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import {
-  HISTORY_SECONDS,
-  Histogram,
-  RECENT_SECONDS,
-} from '../../../../src/raft/runtime/telemetry/histogram.ts';
+import { HISTORY_SECONDS, Histogram, RECENT_SECONDS } from '../../../../src/raft/runtime/telemetry/histogram.ts';
 
 /** A histogram of `seconds` seconds, in each of which these durations were recorded. */
 function recorded(seconds: number, ...durationsMs: readonly number[]): Histogram {

@@ -20,15 +20,11 @@ it('a node measures its disk, its peers and its own pauses, each in the time tha
   await pass(2_000);
   recorder.recordTick(1_500, logIndex(9));
 
-  const { latencies, writes, peers, events } = recorder.report(
-    restoredCore({ size: 1, entries: 0 }),
-    logIndex(0),
-    {
-      logBytes: 0,
-      freeBytes: null,
-      isAlmostFull: false,
-    },
-  );
+  const { latencies, writes, peers, events } = recorder.report(restoredCore({ size: 1, entries: 0 }), logIndex(0), {
+    logBytes: 0,
+    freeBytes: null,
+    isAlmostFull: false,
+  });
 
   expect(latencies.disk.recent).toMatchObject({ count: 1, maxMs: 120 });
   expect(writes).toEqual({ count: 1, entries: 2, bytes: 1_400 });

@@ -17,15 +17,9 @@ const ENCRYPTED_PREFIX = encodeUtf8('k8s:enc:');
 /** A Kubernetes object as stored in etcd. */
 export interface KubernetesObject {
   readonly kind: string;
-  /**
-   * The fields that people look for first, such as image, phase and replicas. For JSON, all fields outside the
-   * metadata.
-   */
+  /** The fields that people look for first, such as image, phase and replicas. For JSON, all fields outside the metadata. */
   readonly summaryFields: ReadonlyMap<string, string>;
-  /**
-   * All values by dotted path, except `managedFields`. For JSON, only the metadata, because the rest is in
-   * `summaryFields`.
-   */
+  /** All values by dotted path, except `managedFields`. For JSON, only the metadata, because the rest is in `summaryFields`. */
   readonly valuesByPath: ReadonlyMap<string, string>;
 }
 
@@ -62,9 +56,7 @@ const TIMESTAMP_PATTERN = /T\d\d:\d\d:\d\d/;
 /** The maximum number of changed fields to list if no summary field changed. */
 const LISTED_CHANGES_MAX = 4;
 
-/**
- * Describes how an object changed, such as `phase: Pending -> Running`. Returns an empty string if no field changed.
- */
+/** Describes how an object changed, such as `phase: Pending -> Running`. Returns an empty string if no field changed. */
 export function describeObjectDiff(before: KubernetesObject, after: KubernetesObject): string {
   const summaryChanges = listDifferences(before.summaryFields, after.summaryFields);
   if (summaryChanges.length > 0) return summaryChanges.join(', ');
@@ -76,20 +68,14 @@ export function describeObjectDiff(before: KubernetesObject, after: KubernetesOb
   return [...descriptions, ...(omittedCount > 0 ? [`and ${omittedCount} more`] : [])].join(', ');
 }
 
-function listDifferences(
-  before: ReadonlyMap<string, string>,
-  after: ReadonlyMap<string, string>,
-): readonly string[] {
+function listDifferences(before: ReadonlyMap<string, string>, after: ReadonlyMap<string, string>): readonly string[] {
   return [...new Set([...before.keys(), ...after.keys()])].flatMap((name) => {
     const [oldValue, newValue] = [before.get(name), after.get(name)];
     return oldValue === newValue ? [] : [`${name}: ${oldValue ?? '(none)'} -> ${newValue ?? '(none)'}`];
   });
 }
 
-/**
- * Summarizes a value on one line, such as `Pod, nginx:1.25, Running`. Returns undefined if it is not a Kubernetes
- * object.
- */
+/** Summarizes a value on one line, such as `Pod, nginx:1.25, Running`. Returns undefined if it is not a Kubernetes object. */
 export function summarizeKubernetesValue(value: Uint8Array): string | undefined {
   const object = decodeKubernetesObject(value);
   return object && summarizeKubernetesObject(object);
@@ -99,10 +85,7 @@ export function summarizeKubernetesObject({ kind, summaryFields }: KubernetesObj
   return [kind, ...summaryFields.values()].join(', ');
 }
 
-/**
- * Returns the time at which a Lease or an Event was written, in epoch milliseconds. Returns undefined for other
- * values.
- */
+/** Returns the time at which a Lease or an Event was written, in epoch milliseconds. Returns undefined for other values. */
 export function findKubernetesWriteTimeMs(value: Uint8Array): number | undefined {
   if (!startsWith(value, PROTOBUF_PREFIX)) return undefined;
   // Decode only the type, which comes first, because most values are of other kinds.
@@ -224,8 +207,7 @@ const SUMMARY_EXTRACTORS: Readonly<Record<string, SummaryExtractor>> = {
   Deployment: summarizeWorkload,
   ReplicaSet: summarizeWorkload,
   StatefulSet: summarizeWorkload,
-  ConfigMap: (map) =>
-    Object.fromEntries(map.getMessages(2).map((item) => [item.getString(1), item.getString(2)])),
+  ConfigMap: (map) => Object.fromEntries(map.getMessages(2).map((item) => [item.getString(1), item.getString(2)])),
   Event: (event) => ({
     object: `${event.getMessage(2)?.getString(1) ?? ''} ${event.getMessage(2)?.getString(3) ?? ''}`,
     reason: event.getString(3),

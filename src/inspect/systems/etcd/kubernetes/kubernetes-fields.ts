@@ -51,8 +51,7 @@ const SCHEMAS: Readonly<Record<string, string>> = {
   DeploymentCondition: '1:type 2:status 4:reason 5:message 6:lastUpdateTime(Time) 7:lastTransitionTime(Time)',
   ReplicaSet: '1:metadata(Meta) 2:spec(ReplicaSetSpec) 3:status(ReplicaSetStatus)',
   ReplicaSetSpec: '1:replicas 2:selector(Selector) 3:template(Template) 4:minReadySeconds',
-  ReplicaSetStatus:
-    '1:replicas 2:fullyLabeledReplicas 3:observedGeneration 4:readyReplicas 5:availableReplicas',
+  ReplicaSetStatus: '1:replicas 2:fullyLabeledReplicas 3:observedGeneration 4:readyReplicas 5:availableReplicas',
   StatefulSet: '1:metadata(Meta) 2:spec(StatefulSetSpec) 3:status(StatefulSetStatus)',
   StatefulSetSpec: '1:replicas 2:selector(Selector) 3:template(Template) 5:serviceName 6:podManagementPolicy',
   StatefulSetStatus: `1:observedGeneration 2:replicas 3:readyReplicas 4:currentReplicas 5:updatedReplicas 6:currentRevision
@@ -171,8 +170,7 @@ function buildElementNames(values: readonly (bigint | Uint8Array)[]): readonly s
   const names = values.map((value) =>
     typeof value === 'bigint' ? '' : (ProtoMessage.decode(value)?.getString(1) ?? ''),
   );
-  const areUsableNames =
-    names.every((name) => /^[\w./:-]+$/.test(name)) && new Set(names).size === names.length;
+  const areUsableNames = names.every((name) => /^[\w./:-]+$/.test(name)) && new Set(names).size === names.length;
   return areUsableNames ? names : names.map((_, i) => String(i));
 }
 

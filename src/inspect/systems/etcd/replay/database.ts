@@ -31,10 +31,7 @@ const PAGE_PROBLEMS_MAX = 5;
 /** The buckets other than `key` whose values are protobuf messages. etcd decodes them at startup. */
 const PROTOBUF_BUCKETS: ReadonlySet<string> = new Set(['lease', 'authUsers', 'authRoles']);
 
-/**
- * The result of checking a member's database, `member/snap/db`, or a backup, which is the database followed by its
- * SHA-256.
- */
+/** The result of checking a member's database, `member/snap/db`, or a backup, which is the database followed by its SHA-256. */
 export interface EtcdDatabaseReport extends StateReport {
   /** Whether etcd can open the database. */
   readonly isReadable: boolean;
@@ -58,11 +55,7 @@ export function* checkEtcdDatabase(fileBytes: number): ReadSteps<EtcdDatabaseRep
   const databaseBytes = fileBytes - (isBackup ? SHA256_BYTES : 0);
   let contents = yield* readAhead(padLikeMmap(readDatabaseContents()));
   let isBeingWritten = yield* wasModifiedDuringRead(contents);
-  for (
-    let rereads = 0;
-    isBeingWritten && rereads < REREADS_MAX && fileBytes <= REREAD_FILE_BYTES_MAX;
-    rereads++
-  ) {
+  for (let rereads = 0; isBeingWritten && rereads < REREADS_MAX && fileBytes <= REREAD_FILE_BYTES_MAX; rereads++) {
     contents = yield* readAhead(padLikeMmap(readDatabaseContents()));
     isBeingWritten = yield* wasModifiedDuringRead(contents);
   }
@@ -129,8 +122,7 @@ function* readDatabaseContents(): ReadSteps<DatabaseContents> {
     if (name === 'key') continue;
     yield* checkBucket(name, ({ key, value }) => {
       if (name === 'meta') metaBucketValues.set(decodeUtf8(key), value);
-      if (name === 'members')
-        members.push({ id: decodeUtf8(key), ...parseMemberAttributes(decodeUtf8(value)) });
+      if (name === 'members') members.push({ id: decodeUtf8(key), ...parseMemberAttributes(decodeUtf8(value)) });
       const isValid = !PROTOBUF_BUCKETS.has(name) || ProtoMessage.decode(value) !== undefined;
       return isValid ? undefined : `a value in the bucket ${name} cannot be decoded`;
     });

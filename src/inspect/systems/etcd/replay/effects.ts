@@ -62,8 +62,7 @@ export class EtcdEffectReplay implements ForeignReplay {
     if (request === undefined) return { changes: [], time };
     const { header } = request;
     const { changes, refusal, revokedLease } = this.#replay.apply(request);
-    const reasonSuffix =
-      revokedLease === undefined ? '' : `, because the lease ${formatEtcdId(revokedLease)} ended`;
+    const reasonSuffix = revokedLease === undefined ? '' : `, because the lease ${formatEtcdId(revokedLease)} ended`;
     const receivingMemberName = this.#origins.findMemberName(header);
     return {
       changes: changes
@@ -113,9 +112,7 @@ function toForeignChange(change: StoreChange, reasonSuffix: string): ForeignChan
     ...(isUnknown || newValue === UNKNOWN_VALUE ? { isOutcomeUnknown: true } : {}),
     ...(covers === undefined ? {} : { includesKey: (keyText) => covers(toBinaryKey(encodeUtf8(keyText))) }),
     get isSecret() {
-      return [oldValue, newValue].some(
-        (value) => value !== null && isKubernetesSecret(decodeKeyText(key), value),
-      );
+      return [oldValue, newValue].some((value) => value !== null && isKubernetesSecret(decodeKeyText(key), value));
     },
     // Describe lazily: only a few changes are shown, and decoding an object is slow.
     describe: () => {
@@ -140,8 +137,7 @@ function describeChange(
     return `${before === null ? 'created' : 'written'}: ${summary}`;
   }
   const oldObject = decodeKubernetesObject(before);
-  if (newObject === undefined || oldObject === undefined)
-    return `${formatValue(before)} -> ${formatValue(after)}`;
+  if (newObject === undefined || oldObject === undefined) return `${formatValue(before)} -> ${formatValue(after)}`;
   const diffText = describeObjectDiff(oldObject, newObject);
   if (diffText !== '') return diffText;
   return areBytesEqual(before, after) ? 'written again, unchanged' : `${newObject.kind} changed`;

@@ -33,10 +33,7 @@ export interface StoreChange {
   readonly assumption?: string | undefined;
   /** Set if the log does not show whether the change took place. `after` is then meaningless. */
   readonly isUnknown?: boolean;
-  /**
-   * Set only for a range delete that may remove keys which appear nowhere in the log. Tests whether a key is one of
-   * them.
-   */
+  /** Set only for a range delete that may remove keys which appear nowhere in the log. Tests whether a key is one of them. */
   readonly covers?: (key: BinaryKey) => boolean;
 }
 
@@ -59,10 +56,7 @@ export class KeyStore {
   readonly #keysByLease = new Map<bigint, Set<BinaryKey>>();
   readonly #needsFullValue: (key: BinaryKey) => boolean;
 
-  /**
-   * `needsFullValue` selects the keys whose values are stored in full. Other long values are reduced to a
-   * fingerprint.
-   */
+  /** `needsFullValue` selects the keys whose values are stored in full. Other long values are reduced to a fingerprint. */
   constructor(needsFullValue: (key: BinaryKey) => boolean = () => true) {
     this.#needsFullValue = needsFullValue;
   }
@@ -94,19 +88,13 @@ export class KeyStore {
     }
   }
 
-  /**
-   * Evaluates whether a transaction condition holds for all keys in its range. A value comparison on a missing key is
-   * false.
-   */
+  /** Evaluates whether a transaction condition holds for all keys in its range. A value comparison on a missing key is false. */
   evaluateCondition(condition: Compare): Certainty {
     const { target, operator, value, key } = condition;
     const items = this.#listItemsInRange(condition);
     if (target === 'value') {
       const expected = this.#toStoredForm(key, value);
-      return (
-        items.length > 0 &&
-        items.every((item) => matchesComparison(compareBytes(item.value, expected), operator))
-      );
+      return items.length > 0 && items.every((item) => matchesComparison(compareBytes(item.value, expected), operator));
     }
     return (items.length === 0 ? [NONEXISTENT_KEY_FIELDS] : items).every((item) =>
       matchesComparison(compareBigInts(BigInt.asIntN(64, BigInt(item[target])), value), operator),
@@ -114,8 +102,7 @@ export class KeyStore {
   }
 
   #listItemsInRange(range: KeyRange): readonly StoredKey[] {
-    if (range.end !== EMPTY_KEY)
-      return [...this.listKeysInRange(range)].flatMap((key) => this.#items.get(key) ?? []);
+    if (range.end !== EMPTY_KEY) return [...this.listKeysInRange(range)].flatMap((key) => this.#items.get(key) ?? []);
     // Fast path: nearly all conditions test a single key.
     const item = this.#items.get(range.key);
     return item === undefined ? [] : [item];

@@ -59,9 +59,7 @@ export class PartialKeyStore extends KeyStore {
     if (exists === false) return super.evaluateCondition(condition);
     const item = this.get(key);
     if (target === 'value')
-      return exists === true && item?.value !== UNKNOWN_VALUE
-        ? super.evaluateCondition(condition)
-        : 'unknown';
+      return exists === true && item?.value !== UNKNOWN_VALUE ? super.evaluateCondition(condition) : 'unknown';
     if (target === 'lease') return 'unknown';
     // An existing key has revisions and a version of at least 1.
     const lowerBound = exists === true ? 1n : 0n;
@@ -107,10 +105,7 @@ export class PartialKeyStore extends KeyStore {
     return change;
   }
 
-  override markRangeUnknown(
-    range: KeyRange,
-    isAffected: (key: BinaryKey) => boolean,
-  ): readonly StoreChange[] {
+  override markRangeUnknown(range: KeyRange, isAffected: (key: BinaryKey) => boolean): readonly StoreChange[] {
     const changes = super.markRangeUnknown(range, isAffected);
     return range.end === EMPTY_KEY
       ? changes
@@ -136,9 +131,7 @@ export class PartialKeyStore extends KeyStore {
    * Returns a key's state before a change, and the revision that the request's condition expects it to have. Also
    * removes the key from the sets of deleted, unknown and assumed keys.
    */
-  #takePreviousState(
-    key: BinaryKey,
-  ): Pick<StoreChange, 'before'> & { readonly revisionBefore: number | undefined } {
+  #takePreviousState(key: BinaryKey): Pick<StoreChange, 'before'> & { readonly revisionBefore: number | undefined } {
     const exists = this.has(key);
     const item = this.get(key);
     const expectedRevision = this.#expectedRevisions.get(key);
@@ -148,8 +141,7 @@ export class PartialKeyStore extends KeyStore {
     const revisionBefore = isKnown || item === undefined ? expectedRevision : undefined;
     for (const keys of [this.#expectedRevisions, this.#deletedKeys, this.#unknownKeys, this.#assumedKeys])
       keys.delete(key);
-    if (exists === false || expectedRevision === 0)
-      return { before: undefined, revisionBefore: revisionBefore };
+    if (exists === false || expectedRevision === 0) return { before: undefined, revisionBefore: revisionBefore };
     return { before: isKnown ? item : UNKNOWN_KEY_STATE, revisionBefore: revisionBefore };
   }
 

@@ -65,8 +65,7 @@ export class AuthStore {
   /** Restores a role from an encoded authpb.Role. */
   restoreRole(value: Uint8Array): void {
     const role = ProtoMessage.decode(value);
-    if (role !== undefined)
-      this.#permissionsByRole.set(role.getString(1), role.getMessages(2).map(decodePermission));
+    if (role !== undefined) this.#permissionsByRole.set(role.getString(1), role.getMessages(2).map(decodePermission));
   }
 
   /** Returns the reason why an operation is refused, as a clause, or undefined if it is permitted. */
@@ -80,10 +79,7 @@ export class AuthStore {
     return this.#findAccessRefusal(() => keys.map(toWriteAccess), header);
   }
 
-  #findAccessRefusal(
-    listAccesses: () => readonly RequiredAccess[],
-    header: RequestHeader,
-  ): string | undefined {
+  #findAccessRefusal(listAccesses: () => readonly RequiredAccess[], header: RequestHeader): string | undefined {
     if (!this.#isAuthEnabled) return undefined;
     if (header.authRevision === 0) return 'the client did not log in';
     if (header.authRevision < this.#authRevision) return 'users or roles had just changed';
@@ -91,9 +87,7 @@ export class AuthStore {
     if (roles === undefined) return `there is no user ${header.user}`;
     if (roles.has(ROOT)) return undefined;
     const permissions = [...roles].flatMap((role) => this.#permissionsByRole.get(role) ?? []);
-    const deniedAccess = listAccesses().find(
-      ([access, range]) => !isRangePermitted(permissions, access, range),
-    );
+    const deniedAccess = listAccesses().find(([access, range]) => !isRangePermitted(permissions, access, range));
     if (deniedAccess === undefined) return undefined;
     const [access, { key }] = deniedAccess;
     return `${header.user} may not ${access} ${JSON.stringify(Buffer.from(key, 'latin1').toString())}`;
@@ -224,25 +218,15 @@ function listRequiredAccesses(operation: Operation, leases: LeaseLookup): readon
   }
 }
 
-/**
- * Whether the permissions together grant `access` to the entire range. A range whose `end` is `EMPTY_KEY` is a single
- * key.
- */
-function isRangePermitted(
-  permissions: readonly Permission[],
-  access: Access,
-  { key, end }: KeyRange,
-): boolean {
+/** Whether the permissions together grant `access` to the entire range. A range whose `end` is `EMPTY_KEY` is a single key. */
+function isRangePermitted(permissions: readonly Permission[], access: Access, { key, end }: KeyRange): boolean {
   const rangeEnd = end === EMPTY_KEY ? (`${key}\0` as BinaryKey) : end;
   let firstUncheckedKey: BinaryKey = key;
   for (;;) {
     const coveredUntil = permissions
       .filter((each) => each.access.includes(access) && isKeyInRange(firstUncheckedKey, each))
       .map((each) => (each.end === EMPTY_KEY ? (`${each.key}\0` as BinaryKey) : each.end))
-      .reduce<BinaryKey | undefined>(
-        (a, b) => (a === undefined || isEarlierRangeEnd(a, b) ? b : a),
-        undefined,
-      );
+      .reduce<BinaryKey | undefined>((a, b) => (a === undefined || isEarlierRangeEnd(a, b) ? b : a), undefined);
     if (coveredUntil === undefined) return false;
     if (!isEarlierRangeEnd(coveredUntil, rangeEnd)) return true;
     firstUncheckedKey = coveredUntil;

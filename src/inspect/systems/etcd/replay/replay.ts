@@ -1,13 +1,5 @@
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
-import type {
-  BinaryKey,
-  EtcdRequest,
-  Operation,
-  OtherRequest,
-  Put,
-  RequestHeader,
-  Transaction,
-} from '../request.ts';
+import type { BinaryKey, EtcdRequest, Operation, OtherRequest, Put, RequestHeader, Transaction } from '../request.ts';
 import { type Certainty, type KeyStore, type StoreChange, UNKNOWN_VALUE } from './key-store.ts';
 import type { AuthStore } from './permissions.ts';
 
@@ -38,9 +30,7 @@ interface Precondition {
   readonly isMet: Certainty;
   /** Why the request is refused if the precondition is not met. */
   readonly refusal: string;
-  /**
-   * The precondition as a clause, such as `the key existed`. Reported as an assumption if the log cannot confirm it.
-   */
+  /** The precondition as a clause, such as `the key existed`. Reported as an assumption if the log cannot confirm it. */
   readonly assumption: string;
 }
 
@@ -72,8 +62,7 @@ export class EtcdReplay {
     )
       return createRefusedResult('a member had raised a CORRUPT alarm');
     if (operation.type === 'other') return this.#applyOther(operation, header);
-    if (this.#hasAlarm(NO_SPACE_ALARM) && hasPut(operation))
-      return createRefusedResult('no space (NOSPACE alarm)');
+    if (this.#hasAlarm(NO_SPACE_ALARM) && hasPut(operation)) return createRefusedResult('no space (NOSPACE alarm)');
     const refusal = this.#permissions?.findRefusal(operation, header, this.keys);
     return refusal === undefined ? this.#applyOperation(operation) : createRefusedResult(refusal);
   }
@@ -108,9 +97,7 @@ export class EtcdReplay {
     if (changes.length > 0) this.keys.revision = revision;
     if (assumption !== undefined) {
       const uncertainChanges = fallbackOperations.flatMap((step) => this.#markUnknown(step, changes));
-      return {
-        changes: [...uncertainChanges, ...changes.map((change) => this.keys.markAssumed(change, assumption))],
-      };
+      return { changes: [...uncertainChanges, ...changes.map((change) => this.keys.markAssumed(change, assumption))] };
     }
     return conditionsHold === false ? { changes, refusal: 'its condition was false' } : { changes };
   }
@@ -121,8 +108,7 @@ export class EtcdReplay {
    */
   #chooseBranch({ compare, success, failure }: Transaction): ChosenBranch {
     const conditionResults = compare.map((condition) => this.keys.evaluateCondition(condition));
-    const conditionsHold =
-      CONJUNCTION_PRECEDENCE.find((certainty) => conditionResults.includes(certainty)) ?? true;
+    const conditionsHold = CONJUNCTION_PRECEDENCE.find((certainty) => conditionResults.includes(certainty)) ?? true;
     const branch =
       conditionsHold === 'unknown' ? [...success, ...failure] : conditionsHold === false ? failure : success;
     const nestedBranches = branch.map(
@@ -175,9 +161,7 @@ export class EtcdReplay {
   /** Marks the keys of an operation that may or may not have run as unknown. Skips the keys in `knownChanges`. */
   #markUnknown(operation: Operation, knownChanges: readonly StoreChange[] = []): readonly StoreChange[] {
     if (operation.type === 'transaction')
-      return [...operation.success, ...operation.failure].flatMap((step) =>
-        this.#markUnknown(step, knownChanges),
-      );
+      return [...operation.success, ...operation.failure].flatMap((step) => this.#markUnknown(step, knownChanges));
     if (operation.type === 'range') return [];
     const isNotInKnownChanges = (key: BinaryKey) => !knownChanges.some((change) => change.key === key);
     if (operation.type === 'delete') return this.keys.markRangeUnknown(operation, isNotInKnownChanges);
@@ -205,8 +189,7 @@ export class EtcdReplay {
     else if (field === 8) {
       if (this.#hasAlarm(NO_SPACE_ALARM)) return createRefusedResult('no space (NOSPACE alarm)');
       // etcdserverpb.LeaseGrantRequest: TTL = 1, ID = 2.
-      if (BigInt.asIntN(64, request.getUint64(1)) <= LEASE_TTL_SECONDS_MAX)
-        this.keys.grantLease(request.getUint64(2));
+      if (BigInt.asIntN(64, request.getUint64(1)) <= LEASE_TTL_SECONDS_MAX) this.keys.grantLease(request.getUint64(2));
     } else if (field === 9) return this.#revokeLease(request.getUint64(1), header);
     else if (field === 10) this.setAlarm(request.getUint64(1), request.getUint64(2), request.getUint64(3));
     else this.#permissions?.applyAuthRequest(field, data, header);
@@ -234,9 +217,7 @@ export class EtcdReplay {
   }
 }
 
-/**
- * The InternalRaftRequest fields for compaction, lease grant and lease revocation. A CORRUPT alarm blocks these too.
- */
+/** The InternalRaftRequest fields for compaction, lease grant and lease revocation. A CORRUPT alarm blocks these too. */
 const COMPACTION_AND_LEASE_FIELDS: ReadonlySet<number> = new Set([7, 8, 9]);
 
 /** The longest TTL that etcd grants (lease.MaxLeaseTTL). */

@@ -22,9 +22,7 @@ const REREADS_MAX = 5;
 export function* readSavedKeys(isRequested: (key: string) => boolean): ReadSteps<SavedReplay | undefined> {
   for (let rereads = 0; rereads <= REREADS_MAX; rereads++) {
     const metaBefore = yield* readBoltMeta();
-    const savedReplay = yield* readAhead(
-      readDatabase((key) => isRequested(decodeUtf8(Buffer.from(key, 'latin1')))),
-    );
+    const savedReplay = yield* readAhead(readDatabase((key) => isRequested(decodeUtf8(Buffer.from(key, 'latin1')))));
     const metaAfter = yield* readBoltMeta();
     if (metaBefore?.transactionId === metaAfter?.transactionId) return savedReplay;
   }
@@ -91,14 +89,7 @@ function decodeLeaseId(key: Uint8Array): bigint {
 /** Decodes an mvccpb.KeyValue. */
 function decodeKeyValue(bytes: Uint8Array): readonly [BinaryKey, StoredKey] {
   const reader = new FieldReader(bytes);
-  let [key, createRevision, modRevision, version, value, lease] = [
-    EMPTY_KEY,
-    0,
-    0,
-    0,
-    bytes.subarray(0, 0),
-    0n,
-  ];
+  let [key, createRevision, modRevision, version, value, lease] = [EMPTY_KEY, 0, 0, 0, bytes.subarray(0, 0), 0n];
   for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
     if (field === 1) key = toBinaryKey(reader.readBytes());
     else if (field === 2) createRevision = reader.readNumber();

@@ -43,10 +43,7 @@ function describeReceivingMember(origins: RequestOrigins, id: bigint): string | 
   return member && `via ${member}`;
 }
 
-/**
- * The field numbers of the operations in etcdserverpb.RequestOp. In etcdserverpb.InternalRaftRequest, each is higher
- * by 2.
- */
+/** The field numbers of the operations in etcdserverpb.RequestOp. In etcdserverpb.InternalRaftRequest, each is higher by 2. */
 const PUT_FIELD = 2;
 const DELETE_FIELD = 3;
 const TRANSACTION_FIELD = 4;
@@ -127,9 +124,7 @@ class PartialRequest {
         range.skip();
       }
     }
-    this.changes.push(
-      isRange ? { op: 'delete-range', key } : { op: 'delete', key, group: findResourcePrefix(key) },
-    );
+    this.changes.push(isRange ? { op: 'delete-range', key } : { op: 'delete', key, group: findResourcePrefix(key) });
   }
 }
 

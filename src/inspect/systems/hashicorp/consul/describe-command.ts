@@ -74,11 +74,7 @@ export function isProtobufCommand(data: Uint8Array): boolean {
 function isConsulMessage(fields: MsgpackValue): boolean {
   if (isMsgpackMap(fields)) return IDENTIFYING_FIELDS.some((name) => fields.has(name));
   // A coordinate update is a list instead of a map.
-  return (
-    Array.isArray(fields) &&
-    fields.length > 0 &&
-    fields.every((item) => isMsgpackMap(item) && item.has('Coord'))
-  );
+  return Array.isArray(fields) && fields.length > 0 && fields.every((item) => isMsgpackMap(item) && item.has('Coord'));
 }
 
 /** Finds the name of the node in a message or in its session. That node counts as the client. */

@@ -21,10 +21,7 @@ export interface ConsulItem {
 /** What an entry did to a key. */
 export interface KeyEvent {
   readonly key: string;
-  /**
-   * The previous item; null if the key did not exist, undefined if that is unknown because the log's start is
-   * missing.
-   */
+  /** The previous item; null if the key did not exist, undefined if that is unknown because the log's start is missing. */
   readonly before: RowLookup<ConsulItem>;
   /** The new item; null if it was deleted, undefined if the outcome depends on a session that is unknown. */
   readonly after: RowLookup<ConsulItem>;
@@ -32,10 +29,7 @@ export interface KeyEvent {
   readonly cause?: string | undefined;
   /** Set for a lock or unlock if the log does not show who held the lock, and so whether the operation succeeded. */
   readonly isLockUncertain?: boolean;
-  /**
-   * Set only for a `delete-tree` that may include keys which appear nowhere in the log: tests whether a key is one of
-   * them.
-   */
+  /** Set only for a `delete-tree` that may include keys which appear nowhere in the log: tests whether a key is one of them. */
   readonly includesKey?: (key: string) => boolean;
   /** An assumption that the change depends on and the log cannot confirm, as a clause such as `its condition held`. */
   readonly assumption?: string;
@@ -187,8 +181,7 @@ export class ConsulKeyStore {
       const before = this.#items.get(key);
       const lockHolder = before === null ? '' : before?.session;
       if (lockHolder !== undefined && lockHolder !== session) continue;
-      if (behavior === 'release' && before)
-        this.#put(key, { ...before, session: '', modifyIndex: index }, { cause });
+      if (behavior === 'release' && before) this.#put(key, { ...before, session: '', modifyIndex: index }, { cause });
       else if (behavior === 'delete' && before) this.#delete(key, cause);
       else this.#recordChange({ key, before, after: undefined, cause });
     }
@@ -237,10 +230,7 @@ export class ConsulKeyStore {
   #recordChange(event: KeyEvent): void {
     const { key, after, isLockUncertain } = event;
     const earlierEvent = this.#eventsByKey.get(key);
-    this.#eventsByKey.set(
-      key,
-      earlierEvent === undefined ? event : { ...event, before: earlierEvent.before },
-    );
+    this.#eventsByKey.set(key, earlierEvent === undefined ? event : { ...event, before: earlierEvent.before });
     this.#store(key, isLockUncertain ? undefined : after);
     // The session may have acquired the lock, so its invalidation may affect this key.
     if (isLockUncertain && after?.session) this.#locks.set(`${after.session}/${key}`, after);
@@ -269,9 +259,6 @@ interface SessionEnd {
 
 function isSameItem(a: ConsulItem, b: ConsulItem): boolean {
   return (
-    a.flags === b.flags &&
-    a.session === b.session &&
-    a.lockIndex === b.lockIndex &&
-    areBytesEqual(a.value, b.value)
+    a.flags === b.flags && a.session === b.session && a.lockIndex === b.lockIndex && areBytesEqual(a.value, b.value)
   );
 }

@@ -126,9 +126,7 @@ export class ConsulReplay {
       if (failure === undefined) continue;
       const kvEntry = getMapField(operation ?? step, 'DirEnt');
       const target = kvEntry === undefined ? kind : quote(getTextField(kvEntry, 'Key'));
-      return steps.length === 1
-        ? failure
-        : `${failure} (${getTextField(operation ?? step, 'Verb')} ${target})`;
+      return steps.length === 1 ? failure : `${failure} (${getTextField(operation ?? step, 'Verb')} ${target})`;
     }
     return undefined;
   }

@@ -78,9 +78,7 @@ export class Table<Row extends object> {
     const wasDeletedEarlier = (key: string) =>
       this.#deletedPrefixes.slice(0, earlierPrefixCount).some((each) => key.startsWith(each));
     return (key) =>
-      key.startsWith(prefix) &&
-      !this.#rows.has(key) &&
-      (unknownKeys.includes(key) || !wasDeletedEarlier(key));
+      key.startsWith(prefix) && !this.#rows.has(key) && (unknownKeys.includes(key) || !wasDeletedEarlier(key));
   }
 
   #put(key: string, row: RowLookup<Row>): void {

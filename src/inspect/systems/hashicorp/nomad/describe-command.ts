@@ -10,8 +10,7 @@ import { decodeMsgpackCommand } from '../message.ts';
 export function summarizeNomadCommand(data: Uint8Array): CommandSummary | undefined {
   const message = decodeMsgpackCommand(data);
   // `Region` identifies Nomad. `Datacenter` does not, because Consul's messages have it too.
-  if (message === undefined || !isMsgpackMap(message.fields) || !message.fields.has('Region'))
-    return undefined;
+  if (message === undefined || !isMsgpackMap(message.fields) || !message.fields.has('Region')) return undefined;
   const { type, fields } = message;
   return summarizeMessage('Nomad', MESSAGE_NAMES[type] || `message ${type}`, {
     fields,
@@ -39,8 +38,7 @@ export function decodeNomadVariable(
   return {
     key: formatMsgpackValue(fields.get('Path')),
     bytes: data instanceof Uint8Array ? data : EMPTY_BYTES,
-    modifyIndex:
-      typeof modifyIndex === 'number' || typeof modifyIndex === 'bigint' ? BigInt(modifyIndex) : 0n,
+    modifyIndex: typeof modifyIndex === 'number' || typeof modifyIndex === 'bigint' ? BigInt(modifyIndex) : 0n,
   };
 }
 

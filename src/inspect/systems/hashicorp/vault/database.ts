@@ -64,8 +64,7 @@ export const VAULT_STATE: StateFormat = {
       const { path: localStatePath, servers, reports } = await readVaultState('.', files);
       if (localStatePath !== undefined && servers?.split(', ').length === 1) {
         const dataDirectoryNames = await files.list('.');
-        if (!dataDirectoryNames.includes('raft'))
-          return ['It is the only server, so start it. vault.db has its data.'];
+        if (!dataDirectoryNames.includes('raft')) return ['It is the only server, so start it. vault.db has its data.'];
         const server = {
           id: undefined,
           isOnlyServer: true,
@@ -121,12 +120,9 @@ export async function readVaultState(dataDirectory: string, files: ServerFiles):
 export function* readVaultKeys(isRequested: (key: string) => boolean): ReadSteps<SavedReplay | undefined> {
   for (let rereads = 0; rereads <= REREADS_MAX; rereads++) {
     const replay = new KeyReplay({ isComplete: true, isRequested });
-    const report = yield* readAhead(
-      readDatabase(({ key, value }) => replay.restore(decodeUtf8(key), value, 0n)),
-    );
+    const report = yield* readAhead(readDatabase(({ key, value }) => replay.restore(decodeUtf8(key), value, 0n)));
     const wasModifiedDuringRead = (yield* readBoltMeta())?.transactionId !== report.transactionId;
-    if (!wasModifiedDuringRead)
-      return report.ok ? { replay, index: report.index, term: report.term } : undefined;
+    if (!wasModifiedDuringRead) return report.ok ? { replay, index: report.index, term: report.term } : undefined;
   }
   return undefined;
 }
@@ -134,8 +130,7 @@ export function* readVaultKeys(isRequested: (key: string) => boolean): ReadSteps
 function* checkVaultDatabase(): ReadSteps<VaultDatabaseReport> {
   for (let rereads = 0; ; rereads++) {
     const report = yield* readDatabase();
-    const wasModifiedDuringRead =
-      !report.ok && (yield* readBoltMeta())?.transactionId !== report.transactionId;
+    const wasModifiedDuringRead = !report.ok && (yield* readBoltMeta())?.transactionId !== report.transactionId;
     if (!wasModifiedDuringRead) return report;
     // A running Vault reuses freed pages, which can make them look damaged. If it never pauses, assume that the file
     // is intact.
@@ -162,16 +157,15 @@ function* readDatabase(
         for (const item of onDataItem === undefined ? [] : items) onDataItem?.(item);
       } else for (const { key, value } of items) configValues.set(decodeUtf8(key), value);
     };
-    if (database !== undefined && root !== undefined)
-      yield* readBucket(root, database.meta, { onItems, onDamage });
+    if (database !== undefined && root !== undefined) yield* readBucket(root, database.meta, { onItems, onDamage });
   }
   // Vault's `IndexValue` message: term = 1, index = 2.
   const latestIndexes = ProtoMessage.decode(configValues.get('latest_indexes') ?? EMPTY_BYTES);
   const [term, index] = [latestIndexes?.getUint64(1) ?? 0n, latestIndexes?.getUint64(2) ?? 0n];
   // Vault's `ConfigurationValue` message: servers = 2, each with id = 2 and address = 3.
-  const servers = (
-    ProtoMessage.decode(configValues.get('latest_config') ?? EMPTY_BYTES)?.getMessages(2) ?? []
-  ).map((server) => ({ id: server.getString(2), address: server.getString(3) }));
+  const servers = (ProtoMessage.decode(configValues.get('latest_config') ?? EMPTY_BYTES)?.getMessages(2) ?? []).map(
+    (server) => ({ id: server.getString(2), address: server.getString(3) }),
+  );
   return {
     ok: problems.length === 0,
     facts: [

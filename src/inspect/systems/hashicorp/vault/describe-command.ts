@@ -5,10 +5,7 @@ import { type CommandSummary, formatTextOrSize, quote } from '../command-summary
 /** The names of the operations that change a key, by Vault's `op_type`. */
 const WRITE_NAMES_BY_TYPE: Readonly<Record<number, string>> = { 1: 'delete', 2: 'put' };
 
-/**
- * The names of the operations that change no key. A transaction logs its reads (`get`) so that they can be verified
- * again.
- */
+/** The names of the operations that change no key. A transaction logs its reads (`get`) so that they can be verified again. */
 const OTHER_NAMES_BY_TYPE: Readonly<Record<number, string>> = { 4: 'a snapshot was restored', 8: 'get' };
 
 /** The log verification checkpoint: a one-byte message without operations. */

@@ -27,10 +27,7 @@ export interface CatalogSegment {
 export interface WalCatalog {
   /** The segments in order; empty before the server's first start. */
   readonly segments: readonly CatalogSegment[];
-  /**
-   * hashicorp/raft's stable store: the term and the vote, under that library's key names. Numbers are little-endian
-   * here.
-   */
+  /** hashicorp/raft's stable store: the term and the vote, under that library's key names. Numbers are little-endian here. */
   readonly stableStoreValues: ReadonlyMap<string, Uint8Array>;
 }
 
@@ -74,11 +71,7 @@ function parseSegmentList(json: Uint8Array | undefined): readonly CatalogSegment
   }
 }
 
-function toCatalogSegment(segment: {
-  ID?: unknown;
-  BaseIndex?: unknown;
-  SealTime?: unknown;
-}): CatalogSegment {
+function toCatalogSegment(segment: { ID?: unknown; BaseIndex?: unknown; SealTime?: unknown }): CatalogSegment {
   return {
     id: Number(segment.ID),
     firstIndex: Number(segment.BaseIndex),

@@ -13,9 +13,7 @@ import { decodeRaftWalEntry } from './entry.ts';
 import { decodeWalFrame, isRaftWalSegment, measureWalFrame, parseWalSegmentName } from './segment.ts';
 import { RaftWalReader, readLastWalIndex } from './wal-reader.ts';
 
-/**
- * The log of hashicorp/raft in raft-wal files: the default for new Consul servers, and an option in Nomad and Vault.
- */
+/** The log of hashicorp/raft in raft-wal files: the default for new Consul servers, and an option in Nomad and Vault. */
 export const RAFT_WAL: ForeignFormat = {
   system: 'raft-wal',
   library: 'hashicorp/raft',

@@ -81,10 +81,7 @@ export function* readWalBatch(
     const isValidFrame = (type === ENTRY_FRAME || type === INDEX_FRAME) && frameBytes <= FRAME_BYTES_MAX;
     if (!isValidFrame || !(yield* window.load(offset, frameBytes))) return undefined;
     budget.bytesLeft -= frameBytes;
-    const frame = window.bytes.subarray(
-      offset - window.chunkOffset,
-      offset - window.chunkOffset + frameBytes,
-    );
+    const frame = window.bytes.subarray(offset - window.chunkOffset, offset - window.chunkOffset + frameBytes);
     computedCrc = crc32c(frame, computedCrc);
     if (type === ENTRY_FRAME) entries.push({ offset, frameBytes: frameBytes, data: getFrameData(frame) });
     offset += frameBytes;
@@ -115,19 +112,11 @@ function getFrameData(frame: Uint8Array): Uint8Array {
   return frame.subarray(FRAME_HEADER_BYTES, FRAME_HEADER_BYTES + getUint32(frame, 4));
 }
 
-export function parseWalSegmentName(
-  name: string,
-): { readonly firstIndex: bigint; readonly id: bigint } | undefined {
+export function parseWalSegmentName(name: string): { readonly firstIndex: bigint; readonly id: bigint } | undefined {
   const [, firstIndex, id] = SEGMENT_NAME_PATTERN.exec(name) ?? [];
   return firstIndex === undefined ? undefined : { firstIndex: BigInt(firstIndex), id: BigInt(`0x${id}`) };
 }
 
-export function formatWalSegmentName({
-  firstIndex,
-  id,
-}: {
-  readonly firstIndex: number;
-  readonly id: number;
-}): string {
+export function formatWalSegmentName({ firstIndex, id }: { readonly firstIndex: number; readonly id: number }): string {
   return `${String(firstIndex).padStart(20, '0')}-${id.toString(16).padStart(16, '0')}.wal`;
 }

@@ -3,13 +3,7 @@ import type { Problem } from '../../../../logfmt/damage.ts';
 import type { Position } from '../../../../logfmt/frame.ts';
 import { findDataEnd } from '../../../../logfmt/resync.ts';
 import { FileWindow, type ReadSteps } from '../../../../logfmt/window.ts';
-import type {
-  ForeignFact,
-  ForeignFile,
-  ForeignLogVisitor,
-  ForeignReader,
-  ServerFiles,
-} from '../../log-format.ts';
+import type { ForeignFact, ForeignFile, ForeignLogVisitor, ForeignReader, ServerFiles } from '../../log-format.ts';
 import { EntryDecoder } from '../entry-decoder.ts';
 import { listStableStoreFacts } from '../raft-log.ts';
 import { CATALOG_FILE, readWalCatalog, type WalCatalog } from './catalog.ts';
@@ -95,13 +89,8 @@ export class RaftWalReader implements ForeignReader {
       // The server may have been writing this batch during the read. If another batch follows, this one is complete
       // by now, so read it again.
       window = new FileWindow(file.fileBytes, SCAN_CHUNK_BYTES);
-      if (nextOffset !== undefined && (yield* readWalBatch(window, offset, budget))?.isIntact === true)
-        continue;
-      this.#reportDamage(file, {
-        offset,
-        end: nextOffset ?? window.fileBytes,
-        isTail: nextOffset === undefined,
-      });
+      if (nextOffset !== undefined && (yield* readWalBatch(window, offset, budget))?.isIntact === true) continue;
+      this.#reportDamage(file, { offset, end: nextOffset ?? window.fileBytes, isTail: nextOffset === undefined });
       if (nextOffset === undefined) return;
       offset = nextOffset;
     }
@@ -120,8 +109,7 @@ export class RaftWalReader implements ForeignReader {
         this.#report({ kind: 'index-gap', offset, end: offset, detail, fatal: true });
       }
       this.#progress = { lastEntry: entry ?? lastEntry, isGapAllowed: entry === undefined };
-      if (entry !== undefined)
-        this.#visitor.onEntry(this.#decoder.decode(entry, { offset, recordBytes: frameBytes }));
+      if (entry !== undefined) this.#visitor.onEntry(this.#decoder.decode(entry, { offset, recordBytes: frameBytes }));
     }
   }
 

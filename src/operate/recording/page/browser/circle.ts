@@ -25,9 +25,7 @@ export function renderNodeCircle(
   });
   const leaderPosition = periods.findIndex((period) => period?.[2] === 'leader');
   const followerLines = periods.flatMap((period, i) =>
-    leaderPosition >= 0 && period?.[2] === 'follower'
-      ? [renderLink(points, leaderPosition, i, 'follows')]
-      : [],
+    leaderPosition >= 0 && period?.[2] === 'follower' ? [renderLink(points, leaderPosition, i, 'follows')] : [],
   );
   const nodes = lanes.map(({ name }, i) => {
     const [x, y] = points[i] ?? [0, 0];
@@ -71,12 +69,8 @@ function renderLabel([x, y]: Point, radius: number, name: string, phaseLabel: st
 }
 
 /** Draws the blocked links. If a link is blocked in one direction only, its cross is near the unreachable node. */
-function renderBlockedLinks(
-  points: readonly Point[],
-  blockedLinks: readonly PageBlockedLink[],
-): readonly SVGElement[] {
-  const isBlocked = (from: number, to: number) =>
-    blockedLinks.some((link) => link[0] === from && link[1] === to);
+function renderBlockedLinks(points: readonly Point[], blockedLinks: readonly PageBlockedLink[]): readonly SVGElement[] {
+  const isBlocked = (from: number, to: number) => blockedLinks.some((link) => link[0] === from && link[1] === to);
   return blockedLinks.flatMap(([from, to]) => {
     const isBidirectional = isBlocked(to, from);
     if (isBidirectional && from > to) return [];

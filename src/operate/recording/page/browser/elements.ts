@@ -6,11 +6,7 @@ export function requireElement<E extends Element = HTMLElement>(selector: string
   return element;
 }
 
-export function createHtmlElement(
-  tag: string,
-  className: string,
-  ...content: readonly (Node | string)[]
-): HTMLElement {
+export function createHtmlElement(tag: string, className: string, ...content: readonly (Node | string)[]): HTMLElement {
   const element = document.createElement(tag);
   if (className !== '') element.className = className;
   element.append(...content);

@@ -32,10 +32,7 @@ function renderPeriodBox(data: PageData, [fromMs, toMs, phase, term]: PagePeriod
 }
 
 /** Renders the writes per second as a bar chart. `max` is the rate at the top of the chart. */
-export function renderWriteChart({ writes, spanMs }: PageData): {
-  readonly chart: SVGElement;
-  readonly max: number;
-} {
+export function renderWriteChart({ writes, spanMs }: PageData): { readonly chart: SVGElement; readonly max: number } {
   const max = Math.max(1, ...writes.map(([, perSecond]) => perSecond ?? 0));
   let fromMs = 0;
   const barPaths = writes.map(([toMs, perSecond]) => {
@@ -45,10 +42,7 @@ export function renderWriteChart({ writes, spanMs }: PageData): {
     return height === 0 ? '' : bar;
   });
   const svgAttributes = { viewBox: `0 0 ${spanMs} 100`, preserveAspectRatio: 'none', 'aria-hidden': 'true' };
-  return {
-    chart: createSvgElement('svg', svgAttributes, createSvgElement('path', { d: barPaths.join('') })),
-    max,
-  };
+  return { chart: createSvgElement('svg', svgAttributes, createSvgElement('path', { d: barPaths.join('') })), max };
 }
 
 /**
@@ -78,9 +72,7 @@ export function renderElectionMarks(data: PageData): readonly HTMLElement[] {
   const electionTimesMs = data.lanes.flatMap(({ periods }) =>
     periods.flatMap(([fromMs, , phase]) => (phase === 'leader' && fromMs > 0 ? [fromMs] : [])),
   );
-  return electionTimesMs.map((offsetMs) =>
-    positionBox(data, createHtmlElement('div', 'election'), offsetMs, offsetMs),
-  );
+  return electionTimesMs.map((offsetMs) => positionBox(data, createHtmlElement('div', 'election'), offsetMs, offsetMs));
 }
 
 function positionBox({ spanMs }: PageData, box: HTMLElement, fromMs: number, toMs: number): HTMLElement {
@@ -90,9 +82,9 @@ function positionBox({ spanMs }: PageData, box: HTMLElement, fromMs: number, toM
 }
 
 /** Possible distances between axis ticks: round numbers of seconds, minutes or hours. */
-const TICK_STEPS_MS = [
-  1, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1_800, 3_600, 7_200, 14_400, 43_200, 86_400,
-].map((seconds) => seconds * 1_000);
+const TICK_STEPS_MS = [1, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1_800, 3_600, 7_200, 14_400, 43_200, 86_400].map(
+  (seconds) => seconds * 1_000,
+);
 
 export function renderTicks(data: PageData, countMax: number): readonly HTMLElement[] {
   const { fromMs, spanMs } = data;

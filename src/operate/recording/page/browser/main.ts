@@ -67,12 +67,7 @@ function renderStaticContent(): void {
   const { chart, max } = renderWriteChart(data);
   requireElement('#names').append(...lanes.map(({ name }) => createHtmlElement('span', '', name)));
   requireElement('#names').append(
-    createHtmlElement(
-      'span',
-      'writes',
-      'writes/s',
-      createHtmlElement('small', '', `up to ${formatThousands(max)}`),
-    ),
+    createHtmlElement('span', 'writes', 'writes/s', createHtmlElement('small', '', `up to ${formatThousands(max)}`)),
   );
   requireElement('#lanes').append(...renderElectionMarks(data), ...renderLaneRows(data));
   requireElement('#writes').append(chart, ...renderInterruptions(data));
@@ -95,9 +90,7 @@ function renderLegend(): readonly HTMLElement[] {
     ...(data.unknown.length > 0 ? [['period unknown', WRITES_UNKNOWN_LABEL] as const] : []),
     ['idle', 'nobody wrote'],
   ];
-  return legendItems.map(([className, text]) =>
-    createHtmlElement('li', '', createHtmlElement('i', className), text),
-  );
+  return legendItems.map(([className, text]) => createHtmlElement('li', '', createHtmlElement('i', className), text));
 }
 
 function showTime(atMs: number): void {
@@ -120,8 +113,7 @@ function showTime(atMs: number): void {
   timelineTrack.setAttribute('aria-valuenow', String(Math.round(positionMs / 1_000)));
   timelineTrack.setAttribute('aria-valuetext', `${timeText}. ${states.join(', ')}. ${text}`);
   const currentEventPosition = moments.findLastIndex((moment) => moment.atMs <= positionMs);
-  for (const [i, link] of eventLinks.entries())
-    link.toggleAttribute('aria-current', i === currentEventPosition);
+  for (const [i, link] of eventLinks.entries()) link.toggleAttribute('aria-current', i === currentEventPosition);
 }
 
 function stopPlayback(): void {
@@ -161,9 +153,7 @@ function getSeekTarget(keyName: string): number | undefined {
       return data.frames[framePosition - 1]?.[0] ?? 0;
     case 'ArrowRight':
     case 'ArrowUp':
-      return (
-        data.frames[framePosition + (data.frames[framePosition]?.[0] === positionMs ? 1 : 0)]?.[0] ?? spanMs
-      );
+      return data.frames[framePosition + (data.frames[framePosition]?.[0] === positionMs ? 1 : 0)]?.[0] ?? spanMs;
     case 'PageDown':
       return positionMs - spanMs / 10;
     case 'PageUp':
@@ -195,9 +185,7 @@ function addEventListeners(): void {
   });
   window.addEventListener('hashchange', showTimeFromUrl);
   new ResizeObserver(() => {
-    requireElement('#ticks').replaceChildren(
-      ...renderTicks(data, Math.max(2, timelineTrack.clientWidth / 90)),
-    );
+    requireElement('#ticks').replaceChildren(...renderTicks(data, Math.max(2, timelineTrack.clientWidth / 90)));
   }).observe(timelineTrack);
 }
 

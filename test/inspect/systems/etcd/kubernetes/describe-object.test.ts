@@ -14,8 +14,7 @@ function message(fields: Fields): Uint8Array {
   return concatBytes(
     fields.flatMap(([number, value]) => {
       if (typeof value === 'number') return [varint(number * 8), varint(value)];
-      const bytes =
-        typeof value === 'string' || value instanceof Uint8Array ? toBytes(value) : message(value);
+      const bytes = typeof value === 'string' || value instanceof Uint8Array ? toBytes(value) : message(value);
       return [varint(number * 8 + 2), varint(bytes.length), bytes];
     }),
   );
