@@ -6,7 +6,7 @@ import { stripScheme } from '../../lib/node-url.ts';
 import type { Validity } from '../../net/tls/validity.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
 import type { ClockOffset, ObservedNode, ProbeFailure } from '../health/observation.ts';
-import { getGauge, getMetricLabel, type Metrics, type MetricsReading } from './metrics.ts';
+import { getGauge, getMetricLabel, type MetricSample, type Metrics, type MetricsReading } from './metrics.ts';
 import type { EtcdAlarm, EtcdStatus, ListedMember } from './responses.ts';
 import { parseAlarms } from './responses.ts';
 import { hasHeardFromPeer, isMissingKeepAlives } from './traffic.ts';
@@ -133,26 +133,16 @@ const STALE_TRAFFIC_WINDOW_MS = 10_000;
 export function buildEtcdObservation(pollResults: readonly MemberPollResult[], atMs: number): EtcdObservation {
   const clusterId = pollResults.find(({ status }) => status !== undefined)?.status?.clusterId ?? null;
   const isOtherCluster = ({ status }: MemberPollResult) => status !== undefined && status.clusterId !== clusterId;
-  const clusterResults = pollResults.filter((pollResult) => !isOtherCluster(pollResult));
-  // The largest group counts as the cluster. Any further group has split off from it.
-  const splitBrainResults = findMajorityGroups(clusterResults).slice(1).flat();
-  const memberList = findNewestMemberList(
-    clusterResults.filter((pollResult) => !splitBrainResults.includes(pollResult)),
-  );
-  const identified = clusterResults.flatMap((pollResult) => {
-    const id = getMemberId(pollResult);
-    return id === null ? [] : [{ id, pollResult }];
-  });
+  const clusterResults = pollResults.filter((result) => !isOtherCluster(result));
+  const { splitBrainResults, memberList } = separateSplitBrain(clusterResults);
+  const identified = clusterResults.flatMap(identifyResult);
   const isRemoved = ({ id }: { readonly id: string }) =>
     memberList.length > 0 && memberList.every((each) => each.id !== id);
   const running = identified.filter((each) => !isRemoved(each));
   const metrics = running.flatMap(({ pollResult }) => pollResult.readings.at(-1)?.metrics ?? []);
   const ids = new Set([...memberList, ...running].map(({ id }) => id));
   const activePeerSamples = metrics.flatMap((each) => each.get('etcd_network_active_peers') ?? []);
-  const peerIds = new Set(activePeerSamples.flatMap(({ labels }) => labels.Remote ?? []));
-  // If there is a member list, a peer that appears only in the metrics was removed: metrics retain it until the
-  // process exits.
-  const unknownPeerCount = memberList.length > 0 ? 0 : [...peerIds].filter((id) => !ids.has(id)).length;
+  const unknownPeerCount = memberList.length > 0 ? 0 : countUnknownPeers(activePeerSamples, ids);
   const mainGroup = running.filter(({ pollResult }) => !splitBrainResults.includes(pollResult));
   const leaderId = findLeaderId(mainGroup.map(({ id, pollResult }) => collectMemberFacts(id, pollResult)));
   const members = [...ids].map((id): EtcdMember => {
@@ -165,10 +155,10 @@ export function buildEtcdObservation(pollResults: readonly MemberPollResult[], a
     const failure =
       pollResult === undefined ? classifyMissingMember(clientUrls, clusterResults, hasStarted) : undefined;
     const answeredAtMs = (pollResult ?? clusterResults.find((each) => clientUrls.includes(each.url)))?.answeredAtMs;
-    const isRecentlyGone =
-      pollResult === undefined && atMs - (answeredAtMs ?? Number.NEGATIVE_INFINITY) < STALE_TRAFFIC_WINDOW_MS;
     const isHeardPerMetrics = isHeardByPeers(running, id, leaderId);
+    const isRecentlyGone = pollResult === undefined && isTrafficStillCounted(answeredAtMs, atMs);
     const isHeard = isHeardPerMetrics === true && isRecentlyGone ? null : isHeardPerMetrics;
+    const peerReadings = running.filter((each) => each.id !== id).map((each) => each.pollResult.readings);
     return {
       id,
       name: listEntry?.name || stripScheme(url),
@@ -188,19 +178,14 @@ export function buildEtcdObservation(pollResults: readonly MemberPollResult[], a
       isHeard,
       isConnected:
         isHeard ?? (incomingLinks.length > 0 && incomingLinks.every(({ value }) => value === 0) ? false : null),
-      isMissingPeerTraffic:
-        pollResult !== undefined &&
-        isMissingKeepAlives(
-          pollResult.readings,
-          running.filter((each) => each.id !== id).map((each) => each.pollResult.readings),
-        ),
+      isMissingPeerTraffic: pollResult !== undefined && isMissingKeepAlives(pollResult.readings, peerReadings),
     };
   });
   // Without a member list, unidentified addresses cannot be matched to members, so each is listed by itself.
   const unidentified =
     memberList.length > 0
       ? []
-      : clusterResults.filter((pollResult) => getMemberId(pollResult) === null).map(toUnidentifiedMember);
+      : clusterResults.filter((result) => getMemberId(result) === null).map(toUnidentifiedMember);
   const facts = members.flatMap((member) => member.facts ?? []);
   const namedLeader = members.find(({ id }) => id === leaderId) ?? null;
   const isDeposed = namedLeader !== null && hasLostLeadership(namedLeader, members);
@@ -219,9 +204,36 @@ export function buildEtcdObservation(pollResults: readonly MemberPollResult[], a
       .filter(isRemoved)
       .flatMap(({ pollResult }) => (splitBrainResults.includes(pollResult) ? [] : pollResult)),
     splitBrainResults,
-    unlistedResults: clusterResults.filter((pollResult) => isUnlisted(pollResult, memberList)),
+    unlistedResults: clusterResults.filter((result) => isUnlisted(result, memberList)),
     otherClusterResults: pollResults.filter(isOtherCluster),
   };
+}
+
+/** Pairs a result with its member's id; empty if the member could not be identified. */
+function identifyResult(pollResult: MemberPollResult) {
+  const id = getMemberId(pollResult);
+  return id === null ? [] : [{ id, pollResult }];
+}
+
+/** Takes the largest group of members for the cluster, and returns its member list and the groups that split off. */
+function separateSplitBrain(results: readonly MemberPollResult[]) {
+  const splitBrainResults = findMajorityGroups(results).slice(1).flat();
+  const memberList = findNewestMemberList(results.filter((result) => !splitBrainResults.includes(result)));
+  return { splitBrainResults, memberList };
+}
+
+/**
+ * Counts the peers that appear only in the metrics. Use it only without a member list: with one, such a peer was
+ * removed, because metrics retain a peer until the process exits.
+ */
+function countUnknownPeers(activePeerSamples: readonly MetricSample[], knownIds: ReadonlySet<string>): number {
+  const peerIds = new Set(activePeerSamples.flatMap(({ labels }) => labels.Remote ?? []));
+  return [...peerIds].filter((id) => !knownIds.has(id)).length;
+}
+
+/** Whether a member responded so recently that its peers' metrics may still show its traffic. */
+function isTrafficStillCounted(answeredAtMs: number | undefined, atMs: number): boolean {
+  return atMs - (answeredAtMs ?? Number.NEGATIVE_INFINITY) < STALE_TRAFFIC_WINDOW_MS;
 }
 
 function findNewestMemberList(pollResults: readonly MemberPollResult[]): readonly ListedMember[] {

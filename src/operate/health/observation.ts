@@ -153,19 +153,7 @@ export function buildObservation(
   ].flatMap((response) => (response.type === 'report' ? response.report.status.members : []));
   const nodes = new Map<string, ObservedNode>();
   const copies: DuplicateProcess[] = [];
-  const newestStatus = findNewestConfigStatus(
-    directResults.flatMap(({ response }) => (response.type === 'report' ? response.report.status : [])),
-  );
-  const isAtConfiguredAddress = ({ url, response }: ProbeResult): boolean =>
-    response.type === 'report' &&
-    newestStatus?.members.some((member) => member.id === response.report.status.id && member.url === url) === true;
-  // If two processes have the same id, prefer the one at the configured address.
-  const corrected = rejectMisroutedResults(directResults, newestStatus?.members ?? []);
-  const configuredAddressFirst = [
-    ...corrected.filter(isAtConfiguredAddress),
-    ...corrected.filter((each) => !isAtConfiguredAddress(each)),
-  ];
-  for (const { url, response, answeredAtMs, clock, isLate = false } of configuredAddressFirst) {
+  for (const { url, response, answeredAtMs, clock, isLate = false } of sortConfiguredAddressFirst(directResults)) {
     const directReport = response.type === 'report' ? response.report : null;
     const knownNode = knownNodes.find((node) => node.url === url);
     const id = directReport?.status.id ?? knownNode?.id ?? members.find((member) => member.url === url)?.id ?? null;
@@ -222,6 +210,20 @@ export function buildObservation(
     lastErrors,
     duplicateProcesses: copies,
   };
+}
+
+/**
+ * Rejects responses that came from the wrong node, and puts those from a node's configured address first: if two
+ * processes have the same id, that one counts as the node.
+ */
+function sortConfiguredAddressFirst(results: readonly ProbeResult[]): readonly ProbeResult[] {
+  const statuses = results.flatMap(({ response }) => (response.type === 'report' ? response.report.status : []));
+  const members = findNewestConfigStatus(statuses)?.members ?? [];
+  const isAtConfiguredAddress = ({ url, response }: ProbeResult): boolean =>
+    response.type === 'report' &&
+    members.some((member) => member.id === response.report.status.id && member.url === url);
+  const corrected = rejectMisroutedResults(results, members);
+  return [...corrected.filter(isAtConfiguredAddress), ...corrected.filter((each) => !isAtConfiguredAddress(each))];
 }
 
 /**
