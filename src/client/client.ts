@@ -262,7 +262,7 @@ class HttpClient extends Coordinator implements RaftClient {
 
   #watch(options: WatchOptions, allowsBatches: boolean): AsyncIterable<WatchEvent> {
     const client = { agents: this.#agents, servers: this.#servers, timeoutMs: this.#timeoutMs };
-    return watchChanges({ ...client, allowsBatches: allowsBatches, closed: this.closed }, options);
+    return watchChanges({ ...client, allowsBatches, closed: this.closed }, options);
   }
 
   /**

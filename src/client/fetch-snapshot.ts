@@ -44,7 +44,7 @@ export async function* fetchClusterSnapshot(
       const counts = computeResponseCounts(reports, { servers, members: memberUrls });
       deadline.recordResponseCounts(counts);
       memberUrls = findReportedMemberUrls(reports) ?? memberUrls;
-      throwIfNotRetryable(reports, { asked: counts.asked, isFirstContact: isFirstContact });
+      throwIfNotRetryable(reports, { asked: counts.asked, isFirstContact });
       const server = chooseWriteServer(reports);
       if (server === undefined) return undefined;
       // Allow at most half of the timeout: if this node hangs, there must be time left for another one.
@@ -89,7 +89,7 @@ async function requestSnapshot(
       server,
       path: PATHS.snapshot,
       headers: {},
-      headersTimeoutMs: headersTimeoutMs,
+      headersTimeoutMs,
       idleTimeoutMs: WATCH_IDLE_TIMEOUT_MS,
     };
     const response = await openStream(agents, streamOptions);

@@ -59,7 +59,7 @@ export function surveyServers(
  */
 export function throwIfNotRetryable(
   reports: readonly ServerReport[],
-  { asked, isFirstContact: isFirstContact }: { readonly asked: number; readonly isFirstContact: boolean },
+  { asked, isFirstContact }: { readonly asked: number; readonly isFirstContact: boolean },
 ): void {
   const allDownError = findAllDownError(reports, asked);
   if (allDownError !== undefined) throw allDownError;

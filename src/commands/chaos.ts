@@ -74,7 +74,7 @@ Ctrl-C ends the faults early.`;
       stopSignal: stopController.signal,
       actions: await createChaosActions(cluster),
       log: (description) => {
-        faults.push({ atMs: Date.now(), description: description });
+        faults.push({ atMs: Date.now(), description });
         const atMs = Math.round(chaosRun.getProgress().elapsedMs);
         statusArea?.clear();
         this.printResult(

@@ -74,7 +74,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
           const { localCluster } = targetCluster;
           const actions = localCluster === undefined || flags['read-only'] ? undefined : createTopActions(localCluster);
           const nodeFiles = localCluster && createNodeLookup(localCluster);
-          exitReason = await runTop({ samples: overviews, intervalMs, actions, nodeFiles: nodeFiles });
+          exitReason = await runTop({ samples: overviews, intervalMs, actions, nodeFiles });
         } else if (isRecording && !this.jsonEnabled()) {
           this.note('Recording until Ctrl-C.');
           // Consuming the generator does the recording.

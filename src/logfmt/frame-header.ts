@@ -37,7 +37,7 @@ export function* readFrameHeader(window: FileWindow, fileOffset: number): ReadSt
   }
   const view = new DataView(padded.buffer);
   return {
-    availableBytes: availableBytes,
+    availableBytes,
     crc: view.getUint32(FRAME_FIELD_OFFSETS.crc, true),
     term: view.getBigUint64(FRAME_FIELD_OFFSETS.term, true),
     index: view.getBigUint64(FRAME_FIELD_OFFSETS.index, true),

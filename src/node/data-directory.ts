@@ -76,7 +76,7 @@ export async function openDataDirectory(
   const { identity, ...opened } = await openStorage(disk, {
     directory,
     // The incarnation is the random id of a data directory. An existing directory keeps the one that it has.
-    identity: { id, name, incarnation: randomUUID(), isJoining: isJoining, clusterId, peers },
+    identity: { id, name, incarnation: randomUUID(), isJoining, clusterId, peers },
     blankDirectory,
     lock,
   });

@@ -226,10 +226,10 @@ export class LeaseKeeper {
     for (const tracked of batch) tracked.isRenewing = true;
     try {
       const options = { timeoutMs: RENEW_TIMEOUT_MS };
-      const timesAtSend = batch.map((tracked) => ({ tracked: tracked, knownTimes: tracked.times }));
+      const timesAtSend = batch.map((tracked) => ({ tracked, knownTimes: tracked.times }));
       const response = await this.#connection.send('renew', { leases: batch.map(({ id }) => id) }, options);
       const endedIds = new Set(response.ended);
-      for (const [position, { tracked: tracked, knownTimes }] of timesAtSend.entries()) {
+      for (const [position, { tracked, knownTimes }] of timesAtSend.entries()) {
         tracked.renewalError = undefined;
         if (endedIds.has(tracked.id)) this.#markLost(tracked, LEASE_ENDED_REASON);
         else this.#checkIdentity(tracked, knownTimes, response.times?.[position] ?? knownTimes);

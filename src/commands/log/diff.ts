@@ -61,7 +61,7 @@ common. The command is read-only and works while nodes are writing.`;
         await suggestDiffCommand(flags.dir),
       );
     if (new Set(names).size < names.length) throw createUsageError('One log is named twice.', ['Name each log once.']);
-    const { logs, namesWithoutLog: namesWithoutLog } = await this.#findLogs(names, flags.dir);
+    const { logs, namesWithoutLog } = await this.#findLogs(names, flags.dir);
     const locations = logs.map(({ location }) => location);
     await throwIfDifferentPrograms(locations);
     await throwIfDifferentClusters(locations);

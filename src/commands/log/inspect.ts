@@ -55,7 +55,7 @@ and works while a node is writing: an unfinished write does not count as damage.
     const selection = await resolveSelection(location, flags, (text) => this.note(text));
     if (canUseFullScreen() && !this.jsonEnabled()) {
       const selectionLabel = describeSelection(flags);
-      const selectionOptions = selectionLabel === undefined ? {} : { selection, selectionLabel: selectionLabel };
+      const selectionOptions = selectionLabel === undefined ? {} : { selection, selectionLabel };
       const areSecretsMasked = !flags.secrets;
       const isFollowing = flags.follow;
       const request = { location, writer, ...selectionOptions, name: args.log };
@@ -68,7 +68,7 @@ and works while a node is writing: an unfinished write does not count as damage.
     const warnIfSecretsShown = () => this.noteIfDefined(getSecretsWarning(flags, masker));
     if (flags.follow) {
       const selector = new Selector(selection, location, { isFollowing: true });
-      await this.#printAndFollow(location, selector, { secrets: masker, warnIfSecretsShown: warnIfSecretsShown });
+      await this.#printAndFollow(location, selector, { secrets: masker, warnIfSecretsShown });
       return;
     }
     const matchCount = new MatchCount();

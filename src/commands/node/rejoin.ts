@@ -110,7 +110,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     }
     const targetCluster = { servers, localCluster: undefined, credentials: clientCredentials };
     const { withProgress } = this;
-    const { oldDataDir: oldDataDir } = await prepareRejoin({
+    const { oldDataDir } = await prepareRejoin({
       dataDir,
       id: startupSettings.id,
       startup: startupSettings,

@@ -84,7 +84,7 @@ export class FilteredLog implements RowLookup {
       performance.now() < deadlineMs &&
       (from > 0 || to < this.#fullLog.rowCount)
     );
-    return { from, to, matchesAbove: above, matchesBelow: below, truncationCount: truncationCount };
+    return { from, to, matchesAbove: above, matchesBelow: below, truncationCount };
   }
 
   /** Returns the positions of the matching and the damaged rows in [`from`, `to`). */

@@ -40,7 +40,7 @@ interface TimestampedRow {
 export async function findRowByTime(
   location: LogLocation,
   log: RowLookup,
-  { resolveTimeMs: resolveTimeMs, fromRow }: TimeSearchRequest,
+  { resolveTimeMs, fromRow }: TimeSearchRequest,
   signal: AbortSignal,
 ): Promise<TimeMatch | undefined> {
   const estimatedTimes = await createLogSource(location).estimateTimes();

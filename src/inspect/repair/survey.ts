@@ -209,7 +209,7 @@ class Surveyor {
   }
 
   #createHole(damage: DamagedRegion, entryAfter: EntryFingerprint | undefined): Hole {
-    const { segment, offset, kind, detail, damagedBytes: damagedBytes, highestValidFrameIndex } = damage;
+    const { segment, offset, kind, detail, damagedBytes, highestValidFrameIndex } = damage;
     return {
       type: 'hole',
       segment,

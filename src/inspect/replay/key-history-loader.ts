@@ -121,7 +121,7 @@ export class KeyHistoryLoader {
     const isCacheCurrent = cached?.lastReadIndex === lastReadIndex && cached.hasEnded === hasEnded;
     if (isSameQuery && isCacheCurrent && hasReadEnough(pass, cached.result)) return cached.result;
     const result = computeResult(pass, target);
-    this.#cachedQuery = { pass: pass, target: target, lastReadIndex, hasEnded, result };
+    this.#cachedQuery = { pass, target, lastReadIndex, hasEnded, result };
     return result;
   }
 

@@ -98,7 +98,7 @@ export class StateTimeline {
     if (index > appliedIndex) {
       if (failure !== undefined) return { type: 'refused', reason: failure.error.message };
       this.#resumeReplay(this.#run);
-      return { type: 'replaying', index, appliedIndex: appliedIndex };
+      return { type: 'replaying', index, appliedIndex };
     }
     if (hasCommands && !hasKvCommands) {
       const reason = `No command up to index ${appliedIndex} is a key-value command. The log belongs to another state machine.`;

@@ -222,7 +222,7 @@ function collectVersions(index: bigint, cursors: readonly LogCursor[]): readonly
         version.frame.term === frame.term &&
         (Buffer.compare(version.frame.command, frame.command) === 0 || (isSelfWritten && version.isSelfWritten)),
     );
-    if (sameVersion === undefined) versions.push({ frame, isSelfWritten: isSelfWritten, cursors: [cursor] });
+    if (sameVersion === undefined) versions.push({ frame, isSelfWritten, cursors: [cursor] });
     else sameVersion.cursors.push(cursor);
   }
   return versions;

@@ -68,7 +68,7 @@ export class NativeTailer implements LogTailer {
     const { bytes } = await file.readSizeAndMtime();
     let pendingProblems: Problem[] = [];
     for await (const items of file.readItems({
-      segmentPosition: segmentPosition,
+      segmentPosition,
       startOffset: this.#nextOffset,
       ...this.#continuity,
     })) {

@@ -128,7 +128,7 @@ export class CertificateAuthority {
       const { startsMs, endsMs } = getCertificateValidity(leaf);
       // At least one day: a certificate that was capped at its CA's expiry may have a shorter lifetime.
       const days = Math.max(1, Math.round((endsMs - startsMs) / DAY_MS));
-      const request = { ...caller, hosts: listCertificateHosts(leaf), days: days };
+      const request = { ...caller, hosts: listCertificateHosts(leaf), days };
       renewed.push(await this.issueFile(file.slice(0, -'.pem'.length), request));
     }
     return renewed;

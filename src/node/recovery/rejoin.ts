@@ -74,7 +74,7 @@ export async function prepareRejoin(
     beforeMoving: () => removeStoppedMember(targetCluster, id, withProgress),
     lock,
   });
-  return { oldDataDir: oldDataDir, join: joinOptions };
+  return { oldDataDir, join: joinOptions };
 }
 
 /**

@@ -33,7 +33,7 @@ export function computeAvailability(observation: EtcdObservation): Availability 
     quorum,
     servingVoters: serving,
     toleratedFailures: Math.max(0, serving.length - excludedCount - quorum),
-    disconnectedFollowers: disconnectedFollowers,
+    disconnectedFollowers,
     notServingVoters: votingMembers.filter((member) => isKnownNotServing(member, observation)),
   };
 }

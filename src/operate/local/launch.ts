@@ -57,7 +57,7 @@ export async function launchNodes(
     for (const node of nodes) outputs.push(await openOutputFile(node));
     return outputs.map((output) => {
       const args = [...getProgramArgs(output.node), ...buildNodeArgs(cluster, output.node, mode)];
-      return spawnNode(execa, output, { args, mode: mode, credentials: cluster.credentials });
+      return spawnNode(execa, output, { args, mode, credentials: cluster.credentials });
     });
   } finally {
     // The child processes have their own copies of the descriptors.
@@ -81,7 +81,7 @@ interface SpawnOptions extends Pick<LaunchedNode, 'credentials'> {
 function spawnNode(
   execa: typeof Execa,
   { node, file, startOffset }: OutputFile,
-  { args, mode: mode, credentials }: SpawnOptions,
+  { args, mode, credentials }: SpawnOptions,
 ): LaunchedNode {
   // execa passes a file stream's descriptor to the child, which then writes directly to the file.
   const stream = file.createWriteStream();

@@ -116,7 +116,7 @@ export function sortOutputByTime(lines: readonly OutputLine[]): readonly OutputL
     // Never let a node's sort key decrease: its clock may have been set back.
     const sortKey = time > previousKey ? time : previousKey;
     lastKeyByNode.set(line.node, sortKey);
-    return { line, sortKey: sortKey };
+    return { line, sortKey };
   });
   return keyedLines
     .sort((a, b) => (a.sortKey === b.sortKey ? 0 : a.sortKey < b.sortKey ? -1 : 1))

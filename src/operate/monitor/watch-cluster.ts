@@ -211,7 +211,7 @@ class NativeClusterPoller implements ClusterPoller {
       initial: { url, response: pendingResponse },
       send: () => this.#probeAndTimestamp(url),
     }));
-    return this.#responses.poll(requests, { waitMs, freshSinceMs: freshSinceMs });
+    return this.#responses.poll(requests, { waitMs, freshSinceMs });
   }
 
   async #probeAndTimestamp(url: string): Promise<ProbeResult> {

@@ -181,7 +181,7 @@ async function readLogContent(
     damage,
     readableThrough,
     logEnd,
-    truncatedThrough: truncatedThrough,
+    truncatedThrough,
   };
 }
 

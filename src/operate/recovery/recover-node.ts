@@ -17,7 +17,7 @@ export async function recoverNode(survivor: Survivor, url: string, clusterId: st
   const stagingDir = join(directory, STAGING_DIRECTORY);
   await rm(stagingDir, { recursive: true, force: true });
   await makeDirectories(stagingDir);
-  await bootstrapFromSurvivor({ survivor: survivor, targetDir: stagingDir, url, clusterId });
+  await bootstrapFromSurvivor({ survivor, targetDir: stagingDir, url, clusterId });
   const startupSettings = await readStartupSettings(directory);
   const oldDataDir = await moveDataAside(directory, identity.id, {
     startup: startupSettings && { ...startupSettings, join: undefined },

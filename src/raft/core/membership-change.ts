@@ -205,7 +205,7 @@ function checkTargetQuorum(
   const refusal = change.isForced ? undefined : findQuorumRisk(state, change, assumedAlive);
   if (refusal === undefined) return undefined;
   // A new leader may not have heard from all nodes yet.
-  return state.nowMs < state.quorumGraceUntilMs ? { type: 'wait' } : { type: 'fail', refusal: refusal };
+  return state.nowMs < state.quorumGraceUntilMs ? { type: 'wait' } : { type: 'fail', refusal };
 }
 
 /**

@@ -114,7 +114,7 @@ async function scanSegment(disk: Disk, context: SegmentScanContext): Promise<Sca
   try {
     const options = {
       fileBytes: await file.size(),
-      segmentPosition: segmentPosition,
+      segmentPosition,
       firstIndex: BigInt(segment.firstIndex),
       previousTerm: BigInt(terms.lastTerm),
       batchBytesMax,

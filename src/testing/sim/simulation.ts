@@ -272,7 +272,7 @@ class Simulation implements LivenessContext {
 
   /** Injects a fault that is due: at once or, if it has a `moment`, when a node reaches that moment. */
   #scheduleFault(fault: PlannedFault): void {
-    const { number, kind, moment, targetRandom: targetRandom } = fault;
+    const { number, kind, moment, targetRandom } = fault;
     const tryInject = (node: SimNode | undefined): void => {
       if (
         this.#phase !== 'faults' ||
@@ -297,7 +297,7 @@ class Simulation implements LivenessContext {
   ): void {
     const description = `node${node.id} ${ALL_FAULTS[fault.kind].description}${momentSuffix}`;
     this.#log(`${label}: ${description}`);
-    this.#injectedFaults.push({ atMs: this.#getWallMs(), description: description });
+    this.#injectedFaults.push({ atMs: this.#getWallMs(), description });
     ALL_FAULTS[fault.kind].inject(this.#injector, node, fault);
   }
 

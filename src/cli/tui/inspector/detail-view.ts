@@ -83,7 +83,7 @@ function buildEntryDetail(
   row: IndexedEntry,
   { bytes, earlierRecords = [] }: RowBytes,
   {
-    chosenFormat: chosenFormat,
+    chosenFormat,
     areSecretsMasked,
     pattern,
     entryEffect,

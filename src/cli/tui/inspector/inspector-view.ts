@@ -163,7 +163,7 @@ function formatCountWithNoun(count: number, singular: string, plural: string): s
 /** Renders a note that no entry matches. Returns no lines if there is a match or no filter. */
 function renderNoMatchNote(
   state: InspectorState,
-  { log, selectionLabel: selectionLabel }: InspectorData,
+  { log, selectionLabel }: InspectorData,
   columns: number,
 ): readonly Line[] {
   const filterLabels = listFilterLabels(state, selectionLabel);

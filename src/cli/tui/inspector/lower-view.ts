@@ -23,10 +23,7 @@ export interface LowerPane {
   readonly format: DetailFormat;
 }
 
-export function renderLowerPane(
-  state: InspectorState,
-  { log, bytes, entryEffect, kvState: kvState }: InspectorData,
-): LowerPane {
+export function renderLowerPane(state: InspectorState, { log, bytes, entryEffect, kvState }: InspectorData): LowerPane {
   const { detailRows: rows, detailColumns, kvColumns } = computeInspectorLayout(state);
   const kvPane =
     kvState === undefined ? undefined : renderKvPane(kvState, { rows, columns: kvColumns, top: state.detailTop });

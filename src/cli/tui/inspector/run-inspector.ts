@@ -255,7 +255,7 @@ class Inspector {
     const resolveTimeMs = (nearMs: number | undefined) => parseTimeInput(time, nearMs);
     for (;;) {
       const wereRowsLoaded = areRowsLoaded(this.#state);
-      const match = await findRowByTime(location, this.#filter.rows, { resolveTimeMs: resolveTimeMs, fromRow }, signal);
+      const match = await findRowByTime(location, this.#filter.rows, { resolveTimeMs, fromRow }, signal);
       if (match !== undefined || wereRowsLoaded || signal.aborted) return match;
       await sleep(SEARCH_PROGRESS_INTERVAL_MS, signal);
     }

@@ -78,7 +78,7 @@ export interface NodeTableOptions {
 /** Renders the heading and one line per node. */
 export function renderNodeTable(
   nodes: readonly NodeOverview[],
-  { columns, overview, selectedUrl: selectedUrl }: NodeTableOptions,
+  { columns, overview, selectedUrl }: NodeTableOptions,
 ): readonly Line[] {
   // Measure all nodes, not only the visible ones, so that the layout does not shift while scrolling.
   const nameWidth = Math.max('node'.length, ...overview.nodes.map((node) => measureText(getNodeLabel(node))));

@@ -89,7 +89,7 @@ function toUsageError(text: string, context: ExpressionContext, error: unknown):
 function createExpressionError(
   text: string,
   { flag, variables, example }: ExpressionContext,
-  { range: range, summary }: { readonly range: TextRange | undefined; readonly summary: string },
+  { range, summary }: { readonly range: TextRange | undefined; readonly summary: string },
 ): RaftError {
   const positionText = range === undefined ? '' : ` at character ${range.start + 1}`;
   return new RaftError('usage', `${flag} is not understood${positionText}: ${summary}.`, {

@@ -79,7 +79,7 @@ async function* readWithPrescan(
   if (needsOverwriteCheck) {
     let entriesSeen = 0;
     const onEntry = ({ index }: LogEntry) => overwrites.observe(entriesSeen++, index);
-    const prescan = new ForeignScan(location, { onEntry: onEntry, onProblem: () => {} });
+    const prescan = new ForeignScan(location, { onEntry, onProblem: () => {} });
     await prescan.readAll(location, signal);
     onInitialStateChecked(prescan.reader);
   }

@@ -25,7 +25,7 @@ export class ForeignScan {
     if (first.format === undefined) throw new Error(`${first.path} has no format`);
     this.#isAppendOnly = first.format.isAppendOnly;
     const onProblem = (problem: Problem) => this.#handleProblem(problem);
-    this.reader = first.format.createReader({ ...visitor, onProblem: onProblem });
+    this.reader = first.format.createReader({ ...visitor, onProblem });
   }
 
   /** Reads one file. Yields after each chunk, so that the caller can process what the visitor received. */

@@ -138,7 +138,7 @@ export class ForeignSource implements LogSource {
     };
     for (const member of await this.#readSnapshotMembers()) mergeMember(member);
     const onEntry = ({ foreign }: { readonly foreign?: ForeignDetails }) => mergeMember(foreign?.payload.member);
-    await new ForeignScan(this.#location, { onEntry: onEntry, onProblem: () => {} }).readAll(this.#location);
+    await new ForeignScan(this.#location, { onEntry, onProblem: () => {} }).readAll(this.#location);
     return members;
   }
 

@@ -80,10 +80,10 @@ async function findSavedState(
     const saved = isAfterTarget ? undefined : await candidate.read(isRequested);
     const index = saved?.index ?? candidate.index;
     if (saved !== undefined && (targetIndex === undefined || saved.index <= targetIndex))
-      return { saved, skippedIndexes: skippedIndexes };
+      return { saved, skippedIndexes };
     if (index !== undefined) skippedIndexes.push(index);
   }
-  return { skippedIndexes: skippedIndexes };
+  return { skippedIndexes };
 }
 
 function createLogGapError(location: LogLocation, lastAppliedIndex: bigint): RaftError {

@@ -51,7 +51,7 @@ export class ForeignTailReader {
     const items = this.#pendingItems.map((item) => {
       const isAtEnd = item.type === 'problem' && item.problem.offset + item.problem.length >= logEndOffset;
       const isProvisional = isAtEnd && segment.format?.isAppendOnly === true;
-      return { segment, item, isProvisional: isProvisional };
+      return { segment, item, isProvisional };
     });
     this.#pendingItems = [];
     return items;

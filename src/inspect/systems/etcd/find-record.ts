@@ -66,7 +66,7 @@ export function* findNextRecord(
     budget.bytesLeft -= (previousCrcs.length + 1) * head.recordBytes;
     const { crc, type } = head;
     const previousCrc = type === 'crc' ? crc : previousCrcs.find((seed) => crc32c(data, seed) === crc);
-    if (previousCrc !== undefined) return { offset, previousCrc: previousCrc };
+    if (previousCrc !== undefined) return { offset, previousCrc };
     const candidateEndOffset = offset + head.recordBytes;
     const successor = candidateEndOffset < dataEndOffset ? yield* readWalRecord(window, candidateEndOffset) : undefined;
     budget.bytesLeft -= successor?.head.recordBytes ?? 0;

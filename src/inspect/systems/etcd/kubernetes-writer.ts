@@ -102,5 +102,5 @@ function readManagedFieldsEntry(entry: FieldReader): {
       if (timestamp.readTag() === 1) timeSeconds = timestamp.readNumber();
     } else entry.skip();
   }
-  return { manager, timeSeconds: timeSeconds };
+  return { manager, timeSeconds };
 }

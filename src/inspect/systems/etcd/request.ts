@@ -231,8 +231,8 @@ function decodeCompare(bytes: Uint8Array): Compare {
   const operator = COMPARE_OPERATORS[operatorCode] ?? '=';
   const targetName = COMPARE_TARGETS[targetCode] ?? 'version';
   return targetName === 'value'
-    ? { key, end, operator: operator, target: targetName, value: bytesValue }
-    : { key, end, operator: operator, target: targetName, value: integerValue };
+    ? { key, end, operator, target: targetName, value: bytesValue }
+    : { key, end, operator, target: targetName, value: integerValue };
 }
 
 /** The empty key. As the `end` of a range, it selects a single key. */

@@ -138,7 +138,7 @@ export class WalReader implements ForeignReader {
       this.#reportDamage(record, {
         offset,
         end: nextRecord?.offset ?? window.fileBytes,
-        isTorn: isTorn,
+        isTorn,
         isTail: nextRecord === undefined,
       });
       this.#progress = {
@@ -230,7 +230,7 @@ export class WalReader implements ForeignReader {
       record === undefined
         ? []
         : [record.head.crc, ...(runningCrc === undefined ? [] : [crc32c(record.data, runningCrc)])];
-    return { fromOffset: offset + 8, dataEndOffset: dataEnd, previousCrcs: previousCrcs };
+    return { fromOffset: offset + 8, dataEndOffset: dataEnd, previousCrcs };
   }
 
   /** Identifies a damaged record in a message, by the entry that it holds or follows. */

@@ -69,10 +69,10 @@ export function decodeRecordHead(bytes: Uint8Array, offset: number): RecordHead 
   return {
     type,
     crc,
-    dataOffset: dataOffset,
+    dataOffset,
     dataBytes,
     recordBytes: LENGTH_FIELD_BYTES + messageBytes + padding,
-    hasValidLength: hasValidLength,
+    hasValidLength,
   };
 }
 

@@ -135,7 +135,7 @@ function suggestMoveAside(
     .join(' ');
   const asideDirectory = `${directory}/${findUnusedName('damaged', existingFileNames)}`;
   return {
-    asideDirectory: asideDirectory,
+    asideDirectory,
     lines: [`mkdir ${asideDirectory} && mv ${pathArguments} ${asideDirectory}/`],
   };
 }

@@ -89,7 +89,7 @@ function createPartialCommandPayload({ timeMs }: HashicorpEntry, chunk: ChunkInf
   return {
     kind: 'foreign',
     shownKind: 'command',
-    description: description,
+    description,
     changes: [],
     completeCommand: null,
     ...(timeMs === undefined ? {} : { timeMs }),

@@ -64,7 +64,7 @@ export async function diagnoseHashicorpStartup(
   }
   const server = {
     ...(await collectServerDetails(log, files, { state, store, program })),
-    existingFileNames: existingFileNames,
+    existingFileNames,
   };
   const advice =
     program === undefined

@@ -79,7 +79,7 @@ export async function checkSnapshots(raftDirectory: string, files: ServerFiles):
       return { reports, path: `raft/snapshots/${name}`, index, preventsStart: false, servers: meta?.servers };
     preventsStart ||= meta !== undefined;
   }
-  return { reports, path: undefined, index: undefined, preventsStart: preventsStart };
+  return { reports, path: undefined, index: undefined, preventsStart };
 }
 
 /** Returns why a server cannot load a snapshot, or undefined if it can. */

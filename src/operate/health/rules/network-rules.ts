@@ -50,7 +50,7 @@ export function findBrokenLinks(observation: Observation): readonly Finding[] {
       if (canReach(from, to) !== false) return [];
       const worksInReverse = canReach(to, from);
       // List a pair that is broken in both directions only once.
-      return worksInReverse === false && j < i ? [] : [{ from, to, worksInReverse: worksInReverse }];
+      return worksInReverse === false && j < i ? [] : [{ from, to, worksInReverse }];
     }),
   );
   const [firstLink] = links;

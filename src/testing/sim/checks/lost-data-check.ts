@@ -49,7 +49,7 @@ export class LostDataCheck implements Tap {
     const { configuration } = this.#nodeCheck.durable?.latestConfiguration ?? {};
     const isMember = configuration !== undefined && listAllMembers(configuration).some(({ id }) => id === reporterId);
     if (finding === 'outdated' || (finding === 'replaced' && isInitialMember && isMember))
-      this.#lossReport = { reporterId: reporterId, dataLosses, state: 'heard' };
+      this.#lossReport = { reporterId, dataLosses, state: 'heard' };
   }
 
   onRequestReceived(request: Request): ((response: Response) => void) | undefined {

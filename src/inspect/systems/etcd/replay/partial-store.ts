@@ -78,7 +78,7 @@ export class PartialKeyStore extends KeyStore {
     // The entry that granted the lease may be among the missing ones.
     if (lease !== 0n) super.grantLease(lease);
     const change = super.put(key, value, lease, revisionBefore ?? this.get(key)?.modRevision ?? 0);
-    return { ...change, before, revisionBefore: revisionBefore };
+    return { ...change, before, revisionBefore };
   }
 
   override delete(key: BinaryKey): StoreChange {
@@ -87,7 +87,7 @@ export class PartialKeyStore extends KeyStore {
     this.#deletedKeys.add(key);
     const isCertain = before !== UNKNOWN_KEY_STATE || revisionBefore !== undefined;
     const assumption = isCertain ? undefined : 'it existed';
-    return { key, before, after: undefined, revisionBefore: revisionBefore, assumption };
+    return { key, before, after: undefined, revisionBefore, assumption };
   }
 
   override deleteRange(range: KeyRange): readonly StoreChange[] {
@@ -141,8 +141,8 @@ export class PartialKeyStore extends KeyStore {
     const revisionBefore = isKnown || item === undefined ? expectedRevision : undefined;
     for (const keys of [this.#expectedRevisions, this.#deletedKeys, this.#unknownKeys, this.#assumedKeys])
       keys.delete(key);
-    if (exists === false || expectedRevision === 0) return { before: undefined, revisionBefore: revisionBefore };
-    return { before: isKnown ? item : UNKNOWN_KEY_STATE, revisionBefore: revisionBefore };
+    if (exists === false || expectedRevision === 0) return { before: undefined, revisionBefore };
+    return { before: isKnown ? item : UNKNOWN_KEY_STATE, revisionBefore };
   }
 
   override hasLease(id: bigint): Certainty {

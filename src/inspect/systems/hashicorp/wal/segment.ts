@@ -83,7 +83,7 @@ export function* readWalBatch(
     budget.bytesLeft -= frameBytes;
     const frame = window.bytes.subarray(offset - window.chunkOffset, offset - window.chunkOffset + frameBytes);
     computedCrc = crc32c(frame, computedCrc);
-    if (type === ENTRY_FRAME) entries.push({ offset, frameBytes: frameBytes, data: getFrameData(frame) });
+    if (type === ENTRY_FRAME) entries.push({ offset, frameBytes, data: getFrameData(frame) });
     offset += frameBytes;
   }
   return undefined;
