@@ -116,7 +116,7 @@ async function collectPeerUrls(options: NodeOptions, identity: NodeIdentity | un
   const members = [
     ...moved,
     ...peers,
-    ...(await readLastMembers(await NodeDisk.create(dataDir))),
+    ...(await NodeDisk.create(dataDir).then(readLastMembers, () => [])),
     ...(identity?.peers ?? []),
   ];
   const urls = members.filter((member) => member.id !== id).flatMap(({ url }) => url ?? []);
