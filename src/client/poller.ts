@@ -55,7 +55,7 @@ export class Poller<T> {
   }
 
   /** Lists the last responses. `isLate` marks those for which a newer request is still pending. */
-  listWithLateness(): readonly (T & { readonly isLate: boolean })[] {
+  listWithOverdueFlag(): readonly (T & { readonly isLate: boolean })[] {
     return [...this.#targets.values()].map(({ lastResponse, pending }) => ({
       ...lastResponse,
       isLate: pending !== undefined,

@@ -1,5 +1,5 @@
-// FNV-1a hashing: fast, and identical on every host. It is not cryptographic, so do not use it for secrets or against
-// attackers.
+// Hashing with FNV-1a, and CRC-32 for long text: fast, and identical on every host. It is not cryptographic, so do not
+// use it for secrets or against attackers.
 
 import { crc32 } from 'node:zlib';
 

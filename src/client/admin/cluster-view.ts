@@ -47,7 +47,7 @@ export interface ClusterView {
    */
   readonly source: NodeStatus | undefined;
   /** How many nodes responded, as text for messages, such as `2 of 5 nodes answered`. */
-  readonly turnout: string;
+  readonly responseSummary: string;
   /** All known nodes, once per id: the members, the nodes in the cluster directory, and those that responded. */
   readonly known: readonly KnownNode[];
   /** The credentials for further requests; undefined without TLS. */
@@ -88,14 +88,14 @@ export function buildClusterView(
   for (const { id, name, url } of [...members, ...respondingNodes, ...directoryNodes])
     nodesById.set(id, { id, name: name ?? nodesById.get(id)?.name ?? null, url: nodesById.get(id)?.url || url });
   const respondingCount = new Set(respondingNodes.map(({ id }) => id)).size;
-  const turnout = `${respondingCount} of ${pluralize(nodesById.size || responses.length, 'node')} answered`;
+  const responseSummary = `${respondingCount} of ${pluralize(nodesById.size || responses.length, 'node')} answered`;
   const silentLeader = leader === undefined ? findLeaderNamedByQuorum(statuses) : undefined;
   return {
     answers: responses,
     leader,
     silentLeader,
     source,
-    turnout,
+    responseSummary,
     known: [...nodesById.values()].sort(compareNodes),
   };
 }
@@ -120,9 +120,13 @@ export function getNodeNameOrId({ known }: Pick<ClusterView, 'known'>, id: strin
  */
 export function requireLeader(view: ClusterView): NodeStatus {
   if (view.leader !== undefined) return view.leader;
-  const error = new RaftError('no-leader', `${describeMissingLeader(view)}: ${view.turnout}. Nothing was changed.`, {
-    suggestions: ['raft status   # shows what is wrong'],
-  });
+  const error = new RaftError(
+    'no-leader',
+    `${describeMissingLeader(view)}: ${view.responseSummary}. Nothing was changed.`,
+    {
+      suggestions: ['raft status   # shows what is wrong'],
+    },
+  );
   throw view.refusal ?? error;
 }
 

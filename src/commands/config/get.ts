@@ -30,9 +30,13 @@ a leader, the command shows the newest configuration that a node knows, and the 
     // `source` is the status that lists the members: the leader's, or else the one with the newest configuration. It
     // is undefined if no node reports any members.
     if (clusterView.source === undefined) {
-      const unreachableError = new RaftError('unreachable', `The members are not known: ${clusterView.turnout}.`, {
-        suggestions: ['raft status   # shows which nodes are down'],
-      });
+      const unreachableError = new RaftError(
+        'unreachable',
+        `The members are not known: ${clusterView.responseSummary}.`,
+        {
+          suggestions: ['raft status   # shows which nodes are down'],
+        },
+      );
       throw clusterView.refusal ?? unreachableError;
     }
     const report = buildConfigReport(clusterView, clusterView.source);

@@ -45,8 +45,9 @@ A reservation ends when the node has started again and caught up, or its time is
     const targetCluster = await findCluster(flags);
     if (flags.release) {
       const releaseResult = await releaseStopReservations(targetCluster, args.node);
+      const wasReserved = releaseResult.index !== null;
       return this.printResult(releaseResult, () =>
-        escapeLineIfTty(`${releaseResult.name} ${releaseResult.index === null ? 'was not' : 'is no longer'} reserved.`),
+        escapeLineIfTty(`${releaseResult.name} ${wasReserved ? 'is no longer' : 'was not'} reserved.`),
       );
     }
     const permit = await requestStopPermit(targetCluster, args.node, {

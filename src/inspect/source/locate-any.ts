@@ -50,7 +50,7 @@ async function locateSingleFileLog(path: string, format: ForeignFormat): Promise
     const head = await readFileHead(file);
     // A non-empty file with the name of a log is accepted even if its start is damaged.
     const hasLogName = head.length > 0 && basename(file) === format.file;
-    if (!format.isLogStart(head) && !hasLogName) continue;
+    if (!format.matchesFileHeader(head) && !hasLogName) continue;
     const segment = { path: file, name: basename(file), firstIndex: undefined, format };
     return { kind: 'file', path, segments: [segment], end: 'last' };
   }
@@ -80,7 +80,7 @@ async function locateSegmentedLog(
     return { kind: 'directory', path, segments: [first, ...rest], end: 'last', snapshotIndex };
   }
   const givenSegment = toSegment(path);
-  if (givenSegment.firstIndex === undefined && !format.isLogStart(await readFileHead(path))) return undefined;
+  if (givenSegment.firstIndex === undefined && !format.matchesFileHeader(await readFileHead(path))) return undefined;
   const siblings = givenSegment.firstIndex === undefined ? [] : await listSegmentFiles(dirname(resolve(path)));
   const hasLaterSegment = siblings.some(({ name }) => name > givenSegment.name);
   return { kind: 'file', path, segments: [givenSegment], end: hasLaterSegment ? 'earlier' : 'last' };

@@ -56,7 +56,7 @@ export class LogCursor {
    * leader, as some Raft libraries do.
    */
   get isAtBootstrapEntry(): boolean {
-    const writesFirstEntryLocally = this.log.location.segments[0].format?.hasOwnFirstConfiguration === true;
+    const writesFirstEntryLocally = this.log.location.segments[0].format?.hasPerServerFirstEntry === true;
     const current = this.#current;
     return (
       writesFirstEntryLocally &&

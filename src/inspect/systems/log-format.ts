@@ -188,11 +188,11 @@ export interface ForeignFormat {
   readonly system: 'etcd' | 'raft-boltdb' | 'raft-wal';
   readonly library: 'etcd' | 'hashicorp/raft';
   /** Whether several programs write this format. The entries then show which program wrote them. */
-  readonly isSharedByPrograms: boolean;
+  readonly isUsedBySeveralProducts: boolean;
   /** Where to look for the log, relative to the path that the user gave. For a single-file log, these are file paths. */
   readonly logDirectories: readonly string[];
   /** Whether a log file of this format can start with these bytes. */
-  isLogStart(bytes: Uint8Array): boolean;
+  matchesFileHeader(bytes: Uint8Array): boolean;
   /**
    * The file name of a single-file log. In a data directory, a file with this name counts as a log even if its
    * content is unrecognizable.
@@ -210,7 +210,7 @@ export interface ForeignFormat {
    * Whether each server writes its own entry 1, the initial configuration. If so, that entry differs even between
    * healthy logs.
    */
-  readonly hasOwnFirstConfiguration: boolean;
+  readonly hasPerServerFirstEntry: boolean;
   createReader(visitor: ForeignLogVisitor): ForeignReader;
   /** Returns the length in bytes of the record at the start of `bytes`, as far as those bytes show it. */
   measureRecord(bytes: Uint8Array): number;

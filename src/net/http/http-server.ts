@@ -26,7 +26,7 @@ import { STREAM_TARGET } from './paths.ts';
 import { PipelinedRequests } from './pipelined-requests.ts';
 import { RateLimitedLogger } from './rate-limited-logger.ts';
 import { type Expectation, RequestBodyReader } from './request-bodies.ts';
-import { createExpectationError, validateRequestHeaders } from './request-validation.ts';
+import { createExpectHeaderError, validateRequestHeaders } from './request-validation.ts';
 import {
   type AnyRoute,
   buildErrorResponse,
@@ -270,7 +270,7 @@ export class HttpServer {
     expectation: Expectation,
   ): Promise<RouteResponse | StreamedRouteResponse | undefined> {
     validateRequestHeaders(request);
-    if (expectation === 'unknown') return buildErrorResponse(createExpectationError(), 417);
+    if (expectation === 'unknown') return buildErrorResponse(createExpectHeaderError(), 417);
     const [path, query] = splitRequestTarget(request.url ?? '/');
     const routeMatch = this.#findRoute(path, request.method ?? 'GET');
     if (routeMatch.type === 'refused') return routeMatch.response;

@@ -15,7 +15,7 @@ export function validateRequestHeaders({ headers, headersDistinct, httpVersion }
     throw new RaftError('unsupported', 'The only supported Transfer-Encoding is chunked.');
 }
 
-export function createExpectationError(): RaftError {
+export function createExpectHeaderError(): RaftError {
   return new RaftError('bad-request', 'The only supported expectation is 100-continue.');
 }
 

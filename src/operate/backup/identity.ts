@@ -13,8 +13,8 @@ const NEW_DIRECTORY_ADVICE = 'Choose a new directory. A cluster that was restore
  * their incarnations (random ids of their data directories), because a cluster that was deleted and recreated has the
  * same cluster id. Pass `isProven` to skip the check if a matching log entry has already identified the cluster.
  *
- * Returns the path of one of the marker files that record an incarnation. Throws `configuration`, or `unreachable` if
- * a known node may be among those that do not respond.
+ * Returns the path of a marker file that is never deleted, by which the caller can notice that the directory was
+ * emptied. Throws `configuration`, or `unreachable` if a known node may be among those that do not respond.
  */
 export async function verifyAndRecordNodes(dir: string, view: ClusterView, { isProven = false } = {}): Promise<string> {
   const statuses = view.answers.flatMap(({ status }) => status ?? []);
@@ -26,7 +26,7 @@ export async function verifyAndRecordNodes(dir: string, view: ClusterView, { isP
   // The backup has data, but knows none of the responding nodes.
   if (!isProven && snapshots.length + entriesFiles.length > 0 && newIncarnations.length === statuses.length) {
     if (view.source?.members.some(({ id }) => !statuses.some((status) => status.id === id)))
-      throw new RaftError('unreachable', `No node that this backup has seen before answers: ${view.turnout}.`);
+      throw new RaftError('unreachable', `No node that this backup has seen before answers: ${view.responseSummary}.`);
     throw new RaftError(
       'configuration',
       `${dir} may be the backup of another cluster: it has seen none of these nodes before.`,

@@ -189,7 +189,7 @@ export class EtcdWatcher {
   }
 
   #buildObservation(): EtcdObservation {
-    return buildEtcdObservation(this.#poller.listWithLateness(), Date.now());
+    return buildEtcdObservation(this.#poller.listWithOverdueFlag(), Date.now());
   }
 
   /** Throws `not-permitted` if no member accepts this client, since the cluster's state is then unknown. */

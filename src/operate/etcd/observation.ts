@@ -139,9 +139,8 @@ export function buildEtcdObservation(pollResults: readonly MemberPollResult[], a
   const isRemoved = ({ id }: { readonly id: string }) =>
     memberList.length > 0 && memberList.every((each) => each.id !== id);
   const running = identified.filter((each) => !isRemoved(each));
-  const metrics = running.flatMap(({ pollResult }) => pollResult.readings.at(-1)?.metrics ?? []);
   const ids = new Set([...memberList, ...running].map(({ id }) => id));
-  const activePeerSamples = metrics.flatMap((each) => each.get('etcd_network_active_peers') ?? []);
+  const activePeerSamples = running.flatMap(({ pollResult }) => getActivePeerSamples(pollResult));
   const unknownPeerCount = memberList.length > 0 ? 0 : countUnknownPeers(activePeerSamples, ids);
   const mainGroup = running.filter(({ pollResult }) => !splitBrainResults.includes(pollResult));
   const leaderId = findLeaderId(mainGroup.map(({ id, pollResult }) => collectMemberFacts(id, pollResult)));
@@ -220,6 +219,10 @@ function separateSplitBrain(results: readonly MemberPollResult[]) {
   const splitBrainResults = findMajorityGroups(results).slice(1).flat();
   const memberList = findNewestMemberList(results.filter((result) => !splitBrainResults.includes(result)));
   return { splitBrainResults, memberList };
+}
+
+function getActivePeerSamples({ readings }: MemberPollResult): readonly MetricSample[] {
+  return readings.at(-1)?.metrics.get('etcd_network_active_peers') ?? [];
 }
 
 /**

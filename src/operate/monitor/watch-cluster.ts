@@ -180,7 +180,7 @@ class NativeClusterPoller implements ClusterPoller {
     const { localCluster, clusterId } = this.#options;
     // Mark responses whose refresh is still pending: the node may have just been paused or partitioned, so its last
     // report may be stale.
-    const responses = this.#responses.listWithLateness();
+    const responses = this.#responses.listWithOverdueFlag();
     const userCuts = localCluster === undefined ? [] : (await readLinkFaults(localCluster)).cuts;
     const results = this.#healedLinkFilter.dropStaleLinks(responses, userCuts, performance.now());
     // Also include the nodes of `cluster.json`, which still lists the old address of a node that has moved.

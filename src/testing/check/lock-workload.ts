@@ -33,7 +33,7 @@ export interface LockReport {
   readonly abandoned: number;
   /** The number of transactions that were applied. */
   readonly transactions: number;
-  /** The number of transactions that were rejected because they used a former holder's fencing token. */
+  /** The number of deliberate probes with a former holder's fencing token that were rejected. */
   readonly fenced: number;
 }
 

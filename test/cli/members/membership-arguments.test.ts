@@ -9,7 +9,7 @@ const view: ClusterView = {
   leader: undefined,
   silentLeader: undefined,
   source: undefined,
-  turnout: '0 of 3 nodes answered',
+  responseSummary: '0 of 3 nodes answered',
   known: [
     { id: '1', name: 'node1', url: 'http://a:1' },
     { id: '2', name: 'node2', url: 'http://b:2' },

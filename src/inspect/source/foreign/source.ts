@@ -39,8 +39,8 @@ export class ForeignSource implements LogSource {
   }
 
   async identifyOrigin(): Promise<LogOrigin> {
-    const { library, isSharedByPrograms } = this.#format;
-    return { library, program: isSharedByPrograms ? await this.#detectProgram() : undefined };
+    const { library, isUsedBySeveralProducts } = this.#format;
+    return { library, program: isUsedBySeveralProducts ? await this.#detectProgram() : undefined };
   }
 
   read(options?: ReadOptions): AsyncGenerator<SegmentItem, void> {

@@ -52,9 +52,9 @@ const FORCE_NEW_CLUSTER_RECOVERY: QuorumLossRecovery = {
 export const ETCD_LOG_FORMAT: ForeignFormat = {
   system: 'etcd',
   library: 'etcd',
-  isSharedByPrograms: false,
+  isUsedBySeveralProducts: false,
   logDirectories: ['.', 'member/wal', 'wal'],
-  isLogStart: isWalFile,
+  matchesFileHeader: isWalFile,
   layout: {
     parseFirstIndex: (name) => parseIndexFromName(name, WAL_NAME_PATTERN),
     snapshots: '../snap',
@@ -65,7 +65,7 @@ export const ETCD_LOG_FORMAT: ForeignFormat = {
   isAppendOnly: true,
   createClock: () => new EtcdClock(),
   recordsClusterId: true,
-  hasOwnFirstConfiguration: false,
+  hasPerServerFirstEntry: false,
   createReader: (visitor) => new WalReader(visitor),
   measureRecord: (bytes) => decodeRecordHead(bytes, 0)?.recordBytes ?? 0,
   decodeEntry: (bytes, offset) => {

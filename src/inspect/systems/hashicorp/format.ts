@@ -18,13 +18,13 @@ import { extractHashicorpWrites } from './writes.ts';
 export const RAFT_BOLTDB: ForeignFormat = {
   system: 'raft-boltdb',
   library: 'hashicorp/raft',
-  isSharedByPrograms: true,
+  isUsedBySeveralProducts: true,
   logDirectories: ['.', 'raft.db', 'raft/raft.db', 'server/raft/raft.db'],
   file: 'raft.db',
-  isLogStart: isBoltFile,
+  matchesFileHeader: isBoltFile,
   isAppendOnly: false,
   recordsClusterId: false,
-  hasOwnFirstConfiguration: true,
+  hasPerServerFirstEntry: true,
   createReader: (visitor) => new BoltReader(visitor),
   measureRecord: measureMsgpack,
   decodeEntry: (bytes, offset, earlierChunks = []) => {

@@ -17,9 +17,9 @@ import { RaftWalReader, readLastWalIndex } from './wal-reader.ts';
 export const RAFT_WAL: ForeignFormat = {
   system: 'raft-wal',
   library: 'hashicorp/raft',
-  isSharedByPrograms: true,
+  isUsedBySeveralProducts: true,
   logDirectories: ['.', 'wal', 'raft/wal', 'server/raft/wal'],
-  isLogStart: isRaftWalSegment,
+  matchesFileHeader: isRaftWalSegment,
   layout: {
     parseFirstIndex: (name) => parseWalSegmentName(name)?.firstIndex,
     snapshots: '../snapshots',
@@ -28,7 +28,7 @@ export const RAFT_WAL: ForeignFormat = {
   },
   isAppendOnly: true,
   recordsClusterId: false,
-  hasOwnFirstConfiguration: true,
+  hasPerServerFirstEntry: true,
   createReader: (visitor) => new RaftWalReader(visitor),
   measureRecord: measureWalFrame,
   decodeEntry: (bytes, offset, earlierChunks = []) => {
