@@ -60,9 +60,9 @@ describe('frames that are checked together', () => {
             previousPosition: { index: 0n, term: 0n },
           };
           expect(fold.check(request)).toEqual({
-            end: from + frames.length,
+            endOffset: from + frames.length,
             entryCount: entries.length,
-            last: { index: BigInt(last?.index ?? 0), term: BigInt(last?.term ?? 0) },
+            lastPosition: { index: BigInt(last?.index ?? 0), term: BigInt(last?.term ?? 0) },
             isValid: true,
           });
           expect(Buffer.compare(place, before)).toBe(0);
@@ -138,7 +138,7 @@ describe('frames that are checked together', () => {
     expect(cut(20, [255, 2, 0, 0])).toBe(4);
     expect(check(encodeFrames(entries).subarray(0, 400))).toMatchObject({
       entryCount: 7,
-      end: 378,
+      endOffset: 378,
       isValid: true,
     });
     expect(check(new Uint8Array(20))).toBeUndefined();
@@ -166,13 +166,13 @@ describe('frames that are checked together', () => {
       command: Uint8Array.of(i + 1),
     }));
     const stretch = check(encodeFrames(entries), { index: 2n ** 32n - 5n, term: 1n });
-    expect(stretch).toMatchObject({ entryCount: 9, isValid: true, last: { index: 2n ** 32n + 4n } });
+    expect(stretch).toMatchObject({ entryCount: 9, isValid: true, lastPosition: { index: 2n ** 32n + 4n } });
     const highest = encodeFrames(plainLog(2, 10));
     highest.fill(0xff, 12, 20);
     highest.fill(0, 34 + 12, 34 + 20);
     expect(check(highest, { index: 2n ** 64n - 2n, term: 1n })).toMatchObject({
       entryCount: 1,
-      last: { index: 2n ** 64n - 1n },
+      lastPosition: { index: 2n ** 64n - 1n },
     });
   });
 });

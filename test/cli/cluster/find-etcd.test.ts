@@ -24,7 +24,7 @@ describe.each([
   it('does not matter to nodes of this program', async () => {
     vi.stubEnv(variable, '/missing/file.crt');
     const url = await nodeServer();
-    expect(await findAnyCluster({ server: [url] })).toMatchObject({ servers: [url], cluster: undefined });
+    expect(await findAnyCluster({ server: [url] })).toMatchObject({ servers: [url], localCluster: undefined });
   });
 
   it('is reported for etcd, unless --tls replaces it', async () => {

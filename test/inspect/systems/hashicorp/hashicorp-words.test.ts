@@ -34,7 +34,7 @@ it('names the newest messages of Consul and Nomad, and those of Consul without a
 
 it('knows the commands of Vault that change no key', () => {
   expect(summarizeCommand(Buffer.from('0a020804', 'hex'))).toMatchObject({
-    words: 'a snapshot was restored',
+    description: 'a snapshot was restored',
     changes: [],
   });
   expect(summarizeCommand(Buffer.of(16)).program).toBe('Vault');
