@@ -54,7 +54,7 @@ export interface EntriesHeader {
 export interface EntryBatch extends Omit<EntriesHeader, 'timesMs'> {
   /** The decoded entries. Never empty. */
   readonly entries: readonly Entry[];
-  /** The same entries, encoded as log frames. */
+  /** `entries`, encoded as log frames. */
   readonly frames: Uint8Array;
 }
 
