@@ -45,10 +45,7 @@ export abstract class BaseCommand extends Command {
   #removeSignalListeners: () => void = () => {};
   /** The flags that select the cluster, as the user gave them. */
   #clusterFlags: ServerFlags = {};
-  /**
-   * Whether the cluster was selected by node addresses instead of a directory. If so, the `raft cluster` commands
-   * that need a directory are dropped from suggestions.
-   */
+  /** Whether node addresses selected the cluster. If so, suggestions that need a cluster directory are dropped. */
   #isSelectedByAddress = false;
   #continuesWithoutOutput = false;
   /** Whether standard output is closed or full. Further output is dropped. */
@@ -120,7 +117,7 @@ export abstract class BaseCommand extends Command {
     if (!this.#continuesWithoutOutput) this.onOutputClosed();
   }
 
-  /** Sets the cluster flags for suggested commands. For commands that locate their cluster without the usual flags. */
+  /** Sets the flags that suggested commands repeat, for a command that finds its cluster without those flags. */
   protected overrideClusterFlags(clusterFlags: ServerFlags): void {
     this.#clusterFlags = clusterFlags;
   }
@@ -130,12 +127,11 @@ export abstract class BaseCommand extends Command {
     process.exit(this.#failureExitCode);
   }
 
-  /** Keeps the command running even if standard output is closed or full. Call it before a change that must be completed. */
+  /** Keeps the command running if standard output is closed or full. Call it before a change that must finish. */
   protected continueWithoutOutput(): void {
     this.#continuesWithoutOutput = true;
   }
 
-  /** Replaces the handler for SIGINT, SIGTERM and SIGHUP. */
   protected setSignalHandler(handler: (signal: TerminationSignal) => void): void {
     this.#onSignal = handler;
   }
@@ -145,10 +141,7 @@ export abstract class BaseCommand extends Command {
     this.#removeSignalListeners();
   }
 
-  /**
-   * Sends a write to the cluster. If a signal arrives before the response, prints `describeInterruption()`, which
-   * tells the user what may have been applied, and exits.
-   */
+  /** Sends a write to the cluster. If a signal arrives first, prints `describeInterruption()` and exits. */
   protected async sendWithInterruptNotice<T>(
     send: () => Promise<T>,
     describeInterruption: () => string | undefined = () => INTERRUPTED_MESSAGE,
@@ -197,7 +190,7 @@ export abstract class BaseCommand extends Command {
     await this.write(formatJsonLine(value));
   }
 
-  /** Prints a message on standard error, after applying `rewriteSuggestedCommands` to it. */
+  /** Prints a message on standard error, with the `raft` commands in it rewritten for pasting. */
   protected note(text: string): void {
     process.stderr.write(`${this.rewriteSuggestedCommands(text)}\n`);
   }
@@ -206,10 +199,7 @@ export abstract class BaseCommand extends Command {
     if (text !== undefined) this.note(text);
   }
 
-  /**
-   * Rewrites the `raft` commands in `text` to use the same program name and cluster flags as the running command, so
-   * that the user can paste them.
-   */
+  /** Gives the `raft` commands in `text` the running command's program name and cluster flags, for pasting. */
   protected rewriteSuggestedCommands(text: string): string {
     return substituteProgramName(appendClusterFlags(text, this.#clusterFlags));
   }
@@ -228,7 +218,7 @@ export abstract class BaseCommand extends Command {
   }
 }
 
-/** A template tag for help text that collapses line breaks and indentation. `--help` wraps the result to the terminal width. */
+/** A template tag for help text that collapses whitespace. `--help` wraps the result to the terminal width. */
 export function prose(parts: TemplateStringsArray, ...values: readonly (string | number)[]): string {
   return String.raw({ raw: parts }, ...values)
     .replaceAll(/\s+/g, ' ')

@@ -1,9 +1,6 @@
 let savedEnvironment: NodeJS.ProcessEnv | undefined;
 
-/**
- * Saves the environment that the program was started with. The program changes some variables for its libraries, such
- * as `NODE_ENV`.
- */
+/** Saves the initial environment, before the program changes variables such as `NODE_ENV` for its libraries. */
 export function saveUserEnvironment(environment: NodeJS.ProcessEnv): void {
   savedEnvironment = { ...environment };
 }

@@ -44,7 +44,6 @@ export function toFailure(error: unknown): Failure {
   };
 }
 
-/** Returns the failure in the form that `--json` prints. */
 export function toFailureJson(failure: Failure): unknown {
   const { exitCode: _, ...error } = failure;
   return { error };
@@ -62,7 +61,6 @@ export function getRequestedExitCode(error: unknown): number | undefined {
   return error.oclif.exit ?? 0;
 }
 
-/** Whether `error` is oclif's "command not found" error. */
 export function isUnknownCommand(error: unknown): boolean {
   return isOclifError(error) && /^command .* not found$/s.test(error.message);
 }

@@ -16,7 +16,7 @@ export interface ProgramOptions {
   readonly plugins?: Map<string, Interfaces.Plugin>;
 }
 
-/** Runs the command line. Commands report their own failures; this reports failures that occur before a command starts. */
+/** Runs the command line. Reports only failures that occur before a command starts; commands report their own. */
 export async function main(args: readonly string[], program: ProgramOptions): Promise<void> {
   saveUserEnvironment(program.environment ?? process.env);
   applyNoColor();
@@ -53,7 +53,6 @@ async function explainUnknownCommand(
   return isUnknownCommand(error) ? createUnknownCommandError(args, await readCommandNames(root)) : error;
 }
 
-/** Prints the failure as text or JSON, and returns its exit code. */
 function reportFailure(error: unknown, args: readonly string[]): number {
   const failure = toFailure(error);
   if (args.includes('--json')) process.stdout.write(formatJsonLine(toFailureJson(failure)));

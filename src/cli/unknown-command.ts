@@ -38,7 +38,6 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   'node run': ['start', 'up', 'serve'],
 };
 
-/** The command that the user probably meant. */
 interface CommandGuess {
   /** The name of a command or of a topic. */
   readonly name: string;
@@ -70,13 +69,11 @@ export function createUnknownCommandError(args: readonly string[], commands: rea
   });
 }
 
-/** Reads the names of all commands from the oclif manifest next to package.json. */
 export async function readCommandNames(root: URL): Promise<readonly string[]> {
   const manifest = await readFile(new URL('oclif.manifest.json', root)).catch(() => new Uint8Array());
   return Object.keys(getField(tryParseJsonBytes(manifest), 'commands') ?? {}).map((id) => id.replaceAll(':', ' '));
 }
 
-/** Returns the command line with the guessed name substituted. Very long arguments are omitted. */
 function formatCorrectedCommand(args: readonly string[], { name, replacedWordCount }: CommandGuess): string {
   const rest = args.slice(replacedWordCount).map((arg) => ` ${quoteShellArg(arg)}`);
   return `raft ${name}${rest.join('').length > ARGUMENTS_LENGTH_MAX ? '' : rest.join('')}`;
@@ -91,8 +88,8 @@ function guessBySynonym(
   const topicCommands = commands.filter((name) => name.startsWith(`${first} `));
   const word = topicCommands.length > 0 ? second : first;
   if (word === undefined) return undefined;
-  // Without this case, spelling correction would turn `demote` into `remove`. The right command is `config set`, but
-  // it takes different arguments, so suggest only its help.
+  // Spelling correction would turn `demote` into `remove`. The right command is `config set`, but it takes different
+  // arguments, so suggest only its help.
   if (word === 'demote') return { name: 'config set --help', replacedWordCount: Number.POSITIVE_INFINITY };
   const matching = (topicCommands.length > 0 ? topicCommands : commands).filter(
     (name) => name.split(' ')[1] === word || SYNONYMS[name]?.includes(word) === true,
@@ -121,7 +118,6 @@ function findSimilarFlag(typed: string, flags: readonly string[]): string | unde
   return wordMatch ?? findSimilarName(typed, flags);
 }
 
-/** Returns the name that is spelled most like `typed`, if one is close enough. */
 function findSimilarName(typed: string, names: readonly string[]): string | undefined {
   if (typed.length <= EDIT_DISTANCE_MAX || typed.length > NAME_LENGTH_MAX) return undefined;
   const candidates = names
@@ -136,10 +132,7 @@ function truncateName(text: string): string {
 
 type CommandClass = Pick<typeof Command, 'id' | 'args' | 'flags'>;
 
-/**
- * Replaces the generic `HELP_SUGGESTION` suggestion with the command's usage line, or with the flag that the user probably
- * meant.
- */
+/** Replaces `HELP_SUGGESTION` with the command's usage line, or with the flag that the user probably meant. */
 export function addUsageSuggestions(failure: Failure, error: unknown, command: CommandClass): Failure {
   if (!failure.suggestions.includes(HELP_SUGGESTION)) return failure;
   const flags = Object.keys(command.flags).filter((name) => command.flags[name]?.hidden !== true);

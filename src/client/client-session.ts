@@ -12,10 +12,7 @@ import type { AttemptOutcome, CommandOutcome } from './response-outcome.ts';
 
 const SESSION_ID_BYTES = 16;
 
-/**
- * Consecutive sequence numbers of a session, reserved for one or more commands from the first attempt until the
- * client no longer needs the responses.
- */
+/** Consecutive sequence numbers, reserved from the first attempt until the responses are no longer needed. */
 export interface SequenceReservation {
   /**
    * Returns the session id and sequence number of the first command, with the session's current `acknowledgedBelow`:
@@ -39,10 +36,7 @@ export class ClientSession {
   readonly #waiters = new Set<() => void>();
   #nextSequence = 1;
 
-  /**
-   * `openedAtIndex` is the log index at which the session counts as opened: the highest applied index that a node has
-   * reported.
-   */
+  /** `openedAtIndex` is the highest applied index that a node has reported. The session counts as opened there. */
   constructor(openedAtIndex: number) {
     this.#openedAtIndex = openedAtIndex;
   }
@@ -123,10 +117,7 @@ function createTooManyCommandsError(): RaftError {
   });
 }
 
-/**
- * Tracks the attempts to send one command or batch. All attempts use the same sequence numbers, so each command is
- * applied at most once.
- */
+/** Tracks the attempts to send a command or batch. They share sequence numbers, so it is applied at most once. */
 export class CommandAttempts {
   readonly #firstAttemptTimeoutMs: number;
   #session: ClientSession | undefined;
@@ -139,7 +130,7 @@ export class CommandAttempts {
     this.#firstAttemptTimeoutMs = firstAttemptTimeoutMs;
   }
 
-  /** Whether an earlier attempt may have been applied. If so, retrying until the deadline may still reveal the outcome. */
+  /** Whether an earlier attempt may have been applied. If so, further retries may still reveal the outcome. */
   get mayHaveBeenApplied(): boolean {
     return this.#uncertainAttemptError !== undefined;
   }
@@ -157,10 +148,7 @@ export class CommandAttempts {
     return this.#reservation === undefined ? undefined : this.#session;
   }
 
-  /**
-   * Counts a new attempt and returns its timeout in milliseconds. The timeout doubles with each attempt, so that even
-   * a slow response arrives eventually.
-   */
+  /** Counts a new attempt and returns its timeout, which doubles each time so that a slow response can arrive. */
   startAttempt(deadline: Deadline): number {
     return Math.min(deadline.getRemainingMs(), this.#firstAttemptTimeoutMs * 2 ** this.#attemptCount++);
   }
@@ -188,7 +176,7 @@ export class CommandAttempts {
     }
   }
 
-  /** Converts the last error into the one that the caller sees: `outcome-unknown` if an earlier attempt may have been applied. */
+  /** Returns the error for the caller: `outcome-unknown` if an earlier attempt may have been applied. */
   toCallerError(error: unknown): unknown {
     const lastError = toRaftError(error);
     if (lastError.code === 'machine-error') return createApplyError(lastError);

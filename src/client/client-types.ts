@@ -24,10 +24,7 @@ export interface ClientOptions {
   readonly servers: string | URL | readonly (string | URL)[];
   /** The client certificate and the trusted authorities, for nodes that use TLS. */
   readonly credentials?: Credentials | undefined;
-  /**
-   * The expected cluster id. The client does not use nodes of any other cluster. Default: the cluster of the first
-   * node that responds.
-   */
+  /** The id of the only cluster whose nodes the client may use. Default: that of the first node that responds. */
   readonly clusterId?: string | undefined;
   /** Time limit of each call, in milliseconds. Default: `CLIENT_TIMEOUT_MS`. */
   readonly timeoutMs?: number;

@@ -68,8 +68,7 @@ import {
 } from './survey.ts';
 import { groupChangesByEntry, type WatchOptions, watchChanges } from './watch.ts';
 
-/** Default timeout of a status request. */
-const STATUS_TIMEOUT_MS = 500;
+const DEFAULT_STATUS_TIMEOUT_MS = 500;
 
 /** Timeout of one read attempt. Reads are safe to repeat, so a slower one is retried on another server. */
 const READ_ATTEMPT_TIMEOUT_MS = 1_500;
@@ -113,21 +112,18 @@ class HttpClient extends Coordinator implements RaftClient {
   readonly #timeoutMs: number;
   readonly #statusTimeoutMs: number;
   readonly #commandAttemptTimeoutMs: number;
-  /**
-   * The connection pools. They close idle connections before the server does, because a command that is sent while
-   * the server closes the connection could be lost.
-   */
+  /** These pools close idle connections before the server does, or a command sent just then could be lost. */
   readonly #agents: HttpAgents;
   /** Separate pools for long polls, which would otherwise occupy all connections and block lease renewals. */
   readonly #longPollAgents: HttpAgents;
   readonly #leaderWatchdog = new LeaderWatchdog((server) => this.#isLeaderReplaced(server));
   #session: ClientSession | undefined;
   /**
-   * The highest applied index in the last survey. A new session opens at this index. Cleared when the session
-   * expires, because the next session must open at an index after that expiry.
+   * The highest applied index in the last survey, at which a new session opens. Cleared when the session expires,
+   * because the next session must open after that expiry.
    */
   #highestAppliedIndex: number | undefined;
-  /** The server that responded to the last command, admin request or linearizable read. The next one goes there too. */
+  /** The server that last completed a command, admin request or linearizable read. The next goes there too. */
   #cachedWriteServer: string | undefined;
 
   constructor(servers: readonly string[], options: ClientOptions) {
@@ -145,7 +141,7 @@ class HttpClient extends Coordinator implements RaftClient {
       this.#agents.expectedCluster,
     );
     this.#timeoutMs = options.timeoutMs ?? CLIENT_TIMEOUT_MS;
-    this.#statusTimeoutMs = options.serverTimeoutMs ?? STATUS_TIMEOUT_MS;
+    this.#statusTimeoutMs = options.serverTimeoutMs ?? DEFAULT_STATUS_TIMEOUT_MS;
     this.#commandAttemptTimeoutMs = options.serverTimeoutMs ?? SESSION_ATTEMPT_TIMEOUT_MS;
   }
 
@@ -221,8 +217,7 @@ class HttpClient extends Coordinator implements RaftClient {
       optionsWithTimeout,
       parseIndexResponse,
     );
-    // Add the new members to the fallback list now. The removed nodes will stop, possibly before they can report the
-    // new members in a survey.
+    // Remember the new members now: the removed nodes may stop before a survey learns the new ones from them.
     const newMemberUrls = [...change.voters, ...change.learners].flatMap(({ url }) => url ?? []);
     this.#memberUrls = [...new Set([...this.#memberUrls, ...newMemberUrls])];
     return result;
@@ -265,10 +260,7 @@ class HttpClient extends Coordinator implements RaftClient {
     return watchChanges({ ...client, allowsBatches, closed: this.closed }, options);
   }
 
-  /**
-   * Sends an admin request (membership, leadership transfer, upgrade, stop reservation). Retries it only if it
-   * certainly had no effect.
-   */
+  /** Sends an administrative request, and retries it only if it certainly had no effect. */
   async #sendAdminRequest<T>(
     callKind: CallKind,
     path: string,
@@ -337,12 +329,12 @@ class HttpClient extends Coordinator implements RaftClient {
       path,
       body,
       timeoutMs: attempts.startAttempt(deadline),
+      // The "place" of a command is its session id and sequence number.
       headers: buildSessionHeaders(reservation.getPlace()),
     };
     return { server, exchange: await this.#postIdempotent(server, request, deadline) };
   }
 
-  /** Reserves sequence numbers for `count` commands in the client's session. Opens a session if there is none. */
   async #reserveSequences(attempts: CommandAttempts, deadline: Deadline, count: number): Promise<SequenceReservation> {
     if (attempts.session !== undefined) return attempts.reserveSequences(attempts.session, deadline, count);
     if (this.#session === undefined && this.#highestAppliedIndex === undefined) await this.#surveyCluster(deadline);
@@ -360,7 +352,7 @@ class HttpClient extends Coordinator implements RaftClient {
     return new Deadline(options.timeoutMs ?? this.#timeoutMs, options.signal);
   }
 
-  /** Classifies the result of a request. Caches `server` for the next write if it succeeded, and clears the cache otherwise. */
+  /** Classifies a request's result. Caches `server` for the next write on success, or else clears the cache. */
   #classifyAndCacheServer<T>(
     server: string,
     exchange: ExchangeResult,
@@ -376,11 +368,10 @@ class HttpClient extends Coordinator implements RaftClient {
     return this.#cachedWriteServer ?? chooseWriteServer(await this.#surveyCluster(deadline));
   }
 
-  /** Fetches the status of all servers, and updates the known members and applied index. Throws if a retry would not help. */
+  /** Fetches every status, and updates the members and the applied index. Throws if a retry would not help. */
   async #surveyCluster(deadline: Deadline): Promise<readonly ServerReport[]> {
     const timeoutMs = Math.min(this.#statusTimeoutMs, deadline.getRemainingMs());
-    // Whether this is the first contact: the client learns its cluster id from the first response, unless the caller
-    // gave one.
+    // Unless the caller gave a cluster id, the client learns it from the first response.
     const isFirstContact = this.#agents.expectedCluster?.isKnown === false;
     const fetchReport = (server: string) => this.#fetchReport(server, timeoutMs, deadline.signal);
     const configuredReports = await surveyServers(this.#servers, fetchReport);
@@ -394,7 +385,7 @@ class HttpClient extends Coordinator implements RaftClient {
     deadline.recordResponseCounts(counts);
     this.#memberUrls = findReportedMemberUrls(reports) ?? this.#memberUrls;
     this.#highestAppliedIndex = getHighestAppliedIndex(reports);
-    throwIfNotRetryable(reports, { asked: counts.asked, isFirstContact });
+    throwIfNotRetryable(reports, { nodeCount: counts.asked, isFirstContact });
     return reports;
   }
 
@@ -409,10 +400,7 @@ class HttpClient extends Coordinator implements RaftClient {
     return fetchServerReport(this.#agents, server, { timeoutMs, signal });
   }
 
-  /**
-   * Posts a request that is safe to repeat. If the leader hangs and is replaced, the request fails early, so that it
-   * can be retried on the new leader.
-   */
+  /** Posts a request that is safe to repeat. It fails early if the leader hangs and is replaced. */
   #postIdempotent(server: string, request: PostRequest, { signal }: Deadline): Promise<ExchangeResult> {
     return this.#leaderWatchdog.guard(server, (leaderReplacedSignal) =>
       postToServer(this.#agents, server, request, {
@@ -445,7 +433,7 @@ class LeaderWatchdog {
   readonly #pending = new Set<PendingRequest>();
   #timer: NodeJS.Timeout | undefined;
 
-  /** `isReplaced` checks whether a server is unresponsive while another one is the leader. It must not reject. */
+  /** `isReplaced` must not reject. */
   constructor(isReplaced: (server: string) => Promise<boolean>) {
     this.#isReplaced = isReplaced;
   }

@@ -17,10 +17,7 @@ export interface CommandBatch {
  */
 export async function* batchCommands(commands: Commands): AsyncGenerator<CommandBatch, void> {
   const lineIterator = encodeAndValidate(commands);
-  /**
-   * Starts reading the next command. The empty `catch` only prevents an unhandled rejection: an error is still thrown
-   * when the next batch awaits this promise.
-   */
+  /** The empty `catch` only prevents an unhandled rejection: awaiting the promise still throws. */
   const requestNextLine = () => {
     const line = lineIterator.next();
     line.catch(() => {});
@@ -62,7 +59,6 @@ async function* encodeAndValidate(commands: Commands): AsyncGenerator<Uint8Array
   }
 }
 
-/** Throws `bad-request` for an empty command, and `too-large` for one longer than `COMMAND_BYTES_MAX`. */
 export function validateCommandLength({ length }: Uint8Array): void {
   if (length === 0) throw new RaftError('bad-request', 'A command must have at least one byte.');
   if (length > COMMAND_BYTES_MAX)

@@ -48,7 +48,6 @@ export class Deadline {
     return this.#expiresAtMs - performance.now() < TIMER_TOLERANCE_MS;
   }
 
-  /** Whether the caller cancelled the call. */
   get isCancelled(): boolean {
     return this.signal?.aborted === true;
   }
@@ -76,10 +75,7 @@ export class Deadline {
  */
 export type CallKind = 'command' | 'change' | 'transfer' | 'upgrade' | 'read' | 'stale read' | 'leader';
 
-/**
- * Creates the error for a call that timed out. It states how many nodes responded, how many are needed, and that
- * nothing was changed. `lastError` is the reason for the last retry.
- */
+/** Creates the error for a call that timed out. `lastError` is the reason for the last retry. */
 export function createDeadlineError(
   callKind: CallKind,
   deadline: Pick<Deadline, 'timeoutMs' | 'responseCounts'>,
@@ -103,7 +99,6 @@ export function createDeadlineError(
   );
 }
 
-/** Creates the error for a call that was cancelled between two attempts. */
 export function createCancelledCallError(callKind: CallKind): RaftError {
   return new RaftError('stopping', `The request was cancelled.${formatNoEffectSuffix(callKind)}`);
 }
@@ -128,10 +123,7 @@ function formatNoEffectSuffix(callKind: CallKind): string {
 /** The pauses between successive attempts. The last value applies to all further attempts. */
 const RETRY_BACKOFF_MS: readonly number[] = [20, 50, 100, 200];
 
-/**
- * Repeats `attempt` until it succeeds or the deadline passes. `attempt` returns undefined if it sent nothing, for
- * example because there is no leader.
- */
+/** Repeats `attempt` until it succeeds or the deadline passes. `attempt` returns undefined if it sent nothing. */
 export async function retryUntilDone<T>(
   callKind: CallKind,
   deadline: Deadline,

@@ -25,10 +25,7 @@ export interface LogRequest {
   readonly idleTimeoutMs: number;
 }
 
-/**
- * Fetches a page of committed entries from one node. Errors: `compacted`, `unreachable`, `unsupported` if the node's
- * release does not serve its log.
- */
+/** Fetches committed entries from one node. Errors: `compacted`, `unreachable`, `unsupported` (an old release). */
 export async function fetchLog(agents: HttpAgents, { from, ...request }: LogRequest): Promise<FetchedLog> {
   const { server, idleTimeoutMs } = request;
   try {

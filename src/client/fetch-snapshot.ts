@@ -44,7 +44,7 @@ export async function* fetchClusterSnapshot(
       const counts = computeResponseCounts(reports, { servers, members: memberUrls });
       deadline.recordResponseCounts(counts);
       memberUrls = findReportedMemberUrls(reports) ?? memberUrls;
-      throwIfNotRetryable(reports, { asked: counts.asked, isFirstContact });
+      throwIfNotRetryable(reports, { nodeCount: counts.asked, isFirstContact });
       const server = chooseWriteServer(reports);
       if (server === undefined) return undefined;
       // Allow at most half of the timeout: if this node hangs, there must be time left for another one.
@@ -78,7 +78,6 @@ export async function* fetchSnapshotFromServers(
   }
 }
 
-/** Requests a snapshot from one server. Returns its byte stream, or the error that explains why there is none. */
 async function requestSnapshot(
   agents: HttpAgents,
   server: string,

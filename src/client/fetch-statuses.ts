@@ -3,10 +3,9 @@ import type { ClientOptions } from './client-types.ts';
 import type { NodeStatus } from './protocol/schema.ts';
 import type { ServerReport } from './survey.ts';
 
-/** The TLS credentials and the expected cluster id with which a client connects. */
 export type ClusterAccess = Pick<ClientOptions, 'credentials' | 'clusterId'>;
 
-/** Requests the status of all nodes in parallel, each with a timeout. Returns one report per URL, in the same order. */
+/** Requests the status of all nodes in parallel, with a timeout. Returns one report per URL, in the same order. */
 export async function fetchServerReports(
   urls: readonly string[],
   { credentials, clusterId }: ClusterAccess,
@@ -20,7 +19,6 @@ export async function fetchServerReports(
   }
 }
 
-/** Returns the status of the node at each URL, or undefined for a node that returns none. */
 export async function fetchNodeStatuses(
   urls: readonly string[],
   access: ClusterAccess,

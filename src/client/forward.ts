@@ -49,13 +49,12 @@ export interface HttpForwarderOptions {
   readonly exchange?: (url: string, request: ExchangeRequest) => Promise<ExchangeResult>;
 }
 
-/** A request to the leader. */
 interface ForwardRequest {
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array;
   readonly signal: AbortSignal;
-  /** In milliseconds. Default: `REQUEST_TIMEOUT_MS`. */
+  /** Default: `REQUEST_TIMEOUT_MS`. */
   readonly timeoutMs?: number;
   /** Whether to truncate an oversized response instead of failing. */
   readonly truncatesResponse?: boolean;
@@ -63,10 +62,7 @@ interface ForwardRequest {
 
 type ReceivedResponse = Extract<ExchangeResult, { readonly type: 'answered' }>;
 
-/**
- * Forwards a follower's client requests to the leader over HTTP. A header marks each one, so that the receiver does
- * not forward it again.
- */
+/** Forwards a follower's client requests to the leader. A header keeps the receiver from forwarding them again. */
 export class HttpForwarder implements Forwarder {
   readonly #options: HttpForwarderOptions;
   readonly #pools = new Map<string, Pool>();
@@ -106,10 +102,7 @@ export class HttpForwarder implements Forwarder {
     return parseCommandResponse(response.headers, response.body);
   }
 
-  /**
-   * Forwards a query. Errors: `unreachable`, `unsupported` if the leader does not support queries, and those that the
-   * leader returns.
-   */
+  /** Errors: `unreachable`, `unsupported` if the leader does not support queries, and those that it returns. */
   async query(leader: NodeId, query: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
     const exchange = await this.#post(leader, { path: PATHS.query, headers: {}, body: query, signal });
     if (exchange.type === 'failed') throw createLeaderUnreachableError(leader, exchange.reason);
@@ -122,7 +115,7 @@ export class HttpForwarder implements Forwarder {
     );
   }
 
-  /** Fetches the leader's read index. Errors: those of `RaftService.readIndex`. */
+  /** Errors: those of `RaftService.readIndex`. */
   async readIndex(leader: NodeId, signal: AbortSignal): Promise<LogIndex> {
     const exchange = await this.#post(leader, { path: PATHS.readIndex, headers: {}, body: encodeUtf8(''), signal });
     if (exchange.type === 'failed') throw createLeaderUnreachableError(leader, exchange.reason);
@@ -130,7 +123,7 @@ export class HttpForwarder implements Forwarder {
     throw parseErrorBody(exchange.body) ?? createLeaderUnreachableError(leader, `status ${exchange.status}`);
   }
 
-  /** Forwards a membership change. Errors: those of `RaftService.changeConfiguration`. */
+  /** Errors: those of `RaftService.changeConfiguration`. */
   async changeConfiguration(
     leader: NodeId,
     request: MembershipRequest,
@@ -140,13 +133,12 @@ export class HttpForwarder implements Forwarder {
     return parseIndexResponse(response);
   }
 
-  /** Forwards a leadership transfer. Errors: those of `RaftService.transferLeadership`. */
+  /** Errors: those of `RaftService.transferLeadership`. */
   async transferLeadership(leader: NodeId, target: NodeId | null, signal: AbortSignal): Promise<TransferResult> {
     const response = await this.#postAdminRequest(leader, PATHS.transfer, { target }, signal);
     return parseTransferResponse(response);
   }
 
-  /** Sends commands, and returns the response if they were accepted. */
   async #postCommands(leader: NodeId, request: ForwardRequest): Promise<ReceivedResponse> {
     const exchange = await this.#post(leader, request);
     if (exchange.type === 'failed') {
@@ -159,7 +151,6 @@ export class HttpForwarder implements Forwarder {
     throw createOutcomeUnknownError(`The leader ${leader} answered with status ${exchange.status}.`);
   }
 
-  /** Sends a request that changes the members or the leader, and returns the JSON response. */
   async #postAdminRequest(leader: NodeId, path: string, json: unknown, signal: AbortSignal): Promise<Uint8Array> {
     const body = encodeUtf8(JSON.stringify(json));
     const exchange = await this.#post(leader, {
@@ -230,10 +221,7 @@ function buildCommandHeaders({ place, caller }: ClientCommand): Readonly<Record<
   };
 }
 
-/**
- * Returns the leading commands that can share one request. Stops before a command that contains a line feed, because
- * line feeds separate the commands.
- */
+/** Returns the leading commands that can share one request, in which line feeds separate the commands. */
 function takeBatchableCommands(commands: readonly ClientCommand[]): readonly Uint8Array[] {
   const candidates = commands.slice(0, FORWARD_COMMANDS_MAX);
   const firstMultilinePosition = candidates.findIndex(({ command }) => !fitsOnOneLine(command));

@@ -6,10 +6,7 @@ import type { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
 import type { ExchangeRequest, ExchangeResult, FailureCause } from '../net/http/exchange.ts';
 import { describeTlsError } from '../net/http/tls-problem.ts';
 
-/**
- * Sends one request with `node:http`, and resolves with the response or the failure. The CLI uses this instead of
- * undici, which takes longer to load than most commands take to run.
- */
+/** Sends one request with `node:http`. The CLI avoids undici, which loads more slowly than most commands run. */
 export function sendHttpRequest(
   agents: Pick<HttpAgents, 'findAgent' | 'expectedCluster'>,
   server: string,
@@ -141,10 +138,7 @@ function toFailureCode(error: NodeJS.ErrnoException & { readonly rawPacket?: Uin
   return error.code?.startsWith('HPE_') && isSettingsFrame ? HTTP2_ONLY_CODE : error.code;
 }
 
-/**
- * Returns the error's message, or else its code: Node leaves the message empty if all addresses of a host refuse the
- * connection.
- */
+/** Falls back to the code, because Node.js leaves the message empty if all addresses of a host refuse to connect. */
 function describeSocketError(error: NodeJS.ErrnoException): string {
   return error.message === '' ? (error.code ?? 'the connection failed') : error.message;
 }
@@ -156,7 +150,6 @@ export interface PostRequest {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** Sends a POST request with a binary body through `sendHttpRequest`. */
 export function postToServer(
   agents: HttpAgents,
   server: string,

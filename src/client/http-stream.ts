@@ -7,12 +7,10 @@ import { describeTlsError } from '../net/http/tls-problem.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
 import { createTlsConnectError } from './response-outcome.ts';
 
-/** A GET request whose response is streamed. */
 export interface StreamOptions {
   readonly server: string;
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
-  /** Timeout for the response headers, in milliseconds. */
   readonly headersTimeoutMs: number;
   /** The stream fails if its reader waits this long for data, in milliseconds. */
   readonly idleTimeoutMs: number;
@@ -31,10 +29,7 @@ export interface StreamResponse {
   close(): void;
 }
 
-/**
- * Sends a GET request, and resolves when the response headers arrive. Rejects if they do not arrive within
- * `headersTimeoutMs`.
- */
+/** Sends a GET request, and resolves when the response headers arrive. */
 export function openStream(agents: HttpAgents, options: StreamOptions): Promise<StreamResponse> {
   const { server, path, headers, headersTimeoutMs, idleTimeoutMs, signal } = options;
   return new Promise((resolve, reject) => {
@@ -62,8 +57,7 @@ export function openStream(agents: HttpAgents, options: StreamOptions): Promise<
         request.destroy();
         return reject(new OtherClusterError(server, `it belongs to the cluster ${otherClusterId}`));
       }
-      // Errors reach the caller through the read methods. This empty listener only prevents a crash if one occurs
-      // while nobody is reading.
+      // The read methods report errors. This listener only prevents a crash while nobody is reading.
       response.on('error', () => {});
       resolve({
         status: response.statusCode ?? 0,
@@ -106,10 +100,7 @@ async function* streamLines(response: IncomingMessage, idleTimeoutMs: number): A
   }
 }
 
-/**
- * Yields the chunks of a response. The idle timeout covers only the wait for the server, not the time that the reader
- * spends on each chunk.
- */
+/** The idle timeout covers only the wait for the server, not the time that the reader spends on each chunk. */
 async function* streamChunks(response: IncomingMessage, idleTimeoutMs: number): AsyncGenerator<Uint8Array, void> {
   const chunks: AsyncIterator<Uint8Array> = response[Symbol.asyncIterator]();
   try {

@@ -1,7 +1,7 @@
 import { RaftError } from '../lib/errors.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 
-/** Parses a response of the key-value store. Throws `machine-error` if it is an error, or comes from another state machine. */
+/** Parses a key-value response. Throws `machine-error` if it is an error or from another state machine. */
 export function parseKvResponse(response: Uint8Array): unknown {
   throwIfKvError(response);
   const json = tryParseJsonBytes(response);
@@ -9,13 +9,12 @@ export function parseKvResponse(response: Uint8Array): unknown {
   return json;
 }
 
-/** Throws `machine-error` if the state machine rejected the command. */
 export function throwIfKvError(response: Uint8Array): void {
   const message = findKvErrorMessage(response);
   if (message !== undefined) throw new RaftError('machine-error', `The state machine refused the command: ${message}.`);
 }
 
-/** Returns the message of an error response (`{"ok":false,"error":{"message":…}}`), or undefined for any other response. */
+/** Returns the message of an error response, `{"ok":false,"error":{"message":…}}`. */
 export function findKvErrorMessage(response: Uint8Array): string | undefined {
   const json = tryParseJsonBytes(response);
   const message = getField(getField(json, 'error'), 'message');

@@ -19,10 +19,7 @@ export interface RemoteNodeIdentity {
   readonly levelMax: number;
 }
 
-/**
- * Fetches the identity of the node at a base URL. Errors: `unreachable` if nothing responds, `configuration` if the
- * server is not a Raft node.
- */
+/** Errors: `unreachable` if nothing responds at `url`, `configuration` if the server is not a Raft node. */
 export async function fetchNodeIdentity(
   url: string,
   credentials: Credentials | undefined,

@@ -40,7 +40,7 @@ export class NodeProbe {
     if (exchange.type === 'failed') return classifyProbeFailure(url, exchange);
     const report = exchange.status === 200 ? parseNodeReport(tryParseJsonBytes(exchange.body)) : undefined;
     if (report !== undefined) return { type: 'report', report };
-    // The first release uses data format 1, and cannot form a cluster with this version.
+    // The header marks the release with data format 1, which cannot form a cluster with this version.
     if (exchange.headers[HEADERS.firstRelease] !== undefined)
       return { type: 'incompatible', reason: 'it runs the first release' };
     const error = parseErrorBody(exchange.body);
@@ -77,10 +77,7 @@ export class NodeProbe {
   }
 }
 
-/**
- * Classifies a failed request to `url`, with a reason to show to the user. `PROBE_FAILURE_TYPES` explains the types;
- * `stranger` means that another program listens there.
- */
+/** Classifies a failed request, with a reason to show to the user. `PROBE_FAILURE_TYPES` explains the types. */
 export function classifyProbeFailure(
   url: string,
   { cause, code, sent, reason, waitingFor }: Extract<ExchangeResult, { type: 'failed' }>,
@@ -149,7 +146,7 @@ const KNOWN_PROGRAMS = [
   ['Consul or Nomad', '/v1/status/leader', (json: unknown) => typeof json === 'string'],
 ] as const;
 
-/** Identifies the program at an address where a Raft node was expected. Returns undefined if it is not in `KNOWN_PROGRAMS`. */
+/** Identifies the program at an address where a Raft node was expected, if it is one of `KNOWN_PROGRAMS`. */
 export async function identifyProgram(get: HttpGet): Promise<(typeof KNOWN_PROGRAMS)[number][0] | undefined> {
   for (const [name, path, matches] of KNOWN_PROGRAMS) {
     const exchange = await get(path);

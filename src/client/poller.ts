@@ -7,8 +7,7 @@ interface PollTarget<T> {
   lastResponse: T;
   /** When the last response arrived, by the monotonic clock. */
   respondedAtMs: number;
-  /** The request in progress. */
-  pending: Promise<void> | undefined;
+  pendingRequest: Promise<void> | undefined;
 }
 
 export interface PollRequest<T> {
@@ -26,14 +25,10 @@ export interface PollOptions {
   readonly freshSinceMs: number;
 }
 
-/** Repeats requests, at most one at a time for each key, and keeps the last response to each. */
 export class Poller<T> {
   readonly #targets = new Map<string, PollTarget<T>>();
 
-  /**
-   * Sends each request whose last response is older than `freshSinceMs`, and waits until all have a response or
-   * `waitMs` has passed.
-   */
+  /** Sends the requests whose last response is stale, and waits until all have responded or `waitMs` has passed. */
   async poll(requests: readonly PollRequest<T>[], { waitMs, freshSinceMs }: PollOptions): Promise<void> {
     if (requests.length === 0) return;
     const responses = requests.map((request) => this.#sendIfStale(request, freshSinceMs));
@@ -55,10 +50,10 @@ export class Poller<T> {
   }
 
   /** Lists the last responses. `isLate` marks those for which a newer request is still pending. */
-  listWithOverdueFlag(): readonly (T & { readonly isLate: boolean })[] {
-    return [...this.#targets.values()].map(({ lastResponse, pending }) => ({
+  listWithLateFlag(): readonly (T & { readonly isLate: boolean })[] {
+    return [...this.#targets.values()].map(({ lastResponse, pendingRequest }) => ({
       ...lastResponse,
-      isLate: pending !== undefined,
+      isLate: pendingRequest !== undefined,
     }));
   }
 
@@ -71,18 +66,18 @@ export class Poller<T> {
     const target = this.#targets.get(key) ?? {
       lastResponse: initial,
       respondedAtMs: Number.NEGATIVE_INFINITY,
-      pending: undefined,
+      pendingRequest: undefined,
     };
     this.#targets.set(key, target);
     if (target.respondedAtMs >= freshSinceMs) return;
-    target.pending ??= send()
+    target.pendingRequest ??= send()
       .then((response) => {
         target.lastResponse = response;
         target.respondedAtMs = performance.now();
       })
       .finally(() => {
-        target.pending = undefined;
+        target.pendingRequest = undefined;
       });
-    await target.pending;
+    await target.pendingRequest;
   }
 }

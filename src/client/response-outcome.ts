@@ -1,5 +1,4 @@
-// Classifies the result of one HTTP request as done, retryable or fatal (thrown), and creates the client's connection
-// errors.
+// Classifies the result of an HTTP request as done, retryable or fatal (thrown), and creates connection errors.
 
 import type { IncomingHttpHeaders } from 'node:http';
 import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
@@ -30,7 +29,7 @@ export type CommandOutcome<T> =
   | AttemptOutcome<T>
   /** This attempt may have been applied, or may be applied later. */
   | { readonly type: 'doubtful'; readonly error: RaftError }
-  /** This attempt was not applied, because the cluster has dropped the session or its stored response to an earlier attempt. */
+  /** This attempt was not applied: the cluster has dropped the session, or the response to an earlier attempt. */
   | { readonly type: 'expired'; readonly error: RaftError };
 
 /** Classifies the result of sending one command. Throws if a retry would fail in the same way. */
@@ -38,10 +37,7 @@ export function classifyCommandResult(server: string, exchange: ExchangeResult):
   return classifyWriteResult(server, exchange, parseCommandResponse);
 }
 
-/**
- * Like `classifyCommandResult`, for a batch of `count` commands. A `done` outcome may hold only the first results,
- * and the failure that stopped the batch.
- */
+/** Like `classifyCommandResult`, for `count` commands. `done` may hold only the first results, and a failure. */
 export function classifyBatchResult(
   server: string,
   exchange: ExchangeResult,
@@ -102,10 +98,7 @@ function classifyCommandError(server: string, error: RaftError): CommandOutcome<
 /** Error codes that mean that the request never reached the leader. */
 const NOT_FORWARDED_CODES: ReadonlySet<RaftErrorCode> = new Set(['no-leader', 'not-leader', 'stopping']);
 
-/**
- * Classifies the result of an admin request, such as a membership change. Allows a retry only if the leader never
- * received the request. Throws the leader's errors.
- */
+/** Classifies the result of an admin request. Allows a retry only if the leader never received the request. */
 export function classifyAdminResult<T>(
   server: string,
   exchange: ExchangeResult,
@@ -147,7 +140,6 @@ export function classifyReadError(error: RaftError): AttemptOutcome<never> {
   throw error;
 }
 
-/** Creates the error for a node whose release does not support a request. */
 function createOldReleaseError(server: string, cause: RaftError): RaftError {
   return new RaftError('unsupported', `${server} has an older version of raft. Nothing was changed.`, {
     suggestions: ['raft status   # shows the version of each node'],
@@ -155,10 +147,7 @@ function createOldReleaseError(server: string, cause: RaftError): RaftError {
   });
 }
 
-/**
- * Creates the error for a request that failed without a response and had no effect. `failure.cause` selects it: TLS
- * failure, other cluster, or else `unreachable`.
- */
+/** Creates the error for a request that failed without a response and had no effect. */
 export function createExchangeError(server: string, failure: Extract<ExchangeResult, { type: 'failed' }>): RaftError {
   const { cause, reason } = failure;
   if (cause === 'certificate') return createTlsConnectError(server, failure);
@@ -174,7 +163,6 @@ export function createUnreachableError(server: string, reason: string): RaftErro
 /** A failed TLS connection. `reason` is a clause about the server, and `code` is the Node.js error code. */
 type TlsFailure = Pick<Extract<ExchangeResult, { type: 'failed' }>, 'reason' | 'code'>;
 
-/** Creates the error for a TLS connection that could not be established. */
 export function createTlsConnectError(server: string, failure: TlsFailure): RaftError {
   const { why, suggestions } = explainCertificateProblem(failure);
   return new RaftError('not-permitted', `Could not connect to ${server}: ${why}.`, { suggestions });
@@ -210,7 +198,6 @@ export function createAllDownError(addressCount: number, cause: RaftError): Raft
   });
 }
 
-/** Creates the error for an HTTP response that does not come from a Raft node. */
 export function createUnexpectedStatusError(server: string, status: number): RaftError {
   return new RaftError('unsupported', `The server at ${server} is not a Raft node (HTTP status ${status}).`, {
     suggestions: ['Check the address.'],

@@ -31,10 +31,7 @@ export type ServerReport =
 /** Fetches the status of one server, with its own timeout. Never rejects. */
 export type FetchServerReport = (server: string) => Promise<ServerReport>;
 
-/**
- * Queries all servers in parallel. Resolves early once a majority has responded and includes the leader, so that a
- * server that hangs causes no delay.
- */
+/** Queries all servers in parallel. Resolves once a majority and the leader respond, so a hung server adds no delay. */
 export function surveyServers(
   servers: readonly string[],
   fetchReport: FetchServerReport,
@@ -53,15 +50,14 @@ export function surveyServers(
 }
 
 /**
- * Throws if a retry would not help: no process listens at any address, or most servers belong to another cluster.
- * `asked` is the number of nodes. `isFirstContact` means that the client did not know its cluster id before this
- * survey, so any mix of clusters is an error.
+ * Throws if a retry would not help: no process listens at any address, or most servers belong to another cluster. If
+ * the client did not know its cluster id before this survey (`isFirstContact`), any mix of clusters is an error.
  */
 export function throwIfNotRetryable(
   reports: readonly ServerReport[],
-  { asked, isFirstContact }: { readonly asked: number; readonly isFirstContact: boolean },
+  { nodeCount, isFirstContact }: { readonly nodeCount: number; readonly isFirstContact: boolean },
 ): void {
-  const allDownError = findAllDownError(reports, asked);
+  const allDownError = findAllDownError(reports, nodeCount);
   if (allDownError !== undefined) throw allDownError;
   const otherClusterReports = reports.filter(isFromOtherCluster);
   const [otherClusterReport] = otherClusterReports;
@@ -70,7 +66,6 @@ export function throwIfNotRetryable(
   if (isFirstContact) assertOneCluster(reports);
 }
 
-/** Returns an error if no process listens at any address. */
 function findAllDownError(reports: readonly ServerReport[], nodeCount: number): RaftError | undefined {
   const [first] = reports;
   const areAllDown = reports.every((report) => report.type === 'silent' && report.isRefused);
@@ -125,12 +120,11 @@ function countResponders(reports: readonly ServerReport[]): number {
 }
 
 /**
- * Counts the nodes that were queried and those that responded. `servers` are the URLs that the user gave, `members`
- * those that the cluster reported.
+ * Counts the nodes that were queried (`asked`) and that responded (`answered`). `servers` are the URLs that the user
+ * gave, `members` the URLs that the cluster reported.
  *
- * One node may have several addresses, such as `localhost` and `127.0.0.1`. If it responds, its id makes it count
- * once. If it does not, it cannot be matched between the two lists, so the total is the length of the longer list,
- * not of their union.
+ * The two lists may name one node differently (`localhost`, `127.0.0.1`), and only a response reveals its id. So
+ * `asked` is the length of the longer list, not of their union.
  */
 export function computeResponseCounts(
   reports: readonly ServerReport[],
@@ -171,10 +165,7 @@ export function findLeaderUrl(reports: readonly ServerReport[]): string | undefi
   return collectStatuses(reports).flatMap(({ leaderUrl }) => leaderUrl ?? [])[0];
 }
 
-/**
- * Chooses the server for commands and linearizable reads: the leader, or else a node that can forward to it. Returns
- * undefined if there is no candidate.
- */
+/** Chooses the server for commands and linearizable reads: the leader, or else a node that can forward to it. */
 export function chooseWriteServer(reports: readonly ServerReport[]): string | undefined {
   const leader = findLeaderReport(reports);
   if (leader !== undefined) return leader.server;
@@ -188,7 +179,6 @@ export function getHighestAppliedIndex(reports: readonly ServerReport[]): number
   return Math.max(0, ...collectStatuses(reports).map(({ lastApplied }) => lastApplied));
 }
 
-/** Returns the first of `servers` that reported a status. */
 export function chooseStaleReadServer(
   servers: readonly string[],
   reports: readonly ServerReport[],
@@ -249,10 +239,7 @@ function isNodeStatus(value: unknown): value is NodeStatus {
   );
 }
 
-/**
- * Lists the names of the nodes whose release does not support the feature level `level`, for an error message.
- * Returns `['the leader']` if the reports show none.
- */
+/** Names the nodes whose release does not support feature level `level`, or 'the leader' if no report shows one. */
 export function listNodesBelowLevel(level: number, reports: readonly ServerReport[]): readonly string[] {
   const statuses = reports.flatMap((report) => (report.type === 'status' ? report.status : []));
   const names = new Set(statuses.filter(({ levelMax = 0 }) => levelMax < level).map(({ name }) => name));

@@ -53,7 +53,7 @@ export interface WatchClientContext {
   readonly allowsBatches: boolean;
 }
 
-/** The pauses after each failed pass, which is one attempt on every server. The last value applies to all further passes. */
+/** The pause after each failed pass (one attempt on every server). The last value repeats. */
 const RECONNECT_BACKOFF_MS: readonly number[] = [20, 50, 100, 200, 500];
 
 /** Error codes that every server would return, so trying another one is pointless. */
@@ -63,19 +63,13 @@ const FATAL_ERROR_CODES: ReadonlySet<RaftErrorCode> = new Set(['usage', 'bad-req
 interface ServerFailure {
   readonly server: string;
   readonly error: RaftError;
-  /**
-   * `node` if the server returned the error, TLS failed or it belongs to another cluster; `client` for other problems
-   * that this client detected.
-   */
+  /** `node` for an error response, a TLS failure or a server of another cluster; `client` for any other failure. */
   readonly reportedBy: 'node' | 'client';
   /** Whether the connection was refused: no process listens at the address. */
   readonly isRefused: boolean;
 }
 
-/**
- * Yields changes once and in log order, even if servers fail: the watch tracks the next index to report, and resumes
- * from it on another server.
- */
+/** Yields each change once and in log order. If a server fails, resumes at the next index on another server. */
 export async function* watchChanges(
   client: WatchClientContext,
   options: WatchOptions,
@@ -83,7 +77,7 @@ export async function* watchChanges(
   yield* new ResumableWatch(client, options).streamEvents();
 }
 
-/** Groups consecutive changes into one list per log entry. */
+/** Yields one list of changes per log entry. `more` is set on all changes of an entry but the last. */
 export async function* groupChangesByEntry(
   changes: AsyncIterable<WatchEvent>,
 ): AsyncGenerator<readonly WatchEvent[], void> {
@@ -102,7 +96,7 @@ class ResumableWatch {
   readonly #keyQueryParams: URLSearchParams;
   /** The next index to report; undefined until a leader has sent the current index. */
   #nextIndex: number | undefined;
-  /** The highest index that any server has sent. A server is stale if it reports a lower one, or knows no leader. */
+  /** The highest log index that any server has sent. */
   #highestSeenIndex = 0;
   #phase: 'starting' | 'watching' | 'waiting' = 'starting';
   #lastProgressAtMs = performance.now();
@@ -135,7 +129,7 @@ class ResumableWatch {
     }
   }
 
-  /** Fetches the member URLs from a status. A partitioned node rejects a new watch, so it sends no heartbeat that lists them. */
+  /** Reads the member URLs from a status, because a node without a leader rejects a new watch before any heartbeat. */
   async #fetchMemberUrls(server: string): Promise<void> {
     const limits = { timeoutMs: WATCH_HEARTBEAT_MS, signal: this.#signal };
     this.#memberUrls = findReportedMemberUrls([await fetchServerReport(this.#client.agents, server, limits)]) ?? [];
@@ -172,7 +166,7 @@ class ResumableWatch {
   #openWatchStream(server: string): Promise<StreamResponse> {
     const query = new URLSearchParams(this.#keyQueryParams);
     if (this.#nextIndex !== undefined) query.set('from', String(this.#nextIndex));
-    // `together` permits several changes with the same index.
+    // `together` lets the server send several changes with the same index (one transaction).
     if (this.#client.allowsBatches) query.set('together', 'true');
     const remainingMs =
       this.#phase === 'starting' ? this.#timeoutMs - this.#getMsSinceProgress() : WATCH_IDLE_TIMEOUT_MS;
@@ -201,7 +195,7 @@ class ResumableWatch {
       switch (line.type) {
         case 'put':
         case 'delete':
-          yield* this.#bufferChange(server, line, entryChanges);
+          yield* this.#bufferUntilEntryEnds(server, line, entryChanges);
           break;
         case 'heartbeat': {
           const knowsLeader = line.leaderId !== null;
@@ -229,7 +223,7 @@ class ResumableWatch {
   }
 
   /** Appends a change to `entryChanges`. Once the log entry is complete, empties that buffer and returns its changes. */
-  #bufferChange(server: string, change: WatchEvent, entryChanges: WatchEvent[]): readonly WatchEvent[] {
+  #bufferUntilEntryEnds(server: string, change: WatchEvent, entryChanges: WatchEvent[]): readonly WatchEvent[] {
     // A server may repeat a change.
     if (this.#nextIndex !== undefined && change.index < this.#nextIndex) return [];
     entryChanges.push(change);
@@ -240,8 +234,7 @@ class ResumableWatch {
 
   /** Records that a server has sent everything up to `index`. */
   #recordProgress(server: string, index: number): void {
-    // `from` is the start index for the `watching` notice. Read it before `#nextIndex` advances, because the change
-    // at `index` may be the first one reported.
+    // Read the start index for the notice before `#nextIndex` advances past `index`.
     const from = this.#nextIndex ?? index + 1;
     this.#highestSeenIndex = Math.max(this.#highestSeenIndex, index);
     this.#nextIndex = Math.max(from, index + 1);
@@ -252,10 +245,7 @@ class ResumableWatch {
     this.#options.onNotice?.({ type: 'watching', server, from });
   }
 
-  /**
-   * Whether to abandon a server that has been stale for `staleMs`. With no other server to try, the watch stays,
-   * unless it has failed to start in time.
-   */
+  /** Whether to switch servers. With no other server to try, the watch stays unless it has failed to start in time. */
   #shouldLeaveStaleServer(staleMs: number): boolean {
     if (this.#client.servers.length > 1 || this.#memberUrls.length > 1) return staleMs >= WATCH_STALE_MS;
     return this.#phase === 'starting' && this.#getMsSinceProgress() >= this.#timeoutMs;
@@ -276,19 +266,13 @@ class ResumableWatch {
     await sleep(pauseMs, this.#signal);
   }
 
-  /**
-   * Returns the leader's URL from the error, if the watch needs a leader to learn its start index and has not tried
-   * that URL in this pass.
-   */
+  /** Returns the leader's URL, if the watch needs the leader for its start index and has not tried it in this pass. */
   #findLeaderHint({ leader }: RaftError): string | undefined {
     const url = this.#nextIndex === undefined ? leader?.url : undefined;
     return this.#passFailures.some(({ server }) => server === url) ? undefined : url;
   }
 
-  /**
-   * Called after every server has failed once. Throws if the changes were compacted, if another cluster has replaced
-   * this one, or if the watch could not start in time.
-   */
+  /** After a failed pass, throws if the changes were compacted, the cluster was replaced, or the watch cannot start. */
   #throwIfFatal(pauseMs: number): void {
     const compactedFailure = this.#passFailures.find(({ error }) => error.code === 'compacted');
     if (compactedFailure !== undefined) throw compactedFailure.error;

@@ -86,13 +86,12 @@ latency of a request includes its wait for a free connection. To measure a leade
     );
     const leaderLossWarning = describeLeaderLoss(options, result);
     if (leaderLossWarning !== undefined) this.note(leaderLossWarning);
-    // A short second run measures the best throughput that one connection can reach, reported as `optimum` in JSON.
-    // It is skipped if the leader was lost.
-    const probeProgress = new BenchmarkProgress(LIMIT_MEASUREMENT_MS);
+    // A short second run measures the best throughput of one connection (`optimum` in JSON).
+    const singleConnectionProgress = new BenchmarkProgress(LIMIT_MEASUREMENT_MS);
     const singleConnectionLimit =
       leaderLossWarning === undefined
-        ? await this.#runWithProgress('Measuring one connection', probeProgress, mainProgress, () =>
-            measureSingleConnectionLimit(options, probeProgress.recordResponse),
+        ? await this.#runWithProgress('Measuring one connection', singleConnectionProgress, mainProgress, () =>
+            measureSingleConnectionLimit(options, singleConnectionProgress.recordResponse),
           )
         : null;
     this.printResult({ leader: leaderName, ...settings, ...result, optimum: singleConnectionLimit }, () =>

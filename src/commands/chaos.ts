@@ -131,7 +131,7 @@ function validateHistoryPath(text: string): string {
   ]);
 }
 
-/** Calls `runChaos`, then writes the client history to `file`. The file is created first, so that a bad path fails early. */
+/** Runs the test, then writes the client history to `file`. Creates the file first, so that a bad path fails early. */
 async function runAndWriteHistory(
   file: string,
   { history }: ChaosRun,

@@ -105,8 +105,7 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
       await this.writeJson({ index, term, response: text ?? null, responseBase64 });
       return;
     }
-    // A terminal gets escaped text, or hex for binary data, which could garble it. A pipe gets text with a final line
-    // feed, or binary data unchanged.
+    // A terminal gets escaped text, or hex for binary data. A pipe gets a line of text, or binary data unchanged.
     const hex = `0x${Buffer.from(response).toString('hex')}`;
     const outputText = process.stdout.isTTY ? escapeMultilineIfTty(text ?? hex) : text;
     await this.write(

@@ -89,8 +89,7 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
       const lockOrSignal = await this.#acquire(client, name, options);
       // A string is the name of the signal that interrupted the wait.
       if (typeof lockOrSignal === 'string') return lockOrSignal;
-      // If the lock is lost, `runLocked` throws. No release is needed then: the cluster is unreachable, or has
-      // already expired the lock.
+      // If the lock is lost, `runLocked` throws. No release is needed then, because the lock expires.
       const exitStatus = await runLocked(lockOrSignal, {
         argv: childArgv,
         extraEnv: environment,
@@ -104,8 +103,7 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
   }
 
   #exitLikeChild(exitStatus: ExitStatus): void {
-    // If the child died of SIGINT, die of SIGINT too: after Ctrl-C, a shell aborts its script only if the process
-    // that it ran was killed by that signal.
+    // Re-raise SIGINT: after Ctrl-C, a shell aborts its script only if the command was killed by that signal.
     if (exitStatus === 'SIGINT') process.removeAllListeners(exitStatus).kill(process.pid, exitStatus);
     if (exitStatus !== 0) this.exit(typeof exitStatus === 'string' ? getSignalExitCode(exitStatus) : exitStatus);
   }
@@ -115,8 +113,7 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
     const waitController = new AbortController();
     this.setSignalHandler((signal) => waitController.abort(signal));
     const onWait = (lock: LockState): void => {
-      // Without a terminal, report the wait only if this process itself runs under the same lock (`RAFT_LOCK_NAME`):
-      // it may be waiting for its own parent.
+      // Report the wait on a terminal, or if a parent `raft lock` holds the same lock, which may be a deadlock.
       if (process.stderr.isTTY || process.env.RAFT_LOCK_NAME === name)
         this.note(escapeLineIfTty(`Waiting for the lock, which is ${formatLockHolders(lock)}.`, process.stderr));
     };

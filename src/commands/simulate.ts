@@ -125,7 +125,7 @@ shows the shortest list of faults that was found, and the command that reproduce
     this.exit(VIOLATION_EXIT_CODE[hasSafetyViolation ? 'safety' : 'liveness']);
   }
 
-  /** Runs the seeds with a progress bar. With `--json` there is no bar, because the output has one line per finished seed. */
+  /** With `--json` there is no progress bar, because the output has one line per finished seed. */
   async #runSeedsWithProgress(
     request: SeedsRequest,
     onReport: (report: SeedReport, bar: LiveBar) => Promise<void>,

@@ -54,7 +54,6 @@ If all members are down, give their data directories, or copies of them: it says
     this.exit(overview.leader === null ? getExitCode('no-leader') : 0);
   }
 
-  /** Inspects the data directories of stopped members: runs `raft log verify` for one directory, `raft log diff` for several. */
   async #inspectOffline(directories: readonly string[]): Promise<void> {
     const url = directories.find((each) => /^https?:/.test(each));
     if (url !== undefined)
@@ -75,14 +74,11 @@ async function formatStatusReport(overview: ClusterOverview, { localCluster }: T
   return [text, ...(extraLines.length === 0 ? [] : ['', ...extraLines])].join('\n');
 }
 
-/**
- * Returns the names of nodes that were removed and have stopped. Empty without a leader, because the known
- * configuration may be stale.
- */
+/** Names the nodes that were removed and have stopped. Empty without a leader, since the members may be stale. */
 function listRemovedNodes({ leader, nodes }: ClusterOverview): readonly string[] {
   if (leader === null) return [];
   // Check for `stopped` too: a node that is rejoining is also removed for a moment, but its process keeps running.
-  return nodes.flatMap(({ name, part: suffrage, state }) =>
-    state === 'stopped' && suffrage === 'removed' ? (name ?? []) : [],
+  return nodes.flatMap(({ name, part: membership, state }) =>
+    state === 'stopped' && membership === 'removed' ? (name ?? []) : [],
   );
 }

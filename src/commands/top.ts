@@ -16,7 +16,6 @@ import { readRecording } from '../operate/recording/read-recording.ts';
 
 const DEFAULT_INTERVAL_MS = 1_000;
 
-/** Width of the output if it goes to a file or a pipe. */
 const NON_TTY_COLUMNS = 100;
 
 export class Top extends BaseCommand {
@@ -127,7 +126,6 @@ recording has the names and addresses of the nodes, but no keys and values.`;
   }
 }
 
-/** Flags that apply only to a live cluster, not to `--replay`. */
 const LIVE_ONLY_FLAGS = [
   'record',
   'once',
@@ -142,7 +140,6 @@ const LIVE_ONLY_FLAGS = [
   'user',
 ] as const;
 
-/** Throws `usage` for a flag that would have no effect in combination with another. */
 function checkFlagConflicts(flags: Readonly<Record<string, unknown>>): void {
   const liveFlag = LIVE_ONLY_FLAGS.find((name) => flags[name] !== undefined);
   if (flags.replay !== undefined && liveFlag !== undefined)

@@ -4,9 +4,8 @@ export class AssertionFailure extends Error {
 }
 
 /**
- * Throws if `condition` is false, in production too: a faulty node must not continue. `messageNumbers` are appended
- * to the message. Hot paths pass them separately, because a template string would be built even if the assertion
- * holds.
+ * Throws if `condition` is false, in production too: a faulty node must not continue. Hot paths pass `messageNumbers`
+ * to append, because a template string would be built even if the assertion holds.
  */
 export function assert(condition: unknown, message: string, ...messageNumbers: readonly number[]): asserts condition {
   if (!condition) throw new AssertionFailure([message, ...messageNumbers].join(' '));
@@ -17,7 +16,6 @@ export function assertNever(value: never, description = 'case'): never {
   throw new AssertionFailure(`Unknown ${description}: ${JSON.stringify(value)}`);
 }
 
-/** Returns `value`, or throws an `AssertionFailure` if it is null or undefined. */
 export function requirePresent<T>(value: T | undefined | null, description: string): T {
   if (value === undefined || value === null) throw new AssertionFailure(`Missing ${description}`);
   return value;

@@ -17,10 +17,7 @@ export function toBytes(bytesOrText: Uint8Array | string): Uint8Array {
   return typeof bytesOrText === 'string' ? encodeUtf8(bytesOrText) : bytesOrText;
 }
 
-/**
- * ASCII text up to this length is encoded without `TextEncoder`. V8 keeps short arrays on its own heap, which costs a
- * fraction of the encoder's allocation.
- */
+/** Shorter ASCII text bypasses `TextEncoder`: V8 allocates short arrays on its own heap, which is much cheaper. */
 const SHORT_TEXT_LENGTH_MAX = 64;
 
 function tryEncodeAscii(text: string): Uint8Array | undefined {
@@ -75,10 +72,7 @@ export function setUint64(bytes: Uint8Array, offset: number, value: number): voi
   setUint32(bytes, offset + 4, Math.floor(value / 2 ** 32));
 }
 
-/**
- * Allocates uninitialized bytes, which the caller must overwrite. Short arrays come from a shared pool, because a
- * separate allocation for each command or message takes longer than filling it.
- */
+/** Allocates uninitialized bytes, which the caller must overwrite. For speed, short arrays share a pool. */
 export function allocateUnsafe(byteCount: number): Uint8Array {
   const { buffer, byteOffset, length } = Buffer.allocUnsafe(byteCount);
   return new Uint8Array(buffer, byteOffset, length);
@@ -118,10 +112,7 @@ export function startsWith(bytes: Uint8Array, prefix: Uint8Array, start = 0): bo
   return true;
 }
 
-/**
- * Returns the size of `text` in memory or in UTF-8, whichever is larger. V8 uses two bytes for every character of a
- * string if any of them is beyond Latin-1.
- */
+/** Returns the larger of the sizes in UTF-8 and in memory, where V8 uses 2 bytes a character unless all are Latin-1. */
 export function estimateTextBytes(text: string): number {
   const bytes = Buffer.byteLength(text);
   return bytes > text.length && NON_LATIN1_PATTERN.test(text) ? Math.max(bytes, 2 * text.length) : bytes;

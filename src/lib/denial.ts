@@ -1,7 +1,6 @@
 /**
- * A machine-readable reason why a TLS connection or request was rejected; it accompanies the error message. A
- * `server-…` cause means that the client rejected the server during the handshake. A `client-…` cause is sent by the
- * node that rejected the client.
+ * A machine-readable reason for a TLS rejection. `server-…`: the client rejected the server during the handshake.
+ * `client-…`: the node rejected the client.
  */
 export interface Denial {
   readonly cause: DenialCause;

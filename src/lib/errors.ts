@@ -44,7 +44,6 @@ export type RaftErrorCode =
 interface ErrorMapping {
   /** Exit code of a command that fails with this error, from sysexits.h if possible. */
   readonly exitCode: number;
-  /** Status of an HTTP response that carries this error. */
   readonly httpStatus: number;
 }
 
@@ -135,7 +134,6 @@ export function isRaftErrorCode(text: string): text is RaftErrorCode {
   return Object.hasOwn(ERROR_MAPPINGS, text);
 }
 
-/** Returns the message of an `Error`, or any other thrown value as text. */
 export function getErrorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
@@ -147,9 +145,8 @@ export function toRaftError(error: unknown): RaftError {
 }
 
 /**
- * Creates the error for a client whose command made the state machine's `apply` fail. The code is `outcome-unknown`,
- * because the command is already committed and can still take effect on any node where `apply` succeeds.
- * `machineError` becomes the cause.
+ * Creates the error for a command that made the state machine's `apply` fail. The code is `outcome-unknown`, because
+ * the command is committed and can still take effect on a node where `apply` succeeds.
  */
 export function createApplyError(machineError: RaftError): RaftError {
   return new RaftError('outcome-unknown', machineError.message, {
@@ -158,10 +155,7 @@ export function createApplyError(machineError: RaftError): RaftError {
   });
 }
 
-/**
- * Creates the error for a feature that every node must support before it is used. It names the nodes that run an
- * older release, and those that do not respond.
- */
+/** Creates the error for a feature that every node must support, naming the old and the unresponsive nodes. */
 export function createNotUpgradedError(
   oldNodes: readonly string[],
   unresponsiveNodes: readonly string[] = [],
@@ -175,8 +169,8 @@ export function createNotUpgradedError(
 }
 
 /**
- * Creates the error for data that is intact, but in a format that this version does not know. This is not damage: the
- * node stops, changes nothing and stays a member. `problem` is a clause without a full stop.
+ * Creates the error for intact data in an unknown format. This is not damage: the node stops, changes nothing and
+ * stays a member. `problem` starts the message, and has no final period.
  */
 export function createOtherVersionError(problem: string): RaftError {
   return new RaftError('unsupported', `${problem}: another version of raft wrote it. Nothing was changed.`, {

@@ -8,10 +8,7 @@ export interface KnownNode {
   readonly url: string;
 }
 
-/**
- * Finds the node whose id, name or address (with or without the scheme) is `text`. Returns undefined if none matches.
- * Throws a `usage` error if several do.
- */
+/** Finds the node whose id, name or address (scheme optional) is `text`. Throws `usage` if several match. */
 export function findNode<T extends KnownNode>(nodes: readonly T[], text: string): T | undefined {
   const matchersByPriority: readonly ((node: T) => boolean)[] = [
     ({ id }) => id === text,
@@ -41,7 +38,6 @@ function matchesAddress(url: string, text: string, isSameHost: (a: string, b: st
 
 const LOOPBACK_ADDRESSES: readonly string[] = ['127.0.0.1', '[::1]'];
 
-/** Whether one host is `localhost` and the other is a loopback address. */
 function areLocalhostAliases(a: string, b: string): boolean {
   return (a === 'localhost' && LOOPBACK_ADDRESSES.includes(b)) || (b === 'localhost' && LOOPBACK_ADDRESSES.includes(a));
 }

@@ -6,10 +6,7 @@ export function getSystemErrorCode(error: unknown): string | undefined {
   return typeof error.code === 'string' ? error.code : undefined;
 }
 
-/**
- * Formats a system error as a clause, such as `permission denied, EACCES`. Drops the system call and path that Node
- * adds, which the user already knows.
- */
+/** Formats a system error without Node's system call and path, such as `permission denied, EACCES`. */
 export function describeSystemError(error: unknown): string {
   const message = getErrorMessage(error);
   const [, code, description] = /^(E[A-Z0-9]+): (.+?)(?:, \w+(?: '.*')?)?$/s.exec(message) ?? [];

@@ -1,5 +1,4 @@
-// Hashing with FNV-1a, and CRC-32 for long text: fast, and identical on every host. It is not cryptographic, so do not
-// use it for secrets or against attackers.
+// Fast hashing (FNV-1a, and CRC-32 for long text) that is identical on every host. It is not cryptographic.
 
 import { crc32 } from 'node:zlib';
 

@@ -4,7 +4,6 @@ export function isObjectOrArray(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null;
 }
 
-/** Whether a value is an object, but not an array. */
 export function isRecord(value: unknown): value is JsonObject {
   return isObjectOrArray(value) && !Array.isArray(value);
 }

@@ -20,10 +20,7 @@ export function isLinkBlocked({ cuts }: LinkFaults, from: string, to: string): b
   return cuts.some((link) => link.from === from && link.to === to);
 }
 
-/**
- * Parses a local cluster's `network.json`, the file from which its nodes read the faults. Returns undefined if it is
- * malformed.
- */
+/** Parses a local cluster's `network.json`, from which its nodes read the faults. Returns undefined if malformed. */
 export function parseLinkFaults(text: string): LinkFaults | undefined {
   try {
     const { cuts, delayMs }: LinkFaults = JSON.parse(text);

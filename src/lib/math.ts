@@ -4,8 +4,6 @@ export function sum(numbers: Iterable<number>): number {
   return total;
 }
 
-/** Returns the larger bigint. `Math.max` and `Math.min` do not accept bigints. */
-
 export function maxBigInt(a: bigint, b: bigint): bigint {
   return a > b ? a : b;
 }

@@ -1,4 +1,4 @@
-// Parses the node addresses that users type or paste into base URLs, and catches common mistakes.
+// Turns the node addresses that users type or paste into base URLs, and catches common mistakes.
 
 import { RaftError } from './errors.ts';
 import { MEMBER_URL_BYTES_MAX } from './limits.ts';
@@ -15,7 +15,6 @@ export type Scheme = 'http' | 'https';
 /** Wildcard addresses, as `URL` normalizes them. Other spellings, such as `0` and `[::ffff:0.0.0.0]`, become one of these. */
 const WILDCARD_HOSTS: ReadonlySet<string> = new Set(['0.0.0.0', '[::]', '[::ffff:0:0]']);
 
-/** Returns https if there is a certificate, otherwise http. */
 export function getDefaultScheme(certificate: object | undefined): Scheme {
   return certificate === undefined ? 'http' : 'https';
 }
@@ -36,25 +35,19 @@ export function tryParseBaseUrl(text: string, scheme: Scheme = 'http'): string |
   return isHttpBaseUrl ? withScheme.replace(/\/+$/, '') : undefined;
 }
 
-/** Strips the scheme: `http://127.0.0.1:7600` becomes `127.0.0.1:7600`. */
 export function stripScheme(url: string): string {
   return url.replace(/^https?:\/\//, '');
 }
 
-/** Splits a list of addresses at commas or whitespace. */
 export function splitAddresses(text: string): readonly string[] {
   return text.trim().split(/\s*,\s*|\s+/);
 }
 
-/** Removes invisible characters from a pasted address, and replaces typographic dashes with hyphens. */
 export function cleanAddress(text: string): string {
   return text.replace(INVISIBLE_CHARACTERS, '').replace(TYPOGRAPHIC_DASHES, '-').trim();
 }
 
-/**
- * Returns an example of a valid address to show for the invalid `text`: IPv6 with brackets if `text` is IPv6 without
- * them, otherwise 127.0.0.1 with the user's bare port or the default port.
- */
+/** Returns an example of a valid address that resembles the invalid `text`. */
 export function suggestAddress(text: string): string {
   if (BARE_IPV6_PATTERN.test(text.trim())) return '[::1]:7600';
   return `127.0.0.1:${PORT_ONLY_PATTERN.exec(text.trim())?.[1] ?? 7600}`;
@@ -89,10 +82,7 @@ export function parseBaseUrl(text: string, scheme?: Scheme): string {
   });
 }
 
-/**
- * Parses a client's `servers` option into base URLs. It is `unknown` because plain JavaScript can pass anything.
- * Throws `usage` if there is no address, or if one is invalid.
- */
+/** Parses a client's `servers` option, which in JavaScript can be anything. Throws `usage` if empty or invalid. */
 export function parseBaseUrls(servers: unknown, scheme: Scheme): readonly string[] {
   const urls = [servers ?? []]
     .flat()
@@ -112,15 +102,11 @@ export function isPeerUrl(text: string): boolean {
   return match !== null;
 }
 
-/**
- * Whether a URL has a wildcard address such as 0.0.0.0. A server can listen on it, but connecting to it reaches only
- * the caller's own host.
- */
+/** Whether a URL has an address such as 0.0.0.0: a server can listen on it, but other hosts cannot connect to it. */
 export function isWildcardUrl(url: string): boolean {
   return URL.canParse(url) && WILDCARD_HOSTS.has(new URL(url).hostname);
 }
 
-/** Throws `usage` if a member's URL has a wildcard address. */
 export function throwIfWildcardUrl(url: string): void {
   if (!isWildcardUrl(url)) return;
   throw new RaftError('usage', `Other nodes cannot reach a member at ${url}.`, {
@@ -128,7 +114,6 @@ export function throwIfWildcardUrl(url: string): void {
   });
 }
 
-/** Whether `url` is reachable only from the same host. */
 export function isLoopbackUrl(url: string): boolean {
   return URL.canParse(url) && /^(localhost|127\..*|\[::1\])$/.test(new URL(url).hostname);
 }

@@ -49,7 +49,6 @@ export class SortedKeys {
     }
   }
 
-  /** Returns the index of the chunk that `key` belongs to. */
   #findChunkIndex(key: string): number {
     let low = 1;
     let high = this.#chunks.length;

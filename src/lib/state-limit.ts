@@ -1,9 +1,6 @@
 import { MACHINE_STATE_BYTES_MAX } from './limits.ts';
 
-/**
- * How much larger than the state machine's state the heap must be: it also holds a snapshot in progress, requests and
- * recent changes.
- */
+/** Besides the state machine's state, the heap also holds a snapshot in progress, requests and recent changes. */
 const HEAP_TO_STATE_RATIO = 4;
 
 const MIB = 2 ** 20;
@@ -13,10 +10,7 @@ export function computeStateBytesMax(heapBytes: number): number {
   return Math.min(MACHINE_STATE_BYTES_MAX, Math.floor(heapBytes / HEAP_TO_STATE_RATIO));
 }
 
-/**
- * Returns the Node.js option that would allow a state twice as large as `stateBytesMax`, up to
- * `MACHINE_STATE_BYTES_MAX`. Returns undefined if that limit is already reached.
- */
+/** Returns the Node.js option that doubles the state limit, up to `MACHINE_STATE_BYTES_MAX`; undefined at that cap. */
 export function suggestLargerHeap(stateBytesMax: number): string | undefined {
   if (stateBytesMax >= MACHINE_STATE_BYTES_MAX) return undefined;
   const stateBytes = Math.min(MACHINE_STATE_BYTES_MAX, 2 * stateBytesMax);

@@ -4,7 +4,6 @@ import { crc32 } from './crc.ts';
 import { FOLD_MODULE } from './fold-module.ts';
 import { FRAME_HEADER_BYTES, type Position } from './frame.ts';
 
-/** The result of checking consecutive frames in one pass. */
 export interface FrameBatch {
   /** The offset in the given bytes at which the last frame ends. */
   readonly endOffset: number;
@@ -35,10 +34,7 @@ interface WasmExports {
   readonly remainderBytes: { readonly value: number };
   /** The address of the area for input frames. */
   readonly framesAt: { readonly value: number };
-  /**
-   * `index` and `term` are in/out parameters of `check`: before the call, the entry before the first frame; after it,
-   * the last entry checked.
-   */
+  /** In/out parameters of `check`: the entry before the first frame, and after the call the last entry checked. */
   readonly index: { value: bigint };
   readonly term: { value: bigint };
   /** Checks the frames from address `start` that begin before `startLimit` and end by `endLimit`. Returns where it stopped. */
@@ -84,10 +80,7 @@ export class BatchCrcChecker {
     this.#zeroRemainderCrc = crc32(new Uint8Array(this.#remainder.length));
   }
 
-  /**
-   * Creates a checker. Returns undefined if this process or CPU cannot run the module; callers then verify each
-   * checksum separately.
-   */
+  /** Returns undefined if this process or CPU cannot run the module. Callers then verify each checksum separately. */
   static create(): BatchCrcChecker | undefined {
     if (typeof WebAssembly === 'undefined') return undefined;
     try {
@@ -100,18 +93,14 @@ export class BatchCrcChecker {
   }
 
   /**
-   * Returns a buffer in the module's memory, so that bytes read into it need no copy. Every call returns the same
-   * memory, so only one scan may use it, and each read overwrites the last. Returns undefined if `length` does not
-   * fit.
+   * Returns a buffer in the module's memory, which saves a copy, or undefined if `length` does not fit. Every call
+   * returns the same memory, so only one scan may use it, and each read overwrites the last.
    */
   getReadBuffer(length: number): Uint8Array | undefined {
     return length + TRAILING_PADDING_BYTES <= this.#frameArea.length ? this.#frameArea.subarray(0, length) : undefined;
   }
 
-  /**
-   * Checks consecutive frames up to the first one that is out of order. Returns undefined if no frame could be
-   * checked. Leaves the bytes unchanged.
-   */
+  /** Checks frames up to the first one that is out of order; undefined if there are none. Leaves `bytes` unchanged. */
   check({ bytes, startOffset, previousPosition }: FrameBatchRequest): FrameBatch | undefined {
     const length = Math.min(bytes.length - startOffset, this.#frameArea.length - TRAILING_PADDING_BYTES);
     const startLimit = length - FRAME_HEADER_BYTES + 1;

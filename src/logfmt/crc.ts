@@ -3,9 +3,8 @@ import smallCrc32 from 'crc-32';
 import crc32cModule from 'crc-32/crc32c.js';
 
 /**
- * Inputs of at least this size use the native CRC. For smaller ones, JavaScript is faster than a call into native
- * code. On Node 20.20, JavaScript takes 41 ns for 24 bytes (native: 98 ns) and 28,600 ns for 64 KiB (native: 9,600
- * ns).
+ * The size from which the native CRC is faster than JavaScript (on Node 20.20, 24 bytes: 98 ns against 41 ns; 64 KiB:
+ * 9.6 µs against 28.6 µs).
  */
 const NATIVE_CRC_BYTES_MIN = 448;
 

@@ -48,32 +48,25 @@ export interface Problem {
   readonly length: number;
   /** The log index found or expected at this offset, if known. */
   readonly index?: bigint;
-  /** A human-readable description. */
   readonly detail: string;
   /** Whether this problem makes a node refuse to start. */
   readonly fatal: boolean;
 }
 
-/**
- * Whether a problem is only the preallocated zeros at the end of a log. Every crash leaves them, so they do not count
- * as damage.
- */
+/** Whether a problem is only preallocated zeros. Every crash leaves them, so they do not count as damage. */
 export function isPreallocated({ kind, fatal }: Pick<Problem, 'kind' | 'fatal'>): boolean {
   return kind === 'zero-tail' && !fatal;
 }
 
-/**
- * Whether a file is known to be a log: `unknown` until a valid frame is found, then `log`. Only in a known log does a
- * header with a wrong checksum count as a damaged frame.
- */
+/** `log` once a valid frame is found. Only then does a header with a wrong checksum count as a damaged frame. */
 export type FileIdentity = 'log' | 'unknown';
 
 /** What a scan knows about a damaged region. Offsets are from the start of the file. */
 export interface DamageEvidence {
   readonly offset: number;
   /** The offset of the next valid frame, or the end of the file. */
-  readonly end: number;
-  /** The log index of the frame at `end`; undefined if no valid frame follows. */
+  readonly endOffset: number;
+  /** The log index of the frame at `endOffset`; undefined if no valid frame follows. */
   readonly nextIndex: bigint | undefined;
   /** The offset just past the last nonzero byte of the file. Always greater than `offset`. */
   readonly dataEnd: number;
@@ -83,7 +76,6 @@ export interface DamageEvidence {
   /** The bytes at `offset`, read as a frame header. */
   readonly header: RawFrameHeader;
   readonly expected: ExpectedEntry;
-  /** `log` if valid frames precede the damage. */
   readonly fileIdentity: FileIdentity;
   /** The correct SIZE if the frame is intact except for one flipped bit. Only the first damage in a file is checked for this. */
   readonly sizeWithoutBitFlip: number | undefined;
@@ -147,18 +139,14 @@ function classifyMidLogDamage(evidence: DamageEvidence, frameLabel: string): Dam
   };
 }
 
-/**
- * Returns a message suffix with the range of lost entries. It is empty if at most one was lost, or if that many could
- * not fit in the damaged region.
- */
-function describeLostEntries({ expected, nextIndex, offset, end }: DamageEvidence): string {
+/** Returns a suffix with the range of lost entries; empty for at most one, or for more than the region can hold. */
+function describeLostEntries({ expected, nextIndex, offset, endOffset }: DamageEvidence): string {
   if (expected.index === undefined || nextIndex === undefined || nextIndex <= expected.index + 1n) return '';
-  return nextIndex <= expected.index + countEntriesThatFit(offset, end)
+  return nextIndex <= expected.index + countEntriesThatFit(offset, endOffset)
     ? `; entries ${expected.index} to ${nextIndex - 1n} are damaged`
     : '';
 }
 
-/** Returns the maximum number of entries that fit between two offsets. */
 export function countEntriesThatFit(offset: number, end: number): bigint {
   return BigInt(Math.floor((end - offset) / FRAME_BYTES_MIN));
 }

@@ -1,5 +1,4 @@
-// Reads the possibly damaged header of a frame (the record of one log entry), and judges whether its fields are
-// plausible at that position in the log.
+// Reads the possibly damaged header of a frame (one entry on disk), and judges whether its fields are plausible.
 
 import { FRAME_COMMAND_BYTES_MAX, INDEX_MAX, TERM_JUMP_MAX } from '../lib/limits.ts';
 import { FRAME_FIELD_OFFSETS, FRAME_HEADER_BYTES } from './frame.ts';

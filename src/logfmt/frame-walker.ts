@@ -12,10 +12,7 @@ export interface OrderViolation {
   readonly current: Position;
 }
 
-/**
- * A callback for each valid frame. `offset` is its offset in the file, `bufferOffset` its offset in `bytes`, and
- * `size` the length of its command. See also `ScanVisitor.frame`.
- */
+/** Called for each valid frame. `offset` is in the file, `bufferOffset` in `bytes`; `size` is the command's length. */
 export type FrameCallback = (
   offset: number,
   index: number,
@@ -28,9 +25,8 @@ export type FrameCallback = (
 const UINT32_RANGE = 0x1_0000_0000;
 
 /**
- * The shortest run of frames worth verifying as one checksum batch. After a shorter batch, this many bytes are
- * checked frame by frame: in a file with many irregularities, starting a new batch after each costs more than it
- * saves.
+ * After a shorter checksum batch, this many bytes are checked frame by frame: in a badly damaged file, starting a
+ * batch after each problem costs more than it saves.
  */
 const CRC_BATCH_BYTES_MIN = 64 * 1024;
 
@@ -43,10 +39,7 @@ export class FrameWalker {
   readonly #onOrderViolation: (violation: OrderViolation) => void;
   /** Verifies many checksums at once. If undefined, each checksum is verified separately. */
   readonly #batchChecker: BatchCrcChecker | undefined;
-  /**
-   * The file offset at which batch checking may resume. Frames before it are checked one by one, because a batch was
-   * damaged or short.
-   */
+  /** After a damaged or short batch, frames are checked one by one up to this file offset. */
   #nextBatchOffset = 0;
   #entryCount = 0;
   #firstPosition: Position | undefined;
@@ -103,18 +96,15 @@ export class FrameWalker {
     }
   }
 
-  /**
-   * Consumes the valid frames from file offset `startOffset` on, as far as `window` has buffered them. Returns the
-   * file offset at which it stopped.
-   */
+  /** Consumes the valid frames that `window` has buffered, and returns the file offset at which it stopped. */
   consume(window: FileWindow, startOffset: number): number {
-    if (this.#batchChecker === undefined) return this.#consumeSingly(window, startOffset, window.fileBytes);
+    if (this.#batchChecker === undefined) return this.#consumeOneByOne(window, startOffset, window.fileBytes);
     let fileOffset = startOffset;
     while (fileOffset < window.fileBytes) {
       if (fileOffset >= this.#nextBatchOffset)
         fileOffset = this.#consumeBatches(this.#batchChecker, window, fileOffset);
       // Check the frame that ended the batch on its own, to find out what is wrong with it.
-      const stopOffset = this.#consumeSingly(window, fileOffset, Math.max(this.#nextBatchOffset, fileOffset + 1));
+      const stopOffset = this.#consumeOneByOne(window, fileOffset, Math.max(this.#nextBatchOffset, fileOffset + 1));
       if (stopOffset === fileOffset) return fileOffset;
       fileOffset = stopOffset;
     }
@@ -122,7 +112,7 @@ export class FrameWalker {
   }
 
   /** Checks the frames that start before `limitOffset` one by one, and returns the file offset at which it stopped. */
-  #consumeSingly(window: FileWindow, startOffset: number, limitOffset: number): number {
+  #consumeOneByOne(window: FileWindow, startOffset: number, limitOffset: number): number {
     const { bytes, view, chunkOffset } = window;
     const length = bytes.length;
     let bufferOffset = startOffset - chunkOffset;
@@ -200,10 +190,7 @@ export class FrameWalker {
     return indexHigh === this.#previousIndexHigh + 1 && indexLow === 0 && this.#previousIndexLow === UINT32_RANGE - 1;
   }
 
-  /**
-   * Reports why `current` cannot follow the previous entry. A lower term is reported along with a gap, but not with a
-   * repeated index, which already explains it.
-   */
+  /** A lower term is reported along with a gap, but not with a repeated index, which already explains it. */
   #reportOrderViolation(offset: number, current: Position): void {
     const previous = this.#getPreviousPosition();
     if (this.#isIndexKnown && current.index <= previous.index) {

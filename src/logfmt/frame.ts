@@ -29,7 +29,6 @@ export const FRAME_BYTES_MIN: number = FRAME_HEADER_BYTES + 1;
 
 const UINT64_MAX = 2n ** 64n - 1n;
 
-/** The index and term of a log entry. */
 export interface Position {
   readonly index: bigint;
   readonly term: bigint;
@@ -59,7 +58,6 @@ export interface DecodedEntries {
   readonly stopReason: 'complete' | 'incomplete' | 'damaged';
 }
 
-/** Returns the length of an entry's frame, including the header. */
 export function getFrameBytes(entry: Pick<Entry, 'command'>): number {
   return FRAME_HEADER_BYTES + entry.command.length;
 }
@@ -98,10 +96,7 @@ export function encodeRawFrame(frame: Omit<RawFrame, 'offset'>): Uint8Array {
   return bytes;
 }
 
-/**
- * Decodes the frame at `bufferOffset` in `bytes`. Never throws on damaged input, and never allocates memory based on
- * SIZE, which may be damaged.
- */
+/** Never throws on damaged input, and never allocates memory based on SIZE, which may be damaged. */
 export function decodeFrame(bytes: Uint8Array, bufferOffset = 0, fileOffset: number = bufferOffset): DecodedFrame {
   const lengthOrError = checkFrame(bytes, bufferOffset);
   return typeof lengthOrError === 'number'
@@ -182,9 +177,8 @@ function finishFrame(bytes: Uint8Array, bufferOffset: number, command: Uint8Arra
 let frameCache: { readonly entries: readonly Entry[]; readonly frames: Uint8Array } | undefined;
 
 /**
- * Like `encodeFrames`, but reuses the most recently cached frames if the entries are the same objects. A leader sends
- * the same frames to its disk and to each peer, and a follower writes the frames that it received. Do not modify the
- * result.
+ * Like `encodeFrames`, but reuses the last result for the same entry objects: a leader sends the same frames to its
+ * disk and to each peer, and a follower writes the frames that it received. Do not modify the result.
  */
 export function encodeFramesCached(entries: readonly Entry[]): Uint8Array {
   const isCached =

@@ -12,7 +12,6 @@ export function encodeJsonFile(content: JsonObject): Uint8Array {
   return encodeUtf8(`${JSON.stringify(content, null, 2)}\n`);
 }
 
-/** Decodes a file that must contain a JSON object. */
 export function decodeJsonFile(bytes: Uint8Array): Decoded<JsonObject> {
   if (bytes.length > SMALL_BODY_BYTES_MAX) return createDamagedResult(`it is ${bytes.length} bytes long`);
   const text = tryDecodeUtf8(bytes);

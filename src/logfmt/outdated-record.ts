@@ -15,10 +15,9 @@ export function encodeOutdatedMark(incarnation: string, reporterId: NodeId): Uin
 }
 
 /**
- * Returns the ID of the node that reported this data directory as outdated, or undefined if none did. Returns
- * `self.id` if the directory is outdated but the reporter is unknown: if `outdatedFile` is damaged, or if the mark is
- * a `selfPeerRecord`. Earlier releases marked a node by storing that record, for the node itself, in its `peers`
- * file.
+ * Returns the node that reported this data directory as outdated, or undefined if none did. Returns `self.id` if the
+ * reporter is unknown: the file is damaged, or an earlier release stored the mark as `selfPeerRecord`, the node's own
+ * record in its `peers` file.
  */
 export function findOutdatedReporter(
   self: { readonly id: NodeId; readonly incarnation: string },
@@ -27,6 +26,7 @@ export function findOutdatedReporter(
 ): NodeId | undefined {
   if (outdatedFile !== undefined) {
     const decoded = decodeJsonFile(outdatedFile);
+    // `by` is the ID of the reporter.
     const { incarnation, by, checksum } = decoded.type === 'value' ? decoded.value : {};
     if (checksum !== computeJsonChecksum({ incarnation, by })) return self.id;
     // A mark with another incarnation belongs to an earlier data directory, and is ignored.

@@ -15,7 +15,6 @@ export interface PeerRecord {
   readonly commitIndex: LogIndex;
 }
 
-/** Encodes the `peers` file: JSON with a checksum. */
 export function encodePeers(records: ReadonlyMap<NodeId, PeerRecord>): Uint8Array {
   const peers = Object.fromEntries(records);
   return encodeJsonFile({ peers, checksum: computeJsonChecksum(peers) });
@@ -32,7 +31,7 @@ export function decodePeers(bytes: Uint8Array): Decoded<ReadonlyMap<NodeId, Peer
     const id = parseNodeId(key);
     if (id === undefined) continue;
     if (isPeerRecord(peer)) records.set(id, peer);
-    // The first release (data format 1) stored only the incarnation, which is enough to detect a wiped peer.
+    // Data format 1 stored only the incarnation, which is enough to detect a wiped peer.
     else if (typeof peer === 'string')
       records.set(id, { incarnation: peer, startCount: 0, run: '', term: TERM_ZERO, commitIndex: INDEX_ZERO });
   }

@@ -1,10 +1,7 @@
 import { concatBytes } from '../lib/bytes.ts';
 import { FieldReader } from './containers/protobuf.ts';
 
-/**
- * Returns a copy of a protobuf message with its length-delimited fields passed through `replace`. To keep a field,
- * `replace` returns its argument. If nothing changes or the message is invalid, the input itself is returned.
- */
+/** Passes each length-delimited field through `replace`. Returns `message` itself if it is invalid or unchanged. */
 export function replaceProtoFields(
   message: Uint8Array,
   replace: (field: number, value: Uint8Array) => Uint8Array,
@@ -12,7 +9,7 @@ export function replaceProtoFields(
   const reader = new FieldReader(message);
   const pieces: Uint8Array[] = [];
   let copiedUntilOffset = 0;
-  for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+  for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
     const lengthOffset = reader.offset;
     const value = reader.readValue();
     if (!(value instanceof Uint8Array) || !reader.isValid) continue;

@@ -14,7 +14,6 @@ export interface NextFrame {
   readonly index: bigint;
 }
 
-/** The start of a damaged region, and what is known about it. */
 export type DamageStart = Pick<
   DamageEvidence,
   'offset' | 'header' | 'expected' | 'dataEnd' | 'fileIdentity' | 'sizeWithoutBitFlip'
@@ -44,7 +43,6 @@ export class WorkBudget {
     this.#bytesMax = bytesMax;
   }
 
-  /** Charges the budget for a checksum over `bytes` bytes that did not match. */
   chargeFailedChecksum(bytes: number): void {
     this.#failedChecksumBytes += bytes;
   }
@@ -132,10 +130,7 @@ function* findFrameBySize(window: FileWindow, damage: DamageStart): ReadSteps<Ne
     : undefined;
 }
 
-/**
- * Returns the next offset in the current chunk with a header that could continue the log. A few comparisons reject
- * nearly every offset, so the search is about as fast as reading.
- */
+/** Finds the next header in the current chunk that could continue the log. It is about as fast as reading. */
 function findPlausibleHeader(window: FileWindow, offset: number, damage: DamageStart): number | undefined {
   const { view, chunkOffset } = window;
   const lastBufferOffset = Math.min(
@@ -148,7 +143,7 @@ function findPlausibleHeader(window: FileWindow, offset: number, damage: DamageS
   for (let bufferOffset = offset - chunkOffset; bufferOffset <= lastBufferOffset; bufferOffset++) {
     const size = view.getUint32(bufferOffset + FRAME_FIELD_OFFSETS.size, true);
     if (size === 0 || size > FRAME_COMMAND_BYTES_MAX) continue;
-    // These comparisons are inexact above 2^53, but the checksum has the final say.
+    // Inexact above 2^53, which is acceptable because the checksum is verified later.
     const index =
       view.getUint32(bufferOffset + FRAME_FIELD_OFFSETS.index + 4, true) * UINT32_RANGE +
       view.getUint32(bufferOffset + FRAME_FIELD_OFFSETS.index, true);
@@ -180,10 +175,7 @@ function* hasPlausibleSuccessor(window: FileWindow, candidate: Candidate, dataEn
   return countPlausibleFields(header, { index: candidate.index + 1n, termMin: candidate.term }) >= 2;
 }
 
-/**
- * Whether the entries missing between two candidates fit into the bytes between them. If not, the earlier candidate
- * is really part of a command.
- */
+/** Whether the entries missing between two candidates fit there. If not, the earlier one is part of a command. */
 function canPrecede(earlier: Candidate, later: Candidate): boolean {
   const missingEntries = later.index - earlier.index - 1n;
   return (

@@ -21,10 +21,7 @@ import { FileWindow, type ReadSteps } from './window.ts';
 export interface ScanOptions {
   /** The length of the file in bytes. Bytes that are appended later are ignored. */
   readonly fileBytes: number;
-  /**
-   * Whether this file is the last segment of the log or an earlier one. Torn and zero tails are normal only in the
-   * last. A single file counts as `last`.
-   */
+  /** Torn and zero tails are normal only in the last segment of a log. A single file counts as `last`. */
   readonly segmentPosition: 'last' | 'earlier';
   /** The expected index of the first entry, for example from the name of the segment. */
   readonly firstIndex?: bigint;
@@ -32,10 +29,7 @@ export interface ScanOptions {
   readonly previousTerm?: bigint;
   /** The offset to start at, which must be the end of a valid frame. Defaults to 0. */
   readonly startOffset?: number;
-  /**
-   * The maximum length of one write to the log, and so of the data that a crash can leave unsynced. The default is
-   * `BATCH_BYTES_MAX`.
-   */
+  /** The longest write to the log, and so the most that a crash can leave unsynced. Default: `BATCH_BYTES_MAX`. */
   readonly batchBytesMax?: number;
   /** The usual length of one read. The default is `SCAN_CHUNK_BYTES`. */
   readonly chunkBytes?: number;
@@ -49,9 +43,8 @@ export interface ScanOptions {
 /** Callbacks that the scan invokes in file order. */
 export interface ScanVisitor {
   /**
-   * Called for each valid frame with `(offset, index, term, size, bytes, bufferOffset)`. `index` and `term` are exact
-   * up to 2^53-1; above that, use `decodeFrameUnchecked(bytes, bufferOffset, offset)`. The complete frame is in
-   * `bytes` at `bufferOffset`. The reader may reuse these bytes, so copy a command to keep it.
+   * Called for each valid frame. `index` and `term` are exact up to 2^53-1; above that, use `decodeFrameUnchecked`.
+   * The reader may reuse `bytes`, so copy a command to keep it.
    */
   readonly frame?: FrameCallback;
   /** Called for each problem, including those beyond `PROBLEMS_KEPT_MAX`. */
@@ -63,8 +56,8 @@ interface TornTail {
   /** The offset at which to truncate the log. */
   readonly offset: number;
   /**
-   * Whether the tail may hold an acknowledged entry that rotted: a frame with one flipped bit, or a complete frame
-   * with a wrong checksum and no lost sector. The node must then vote as if it still had that entry.
+   * Whether the tail may hold an acknowledged entry that was corrupted later: a frame with one flipped bit, or a
+   * complete frame with a wrong checksum and no lost sector. The node must then vote as if it still had that entry.
    */
   readonly maybeAcknowledged: boolean;
   /** The first index that truncation removes, if known. */
@@ -89,7 +82,6 @@ export interface ScanResult {
   readonly keptBytes: number;
   /** The first `PROBLEMS_KEPT_MAX` problems, in order. */
   readonly problems: readonly Problem[];
-  /** The number of problems omitted from `problems`. */
   readonly problemsLeftOut: number;
   /** Whether a node would refuse to start on this file. */
   readonly fatal: boolean;
@@ -103,10 +95,7 @@ const CRC32_POLYNOMIAL = 0xedb88320;
 /** Disks write sectors of this size, or a multiple of it, atomically. */
 const SECTOR_BYTES = 512;
 
-/**
- * A sector of zeros proves a lost write only if it overlaps the frame by at least this much, because a command may
- * itself end in a few zeros.
- */
+/** A sector of zeros proves a lost write only with this much overlap, because a command may end in a few zeros. */
 const SECTOR_OVERLAP_BYTES_MIN = 16;
 
 /** The length of a frame's CRC and TERM fields. Together they are never all zeros, because TERM is at least 1. */
@@ -221,17 +210,17 @@ class LogScanner {
     const { index } = evidence.expected;
     const isTruncatable = verdict.kind === 'torn-tail' && this.#options.segmentPosition === 'last';
     // Damage at or after a torn tail is truncated with it, and so is not fatal.
-    if (isTruncatable || this.#truncation !== undefined) yield* this.#recordTruncation(evidence);
+    if (isTruncatable || this.#truncation !== undefined) yield* this.#planTruncation(evidence);
     this.#skipLostIndexes(evidence);
     this.#report({
       kind: verdict.kind,
       offset,
-      length: evidence.end - offset,
+      length: evidence.endOffset - offset,
       ...(index === undefined || verdict.kind === 'garbage-tail' ? {} : { index }),
       detail: verdict.detail,
       fatal: this.#truncation === undefined,
     });
-    return evidence.end;
+    return evidence.endOffset;
   }
 
   *#gatherEvidence(offset: number, dataEnd: number): ReadSteps<DamageEvidence> {
@@ -241,15 +230,15 @@ class LogScanner {
     // Test only the first damage for a flipped bit: it alone decides what a node truncates, and testing each would
     // make the scan quadratic.
     const isFirstDamage = this.#truncation === undefined && !this.#hasFatalProblem;
-    const sizeIfFlipped = isFirstDamage ? yield* findSizeIfBitFlipped(this.#window, offset, header) : undefined;
-    const damageStart = { offset, header, expected, dataEnd, fileIdentity, sizeWithoutBitFlip: sizeIfFlipped } as const;
+    const sizeWithoutBitFlip = isFirstDamage ? yield* findSizeIfBitFlipped(this.#window, offset, header) : undefined;
+    const damageStart = { offset, header, expected, dataEnd, fileIdentity, sizeWithoutBitFlip } as const;
     const nextFrame = yield* findNextFrame(this.#window, damageStart, this.#budget);
     const { fileBytes } = this.#window;
     const end = nextFrame?.offset ?? fileBytes;
     const search = { startOffset: offset, endOffset: end, sectorEndMax: dataEnd, dataEnd };
     return {
       ...damageStart,
-      end,
+      endOffset: end,
       fileBytes,
       nextIndex: nextFrame?.index,
       segmentPosition: this.#options.segmentPosition,
@@ -259,21 +248,18 @@ class LogScanner {
     };
   }
 
-  /**
-   * Tells the walker to expect the index found after the damage, if the missing entries fit into the damaged bytes.
-   * Otherwise the jump would also be reported as a gap.
-   */
+  /** Avoids also reporting a gap for the entries that the damaged bytes may have held. */
   #skipLostIndexes(evidence: DamageEvidence): void {
     const { nextIndex, expected } = evidence;
     if (nextIndex === undefined) return;
     if (
       expected.index === undefined ||
-      nextIndex <= expected.index + countEntriesThatFit(evidence.offset, evidence.end)
+      nextIndex <= expected.index + countEntriesThatFit(evidence.offset, evidence.endOffset)
     )
       this.#walker.setExpected({ index: nextIndex });
   }
 
-  *#recordTruncation(evidence: DamageEvidence): ReadSteps<void> {
+  *#planTruncation(evidence: DamageEvidence): ReadSteps<void> {
     const { offset, header, expected } = evidence;
     this.#truncation ??= {
       offset,
@@ -290,7 +276,7 @@ class LogScanner {
       sectorEndMax: this.#window.fileBytes,
       dataEnd: evidence.dataEnd,
     };
-    if (declaredEnd !== undefined && declaredEnd <= evidence.end && countPlausibleFields(header, expected) >= 2)
+    if (declaredEnd !== undefined && declaredEnd <= evidence.endOffset && countPlausibleFields(header, expected) >= 2)
       this.#truncation.maybeAcknowledged ||= !(yield* hasLostSector(this.#window, search, header));
   }
 
@@ -367,10 +353,7 @@ function* findSizeIfBitFlipped(
   return frame !== undefined && isExplainedByBitFlip(frame, header.crc) ? header.size : undefined;
 }
 
-/**
- * Copies the frame at `offset` with its SIZE field replaced by `size`. Returns undefined if that size is invalid or
- * exceeds the file.
- */
+/** Copies a frame with its SIZE replaced by `size`. Returns undefined if that size is invalid or exceeds the file. */
 function* copyFrameWithSize(window: FileWindow, offset: number, size: number): ReadSteps<Uint8Array | undefined> {
   const length = FRAME_HEADER_BYTES + size;
   if (!isPlausibleSize(size) || offset + length > window.fileBytes) return undefined;

@@ -10,7 +10,6 @@ export function* readSha256(fileBytes: number): ReadSteps<Uint8Array> {
   return hash.digest();
 }
 
-/** An incremental SHA-256. */
 export class Sha256 {
   readonly #hash = createHash('sha256');
 

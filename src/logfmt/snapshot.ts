@@ -35,10 +35,10 @@ export type ReadFile = (position: number, length: number) => Promise<Uint8Array>
 /** Reads a snapshot file. Returns undefined if it is damaged or truncated. Throws `unsupported` if another version wrote it. */
 export async function readSnapshot(read: ReadFile): Promise<Snapshot | undefined> {
   const blocks: Uint8Array[] = [];
-  const bytes = await readBlocks(read, (block) => blocks.push(block));
+  const fileBytes = await readBlocks(read, (block) => blocks.push(block));
   const [infoBlock, ...state] = blocks;
-  if (bytes === undefined || infoBlock === undefined) return undefined;
-  return { info: decodeInfo(infoBlock), state: concatBytes(state), bytes };
+  if (fileBytes === undefined || infoBlock === undefined) return undefined;
+  return { info: decodeInfo(infoBlock), state: concatBytes(state), bytes: fileBytes };
 }
 
 /** Verifies a snapshot file like `readSnapshot`, but does not keep the state in memory. */
@@ -94,7 +94,6 @@ function encodeBlock(blockNumber: number, content: Uint8Array): Uint8Array {
   return bytes;
 }
 
-/** Returns the content length from a block header, or undefined if the header is invalid. */
 function decodeBlockLength(header: Uint8Array): number | undefined {
   if (header.length < BLOCK_HEADER_BYTES) return undefined;
   const length = new DataView(header.buffer, header.byteOffset).getUint32(BLOCK_LENGTH_OFFSET, true);
@@ -112,19 +111,15 @@ function decodeBlock(blockNumber: number, block: Uint8Array): Uint8Array | undef
 }
 
 /**
- * Encodes block 0. `level` is the cluster feature level, which says what newer behaviour the cluster has enabled.
- * From level 1 on, the key `index` is written as `through`, so that release 0.1.0 rejects the snapshot. That release
- * would otherwise ignore the level and serve a different state than the other nodes.
+ * Encodes block 0. From cluster feature level 1 on, `index` is written as `through`, so that release 0.1.0 rejects
+ * the snapshot. It would otherwise ignore `level` and serve a different state than the other nodes.
  */
 function encodeInfo({ clusterId, index, term, timeMs, configuration, level = 0 }: SnapshotInfo): Uint8Array {
   const position = level === 0 ? { index } : { level, through: index };
   return encodeUtf8(JSON.stringify({ clusterId, ...position, term, timeMs, configuration }));
 }
 
-/**
- * Decodes block 0, whose checksum has been verified. Throws `unsupported` if it is not a `SnapshotInfo`, because
- * another version must have written it.
- */
+/** Decodes block 0. Its checksum is verified, so invalid content comes from another version: throws `unsupported`. */
 function decodeInfo(bytes: Uint8Array): SnapshotInfo {
   const json: unknown = JSON.parse(decodeUtf8(bytes));
   const info = isRecord(json) ? parseSnapshotInfo(json) : undefined;

@@ -10,24 +10,15 @@ interface ReadRequest {
   readonly length: number;
 }
 
-/**
- * A computation that yields read requests and finally returns a `T`. The caller reads each range from a disk, a file
- * or memory, and passes the bytes to `next()`.
- */
+/** A computation that yields read requests and returns a `T`. The caller passes each range's bytes to `next()`. */
 export type ReadSteps<T> = Generator<ReadRequest, T, Uint8Array>;
 
-/**
- * Returns an upper bound for the length of one read request: a frame (the record of one log entry), the next header
- * and a chunk.
- */
+/** Returns an upper bound for one read request: a frame (one log entry on disk), the next header and a chunk. */
 export function computeReadBytesMax(chunkBytes: number): number {
   return FRAME_BYTES_MAX + FRAME_HEADER_BYTES + chunkBytes;
 }
 
-/**
- * The part of a file that a scan has in memory. It buffers one chunk and requests another when needed. A frame that
- * crosses the end of a chunk is read again from its start.
- */
+/** Buffers one chunk of a file for a scan. A frame that crosses the chunk's end is read again from its start. */
 export class FileWindow {
   readonly chunkBytes: number;
   #fileBytes: number;

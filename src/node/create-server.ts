@@ -40,7 +40,7 @@ const NOOP_LOGGER: Logger = { info: () => {}, warn: () => {} };
 const SEED_RANGE = 2 ** 47;
 
 /** The default size limit of the state machine's state, derived from this process's heap limit. */
-const stateBytesMax = computeStateBytesMax(getHeapStatistics().heap_size_limit);
+const defaultStateBytesMax = computeStateBytesMax(getHeapStatistics().heap_size_limit);
 
 /**
  * Creates a server (NewServer in peterbourgon/raft). Set its members with `setConfiguration`, connect it with
@@ -93,7 +93,7 @@ function toStateMachine(apply: ApplyFunction | StateMachine): StateMachine {
 /** Creates a server with the system clock, this process's resource usage and a random seed. */
 export function createSystemServer(options: Omit<ServerOptions, 'clock' | 'usage' | 'seed'>): Server {
   return new Server({
-    stateBytesMax,
+    stateBytesMax: defaultStateBytesMax,
     ...options,
     clock: systemClock,
     usage: readProcessUsage,

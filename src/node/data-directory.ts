@@ -26,21 +26,15 @@ export interface DataDirectoryOptions {
   readonly name: string;
   /** The cluster id. If undefined, a new directory derives it from the initial configuration. */
   readonly clusterId: string | undefined;
-  /**
-   * What to do with an empty directory. Pass `refuse` if the node has had data before: an empty directory then means
-   * that the data is lost.
-   */
+  /** What to do with an empty directory. Pass `refuse` if the node has run before: empty then means data loss. */
   readonly blankDirectory: 'initialize' | 'refuse';
-  /** The directory lock, which the store releases when it closes. Not needed if the directory is only being prepared. */
+  /** The store releases this lock when it closes. Not needed if the directory is only being initialized. */
   readonly lock?: HeldLock | undefined;
-  /**
-   * Fetches the id of the cluster that the node joins. Set only for a joining node, and called only if the directory
-   * has no `node.json`.
-   */
+  /** Set only for a joining node: fetches the id of the cluster to join. Called only if there is no `node.json`. */
   readonly findCluster?: (() => Promise<string>) | undefined;
 }
 
-/** Returns the `Disk` for a data directory, creating the directory if it is missing. Errors: `not-permitted`, `cannot-create`. */
+/** Creates the directory if it is missing. Errors: `not-permitted`, `cannot-create`. */
 export async function openDataDisk(directory: string): Promise<NodeDisk> {
   try {
     return await NodeDisk.create(directory);
@@ -68,8 +62,7 @@ export async function openDataDirectory(
   const isNew = await isUninitialized(disk);
   const isJoining = options.findCluster !== undefined && isNew;
   const peers = members?.map((member) => ({ id: member.id, url: member.url ?? IN_PROCESS_URL }));
-  // Derive the id only for a new directory. In a cluster that was recovered, the stored id differs from the derived
-  // one.
+  // Derive the id only for a new directory: after a recovery, the stored id differs from the derived one.
   const clusterId = isJoining
     ? await options.findCluster?.()
     : (options.clusterId ?? (isNew ? deriveIdIfMembersKnown(members) : undefined));

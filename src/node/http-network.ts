@@ -29,7 +29,7 @@ import { createClientRoutes, createLivenessRoute } from './routes/routes.ts';
 /** How long requests in progress may continue when the node stops. */
 const CLOSE_GRACE_MS = 1_000;
 
-/** Timeout for probing a peer on behalf of a client. Shorter than the client's own timeout. */
+/** Timeout for fetching a peer's status. Shorter than the timeout of a client that waits for the result. */
 const PEER_PROBE_TIMEOUT_MS = 1_500;
 
 export interface HttpNetworkOptions extends Pick<PeerTransportOptions, 'machine' | 'logger' | 'moved' | 'dataDir'> {
@@ -39,10 +39,7 @@ export interface HttpNetworkOptions extends Pick<PeerTransportOptions, 'machine'
   readonly port: number;
   /** The release version that the node reports to clients. */
   readonly version: string;
-  /**
-   * How this node sends messages to its peers. With `http`, each message is a JSON request, for proxies that allow
-   * nothing else. Nodes accept both. Default: `stream`.
-   */
+  /** How to send to peers; nodes accept both. Default: `stream`. `http` (JSON requests) suits strict proxies. */
   readonly protocol?: 'stream' | 'http' | undefined;
   /** Default: no TLS and no access control. */
   readonly tls?: TlsOptions | undefined;
@@ -61,11 +58,9 @@ export class HttpNetwork implements Network {
   readonly #options: HttpNetworkOptions;
   readonly #httpServer: HttpServer;
   #listenPromise: Promise<string> | undefined;
-  /** The base URL, once the server is listening. */
   #listenUrl: string | undefined;
   #forwarder: HttpForwarder | undefined;
-  /** Fetches the status and statistics of other members. */
-  #probe: NodeProbe | undefined;
+  #peerProbe: NodeProbe | undefined;
   /** Returns the URL of a member: null if it has none, undefined if the id is unknown. */
   #findMemberUrl: (id: NodeId) => string | null | undefined = () => undefined;
 
@@ -81,7 +76,7 @@ export class HttpNetwork implements Network {
     });
   }
 
-  /** Starts listening, unless it already is, and resolves with the base URL. Errors: `address-in-use`, `cannot-create`. */
+  /** Idempotent. Resolves with the base URL. Errors: `address-in-use`, `cannot-create`. */
   listen(): Promise<string> {
     this.#listenPromise ??= this.#listen();
     return this.#listenPromise;
@@ -127,6 +122,7 @@ export class HttpNetwork implements Network {
       findMemberUrl: (id) => this.#getUrlIfAllowed(transport.findMemberUrl(id)),
     });
     this.#forwarder = forwarder;
+    // A `parcel` is a message from a peer, together with the peer's handshake header.
     const receive: WireMessageHandler = (parcel, reply) => transport.receive(parcel, reply);
     // Rejects peers that run the first release (data format 1), which cannot work with this one.
     const format1PeerGuard = createFormat1PeerGuard(
@@ -166,7 +162,7 @@ export class HttpNetwork implements Network {
   async close(): Promise<void> {
     await this.#httpServer.close(CLOSE_GRACE_MS);
     await this.#forwarder?.close();
-    this.#probe?.close();
+    this.#peerProbe?.close();
   }
 
   /** Returns `url`, or undefined if a simulated partition or the TLS settings forbid connecting to it. */
@@ -185,7 +181,7 @@ export class HttpNetwork implements Network {
       probePeer: (id) => this.#probePeer(id),
       checkDisk: () => this.#raftServer.checkDisk(),
       getCertificateValidity: () => tls?.credentials.validity,
-      // A custom state machine has no name, and is reported as `embedded`.
+      // `machine` names the state machine. A custom one has no name, and is reported as `embedded`.
       node: { clusterId, incarnation, version, pid: process.pid, machine: machine ?? 'embedded' },
     });
   }
@@ -197,8 +193,8 @@ export class HttpNetwork implements Network {
     if (memberUrl === undefined) return undefined;
     const url = this.#getUrlIfAllowed(memberUrl);
     if (url === undefined) return Promise.resolve({ type: 'unreachable', reason: 'there is no connection to it' });
-    this.#probe ??= new NodeProbe(this.#options.tls?.credentials);
-    return this.#probe.fetchReport(url, { timeoutMs: PEER_PROBE_TIMEOUT_MS });
+    this.#peerProbe ??= new NodeProbe(this.#options.tls?.credentials);
+    return this.#peerProbe.fetchReport(url, { timeoutMs: PEER_PROBE_TIMEOUT_MS });
   }
 
   async #listen(): Promise<string> {

@@ -13,16 +13,13 @@ import type { MembershipRequest, MembershipResult } from '../raft/service.ts';
 
 const RETRY_DELAY_MS = 500;
 
-/**
- * A leader still reports a stopped process as alive for a while. Only after this many attempts in which the leader
- * hears from another process with this node's id is that process taken to be really running.
- */
+/** Attempts before another process with this id counts as running: a leader reports a stopped one for a while. */
 const DUPLICATE_NODE_ATTEMPTS_MAX = 10;
 
 export interface JoinOptions {
   /** Base URLs of members. */
   readonly servers: readonly string[];
-  /** Whether to join as a voter or a learner. With `none`, the node does not request to join, but waits until it is added. */
+  /** The voting rights to request. With `none`, the node only waits until an operator adds it. */
   readonly part: 'voter' | 'learner' | 'none';
 }
 
@@ -111,14 +108,14 @@ async function retryJoin(joiner: ClusterJoiner, context: JoinContext): Promise<J
   }
 }
 
-/** The result of an attempt. `left-out`: the node is not a member, and may have been removed on purpose. */
+/** `left-out`: the node is not a member and did not ask to join, because it may have been removed on purpose. */
 type JoinResult = 'done' | 'left-out';
 
-/** Makes a node's attempts to join, and remembers the outcomes of the earlier ones. */
+/** Makes one attempt to join at a time, and remembers the outcomes of earlier attempts. */
 class ClusterJoiner {
   readonly #client: RaftClient;
   readonly #servers: readonly string[];
-  readonly #suffrage: 'voter' | 'learner';
+  readonly #wantedSuffrage: 'voter' | 'learner';
   readonly #self: PeerAddress;
   readonly #context: JoinContext;
   /** The configuration index at the time of the first attempt whose outcome is unknown. */
@@ -131,8 +128,7 @@ class ClusterJoiner {
    * up too slowly. The node's absence from the configuration is then not a removal.
    */
   #hasCatchUpFailed = false;
-  /** The index of the last configuration that a leader has reported. */
-  #configurationIndex = 0;
+  #lastSeenConfigIndex = 0;
   #duplicateNodeAttempts = 0;
 
   constructor(
@@ -143,7 +139,7 @@ class ClusterJoiner {
   ) {
     this.#client = client;
     this.#servers = servers;
-    this.#suffrage = part;
+    this.#wantedSuffrage = part;
     this.#self = self;
     this.#context = context;
   }
@@ -154,16 +150,17 @@ class ClusterJoiner {
     const status = await this.#client.status(url);
     const member = status.members.find(({ id }) => id === this.#self.id);
     if (member !== undefined) this.#requireSameDataDirectory(member);
+    // `part` is the member's suffrage (voting rights).
     if (member?.part === 'voter' && !this.#context.hasBeenMember()) this.#warnInitialMemberCannotVote(member);
-    if (member?.part === this.#suffrage) return 'done';
-    const targetMembership = planSetMember(getStableMembership(status), this.#self, this.#suffrage);
+    if (member?.part === this.#wantedSuffrage) return 'done';
+    const targetMembership = planSetMember(getStableMembership(status), this.#self, this.#wantedSuffrage);
     // `getStableMembership` throws if a change is in progress, so this configuration is committed.
-    this.#configurationIndex = status.configuration.index;
+    this.#lastSeenConfigIndex = status.configuration.index;
     if (member !== undefined) this.#wasSeenAsMember = true;
     else if (this.#mayHaveBeenRemoved()) return 'left-out';
-    logger.info(`asking ${url} to make this node a ${this.#suffrage}`);
+    logger.info(`asking ${url} to make this node a ${this.#wantedSuffrage}`);
     const { index } = await this.#requestChange(buildMembershipRequest(status, targetMembership, false));
-    logger.info(`this node is now a ${this.#suffrage} (configuration ${index})`);
+    logger.info(`this node is now a ${this.#wantedSuffrage} (configuration ${index})`);
     return 'done';
   }
 
@@ -196,10 +193,7 @@ class ClusterJoiner {
     );
   }
 
-  /**
-   * Warns that this initial voter cannot vote, because it was first started with `--join` and so lacks the initial
-   * configuration.
-   */
+  /** An initial voter that was first started with `--join` lacks the initial configuration, so it cannot vote. */
   #warnInitialMemberCannotVote({ id }: MemberStatus): void {
     this.#context.logger.warn(
       `Node ${id} is an initial member, but was started with --join, not with --peers. It has no vote until it joins as a new member. Stop it, then: ${this.#suggestRejoin()}`,
@@ -210,21 +204,18 @@ class ClusterJoiner {
     return `raft node rejoin --data-dir ${quoteShellArg(this.#context.dataDir)} --server ${this.#servers.join(',')}`;
   }
 
-  /**
-   * Throws after the result `left-out` if the node has no record of having been a member, to stop it. Only a node
-   * with such a record learns of its removal from its peers.
-   */
+  /** Stops a `left-out` node that has no record of membership. Only former members learn of removal from peers. */
   throwIfNeverMember(): void {
     if (this.#context.hasBeenMember()) return;
     if (this.#wasSeenAsMember) {
       throw new RaftError(
         'removed',
-        `This node was removed from the cluster by the configuration at index ${this.#configurationIndex}.`,
+        `This node was removed from the cluster by the configuration at index ${this.#lastSeenConfigIndex}.`,
       );
     }
     throw new RaftError(
       'outcome-unknown',
-      `The outcome of the join is unknown, and this node is not in the configuration at index ${this.#configurationIndex}. It may have been removed.`,
+      `The outcome of the join is unknown, and this node is not in the configuration at index ${this.#lastSeenConfigIndex}. It may have been removed.`,
       { suggestions: ['raft config get   # lists the members', 'To join again, start the node again.'] },
     );
   }
@@ -237,7 +228,7 @@ class ClusterJoiner {
     if (this.#hasCatchUpFailed) return false;
     if (this.#wasSeenAsMember) return true;
     if (this.#unknownOutcomeConfigIndex !== undefined)
-      return this.#unknownOutcomeConfigIndex !== this.#configurationIndex;
+      return this.#unknownOutcomeConfigIndex !== this.#lastSeenConfigIndex;
     return this.#hasRequestedJoin ? this.#context.hasBeenMember() : this.#context.wasMemberAtStartup;
   }
 
@@ -249,7 +240,7 @@ class ClusterJoiner {
     } catch (error) {
       this.#hasCatchUpFailed = error instanceof RaftError && error.code === 'unreachable';
       if (error instanceof RaftError && error.code === 'outcome-unknown')
-        this.#unknownOutcomeConfigIndex ??= this.#configurationIndex;
+        this.#unknownOutcomeConfigIndex ??= this.#lastSeenConfigIndex;
       throw error;
     }
   }

@@ -11,10 +11,7 @@ export interface NodeTlsSettings {
   readonly acceptsPlain: boolean;
 }
 
-/**
- * Loads the TLS files of a node, if it uses TLS. Errors: `no-such-file`, `not-permitted`, and `configuration` if the
- * certificate was not issued for this node.
- */
+/** Errors: `no-such-file`, `not-permitted`, and `configuration` if the certificate is not for this node. */
 export function loadNodeTls(
   tls: NodeTlsSettings | undefined,
   { id, logger }: { readonly id: NodeId; readonly logger: Logger },

@@ -2,14 +2,10 @@ import { RaftError, toRaftError } from '../lib/errors.ts';
 import { replaceDamagedData } from './recovery/replace-damaged-data.ts';
 import { type NodeOptions, type RunningNode, startNode } from './start-node.ts';
 
-/**
- * If the data is damaged again within this time of a recovery, the node stops: copying it from the peers once more
- * would not help.
- */
+/** If the data is damaged again this soon after a recovery, the node stops: another copy would not help. */
 const RECOVERY_INTERVAL_MS_MIN = 600_000;
 
 export interface RunNodeOptions {
-  /** Abort this signal to stop the node. */
   readonly signal: AbortSignal;
   /** Whether to leave damaged data to the operator instead of replacing it. */
   readonly keepsDamagedData: boolean;

@@ -34,10 +34,7 @@ export interface NodeOptions extends StartupSettings {
   readonly peers: readonly PeerAddress[] | undefined;
   /** New addresses of members that moved while the whole cluster was down. */
   readonly moved?: readonly PeerAddress[] | undefined;
-  /**
-   * What to do with an empty data directory. Pass `refuse` if the node has had data before: an empty directory then
-   * means that the data is lost.
-   */
+  /** What to do with an empty directory. Pass `refuse` if the node has run before: empty then means data loss. */
   readonly blankDirectory?: 'initialize' | 'refuse';
   /** Whether simple client requests use the fast path that bypasses `node:http`. Default: true. */
   readonly quickHttp?: boolean;
@@ -46,34 +43,26 @@ export interface NodeOptions extends StartupSettings {
   readonly logger: Logger;
 }
 
-/** A node in this process. */
 export interface RunningNode {
   readonly id: NodeId;
-  /** The base URL of the address that it listens on. */
+  /** The base URL on which the node listens. */
   readonly url: string;
   /** Resolves when the node has stopped: with the error if it stopped by itself, or with null after `stop`. */
   readonly stopped: Promise<RaftError | null>;
-  /**
-   * Resolves when the node is a member: immediately if it does not have to join. Rejects with the errors of
-   * `RaftService.changeConfiguration` if the cluster does not admit it.
-   */
+  /** Resolves once the node is a member. Rejects like `RaftService.changeConfiguration` if it is not admitted. */
   readonly joined: Promise<void>;
   stop(): Promise<void>;
 }
 
 const CERTIFICATE_CHECK_INTERVAL_MS = 5_000;
-/** How long before its certificate expires a leader transfers leadership, so that the transfer completes in time. */
+/** A leader transfers leadership this long before its certificate expires, to finish in time. */
 const CERTIFICATE_EXPIRY_MARGIN_MS = 2 * CERTIFICATE_CHECK_INTERVAL_MS;
 
 const ADDRESS_POLL_MS = 500;
 
-/**
- * How long a follower waits before it proposes the new addresses of moved members. The leader may have been given the
- * same addresses, and then proposes them itself.
- */
+/** How long a follower waits before it proposes moved members' addresses, in case the leader proposes them. */
 const LEADER_HEAD_START_MS = 3_000;
 
-/** How long to wait for a leader before logging a warning. */
 const NO_LEADER_WARNING_MS = 15_000;
 
 /**
@@ -130,8 +119,7 @@ async function startWithLock(options: NodeOptions, disk: Disk, lock: HeldLock): 
       credentials: tls?.credentials,
       hadEntriesAtStartup,
     }).then(async () => {
-      // Drop the join options from the saved settings: once the node is a member, a restart must not request its
-      // original suffrage (voter or learner) again.
+      // Save the settings without `join`, so that a restart does not request the original voting rights again.
       if (options.join !== undefined)
         await saveStartupSettings(disk, toStartupSettings({ ...options, join: undefined }));
     });
@@ -163,10 +151,7 @@ interface JoinStartupState {
   readonly hadEntriesAtStartup: boolean;
 }
 
-/**
- * Calls `joinUnlessMember`. If that fails and the server has stopped with an error, throws that error instead of the
- * join error.
- */
+/** If the join fails because the server has stopped with an error, throws the server's error instead. */
 async function joinOrThrowStopReason(
   server: Server,
   options: NodeOptions,
@@ -239,7 +224,7 @@ function createNodeServer(
   });
 }
 
-/** Applies the simulated network faults in a local cluster's `network.json`, and reloads the file whenever it changes. */
+/** Applies the simulated network faults in `file` (`network.json`), now and whenever it changes. */
 function watchLinkFaults(file: string, faultyLinks: FaultyLinks, logger: Logger): void {
   let previousText = '';
   const reload = (): void => {
@@ -295,10 +280,7 @@ function scheduleTransferBeforeExpiry(server: Server, getValidity: () => Validit
   void server.stopped.then(() => clearInterval(timer));
 }
 
-/**
- * Commits the new addresses of moved members to the configuration as soon as there is a leader. Resolves when the
- * configuration contains them, or the server has stopped.
- */
+/** Commits the new addresses of moved members. Retries until that succeeds or the server stops. */
 async function commitMovedAddresses(
   server: Server,
   movedUrls: ReadonlyMap<NodeId, string>,

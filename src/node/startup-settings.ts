@@ -10,7 +10,7 @@ import type { NodeTlsSettings } from './node-tls.ts';
 
 export const STARTUP_FILE = 'startup.json';
 
-/** The settings with which a node was last started. They are saved in its data directory, so that a restart needs no flags. */
+/** The settings of a node's last start, saved in its data directory so that a restart needs no flags. */
 export interface StartupSettings {
   readonly id: NodeId;
   readonly name: string;
@@ -23,20 +23,14 @@ export interface StartupSettings {
   readonly join?: JoinOptions | undefined;
   /** Default: no TLS and no access control. */
   readonly tls?: NodeTlsSettings | undefined;
-  /**
-   * Whether the user allows other hosts to connect without TLS (`--insecure`). Saved only so that the next start need
-   * not repeat the flag.
-   */
+  /** Whether other hosts may connect without TLS (`--insecure`). Saved only to spare the flag at the next start. */
   readonly insecure?: boolean | undefined;
   /** The minimum election timeout. The maximum is twice as long. */
   readonly electionTimeoutMs: number;
   readonly heartbeatMs: number;
 }
 
-/**
- * Reads the saved settings from a data directory. Returns undefined if the file is missing or unreadable. Errors:
- * `configuration` if the file is damaged.
- */
+/** Returns undefined if the file is missing or unreadable. Throws `configuration` if it is damaged. */
 export async function readStartupSettings(directory: string): Promise<StartupSettings | undefined> {
   const path = join(directory, STARTUP_FILE);
   const text = await readFile(path, 'utf8').catch(() => undefined);
@@ -52,7 +46,7 @@ export async function readStartupSettings(directory: string): Promise<StartupSet
   });
 }
 
-/** Saves the settings for `readStartupSettings`. The caller must hold the directory lock. */
+/** The caller must hold the directory lock. */
 export async function saveStartupSettings(disk: Disk, startup: StartupSettings): Promise<void> {
   await replaceFile(disk, STARTUP_FILE, encodeJsonFile({ ...startup, checksum: computeJsonChecksum(startup) }));
 }

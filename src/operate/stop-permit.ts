@@ -23,11 +23,10 @@ const RETRY_MS = 250;
 export interface StopPermitOptions {
   /** How long to reserve the stop. Undefined only checks, and makes no reservation. */
   readonly reserveMs?: number | undefined;
-  /** Whether this request may share an existing reservation of the same node, given that reservation's owner. Default: never. */
+  /** Whether to share an existing reservation of the same node with its `owner`. Default: never. */
   readonly canShareWith?: (owner: string) => boolean;
-  /** A prefix for the owner name of the reservation. */
   readonly ownerPrefix?: string;
-  /** How long to keep retrying while the stop is denied, in milliseconds. */
+  /** How long to keep retrying while the stop is denied. */
   readonly waitMs?: number | undefined;
   /** Called while waiting, whenever the reason changes. */
   readonly onWait?: (reason: string) => void;
@@ -35,7 +34,6 @@ export interface StopPermitOptions {
   readonly signal?: AbortSignal;
 }
 
-/** The permission to stop the node with this `id` and `name`. */
 export interface StopPermit {
   readonly id: string;
   readonly name: string;
@@ -48,10 +46,7 @@ interface StopContext extends Omit<StopPermit, 'index'> {
   readonly client: RaftClient;
 }
 
-/**
- * Resolves with a permit if the cluster keeps its majority without the node. Throws `quorum-at-risk` with the reason
- * if it does not, or `usage`.
- */
+/** Returns a permit if the cluster keeps its majority without the node. Throws `quorum-at-risk` or `usage`. */
 export async function requestStopPermit(
   targetCluster: TargetCluster,
   nodeNameOrId: string,
@@ -95,7 +90,7 @@ export function releaseStopReservations(targetCluster: TargetCluster, nodeNameOr
   });
 }
 
-/** Releases only the reservation of this permit. */
+/** Releases this permit's reservation, but not others that share the node. */
 export async function releaseStopPermit(targetCluster: TargetCluster, { id, index }: StopPermit): Promise<void> {
   if (index === null) return;
   await runWithStopContext(targetCluster, id, ({ client }) =>
@@ -103,14 +98,13 @@ export async function releaseStopPermit(targetCluster: TargetCluster, { id, inde
   );
 }
 
-/** Resolves the node's id and name, and runs `action` with a client that is closed afterwards. */
 async function runWithStopContext<T>(
   targetCluster: TargetCluster,
   nodeNameOrId: string,
-  action: (request: StopContext) => Promise<T>,
+  action: (context: StopContext) => Promise<T>,
 ): Promise<T> {
   const clusterView = await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS);
-  // If no node responded, `requireLeader` throws the error that explains it.
+  // `source` is the status of a responding node. Without one, `requireLeader` throws the error that explains why.
   if (clusterView.source === undefined) requireLeader(clusterView);
   const { id, name } = requireKnownNode(clusterView, nodeNameOrId);
   const client = createClient(toClientOptions(clusterView));
@@ -155,7 +149,7 @@ async function checkAndReserve(
   );
 }
 
-/** Fetches the current stop reservations, by node id. */
+/** Returns the current stop reservations by node id. */
 async function fetchReservations(client: RaftClient): Promise<ReadonlyMap<string, LockHolder>> {
   const locks = await client.locks(RESERVATION_PREFIX);
   return new Map(

@@ -2,14 +2,11 @@ import type { ClusterEndpoints } from '../client/admin/cluster-view.ts';
 import type { ClusterOverview } from './health/overview.ts';
 import type { Cluster } from './local/cluster-format.ts';
 
-/**
- * The cluster that a command works on: a local one (run by `raft cluster` on this host), or one that the user gave by
- * its addresses.
- */
+/** The cluster that a command works on: a local one (run by `raft cluster`), or one given by its addresses. */
 export interface TargetCluster extends ClusterEndpoints {
   /** Undefined if the cluster was given by its addresses. */
   readonly localCluster: Cluster | undefined;
-  /** The poller for a cluster of another system, such as etcd. Undefined for a native cluster. */
+  /** The poller for a cluster of etcd, Consul, Nomad or Vault. Undefined for a cluster of this program. */
   readonly watcher?: ClusterPoller | undefined;
 }
 

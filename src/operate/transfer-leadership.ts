@@ -25,8 +25,7 @@ export async function transferLeadership(
   timeoutMs = CLIENT_TIMEOUT_MS,
 ): Promise<Leader> {
   const view = await fetchClusterView(targetCluster, timeoutMs);
-  // If the leader does not respond to this client, use another node's status: that node may still be able to forward
-  // the request to the leader.
+  // If the leader does not respond, use another node's status (`source`): that node may still reach the leader.
   const clusterStatus = (view.silentLeader === undefined ? undefined : view.source) ?? requireLeader(view);
   const targetId = nodeNameOrId === undefined ? null : nodeId(requireKnownNode(view, nodeNameOrId).id);
   if (targetId !== null) assertCanLead(view, clusterStatus, targetId);
@@ -43,6 +42,7 @@ export async function transferLeadership(
 function assertCanLead(view: ClusterView, clusterStatus: NodeStatus, id: string): void {
   const name = getNodeNameOrId(view, id);
   const member = clusterStatus.members.find((each) => each.id === id);
+  // `part` is a member's voting rights.
   if (member === undefined || member.part === 'learner') {
     throw new RaftError('usage', `${name} cannot lead: it has no vote.`, {
       suggestions: member === undefined ? [] : [`raft config promote ${quoteShellArg(name)}   # gives it a vote`],

@@ -6,7 +6,7 @@ import { EchoMachine } from './machine/echo-machine.ts';
 /** The built-in state machines, by the names that `--machine` accepts. The first is the default. */
 export const MACHINE_NAMES = ['kv', 'echo'] as const;
 
-/** Creates a built-in state machine in its initial state. Throws a `RaftError` (`usage`) for an unknown name. */
+/** Throws `usage` for an unknown name. */
 export function createBuiltInMachine(name: string): BuiltInMachine {
   switch (name) {
     case 'kv':

@@ -16,10 +16,7 @@ import type { LinkStats } from './stats.ts';
 
 /** The durable log and hard state of one node. */
 export interface LogStore {
-  /**
-   * Writes a batch durably, in the order in which `Persist` declares its fields. Calls must not overlap. A failure is
-   * fatal: the node stops.
-   */
+  /** Writes a batch durably, in the order of `Persist`'s fields. Calls must not overlap. A failure stops the node. */
   persist(batch: Omit<Persist, 'sequence'>): Promise<void>;
   /**
    * Reads persisted entries, starting at `from`. Stops at `bytesMax` bytes of commands or at `entriesMax` entries.
@@ -31,17 +28,11 @@ export interface LogStore {
    * too high. After a failure the store remains usable, and the next call tries again.
    */
   saveCommitHint(index: LogIndex): Promise<void>;
-  /**
-   * Tests whether the disk accepts writes, by rewriting existing data unchanged. Optional, because implementations
-   * written for earlier releases lack it.
-   */
+  /** Tests whether the disk accepts writes, by rewriting data unchanged. Older implementations lack it. */
   writeAgain?(): Promise<void>;
-  /**
-   * Whether the open log files are still at their paths, and so have not been deleted or replaced. Optional, because
-   * implementations written for earlier releases lack it.
-   */
+  /** Whether the open log files are still at their paths, not deleted or replaced. Older implementations lack it. */
   isFindable?(): Promise<boolean>;
-  /** Returns the index of the first entry, or of the next entry if the log is empty. Earlier entries are in a snapshot. */
+  /** Returns the index of the first entry, or of the next one if the log is empty. A snapshot has the earlier ones. */
   firstIndex(): LogIndex;
   /** Returns the size of the log, without preallocated space. */
   logBytes(): number;
@@ -57,14 +48,11 @@ export interface SnapshotStore {
   newest(): Promise<Snapshot | undefined>;
   /** Rereads the newest snapshot, calling `pause` between reads. If it is damaged, deletes it and returns false. */
   scrub(pause: () => Promise<void>): Promise<boolean>;
-  /**
-   * Reads a chunk of a snapshot file. Returns fewer than `length` bytes at the end of the file, and no bytes if the
-   * snapshot does not exist.
-   */
+  /** Reads a chunk of a snapshot file: short at the end of the file, and empty if the snapshot does not exist. */
   read(index: LogIndex, offset: number, length: number): Promise<Uint8Array>;
   /** Writes a chunk of a snapshot file that the leader is sending. */
   receive(index: LogIndex, offset: number, data: Uint8Array): Promise<void>;
-  /** Completes the file that `receive` has written, and makes it durable. If it is damaged, deletes it and returns undefined. */
+  /** Makes the file that `receive` has written durable. If it is damaged, deletes it and returns undefined. */
   received(index: LogIndex): Promise<SnapshotInfo | undefined>;
 }
 
@@ -102,7 +90,7 @@ export interface RecoveredState {
   readonly snapshot: Snapshot | undefined;
   /** The number of starts with this data directory, including this one. Durable before the node sends anything. */
   readonly startCount: number;
-  /** Messages about repairs during the start, such as a truncated torn tail and the file in which its bytes were saved. */
+  /** Messages about repairs during the start, such as a truncated torn tail and where its bytes were saved. */
   readonly warnings: readonly string[];
 }
 
@@ -160,7 +148,7 @@ export interface Hello extends LocalIdentity {
   readonly machine: string | null;
   /** How many times the node has started with this data directory. */
   readonly startCount: number;
-  /** The run id: a random id of this process start. It distinguishes two processes that run on copies of the same data. */
+  /** A random id of this process start. It distinguishes two processes that run on copies of the same data. */
   readonly run: string;
   /** The base URL at which the sender's identity can be queried; null for an in-process node. */
   readonly url: string | null;
@@ -170,10 +158,7 @@ export interface Hello extends LocalIdentity {
   readonly commitIndex: LogIndex;
   /** The sender's most recent state hashes, in log order. */
   readonly stateHashes: readonly StateHash[];
-  /**
-   * The highest cluster feature level (version of the replicated rules) that the sender supports: see `LEVEL_MAX`.
-   * Release 0.1.0 omits it and supports level 0.
-   */
+  /** The highest cluster feature level that the sender supports. Release 0.1.0 omits it and supports level 0. */
   readonly levelMax?: number;
   /** The display name of the node. */
   readonly name?: string;
@@ -199,10 +184,7 @@ export interface Hello extends LocalIdentity {
   readonly group?: ClusterDescription;
 }
 
-/**
- * A node's verdict on whether a peer has lost data. `run` is the run id of the peer's process, and `voters` are those
- * in the judging node's configuration.
- */
+/** A node's verdict on whether a peer's process (`run`) has lost data. `voters` are the judging node's. */
 export interface Comparison {
   readonly run: string;
   readonly finding: Finding;
@@ -232,7 +214,7 @@ export type StateHash = readonly [index: LogIndex, hash: number];
 export interface KnownMembers {
   /** The members of the current configuration. */
   readonly inForce: readonly Member[];
-  /** The current members, plus those that the latest membership change removes, which still have to learn of their removal. */
+  /** The current members, plus those that the latest change removes, which still have to learn of their removal. */
   readonly all: readonly Member[];
 }
 
@@ -253,10 +235,7 @@ export interface NetworkNode {
   level(): number;
   readonly startCount: number;
   readonly members: KnownMembers;
-  /**
-   * Whether the nodes selected by `includes` are a majority of the voters. A joint configuration needs a majority of
-   * both groups.
-   */
+  /** Whether the selected nodes are a majority of the voters; of both groups in a joint configuration. */
   isQuorum(includes: (id: NodeId) => boolean): boolean;
   voters(): VoterGroups;
   readonly memory: PeerMemory;
@@ -296,10 +275,7 @@ export interface Transport {
 
 /** Callbacks for what a transport receives. */
 export interface TransportHandlers {
-  /**
-   * Handles a request from a peer. Call `reply` at most once. `isReachable` is true if this node can also connect to
-   * the peer.
-   */
+  /** Handles a peer's request. Call `reply` at most once. `isReachable`: this node can also connect to the peer. */
   request(from: NodeId, message: Request, reply: (response: Response) => void, isReachable: boolean): void;
   /** Handles the response to the request that this node sent as `requestId`. */
   response(from: NodeId, requestId: number, response: Response): void;

@@ -9,10 +9,7 @@ const COMMAND_TIMEOUT_MS = 5_000;
 /** The index of the start time (field 22 of `/proc/<pid>/stat`) among the fields that follow the process name. */
 const START_TIME_FIELD_INDEX = 19;
 
-/**
- * Returns the best process table for this host: `/proc` on Linux, `ps` elsewhere, and signal 0 if neither is
- * available, as in an empty chroot.
- */
+/** Uses `/proc` on Linux, `ps` elsewhere, and signal 0 if neither is available, as in an empty chroot. */
 export function createSystemProcessTable(): ProcessTable {
   const bootId = tryReadText('/proc/sys/kernel/random/boot_id');
   if (bootId !== undefined) return createProcfsProcessTable(bootId.trim());
@@ -34,7 +31,7 @@ function readResidentBytes(): number {
   }
 }
 
-/** Creates a process table that reads `/proc`. Start times are in clock ticks since boot, as the kernel reports them. */
+/** Start times are in clock ticks since boot, as the kernel reports them. */
 function createProcfsProcessTable(bootId: string): ProcessTable {
   const find = (pid: number): ProcessIdentity | undefined => {
     const stat = tryReadText(`/proc/${pid}/stat`);
@@ -48,7 +45,7 @@ function createProcfsProcessTable(bootId: string): ProcessTable {
   return { self: () => getOwnIdentity(find), find };
 }
 
-/** Creates a process table that runs `ps`. Start times are text, with a resolution of one second. */
+/** Start times are text, with a resolution of one second. */
 export function createPsProcessTable(): ProcessTable {
   const bootId = tryRunCommand('sysctl', ['-n', 'kern.boottime']) ?? 'unknown';
   const find = (pid: number): ProcessIdentity | undefined => {
@@ -60,10 +57,7 @@ export function createPsProcessTable(): ProcessTable {
   return { self: () => getOwnIdentity(find), find };
 }
 
-/**
- * Creates a process table that probes with signal 0. It only detects that a pid exists, so a reused pid counts as the
- * same process.
- */
+/** Signal 0 only detects that a pid exists, so a reused pid counts as the same process. */
 export function createSignalProcessTable(): ProcessTable {
   const find = (pid: number): ProcessIdentity | undefined => {
     try {
@@ -77,7 +71,7 @@ export function createSignalProcessTable(): ProcessTable {
   return { self: () => getOwnIdentity(find), find };
 }
 
-/** Whether a process state code means that the process has exited. That includes zombies, which have no open files or ports. */
+/** A zombie counts as exited: it has no open files or ports. */
 function hasExited(state: string | undefined): boolean {
   return state === undefined || state.startsWith('Z') || state.startsWith('X');
 }

@@ -60,7 +60,6 @@ export class Server implements RaftService {
   #initialMembers: readonly PeerAddress[] | undefined;
   #network: Network | undefined;
   #runningServer: RunningServer | undefined;
-  /** Once set, the server can no longer be configured or started. */
   #isStartedOrStopped = false;
   #startPromise: Promise<void> | undefined;
   #shutdownPromise: Promise<void> | undefined;
@@ -236,6 +235,7 @@ export class Server implements RaftService {
     // A node that joins an existing cluster has no initial members.
     if (members.length > 0) validateInitialMembers(this.id, members);
     for (const warning of recovered.warnings) this.#options.logger.warn(warning);
+    // A level is a version of the rules by which a cluster applies entries.
     const { levelMax = LEVEL_MAX } = this.#options;
     const core = restoreCore({ ...this.#options, levelMax }, recovered, self, members);
     // `outdatedBy` is set if this node was found to run on an older copy of its data.
@@ -267,7 +267,7 @@ export class Server implements RaftService {
       requestStop: (reason) => void this.#shutDownOnce(reason),
     });
     this.#runningServer.start();
-    // Stop if this process loses the lock on its data directory.
+    // `lost` resolves if this process loses the lock on its data directory.
     void openedStore.lost?.then((reason) => this.#shutDownOnce(reason));
   }
 

@@ -13,10 +13,7 @@ import type { ServiceStats } from './stats.ts';
 
 /** How fresh the result of a query must be. */
 export type Consistency =
-  /**
-   * Reflects every command acknowledged before the query. The leader confirms with a majority that it is still the
-   * leader (§8).
-   */
+  /** Reflects every command acknowledged before the query: a majority confirms the leader first (§8). */
   | 'linearizable'
   /** Reflects what this node has applied, which may be out of date. */
   | 'stale';
@@ -27,16 +24,12 @@ export interface RequestOptions {
   /** How long to wait for the result. Default: `REQUEST_TIMEOUT_MS`. */
   readonly timeoutMs?: number;
   /**
-   * Whether another node has already forwarded the request. If so, it is not forwarded again, and fails with
-   * `no-leader` unless this node is the leader.
+   * Whether another node forwarded the request. If so, a non-leader fails with `no-leader` instead of forwarding it.
    */
   readonly forwarded?: boolean;
   /** The client's name, which is recorded in the log entries of its commands. */
   readonly caller?: string | undefined;
-  /**
-   * Whether the client lacks the admin role. If so, creating, renewing or releasing a reservation to stop a node (see
-   * `reserveStop`) fails with `not-permitted`.
-   */
+  /** Whether the client lacks the admin role, which it needs to create, renew or release a stop reservation. */
   readonly lacksAdmin?: boolean;
 }
 
@@ -120,9 +113,9 @@ export interface RaftService {
   /** Reads a page of committed entries from this node's log. Needs no leader. Errors: `compacted`. */
   readLog(from: LogIndex): Promise<LogPage>;
   /**
-   * Reserves the right to stop a node. It is granted only if a quorum remains without that node, counting only voters
-   * that are up, caught up and not reserved. The reservation lasts until the node has restarted and caught up, or
-   * until its TTL expires. Errors: `not-leader`, `usage`, and those of a command.
+   * Reserves permission to stop a node, as in a rolling restart. It is granted only if a quorum remains without that
+   * node, counting only voters that are up, caught up and not reserved. The reservation lasts until the node has
+   * restarted and caught up, or until its TTL expires. Errors: `not-leader`, `usage`, and those of a command.
    */
   reserveStop(request: ReservationRequest, options?: RequestOptions): Promise<ReservationResult>;
   status(): ServiceStatus;
@@ -145,10 +138,7 @@ export interface ReservationRequest {
   readonly ttlMs: number;
   /** The name of the requester. A repeated request with the same name gets the same reservation. */
   readonly owner: string;
-  /**
-   * Whether to grant the request even if the node is already reserved. The node then stays reserved until both
-   * reservations are released.
-   */
+  /** Whether to grant the request even if the node is already reserved. Each reservation is released separately. */
   readonly isShared?: boolean;
 }
 
@@ -161,14 +151,14 @@ export interface ReservationResult {
   readonly unready: readonly string[];
 }
 
-/** The result of `finishUpgrade`. `level` is the cluster's feature level afterward: see `LEVEL_MAX`. */
+/** The result of `finishUpgrade`. `level` is the cluster's feature level afterward. */
 export interface UpgradeResult {
   readonly level: number;
   /** Whether this call raised the level. */
   readonly isRaised: boolean;
 }
 
-/** The result of a command. A command that is retried in a session gets the result of the attempt that was applied. */
+/** The result of a command. A retry in a session gets the result of the attempt that was applied. */
 export interface CommandResult {
   readonly index: LogIndex;
   readonly term: Term;
@@ -193,10 +183,7 @@ export interface SeriesResult {
 export interface MembershipRequest {
   readonly voters: readonly PeerAddress[];
   readonly learners: readonly PeerAddress[];
-  /**
-   * The log index of the configuration that the client expects to replace. The change is rejected if another is
-   * current. Null skips the check.
-   */
+  /** The change is rejected unless the current configuration has this log index. Null skips the check. */
   readonly expectIndex: LogIndex | null;
   /** Whether to make the change even if the leader has not heard from a majority of the new voters. */
   readonly isForced: boolean;
@@ -220,10 +207,7 @@ export interface StateSnapshot {
 }
 
 export interface OpenWatchOptions extends RequestOptions {
-  /**
-   * The index of the first change to deliver. By default, the watch starts after every command that was acknowledged
-   * before the call.
-   */
+  /** The index of the first change to deliver. Default: after every command acknowledged before the call. */
   readonly from?: LogIndex;
   /**
    * Whether the reader accepts several changes with the same index (one entry that changes several keys). If not, the
@@ -247,7 +231,7 @@ export interface Watch {
 /** One update of a watch. An update without changes is a heartbeat. */
 export interface WatchNews {
   readonly changes: readonly Change[];
-  /** All changes up to and including this index have been delivered. To resume on another node, start at the next index. */
+  /** All changes through this index have been delivered. To resume on another node, start at the next index. */
   readonly index: LogIndex;
   /** The leader; undefined if the node knows none, in which case its state may be out of date. */
   readonly leader: LeaderHint | undefined;
@@ -264,10 +248,7 @@ export interface ServiceStatus {
   readonly lastIndex: LogIndex;
   readonly commitIndex: LogIndex;
   readonly lastApplied: LogIndex;
-  /**
-   * Equal to `lastApplied`, and not a time despite its name. Clients of the first release need the field: they use it
-   * as an opaque value to open a session.
-   */
+  /** Equal to `lastApplied`; not a time. Clients of the first release pass it back to open a session. */
   readonly logTimeMs?: LogIndex;
   /**
    * Whether this node has lost data: other nodes have seen votes or entries that it no longer has. An outdated node
@@ -314,21 +295,12 @@ export interface ServiceMember {
   readonly isHeard: boolean | null;
   /** The highest index known to be replicated on the member. Null on nodes other than the leader. */
   readonly matchIndex: LogIndex | null;
-  /**
-   * The random id of the member's data directory. Null if it is neither in the configuration nor known from contact
-   * with the member.
-   */
+  /** The random id of the member's data directory; null if unknown. */
   readonly incarnation: string | null;
-  /**
-   * `dialect` and `mayBeOriginal` are constants without meaning in this version. They are sent only because clients
-   * of the first release read them.
-   */
+  /** Unused constants, sent only because clients of the first release read them. */
   readonly dialect?: 'extended';
   readonly mayBeOriginal?: false;
 }
 
-/**
- * A member's voting rights. During joint consensus, `joining` members vote only in C_new, and `leaving` members only
- * in C_old.
- */
+/** A member's voting rights. In joint consensus, `joining` votes only in C_new, and `leaving` only in C_old. */
 export type MemberPart = 'voter' | 'learner' | 'joining' | 'leaving';

@@ -11,10 +11,7 @@ export interface StateMachine {
   apply(index: LogIndex, command: Uint8Array): Uint8Array;
   /** Runs a query without changing the state. Throws a `RaftError` (`machine-error`) if the query is invalid. */
   query(query: Uint8Array): Uint8Array;
-  /**
-   * The estimated memory usage of the state. If it exceeds the node's limit on the state size, the leader rejects
-   * commands that can grow the state.
-   */
+  /** The estimated memory usage of the state. Above the node's limit, the leader rejects commands that can grow it. */
   readonly stateBytes?: number;
   /** Whether a command can grow the state. A cluster that is low on memory or disk space rejects such commands. */
   canGrow?(command: Uint8Array): boolean;

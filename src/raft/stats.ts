@@ -12,7 +12,7 @@ export interface ServiceStats {
   readonly uptimeMs: number;
   /** How long the node has known its current leader, which may be itself; null without a leader. */
   readonly leaderForMs: number | null;
-  /** The shortest time without a leader after which this node starts an election. Version 0.1.0 omits it. */
+  /** The shortest time without a leader after which this node starts an election. */
   readonly electionTimeoutMs?: number;
   /** Counters since the process started. */
   readonly totals: Totals;
@@ -20,14 +20,13 @@ export interface ServiceStats {
   readonly queues: Queues;
   /** How long the current disk write has taken so far; 0 if there is none. */
   readonly writingForMs: number;
-  /** The recent log writes. Version 0.1.0 omits them. */
   readonly writes?: RecentWrites;
   readonly peers: readonly PeerStats[];
-  /** Which members this node can reach. Version 0.1.0 omits it. */
+  /** Which members this node can reach. */
   readonly links?: readonly LinkStats[];
-  /** The number of watches that clients have open on this node. Version 0.1.0 omits it. */
+  /** The number of watches that clients have open on this node. */
   readonly watches?: number;
-  /** The number of leases in the key-value store. Version 0.1.0 omits it. */
+  /** The number of leases in the key-value store. */
   readonly leases?: number;
   readonly locks?: LockSummary;
   /** The peers whose state machine has diverged from this node's. */
@@ -35,7 +34,7 @@ export interface ServiceStats {
   /** Per-second throughput and commit latency for the last minute, oldest first. */
   readonly history: History;
   readonly disk: DiskStats;
-  /** The size of the state machine's data. Omitted by version 0.1.0, and for a state machine without `stateBytes`. */
+  /** The size of the state machine's data. Omitted for a state machine without `stateBytes`. */
   readonly state?: StateSize;
   /** CPU and memory usage; null in a simulation. */
   readonly process: ProcessStats | null;
@@ -74,14 +73,11 @@ export const LATENCY_BOUNDS_MS: readonly number[] = [
   2_000, 3_000, 5_000, 10_000,
 ];
 
-/** A latency histogram. `recent` covers the last five seconds; the other fields cover the time since the process started. */
+/** A latency histogram since the process started. Only `recent` is limited to the last five seconds. */
 export interface Latency {
   readonly count: number;
   readonly sumMs: number;
-  /**
-   * The count for each of `LATENCY_BOUNDS_MS`: durations up to that bound and above the previous one. One more bucket
-   * counts longer durations.
-   */
+  /** The count up to each of `LATENCY_BOUNDS_MS` (not cumulative), and one more for longer durations. */
   readonly buckets: readonly number[];
   readonly recent: RecentLatency;
 }
@@ -119,11 +115,10 @@ export interface PeerStats {
   readonly lastContactMs: number;
   /** From sending a request until its response, which may include a disk write on the peer. */
   readonly roundTrip: RecentLatency;
-  /** On the leader, the age of the first entry that the peer lacks; 0 if it lacks none. Null on other nodes, or if unknown. */
+  /** The age of the first entry that the peer lacks; 0 if it lacks none. Null if unknown, or on a non-leader. */
   readonly lagMs: number | null;
   /** On the leader, how many bytes of a snapshot the peer has received; null if it needs no snapshot. */
   readonly snapshotBytes: number | null;
-  /** The peer's recent restarts. Version 0.1.0 omits them. */
   readonly restarts?: Restarts;
 }
 
@@ -138,24 +133,18 @@ export interface Restarts {
   readonly lastAwayMs?: number;
 }
 
-/** The connectivity from this node to another member's address, to which it sends a greeting (a probe) every second. */
+/** The connectivity from this node to another member, which it probes ("greets") every second. */
 export interface LinkStats {
   readonly id: NodeId;
   /** How long this node has been probing the member. It restarts from 0 if this process was paused. */
   readonly greetedForMs: number;
   /** The time since this node last reached the member at its address; null if it never has. */
   readonly reachedMs: number | null;
-  /**
-   * The time since the member last accepted a message from this node. A member that rejects this node's messages
-   * would not vote for it.
-   */
+  /** The time since the member last accepted a message from this node. While it rejects them, it grants no vote. */
   readonly acceptedMs: number | null;
 }
 
-/**
- * A peer whose state differs from this node's, because a command with an index in (`after`, `through`] had different
- * effects on the two nodes.
- */
+/** A peer whose state has diverged from this node's, at a command with an index in (`after`, `through`]. */
 export interface StateDifference {
   readonly id: NodeId;
   /** The last index at which the states were seen to be equal; 0 if there is none. */
@@ -176,12 +165,9 @@ export interface DiskStats {
   readonly freeBytes: number | null;
   /** Whether the free space is down to the reserve that is needed for the next snapshot and some more log entries. */
   readonly isAlmostFull: boolean;
-  /**
-   * Whether the log files were deleted or replaced while the node was running, so that its data will be lost when it
-   * stops. Version 0.1.0 omits it.
-   */
+  /** Whether the open log files were deleted or replaced, so that the node will lose its data when it stops. */
   readonly isLogLost?: boolean;
-  /** The error of the last test write, if it failed. Version 0.1.0 omits it. */
+  /** The error of the last test write, if it failed. */
   readonly failure?: string;
 }
 

@@ -28,10 +28,7 @@ export function parseRetentionMs(text: string): number {
   throw createUsageError(`Expected a time of at least 1s with a unit, such as 12h, 7d, 2w or 6mo, not "${text}".`);
 }
 
-/**
- * Parses a cluster directory or a list of node addresses. Text that contains a colon and is not an existing path
- * counts as addresses.
- */
+/** Parses a cluster directory or node addresses. Text with a colon counts as addresses unless that path exists. */
 export function parseClusterTarget(text: string, tls: ServerFlags['tls']): ServerFlags {
   if (existsSync(text) || !text.includes(':')) return { dir: parseDirectory(text), tls };
   return { server: parseNodeUrls(text, getDefaultScheme(tls ?? getTlsFilesFromEnv())), tls };

@@ -34,6 +34,7 @@ export function describeBackupEvent(event: BackupEvent): string {
       return `The backup ends with index ${event.index}.`;
     case 'gap':
       return `Indexes ${event.from} to ${event.to} are missing: the backup could not be continued entry by entry.`;
+    // `keeping` announces the retention period; `kept` means that a deletion was postponed.
     case 'keeping':
       return `Keeping ${formatDuration(event.keepMs, 'exact')} of history. Anything older will be deleted.`;
     case 'deleted':
@@ -82,15 +83,15 @@ export function renderBackupContents({
   return `${renderTable(COLUMNS, rows)}\n${summary}`;
 }
 
-export function renderBackupVerifyResult(verdict: BackupVerifyResult): string {
-  const { ok, problems, hashes: matchedHashCount } = verdict;
+export function renderBackupVerifyResult(result: BackupVerifyResult): string {
+  const { ok, problems, hashes: matchedHashCount } = result;
   if (!ok)
-    return [...problems.map(escapeControlCharacters), '', 'This is left:', renderBackupContents(verdict)].join('\n');
+    return [...problems.map(escapeControlCharacters), '', 'This is left:', renderBackupContents(result)].join('\n');
   const hashSummary =
     matchedHashCount === 0
       ? 'No state was compared with that of a node.'
       : `The replayed state equals that of the nodes at ${pluralize(matchedHashCount, 'index', 'indexes')}.`;
-  return `${renderBackupContents(verdict)}\nAll files are intact. ${hashSummary}`;
+  return `${renderBackupContents(result)}\nAll files are intact. ${hashSummary}`;
 }
 
 /** Formats how a restore would change a key: `+` adds it, `-` deletes it, and `~` changes its value. */

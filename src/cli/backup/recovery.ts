@@ -1,6 +1,6 @@
-// Plans the recovery from a loss of quorum for the `raft recover` commands, and renders the plan. A survivor is a
-// node's data directory that is left; `plan.survivors` lists the best one first. A survivor has `strayed` if it has
-// lost data and its log may have diverged since.
+// Plans and renders the recovery from a loss of quorum, for `raft recover`. A survivor is the data directory of a
+// surviving node; `plan.survivors` lists the best one first. `plan.strayed` lists the survivors that lost data and
+// whose logs may have diverged since.
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ export interface LoadedRecoveryPlan {
   readonly cluster: Cluster | undefined;
 }
 
-/** Plans a recovery from the named nodes or data directories. By default, uses all nodes of the local cluster that have data. */
+/** Plans a recovery from the named nodes or data directories, or else from all local nodes that have data. */
 export async function loadRecoveryPlan(
   namesOrPaths: readonly string[],
   clusterDir: string | undefined,
@@ -94,7 +94,7 @@ export function renderRecoveryPlan(plan: RecoveryPlan): string {
   return [table, '', ...advice, ...(hasComparedLogs ? ['', renderDiffSummary(differences)] : [])].join('\n');
 }
 
-/** Returns the commands that execute the plan. Returns none if the cluster only has to be started, or no intact log is left. */
+/** Returns the commands that execute the plan: none if no recovery is needed, or if no intact log is left. */
 export function suggestRecoveryCommands(
   { plan, cluster }: LoadedRecoveryPlan,
   survivorArgs: readonly string[],
@@ -110,9 +110,9 @@ export function suggestRecoveryCommands(
       `raft log repair ${quoteShellArg(directory)} --from ${quoteShellArg(bestSurvivor.directory)} --apply`,
   );
   if (cluster === undefined) return repairs;
-  const mustRejoin = survivors.filter((each) => !voting.includes(each) && !repairable.includes(each));
+  const nodesToRejoin = survivors.filter((each) => !voting.includes(each) && !repairable.includes(each));
   const getNodeName = ({ identity, name }: Survivor) => findNode(cluster.nodes, identity.id)?.name ?? name;
-  const rejoins = mustRejoin.map(
+  const rejoins = nodesToRejoin.map(
     (each) => `raft node rejoin ${quoteShellArg(getNodeName(each))}${formatDirFlagIfNeeded(cluster.dir)}`,
   );
   return [...stopCommands, ...repairs, 'raft cluster start', ...rejoins];
@@ -155,7 +155,7 @@ function explainBestSurvivor({ survivors: [best, ...others], strayed }: Recovery
   ];
 }
 
-/** Describes which writes a recovery keeps and loses. `safeThrough` is the index up to which no acknowledged entry is missing. */
+/** Describes which writes a recovery keeps and loses. No acknowledged entry up to `safeThrough` is missing. */
 function describePreservedWrites(plan: RecoveryPlan): readonly string[] {
   const { survivors, safeThrough, committedThrough, strayed } = plan;
   const [best] = survivors;

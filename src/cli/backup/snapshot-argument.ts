@@ -40,7 +40,7 @@ export interface PointInTimeFlags {
   readonly index: number | undefined;
 }
 
-/** Loads a snapshot file, or the state of a backup directory at the given index or time (by default the latest). */
+/** Loads a snapshot file, or a backup directory's state at the given index or time (by default the latest). */
 export async function loadSnapshotArgument(
   path: string,
   { index, at }: PointInTimeFlags,

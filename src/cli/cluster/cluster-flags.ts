@@ -15,13 +15,12 @@ export interface ServerFlags {
   readonly tls?: readonly string[] | undefined;
 }
 
-/** Returns the environment variable `RAFT_SERVER`, or undefined if it is empty or `--dir` or `--server` overrides it. */
+/** Returns `RAFT_SERVER`, or undefined if it is empty or if `--dir` or `--server` overrides it. */
 export function getServerEnvVar({ dir, server }: ServerFlags): string | undefined {
   const { RAFT_SERVER } = process.env;
   return dir === undefined && server === undefined && RAFT_SERVER !== '' ? RAFT_SERVER : undefined;
 }
 
-/** Returns the files listed in `RAFT_TLS`, or undefined if it is empty. */
 export function getTlsFilesFromEnv(): readonly string[] | undefined {
   const { RAFT_TLS = '' } = process.env;
   return RAFT_TLS === '' ? undefined : parseTlsFiles(RAFT_TLS);
@@ -83,7 +82,7 @@ function addCaDirectory(text: string, { dir }: ServerFlags): string {
   });
 }
 
-/** Adds the user's `--dir`, `--server` and `--tls` to the `raft` commands in `text`, so that they reach the same cluster. */
+/** Adds the user's `--dir`, `--server` and `--tls` to the `raft` commands in `text`. */
 export function appendClusterFlags(text: string, flags: ServerFlags): string {
   return addCaDirectory(text, flags).replace(COMMAND_PATTERN, (command, onlineCommand: string | undefined) => {
     if (/ --(dir|server|help)\b/.test(command)) return command;

@@ -5,12 +5,9 @@ import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { type LocalClusterStatus, renderRemovedNodes } from '../../operate/local/cluster-status.ts';
 import { type Column, renderTable } from '../io/table.ts';
 
-/**
- * Renders the nodes as a table. If `roles` (by node id) is given, it replaces the state column, under the heading
- * `rolesTitle`.
- */
+/** Renders the nodes as a table. If given, `roles` (by node id) and `rolesTitle` replace the state column. */
 export function renderClusterTable(
-  document: LocalClusterStatus,
+  status: LocalClusterStatus,
   roles?: ReadonlyMap<string, string>,
   rolesTitle = 'role',
 ): string {
@@ -20,17 +17,17 @@ export function renderClusterTable(
     { title: 'pid', align: 'right' },
     { title: 'address' },
   ];
-  const rows = document.nodes.map(({ id, name, url, pid, state, removed }) => [
+  const rows = status.nodes.map(({ id, name, url, pid, state, removed }) => [
     name,
     roles?.get(id) ?? (removed ? 'removed' : state),
     String(pid ?? '-'),
     url,
   ]);
-  const removed = document.nodes.filter((node) => node.removed).map(({ name }) => name);
-  return [renderTable(columns, rows), ...renderRemovedNodes(removed, document.dir)].join('\n');
+  const removed = status.nodes.filter((node) => node.removed).map(({ name }) => name);
+  return [renderTable(columns, rows), ...renderRemovedNodes(removed, status.dir)].join('\n');
 }
 
-/** Lists the network faults injected into a local cluster, and the command that removes them. Empty if there are none. */
+/** Lists the injected network faults, if any, and the command that removes them. */
 export function renderNetworkFaults(
   { nodes }: Cluster,
   { cuts: blockedLinks, delayMs }: LinkFaults,

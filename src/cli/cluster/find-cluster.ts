@@ -10,10 +10,7 @@ import { type TargetCluster, toTargetCluster } from '../../operate/target-cluste
 import { createUsageError, parseNodeUrls } from '../flags/parse-values.ts';
 import { getServerEnvVar, getTlsFilesFromEnv, type ServerFlags } from './cluster-flags.ts';
 
-/**
- * Finds the cluster by `--server`, `--dir`, `RAFT_SERVER` or the default directory, in this order. Throws
- * `no-such-file` if there is none.
- */
+/** Finds the cluster by `--server`, `--dir`, `RAFT_SERVER` or the default directory. Errors: `no-such-file`. */
 export async function findCluster(flags: ServerFlags): Promise<TargetCluster> {
   const serverVariable = getServerEnvVar(flags);
   const tls = flags.tls ?? getTlsFilesFromEnv();
@@ -46,17 +43,13 @@ export function parseServerEnvVar(text: string, scheme: Scheme): readonly string
   }
 }
 
-/**
- * Returns the environment variables that point a child process at the cluster that `flags` select. Empty if no such
- * flag is given.
- */
+/** Returns the environment variables that point a child process at the cluster in `flags`, if they name one. */
 export async function buildClusterEnvironment(flags: ServerFlags): Promise<NodeJS.ProcessEnv> {
   if ((flags.dir ?? flags.server ?? flags.tls) === undefined) return {};
   const { servers, credentials } = await findCluster(flags);
   return { RAFT_SERVER: servers.join(','), RAFT_TLS: credentials?.files.map((file) => resolve(file)).join(',') };
 }
 
-/** Calls `use` with a client of the cluster, and closes the client afterwards. */
 export async function withClient<T>(
   flags: ServerFlags & { readonly timeout?: number | undefined },
   use: (client: RaftClient) => Promise<T>,

@@ -12,7 +12,6 @@ import { createUsageError, parseNodeUrls } from '../flags/parse-values.ts';
 import { getServerEnvVar, getTlsFilesFromEnv, type ServerFlags } from './cluster-flags.ts';
 import { findCluster, loadCredentials, parseServerEnvVar } from './find-cluster.ts';
 
-/** The flags of `etcdctl`, for commands that also work with etcd. */
 export const etcdFlags = {
   server: {
     ...serverFlags.server,
@@ -52,7 +51,7 @@ export async function findAnyCluster(flags: EtcdFlags): Promise<TargetCluster> {
   const tls = tlsOrError instanceof RaftError ? await loadNativeTls(flags) : tlsOrError;
   const { detectEtcd } = await import('../../operate/etcd/detect-etcd.ts');
   // `--cacert` implies etcd, but users of Consul and Vault pass it too, so probe the endpoints and throw if they
-  // belong to such a system. Ignore other probe errors, because `EtcdWatcher` explains them better.
+  // belong to one of those. Ignore other probe errors, because `EtcdWatcher` explains them better.
   if (flags.cacert !== undefined && !(tlsOrError instanceof RaftError)) {
     const probeResult = await detectEtcd(endpoints, tls).catch(toRaftError);
     if (probeResult instanceof RaftError && probeResult.code === 'unsupported') throw probeResult;
@@ -82,10 +81,7 @@ export async function findAnyCluster(flags: EtcdFlags): Promise<TargetCluster> {
 
 const ETCD_ONLY_FLAGS = ['cacert', 'cert', 'key', 'user'] as const;
 
-/**
- * Throws `usage` if an etcd-only flag is given. Call it if there are no endpoints: the command then shows the local
- * cluster, and the flag would have no effect.
- */
+/** Throws `usage` for an etcd-only flag. Call it if no endpoints are given, as the flag would have no effect. */
 function rejectEtcdFlags(flags: EtcdFlags): void {
   const name = ETCD_ONLY_FLAGS.find((each) => flags[each] !== undefined);
   if (name === undefined) return;
@@ -94,10 +90,7 @@ function rejectEtcdFlags(flags: EtcdFlags): void {
   ]);
 }
 
-/**
- * Returns the addresses to query (undefined for the local cluster), and whether the user's flags or variables
- * identify them as etcd members.
- */
+/** Returns the addresses to query (undefined for the local cluster), and whether the user declared them etcd. */
 async function resolveEndpoints(
   flags: EtcdFlags,
 ): Promise<{ readonly endpoints: readonly string[] | undefined; readonly isEtcd: boolean }> {
@@ -151,7 +144,6 @@ function parseLogin(text: string): { readonly name: string; readonly password: s
   });
 }
 
-/** Returns the variable `ETCDCTL_<NAME>`, or undefined if it is empty. */
 function getEtcdctlEnvVar(name: string): string | undefined {
   return process.env[`ETCDCTL_${name.toUpperCase()}`] || undefined;
 }

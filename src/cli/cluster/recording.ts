@@ -18,7 +18,7 @@ import { RecordingWriter } from '../../operate/recording/write-recording.ts';
 import { createUsageError, STDIO_PATH } from '../flags/parse-values.ts';
 import { writeNewFile } from '../io/new-file.ts';
 
-/** A flag for the file of a recording. It rejects `-`, because standard output carries the screen or the report. */
+/** A flag for a recording's file. Rejects `-`, because standard output carries the screen or the report. */
 export const recordingFileFlag = Flags.custom<string>({
   helpValue: 'FILE',
   parse: async (text) => {
@@ -37,7 +37,6 @@ export interface RecordingFiles {
   readonly html?: string | undefined;
 }
 
-/** Writes a recording as an HTML page. Errors: those of `writeNewFile`. */
 export async function writeRecordingPage(
   file: string,
   header: RecordingHeader,
@@ -86,7 +85,6 @@ export class Recorder {
     }
   }
 
-  /** Records an overview. Ignores one that arrives after the files are closed. */
   add(overview: ClusterOverview): void {
     if (this.#isClosed) return;
     this.#writer?.add(overview);

@@ -22,7 +22,6 @@ const COLUMNS: readonly Column[] = [
   { title: 'address' },
 ];
 
-/** Renders the output of `raft status`: a table of the nodes, whether writes are possible, and any problems. */
 export function renderClusterStatus(overview: ClusterOverview): string {
   const rows = overview.nodes.map((node) => {
     const numbers = [node.term, node.lastIndex, node.commitIndex, node.lastApplied, node.lagEntries];
@@ -44,7 +43,6 @@ export function renderClusterStatus(overview: ClusterOverview): string {
   return [...title, renderTable(COLUMNS, rows), health, ...details].join('\n');
 }
 
-/** Returns the overview with `rewrite` applied to each suggested command. */
 export function rewriteSuggestions(overview: ClusterOverview, rewrite: (text: string) => string): ClusterOverview {
   const problems = overview.problems.map((problem) => ({ ...problem, suggestions: problem.suggestions.map(rewrite) }));
   return { ...overview, problems };
@@ -57,9 +55,9 @@ function renderProblem({ message, suggestions }: Problem): readonly string[] {
 function renderConfiguration({ configuration, nodes }: ClusterOverview): readonly string[] {
   if (configuration === null) return [];
   const { index, phase, waitsFor } = configuration;
-  const counts = MEMBER_LABELS.map(([suffrage, word]) => ({
+  const counts = MEMBER_LABELS.map(([part, word]) => ({
     word,
-    count: nodes.filter((node) => node.part === suffrage).length,
+    count: nodes.filter((node) => node.part === part).length,
   }))
     .filter(({ count }) => count > 0)
     .map(({ word, count }) => pluralize(count, word));

@@ -2,7 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { integerFlag } from './flags.ts';
 
-// Hidden flags that have no effect. They are accepted because scripts written for the first release may pass them.
+// Hidden flags that have no effect. They are accepted because older scripts may pass them.
 
 /** Ignored by `raft command` and `raft kv`: every write is applied at most once. */
 export const onceFlag = { once: Flags.boolean({ hidden: true }) };

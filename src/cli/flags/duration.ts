@@ -17,12 +17,12 @@ const UNITS: readonly (readonly [pattern: string, milliseconds: number])[] = [
 /** Matches a duration such as `1h30m`: each unit at most once, the largest first. */
 const DURATION_PATTERN = new RegExp(`^${UNITS.map(([unit]) => String.raw`(?:(\d+(?:\.\d+)?) ?${unit} ?)?`).join('')}$`);
 
-/** Matches an ISO 8601 duration such as `PT1H30M`. Months (an M before the T) are excluded, because they have no fixed length. */
+/** Matches an ISO 8601 duration such as `PT1H30M`. Months are excluded, because they have no fixed length. */
 const ISO_DURATION_PATTERN = /^P(?=[\dT])(?:\d+D)?(?:T(?=\d)(?:\d+H)?(?:\d+M)?(?:[\d.]+S)?)?$/;
 
 const SHORT_DURATION_SECONDS_MAX = 3600;
 
-/** Parses a duration such as `90s`, `1h30m` or `250ms` to milliseconds. Returns undefined if the text is not a duration. */
+/** Parses a duration such as `90s`, `1h30m` or `250ms`. Returns undefined if the text is not a duration. */
 export function parseDurationMs(text: string): number | undefined {
   const normalized = ISO_DURATION_PATTERN.test(text) ? text.replace(/[PT]/g, '').toLowerCase() : text;
   const [, ...amountsByUnit] = normalized === '' ? [] : (DURATION_PATTERN.exec(normalized) ?? []);

@@ -25,7 +25,6 @@ export const sizeFlag = Flags.custom<number, { readonly min: number; readonly ma
   parse: async (text, _context, { min, max }) => parseSize(text, { min, max }),
 });
 
-/** A directory to read or to create. */
 export const directoryFlag = Flags.custom<string>({ helpValue: 'DIR', parse: async (text) => parseDirectory(text) });
 
 /** The `--dir` flag, which selects a local cluster. */
@@ -55,7 +54,7 @@ export const timeoutFlags = {
   timeout: secondsFlag({ description: `Give up after this many seconds. Default: ${CLIENT_TIMEOUT_MS / 1000}.` }),
 };
 
-/** Creates a flag for a certificate: one PEM file, as `raft tls issue` writes it, or several, as in `tls.key,tls.crt,ca.crt`. */
+/** Creates a flag for a certificate: one PEM file from `raft tls issue`, or several: `tls.key,tls.crt,ca.crt`. */
 export function createTlsFlag(description: string) {
   return Flags.custom<readonly string[]>({
     description,
@@ -98,7 +97,7 @@ export function parseSize(text: string, { min, max }: { readonly min: number; re
   throw createUsageError(`Expected a size from ${min} to ${max} bytes, such as 16384 or 16KiB, not "${text}".`);
 }
 
-/** Throws `usage` for a size that depends on the locale: `1.000` is one or a thousand, and `1,5MB` one and a half or fifteen. */
+/** Throws `usage` for a size that depends on the locale, such as `1.000` or `1,5MB`. */
 function rejectAmbiguousSize(text: string): void {
   const [, integerPart = '', trailingDigits = '', unit = ''] =
     /^(\d+)(?:\.(?=\d{3}\D*$)|,(?!\d{3}))(\d+)(.*)$/.exec(text) ?? [];

@@ -15,7 +15,6 @@ import {
 import { compareNodeIds, type NodeId, parseNodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 
-/** An address to listen on. */
 export interface HostPort {
   readonly host: string;
   readonly port: number;
@@ -66,25 +65,21 @@ export function parseHostPort(text: string): HostPort {
   return { host, port };
 }
 
-/** Returns the host and port of a base URL. */
 export function toHostPort(url: string): HostPort {
   const { protocol, hostname, port } = new URL(url);
   const host = hostname.replace(/^\[(.*)\]$/, '$1');
   return { host, port: Number(port || (protocol === 'https:' ? 443 : 80)) };
 }
 
-/**
- * Parses the address of a node to a base URL. `scheme` applies if the address has none, and `expectation` describes
- * the expected value in the error.
- */
-export function parseNodeUrl(text: string, scheme: Scheme = 'http', expectation?: string): string {
-  const baseUrl = tryParseBaseUrl(text, scheme);
+/** Parses a node's address to a base URL. `expectation` completes the error message "Expected …". */
+export function parseNodeUrl(text: string, defaultScheme: Scheme = 'http', expectation?: string): string {
+  const baseUrl = tryParseBaseUrl(text, defaultScheme);
   const url = baseUrl === undefined ? undefined : new URL(baseUrl);
   if (url?.pathname === '/') return url.origin;
   throw createInvalidValueError(expectation ?? `the address of a node, such as ${suggestAddress(text)}`, text);
 }
 
-/** Parses `HOST[,HOST…]` to the names and IP addresses for a certificate, without duplicates. A URL contributes only its host. */
+/** Parses `HOST[,HOST…]` to the distinct names and IP addresses for a certificate. A URL yields its host. */
 export function parseHosts(text: string): readonly string[] {
   return [...new Set(text.split(',').map((each) => parseHost(each.trim())))];
 }
@@ -131,10 +126,7 @@ export function rejectPlaintextUrls(urls: readonly string[]): void {
   ]);
 }
 
-/**
- * Throws `usage` for an argument that is not UTF-8. Node replaces invalid bytes with U+FFFD, so a different text
- * would be stored.
- */
+/** Throws `usage` for an argument that is not UTF-8. Node.js has replaced its invalid bytes with U+FFFD. */
 export function rejectInvalidUtf8(argv: readonly string[]): void {
   const invalidArg = argv.find((word) => word.includes('\uFFFD'));
   if (invalidArg === undefined) return;
@@ -143,7 +135,6 @@ export function rejectInvalidUtf8(argv: readonly string[]): void {
   ]);
 }
 
-/** Creates the error for a mistake in the command line (exit code 2). */
 export function createUsageError(message: string, suggestions: readonly string[] = []): RaftError {
   return new RaftError('usage', message, { suggestions });
 }

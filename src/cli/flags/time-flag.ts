@@ -56,19 +56,13 @@ export function parseTime(text: string, { nowMs = Date.now(), what = 'a time', i
   throw createUsageError(`Expected ${what}, such as 2026-12-21T14:05:00Z, 14:05 or 15m (ago), not "${text}".`);
 }
 
-/**
- * Parses a time that a user types while browsing a log, to Unix milliseconds. A bare time of day refers to the day of
- * `currentEntryMs`. Errors: `usage`.
- */
+/** Parses a time to search for in a log. A bare time of day is on the day of `currentEntryMs`. Errors: `usage`. */
 export function parseSearchTimeMs(text: string, currentEntryMs = Date.now()): number {
   const isTimeOfDay = /^\s*\d{1,2}:\d\d/.test(text);
   return parseTime(text, { what: 'an index or a time', ...(isTimeOfDay ? { nowMs: currentEntryMs } : {}) }).getTime();
 }
 
-/**
- * Describes how the time flags were interpreted, so that the user notices a wrong zone. Returns undefined if there
- * are none, or the local zone is UTC.
- */
+/** Describes how the time flags were read, so that the user notices a wrong zone. Undefined for UTC or no flags. */
 export function describeTimeFlags(flags: Readonly<Record<string, unknown>>): string | undefined {
   const clauses = Object.entries(flags).flatMap(([name, value]) =>
     value instanceof Date && getLocalZone().getOffsetMs(value.getTime()) !== 0
@@ -123,12 +117,12 @@ function toIsoOffset(zone = 'Z'): string {
 }
 
 /**
- * Converts a local wall-clock time, encoded in `wallMs` as if it were UTC, to Unix milliseconds. Throws `usage` if a
- * daylight saving change skips or repeats it.
+ * Converts a local time, given in `wallMs` as if it were UTC, to Unix milliseconds. Throws `usage` if a daylight
+ * saving change skips or repeats that time.
  */
 function resolveLocalTime(text: string, wallMs: number, { isStartOfDay }: { isStartOfDay: boolean }): number {
-  const { getOffsetMs, isExact } = getLocalZone();
-  if (!isExact)
+  const { getOffsetMs, isExact: isZoneKnown } = getLocalZone();
+  if (!isZoneKnown)
     throw createUsageError(`"${text}" is a local time, but the time zone TZ=${process.env.TZ} is unknown.`, [
       OFFSET_SUGGESTION,
     ]);
@@ -152,10 +146,7 @@ function resolveLocalTime(text: string, wallMs: number, { isStartOfDay }: { isSt
   ]);
 }
 
-/**
- * Rewrites a date with a month name to the form `2026-12-21 08:00:12 +0000`. Throws `usage` for an ambiguous date
- * such as `10/11/2026`, and returns other text unchanged.
- */
+/** Rewrites a date with a month name as `2026-12-21 08:00:12 +0000`. Throws `usage` for one like `10/11/2026`. */
 function normalizeMonthNameDate(text: string, nowMs: number): string {
   rejectAmbiguousDate(text);
   const [, day = '', , month = '', year = '', timeAndZone = ''] = DAY_FIRST_PATTERN.exec(text) ?? [];

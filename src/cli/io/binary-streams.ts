@@ -1,5 +1,3 @@
-// Helpers for binary data on standard input and output.
-
 import { createWriteStream, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,13 +5,12 @@ import { pipeline } from 'node:stream/promises';
 import { createWriteError } from '../../lib/fs-errors.ts';
 import { createUsageError } from '../flags/parse-values.ts';
 
-/** Throws `usage` if binary data would be written to a terminal. `suggestedCommand` writes the data to a file instead. */
+/** Throws `usage` if standard output is a terminal. `suggestedCommand` should write to a file instead. */
 export function requireRedirectedOutput(dataLabel: string, suggestedCommand: string): void {
   if (process.stdout.isTTY)
     throw createUsageError(`${dataLabel} is binary and cannot be written to a terminal.`, [suggestedCommand]);
 }
 
-/** Throws `usage` if binary data would be read from a terminal. */
 export function requireRedirectedInput(dataLabel: string): void {
   if (!process.stdin.isTTY) return;
   throw createUsageError(`${dataLabel} cannot be read from a terminal.`, [

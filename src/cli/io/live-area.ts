@@ -15,7 +15,7 @@ export class LiveArea {
     this.#terminal = terminal;
   }
 
-  /** Replaces the displayed lines. Each is truncated to the terminal width, because a wrapped line could not be erased. */
+  /** Replaces the displayed lines. Truncates each to the terminal width, as a wrapped line could not be erased. */
   show(lines: readonly string[]): void {
     // Some terminals report a width of 0.
     const width = (this.#terminal.columns || COLUMNS_DEFAULT) - 1;

@@ -32,7 +32,6 @@ export class ProgressBar {
     this.#describeRate = describeRate;
   }
 
-  /** Draws the bar, at most once every `REDRAW_INTERVAL_MS`. */
   readonly update = (done: number, total: number): void => {
     if (performance.now() - this.#lastDrawnAtMs >= REDRAW_INTERVAL_MS) this.draw({ done, total });
   };
@@ -53,8 +52,7 @@ export class ProgressBar {
   }
 }
 
-/** The source that `withPollingProgressBar` polls for progress. */
-export interface BarSource {
+export interface ProgressSource {
   /** Returns undefined if no bar should be drawn. */
   readonly getProgress: () => BarProgress | undefined;
   readonly describeRate: DescribeRate;
@@ -70,7 +68,7 @@ export interface LiveBar {
 /** Shows a bar while `work` runs. The bar polls the progress on a timer, so it also updates while `work` waits. */
 export async function withPollingProgressBar<T>(
   label: string,
-  { getProgress, describeRate }: BarSource,
+  { getProgress, describeRate }: ProgressSource,
   work: (bar: LiveBar) => Promise<T>,
 ): Promise<T> {
   const bar = new ProgressBar(label, describeRate);
@@ -116,7 +114,6 @@ export function formatProgressLine(
 
 const MIB = 1024 * 1024;
 
-/** Shows a progress bar with the throughput in MiB/s while `work` reads or writes a log. */
 export async function withThroughputBar<T>(label: string, work: (bar: ProgressBar) => Promise<T>): Promise<T> {
   const bar = new ProgressBar(label, formatMibPerSecond);
   try {

@@ -4,7 +4,7 @@ export type TerminationSignal = 'SIGINT' | 'SIGTERM' | 'SIGHUP';
 
 const TERMINATION_SIGNALS: readonly TerminationSignal[] = ['SIGINT', 'SIGTERM', 'SIGHUP'];
 
-/** Calls `handler` on each termination signal. Returns a function that removes the handler. */
+/** Returns a function that removes the handler. */
 export function onTerminationSignal(handler: (signal: TerminationSignal) => void): () => void {
   for (const signal of TERMINATION_SIGNALS) process.on(signal, handler);
   return () => {

@@ -25,7 +25,6 @@ import { createUsageError, STDIO_PATH } from '../flags/parse-values.ts';
 const CARRIAGE_RETURN = 0x0d;
 const LINE_FEED = 0x0a;
 
-/** Yields the chunks of standard input as they arrive. */
 export function streamStandardInput(): AsyncGenerator<Uint8Array> {
   return readChunks(process.stdin);
 }
@@ -35,10 +34,7 @@ export function readStandardInput(): Promise<Uint8Array> {
   return readWithinCommandLimit(process.stdin, 'Standard input');
 }
 
-/**
- * Reads a file, or standard input if `path` is `-`. Errors: `no-such-file`, `not-permitted`, `too-large` if the
- * content does not fit in a command.
- */
+/** Reads a file, or standard input for `-`. Errors: `no-such-file`, `not-permitted`, `too-large`. */
 export async function readFileOrStdin(path: string): Promise<Uint8Array> {
   if (path === STDIO_PATH) return await readStandardInput();
   try {
@@ -60,7 +56,6 @@ async function readWithinCommandLimit(stream: AsyncIterable<unknown>, sourceName
   return Buffer.concat(chunks);
 }
 
-/** Whether standard input is a pipe, whose content cannot be seen without consuming it. */
 export function isInputPiped(): boolean {
   return fstatSync(0).isFIFO();
 }
@@ -120,10 +115,7 @@ export async function* readStandardInputLines(): AsyncGenerator<InputLines> {
   if (buffered.length > 0) yield { lines: buffered, isLastGroup: true };
 }
 
-/**
- * Returns a shell command that prints the input again in UTF-8, starting at line number `firstLine`. It contains the
- * placeholder FILE if standard input is not a file.
- */
+/** Returns a shell command that prints the input in UTF-8 from line `firstLine`. An unknown path shows as FILE. */
 export function suggestTailCommand(firstLine: number): string {
   try {
     const path = isFileStream(process.stdin) ? readlinkSync('/proc/self/fd/0') : undefined;
@@ -156,7 +148,6 @@ function stripCarriageReturn(line: Uint8Array): Uint8Array {
   return line.at(-1) === CARRIAGE_RETURN ? line.subarray(0, -1) : line;
 }
 
-/** Enough bytes to detect the encoding of a text. */
 const ENCODING_PROBE_BYTES = 4;
 const UTF8_BOM = Uint8Array.of(0xef, 0xbb, 0xbf);
 

@@ -6,7 +6,6 @@ export interface Column {
   readonly align?: 'left' | 'right';
 }
 
-/** Two spaces between columns, and no borders. */
 const BORDERLESS_STYLE = {
   style: { head: [], border: [], compact: true, 'padding-left': 0, 'padding-right': 0 },
   chars: {

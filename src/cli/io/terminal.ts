@@ -9,7 +9,7 @@ export function canUseFullScreen(): boolean {
 
 type Stream = Pick<NodeJS.WriteStream, 'isTTY'>;
 
-/** Escapes the control characters in a key, value or name if `stream` is a terminal. A pipe gets the text unchanged. */
+/** Escapes control characters if `stream` is a terminal. A pipe gets the text unchanged. */
 export function escapeLineIfTty(text: string, stream: Stream = process.stdout): string {
   return stream.isTTY ? escapeControlCharacters(text) : text;
 }

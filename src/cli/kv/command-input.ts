@@ -12,7 +12,7 @@ export class CommandValidator {
   readonly #client: Pick<RaftClient, 'statusAll'>;
   readonly #timeoutMs: number;
   readonly #printNote: (text: string) => void;
-  #machineName: Promise<string> | undefined;
+  #stateMachineName: Promise<string> | undefined;
   #hasPrintedNote = false;
 
   /** `printNote` tells the user about a corrected command. It is called only for the first one. */
@@ -22,17 +22,14 @@ export class CommandValidator {
     this.#timeoutMs = timeoutMs;
   }
 
-  /**
-   * Returns the command to send, or undefined if it is blank. `messagePrefix` starts each message, as in `Line 3: `.
-   * Errors: `machine-error`, `unreachable`.
-   */
+  /** Returns the command to send, or undefined if it is blank. Errors: `machine-error`, `unreachable`. */
   async validate(bytes: Uint8Array, messagePrefix = ''): Promise<Uint8Array | undefined> {
     const parsed = parseCommandInput(bytes);
     const needsNoCorrection = parsed.type === 'command' && parsed.bytes === bytes && parsed.warning === undefined;
     // Most commands return here, without the request that finds out which state machine the cluster runs.
     if (needsNoCorrection) return bytes;
-    this.#machineName ??= this.#fetchMachineName();
-    if ((await this.#machineName) !== 'kv') return bytes;
+    this.#stateMachineName ??= this.#fetchStateMachineName();
+    if ((await this.#stateMachineName) !== 'kv') return bytes;
     if (parsed.type === 'blank') return undefined;
     if (parsed.type === 'problem') {
       const { message, suggestions } = parsed;
@@ -45,7 +42,7 @@ export class CommandValidator {
     return parsed.bytes;
   }
 
-  async #fetchMachineName(): Promise<string> {
+  async #fetchStateMachineName(): Promise<string> {
     const deadlineMs = performance.now() + this.#timeoutMs;
     for (;;) {
       const nodeResponses = await this.#client.statusAll();

@@ -1,5 +1,3 @@
-// Helpers shared by the `raft kv` commands.
-
 import * as Args from '@oclif/core/args';
 import type { RaftClient } from '../../client/client-types.ts';
 import { createNotKvStoreError, parseKvResponse } from '../../client/kv-response.ts';
@@ -26,7 +24,7 @@ export async function sendKvCommand<Command extends KvRequest>(
   return { response: parseKvResponse(responseBytes) as KvResponse<Command['op']>, index };
 }
 
-/** Applies a transaction. Throws a `RaftError` with the code `answered-no` if a condition does not hold. */
+/** Applies a transaction. Throws `answered-no` (the error code for a negative result) if a condition fails. */
 export async function applyTransaction(
   client: RaftClient,
   transaction: Transaction,
@@ -49,7 +47,6 @@ export async function queryKv<Query extends KvRequest>(
   return parseKvResponse(await client.query(encodeKvRequest(query), { consistency })) as KvResponse<Query['op']>;
 }
 
-/** Returns the argument itself, or all of standard input if the argument is `-`. */
 export async function readValueArgument(argument: string): Promise<string> {
   if (argument !== STDIO_PATH) return argument;
   const bytes = await readStandardInput();

@@ -4,7 +4,7 @@ import type { BarProgress, DescribeRate } from '../io/progress-bar.ts';
 import { type InputLines, suggestTailCommand } from '../io/standard-input.ts';
 import type { CommandValidator } from './command-input.ts';
 
-/** Tracks the input lines of `raft command -`, to report which were applied if the command fails or is interrupted. */
+/** Tracks the input lines of `raft command -`, to report which were applied after a failure or a signal. */
 export class LineTracker {
   readonly #validator: CommandValidator;
   /** The numbers of the lines that were sent and await a response. */
@@ -29,10 +29,7 @@ export class LineTracker {
   readonly describeRate: DescribeRate = (perSecond, { done, total }) =>
     `${total === undefined ? pluralize(done, 'line') : `${done} of ${pluralize(total, 'line')}`}, ${Math.round(perSecond)}/s`;
 
-  /**
-   * Yields the command on each line. A group is a batch of lines that were read together; all of them are validated
-   * before the first is sent.
-   */
+  /** Yields the command on each line. Validates all lines of a group (read together) before it yields the first. */
   async *readCommands(groups: AsyncIterable<InputLines>): AsyncGenerator<Uint8Array> {
     let linesBefore = 0;
     for await (const { lines, isLastGroup } of groups) {
@@ -52,7 +49,7 @@ export class LineTracker {
     }
   }
 
-  /** Records the response to the oldest pending line. `rejection` is the state machine's reason, if it rejected the command. */
+  /** Records the response to the oldest pending line. `rejection` is the state machine's error, if any. */
   recordResponse(rejection: string | undefined): void {
     this.#lastAnsweredLine = this.#pendingLineNumbers.shift() ?? 0;
     if (rejection !== undefined) this.#rejections.push(`line ${this.#lastAnsweredLine}: ${rejection}`);
@@ -68,10 +65,7 @@ export class LineTracker {
     );
   }
 
-  /**
-   * Returns the message to print if a signal stops the command. Returns undefined if no line is pending and either
-   * none was sent or they were typed interactively.
-   */
+  /** Returns the message to print if a signal stops the command, or undefined if there is nothing to report. */
   describeInterruption(): string | undefined {
     if (this.#pendingLineNumbers.length > 0) {
       const linesLabel = formatLineRange(this.#pendingLineNumbers);
@@ -113,7 +107,7 @@ export class LineTracker {
     }
   }
 
-  /** Returns a message that says which lines were applied, and how to resume after them. Empty if no line has had a response. */
+  /** Says which lines were applied, and how to resume after them. Empty if no line has had a response. */
   #suggestResume(intro: string): readonly string[] {
     if (this.#lastAnsweredLine === 0) return [];
     const rejectedCount = this.#rejections.length;

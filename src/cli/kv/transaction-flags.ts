@@ -44,7 +44,6 @@ export const transactionFlags = {
   delete: createWriteFlag('KEY', 'Delete this key.', (key) => ({ op: 'delete', key })),
 };
 
-/** Parses a transaction in JSON. Errors: `usage`. */
 export function parseTransactionInput(bytes: Uint8Array): Transaction {
   const json = tryParseJsonBytes(encodeUtf8(decodeTextFile(bytes)?.trim() ?? ''));
   const parsed = typeof json === 'object' ? parseTxn({ ...json }) : undefined;
@@ -54,10 +53,7 @@ export function parseTransactionInput(bytes: Uint8Array): Transaction {
   ]);
 }
 
-/**
- * Matches the start of a transaction in JSON, even an invalid one, or a first line that `etcdctl txn` accepts as a
- * comparison or a request.
- */
+/** Matches the start of a transaction in JSON (even an invalid one), or in the syntax of `etcdctl txn`. */
 const TRANSACTION_START_PATTERN = /^\s*(\{.*"(changes|conditions)"\s*:|[a-z]+\(".*?"\) *[=<>!])|^\r?\n(put|del) /s;
 
 /** Throws `usage` if standard input contains a transaction that would be ignored, because the user omitted `-`. */
@@ -68,7 +64,6 @@ export function rejectUnreadTransaction(): void {
   ]);
 }
 
-/** Splits `KEY=VALUE`, by default at the first `=`. */
 function parseKeyValue(
   text: string,
   separatorIndex = text.indexOf('='),

@@ -15,10 +15,7 @@ const STAT_FIELD = { state: 0, parent: 1, group: 2, foregroundGroup: 5 } as cons
  */
 export class Job {
   readonly #jobId: string;
-  /**
-   * The processes found so far. They are remembered because a process whose environment lacks the job id cannot be
-   * found again after its parent has exited.
-   */
+  /** The processes found so far. One without the job id cannot be found again after its parent has exited. */
   readonly #pids = new Set<number>();
 
   constructor(jobId: string) {
@@ -58,10 +55,7 @@ export class Job {
     return this.pruneExitedPids();
   }
 
-  /**
-   * Drops the processes that have exited or are zombies, because their pids may be reused, and returns the rest. Does
-   * not scan for new ones.
-   */
+  /** Drops exited and zombie processes, because their pids may be reused, and returns the rest. */
   pruneExitedPids(): readonly number[] {
     const pids = this.#pids;
     for (const pid of pids) if (!sendSignal(pid, 0) || readProcStat(pid)[STAT_FIELD.state] === 'Z') pids.delete(pid);
@@ -81,7 +75,6 @@ function listProcesses(): readonly { readonly pid: number; readonly parent: numb
   return pids.map((pid) => ({ pid, parent: Number(readProcStat(pid)[STAT_FIELD.parent]) }));
 }
 
-/** Whether a process has opted out of the job through its environment, as the nodes of a local cluster do. */
 function hasOptedOut(pid: number): boolean {
   return readProcFile(pid, 'environ').split('\0').includes(`${JOB_VARIABLE}=${NO_JOB}`);
 }

@@ -8,7 +8,6 @@ const COLUMNS: readonly Column[] = [
   ...['token', 'lease', 'waiting'].map((title): Column => ({ title, align: 'right' })),
 ];
 
-/** Renders a table with one row for each lock holder. */
 export function renderLockTable(locks: readonly LockState[]): string {
   const rows = locks.flatMap(({ name, slots, holders, waiting }) =>
     holders.map(({ slot, owner, sinceMs, token, lease }, holderPosition) => [

@@ -28,13 +28,11 @@ export type ExitStatus = number | NodeJS.Signals;
 
 export interface LockedCommand {
   readonly argv: readonly string[];
-  /** Additional environment variables for the command. */
   readonly extraEnv: NodeJS.ProcessEnv;
-  /** Prints a message for the user. */
   note(text: string): void;
 }
 
-/** Runs a command while `lock` is held. If the lock is lost, kills the command and its descendants, and throws `lease-lost`. */
+/** Runs a command under `lock`. If the lock is lost, kills the job and throws `lease-lost`. */
 export async function runLocked(
   lock: Lock,
   { argv: [file = '', ...args], extraEnv, note }: LockedCommand,
@@ -66,8 +64,7 @@ export async function runLocked(
       spawnAndWait().catch((error: unknown) => reportSpawnFailure(file, error, note)),
       lockLost,
     ]);
-    // Check the lock even if the command exited first: the watchdog may have killed it before this process noticed
-    // the loss.
+    // Check even if the command exited first: the watchdog may have killed it before this process saw the loss.
     const wasLost = exitStatus === undefined || isLockLost();
     // Also kill the descendants after a signal, because a killed shell leaves its children behind. After a normal
     // exit they stay: the command may have started a service on purpose.

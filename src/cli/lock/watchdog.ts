@@ -53,7 +53,7 @@ export class WatchdogProcess {
   }
 }
 
-/** The main loop of the watchdog process. Kills the job when the deadline of the last heartbeat is reached, or `input` closes. */
+/** The watchdog's main loop. Kills the job at the deadline of the last heartbeat, or when `input` closes. */
 export async function runWatchdog(input: NodeJS.ReadableStream): Promise<void> {
   let lastHeartbeat: WatchdogHeartbeat | undefined;
   let lastHeartbeatAtMs = 0;

@@ -47,7 +47,6 @@ function describeLockChange({ slot, token }: NonNullable<KeyChange['lock']>): st
   return ` (lock${slot === 1 ? '' : `, slot ${slot}`}${token === null ? '' : `, token ${token}`})`;
 }
 
-/** Formats a change in the log of etcd, Consul, Nomad or Vault, in that system's own terms. */
 function formatForeignChange(change: ForeignKeyChange, width?: number): string {
   const { index, revision, time, timeIs: timeAccuracy, program, caller, member } = change;
   const timeText = time === null ? '' : formatEntryTime(time, timeAccuracy ?? undefined);

@@ -8,7 +8,6 @@ import { readLogIdentity } from '../../inspect/source/node-identity.ts';
 import { maxBigInt } from '../../lib/math.ts';
 import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
 
-/** Renders one line for the index, and one for each version of the entry. */
 export function renderDiffEntry({
   index,
   versions,
@@ -72,17 +71,14 @@ function describeAgreement(summary: DiffSummary): string {
   return `${agreement} up to index ${agreeThrough}. ${divergenceIntro}`;
 }
 
-/**
- * Whether two logs have different entries at one index, which shows as overlapping ranges. Also true if ranges were
- * omitted from the summary, because those may overlap.
- */
+/** Whether two logs differ at some index, which shows as overlapping ranges. Omitted ranges may overlap too. */
 function mayHaveDifferingEntries({ ranges, rangesLeftOut }: DiffSummary): boolean {
   return (
     rangesLeftOut > 0 || ranges.some(({ from }, position) => BigInt(ranges[position - 1]?.to ?? 0) >= BigInt(from))
   );
 }
 
-/** Describes the first range of indexes that lies between two logs and is in none of them. Empty if there is no such gap. */
+/** Describes the first range of indexes that lies between two logs and is in no log. Empty if there is none. */
 function describeGap(logs: readonly DiffLogSummary[]): string {
   const firstIndexes = logs.map(({ first }) => BigInt(first ?? 0)).toSorted((a, b) => Number(a - b));
   for (const first of firstIndexes) {
@@ -117,10 +113,7 @@ function findHighestIndex(indexes: readonly (string | null)[]): bigint {
   return indexes.map((index) => BigInt(index ?? 0)).reduce(maxBigInt, 0n);
 }
 
-/**
- * Adds the JSON keys that the first release printed, because scripts may read them. Omits those that depend on
- * knowing the voters.
- */
+/** Adds the JSON keys of older releases, which scripts may read, except those that require knowing the voters. */
 export async function addLegacyDiffKeys(summary: DiffSummary, logs: readonly NamedLog[]): Promise<object> {
   const identities = await Promise.all(logs.map(({ location }) => readLogIdentity(location)));
   const lastIndex = summary.logs.map(({ last }) => BigInt(last ?? 0)).reduce(maxBigInt);
@@ -130,7 +123,7 @@ export async function addLegacyDiffKeys(summary: DiffSummary, logs: readonly Nam
       const { id = null, clusterId = null } = identities[position] ?? {};
       return { ...log, id, clusterId };
     }),
-    // `areStrangers` is always false, and `partAt` is the old name of `divergeAt`.
+    // The obsolete key `areStrangers` is always false. `partAt` is the old name of `divergeAt`.
     areStrangers: false,
     partAt: summary.divergeAt,
     // An upper bound of the commit index for any set of voters: these logs contain no later entry.
@@ -138,7 +131,7 @@ export async function addLegacyDiffKeys(summary: DiffSummary, logs: readonly Nam
   };
 }
 
-/** Renders how each log compares with the newest one, or nothing if all are equal. Logs with the same result share a line. */
+/** Renders how each log compares with the newest, unless all are equal. Logs with the same result share a line. */
 function renderStandings({ logs, newest }: DiffSummary): readonly string[] {
   const newestLastIndex = logs.find(({ standing }) => standing === 'newest')?.last;
   if (newestLastIndex === undefined || newestLastIndex === null || newest.length === logs.length) return [];

@@ -97,8 +97,7 @@ async function locateLogOrExplain(path: string, clusterDir: string | undefined):
 
 async function detectWriterStatus(location: LogLocation, note: (text: string) => void): Promise<WriterStatus> {
   const dataDir = getDataDirectory(location) ?? dirname(resolve(location.segments[0].path));
-  // A running node holds a lock file in its data directory. Most logs have none, so import the code that reads it
-  // lazily.
+  // A running node holds a lock file in its data directory. Most logs have none, so import its reader lazily.
   if (isCertainlyAbsent(join(dataDir, LOCK_FILE))) return 'none';
   const [{ createSystemProcessTable }, { readLiveLock }] = await Promise.all([
     import('../../raft/processes.ts'),
@@ -129,7 +128,7 @@ async function resolveLogPath(name: string, clusterDir: string | undefined): Pro
   return findNode(cluster.nodes, name.replace(/\.log$/, ''))?.dataDir ?? name;
 }
 
-/** Reads the cluster in `dir`; without `dir`, in the default or the working directory. Returns undefined if there is none. */
+/** Reads the cluster in `dir`, or without `dir` in the default or the working directory. */
 export async function findLocalCluster(dir: string | undefined): Promise<Cluster | undefined> {
   const candidates = dir === undefined ? [DEFAULT_CLUSTER_DIR, '.'] : [dir];
   const clusterDir = candidates.find(isClusterDirectory);

@@ -28,7 +28,7 @@ export function formatInspectHeading(): string {
   });
 }
 
-/** Returns the width left for the command column in a terminal of `width`. It has a minimum, because some terminals report 0. */
+/** Returns the width left for the command column. It has a minimum, because some terminals report a width of 0. */
 export function computeCommandWidth(width: number): number {
   const fixedColumnsWidth = sum(Object.values(COLUMN_WIDTHS).map((each) => each + 2));
   return Math.max(PREVIEW_CHARACTERS_MAX, width - fixedColumnsWidth);
@@ -36,6 +36,7 @@ export function computeCommandWidth(width: number): number {
 
 export function formatInspectRow(row: InspectRow): string {
   if (row.type === 'entry') {
+    // `timeIs` is the accuracy of the time.
     const time = row.time === undefined ? '' : formatEntryTime(row.time, row.timeIs);
     const { index, term, kind, preview, overwritten } = row;
     const command = overwritten === true ? `overwritten: ${preview}` : preview;
@@ -48,7 +49,6 @@ export function formatInspectRow(row: InspectRow): string {
   return `${String(row.offset).padStart(COLUMN_WIDTHS.offset)}  ${warningPrefix}${description}`;
 }
 
-/** Renders one line for the file, and one for each problem. */
 export function renderVerifyReport(report: VerifyReport): string {
   const { file, bytes, entries, first, last, problems, problemsLeftOut, ok } = report;
   const range =
@@ -75,7 +75,7 @@ export function formatFactName(name: string): string {
   return name.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
 }
 
-/** Returns the summary and the verdict as one JSON object. The verdict's keys override facts of the same name. */
+/** Returns the metadata and the outcome as one JSON object. The outcome's keys override facts of the same name. */
 export function toLogSummaryJson(
   { system, facts }: ForeignLogMetadata,
   { ok, failure, advice }: VerifyOutcome,
@@ -83,7 +83,7 @@ export function toLogSummaryJson(
   return { system, ...Object.fromEntries(facts.map(({ name, value }) => [name, value])), ok, failure, advice };
 }
 
-/** Renders the report on a backup, or on a database stored next to a log: one line for the file, and one for each problem. */
+/** Renders the report on a backup, or on a database stored next to a log. */
 export function renderStateFileReport({ file, ok, facts, problems }: StateFileReport): string {
   const factList = facts.map(({ name, value }) => `${formatFactName(name)} ${value}`).join(', ');
   return [
@@ -97,15 +97,14 @@ export function toStateFileJson({ file, ok, facts, problems }: StateFileReport, 
   return { file, ok, ...factFields, problems, ...(advice === undefined ? {} : { advice }) };
 }
 
-export function formatSnapshotReport({ file, snapshotOf, ok }: SnapshotReport): string {
-  return `${file}: ${ok ? 'ok' : 'DAMAGED'}, the state after index ${snapshotOf}`;
+export function formatSnapshotReport({ file, snapshotOf: snapshotIndex, ok }: SnapshotReport): string {
+  return `${file}: ${ok ? 'ok' : 'DAMAGED'}, the state after index ${snapshotIndex}`;
 }
 
 function formatVerifyProblem({ problem: kind, offset, length, detail, fatal }: VerifyProblem): string {
   return `  ${fatal ? 'fatal' : 'note '}  ${kind} at offset ${offset}, ${pluralize(length, 'byte')}: ${detail}`;
 }
 
-/** Aligns the cells of one row. The time column stays blank for an entry without a time. */
 function formatCells({ offset, index, term, time, size, kind, command }: InspectCells): string {
   // The `~` or `>` of an estimated time goes in the margin, so that the digits stay aligned.
   const timeCell = time.length > COLUMN_WIDTHS.time ? time : ` ${time}`;
@@ -124,10 +123,7 @@ function formatCells({ offset, index, term, time, size, kind, command }: Inspect
     .trimEnd();
 }
 
-/**
- * Formats the time of an entry in the local zone. The prefix `~` marks an estimate (`about`), and `>` a lower bound
- * (`after`).
- */
+/** Formats an entry's time in the local zone. `~` marks an estimate (`about`), and `>` a lower bound (`after`). */
 export function formatEntryTime(time: string, accuracy: NonNullable<ForeignKeyChange['timeIs']> = 'exact'): string {
   const prefix = { exact: '', about: '~', after: '>' }[accuracy];
   // Add 500 ms to round an estimate to the nearest second: it comes from a nearby entry, so it is no more precise.

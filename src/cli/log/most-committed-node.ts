@@ -12,10 +12,7 @@ export async function findMostCommittedNode(dir: string | undefined): Promise<Cl
   return requirePresent(await pickMostCommitted(nodes), 'a node of the cluster');
 }
 
-/**
- * Returns the other node of the cluster whose log contains the most committed entries. Returns undefined if the node
- * in `dataDir` is not in a local cluster or has no peers.
- */
+/** Like `findMostCommittedNode`, but among the peers of the node in `dataDir`. Undefined without local peers. */
 export async function findMostCommittedPeer(dataDir: string): Promise<ClusterNode | undefined> {
   const selfDataDir = resolve(dataDir);
   const cluster = await readCluster(dirname(selfDataDir)).catch(() => undefined);

@@ -1,25 +1,22 @@
-// Text output of `raft log repair`.
-
 import type { RepairedFile } from '../../inspect/repair/apply.ts';
 import type { ActionReport, PlanReport } from '../../inspect/repair/report.ts';
 import { assertNever } from '../../lib/assert.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 
-/** Renders a repair plan. `isInDataDirectory` is false for a standalone log file. */
+/** `isInDataDirectory` is false for a standalone log file. */
 export function renderRepairPlan(report: PlanReport, isInDataDirectory: boolean): string {
-  const { log, refusal, suggestions, actions, abstainThrough } = report;
+  const { log, refusal, suggestions, actions, abstainThrough: abstainThroughIndex } = report;
   return [
     `${log}: ${describeRepairVerdict(report)}${refusal === null ? '' : ` ${refusal}`}`,
     ...suggestions.map((suggestion) => `  ${suggestion}`),
     ...actions.map(formatAction),
-    ...(abstainThrough === null ? [] : renderAbstention(abstainThrough, isInDataDirectory)),
+    ...(abstainThroughIndex === null ? [] : renderAbstention(abstainThroughIndex, isInDataDirectory)),
   ].join('\n');
 }
 
 /**
- * Explains that the repaired node will not campaign until it again has all entries up to `throughIndex`, since it may
- * have acknowledged them. A standalone log file has no data directory to store that index in, so it gets a warning
- * instead.
+ * Explains that the repaired node will not campaign until it has regained the entries up to `throughIndex`, which it
+ * may have acknowledged. A standalone log file cannot store that index, so it gets a warning instead.
  */
 function renderAbstention(throughIndex: string, isInDataDirectory: boolean): readonly string[] {
   if (isInDataDirectory)
@@ -42,7 +39,6 @@ export function formatRepairLoss({ entryCount, firstIndex, lastIndex, damagedRan
 export interface RepairLoss {
   entryCount: number;
   damagedRangeCount: number;
-  /** The index of the first discarded entry; undefined if there is none. */
   firstIndex: string | undefined;
   lastIndex: string | undefined;
 }

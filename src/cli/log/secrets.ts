@@ -33,7 +33,6 @@ export function createMaskerFromFlags(
   return new SecretMasker(mask || (outputKind === 'people' && !secrets));
 }
 
-/** Returns a warning if the output contained secrets and the user did not pass `--secrets`. */
 export function getSecretsWarning(
   { secrets = false }: SecretsFlags,
   { hasShownSecret }: SecretMasker,

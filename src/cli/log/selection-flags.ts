@@ -10,10 +10,7 @@ import { createTimeFlag, parseTime } from '../flags/time-flag.ts';
 
 const UINT64_MAX = 2n ** 64n - 1n;
 
-/**
- * A `session` entry is a command with a client session, for deduplication. A `level` entry raises the cluster's
- * feature level.
- */
+/** A `session` entry is a command with a deduplication id. A `level` entry raises the cluster's feature level. */
 const ENTRY_KINDS = ['command', 'noop', 'session', 'configuration', 'level', 'unknown'] as const;
 
 /** A flag for a uint64. `what` names the value in the error message, as in "an index". */
@@ -68,7 +65,6 @@ export function describeSelection(flags: SelectionRequest): SelectionLabel | und
   ];
   const formattedFlags = flagValues
     .filter(([, value]) => value !== undefined)
-    // Escape control characters, which could corrupt the terminal.
     .map(([name, value]) => `--${name} ${quoteShellArg(escapeControlCharacters(String(value)))}`);
   if (formattedFlags.length === 0) return undefined;
   return { flagsText: formattedFlags.join(' '), hasIndexRange: from !== undefined || to !== undefined };

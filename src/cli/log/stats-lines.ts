@@ -28,7 +28,7 @@ interface Bar extends Tally {
   readonly note?: string;
 }
 
-/** Renders all charts. `terminalWidth` is undefined without a terminal. */
+/** `terminalWidth` is undefined without a terminal. */
 export function renderLogStats(stats: LogStats, terminalWidth?: number): string {
   const { log, segments, entries, bytes, problems, first, last } = stats;
   const files = segments === 1 ? 'one file' : `${segments} files`;
@@ -75,7 +75,6 @@ function toClientBar(client: GroupStats): Bar {
   return client.name === '' ? { ...client, label: '(unknown)' } : toGroupBar(client);
 }
 
-/** Returns the bar of a key prefix, annotated with its busiest clients. */
 function toPrefixBar({ clients, ...prefix }: PrefixStats): Bar {
   if (clients.length === 0) return toGroupBar(prefix);
   const names = clients
@@ -100,8 +99,8 @@ function renderKeyStats(
   const countWidth = Math.max(...shown.map(({ entries }) => String(entries).length));
   const lines = shown.map(({ label, entries, bytes, firstValueBytes, lastValueBytes }) => {
     const writes = `${String(entries).padStart(countWidth)} ${pluralizeNoun(entries, 'write').padEnd('writes'.length)}`;
-    const [firstSize, lastSize] = [firstValueBytes, lastValueBytes].map((valueSizeText) =>
-      formatBytes(valueSizeText ?? 0, 'binary'),
+    const [firstSize, lastSize] = [firstValueBytes, lastValueBytes].map((valueBytes) =>
+      formatBytes(valueBytes ?? 0, 'binary'),
     );
     const valueSizeText =
       firstValueBytes === null ? '' : `  value ${firstSize === lastSize ? firstSize : `${firstSize} -> ${lastSize}`}`;
@@ -120,7 +119,7 @@ export function renderSpaceReport({ file, isExact, parts }: DiskUsageReport): st
   return [`space of ${file}${isExact ? '' : ', about: it is being written to, or damaged'}`, ...lines].join('\n');
 }
 
-/** Renders a bar chart with one line for each group. Bar lengths are proportional to bytes. */
+/** Renders a bar chart whose bar lengths are proportional to bytes. */
 function renderChart(title: string, bars: readonly Bar[]): string {
   if (bars.length === 0) return '';
   const shown = bars.slice(0, SHOWN_BARS_MAX);

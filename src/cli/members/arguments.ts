@@ -1,5 +1,5 @@
 // Resolves the node names, ids and addresses that users pass to membership commands. A `ClusterView` combines the
-// status responses of all nodes.
+// status responses of all nodes; `view.known` lists every known node.
 
 import { type ClusterView, getNodeNameOrId, requireKnownNode } from '../../client/admin/cluster-view.ts';
 import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
@@ -23,10 +23,7 @@ export function splitMemberArguments(view: ClusterView, argv: readonly unknown[]
   return splitNodeNames(argv, (text) => findNode(view.known, text) !== undefined);
 }
 
-/**
- * Throws `usage` if a complete member list names a node twice. The user probably meant another node, which the change
- * would remove.
- */
+/** Throws `usage` if the list names a node twice: the user probably meant another node, which would be removed. */
 export function rejectDuplicateMembers(view: ClusterView, { voters, learners }: Membership): void {
   const ids = [...voters, ...learners].map(({ id }) => id);
   const repeated = ids.find((id, position) => ids.indexOf(id) !== position);
@@ -36,10 +33,7 @@ export function rejectDuplicateMembers(view: ClusterView, { voters, learners }: 
   ]);
 }
 
-/**
- * Resolves `NODE=URL`, `URL` or `NODE` to an id and an address. `NODE` is a name or an id. Errors: `usage`, and those
- * of `fetchNodeIdentity`.
- */
+/** Resolves `NODE=URL`, `URL` or `NODE` (a name or an id). Errors: `usage`, and those of `fetchNodeIdentity`. */
 export async function resolveMemberAddress(view: ClusterView, text: string): Promise<PeerAddress> {
   const scheme = getDefaultScheme(view.credentials);
   if (/^https?:\/\//i.test(text) || (/^[^=]+:\d+\/?$/.test(text) && findNode(view.known, text) === undefined)) {
@@ -61,10 +55,7 @@ export async function resolveMemberAddress(view: ClusterView, text: string): Pro
   throw createUsageError(`No node is named "${nameOrId}".`, [`Give only its address: ${url}`]);
 }
 
-/**
- * Queries the node at `url` for its id. If the node is down, falls back to the member that has this address in the
- * configuration.
- */
+/** Queries the node at `url` for its id. If it is down, looks up `url` among the last reported members. */
 async function fetchNodeId(view: ClusterView, url: string): Promise<PeerAddress['id']> {
   try {
     return (await fetchNodeIdentity(url, view.credentials)).id;

@@ -65,9 +65,8 @@ export const PHASE_DESCRIPTIONS: Readonly<Record<ConfigurationStatus['phase'], s
   new: 'The new voters decide, but their configuration is not committed yet.',
 };
 
-/** Renders the members as a table, followed by the progress of any membership change. */
 export function renderConfigReport(report: ConfigReport, view: ClusterView): string {
-  const { index, phase, waitsFor, leader, saidBy } = report;
+  const { index, phase, waitsFor, leader, saidBy: reporterId } = report;
   const rows = report.members.map(({ id, name, url, part, heard, matchIndex, lag }) => [
     name ?? id,
     part,
@@ -79,7 +78,7 @@ export function renderConfigReport(report: ConfigReport, view: ClusterView): str
   if (waitsFor.length > 0) lines.push(`It waits for ${waitsFor.map((id) => getNodeNameOrId(view, id)).join(', ')}.`);
   if (leader === null)
     lines.push(
-      `${describeMissingLeader(view)}. ${getNodeNameOrId(view, saidBy)} reported this configuration; there may be a newer one.`,
+      `${describeMissingLeader(view)}. ${getNodeNameOrId(view, reporterId)} reported this configuration; there may be a newer one.`,
     );
   return lines.join('\n');
 }

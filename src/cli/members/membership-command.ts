@@ -43,14 +43,10 @@ export const membershipChangeFlags = {
 const POLL_MS = 150;
 const STATUS_TIMEOUT_MS = 500;
 
-/** A command that changes the members of a cluster. */
 export abstract class MembershipCommand extends BaseCommand {
   #isDryRun = false;
 
-  /**
-   * Shows the progress of a membership change on a terminal. On a signal, tells the user that the change continues,
-   * and exits.
-   */
+  /** Shows the progress of a change on a terminal. On a signal, notes that the change continues, and exits. */
   protected readonly withProgress: ProgressRunner = async (client, view, runChange) => {
     const liveArea = new LiveArea(process.stderr);
     const progressController = new AbortController();
@@ -73,18 +69,15 @@ export abstract class MembershipCommand extends BaseCommand {
     }
   };
 
-  /**
-   * With `--dry-run`, adds the key `refusal`: the reason why the leader would reject the change, or null. The first
-   * release printed this key, so scripts may read it.
-   */
+  /** With `--dry-run`, adds `refusal` for older scripts: why the leader would reject the change, or null. */
   protected override printJson(value: unknown): void {
     const refusal = getField(value, 'error') ?? null;
     super.printJson(this.#isDryRun ? { ...Object(value), refusal } : value);
   }
 
   /**
-   * Changes the members, or with `--dry-run` checks whether they could be changed, and prints the result. `plan`
-   * computes the new members; with `dependsOnCurrentMembers`, `plan` is called again after a concurrent change.
+   * Changes the members, or with `--dry-run` only checks the change, and prints the result. `plan` computes the new
+   * members; with `dependsOnCurrentMembers`, it is called again after a concurrent change.
    */
   protected async changeMembers(
     flags: InferredFlags<typeof membershipChangeFlags>,
@@ -151,7 +144,6 @@ function formatMembers({ voters, learners }: Membership, view: ClusterView): str
   return `voters ${formatNames(voters)}${learners.length === 0 ? '' : `; learners ${formatNames(learners)}`}`;
 }
 
-/** Renders the progress of a membership change from the leader's status. */
 export function renderChangeProgress(status: NodeStatus, view: ClusterView): readonly string[] {
   const { phase, waitsFor } = status.configuration;
   if (phase === 'stable') return ['Waiting for the change to begin.'];
@@ -183,7 +175,7 @@ async function showChangeProgress(
 
 /**
  * Computes the majorities that each phase of a membership change needs (§6), and how many more failures it tolerates.
- * `--dry-run --json` keeps this output of the first release, because scripts may read it.
+ * `--dry-run --json` prints this for compatibility with older scripts.
  */
 function computeChangePhases({ voters }: Membership, { leader, known }: ClusterView): readonly object[] {
   const currentMembers = leader?.members ?? [];

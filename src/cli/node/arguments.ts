@@ -17,10 +17,7 @@ export const optionalNodesArgument = {
   }),
 };
 
-/**
- * Splits comma-separated arguments into node names. An argument for which `isKnown` is true is not split, because a
- * node's name may contain commas.
- */
+/** Splits arguments at commas, except those for which `isKnown` is true: a node's name may contain commas. */
 export function splitNodeNames(
   argv: readonly unknown[],
   isKnown: (name: string) => boolean = () => false,
@@ -30,8 +27,7 @@ export function splitNodeNames(
     .flatMap((text) => {
       const names = isKnown(text) ? [] : text.split(',').map((name) => name.trim());
       const nonEmptyNames = names.filter((name) => name !== '');
-      // Keep an empty argument as a name. Dropping it could leave an empty list, which some commands treat as all
-      // nodes.
+      // Keep an empty argument: dropping it could leave an empty list, which some commands treat as all nodes.
       return nonEmptyNames.length === 0 ? [text] : nonEmptyNames;
     });
 }

@@ -16,17 +16,13 @@ import { parseCertificateSubject, type Role } from '../../net/tls/roles.ts';
 import { DEFAULT_CLUSTER_DIR, TLS_DIR } from '../../operate/local/names.ts';
 import { renderTable } from '../io/table.ts';
 
-/** The directory of the certificate authority if none is given. */
 export const DEFAULT_TLS_DIR = 'tls';
 
 const VALIDITY_DAYS_MAX = 3_650;
 export const DEFAULT_VALIDITY_DAYS = 365;
 export const VALIDITY_DAYS_LIMITS = { min: 1, max: VALIDITY_DAYS_MAX } as const;
 
-/**
- * Returns the directory that the user gave, or else the first default directory that contains a certificate
- * authority, or else `DEFAULT_TLS_DIR`.
- */
+/** Returns the certificate authority's directory: the given one, or else the default one that contains `ca.key`. */
 export function resolveCaDirectory(explicitDir: string | undefined): string {
   const clusterTlsDir = join(DEFAULT_CLUSTER_DIR, TLS_DIR);
   const hasAuthority = (directory: string) => existsSync(join(directory, 'ca.key'));
@@ -47,10 +43,7 @@ export interface CertificateRow {
   readonly validUntil: string;
 }
 
-/**
- * Reads the first certificate of each PEM file, skipping the CA certificates that follow it. Errors: `no-such-file`,
- * `configuration`.
- */
+/** Reads the first certificate of each PEM file, without its CA chain. Errors: `no-such-file`, `configuration`. */
 export function readLeafCertificates(files: readonly string[]): readonly CertificateRow[] {
   return files.flatMap((file) => listCertificateRows(readPem(file)).slice(0, 1));
 }

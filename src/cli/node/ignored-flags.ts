@@ -13,8 +13,7 @@ export function describeIgnoredFlags(
   { dir, nodes, initialPeers, machine }: Cluster,
   { count, basePort }: Pick<ClusterUpOptions, 'count' | 'basePort'>,
 ): string | undefined {
-  // Accept the initial size too, so that the command that created the cluster stays valid after nodes are added or
-  // removed.
+  // Accept the initial size too, so that the command that created the cluster stays valid after a resize.
   const hasOtherSize = count !== undefined && ![nodes.length, initialPeers.length].includes(count);
   const firstPort = getNodePort(initialPeers[0] ?? { url: '' });
   // `--base-port 0` asks for any free ports, so it matches every cluster.

@@ -1,10 +1,7 @@
 import { execFile } from 'node:child_process';
 import type { Logger } from '../../lib/logger.ts';
 
-/**
- * Notifies systemd that the node has started, if `NOTIFY_SOCKET` is set. Runs `systemd-notify`, because Node.js
- * cannot write to that socket itself.
- */
+/** Tells systemd that the node has started. Runs `systemd-notify`, as Node.js cannot write to `NOTIFY_SOCKET`. */
 export function notifySystemdReady(logger: Logger): void {
   if ((process.env.NOTIFY_SOCKET ?? '') === '') return;
   execFile('systemd-notify', ['--ready'], (error) => {

@@ -14,16 +14,13 @@ import { NODE_FILE } from '../../raft/storage/layout.ts';
 import { DEFAULT_TIMING } from '../../raft/timing.ts';
 import { createUsageError, type HostPort, rejectPlaintextUrls, toHostPort } from '../flags/parse-values.ts';
 
-/**
- * The resolved settings of a node. `advertise`, the URL at which other nodes reach it, may be undefined if the user
- * did not give it.
- */
+/** The resolved settings of a node. `advertise`, the URL at which peers reach it, may still be undefined. */
 type NodeSettings = StartupSettings & Pick<NodeOptions, 'peers'>;
 
 /** The flags of `raft node run`. Each has been validated on its own, but not against the others. */
 export type NodeFlags = { readonly [Key in keyof NodeSettings]?: NodeSettings[Key] | undefined };
 
-/** Fills in missing flags from the node's last start, and validates the combination. Errors: `usage`, `configuration`. */
+/** Fills in missing flags from the node's last start, and validates them. Errors: `usage`, `configuration`. */
 export function resolveNodeSettings(
   flags: NodeFlags,
   savedSettings: StartupSettings | undefined,
@@ -105,10 +102,7 @@ function findSelfUrlInPeers(
   return self.url;
 }
 
-/**
- * Throws `usage` unless the address is loopback. Without TLS, anyone who can connect to a node can read and change
- * everything.
- */
+/** Throws `usage` unless the address is loopback: without TLS, whoever can connect has full access to the data. */
 function requireLoopback({ host, port }: HostPort): void {
   if (isLoopback(host)) return;
   throw createUsageError(`Other machines can connect to ${host}:${port}, so the node needs a certificate.`, [
@@ -117,15 +111,11 @@ function requireLoopback({ host, port }: HostPort): void {
   ]);
 }
 
-/** Whether only programs on the same host can connect to `host`. */
 export function isLoopback(host: string): boolean {
   return /^(localhost|127(\.\d{1,3}){3}|::1)$/.test(host);
 }
 
-/**
- * Derives the listen address from the node's URL. Throws `usage` unless it is loopback: accepting remote connections
- * requires an explicit `--listen`.
- */
+/** Derives the listen address from a loopback URL. Throws `usage` otherwise: remote access requires `--listen`. */
 function deriveListenAddress(url: string | undefined): HostPort {
   if (url === undefined) throw createUsageError('A new node needs an address.', ['Add --listen 127.0.0.1:7600']);
   const address = toHostPort(url);

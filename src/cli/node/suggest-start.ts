@@ -16,10 +16,7 @@ export function isHttpsUrl(url: string): boolean {
   return url.startsWith('https:');
 }
 
-/**
- * Returns the command that starts a node for the first time. It uses an absolute certificate path, so that the path
- * does not depend on the working directory.
- */
+/** Returns the command that starts a node for the first time. Its certificate path works from any directory. */
 export function suggestStartCommand({ id, url, dataDir }: UnstartedNode & { readonly dataDir: string }): string {
   const { host, port } = toHostPort(url);
   const listen = `${host.includes(':') ? `[${host}]` : host}:${port}`;

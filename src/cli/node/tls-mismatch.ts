@@ -4,7 +4,7 @@ import { getNodeCertificatePath, isHttpsUrl, suggestCertificateCommands } from '
 
 interface NodeStartInfo {
   readonly settings: Pick<NodeOptions, 'id' | 'tls' | 'insecure'>;
-  /** The address that the node advertises, or undefined if it is unknown. */
+  /** The address that the node advertises. */
   readonly url: string | undefined;
   /** Whether the data directory contains settings from an earlier start. */
   readonly hasStartedBefore: boolean;
@@ -13,9 +13,8 @@ interface NodeStartInfo {
 }
 
 /**
- * Throws `usage` if a node without TLS advertises an https address: it would serve plaintext, which is right only
- * behind a proxy that terminates TLS. If the node has started before, returns a warning instead, because such a proxy
- * may exist.
+ * Throws `usage` if a node without TLS advertises an https address, which is right only behind a proxy that
+ * terminates TLS. If the node has started before, returns a warning instead, because such a proxy may exist.
  */
 export function checkTlsMismatch({ settings, url, hasStartedBefore, command }: NodeStartInfo): string | undefined {
   const { id, tls, insecure } = settings;

@@ -61,7 +61,6 @@ function formatMs(value: number): string {
   return `${value < 10 ? value.toFixed(2) : value.toFixed(0)} ms`;
 }
 
-/** Tracks the elapsed time and the completed requests of a benchmark. */
 export class BenchmarkProgress {
   readonly #durationMs: number;
   readonly #startedAtMs = performance.now();

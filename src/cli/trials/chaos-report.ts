@@ -18,14 +18,12 @@ import { type ChaosReport, FINAL_CHECK_CLIENT } from '../../testing/chaos/chaos.
 import type { ChaosActions } from '../../testing/chaos/faults.ts';
 import type { Operation } from '../../testing/check/history.ts';
 
-/** The maximum number of operations shown for a violation. The last ones are shown. */
 const SHOWN_OPERATIONS_MAX = 20;
 const SHOWN_LOST_WRITES_MAX = 5;
 
-/** Renders the result of `raft chaos`, including the requests that prove a violation. */
 export function renderChaosSummary({
-  faults,
-  answered,
+  faults: faultCount,
+  answered: answeredCount,
   writes,
   linearizable,
   longestGap,
@@ -37,7 +35,7 @@ export function renderChaosSummary({
   return [
     '',
     ...(violation === null ? [] : [`FAILED: ${violation.detail}`, ...renderOperations(violation.operations), '']),
-    `${pluralize(faults, 'fault')}, ${answered.toLocaleString('en')} requests answered.`,
+    `${pluralize(faultCount, 'fault')}, ${answeredCount.toLocaleString('en')} requests answered.`,
     `Acknowledged writes: ${acknowledged.toLocaleString('en')}, ${describeLostWrites(lost)}. ` +
       `${unanswered.toLocaleString('en')} more were not answered.`,
     `Linearizable: ${linearizable === null ? 'undecided: there are too many possible orders' : linearizable ? 'yes' : 'no'}.`,
@@ -64,7 +62,7 @@ function renderOperations(operations: readonly Operation[]): readonly string[] {
   ];
 }
 
-/** Formats a client request. Its start and end are logical times: positions in the sequence of all calls and responses. */
+/** Formats a client request. `calledAt` and `answeredAt` are positions in the order of all calls and responses. */
 function formatOperation({ client, action, outcome, calledAt, answeredAt }: Operation): string {
   const request =
     action.type === 'cas'
@@ -78,10 +76,9 @@ function formatOperation({ client, action, outcome, calledAt, answeredAt }: Oper
   return `${clientLabel}, from event ${calledAt} to ${until}: ${request}: ${result}`;
 }
 
-/** How long to wait for a signal to take effect. */
 const SIGNAL_TIMEOUT_MS = 5_000;
 
-/** Creates the actions that inject the faults of `raft chaos`. Each node is restarted with the program that it currently runs. */
+/** Creates the actions that inject faults. A node is restarted with the program that it runs now. */
 export async function createChaosActions(cluster: Cluster): Promise<ChaosActions> {
   const programArgsById = new Map<string, readonly string[]>();
   for (const node of cluster.nodes)

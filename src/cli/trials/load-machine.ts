@@ -12,7 +12,6 @@ import { createUsageError } from '../flags/parse-values.ts';
 
 const EXPORTS_HINT = 'docs/TESTING.md describes the two exports, createMachine() and command(random).';
 
-/** The module that `--machine` names. */
 export interface LoadedMachineModule {
   readonly file: string;
   /** Imports a fresh instance of the module, bypassing the module cache. */
@@ -23,7 +22,7 @@ export interface LoadedMachineModule {
 
 /**
  * Imports the module and tries out its exports, so that a mistake in them is a usage error and not a failed
- * simulation. The module's state machine is either an object or just an `apply` function.
+ * simulation. `createMachine()` returns either an object or just an `apply` function.
  */
 export async function loadMachineModule(file: string): Promise<LoadedMachineModule> {
   if (!existsSync(file)) throw createUsageError(`${file} does not exist.`);

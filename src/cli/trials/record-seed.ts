@@ -20,13 +20,14 @@ export async function recordSeed(file: string, options: SimulationOptions): Prom
 
 /** Converts the simulator's state to an overview: the status of all nodes at one instant, as `raft top` shows it. */
 function toClusterOverview({ cluster: { isLinkBlocked }, nodes, atMs, faults }: SimView): ClusterOverview {
+  // The blocked links, reported as if a user had partitioned the network.
   const userCuts = nodes.flatMap((from) =>
     nodes.filter((to) => from !== to && isLinkBlocked(from, to)).map((to) => ({ from: from.address, to: to.address })),
   );
-  const known = nodes.map(({ id, address }) => ({ id, name: `node${id}`, url: address }));
+  const knownNodes = nodes.map(({ id, address }) => ({ id, name: `node${id}`, url: address }));
   const probeResults = nodes.map((node) => simulateProbe(node, atMs));
   return withFaultEvents(
-    buildOverview(buildObservation(probeResults, { knownNodes: known, userCuts }, atMs), { isLocal: false }),
+    buildOverview(buildObservation(probeResults, { knownNodes, userCuts }, atMs), { isLocal: false }),
     faults,
   );
 }

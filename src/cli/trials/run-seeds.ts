@@ -19,20 +19,19 @@ export interface SeedsRequest extends Scenario {
   readonly jobs: number;
 }
 
-/** A line of `raft simulate --json`. Its `transcript` contains the last events after a violation, and is empty otherwise. */
+/** A line of `raft simulate --json`. `transcript` holds the last events if there is a violation, or is empty. */
 export interface SeedReport extends Omit<SimulationReport, 'plan' | 'violation'> {
   readonly violation: Violation | null;
-  /** The injected faults, by their number in the seed's fault plan. After a violation, only those needed to reproduce it. */
+  /** The injected faults, by number in the seed's plan. After a violation, only those that reproduce it. */
   readonly faults: readonly number[];
 }
 
-/** How many of the last transcript lines a report keeps. */
 const TRANSCRIPT_LINES_MAX = 60;
 
-/** The most seeds that one child process runs. Batches are large, because each process needs several seeds to warm up the JIT. */
+/** The most seeds per child process. It is large, because a process needs several seeds to warm up the JIT. */
 const BATCH_SEEDS_MAX = 100;
 
-/** Runs the seeds, in parallel child processes if `jobs` is above 1, and yields each report as soon as it is ready. */
+/** Runs the seeds, in child processes if `jobs` is above 1, and yields each report as soon as it is ready. */
 export async function* runSeeds(request: SeedsRequest): AsyncGenerator<SeedReport, void> {
   if (request.jobs === 1) {
     for (let seed = request.from; seed <= request.to; seed++) yield await runSeed(seed, request);
@@ -68,7 +67,6 @@ export async function* runSeeds(request: SeedsRequest): AsyncGenerator<SeedRepor
   await allWorkers;
 }
 
-/** Returns the `raft` arguments that simulate `seeds`. */
 function buildSimulateArguments(
   seeds: string | number,
   { nodes, durationMs, faults, machineFile }: Scenario,
@@ -95,7 +93,17 @@ async function runSeed(seed: number, scenario: Scenario): Promise<SeedReport> {
 }
 
 function toSeedReport(report: SimulationReport): SeedReport {
-  const { seed, violation, linearizable, answered, needsRecovery, disaster, plan, hash, transcript } = report;
+  const {
+    seed,
+    violation,
+    linearizable,
+    answered,
+    needsRecovery,
+    disaster,
+    plan: faultPlan,
+    hash,
+    transcript,
+  } = report;
   return {
     seed,
     violation: violation ?? null,
@@ -104,12 +112,11 @@ function toSeedReport(report: SimulationReport): SeedReport {
     needsRecovery,
     disaster,
     hash,
-    faults: plan.map(({ number }) => number),
+    faults: faultPlan.map(({ number }) => number),
     transcript: violation === undefined ? [] : transcript.slice(-TRANSCRIPT_LINES_MAX),
   };
 }
 
-/** Runs `raft simulate` for a range of seeds in a child process, and yields its reports. */
 async function* runInChildProcess(request: SeedsRequest): AsyncGenerator<SeedReport, void> {
   const { from, to } = request;
   const { execa } = await import('execa');

@@ -17,7 +17,6 @@ const USUAL_CAUSES: Readonly<Record<string, readonly string[]>> = {
 /** The exit codes of `raft simulate` and `raft chaos` for a safety violation, and for a cluster that did not recover. */
 export const VIOLATION_EXIT_CODE = { safety: 4, liveness: 5 } as const;
 
-/** Renders the violation that a seed found, and the command that reproduces it. */
 export function renderSeedFailure({ seed, violation, faults, transcript }: SeedReport, scenario: Scenario): string {
   return [
     ...transcript,
@@ -31,9 +30,8 @@ export function renderSeedFailure({ seed, violation, faults, transcript }: SeedR
 }
 
 /**
- * Formats the totals of a run. `answered` counts requests, and the other totals count seeds: `undecided` had an
- * inconclusive linearizability check, `stuck` had no node eligible to lead, and `skipped` could not test `raft
- * recover`.
+ * Formats the totals of a run. `answered` counts requests; the others count seeds. `undecided`: the linearizability
+ * check was inconclusive. `stuck`: no node could be elected. `skipped`: `raft recover` could not be tested.
  */
 export function formatSimulationSummary({
   seeds,
@@ -69,7 +67,6 @@ export function formatMachineSummary({ file, canCompareState }: LoadedMachineMod
     : `The nodes that ran ${file} agreed on all responses. States were not compared: it has no snapshot() or hash().`;
 }
 
-/** Tracks which seeds of a simulation are done. */
 export class SeedProgress {
   readonly #request: SeedsRequest;
   readonly #completedSeeds = new Set<number>();
@@ -88,7 +85,6 @@ export class SeedProgress {
 
   readonly describeRate: DescribeRate = () => this.#countText;
 
-  /** Returns how many seeds an interrupted run completed, and the command that runs the rest. */
   describeInterruption(): string {
     const { from, to } = this.#request;
     let nextSeed = from;

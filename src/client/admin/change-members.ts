@@ -25,7 +25,7 @@ export interface ChangeMembersOptions {
   readonly plan: MembershipPlanner;
   /** Whether `plan` builds on the current members. If so, it is recomputed after a concurrent change. */
   readonly dependsOnCurrentMembers: boolean;
-  /** If set, the change applies only if the log index of the current configuration equals this value (compare-and-swap). */
+  /** The log index that the current configuration must have for the change to apply (compare-and-swap). */
   readonly expect?: number | undefined;
   /** Whether to make the change even if the new voters have no live majority. */
   readonly isForced: boolean;
@@ -45,7 +45,6 @@ export interface MembershipChangeResult {
 /** Runs a change and shows its progress. */
 export type ProgressRunner = <T>(client: RaftClient, view: ClusterView, change: () => Promise<T>) => Promise<T>;
 
-/** The number of attempts if concurrent membership changes conflict with this one. */
 const CONFLICT_ATTEMPTS_MAX = 8;
 const CONFLICT_RETRY_DELAY_MS = 500;
 
@@ -53,7 +52,7 @@ const CONFLICT_RETRY_DELAY_MS = 500;
 const OUTCOME_WAIT_MS = 5_000;
 const OUTCOME_POLL_MS = 100;
 
-/** Changes the members and waits for the result. Throws the errors of `RaftService.changeConfiguration` and of `options.plan`. */
+/** Changes the members and waits for the result. Errors: those of `RaftService.changeConfiguration` and `plan`. */
 export async function changeMembers(
   options: ChangeMembersOptions,
   withProgress: ProgressRunner,
@@ -100,8 +99,8 @@ async function attemptChange(
 }
 
 /**
- * Lists the names of the desired voters that the leader has not heard from within an election timeout. Omits nodes
- * that are not yet members, which the leader checks itself.
+ * Names the desired voters that the leader has not heard from within an election timeout. Omits nodes that are not
+ * yet members, which the leader checks itself.
  */
 export function listUnresponsiveVoters(view: ClusterView, { voters }: Membership): readonly string[] {
   const unresponsive = view.leader?.members.filter(({ isHeard }) => isHeard === false) ?? [];
@@ -114,7 +113,7 @@ export function listUnresponsiveVoters(view: ClusterView, { voters }: Membership
 function addNodeNamesToError(error: RaftError, view: ClusterView, members: Membership): RaftError {
   const unresponsive = listUnresponsiveVoters(view, members);
   // If too few voters are unresponsive to explain the error, keep the leader's message: the cause may be a voter that
-  // has reserved the right to stop.
+  // holds a stop reservation (`raft node may-stop`).
   const lacksLiveMajority = 2 * unresponsive.length >= members.voters.length;
   if (error.code !== 'quorum-at-risk' || !lacksLiveMajority) return error;
   const newVotersText = pluralize(members.voters.length, 'new voter');

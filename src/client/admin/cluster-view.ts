@@ -41,10 +41,7 @@ export interface ClusterView {
   readonly leader: NodeStatus | undefined;
   /** The id of a leader that a majority follows, but that does not respond to this client. */
   readonly silentLeader: string | undefined;
-  /**
-   * The status from which the members are taken: the leader's, or else that of the node with the newest
-   * configuration. Undefined if no node responds.
-   */
+  /** The status that supplies the members: the leader's, or else the one with the newest configuration. */
   readonly source: NodeStatus | undefined;
   /** How many nodes responded, as text for messages, such as `2 of 5 nodes answered`. */
   readonly responseSummary: string;
@@ -79,8 +76,8 @@ export function buildClusterView(
 ): ClusterView {
   const statuses = responses.flatMap(({ status }) => (status === undefined ? [] : [status]));
   const leader = findLeaderWithQuorum(statuses);
-  const source = leader ?? findNewestConfigStatus(statuses);
-  const members = (source?.members ?? []).map(({ id, url }) => ({ id, name: null, url: url ?? '' }));
+  const membersSource = leader ?? findNewestConfigStatus(statuses);
+  const members = (membersSource?.members ?? []).map(({ id, url }) => ({ id, name: null, url: url ?? '' }));
   const respondingNodes = responses.flatMap(({ url, status }) =>
     status === undefined ? [] : [{ id: status.id, name: status.name || null, url }],
   );
@@ -89,18 +86,18 @@ export function buildClusterView(
     nodesById.set(id, { id, name: name ?? nodesById.get(id)?.name ?? null, url: nodesById.get(id)?.url || url });
   const respondingCount = new Set(respondingNodes.map(({ id }) => id)).size;
   const responseSummary = `${respondingCount} of ${pluralize(nodesById.size || responses.length, 'node')} answered`;
-  const silentLeader = leader === undefined ? findLeaderNamedByQuorum(statuses) : undefined;
+  const unresponsiveLeaderId = leader === undefined ? findLeaderNamedByQuorum(statuses) : undefined;
   return {
     answers: responses,
     leader,
-    silentLeader,
-    source,
+    silentLeader: unresponsiveLeaderId,
+    source: membersSource,
     responseSummary,
     known: [...nodesById.values()].sort(compareNodes),
   };
 }
 
-/** Returns the node that the user named, as `findNode` resolves it. Throws `usage` if there is no such node. */
+/** Returns the node that the user named. Throws `usage` if there is no such node. */
 export function requireKnownNode(view: ClusterView, nameOrId: string): KnownNode {
   const node = findNode(view.known, nameOrId);
   if (node !== undefined) return node;
@@ -132,18 +129,22 @@ export function requireLeader(view: ClusterView): NodeStatus {
 
 /** Describes why no leader responded, as a sentence without the final period. */
 export function describeMissingLeader(view: ClusterView): string {
-  const { silentLeader } = view;
+  const { silentLeader: unresponsiveLeaderId } = view;
   // No node responded, so a leader may exist among nodes that were not queried.
   if (view.known.length === 0) return 'No leader found';
-  return silentLeader === undefined
+  return unresponsiveLeaderId === undefined
     ? 'No leader'
-    : `${getNodeNameOrId(view, silentLeader)}, the leader, does not answer`;
+    : `${getNodeNameOrId(view, unresponsiveLeaderId)}, the leader, does not answer`;
 }
 
 /** Returns options for a client of all nodes that responded, which may include nodes that the user did not list. */
-export function toClientOptions({ answers, source, credentials }: ClusterView): ClientOptions {
-  const servers = answers.filter(({ status }) => status !== undefined).map(({ url }) => url);
-  return { servers, credentials, clusterId: source?.clusterId };
+export function toClientOptions({
+  answers: responses,
+  source: membersSource,
+  credentials,
+}: ClusterView): ClientOptions {
+  const servers = responses.filter(({ status }) => status !== undefined).map(({ url }) => url);
+  return { servers, credentials, clusterId: membersSource?.clusterId };
 }
 
 /** Fetches the status of the configured servers, and then of the other members that they report. */

@@ -34,24 +34,22 @@ const INVALID_TOKEN = Number.MAX_SAFE_INTEGER;
 /** The pause before writing a registered key again after an error that is not an outage. */
 const REJECTION_RETRY_MS = 5_000;
 
-/** The result of writing a key with a lease: the lease, and the log index of the write. */
 interface LeasedKey {
   readonly lease: Lease;
   readonly index: number;
 }
 
-/** Implements transactions, leases and locks on top of `command` and `query`. Shared by the HTTP client and the simulator. */
+/** Implements transactions, leases and locks on `command` and `query`, for the HTTP client and the simulator. */
 export abstract class Coordinator implements Coordination {
   readonly #closeController = new AbortController();
   readonly #connection: KvConnection;
   readonly #leaseKeeper: LeaseKeeper;
   readonly #defaultOwner: string;
 
-  /** `owner` is the default name of this client as the holder of locks. */
-  constructor(clock: Clock, owner: string) {
+  constructor(clock: Clock, defaultOwner: string) {
     this.#connection = { clock, closed: this.closed, send: (op, fields, options) => this.#send(op, fields, options) };
     this.#leaseKeeper = new LeaseKeeper(this.#connection);
-    this.#defaultOwner = owner;
+    this.#defaultOwner = defaultOwner;
     // Every waiting request adds a listener to this signal, so lift the limit.
     setMaxListeners(0, this.closed);
   }
@@ -162,10 +160,7 @@ export abstract class Coordinator implements Coordination {
   }
 }
 
-/**
- * Writes a key with `write`, and writes it again whenever it may be gone. Rejects only if the first write fails;
- * later writes are retried.
- */
+/** Writes a key with `write`, and again whenever it may be gone. Rejects only if the first write fails. */
 async function keepKeyRegistered(
   connection: KvConnection,
   key: string,
@@ -221,6 +216,7 @@ async function waitForKeyLoss(
     if (signal.aborted) return toRaftError(signal.reason);
     // Ignore errors: an outage is detected through the lease.
     const response = await connection.send('get', { key }, { signal }).catch(() => undefined);
+    // `answered-no` is the error code for a negative result.
     if (response?.found === false) return new RaftError('answered-no', 'It was deleted.');
   }
 }

@@ -16,10 +16,7 @@ export interface KvResponses {
    */
   readonly lock: { readonly lease?: number; readonly holder?: LockHolder; readonly taken?: LockState };
   readonly release: { readonly found: boolean };
-  /**
-   * `ended` lists the leases that no longer exist. `times` is in the order of the request; a leader on release 0.2.0
-   * does not send it.
-   */
+  /** `ended` lists the leases that no longer exist. `times` is in request order; release 0.2.0 does not send it. */
   readonly renew: { readonly ended: readonly number[]; readonly times?: readonly LeaseTimes[] };
   // `beganMs` is when the lease was granted.
   readonly lease: { readonly found: boolean; readonly holder?: LockHolder; readonly beganMs?: number };
@@ -57,5 +54,4 @@ export function isOutage(error: unknown): error is RaftError {
   return error instanceof RaftError && OUTAGE_CODES.has(error.code);
 }
 
-/** The pause before a retry during an outage. */
 export const OUTAGE_RETRY_MS = 200;

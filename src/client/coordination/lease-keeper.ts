@@ -11,19 +11,13 @@ import type { Lease } from './types.ts';
 const RENEW_TTL_FRACTION = 1 / 5;
 const GIVE_UP_TTL_FRACTION = 2 / 3;
 
-/**
- * Bounds for the interval between checks of the leases. One long timer would not do: timers do not advance while the
- * host is suspended.
- */
+/** Bounds of the interval between lease checks. One long timer would stand still while the host is suspended. */
 const TICK_INTERVAL_MS = { min: 20, max: 250 } as const;
 
 /** The most lease ids that fit into one renewal request. */
 const BATCH_LEASES_MAX = 2_000;
 
-/**
- * Timeout of a renewal. The TTL is counted from when the request was sent, so retrying extends the lease further than
- * waiting for a late response.
- */
+/** The TTL counts from when a renewal was sent, so a retry extends the lease further than a late response does. */
 const RENEW_TIMEOUT_MS = 2_000;
 
 /**
@@ -61,10 +55,7 @@ interface TrackedLease extends GrantedLease {
   /** Returns the time since the last successful renewal was sent. */
   getAgeMs: () => number;
   holder?: LockHolder | undefined;
-  /**
-   * The timestamps that identify this lease, as the cluster first reported them: when it was granted (`beganMs`), and
-   * when it acquired its lock (`sinceMs`).
-   */
+  /** The identity of the lease: when it was granted (`beganMs`), and when it acquired its lock (`sinceMs`). */
   times: LeaseTimes;
   /** Whether the cluster no longer has this lease. Its id may have been reused for another client's lease. */
   isGone: boolean;
@@ -82,15 +73,14 @@ interface TrackedLease extends GrantedLease {
  */
 export class LeaseKeeper {
   readonly #connection: KvConnection;
-  /** The leases that are being kept alive. */
   readonly #activeLeases = new Set<TrackedLease>();
   /** Leases that were not released yet, by id. Includes lost ones, because their holders may still refer to them. */
   readonly #unreleasedLeases = new Map<number, TrackedLease>();
   #cancelTimer: (() => void) | undefined;
 
-  constructor(store: KvConnection) {
-    this.#connection = store;
-    store.closed.addEventListener('abort', () => this.#tick());
+  constructor(connection: KvConnection) {
+    this.#connection = connection;
+    connection.closed.addEventListener('abort', () => this.#tick());
   }
 
   /** Starts renewing a granted lease. Errors: `lease-lost` if the grant arrived too late to use, and those of a query. */
@@ -147,8 +137,8 @@ export class LeaseKeeper {
   }
 
   /**
-   * Queries whether the cluster still has this very lease, and not another one with the same id. If not, marks it as
-   * lost. Also records the holder once the lease has acquired its lock.
+   * Queries whether the cluster still has this lease (not just its id), and marks the lease as lost if not. Also
+   * records the holder once the lease has acquired its lock.
    */
   async #verifyStillExists(tracked: TrackedLease, options: KvCallOptions = {}): Promise<boolean> {
     if (tracked.isGone) return false;
@@ -180,8 +170,7 @@ export class LeaseKeeper {
     let nextCheckInMs = Number.POSITIVE_INFINITY;
     let isAnyDue = false;
     const nearlyDue: TrackedLease[] = [];
-    // Leases that were renewed together share a stopwatch. Read it once, or reading the clocks would dominate this
-    // loop.
+    // Leases that were renewed together share a stopwatch. Read it once, or clock reads would dominate the loop.
     const ageByStopwatch = new Map<TrackedLease['getAgeMs'], number>();
     for (const tracked of this.#activeLeases) {
       const ageMs = ageByStopwatch.get(tracked.getAgeMs) ?? tracked.getAgeMs();
@@ -208,7 +197,7 @@ export class LeaseKeeper {
       this.#activeLeases.size === 0 ? undefined : this.#connection.clock.after(pauseMs, () => this.#tick());
   }
 
-  /** Returns whether the lease is still usable. Gives it up if the client is closed, or if renewal has failed for too long. */
+  /** Returns whether the lease is usable. Gives it up if the client is closed, or renewal has failed too long. */
   #keepOrGiveUp(tracked: TrackedLease, ageMs = tracked.getAgeMs()): boolean {
     if (this.#connection.closed.aborted)
       this.#stopRenewing(tracked, new RaftError('stopping', 'The client was closed.'));

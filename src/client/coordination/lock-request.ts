@@ -16,7 +16,7 @@ export interface LockRequestOptions extends LockOptions {
   readonly waitsForCluster: boolean;
 }
 
-/** One call of `lock` or `elect`, until the lock is acquired. If its lease is lost while waiting, it joins the queue again. */
+/** One call of `lock` or `elect`. If its lease is lost while it waits, it joins the queue again. */
 export class LockRequest {
   readonly #connection: KvConnection;
   readonly #leaseKeeper: LeaseKeeper;
@@ -27,14 +27,14 @@ export class LockRequest {
   /** The state of the lock when this request last found it held by others. */
   #contendedLock: LockState | undefined;
 
-  constructor(store: KvConnection, keeper: LeaseKeeper, options: LockRequestOptions) {
+  constructor(connection: KvConnection, keeper: LeaseKeeper, options: LockRequestOptions) {
     const { waitMs = Number.POSITIVE_INFINITY, signal } = options;
     if (!(waitMs >= 0)) throw new RaftError('usage', `waitMs must be at least 0, not ${waitMs}.`);
-    this.#connection = store;
+    this.#connection = connection;
     this.#leaseKeeper = keeper;
     this.#options = options;
-    this.#deadlineMs = store.clock.nowMs() + waitMs;
-    this.#cancelSignal = signal === undefined ? store.closed : AbortSignal.any([store.closed, signal]);
+    this.#deadlineMs = connection.clock.nowMs() + waitMs;
+    this.#cancelSignal = signal === undefined ? connection.closed : AbortSignal.any([connection.closed, signal]);
   }
 
   async acquire(): Promise<Lock> {
@@ -53,7 +53,7 @@ export class LockRequest {
     }
   }
 
-  /** Joins the lock's queue, or waits in it for one long poll. Once the lock is acquired, returns this client's holder record. */
+  /** Joins the lock's queue, or waits in it for one long poll. Returns the holder once the lock is acquired. */
   async #joinOrWait(): Promise<LockHolder | undefined> {
     const lease = this.#lease;
     if (lease === undefined) return await this.#joinQueue();

@@ -54,15 +54,12 @@ export interface Lease {
    * timer, it is accurate even right after the event loop was blocked.
    */
   remainingMs(): number;
-  /**
-   * Releases the lease. Resolves with false if the cluster did not confirm the release, in which case the lease
-   * expires. Never rejects.
-   */
+  /** Releases the lease. Resolves with false if the cluster did not confirm, so it will expire. Never rejects. */
   release(): Promise<boolean>;
 }
 
 export interface RegisterOptions extends LeaseOptions {
-  /** Called with `lost` for each new reason why the key may be gone, and with `written` once it is restored. Must not throw. */
+  /** Gets `lost` for each new reason why the key may be gone, and `written` once it is back. Must not throw. */
   onChange?(state: 'lost' | 'written', reason?: Error): void;
 }
 

@@ -1,5 +1,5 @@
-// The JSON bodies of the administration requests and their responses: membership change, leadership transfer and
-// upgrade.
+// The JSON bodies of membership changes, leadership transfers and upgrades. The parsers throw `bad-request` for an
+// invalid request, and `unsupported` for an invalid response.
 
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
@@ -9,10 +9,7 @@ import { type LogIndex, logIndex, type NodeId, parseNodeId } from '../../raft/mo
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import type { MembershipRequest, MembershipResult, TransferResult, UpgradeResult } from '../../raft/service.ts';
 
-/**
- * Builds the body of `POST /raft/configuration`. `expect` is the log index that the current configuration must have,
- * or null for any.
- */
+/** Builds the body of `POST /raft/configuration`. `expect` is the required configuration index, or null for any. */
 export function toMembershipJson(request: MembershipRequest): unknown {
   const { voters, learners, expectIndex, isForced, isDryRun = false } = request;
   return {
@@ -24,7 +21,7 @@ export function toMembershipJson(request: MembershipRequest): unknown {
   };
 }
 
-/** Parses the body of `POST /raft/configuration`. Throws `bad-request` if it is invalid. */
+/** Parses the body of `POST /raft/configuration`. */
 export function parseMembershipRequest(body: Uint8Array): MembershipRequest {
   const json = tryParseJsonBytes(body);
   return {
@@ -36,17 +33,14 @@ export function parseMembershipRequest(body: Uint8Array): MembershipRequest {
   };
 }
 
-/** Parses the body of `POST /raft/setconfiguration`, which lists only voters. Throws `bad-request` if it is invalid. */
+/** Parses the body of `POST /raft/setconfiguration`, which lists only voters. */
 export function parseSetConfigurationRequest(body: Uint8Array): MembershipRequest {
   const voters = parseAddresses(getField(tryParseJsonBytes(body), 'peers'), 'peers');
   if (voters.length === 0) throw createBadRequestError('A configuration needs at least one peer.');
   return { voters, learners: [], expectIndex: null, isForced: false };
 }
 
-/**
- * Parses the body of `POST /raft/transfer`. Returns the target's id, or null for the most suitable voter. Throws
- * `bad-request` if it is invalid.
- */
+/** Parses the body of `POST /raft/transfer` to the target's id, or to null for the most suitable voter. */
 export function parseTransferRequest(body: Uint8Array): NodeId | null {
   const target = getField(tryParseJsonBytes(body), 'target');
   if (target === null) return null;
@@ -55,17 +49,13 @@ export function parseTransferRequest(body: Uint8Array): NodeId | null {
   return id;
 }
 
-/**
- * Parses a response that contains a log index, such as the response to `POST /raft/configuration`. Throws
- * `unsupported` for any other body.
- */
+/** Parses a response that contains a log index, such as that to `POST /raft/configuration`. */
 export function parseIndexResponse(body: Uint8Array): MembershipResult {
   const index = getField(tryParseJsonBytes(body), 'index');
   if (typeof index !== 'number' || !Number.isSafeInteger(index) || index < 0) throw createNotRaftNodeError();
   return { index: logIndex(index) };
 }
 
-/** Parses the response to `POST /raft/transfer`. Throws `unsupported` for any other body. */
 export function parseTransferResponse(body: Uint8Array): TransferResult {
   const id = getField(tryParseJsonBytes(body), 'leaderId');
   const leaderId = typeof id === 'string' ? parseNodeId(id) : undefined;
@@ -73,10 +63,7 @@ export function parseTransferResponse(body: Uint8Array): TransferResult {
   return { leaderId };
 }
 
-/**
- * Parses the response to `POST /raft/upgrade`: the cluster's feature level, and whether the request raised it. Throws
- * `unsupported` for any other body.
- */
+/** Parses the response to `POST /raft/upgrade`: the cluster's feature level, and whether the request raised it. */
 export function parseUpgradeResponse(body: Uint8Array): UpgradeResult {
   const json = tryParseJsonBytes(body);
   const level = getField(json, 'level');

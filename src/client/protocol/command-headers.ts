@@ -1,5 +1,4 @@
-// The HTTP headers of a command and of its response, and the errors that tell a client whether the command may have
-// been applied.
+// The HTTP headers of a command and its response, and the errors that show whether it may have been applied.
 
 import type { IncomingHttpHeaders } from 'node:http';
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
@@ -84,8 +83,8 @@ export function createOutcomeUnknownError(reason: string): RaftError {
 }
 
 /**
- * Converts the error that a node returned for a command into the error to report. `unexpected` and `machine-error`
- * become `outcome-unknown`: after the first, the command may be in the log, and after the second it certainly is.
+ * Converts a node's error for a command into the error to report. Two codes become `outcome-unknown`: after
+ * `unexpected` the command may be in the log, and after `machine-error` it certainly is.
  */
 export function toCommandOutcomeError(nodeLabel: string, error: RaftError): RaftError {
   if (error.code === 'machine-error') return createApplyError(error);
@@ -93,9 +92,8 @@ export function toCommandOutcomeError(nodeLabel: string, error: RaftError): Raft
 }
 
 /**
- * Returns the error that a server sends to a command's client. If `apply` threw, that is the `machine-error` itself,
- * not the `outcome-unknown` that wraps it: a client would retry the latter, and every server would fail in the same
- * way.
+ * Returns the error to send to a command's client. If `apply` threw, that is the `machine-error`, not the
+ * `outcome-unknown` that wraps it, which the client would retry in vain on every server.
  */
 export function unwrapMachineError(error: unknown): RaftError {
   const failure = toRaftError(error);

@@ -14,12 +14,10 @@ import type { CommandResultLine } from './schema.ts';
 const LINE_FEED = 0x0a;
 const LINE_FEED_BYTES = new Uint8Array([LINE_FEED]);
 
-/** Whether a command contains no line feed, and so can be sent as one line. */
 export function fitsOnOneLine(command: Uint8Array): boolean {
   return !command.includes(LINE_FEED);
 }
 
-/** Encodes the body of `POST /raft/commands`. */
 export function encodeCommandLines(commands: readonly Uint8Array[]): Uint8Array {
   return concatBytes(commands.flatMap((command) => [command, LINE_FEED_BYTES]));
 }

@@ -20,10 +20,7 @@ export function findNewestConfigStatus(statuses: readonly NodeStatus[]): NodeSta
     .toSorted((a, b) => b.term - a.term || b.configuration.index - a.configuration.index)[0];
 }
 
-/**
- * Returns the leader with the highest term. Several nodes may claim to lead: a paused leader may not know yet that it
- * was replaced.
- */
+/** Returns the leader with the highest term. A deposed leader that was paused may still claim to lead. */
 export function findNewestLeader(statuses: readonly NodeStatus[]): NodeStatus | undefined {
   return statuses.filter(({ role }) => role === 'leader').toSorted((a, b) => b.term - a.term)[0];
 }
@@ -81,8 +78,8 @@ export function findLeaderNamedByQuorum(statuses: readonly NodeStatus[]): string
 }
 
 /**
- * Returns the voters of C_old and of C_new (§6). A `leaving` member votes only in C_old, a `joining` one only in
- * C_new. The two sets are equal unless a change is in progress.
+ * Returns the voters of C_old and of C_new (§6). By its `part`, a `leaving` member votes only in C_old, and a
+ * `joining` one only in C_new. The two sets are equal unless a change is in progress.
  */
 export function getVoterSets(members: readonly MemberStatus[]): readonly (readonly MemberStatus[])[] {
   const filterBySuffrage = (...suffrages: readonly MemberStatus['part'][]) =>

@@ -6,7 +6,6 @@ import type { PeerAddress } from '../../raft/model/configuration.ts';
 import type { MembershipRequest } from '../../raft/service.ts';
 import type { MemberStatus, NodeStatus } from './schema.ts';
 
-/** The voters and learners of a cluster. */
 export interface Membership {
   readonly voters: readonly PeerAddress[];
   readonly learners: readonly PeerAddress[];
@@ -23,7 +22,7 @@ export function getStableMembership(status: NodeStatus): Membership {
   return { voters: listMemberAddresses(status, 'voter'), learners: listMemberAddresses(status, 'learner') };
 }
 
-/** Returns the membership with `member` as a voter or learner, as `suffrage` says, replacing any existing member with its id. */
+/** Returns the membership with `member` as a voter or a learner, replacing any member with the same id. */
 export function planSetMember(
   { voters, learners }: Membership,
   member: PeerAddress,
@@ -39,8 +38,8 @@ export function planSetMember(
 }
 
 /**
- * Returns the membership with `member` added as `suffrage`, or with its address updated. An existing learner stays a
- * learner whatever `suffrage` says, because a new address must not give it a vote.
+ * Returns the membership with `member` added, or with its address updated. An existing learner stays a learner,
+ * because a new address must not give it a vote.
  */
 export function planAddOrUpdateMember(
   membership: Membership,
@@ -51,10 +50,7 @@ export function planAddOrUpdateMember(
   return planSetMember(membership, member, isAlreadyLearner ? 'learner' : suffrage);
 }
 
-/**
- * Returns the membership with a learner promoted to voter; unchanged if the node is already a voter. Throws `usage`
- * if it is not a member.
- */
+/** Promotes a learner to voter; a voter stays as it is. Throws `usage` if the node is not a member. */
 export function planPromotion(membership: Membership, id: NodeId): Membership {
   const learner = membership.learners.find((member) => member.id === id);
   if (learner !== undefined) return planSetMember(membership, learner, 'voter');
@@ -62,7 +58,6 @@ export function planPromotion(membership: Membership, id: NodeId): Membership {
   throw createNotMemberError(id);
 }
 
-/** Returns the membership without a node. Throws `usage` if the node is not a member. */
 export function planRemoval({ voters, learners }: Membership, id: NodeId): Membership {
   if (![...voters, ...learners].some((member) => member.id === id)) throw createNotMemberError(id);
   return {
@@ -71,10 +66,7 @@ export function planRemoval({ voters, learners }: Membership, id: NodeId): Membe
   };
 }
 
-/**
- * Builds the request to change to the given membership. The leader rejects it if the configuration is no longer the
- * one in `status`.
- */
+/** Builds a request that the leader rejects if its configuration is no longer the one in `status`. */
 export function buildMembershipRequest(
   status: NodeStatus,
   { voters, learners }: Membership,
@@ -84,9 +76,12 @@ export function buildMembershipRequest(
 }
 
 function listMemberAddresses({ members }: NodeStatus, suffrage: MemberStatus['part']): readonly PeerAddress[] {
-  return members
-    .filter((member) => member.part === suffrage)
-    .map(({ id, url }) => ({ id: nodeId(id), url: url ?? undefined }));
+  return (
+    members
+      // `part` is the member's suffrage: voter, learner, joining or leaving.
+      .filter((member) => member.part === suffrage)
+      .map(({ id, url }) => ({ id: nodeId(id), url: url ?? undefined }))
+  );
 }
 
 function createNotMemberError(id: NodeId): RaftError {

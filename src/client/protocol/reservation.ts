@@ -1,15 +1,11 @@
-// The JSON bodies of `POST /raft/reserve`, with which an operator acquires a reservation: the exclusive permission to
-// stop one node.
+// The JSON bodies of `POST /raft/reserve`. A reservation is the exclusive permission to stop one node.
 
 import { RaftError } from '../../lib/errors.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { parseNodeId } from '../../raft/model/brands.ts';
 import type { ReservationRequest, ReservationResult } from '../../raft/service.ts';
 
-/**
- * Parses the body of `POST /raft/reserve`. With `isShared`, an existing reservation of the same node does not prevent
- * this one. Throws `bad-request` if the body is invalid.
- */
+/** With `isShared`, an existing reservation of the same node does not prevent this one. Errors: `bad-request`. */
 export function parseReservationRequest(body: Uint8Array): ReservationRequest {
   const json = tryParseJsonBytes(body);
   const [idText, ttlMs, owner] = ['id', 'ttlMs', 'owner'].map((name) => getField(json, name));

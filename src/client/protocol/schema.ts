@@ -42,10 +42,7 @@ export interface NodeReport {
   readonly certificate?: Validity;
 }
 
-/**
- * The result of one command: a line of the response to `POST /raft/commands`. If a command fails, the last line is an
- * `ErrorBody` instead.
- */
+/** One line of the response to `POST /raft/commands`. If a command fails, the last line is an `ErrorBody`. */
 export interface CommandResultLine {
   readonly index: number;
   readonly term: number;
@@ -54,10 +51,10 @@ export interface CommandResultLine {
   readonly responseBase64?: string;
 }
 
-/** A line of `GET /raft/watch`. Clients must ignore lines with an unknown `type`, because newer versions may send them. */
+/** A line of `GET /raft/watch`. Clients must ignore an unknown `type`, which newer versions may send. */
 export type WatchLine = WatchEvent | WatchHeartbeatLine | WatchErrorLine;
 
-/** A change to a key. `index` is the index of its log entry. `more` means that the next event belongs to the same entry. */
+/** A change to a key, by the log entry at `index`. `more` means that the next event belongs to the same entry. */
 export type WatchEvent =
   | { readonly type: 'put'; readonly index: number; readonly key: string; readonly value: string; readonly more?: true }
   | {
@@ -68,10 +65,7 @@ export type WatchEvent =
       readonly more?: true;
     };
 
-/**
- * Shows that the node is alive and has sent all changes up to and including `index`. A watch that fails over to
- * another node resumes after that index.
- */
+/** Shows that the node is alive and has sent all changes through `index`. A failover resumes after that index. */
 export interface WatchHeartbeatLine {
   readonly type: 'heartbeat';
   readonly index: number;

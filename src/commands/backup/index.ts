@@ -41,7 +41,6 @@ Restore it with raft snapshot restore. Ctrl-C stops the command. Exit code 0 mea
     this.setSignalHandler((signal) =>
       stopController.signal.aborted || flags.once ? process.exit(getSignalExitCode(signal)) : stopController.abort(),
     );
-    // Keep backing up even if standard output is closed.
     this.continueWithoutOutput();
     await runBackup(await findCluster(flags), {
       dir: args.backup,

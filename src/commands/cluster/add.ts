@@ -45,14 +45,14 @@ another terminal, it shows their output and stops them with the others.`;
     if (args.name !== undefined && flags.nodes !== undefined) throw createUsageError('Give a NAME or -n, not both.');
     // Record which nodes already have data, so that an empty data directory is later recognized as data loss.
     const cluster = await markEstablished(await requireCluster(flags.dir));
-    const suffrage = flags.learner ? 'learner' : 'voter';
+    const memberKind = flags.learner ? 'learner' : 'voter';
     const addedNodes: ClusterNode[] = [];
     for (let remaining = flags.nodes ?? 1; remaining > 0; remaining--) {
       // Reload the cluster, so that it includes the node added in the previous iteration.
       const currentCluster = await requireCluster(cluster.dir);
       const options = {
         name: args.name,
-        joins: suffrage,
+        joins: memberKind,
         withProgress: this.withProgress,
         timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS,
       } as const;
@@ -61,7 +61,7 @@ another terminal, it shows their output and stops them with the others.`;
     const document = await readLocalClusterStatus(cluster, addedNodes);
     // `part` is the title of the column that shows whether each new node is a voter or a learner.
     this.printResult(document, () =>
-      renderClusterTable(document, new Map(addedNodes.map(({ id }) => [id, suffrage])), 'part'),
+      renderClusterTable(document, new Map(addedNodes.map(({ id }) => [id, memberKind])), 'part'),
     );
   }
 }

@@ -8,7 +8,6 @@ import { pollUntil } from '../../operate/local/poll-until.ts';
 import { fetchClusterOverview } from '../../operate/monitor/watch-cluster.ts';
 import { toTargetCluster } from '../../operate/target-cluster.ts';
 
-/** How long to wait for the nodes to reconnect to each other. */
 const RECONNECT_TIMEOUT_MS = 2_500;
 
 export class ClusterHeal extends BaseCommand {

@@ -16,7 +16,6 @@ import { stopNodes } from '../../operate/local/stop-nodes.ts';
 import { toTargetCluster } from '../../operate/target-cluster.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 
-/** How long to wait for removed nodes to stop by themselves. */
 const SELF_STOP_TIMEOUT_MS = 5_000;
 
 export class ClusterRemove extends MembershipCommand {

@@ -9,10 +9,7 @@ import { runRollingRestart } from '../../operate/local/rolling-restart.ts';
 
 const DEFAULT_TIMEOUT_MS = 30_000;
 
-/**
- * After an interrupt, how long the current step may take to start its node again and release the node's stop
- * reservation (see `raft node may-stop`).
- */
+/** Time after an interrupt to start the current node again and release its `raft node may-stop` reservation. */
 const INTERRUPT_GRACE_MS = 10_000;
 
 export class ClusterRestart extends BaseCommand {
@@ -57,7 +54,7 @@ last. The nodes start with this program, so this also upgrades them.`;
     this.printResult(document, () => renderClusterTable(document));
   }
 
-  /** Returns an `AbortSignal` that aborts at the first OS signal. The process exits `INTERRUPT_GRACE_MS` later at the latest. */
+  /** Aborts at the first OS signal, and then exits the process within `INTERRUPT_GRACE_MS`. */
   #createInterruptSignal(): AbortSignal {
     const interruptController = new AbortController();
     this.setSignalHandler((signal) => {

@@ -79,7 +79,6 @@ nodes keep running.`;
   /** Description of the snapshot that the cluster was restored from. Undefined without `--restore`. */
   #restoreDescription: string | undefined;
 
-  /** Stops the nodes when standard output closes, for example because the terminal was closed. */
   protected override onOutputClosed(): void {
     this.#stopController.abort();
   }
@@ -145,10 +144,10 @@ nodes keep running.`;
     launchMode: LaunchMode,
   ): Promise<void> {
     const document = await readLocalClusterStatus(cluster, cluster.nodes);
-    const running = document.nodes.filter(({ state }) => state !== 'stopped');
+    const runningNodes = document.nodes.filter(({ state }) => state !== 'stopped');
     const isNotFollowing = ({ id }: Pick<ClusterNode, 'id'>) => nodesNotFollowing.some((node) => node.id === id);
     const roles = new Map(
-      running.map((node) => [node.id, isNotFollowing(node) ? 'no answer' : getDisplayRole(node, leader)]),
+      runningNodes.map((node) => [node.id, isNotFollowing(node) ? 'no answer' : getDisplayRole(node, leader)]),
     );
     const hasExistingData = cluster.nodes.some(({ established }) => established);
     this.printResult({ leader: leader.id, ...document }, () =>
@@ -180,10 +179,7 @@ nodes keep running.`;
     this.print(this.rewriteSuggestedCommands('All nodes have stopped. To continue with their data: raft cluster up'));
   }
 
-  /**
-   * Tells the user that a node has exited, unless the whole cluster is stopping. With exit code 0, checks whether the
-   * node was removed from the cluster.
-   */
+  /** Reports that a node has exited or was removed. An exit is not reported while the whole cluster is stopping. */
   async #reportExit({ dir }: Cluster, node: ClusterNode, exit: ProcessExit): Promise<void> {
     if (exit.code === 0) {
       const establishedNode = { ...node, established: true };
@@ -198,7 +194,6 @@ nodes keep running.`;
   }
 }
 
-/** Initializes the data directory of every node of a new cluster from `snapshot`. */
 async function restoreAllNodes({ clusterId, initialPeers, nodes }: Cluster, snapshot: Snapshot): Promise<void> {
   const { restoreNode } = await import('../../operate/recovery/restore-node.ts');
   const members = initialPeers.map(({ id, url }) => ({ id: nodeId(id), url }));
@@ -207,12 +202,11 @@ async function restoreAllNodes({ clusterId, initialPeers, nodes }: Cluster, snap
 
 function getDisplayRole({ id }: Pick<ClusterNode, 'id'>, leader: NodeStatus): string {
   if (id === leader.id) return 'leader';
-  const suffrage = leader.members.find((member) => member.id === id)?.part;
-  if (suffrage === undefined) return 'removed';
-  return suffrage === 'learner' ? 'learner' : 'follower';
+  const memberKind = leader.members.find((member) => member.id === id)?.part;
+  if (memberKind === undefined) return 'removed';
+  return memberKind === 'learner' ? 'learner' : 'follower';
 }
 
-/** Formats the commands to suggest once the cluster is ready. */
 function formatNextSteps({ dir, nodes, machine }: Cluster, launchMode: LaunchMode): string {
   const dirFlag = formatDirFlagIfNeeded(dir);
   const isDetached = launchMode === 'detached';

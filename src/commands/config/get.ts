@@ -6,7 +6,6 @@ import { buildConfigReport, renderConfigReport } from '../../cli/members/config-
 import { fetchClusterView } from '../../client/admin/cluster-view.ts';
 import { getExitCode, RaftError } from '../../lib/errors.ts';
 
-/** How long to wait for a leader while an election is in progress. */
 const LEADER_WAIT_MS = 1_000;
 
 export class ConfigGet extends BaseCommand {
@@ -27,8 +26,7 @@ a leader, the command shows the newest configuration that a node knows, and the 
   async run(): Promise<void> {
     const { flags } = await this.parse(ConfigGet);
     const clusterView = await fetchClusterView(await findCluster(flags), LEADER_WAIT_MS);
-    // `source` is the status that lists the members: the leader's, or else the one with the newest configuration. It
-    // is undefined if no node reports any members.
+    // `source` is the status that lists the members: the leader's, or else the most up-to-date one.
     if (clusterView.source === undefined) {
       const unreachableError = new RaftError(
         'unreachable',

@@ -53,7 +53,7 @@ before they vote. The cluster keeps serving during the change. If the change fai
       rejectDuplicateMembers(clusterView, members);
       return members;
     };
-    // `false`: the plan does not depend on the current members, so it is not recomputed after a concurrent change.
+    // The argument `false` is `dependsOnCurrentMembers`: the plan is not recomputed after a concurrent change.
     await this.changeMembers(flags, plan, false);
   }
 }

@@ -46,7 +46,7 @@ The exit code is 3 if no entry makes it true. The command is read-only and works
     // `writer` tells whether a node is writing to the log.
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     await throwIfNotALog(location);
-    // Secrets are masked by default in text (`people`), but not in JSON (`exact`).
+    // Output for `people` masks secrets by default; `exact` output does not.
     const masker = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     const result = await withThroughputBar('Replaying', async ({ update }) =>
       bisectLog(createLogSource(location), condition, {
@@ -73,7 +73,7 @@ function formatKeyChange({ key, before, after, words: description }: BisectChang
 
 function createNoMatchError({
   lastIndex,
-  holdsThroughout: wasAlwaysTrue,
+  wasAlwaysTrue,
   heldBefore: wasTrueInitially,
 }: Extract<BisectResult, { type: 'none' }>): RaftError {
   if (lastIndex === 0n) return new RaftError('answered-no', 'The log has no entries.');

@@ -42,7 +42,7 @@ writing.`;
     // `writer` tells whether a node is writing to the log.
     const { location, writer } = await findLog(logName, flags.dir, (text) => this.note(text));
     await throwIfNotALog(location);
-    // Secrets are masked by default in text (`people`), but not in JSON (`exact`).
+    // Output for `people` masks secrets by default; `exact` output does not.
     const masker = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     const history = await withThroughputBar('Replaying', async (bar) => {
       const progress = await createLogProgress(location, bar.update);
@@ -63,7 +63,7 @@ writing.`;
     });
     this.noteIfDefined(getSecretsWarning(flags, masker));
     if (hasFoundChange) return;
-    // No replayed entry changed the key. It may still have a value, or be a held lock, from before the replay began.
+    // No replayed entry changed the key, but a value or a held lock may date from before the replay began.
     const currentItem = history.getFinalState();
     const heldLocks = history.listHeldLocks();
     for (const lock of heldLocks) {

@@ -65,7 +65,7 @@ common. The command is read-only and works while nodes are writing.`;
     const locations = logs.map(({ location }) => location);
     await throwIfDifferentPrograms(locations);
     await throwIfDifferentClusters(locations);
-    // Secrets are masked by default in text (`people`), but not in JSON (`exact`).
+    // Output for `people` masks secrets by default; `exact` output does not.
     const masker = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     const summary = await this.#compare(logs, flags.entries ? masker : undefined);
     this.noteIfDefined(getSecretsWarning(flags, masker));
@@ -73,7 +73,7 @@ common. The command is read-only and works while nodes are writing.`;
     const verify = (log: NamedLog) => withThroughputBar('Checking', (bar) => verifyNamedLog(log, bar.update));
     const recoveryChoice = await chooseRecoverySource(logs, summary, verify, namesWithoutLog);
     const json = {
-      // Scripts may still read the JSON keys of the first release.
+      // Scripts may still read these deprecated JSON keys.
       ...(await addLegacyDiffKeys(summary, logs)),
       continueWith: recoveryChoice.best ?? null,
       withoutLog: namesWithoutLog,
@@ -105,7 +105,7 @@ common. The command is read-only and works while nodes are writing.`;
     ];
   }
 
-  /** Compares the logs. Passing `masker` also turns on printing of the differing entries, which it masks. */
+  /** Compares the logs. If `masker` is given, also prints the entries that differ, with their secrets masked. */
   async #compare(logs: readonly NamedLog[], masker: SecretMasker | undefined): Promise<DiffSummary> {
     const locations = logs.map(({ location }) => location);
     return await withThroughputBar('Comparing', async (bar) => {
@@ -168,7 +168,6 @@ function findFailureCode(summary: DiffSummary): RaftErrorCode | undefined {
   return summary.logs.some(({ problems }) => problems > 0) ? 'damaged' : 'answered-no';
 }
 
-/** Suggests a `raft log diff` command, naming all nodes of the local cluster if there is one. */
 async function suggestDiffCommand(dir: string | undefined): Promise<readonly string[]> {
   const names = (await findLocalCluster(dir))?.nodes.map(({ name }) => name) ?? [];
   return [names.length < 2 ? 'raft log diff LOG LOG' : `raft log diff ${names.join(' ')}`];

@@ -84,10 +84,7 @@ and works while a node is writing: an unfinished write does not count as damage.
     this.noteIfDefined(describeNoMatch(flags, matchCount));
   }
 
-  /**
-   * Maximum length of an entry's preview. Text output is truncated only to fit a terminal. JSON uses the default
-   * length, because `raft log dump` has the full text.
-   */
+  /** Maximum length of an entry's preview. Undefined selects the default, since `raft log dump` has the full JSON. */
   get #previewLengthMax(): number | undefined {
     if (this.jsonEnabled()) return undefined;
     return process.stdout.isTTY ? computeCommandWidth(process.stdout.columns) : Number.POSITIVE_INFINITY;

@@ -105,6 +105,7 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
 
   /** Prints the plan and the entries that it would lose. Exits if no safe repair exists. */
   async #printPlan(plan: RepairPlan): Promise<void> {
+    // `survey` is the result of scanning the damaged log.
     const directory = getDataDirectory(plan.survey.location);
     const report = await fillInSuggestedDonor(toPlanReport(plan), directory);
     this.printResult(report, () => this.rewriteSuggestedCommands(renderRepairPlan(report, directory !== undefined)));
@@ -123,10 +124,7 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
     if (plan.verdict === 'refused') this.exit(getExitCode('damaged'));
   }
 
-  /**
-   * Verifies the repaired log and prints the result. `abstainThrough` is set if the node may have lost acknowledged
-   * entries: it then starts no election until a leader has sent them again.
-   */
+  /** Verifies the repaired log and prints the result. */
   async #verifyRepaired(location: LogLocation, { abstainThrough }: RepairPlan): Promise<void> {
     const repaired = await locateRepairedLog(location);
     await withThroughputBar('Checking', async ({ update }) => {
@@ -138,6 +136,7 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
       }
     });
     this.print(
+      // `abstainThrough` is set if the node may have lost acknowledged entries, and so must not start an election.
       abstainThrough === undefined
         ? 'The log is repaired.'
         : 'The log is repaired. Its node can start if another node can lead.',

@@ -54,7 +54,7 @@ command is read-only and works while a node is writing.`;
     const { args, flags } = await this.parse(LogState);
     const { prefix = '', value: requestedKey } = flags;
     const isWanted = (key: string) => (requestedKey === undefined ? key.startsWith(prefix) : key === requestedKey);
-    // If the argument is a database or backup of another system, such as etcd, its keys can be read without a replay.
+    // A database or backup of another system, such as etcd, can be read without a replay.
     const stateFileKeys =
       flags.at === undefined && existsSync(args.log) ? await readStateFileKeys(args.log, isWanted) : undefined;
     const {
@@ -67,7 +67,7 @@ command is read-only and works while a node is writing.`;
       : { ...stateFileKeys, committed: stateFileKeys.index };
     const allItems = [...items];
     const selectedItems = allItems.filter(({ key }) => isWanted(key));
-    // Secrets are masked by default in text (`people`), but not in JSON (`exact`).
+    // Output for `people` masks secrets by default; `exact` output does not.
     const masker = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     if (requestedKey !== undefined) return await this.#writeValue(requestedKey, selectedItems[0], masker);
     const headingJson = { type: 'state', index, term, keys: allItems.length, committedThrough: commitIndex };
@@ -107,12 +107,10 @@ command is read-only and works while a node is writing.`;
 }
 
 interface StateFlags {
-  /** The log index or time after which to show the state. */
   readonly at?: bigint | Date | undefined;
   readonly dir?: string | undefined;
 }
 
-/** Converts an item for `--json`. A value that is not valid UTF-8 is given in `base64` instead. */
 function toJsonItem({ key, index, revision, properties }: KeyStateItem, value: Uint8Array) {
   const text = tryDecodeUtf8(value);
   return {
@@ -152,7 +150,6 @@ function formatStateHeading({ index, term, keyCount, prefix, matchCount }: State
   return `${intro} there ${keyCount === 1 ? 'is' : 'are'} ${pluralize(keyCount, 'key')}:`;
 }
 
-/** Formats any text or bytes as one short, printable line. */
 function formatPreview(text: string | Uint8Array): string {
   return formatCommandPreview(toBytes(text), 200);
 }

@@ -56,7 +56,7 @@ writing.`;
     const { args, flags } = await this.parse(LogStats);
     if (args.log === STDIO_PATH) requireRedirectedInput('A log');
     const file = args.log === STDIO_PATH ? await getSeekableInputPath() : args.log;
-    // If the argument is a database or backup of another system, such as etcd, only its disk usage is reported.
+    // For a state file (a database or backup of another system, such as etcd), only the disk usage is reported.
     const stateFileUsage = await withThroughputBar('Measuring', ({ update }) => measureStateFile(file, update));
     if (stateFileUsage !== undefined) {
       const space = { ...stateFileUsage, file: args.log };
@@ -67,7 +67,7 @@ writing.`;
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     await throwIfNotALog(location);
     const selection = await resolveSelection(location, flags, (text) => this.note(text));
-    // Secrets are masked by default in text (`people`), but not in JSON (`exact`).
+    // Output for `people` masks secrets by default; `exact` output does not.
     const masker = createMaskerFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     const stats = await withThroughputBar('Counting', async ({ update }) =>
       computeLogStats(location, {

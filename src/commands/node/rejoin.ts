@@ -65,21 +65,22 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     const certificate = await loadCredentials(isTlsNode(node) ? [getLocalCertificatePath(cluster, node)] : undefined);
     await requireCanRejoin(targetCluster, { id: node.id, machine: cluster.machine, certificate });
     await stopNodes([node]);
-    // The node rejoins with its previous suffrage: as a voter or as a learner.
-    const suffrage = (await removeStoppedMember(targetCluster, node.id, this.withProgress)) ?? node.joins ?? 'voter';
+    // The node rejoins as what it was before: a voter or a learner. `joins` stores this in the cluster file.
+    const memberKind = (await removeStoppedMember(targetCluster, node.id, this.withProgress)) ?? node.joins ?? 'voter';
     this.note(`The old data is in ${await moveDataAside(node.dataDir, node.id)}.`);
-    const resetNode = { ...node, joins: suffrage, established: false };
+    const resetNode = { ...node, joins: memberKind, established: false };
     const updatedCluster = await editCluster(cluster, async (current) => ({
       ...current,
       nodes: current.nodes.map((each) => (each.id === node.id ? resetNode : each)),
     }));
     await startAndJoin(updatedCluster, resetNode, {
-      joins: suffrage,
+      joins: memberKind,
       timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS,
       withProgress: this.withProgress,
     });
     const document = await readLocalClusterStatus(updatedCluster, [resetNode]);
-    this.printResult(document, () => renderClusterTable(document, new Map([[node.id, suffrage]]), 'part'));
+    // `part` is the title of the voter/learner column.
+    this.printResult(document, () => renderClusterTable(document, new Map([[node.id, memberKind]]), 'part'));
   }
 
   async #rejoinByDataDir(dataDir: string, flags: ServerFlags): Promise<void> {
@@ -119,17 +120,13 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
       withProgress,
     });
     this.note(`The old data is in ${oldDataDir}.`);
-    // Ignore signals from here on: `raft node run` handles them, and this command must not exit before the node has
-    // stopped.
+    // From here on `raft node run` handles signals. This command must not exit before the node has stopped.
     this.setSignalHandler(() => {});
     await NodeRun.run(['--data-dir', dataDir], this.config);
   }
 }
 
-/**
- * Finds other members from `--server` or the cluster directory. Needed if the node has no initial peers, because it
- * joined later or bootstrapped the cluster alone.
- */
+/** Finds members from `--server` or the cluster directory, for a node that has no initial peers to contact. */
 async function findOtherMembers(dataDir: string, flags: ServerFlags): Promise<{ readonly servers: readonly string[] }> {
   try {
     return await findCluster(flags);
@@ -142,7 +139,6 @@ async function findOtherMembers(dataDir: string, flags: ServerFlags): Promise<{ 
   }
 }
 
-/** Returns the URLs of the other initial members, if the data directory still records them. */
 async function readInitialPeerUrls(dataDir: string, id: NodeId): Promise<readonly string[]> {
   const { peers = [] } = (await readNodeIdentity(dataDir)) ?? {};
   return peers.filter((peer) => peer.id !== id).map(({ url }) => url);

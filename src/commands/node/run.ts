@@ -70,8 +70,7 @@ if the configuration is inconsistent.`;
     name: Flags.custom<string>({
       description: 'Display name of the node.',
       helpValue: 'NAME',
-      // Trim the name, because surrounding whitespace would make it hard to type later. An empty name usually comes
-      // from an unset shell variable, so treat it as absent.
+      // An empty name usually comes from an unset shell variable, so treat it as absent.
       parse: async (text) => text.trim() || undefined,
     })(),
     'data-dir': directoryFlag({ description: "Directory of the node's data.", required: true }),
@@ -168,7 +167,7 @@ if the configuration is inconsistent.`;
     const dataDir = resolve(flags['data-dir']);
     const flagSettings = {
       ...flags,
-      join: flags.join === undefined ? undefined : { servers: flags.join, part: getJoinSuffrage(flags) },
+      join: flags.join === undefined ? undefined : { servers: flags.join, part: getJoinMode(flags) },
       tls:
         flags.tls === undefined
           ? undefined
@@ -176,8 +175,7 @@ if the configuration is inconsistent.`;
       electionTimeoutMs: flags['election-timeout-ms'],
       heartbeatMs: flags['heartbeat-ms'],
     };
-    // With `--id`, `--listen` and `--machine`, the node can start without its saved settings, so tolerate damage to
-    // that file.
+    // With these flags the node can start without its saved settings, so damage to that file is tolerated.
     const hasRequiredFlags = flags.id !== undefined && flags.listen !== undefined && flags.machine !== undefined;
     const savedSettings = await readStartupSettings(dataDir).catch((error) => {
       if (!hasRequiredFlags) throw error;
@@ -206,8 +204,7 @@ if the configuration is inconsistent.`;
       networkFile: flags['network-file'],
       quickHttp: !flags['no-quick-http'],
       moved: flags.moved,
-      // With `--established`, an empty data directory means data loss, unless the saved settings show that the node
-      // has yet to join.
+      // With `--established`, an empty data directory means data loss, unless the node has yet to join.
       blankDirectory: flags.established && savedSettings?.join === undefined ? 'refuse' : 'initialize',
     };
     // Imported lazily, because it is slow to load.
@@ -232,7 +229,7 @@ if the configuration is inconsistent.`;
     this.exit(0);
   }
 
-  /** Creates the node's logger. It writes to an output file synchronously, so that the last lines before a crash are not lost. */
+  /** Writes to an output file are synchronous, so that the last lines before a crash are not lost. */
   #createLogger(outputFile: string | undefined): Logger {
     return createLineLogger(this.jsonEnabled() ? 'json' : 'text', (line) => {
       if (outputFile === undefined) {
@@ -244,14 +241,13 @@ if the configuration is inconsistent.`;
     });
   }
 
-  /** Resolves with the reason when the node is asked to stop. Without a supervisor, a second signal exits the process at once. */
+  /** Resolves with the reason to stop. Without a supervisor, a second signal exits the process at once. */
   #waitForStopRequest(isSupervised: boolean): Promise<string> {
     return new Promise((resolve) => {
       let isStopping = false;
       this.setSignalHandler((signal) => {
         if (signal === 'SIGINT' && isSupervised) return;
-        // Two signals are normal for a supervised node: when the terminal closes, it gets SIGHUP and then the
-        // supervisor's SIGTERM.
+        // Two signals are normal for a supervised node: a closed terminal sends SIGHUP, then the supervisor SIGTERM.
         if (isStopping && !isSupervised) process.exit(getSignalExitCode(signal));
         isStopping = true;
         resolve(signal);
@@ -267,8 +263,8 @@ async function readInitialPeers(dataDir: string): Promise<readonly IdentityPeer[
   return (await readNodeIdentity(dataDir))?.peers ?? [];
 }
 
-/** Returns how the node joins: as `voter`, as `learner`, or as `none`, which means that it waits until an operator adds it. */
-function getJoinSuffrage(flags: { readonly learner: boolean; readonly standby: boolean }): JoinOptions['part'] {
+/** `none` means that the node waits until an operator adds it. */
+function getJoinMode(flags: { readonly learner: boolean; readonly standby: boolean }): JoinOptions['part'] {
   if (flags.standby) return 'none';
   return flags.learner ? 'learner' : 'voter';
 }

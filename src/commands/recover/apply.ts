@@ -1,5 +1,4 @@
-// A survivor is a node's data directory that is left after a permanent loss of quorum. The plan lists the best one
-// first.
+// A survivor is a data directory that is left after a permanent loss of quorum. A plan lists the best one first.
 
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -78,8 +77,7 @@ refused.`;
         suggestions: [`${planCommand}   # shows what each node has`, 'Or continue without them: --force'],
       });
     if (localCluster !== undefined) await requireAllNodesStopped(localCluster);
-    // If the local cluster's id differs from the survivor's, an interrupted attempt has already stored a new id.
-    // Reuse it, because the other nodes expect it.
+    // Different ids mean that an interrupted attempt has already stored a new id, which the other nodes expect.
     const isRetry = localCluster !== undefined && localCluster.clusterId !== bestSurvivor.identity.clusterId;
     const clusterId = isRetry ? localCluster.clusterId : randomUUID();
     const survivorUrl = getSurvivorUrl(bestSurvivor);
@@ -98,10 +96,7 @@ refused.`;
   }
 }
 
-/**
- * Describes the committed entries that the new cluster would lack. Returns undefined if there are none. The best
- * survivor misses nothing up to `safeThrough`; some survivor knows of commits up to `committedThrough`.
- */
+/** The best survivor is complete up to index `safeThrough`; some survivor saw commits up to `committedThrough`. */
 function describeDataLoss(plan: RecoveryPlan): string | undefined {
   const { survivors, safeThrough, committedThrough } = plan;
   const [{ name, lastIndex }] = survivors;

@@ -28,7 +28,7 @@ function formatSnapshotStats(
   file: string,
   { clusterId, index, term, time, members, bytes, keys: keyCount, prefixes }: SnapshotStats,
 ): string {
-  // `keys` is null if the snapshot is not from the key-value state machine.
+  // `keyCount` is null if the snapshot is not from the key-value state machine.
   const stateDescription = keyCount === null ? 'the state of another machine' : pluralize(keyCount, 'key');
   const prefixRows = prefixes.map(({ name, entries: prefixKeyCount, bytes: prefixBytes }) => [
     name === null ? '(others)' : name || '(none)',

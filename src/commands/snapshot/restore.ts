@@ -90,8 +90,7 @@ empty prefix and the backup of another cluster get a warning with the number of 
     const liveSnapshot = await fetchLiveState(targetCluster, timeoutMs);
     const comparison = compareKeys(snapshot, liveSnapshot, prefix);
     const { servers, credentials } = targetCluster;
-    // Pin the cluster id: the transaction's conditions are log indexes, which are valid only in the cluster that was
-    // compared.
+    // Pin the cluster id: the transaction's conditions are log indexes, which are valid only in this cluster.
     const client = createClient({ servers, credentials, clusterId: liveSnapshot.info.clusterId, timeoutMs });
     await this.#restoreKeys(client, snapshot, comparison, flags).finally(() => client.close());
   }
@@ -102,7 +101,7 @@ empty prefix and the backup of another cluster get a warning with the number of 
     comparison: KeyComparison,
     { prefix, 'dry-run': isDryRun }: { readonly prefix: string | undefined; readonly 'dry-run': boolean },
   ): Promise<void> {
-    const { changes, leasedKeys, hasKeys: hasKeysWithPrefix } = comparison;
+    const { changes, leasedKeys, hasMatchingKeys } = comparison;
     this.continueWithoutOutput();
     for (const change of changes) this.print(formatKeyDifference(change));
     if (leasedKeys.length > 0) this.print(`Left alone: ${pluralize(leasedKeys.length, 'key')} with a lease.`);
@@ -116,7 +115,7 @@ empty prefix and the backup of another cluster get a warning with the number of 
     this.printResult(
       { index: snapshot.info.index, changes, leased: leasedKeys, writtenAt: writeResult?.index ?? null },
       () => {
-        if (!hasKeysWithPrefix)
+        if (!hasMatchingKeys)
           return `There are no keys with this prefix, either now or after ${formatSnapshotPosition(snapshot)}.`;
         if (changes.length === 0)
           return `No key with this prefix has to change for the state after ${formatSnapshotPosition(snapshot)}.`;
@@ -151,10 +150,7 @@ empty prefix and the backup of another cluster get a warning with the number of 
   }
 }
 
-/**
- * Returns a warning if the prefix is empty (as from an unset shell variable) or the backup is from another cluster.
- * Either can delete most keys.
- */
+/** Warns of an empty prefix (an unset shell variable) or a backup of another cluster: either can delete most keys. */
 function formatMassDeleteWarning(
   { changes, isOtherCluster }: KeyComparison,
   hasEmptyPrefix: boolean,

@@ -15,7 +15,7 @@ import { CertificateAuthority } from '../../net/tls/authority.ts';
 import { type Caller, CLIENT_ROLES } from '../../net/tls/roles.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 
-/** Valid client names. They are restricted because the name is also used as a file name. */
+/** Restricted because a client's name is also used as a file name. */
 const CLIENT_NAME_PATTERN = /^[A-Za-z0-9][\w.@-]{0,63}$/;
 
 export class TlsIssue extends BaseCommand {
@@ -86,7 +86,6 @@ name with each write. A token is for clients that cannot use a certificate: they
   }
 }
 
-/** Returns the identity (name and role) that the certificate or token grants. A node has the role `peer`. */
 function resolveIdentity(
   name: string | undefined,
   nodeId: NodeId | undefined,

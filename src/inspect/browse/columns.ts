@@ -7,13 +7,10 @@ interface Page<T> {
   [position: number]: T;
 }
 
-/** The number of values in a page. A column grows a page at a time, so existing values are never copied. */
+/** A column grows a page at a time, so existing values are never copied. */
 const VALUES_PER_PAGE = 65_536;
 
-/**
- * A growable list of numbers, stored in typed arrays. Seven million offsets take 56 MB; an array of objects would
- * take several times as much.
- */
+/** A growable list of numbers in typed arrays: 8 bytes a value, where objects would take several times as much. */
 export class Column<T extends number | bigint> {
   readonly #createPage: (length: number) => Page<T>;
   readonly #pages: Page<T>[] = [];
@@ -88,10 +85,7 @@ export class RunLengthColumn {
   }
 }
 
-/**
- * Returns the first position in [0, `length`) for which `isBefore` is false, or `length` if there is none. This is a
- * binary search, so `isBefore` must also be false for all later positions.
- */
+/** Binary search: returns the first position for which `isBefore` is false, or `length` if there is none. */
 export function findPartitionPoint(length: number, isBefore: (position: number) => boolean): number {
   let low = 0;
   let high = length;

@@ -5,9 +5,9 @@ import { findMatchingRows, SEARCH_BATCH_ROWS } from './search.ts';
 
 /** The result of one `FilteredLog.scan`. It takes effect only when it is passed to `FilteredLog.applyScan`. */
 export interface FilterScanResult {
-  /** The range of row numbers of the full log that has been scanned so far: [`from`, `to`). */
-  readonly from: number;
-  readonly to: number;
+  /** The half-open range of rows of the full log that has been scanned so far. */
+  readonly scannedFrom: number;
+  readonly scannedTo: number;
   /** The new matches before and after the rows already in the view, as row numbers of the full log, nearest first. */
   readonly matchesAbove: readonly number[];
   readonly matchesBelow: readonly number[];
@@ -49,12 +49,10 @@ export class FilteredLog implements RowLookup {
     log.truncateListeners.add(this.#onTruncate);
   }
 
-  /** Unsubscribes from truncations of the full log. */
   close(): void {
     this.#fullLog.truncateListeners.delete(this.#onTruncate);
   }
 
-  /** The fraction of the log that has been scanned, from 0 to 1. */
   get scannedFraction(): number {
     const { rowCount } = this.#fullLog;
     return rowCount === 0 ? 1 : (this.#scannedTo - this.#scannedFrom) / rowCount;
@@ -84,7 +82,7 @@ export class FilteredLog implements RowLookup {
       performance.now() < deadlineMs &&
       (from > 0 || to < this.#fullLog.rowCount)
     );
-    return { from, to, matchesAbove: above, matchesBelow: below, truncationCount };
+    return { scannedFrom: from, scannedTo: to, matchesAbove: above, matchesBelow: below, truncationCount };
   }
 
   /** Returns the positions of the matching and the damaged rows in [`from`, `to`). */
@@ -102,18 +100,17 @@ export class FilteredLog implements RowLookup {
   }
 
   /** Adds the rows of a scan to the view. Returns how many were inserted above the existing rows. */
-  applyScan({ from, to, matchesAbove, matchesBelow, truncationCount }: FilterScanResult): number {
-    // The log was truncated during the scan, so discard the result. The next scan repeats the range.
+  applyScan({ scannedFrom, scannedTo, matchesAbove, matchesBelow, truncationCount }: FilterScanResult): number {
+    // Discard the result if the log was truncated during the scan. The next scan repeats the range.
     if (truncationCount !== this.#truncationCount) return 0;
     for (const position of matchesAbove) this.#matchesAbove.push(position);
     for (const position of matchesBelow) this.#matchesBelow.push(position);
     for (const position of [...matchesAbove, ...matchesBelow])
       if (this.#isDamaged(position)) this.#damagedPositions.add(position);
-    [this.#scannedFrom, this.#scannedTo] = [from, to];
+    [this.#scannedFrom, this.#scannedTo] = [scannedFrom, scannedTo];
     return matchesAbove.length;
   }
 
-  /** Discards scan results from position `rowCount` on, because the log was truncated there. */
   #handleTruncation(rowCount: number): void {
     if (rowCount >= Math.max(this.#scannedTo, this.#pendingScannedTo)) return;
     this.#truncationCount++;
@@ -218,7 +215,6 @@ export class FilteredLog implements RowLookup {
     return position === undefined ? undefined : this.fromUnfilteredRow(position);
   }
 
-  /** Returns the view's row for a position of the full log; undefined if the view does not contain it. */
   #findRowByPosition(position: number | undefined): number | undefined {
     const row = position === undefined ? this.rowCount : this.fromUnfilteredRow(position);
     return this.toUnfilteredRow(row) === position ? row : undefined;

@@ -6,12 +6,9 @@ import { decodeRowEntry, readEntryExcerpts } from './row-content.ts';
 import type { RowLookup } from './row-index.ts';
 
 export interface TimeSearchRequest {
-  /**
-   * Returns the time to search for, in Unix milliseconds. `nearMs` is the time of the selected entry, if known; it
-   * supplies the date for an input such as `14:05`.
-   */
+  /** Returns the Unix time to find. `nearMs`, the time of the selected entry, supplies the date for `14:05`. */
   readonly resolveTimeMs: (nearMs: number | undefined) => number;
-  /** The row under the cursor. Its time is passed to `resolveTimeMs`. */
+  /** The row of the selected entry. */
   readonly fromRow: number;
 }
 
@@ -85,7 +82,6 @@ async function findFirstRowSince(log: RowLookup, timeMs: number, signal: AbortSi
   return firstMatchingRow;
 }
 
-/** Finds the first entry with a timestamp in the rows [`from`, `to`). */
 async function findFirstTimestampedRow(
   log: RowLookup,
   from: number,

@@ -24,7 +24,7 @@ import {
 import { RowIndex } from './row-index.ts';
 
 export interface IndexerOptions extends ReadOptions {
-  /** The entries that become rows. Default: all. `Selector` decides which damage is included. */
+  /** The user's filter: only these entries become rows. Default: all. */
   readonly selection?: Selection;
 }
 
@@ -51,7 +51,6 @@ interface ScanCheckpoint {
   /** The end offset of the last valid entry; 0 if the segment has none. */
   readonly endOffset: number;
   readonly rowCount: number;
-  /** The number of entries that the selection has skipped. */
   readonly skippedCount: number;
   /** The index that the next entry must have, and the term of the last one. */
   readonly continuity: Continuity;
@@ -74,13 +73,9 @@ export class LogIndexer implements Indexer {
   readonly #crcChecker = BatchCrcChecker.create();
   #location: LogLocation;
   #selector: Selector | undefined;
-  /** The position of the current segment in `#location.segments`. */
   #segmentNumber = 0;
   #checkpoint = EMPTY_CHECKPOINT;
-  /**
-   * The path, size and modification time of the last scanned file, and whether it was the last segment. Used to skip
-   * an unchanged file.
-   */
+  /** Identifies the state of the last scanned file, so that an unchanged file is skipped. */
   #scannedFileFingerprint = '';
   /** Whether the scan has passed the last Raft index that the selection includes. */
   #isPastSelection = false;
@@ -119,18 +114,18 @@ export class LogIndexer implements Indexer {
   ): Promise<boolean> {
     const segment = this.#currentSegment;
     const { endOffset: startOffset, rowCount, skippedCount, continuity } = this.#checkpoint;
-    // If the commit hint is unreadable, require no index: only `raft log verify` has to report that.
+    // The log must reach the stored commit index. If that is unreadable, only `raft log verify` has to report it.
     const requiredLastIndex = await readRequiredLastIndex(this.#location, segment).catch(() => 0n);
     const scanOptions = buildScanOptions(this.#location, segment, continuity);
     await using file = await LogFile.open(segment.path);
-    const { bytes, modifiedAtMs } = await file.readSizeAndMtime();
-    const fileFingerprint = `${segment.path} ${scanOptions.segmentPosition} ${bytes} ${modifiedAtMs}`;
+    const { bytes: fileBytes, modifiedAtMs } = await file.readSizeAndMtime();
+    const fileFingerprint = `${segment.path} ${scanOptions.segmentPosition} ${fileBytes} ${modifiedAtMs}`;
     if (fileFingerprint === this.#scannedFileFingerprint) return false;
     this.rows.truncate(rowCount, skippedCount);
     this.rows.startSegment(segment);
     const lastEntry = { offset: 0, end: 0, rowCount };
     const visitor = this.#createVisitor(lastEntry, requiredLastIndex);
-    const scan = scanLog({ ...scanOptions, batchChecker: this.#crcChecker, startOffset, fileBytes: bytes }, visitor);
+    const scan = scanLog({ ...scanOptions, batchChecker: this.#crcChecker, startOffset, fileBytes }, visitor);
     let step = scan.next();
     while (!step.done) {
       const { position, length } = step.value;
@@ -152,7 +147,7 @@ export class LogIndexer implements Indexer {
     return true;
   }
 
-  /** Creates a scan visitor that adds rows and records the last valid entry in `lastEntry`. */
+  /** Creates a visitor that adds rows and updates `lastEntry` with each valid entry. */
   #createVisitor(
     lastEntry: { offset: number; end: number; rowCount: number },
     requiredLastIndex: bigint,

@@ -1,7 +1,6 @@
 import { type Context, createContext, Script } from 'node:vm';
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 
-/** The start and end offsets of a match in a text. */
 export type MatchRange = readonly [from: number, to: number];
 
 /** The scripts read their variables from `TimeLimitedPattern.#context`. `everywhere` is `pattern` with the `g` flag. */
@@ -13,7 +12,7 @@ const FIND_RANGES_SCRIPT = new Script(
   `items.map((text) => Array.from(text.matchAll(everywhere), (match) => [match.index, match.index + match[0].length]))`,
 );
 
-/** A regular expression that runs in a `vm` context with a timeout, because some patterns would block the process forever. */
+/** A regular expression that runs with a timeout, because some patterns would block the process forever. */
 export class TimeLimitedPattern {
   readonly #context: Context;
 

@@ -1,6 +1,5 @@
-// Reads the bytes of indexed rows from disk on demand, because the `RowIndex` stores only their locations. A row is
-// an entry or a damaged byte range. A foreign log (etcd, Consul, Nomad, Vault) has a `segment.format` that decodes
-// its records; a native log has none.
+// Reads the bytes of rows (entries or damaged byte ranges) from disk, because `RowIndex` has only their locations.
+// `segment.format` is set only for a foreign log: one of etcd, Consul, Nomad or Vault.
 
 import { concatBytes, EMPTY_BYTES } from '../../lib/bytes.ts';
 import { EXCERPT_BYTES_MAX, FRAME_COMMAND_BYTES_MAX } from '../../lib/limits.ts';
@@ -47,7 +46,7 @@ const LENGTH_PREFIX_BYTES_MAX = 32;
 /** The longest preview in a row. No terminal is wider. */
 export const ROW_PREVIEW_CHARACTERS_MAX = 400;
 
-/** Reads the list columns of the given rows, skipping damaged ones. Errors: `not-permitted`, `disk-failed`. */
+/** Skips damaged rows. Errors: `not-permitted`, `disk-failed`. */
 export async function readRowContents(
   rows: readonly IndexedRow[],
   secrets: SecretMasker,
@@ -59,10 +58,7 @@ export async function readRowContents(
   return contents;
 }
 
-/**
- * Reads the entries of the given rows in log order, skipping damaged rows. A long native entry is truncated to
- * `EXCERPT_BYTES_MAX` bytes. Errors: `not-permitted`, `disk-failed`.
- */
+/** Skips damaged rows, and truncates native entries to `EXCERPT_BYTES_MAX`. Errors: `not-permitted`, `disk-failed`. */
 export async function* readEntryExcerpts(rows: readonly IndexedRow[]): AsyncGenerator<RowBytes<IndexedEntry>, void> {
   let lastRead: RowBytes | undefined;
   for (const row of rows) {
@@ -146,14 +142,12 @@ export function replaceCommand(bytes: Uint8Array, original: RowEntry, replacemen
   ]);
 }
 
-/** Returns how many bytes of the entry at the start of `bytes` are needed to show it in the inspector's list. */
 function getExcerptLength(segment: SegmentFile, bytes: Uint8Array): number {
   const length = getRecordLength(segment, bytes);
   // A foreign entry can only be decoded if it is complete.
   return segment.format === undefined ? Math.min(length, EXCERPT_BYTES_MAX) : length;
 }
 
-/** Returns the length on disk of the entry at the start of `bytes`. */
 function getRecordLength({ format }: SegmentFile, bytes: Uint8Array): number {
   if (format !== undefined) return format.measureRecord(bytes);
   return FRAME_HEADER_BYTES + Math.min(decodeFrameHeader(bytes)?.size ?? 0, FRAME_COMMAND_BYTES_MAX);

@@ -9,7 +9,6 @@ import { OverwriteTracker } from '../entry/overwrites.ts';
 import type { SegmentFile } from '../source/locate.ts';
 import { Column, createNumberColumn, findPartitionPoint, RunLengthColumn } from './columns.ts';
 
-/** One row of a log: an entry without its command, or a damaged byte range. */
 export type IndexedRow = IndexedEntry | IndexedDamage;
 
 export interface IndexedEntry extends Position {
@@ -64,21 +63,19 @@ interface DamagedRow {
   readonly problem: Problem;
 }
 
-/** The location of every entry and damaged range in a log. Commands stay in the file, so an entry takes 16 bytes of memory. */
+/** The location of every entry and damaged range in a log. An entry takes 16 bytes: its command stays on disk. */
 export class RowIndex {
   readonly #offsets = createNumberColumn();
   /** The Raft index of each row. A damaged row repeats the preceding index, so that binary search still works. */
   readonly #raftIndexes = new Column<bigint>((length) => new BigUint64Array(length));
-  /** Whether every index is higher than the preceding one, which allows binary search. */
   #areIndexesAscending = true;
   readonly #terms = new RunLengthColumn();
   #damages: DamagedRow[] = [];
-  /** The damage that is counted and that searches find: everything except the zeros of preallocated file space. */
+  /** All damage except the zeros of preallocated file space. Only this damage is counted and searched. */
   #reportedDamages: DamagedRow[] = [];
   #segments: SegmentStart[] = [];
   readonly #overwrites = new OverwriteTracker();
   #largestOffset = 0;
-  /** Whether the entries of each segment are in the order of their offsets. */
   #areOffsetsAscending = true;
   /** The offset of the last row in the current segment; 0 if the segment has no rows. */
   #lastOffset = 0;
@@ -124,10 +121,7 @@ export class RowIndex {
     this.#lastOffset = 0;
   }
 
-  /**
-   * Adds an entry of a native log. Its record is in `bytes` at `frameStart`, and is decoded again only if `index` or
-   * `term` is too large for a number.
-   */
+  /** Adds a native entry. Its record, at `frameStart` in `bytes`, is decoded only if `index` or `term` exceeds 2^53. */
   addEntry(offset: number, index: number, term: number, bytes: Uint8Array, frameStart: number): void {
     const areSafeIntegers = index <= Number.MAX_SAFE_INTEGER && term <= Number.MAX_SAFE_INTEGER;
     this.#addEntryRow(
@@ -136,10 +130,7 @@ export class RowIndex {
     );
   }
 
-  /**
-   * Adds an entry of a foreign log, or only counts it if the selection skips it. Even a skipped entry can overwrite
-   * earlier ones.
-   */
+  /** An entry that the selection skips (`isShown` is false) gets no row, but can still overwrite earlier entries. */
   addForeignEntry(
     entry: Position & { readonly offset: number },
     { isShown, earlierParts }: { readonly isShown: boolean } & Pick<IndexedEntry, 'earlierParts'>,
@@ -159,7 +150,6 @@ export class RowIndex {
     this.#addRow(offset, position.index);
   }
 
-  /** Counts an entry that the selection skips, without adding a row. */
   skipEntry(): void {
     this.#skippedCount++;
   }
@@ -237,7 +227,7 @@ export class RowIndex {
    */
   findRowByIndex(index: bigint): RaftIndexMatch | undefined {
     if (this.rowCount === 0) return undefined;
-    const exactRow = this.#areIndexesAscending ? undefined : this.#scanForIndex(index);
+    const exactRow = this.#areIndexesAscending ? undefined : this.#findIndexLinearly(index);
     if (exactRow !== undefined) return { row: exactRow, isExact: true };
     const row = findPartitionPoint(this.rowCount, (each) => this.#raftIndexes.at(each) < index);
     if (row < this.rowCount && this.#raftIndexes.at(row) === index && !this.#isDamagedRow(row))
@@ -250,7 +240,7 @@ export class RowIndex {
   findRowByOffset(offset: number, nearRow: number): number | undefined {
     if (this.rowCount === 0) return undefined;
     const segmentNumber = this.#findSegmentNumber(nearRow);
-    if (!this.#areOffsetsAscending) return this.#scanForOffset(offset);
+    if (!this.#areOffsetsAscending) return this.#findOffsetLinearly(offset);
     const firstRow = this.#segments[segmentNumber]?.firstRow ?? 0;
     const endRow = this.#segments[segmentNumber + 1]?.firstRow ?? this.rowCount;
     const rowAfterOffset =
@@ -266,7 +256,6 @@ export class RowIndex {
     return this.#reportedDamages[countDamagesBefore(this.#reportedDamages, row) - 1]?.row;
   }
 
-  /** Finds the next row that starts a new term. */
   findNextTermChange(row: number): number | undefined {
     const termRun = this.#terms.findRun(row) + 1;
     return termRun < this.#terms.runCount ? this.#terms.getRunStartRow(termRun) : undefined;
@@ -285,11 +274,8 @@ export class RowIndex {
     this.#largestOffset = Math.max(this.#largestOffset, offset);
   }
 
-  /**
-   * Finds the row that starts closest before or at `offset`. This linear search is for files whose entries are not in
-   * offset order.
-   */
-  #scanForOffset(offset: number): number {
+  /** Finds the nearest row that starts at or before `offset`, in a file whose entries are not in offset order. */
+  #findOffsetLinearly(offset: number): number {
     let nearestRow = 0;
     let nearestOffset = -1;
     for (let row = 0; row < this.rowCount; row++) {
@@ -303,11 +289,8 @@ export class RowIndex {
     return this.#damages[countDamagesBefore(this.#damages, row)]?.row === row;
   }
 
-  /**
-   * Finds the row of a Raft index, ignoring overwritten entries. This linear search is for logs whose indexes are not
-   * ascending.
-   */
-  #scanForIndex(index: bigint): number | undefined {
+  /** Finds the row of a Raft index in a log whose indexes are not ascending. Ignores overwritten entries. */
+  #findIndexLinearly(index: bigint): number | undefined {
     for (let row = 0; row < this.rowCount; row++) {
       const isFound = this.#raftIndexes.at(row) === index && !this.#isDamagedRow(row);
       if (isFound && !this.#overwrites.isOverwritten(row, index)) return row;

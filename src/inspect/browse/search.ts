@@ -19,7 +19,6 @@ export interface SearchOptions {
   readonly onProgress?: (row: number) => void;
 }
 
-/** The number of rows that are read and matched at a time. */
 export const SEARCH_BATCH_ROWS = 1_000;
 
 /**

@@ -1,5 +1,4 @@
-// One-line summaries of entries. A `foreign` entry comes from etcd, Consul, Nomad or Vault, and brings its own
-// description. A `level` entry raises the cluster's feature level.
+// A `foreign` entry comes from etcd, Consul, Nomad or Vault. A `level` entry raises the cluster's feature level.
 
 import { assertNever } from '../../lib/assert.ts';
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
@@ -25,15 +24,12 @@ export function formatEntrySummary(payload: AnyPayload, charactersMax: number): 
   return 'command' in payload ? formatCommandPreview(payload.command, charactersMax) : '';
 }
 
-/** Lists the texts that `--grep` and searches match, each separately: the entry's raw text, and the summary shown for it. */
+/** Lists the texts that `--grep` and searches match, each separately. */
 export function listSearchableTexts(payload: AnyPayload): readonly string[] {
   return [getLossyPayloadText(payload), ...listSummaryTexts(payload)];
 }
 
-/**
- * Lists the searchable texts that an entry has besides its raw text: its kind and its summary. The kinds `command`
- * and `session` are omitted, because they would match nearly every entry.
- */
+/** Omits the kind names `command` and `session`, because they would match nearly every entry. */
 function listSummaryTexts(payload: AnyPayload): readonly string[] {
   switch (payload.kind) {
     case 'noop':

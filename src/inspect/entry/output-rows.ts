@@ -40,10 +40,7 @@ interface DumpEntry {
   readonly kind: PayloadKind;
   /** The leader's clock in UTC, for the kinds `noop` and `session`. */
   readonly time?: string;
-  /**
-   * Set if `time` is an estimate: whether the entry was written at that time (`exact`), `about` then or `after` it.
-   * Only a selection by time adds estimates, to entries without a timestamp.
-   */
+  /** Set if a selection by time has estimated `time`: it is `exact`, `about` right, or a lower bound (`after`). */
   readonly timeIs?: TimeHint['precision'];
   /** The client that sent the command, if its certificate or token has a name. */
   readonly caller?: string;
@@ -58,7 +55,6 @@ interface DumpEntry {
   readonly command: string;
   /** The client's command in base64, without the session header. Set only for the kind `session`. */
   readonly clientCommand?: string;
-  /** Set only for the kind `configuration`. */
   readonly configuration?: Configuration;
   /** The text of the entry; null if it is not UTF-8. */
   readonly text: string | null;
@@ -72,7 +68,7 @@ interface DumpDamage {
   readonly detail: string;
 }
 
-/** A line of `raft log inspect`. */
+/** A line of `raft log inspect`. The fields that it shares with `DumpRow` have the same meaning. */
 export type InspectRow = InspectEntry | InspectDamage;
 
 interface InspectEntry {
@@ -82,19 +78,14 @@ interface InspectEntry {
   readonly index: string;
   readonly term: string;
   readonly kind: PayloadKind;
-  /** See `DumpEntry.time`. */
   readonly time?: string;
   readonly timeIs?: TimeHint['precision'];
   readonly caller?: string;
-  /** The client session. This field and `sequence` are set only for the kind `session`. */
   readonly session?: string;
   readonly sequence?: string;
   readonly size: number;
-  /** Omitted if the log format has no checksums. */
   readonly checksum?: 'ok';
-  /** See `DumpEntry.overwritten`. */
   readonly overwritten?: true;
-  /** The entry on one line. See `formatPayloadPreview`. */
   readonly preview: string;
 }
 
@@ -157,7 +148,6 @@ function addEstimatedTime(segmentItem: SegmentItem, selection: Selection | undef
   return time === undefined || item.type !== 'entry' ? segmentItem : { segment, item: { ...item, time } };
 }
 
-/** Returns the item with its secrets masked, if `secrets` requires it. */
 export function maskItemSecrets(segmentItem: SegmentItem, secrets: SecretMasker): SegmentItem {
   const { segment, item } = segmentItem;
   if (item.type === 'problem') return segmentItem;
@@ -244,6 +234,7 @@ function buildChecksumField({ foreign }: LogEntry): { readonly checksum?: 'ok' }
 
 function buildSessionFields(payload: AnyPayload): { readonly session?: string; readonly sequence?: string } {
   if (payload.kind !== 'session') return {};
+  // `place` is the command's position in its client session.
   const { session, sequence } = payload.place;
   return { session, sequence: String(sequence) };
 }

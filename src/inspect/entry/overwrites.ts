@@ -6,30 +6,27 @@ import { findPartitionPoint } from '../browse/columns.ts';
  */
 export class OverwriteTracker {
   /**
-   * The rollbacks: entries whose index is not higher than that of the preceding entry. The list is sorted by both
-   * position and index, because each rollback removes the earlier ones with the same or a higher index.
+   * The entries whose index is not higher than that of the preceding entry. Sorted by both position and index,
+   * because each rewind removes the earlier ones with the same or a higher index.
    */
-  readonly #rollbacks: { readonly position: number; readonly index: bigint }[] = [];
+  readonly #rewinds: { readonly position: number; readonly index: bigint }[] = [];
   #lastIndex = 0n;
 
-  /**
-   * Records an entry. Call it for every entry, in file order. `position` is any ascending number that locates the
-   * entry, such as its row.
-   */
+  /** Call this for every entry, in file order. `position` is any ascending number, such as the entry's row. */
   observe(position: number, index: bigint): void {
     if (index <= this.#lastIndex) {
-      while ((this.#rollbacks.at(-1)?.index ?? -1n) >= index) this.#rollbacks.pop();
-      this.#rollbacks.push({ position, index });
+      while ((this.#rewinds.at(-1)?.index ?? -1n) >= index) this.#rewinds.pop();
+      this.#rewinds.push({ position, index });
     }
     this.#lastIndex = index;
   }
 
-  /** Whether a later entry has replaced the one at `position`: the first rollback after it has the same or a lower index. */
+  /** Whether the first rewind after `position` goes back to `index` or lower, and so replaces that entry. */
   isOverwritten(position: number, index: bigint): boolean {
-    const nextRollbackNumber = findPartitionPoint(
-      this.#rollbacks.length,
-      (i) => (this.#rollbacks[i]?.position ?? 0) <= position,
+    const nextRewindNumber = findPartitionPoint(
+      this.#rewinds.length,
+      (i) => (this.#rewinds[i]?.position ?? 0) <= position,
     );
-    return (this.#rollbacks[nextRollbackNumber]?.index ?? index + 1n) <= index;
+    return (this.#rewinds[nextRewindNumber]?.index ?? index + 1n) <= index;
   }
 }

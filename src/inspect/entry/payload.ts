@@ -1,12 +1,10 @@
-// Accessors that work the same for entries of native logs (this project's) and foreign logs (etcd, Consul, Nomad,
-// Vault).
+// Accessors for entries of both native logs (this project's) and foreign logs (etcd, Consul, Nomad, Vault).
 
 import { FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import type { KvCommand } from '../../raft/kv/protocol.ts';
 import { decodeCallerName, decodePayload, type Payload, type PayloadKind } from '../../raft/model/entry.ts';
 import type { ForeignPayload, LogEntry, RequestedChange } from '../systems/foreign-entry.ts';
 
-/** The decoded content of a native or foreign entry. */
 export type AnyPayload = Payload | ForeignPayload;
 
 export function decodeEntryPayload(entry: Pick<LogEntry, 'command' | 'foreign'>): AnyPayload {
@@ -38,7 +36,7 @@ export function getEntrySizeOnDisk({ command, foreign }: Pick<LogEntry, 'command
   return foreign?.recordBytes ?? FRAME_HEADER_BYTES + command.length;
 }
 
-/** Lists the changes that a transaction makes if its conditions hold. Empty for other commands, which have at most one key. */
+/** Lists the changes that a transaction makes if its conditions hold. Empty for other commands. */
 export function listTransactionChanges(command: KvCommand | null): readonly RequestedChange[] {
   return command?.op === 'txn' ? command.changes.map((change) => ({ value: '', ...change })) : [];
 }

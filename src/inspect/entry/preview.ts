@@ -7,7 +7,7 @@ import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 /** The default length of a preview. */
 export const PREVIEW_CHARACTERS_MAX = 60;
 
-/** Formats a command on one line: as text if it is UTF-8, else as hexadecimal after `0x`. Control characters become dots. */
+/** Formats a command on one line: as text if it is UTF-8, else as hexadecimal. Control characters become dots. */
 export function formatCommandPreview(command: Uint8Array, charactersMax: number = PREVIEW_CHARACTERS_MAX): string {
   // A character has at most four bytes. With `stream`, the decoder ignores an incomplete last character.
   const leadingPart = command.subarray(0, 4 * (charactersMax + 1));
@@ -42,7 +42,6 @@ export function renderIndentedJson(value: unknown): readonly string[] {
   return JSON.stringify(value, undefined, 2).split('\n').map(escapeControlCharacters);
 }
 
-/** Parses a JSON object or array. Returns undefined for any other text. */
 export function parseJsonObjectOrArray(text: string): object | undefined {
   // Reject text with 16 digits in a row: `JSON.parse` could round such a number.
   if (!/^\s*[[{]/.test(text) || /\d{16}/.test(text)) return undefined;

@@ -4,12 +4,11 @@ import type { SegmentFile } from '../source/locate.ts';
 import { type EntryContent, SECRET_MASK } from '../systems/foreign-entry.ts';
 
 /**
- * Masks the secrets in entries, or with masking off records whether any were shown. Secrets are recognized only in
- * the logs of other systems, such as etcd. Their `format.maskSecrets` returns the entry itself if it has no secrets.
+ * Masks secrets or, with masking off, records whether any were shown. Secrets are recognized only in the logs of
+ * other systems, such as etcd, whose `format.maskSecrets` returns the same object for an entry without secrets.
  */
 export class SecretMasker {
   readonly isMaskingOn: boolean;
-  /** Whether any secret has been output unmasked. */
   hasShownSecret = false;
 
   constructor(isMaskingOn: boolean) {
@@ -23,13 +22,11 @@ export class SecretMasker {
     return hasSecrets;
   }
 
-  /** Returns the value to output: a mask if the value is secret and masking is on. */
   maskValue({ value, isSecret = false }: Pick<KeyStateItem, 'value' | 'isSecret'>): Uint8Array {
     this.hasShownSecret ||= isSecret && !this.isMaskingOn;
     return isSecret && this.isMaskingOn ? SECRET_MASK : toBytes(value);
   }
 
-  /** Returns the entry to output: without its secrets if masking is on. */
   maskEntry<Entry extends EntryContent>(entry: Entry, { format }: Pick<SegmentFile, 'format'>): Entry {
     if (format === undefined || (this.hasShownSecret && !this.isMaskingOn)) return entry;
     const masked = format.maskSecrets(entry);

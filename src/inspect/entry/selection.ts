@@ -22,7 +22,6 @@ export interface SelectionRequest {
   readonly since?: Date | undefined;
   /** The latest time, inclusive. */
   readonly until?: Date | undefined;
-  /** The entry kinds to include. */
   readonly kind?: readonly string[] | undefined;
   /** A regular expression that must match one of the entry's searchable texts. */
   readonly grep?: string | undefined;
@@ -30,7 +29,6 @@ export interface SelectionRequest {
   readonly where?: string | undefined;
 }
 
-/** A description of a selection, for display. */
 export interface SelectionLabel {
   /** The selection as command-line flags. */
   readonly flagsText: string;
@@ -46,7 +44,6 @@ export interface SelectorDecision {
 
 const UINT64_MAX = 2n ** 64n - 1n;
 
-/** Counts the entries that were read and those that were selected. */
 export class MatchCount {
   readCount = 0;
   selectedCount = 0;
@@ -93,10 +90,7 @@ export class Selection {
     this.indexesInTimeRange = estimatedTimes?.findIndexRange(this.#sinceMs, this.#untilMs);
   }
 
-  /**
-   * Compiles a request. Pass `estimatedTimes` for a log whose entries have no timestamps. Throws `usage` if a range
-   * is empty, or if the regular expression or condition is invalid.
-   */
+  /** Throws `usage` if a range is empty, or if the regular expression or condition is invalid. */
   static async create(request: SelectionRequest, estimatedTimes?: LogTimes): Promise<Selection> {
     const { where } = request;
     return new Selection(
@@ -106,12 +100,10 @@ export class Selection {
     );
   }
 
-  /** Returns the estimated time of an entry without a timestamp, if estimates were loaded. */
   estimateTime({ index }: LogEntry): TimeHint | undefined {
     return this.#estimatedTimes?.estimateTime(index);
   }
 
-  /** Whether entries are selected by their time. */
   get hasTimeRange(): boolean {
     return this.#sinceMs !== Number.NEGATIVE_INFINITY || this.#untilMs !== Number.POSITIVE_INFINITY;
   }
@@ -141,8 +133,7 @@ export class Selection {
   /** Returns the location without the segments that end before the index range. */
   skipEarlierSegments(location: LogLocation): LogLocation {
     const { format } = location.segments[0];
-    // Keep all segments if selecting by time, because an entry can inherit its time from an earlier segment. Also
-    // keep them in an append-only log such as etcd's, where later entries can overwrite earlier ones.
+    // An entry can inherit its time from an earlier segment. In an append-only log, such as etcd's, indexes repeat.
     if (this.hasTimeRange || format?.isAppendOnly === true) return location;
     const { segments } = location;
     const firstNeededSegment = segments.findLastIndex(
@@ -163,7 +154,7 @@ export class Selection {
 export class Selector {
   readonly #selection: Selection;
   readonly #isTailing: boolean;
-  /** Whether the log is append-only, so that a new leader overwrites entries by appending others with the same indexes. */
+  /** True for an append-only log, in which a new leader replaces entries by appending the same indexes again. */
   readonly #canIndexesRepeat: boolean;
   readonly #timeTracker = new EntryTimeTracker();
   #currentIndex = 0n;

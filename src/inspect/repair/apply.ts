@@ -110,10 +110,7 @@ async function replaceSegment(
   return { file: path, kept: backupPath, isRemoved: false };
 }
 
-/**
- * Replaces a node's file atomically. Throws `not-permitted` if the new file would have another owner, because the
- * node could not read it.
- */
+/** Replaces a file atomically. Throws `not-permitted` if its owner would change: the node could not read it. */
 async function replaceFile(
   path: string,
   chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
@@ -130,7 +127,7 @@ async function replaceFile(
   await writeFileAtomic(path, chunks, { overwrite: true, beforeRename: checkOwnerAndPrepare });
 }
 
-/** Creates a function that reports progress in bytes of the log under repair. The few bytes from the donor are not counted. */
+/** Progress counts only the bytes retained from the damaged log, not the few from the donor. */
 function createProgressReporter(pieces: readonly LogPiece[], onProgress: OnProgress): (moreBytes: number) => void {
   const totalBytes = sum(pieces.map(countRetainedBytes));
   let doneBytes = 0;
@@ -189,8 +186,8 @@ async function createBackupLink(path: string): Promise<string> {
 }
 
 /**
- * Records in the node's state file that it may have lost entries (`abstainThrough`, see docs/FORMAT.md). The mark
- * stays until a leader has sent all entries up to `lastLostIndex`.
+ * Records in the node's hard state that it must start no election until it has all entries up to `lastLostIndex`
+ * again (`abstainThrough`, see docs/FORMAT.md).
  */
 async function recordAbstention(directory: string, lastLostIndex: bigint): Promise<void> {
   const path = join(directory, 'state');

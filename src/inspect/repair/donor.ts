@@ -3,10 +3,7 @@ import { LogCursor, type NamedLog } from '../source/log-cursor.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { EntryFingerprint } from './survey.ts';
 
-/**
- * The log of another node, from which a repair copies missing entries. It is read only once, so calls must request
- * indexes in ascending order.
- */
+/** Another node's log, from which a repair copies entries. It is read once, so request indexes in ascending order. */
 export class Donor {
   readonly #cursor: LogCursor;
 
@@ -18,12 +15,10 @@ export class Donor {
     return new Donor(await LogCursor.open(log));
   }
 
-  /** The highest index that the log knows to be committed. */
-  get committedThrough(): bigint {
+  get commitIndex(): bigint {
     return this.#cursor.committedThrough;
   }
 
-  /** The first index of the log; undefined if it is empty. */
   get firstIndex(): bigint | undefined {
     return this.#cursor.first?.index;
   }

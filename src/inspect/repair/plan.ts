@@ -15,7 +15,6 @@ export function suggestNodeRejoin(directory: string): string {
   return `raft node rejoin --data-dir ${quoteShellArg(directory)}   # copies everything from the other nodes, which must be running`;
 }
 
-/** A step of a repair. */
 export type RepairAction =
   /** Copies entries from the donor. */
   | {
@@ -44,10 +43,7 @@ export type RepairAction =
       readonly why: string;
     };
 
-/**
- * A piece of the repaired log. `own`: the bytes [`offset`, `end`) of the damaged log, whose first entry has index
- * `from`. `donor`: the donor's entries `from` to `to`, inclusive.
- */
+/** Bytes of the damaged log, starting at index `from` (`own`), or the donor's entries `from` to `to`, inclusive. */
 export type LogPiece =
   | {
       readonly type: 'own';
@@ -63,16 +59,12 @@ export interface RepairPlan {
   readonly survey: LogSurvey;
   /** `whole`: the log needs no repair. `refused`: no repair is safe. */
   readonly verdict: 'whole' | 'repairable' | 'refused';
-  /** Why no repair is safe, if the verdict is `refused`. */
   readonly refusal: string | undefined;
   /** What to try instead, one line each. */
   readonly suggestions: readonly string[];
   readonly actions: readonly RepairAction[];
   readonly pieces: readonly LogPiece[];
-  /**
-   * The highest index of an entry that may be lost, if any. The node must not campaign until a leader has
-   * sent it all entries up to this index.
-   */
+  /** The highest index that may be lost, if any. The node must not campaign until it has that entry again. */
   readonly abstainThrough: bigint | undefined;
 }
 
@@ -179,8 +171,7 @@ class RepairPlanner {
   }
 
   /**
-   * Finds a piece that is out of order, or whose first index differs from the one in the file name of the segment
-   * that it would start. A node would not start on such a log.
+   * Finds a piece that is out of order, or contradicts the index in its segment's name. A node would not start then.
    */
   #findMisplacedPiece(): LogPiece | undefined {
     const { segments } = this.#survey.location;
@@ -211,10 +202,10 @@ class RepairPlanner {
 
   /** Fills a hole at the end of the log. Only committed entries are certain to belong there. */
   async #tryFillTrailingHole(donor: Donor, hole: Hole, from: bigint): Promise<boolean> {
-    const to = donor.committedThrough;
+    const to = donor.commitIndex;
     if (to < from || !(await donor.hasAllEntries(from, to))) return false;
     this.#copyFromDonor(hole, { from, to, why: 'the other log shows that they are committed' });
-    const lastLostIndex = boundLastLostIndex(hole, from);
+    const lastLostIndex = computeLostIndexMax(hole, from);
     if (lastLostIndex > to) this.#abstainThrough = lastLostIndex;
     return true;
   }
@@ -243,20 +234,17 @@ class RepairPlanner {
     const { segment, offset, firstIndex, kind, detail } = hole;
     this.#actions.push({ type: 'cut', segment, offset, from: firstIndex, why: `${kind}: ${detail}` });
     const { parts } = this.#survey;
-    let lastLostIndex = boundLastLostIndex(hole, this.#repairedLastIndex + 1n);
+    let lastLostIndex = computeLostIndexMax(hole, this.#repairedLastIndex + 1n);
     for (const part of parts.slice(parts.indexOf(hole) + 1)) {
       if (part.type === 'keep') lastLostIndex = maxBigInt(lastLostIndex, part.lastIndex);
-      if (part.type === 'hole') lastLostIndex = maxBigInt(lastLostIndex, boundLastLostIndex(part, lastLostIndex + 1n));
+      if (part.type === 'hole') lastLostIndex = maxBigInt(lastLostIndex, computeLostIndexMax(part, lastLostIndex + 1n));
     }
     this.#abstainThrough = lastLostIndex;
   }
 }
 
-/**
- * Returns the highest index that a hole can have contained. If the hole's last index is unknown, assumes as many
- * entries as fit into the damaged bytes.
- */
-function boundLastLostIndex(
+/** Returns the highest index that a hole can have contained, if necessary from how many entries fit into it. */
+function computeLostIndexMax(
   { firstIndex, lastIndex, damagedBytes, highestValidFrameIndex }: Hole,
   fallbackFirstIndex: bigint,
 ): bigint {

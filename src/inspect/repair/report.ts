@@ -19,11 +19,11 @@ export interface PlanReport {
 }
 
 export interface ActionReport {
-  /** `fill` copies entries from another node's log (the donor), `drop` removes junk bytes, and `cut` truncates the log. */
+  /** `fill` copies entries from another node's log, `drop` removes junk bytes, and `cut` truncates the log. */
   readonly type: RepairAction['type'];
   readonly segment: string;
   readonly offset: number;
-  /** The first index that is copied from the donor or truncated. `to` is the last index copied. */
+  /** The first index that is copied or truncated. `to` is the last index copied. */
   readonly from: string | null;
   readonly to: string | null;
   readonly why: string;
@@ -60,8 +60,7 @@ function toActionReport(action: RepairAction): ActionReport {
 /** Yields the entries and damaged regions that a repair would lose, in order. */
 export async function* readLostRows(plan: RepairPlan): AsyncGenerator<InspectRow, void> {
   const { survey, actions } = plan;
-  // `abstainThrough` is set only if entries may be lost. The loss starts at the last action: either a truncation, or
-  // a fill at the end of the log that may not restore all entries.
+  // A loss starts at the last action: a truncation, or a fill at the end of the log that may not restore everything.
   const lastAction = plan.abstainThrough === undefined ? undefined : actions.at(-1);
   if (lastAction === undefined) return;
   const lastRefilledIndex = lastAction.type === 'fill' ? lastAction.to : 0n;

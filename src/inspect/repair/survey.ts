@@ -42,7 +42,6 @@ export interface JunkBytes {
 /** Missing or damaged entries. */
 export interface Hole {
   readonly type: 'hole';
-  /** The segment in which the hole starts. */
   readonly segment: SegmentFile;
   readonly offset: number;
   readonly kind: ProblemKind;
@@ -51,7 +50,6 @@ export interface Hole {
   readonly firstIndex: bigint | undefined;
   /** The last missing index. Undefined if no valid entry follows. */
   readonly lastIndex: bigint | undefined;
-  /** The valid entries before and after the hole. */
   readonly entryBefore: EntryFingerprint | undefined;
   readonly entryAfter: EntryFingerprint | undefined;
   /** The number of damaged bytes, without preallocated zeros. */
@@ -62,7 +60,6 @@ export interface Hole {
 
 export type SurveyPart = ValidRange | JunkBytes | Hole;
 
-/** The valid and damaged parts of a log. */
 export interface LogSurvey {
   readonly location: LogLocation;
   readonly parts: readonly SurveyPart[];
@@ -72,9 +69,8 @@ export interface LogSurvey {
   readonly hasStoppedEarly: boolean;
   /** The entries up to this index are known to be committed. */
   readonly commitHint: bigint;
-  /** The first index at which the log jumps backward, if any. From there on, valid and stale entries cannot be told apart. */
+  /** The first index at which the log jumps backward, if any. From there on, any entry may be stale. */
   readonly repeatedIndex: bigint | undefined;
-  /** Whether the file has no valid entry. */
   readonly hasNoEntries: boolean;
 }
 
@@ -97,7 +93,6 @@ interface DamagedRegion {
   readonly kind: ProblemKind;
   readonly detail: string;
   damagedBytes: number;
-  /** See `Hole.highestValidFrameIndex`. */
   highestValidFrameIndex: bigint;
 }
 
@@ -126,8 +121,7 @@ class Surveyor {
   addProblem(segment: SegmentFile, { kind, offset, length, index, detail, fatal }: Problem): void {
     this.#hasFatalDamage ||= fatal;
     this.#hasNoEntries ||= kind === 'not-a-log';
-    // A problem of length 0 concerns the order of frames, which `addEntry` checks itself. Only entries that are
-    // missing at the end must be recorded here, because no call of `addEntry` follows them.
+    // A problem of length 0 concerns the order of frames, which `addEntry` checks, except after the last entry.
     const isMissingAtEnd = kind === 'index-gap' && index === this.#nextExpectedIndex;
     if (length === 0 && !isMissingAtEnd) return;
     // Preallocated zeros are damage only if another segment follows; the scan then marks them `fatal`.

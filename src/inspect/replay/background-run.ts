@@ -1,22 +1,18 @@
 import { type RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import { TimeSlice } from '../browse/time-slice.ts';
 
-/** The minimum time between two calls of `onProgress`. */
 const PROGRESS_INTERVAL_MS = 100;
 
 const PERMANENT_ERROR_CODES: ReadonlySet<RaftErrorCode> = new Set(['damaged', 'unsupported', 'too-large']);
 
-/**
- * Whether an error is caused by the log's contents, so that a retry cannot help. Other errors, such as a missing
- * file, may be transient.
- */
+/** Whether the log's contents caused an error, so that a retry cannot help. */
 export function isPermanentLogError({ code }: RaftError): boolean {
   return PERMANENT_ERROR_CODES.has(code);
 }
 
 /** The callbacks of `BackgroundRun.resume`. None is called after `close`. */
 export interface RunHandlers<Step> {
-  /** Whether to take another step. It is called before each step, so the result may change during the run. */
+  /** Called before each step, so the result may change during the run. */
   needsMoreSteps(): boolean;
   onStep(step: IteratorResult<Step, void>): void;
   onProgress(): void;

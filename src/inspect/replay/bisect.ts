@@ -29,12 +29,12 @@ interface ConditionVariables extends Pick<EntryValues, 'index' | 'term' | 'kind'
 }
 
 export interface BisectOptions extends ReplayReadOptions {
-  /** Controls the masking of secrets in the result. Default: no masking. The condition always sees the real values. */
+  /** Masks secrets in the result. Default: no masking. The condition always sees the real values. */
   readonly secrets?: SecretMasker | undefined;
 }
 
 export interface BisectChange extends ReplayedChange {
-  /** A description of the change in the terms of the system that wrote the log. Only for etcd, Consul, Nomad and Vault. */
+  /** A description of the change. Only for logs of etcd, Consul, Nomad and Vault. */
   readonly words?: string;
 }
 
@@ -47,15 +47,12 @@ export type BisectResult =
         readonly changes: readonly BisectChange[];
         readonly keys: number;
       }
-    /** No entry turns the condition from false to true. `holdsThroughout` tells whether it was always true. */
+    /** No entry turns the condition from false to true. */
     | {
         readonly type: 'none';
         readonly lastIndex: bigint;
-        readonly holdsThroughout: boolean;
-        /**
-         * Whether the condition was already true without any entry causing it: in the initial state, or in a state
-         * restored from a snapshot.
-         */
+        readonly wasAlwaysTrue: boolean;
+        /** Whether the condition was true in the initial state, or in a state restored from a snapshot. */
         readonly heldBefore: boolean;
       }
   ) & {
@@ -68,18 +65,14 @@ export function compileBisectCondition(text: string): Promise<Expression<Conditi
   return Expression.compile<ConditionVariables>(text, WHEN_CONTEXT);
 }
 
-/**
- * Finds the first entry in the log that makes a condition true. It replays the log from the start: a condition can
- * become true and false many times, so a binary search would not find the first time.
- */
+/** Finds the first entry that makes a condition true. The search is linear, since a condition can flip many times. */
 export async function bisectLog(
   source: ReplaySource,
   condition: Expression<ConditionVariables>,
   { secrets, ...options }: BisectOptions = {},
 ): Promise<BisectResult> {
   const replay = await source.replay({ ...options, goal: 'changes', needsRestored: true });
-  // The replay's own state can be a whole batch ahead of the entry under test, so the condition needs a separate
-  // copy. After missing entries, a key's value is unknown until its next change.
+  // A separate copy, because the replay's own state can be a whole batch ahead of the entry under test.
   const state = new Map(replay.startValues);
   const evaluateWithoutEntry = (index: bigint) =>
     condition.evaluate({ state, index, term: 0n, kind: '', op: '', key: '', value: '' });
@@ -87,7 +80,7 @@ export async function bisectLog(
     condition.evaluate({ state, index, term, kind, op, key, value });
   let lastIndex = 0n;
   let wasTrue = evaluateWithoutEntry(replay.startPosition.index);
-  let holdsThroughout = wasTrue;
+  let wasAlwaysTrue = wasTrue;
   let heldBefore = wasTrue;
   for await (const batch of replay.batches) {
     for (const entry of batch) {
@@ -96,12 +89,12 @@ export async function bisectLog(
         state.clear();
         for (const { key, value } of restoredItems) state.set(key, valueToText(value));
         wasTrue = evaluateWithoutEntry(frame.index - 1n);
-        holdsThroughout &&= wasTrue;
+        wasAlwaysTrue &&= wasTrue;
         heldBefore ||= wasTrue;
       }
       for (const { key, after, isOutcomeUnknown } of effect.changes) {
         if (after !== null) state.set(key, valueToText(after));
-        // `isOutcomeUnknown` means that it is unknown whether the key still exists, so keep it.
+        // Keep a key if it is unknown whether the entry deleted it.
         else if (isOutcomeUnknown !== true) state.delete(key);
       }
       lastIndex = frame.index;
@@ -112,10 +105,10 @@ export async function bisectLog(
         return { type: 'found', row, changes, keys: state.size, gaps: describeGaps(replay.gaps) };
       }
       wasTrue = isTrue;
-      holdsThroughout &&= isTrue;
+      wasAlwaysTrue &&= isTrue;
     }
   }
-  return { type: 'none', lastIndex, holdsThroughout, heldBefore, gaps: describeGaps(replay.gaps) };
+  return { type: 'none', lastIndex, wasAlwaysTrue, heldBefore, gaps: describeGaps(replay.gaps) };
 }
 
 function describeGaps({ startIndex, isInitialStateUnknown, indexesAfterGaps }: ReplayGaps): readonly string[] {

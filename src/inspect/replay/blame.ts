@@ -6,21 +6,12 @@ import type { ChangeSink, KeyChange, ReplayReadOptions, ReplaySource } from './l
 
 /** The changes of one key, oldest first. */
 export interface KeyHistory {
-  /**
-   * The history covers only entries after this index, because earlier ones are no longer in the log. 0n if the log
-   * starts at index 1.
-   */
+  /** The last index that was compacted away, or 0n. The history covers only later entries. */
   readonly startIndex: bigint;
-  /**
-   * The first index after the last gap in the log; undefined without a gap. The changes made by the missing entries
-   * are unknown.
-   */
+  /** The first index after the last range of missing entries; undefined if no entry is missing. */
   readonly indexAfterLastGap: bigint | undefined;
   readonly changes: AsyncIterable<KeyChange>;
-  /**
-   * Returns the key's state after the last change, even if that change predates the log. Undefined if the key does
-   * not exist or is unknown. Call it after reading `changes`.
-   */
+  /** Call this after reading `changes`. Returns the last known state, even if it predates the log. */
   getFinalState(): KeyStateItem | undefined;
   /** Lists the holders, at the end of the log, of the lock with the same name as the key. */
   listHeldLocks(): readonly LockChange[];
@@ -31,10 +22,7 @@ export interface KeyHistoryOptions extends ReplayReadOptions {
   readonly secrets?: SecretMasker | undefined;
 }
 
-/**
- * Returns the changes of a key or a lock. They are streamed while the log is read, unless later entries can revise
- * them; in that case the entire log is read first.
- */
+/** Streams the changes of a key or lock. If later entries can revise a change, the entire log is read first. */
 export async function readKeyHistory(
   source: ReplaySource,
   key: string,

@@ -3,16 +3,13 @@ import { RaftError } from '../../lib/errors.ts';
 /** The memory budget for changes on each side of the target entry. */
 const HALF_WINDOW_BYTES_MAX = 48 * 1024 * 1024;
 
-/**
- * The memory budget for changes outside the window: for each key, the last change before the window and the first one
- * after it.
- */
+/** The memory budget for each key's last change before the window and its first change after it. */
 const OUTSIDE_WINDOW_BYTES_MAX = 96 * 1024 * 1024;
 
 /** The approximate memory of a change, without its values. */
 const CHANGE_OVERHEAD_BYTES = 400;
 
-/** Dropped changes are removed in batches of this size, because shifting a long array one item at a time is slow. */
+/** Dropped changes are removed in batches, because shifting a long array one item at a time is slow. */
 const DROP_BATCH_SIZE = 4096;
 
 export interface RecordedChange<Item> {
@@ -70,9 +67,9 @@ export class ChangeWindow<Item> {
   #windowBytes = 0;
   #outsideWindowBytes = 0;
 
-  constructor(targetIndex: bigint, sideBytesMax: number = HALF_WINDOW_BYTES_MAX) {
+  constructor(targetIndex: bigint, halfWindowBytesMax: number = HALF_WINDOW_BYTES_MAX) {
     this.#targetIndex = targetIndex;
-    this.#halfWindowBytesMax = sideBytesMax;
+    this.#halfWindowBytesMax = halfWindowBytesMax;
   }
 
   /** Whether the window contains `index`, or will once the log has been read that far. */
@@ -105,8 +102,7 @@ export class ChangeWindow<Item> {
     if (isPastWindow) return this.#addOutsideBytes(link.bytes);
     this.#windowChanges.push(link);
     this.#windowBytes += link.bytes;
-    // Up to the target, drop old changes to keep half of the window's memory free. Past the target, fill the rest,
-    // then fix the window's end.
+    // Changes up to the target may use half of the window's memory. Later ones fill the rest, which ends the window.
     if (index <= this.#targetIndex) while (this.#windowBytes > this.#halfWindowBytesMax && this.#dropOldestChange());
     else if (this.#windowBytes > 2 * this.#halfWindowBytesMax) this.#lastIndex ??= index;
   }
@@ -128,7 +124,7 @@ export class ChangeWindow<Item> {
     return { change: change?.item, previous: previous?.item, next: next?.item };
   }
 
-  /** Returns the key's latest accepted change. Undefined if that change is past the window, where later changes are not kept. */
+  /** Returns the key's latest accepted change. Undefined if it is past the window, where later ones are not kept. */
   findLatest(key: string): Item | undefined {
     let link = this.#latestByKey.get(key);
     while (link?.isRefused) link = link.previous;
@@ -139,10 +135,7 @@ export class ChangeWindow<Item> {
     return change !== undefined && this.#lastIndex !== undefined && change.index > this.#lastIndex;
   }
 
-  /**
-   * Drops the oldest change from the window, and keeps it as its key's last change before the window. Returns false
-   * if only one change is left.
-   */
+  /** Evicts the oldest change, but keeps it as its key's last one before the window. False if only one is left. */
   #dropOldestChange(): boolean {
     const link = this.#windowChanges[this.#droppedCount];
     if (link === undefined || this.#droppedCount === this.#windowChanges.length - 1) return false;

@@ -26,7 +26,7 @@ export interface KeyChangeContext {
   readonly isReading: boolean;
 }
 
-/** The result of a query: the key's changes (`story`), not known yet (`reading`), or a failure (`refused`). */
+/** The tags mean: `story`, the key's changes; `reading`, not known yet; `refused`, the replay failed. */
 export type KeyHistoryResult =
   | KeyChangeContext
   | { readonly type: 'reading' }
@@ -48,7 +48,7 @@ interface LogPass {
   failure: RaftError | undefined;
 }
 
-/** The largest snapshot or database from which all keys are loaded. From a larger one, only the queried key is loaded. */
+/** From a larger snapshot or database, only the queried key is loaded. */
 const FULL_STATE_BYTES_MAX = 128 * 1024 * 1024;
 
 export interface NearbyChangesOptions {
@@ -68,7 +68,6 @@ export interface NearbyChangesOptions {
 export class KeyHistoryLoader {
   readonly #source: ReplaySource;
   readonly #options: KeyHistoryLoaderOptions;
-  /** The query that the caller is waiting for, if any. */
   #pendingQuery: KeyAtEntry | undefined;
   #pass: LogPass | undefined;
   #lastQueriedIndex = 0n;
@@ -89,10 +88,7 @@ export class KeyHistoryLoader {
     this.#options = options;
   }
 
-  /**
-   * Returns what is known so far, and reads on in the background if needed. `lastLogIndex` is the log's current last
-   * index. Call it again after `onUpdate`.
-   */
+  /** Returns what is known so far, and reads on in the background if needed. Call it again after `onUpdate`. */
   query(target: KeyAtEntry, lastLogIndex: bigint = target.index): KeyHistoryResult {
     const isNewIndex = target.index !== this.#lastQueriedIndex;
     this.#lastQueriedIndex = target.index;
@@ -135,7 +131,6 @@ export class KeyHistoryLoader {
     if (this.#pass !== undefined && index <= this.#pass.changes.lastReadIndex) this.close();
   }
 
-  /** Stops reading, discards all results and closes any open file. */
   close(): void {
     this.cancelQuery();
     this.#pass?.backgroundRun.close();
@@ -149,11 +144,11 @@ export class KeyHistoryLoader {
     this.#pendingQuery = pendingQuery;
     const key = this.#hasTooManyKeys ? requestedKey : undefined;
     const changes = new NearbyChanges(this.#source, index, { ...this.#options, key });
-    const background = new BackgroundRun((signal) => changes.read(signal));
+    const backgroundRun = new BackgroundRun((signal) => changes.read(signal));
     this.#pass = {
       changes,
       onlyKey: key,
-      backgroundRun: background,
+      backgroundRun,
       lastIndexAtStart: lastLogIndex,
       hasEnded: false,
       failure: undefined,
@@ -195,10 +190,7 @@ function canAnswerQuery({ onlyKey, changes: { window } }: LogPass, target: KeyAt
   return (onlyKey === undefined || onlyKey === target.key) && window.containsIndex(target.index);
 }
 
-/**
- * Whether a finished pass should be repeated: it failed with a transient error, or appended entries may change the
- * result for `target`.
- */
+/** Whether a finished pass failed with a transient error, or appended entries may change its result. */
 function shouldRepeatPass(pass: LogPass, target: KeyAtEntry, lastLogIndex: bigint): boolean {
   if (!pass.hasEnded) return false;
   if (pass.failure !== undefined && !isPermanentLogError(pass.failure)) return true;
@@ -227,10 +219,9 @@ function computeResult(pass: LogPass, { key, index }: KeyAtEntry): KeyHistoryRes
   return { type: 'story', key, ...adjacent, ...gapField, isReading: adjacent.next === undefined && !hasEnded };
 }
 
-/** The changes to all keys near one entry, with decoded values. It covers only the part of the log that has been read so far. */
+/** The changes to all keys near one entry, in the part of the log that has been read so far. */
 class NearbyChanges {
   readonly window: ChangeWindow<unknown>;
-  /** The index of the last entry that was read. */
   lastReadIndex = 0n;
   readonly #source: ReplaySource;
   readonly #options: NearbyChangesOptions;
@@ -243,10 +234,7 @@ class NearbyChanges {
     this.#options = options;
   }
 
-  /**
-   * Reads the log, yielding after each time slice. May throw if `signal` aborts. Errors: `too-large` if there are too
-   * many keys.
-   */
+  /** Yields after each time slice. Throws `too-large` if there are too many keys, and may throw if `signal` aborts. */
   async *read(signal: AbortSignal): AsyncGenerator<void, void> {
     const { key, writer = 'none', areSecretsMasked } = this.#options;
     const stateBytesMax = key === undefined ? FULL_STATE_BYTES_MAX : undefined;

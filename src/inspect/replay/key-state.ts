@@ -16,7 +16,7 @@ export interface KeyStateItem {
   readonly value: Uint8Array | string;
   /** The index of the entry that wrote the value. Only for native logs (this project's). */
   readonly index?: LogIndex;
-  /** The revision that wrote the value, in the system's own numbering. Only for foreign logs (etcd, Consul, Nomad, Vault). */
+  /** The revision that wrote the value. Only for foreign logs (etcd, Consul, Nomad, Vault). */
   readonly revision?: number | undefined;
   /** A description of the value, for display. */
   readonly words?: string | undefined;

@@ -14,7 +14,6 @@ export interface LockChange {
 /** Detects how each entry of a replay changed the locks. */
 export class LockChangeTracker {
   readonly #leaseTable: LeaseTable;
-  /** The current holders, by lease id. */
   readonly #holdersByLease = new Map<number, { readonly name: string; readonly holder: LockHolder }>();
   #lastTableHash: number;
 
@@ -36,16 +35,13 @@ export class LockChangeTracker {
   }
 
   /**
-   * Returns the lock change made by the entry at `index`, if any. Call it after applying each entry.
-   * `getCommandLease` returns the lease id in the entry's command; it is a callback so that the command is decoded
-   * only if a lease changed.
+   * Call this after applying each entry. `getCommandLease` is lazy, so a command is decoded only if a lease changed.
    */
   detectChange(index: number, getCommandLease: () => number | undefined): LockChange | undefined {
     const table = this.#leaseTable;
     if (table.hash === this.#lastTableHash) return undefined;
     this.#lastTableHash = table.hash;
-    // The index of an entry serves both as the id of a lease that it grants and as the fencing token of a lock that
-    // it hands out.
+    // An entry's index is both the id of a lease that it grants and the fencing token of a lock that it hands out.
     const leaseId = getCommandLease() ?? index;
     const released = table.leases.has(leaseId) ? undefined : this.#holdersByLease.get(leaseId);
     const lockName = released?.name ?? table.leases.get(index)?.claim?.lock;

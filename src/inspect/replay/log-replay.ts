@@ -1,11 +1,6 @@
-// The interfaces for replaying a log of any system. A foreign log is one of etcd, Consul, Nomad or Vault; a saved
-// state is a snapshot or database.
+// The interfaces for replaying a log. A foreign log is one of etcd, Consul, Nomad or Vault.
 
-/**
- * A log that can be replayed to obtain its key-value state. `raft log state`, `blame`, `bisect` and the inspector's
- * key history depend only on this interface, so implement it to support another source of entries or another state
- * machine.
- */
+/** A replayable log. `raft log state`, `blame`, `bisect` and the inspector's key history need only this interface. */
 import type { Position } from '../../logfmt/frame.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
 import type { SegmentItem } from '../source/log-file.ts';
@@ -31,10 +26,7 @@ export interface ReplayReadOptions extends ReadOptions {
   readonly progress?: LogProgress | undefined;
 }
 
-/**
- * A request for the exact state after one entry. The replay may skip ahead to a saved state, and fails if entries are
- * missing.
- */
+/** Requests the exact state after one entry. The replay may start at a snapshot, and fails if entries are missing. */
 export interface StateRequest extends ReplayReadOptions {
   readonly goal: 'state';
   /** The index of the last entry to apply, or a time. Default: the end of the log. */
@@ -43,17 +35,14 @@ export interface StateRequest extends ReplayReadOptions {
   readonly needsValue: (key: string) => boolean;
 }
 
-/**
- * A request for every change that the log contains. If entries are missing, the replay either continues and lists
- * them in `gaps`, or fails.
- */
+/** Requests every change in the log. If entries are missing, the replay either lists them in `gaps` or fails. */
 export interface ChangeHistoryRequest extends ReplayReadOptions {
   readonly goal: 'changes';
   /** Restricts the replay to one key or lock, to save memory. Default: all. */
   readonly key?: string | undefined;
-  /** Whether to fill in `ReplayedEntry.restored`, the keys loaded from a saved state. */
+  /** Whether to fill in `ReplayedEntry.restored`, the keys loaded from a snapshot or database. */
   readonly needsRestored?: boolean;
-  /** The size limit for a foreign database or snapshot. The replay fails with `too-large` instead of loading a larger one. */
+  /** A foreign database or snapshot that is larger than this makes the replay fail with `too-large`. */
   readonly stateBytesMax?: number | undefined;
   /** Aborts a long read between two batches; the replay then throws. */
   readonly signal?: AbortSignal | undefined;
@@ -74,10 +63,7 @@ export interface LogReplay<Effect extends EntryEffect = EntryEffect> {
    * empty. Errors: `damaged`, `unsupported`.
    */
   readonly batches: AsyncIterable<readonly ReplayedEntry<Effect>[]>;
-  /**
-   * Lists the state after the last batch, sorted by key. It is empty if the replay continues across missing entries,
-   * because the state may then be incomplete.
-   */
+  /** Lists the state after the last batch, sorted by key. Empty if the replay continues across missing entries. */
   listItems(): Iterable<KeyStateItem>;
   /** Lists the lock holders after the last batch. Absent if the state machine has no locks. */
   listHeldLocks?(): readonly LockChange[];
@@ -94,22 +80,17 @@ export interface ReplayGaps {
   readonly indexesAfterGaps: readonly bigint[];
 }
 
-/** An applied entry and its effect. */
 export interface ReplayedEntry<Effect extends EntryEffect = EntryEffect> {
   /** The entry as it was read, with its segment file. */
   readonly segmentItem: SegmentItem;
   readonly frame: LogEntry;
   readonly effect: Effect;
-  /**
-   * The complete state before this entry, if the replay had to load it from a snapshot or database at this point. Set
-   * only with `needsRestored`.
-   */
+  /** With `needsRestored`: the whole state before this entry, if it was just loaded from a snapshot or database. */
   readonly restored?: readonly KeyStateItem[] | undefined;
 }
 
 /** The part of an entry's effect that all systems report. */
 export interface EntryEffect {
-  /** The changes of keys, in order. */
   readonly changes: readonly EntryChange[];
 }
 
@@ -123,10 +104,7 @@ export interface EntryChange
 }
 
 export interface RecorderOptions {
-  /**
-   * The key whose full history is recorded, including the holders of the lock with that name and the range deletes
-   * that cover it.
-   */
+  /** The key whose full history is recorded, including a lock of that name and range deletes that cover it. */
   readonly key?: string | undefined;
   /** The policy for masking secrets. By default, values are shown unmasked. */
   readonly secrets?: SecretMasker | undefined;
@@ -134,10 +112,7 @@ export interface RecorderOptions {
   readonly decodesValues?: boolean;
 }
 
-/**
- * Converts one system's replayed entries to `KeyChange` objects, in two steps: `record` stores each change as an
- * `Item`, the recorder's internal form, and `toKeyChange` converts an `Item` for output.
- */
+/** Converts replayed entries in two steps: `record` stores internal `Item`s, `toKeyChange` formats one for output. */
 export interface ChangeRecorder<Item = unknown, Effect extends EntryEffect = EntryEffect> {
   /** Whether later entries can alter an earlier change: its time, its revision, or whether it is masked. */
   readonly mayReviseEarlierChanges: boolean;
@@ -154,10 +129,7 @@ export interface KeyChange {
   readonly term: string;
   /** The time of the entry in UTC; null if it has none. */
   readonly time: string | null;
-  /**
-   * How precise `time` is: `exact`, `about`, or `after` (a lower bound); null without a time. Absent if the system's
-   * times are always exact.
-   */
+  /** `exact`, `about`, or `after` (a lower bound); null without a time. Absent if times are always exact. */
   readonly timeIs?: TimeHint['precision'] | null;
   readonly op: string;
   /** The client that sent the command; null if its certificate or token has no name. */
@@ -169,10 +141,7 @@ export interface KeyChange {
   readonly change?: string;
   /** The reason why the state machine rejected the write. Null or absent if the write took effect. */
   readonly refusal?: string | null;
-  /**
-   * Set if the row describes the lock with this name. `before` and `after` are then lock holders, and `token` is the
-   * new holder's fencing token.
-   */
+  /** Set for a change of a lock: `before` and `after` are then holders, and `token` is the new fencing token. */
   readonly lock?: { readonly slot: number; readonly token: number | null };
 }
 

@@ -20,16 +20,19 @@ export async function openNativeReplay(
   request: ReplayRequest,
 ): Promise<LogReplay<ReplayedEffect>> {
   const [stopIndexOrTime, key] = request.goal === 'state' ? [request.at, undefined] : [undefined, request.key];
-  const { replay, at, note } =
-    stopIndexOrTime instanceof Date
-      ? await startReplayToTime(location, stopIndexOrTime, request)
-      : { replay: await startReplay(location, { at: stopIndexOrTime, key }), at: stopIndexOrTime, note: undefined };
+  const {
+    replay,
+    at: stopIndex,
+    note,
+  } = stopIndexOrTime instanceof Date
+    ? await startReplayToTime(location, stopIndexOrTime, request)
+    : { replay: await startReplay(location, { at: stopIndexOrTime, key }), at: stopIndexOrTime, note: undefined };
   return {
     startPosition: { index: replay.startIndex, term: replay.startTerm },
     startValues: replay.values,
     note,
     gaps: { startIndex: replay.startIndex, isInitialStateUnknown: false, indexesAfterGaps: [] },
-    batches: toBatches(replayLog(location, replay, { ...request, at })),
+    batches: toBatches(replayLog(location, replay, { ...request, at: stopIndex })),
     listItems: () => [...replay.listItems()].map(([name, item]) => ({ key: name, ...item })),
     listHeldLocks: () => replay.heldLocks,
     createRecorder: createNativeRecorder,

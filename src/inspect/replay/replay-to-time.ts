@@ -5,7 +5,6 @@ import { readLog } from '../source/read-log.ts';
 import { type Replay, type ReplayOptions, startReplay } from './replay.ts';
 import { TimeSearch } from './time-search.ts';
 
-/** A started replay, and the index at which it must stop. */
 export interface BoundedReplay {
   readonly replay: Replay;
   /** The index of the last entry to apply. */
@@ -25,14 +24,14 @@ export async function startReplayToTime(
   options: Omit<ReplayOptions, 'at'> = {},
 ): Promise<BoundedReplay> {
   const search = await searchLogByTime(location, time, options);
-  const at = search.findIndex('--at') ?? 0n;
+  const stopIndex = search.findIndex('--at') ?? 0n;
   const { lastTimestampedIndex } = search;
-  const replay = await startReplay(location, { at });
+  const replay = await startReplay(location, { at: stopIndex });
   const timeCaveat =
-    at > lastTimestampedIndex
-      ? `The entries from index ${lastTimestampedIndex + 1n} to ${at} have no time of their own, and may be later.`
+    stopIndex > lastTimestampedIndex
+      ? `The entries from index ${lastTimestampedIndex + 1n} to ${stopIndex} have no time of their own, and may be later.`
       : undefined;
-  if (replay.startTimeMs <= time.getTime()) return { replay, at, note: timeCaveat };
+  if (replay.startTimeMs <= time.getTime()) return { replay, at: stopIndex, note: timeCaveat };
   throw new RaftError(
     'unsupported',
     `The state at this time is unknown: a snapshot has replaced the log up to index ${replay.startIndex}, which is later.`,

@@ -10,7 +10,7 @@ import { KvHistory } from '../../raft/kv/kv-history.ts';
 import { KvMachine } from '../../raft/kv/kv-machine.ts';
 import { SessionMachine } from '../../raft/machine/session-machine.ts';
 import { type LogIndex, logIndex, term } from '../../raft/model/brands.ts';
-import { decodePayload, getPayloadLevel, getPayloadTime, type Payload } from '../../raft/model/entry.ts';
+import { decodePayload, getEntryFeatureLevel, getPayloadTime, type Payload } from '../../raft/model/entry.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import type { Change } from '../../raft/state-machine.ts';
 import { parseKvPayload } from '../entry/expression/entry-values.ts';
@@ -28,7 +28,6 @@ interface ReplayedItem {
   readonly index: LogIndex;
 }
 
-/** An entry's change to one key. */
 export interface ReplayedChange {
   readonly key: string;
   /** The previous value; null if the key did not exist. */
@@ -36,7 +35,6 @@ export interface ReplayedChange {
   readonly after: string | null;
 }
 
-/** The changes that one entry made to keys and locks. */
 export interface ReplayedEffect {
   readonly changes: readonly ReplayedChange[];
   readonly lock?: LockChange | undefined;
@@ -64,14 +62,12 @@ export class Replay {
   #featureLevel: number;
   /** The index of the snapshot from which the replay started; 0n if it started empty. */
   readonly startIndex: bigint;
-  /** The term of the entry at `startIndex`. */
   readonly startTerm: bigint;
   /** The latest timestamp up to `startIndex`; 0 if there is none. */
   readonly startTimeMs: number;
 
   /**
-   * With `key`, the replay reports only the key and lock of that name. It still maintains all keys, because a
-   * transaction can depend on any of them.
+   * With `key`, only that key and lock are reported. All keys are still kept, since a transaction can depend on any.
    */
   constructor(snapshot?: Snapshot, key?: string) {
     this.#shouldReportKey = (name) => key === undefined || name === key;
@@ -95,7 +91,6 @@ export class Replay {
     return this.#kv.hash();
   }
 
-  /** Serializes the state for a snapshot. */
   serializeState(): Uint8Array {
     return concatBytes([...requirePresent(this.#sessionMachine.snapshot(), 'a state that can be saved')]);
   }
@@ -110,7 +105,6 @@ export class Replay {
     return this.#reportedValues;
   }
 
-  /** Yields the keys and their values, sorted by key. */
   *listItems(): Generator<readonly [string, ReplayedItem], void> {
     for (const key of [...this.#reportedValues.keys()].sort()) {
       const { value, index } = requirePresent(this.#kv.items.get(key), 'a replayed key');
@@ -122,7 +116,7 @@ export class Replay {
   apply(entry: LogEntry): ReplayedEffect {
     const index = logIndex(Number(entry.index));
     const payload = decodePayload(entry.command);
-    const level = getPayloadLevel(payload, this.#featureLevel);
+    const level = getEntryFeatureLevel(payload, this.#featureLevel);
     switch (payload.kind) {
       case 'noop':
         this.#sessionMachine.switchSessionRules(index, level);
@@ -177,7 +171,6 @@ export interface ReplayOptions extends ReadOptions {
   readonly progress?: LogProgress | undefined;
 }
 
-/** An applied entry and its effect. */
 export interface ReplayStep {
   readonly segmentItem: SegmentItem;
   readonly frame: LogEntry;
@@ -185,9 +178,8 @@ export interface ReplayStep {
 }
 
 /**
- * Creates the initial state for replaying a log up to `at`, optionally for one `key`. The state is empty if the log
- * starts at index 1; otherwise it is the oldest snapshot from which the log continues. Throws `unsupported` if there
- * is no such snapshot.
+ * Starts empty if the log begins at index 1, or else from the oldest snapshot that the log continues and that is not
+ * past index `at`. Throws `unsupported` if there is no such snapshot.
  */
 export async function startReplay(
   location: LogLocation,

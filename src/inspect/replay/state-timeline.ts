@@ -27,7 +27,6 @@ export interface TimelineOptions {
 
 const CONFLICTING_ENTRY_REASON = 'The log has another entry with this index, so the state is unknown.';
 
-/** The error that stopped a replay. */
 interface ReplayFailure {
   readonly error: RaftError;
   /** The index that was requested when the replay failed. */
@@ -45,10 +44,7 @@ interface ReplayRun {
   /** The state before this index is unknown, because a snapshot has replaced the log. */
   startIndex: bigint;
   appliedIndex: bigint;
-  /**
-   * Whether any applied entry had a command. If so, but none was a key-value command, the log belongs to another
-   * state machine.
-   */
+  /** `hasCommands` without `hasKvCommands` means that the log belongs to another state machine. */
   hasCommands: boolean;
   hasKvCommands: boolean;
   failure: ReplayFailure | undefined;
@@ -64,10 +60,7 @@ export class StateTimeline {
   readonly #options: TimelineOptions;
   #run: ReplayRun;
   #targetIndex = 0n;
-  /**
-   * The index and term of the last entry that caused a restart by conflicting with an applied entry. This prevents a
-   * restart loop.
-   */
+  /** The index and term of the conflicting entry that caused the last restart, to prevent a restart loop. */
   #lastConflictingEntry = '';
 
   constructor(location: LogLocation, options: TimelineOptions) {
@@ -147,10 +140,7 @@ export class StateTimeline {
     this.#run = this.#createRun();
   }
 
-  /**
-   * Applies entries up to the target index, which can change meanwhile. The stream of entries ends only if the node
-   * has truncated its log; the replay then restarts.
-   */
+  /** Applies entries up to `#targetIndex`. The steps end only if the node truncates its log, which forces a restart. */
   #resumeReplay(run: ReplayRun): void {
     void run.backgroundRun.resume({
       needsMoreSteps: () => run.appliedIndex < this.#targetIndex,
@@ -168,7 +158,6 @@ export class StateTimeline {
   }
 }
 
-/** Yields the items of a growing log until the node truncates it. */
 async function* tailUntilTruncated(location: LogLocation, signal: AbortSignal): AsyncGenerator<SegmentItem, void> {
   for await (const event of tailLog(location, { signal })) {
     if (event.type === 'cut') return;
@@ -176,18 +165,12 @@ async function* tailUntilTruncated(location: LogLocation, signal: AbortSignal): 
   }
 }
 
-/**
- * Whether the replay applied an entry with this index but another term. By Log Matching (§5.3), a new leader has then
- * truncated the log.
- */
+/** Whether the replay applied this index with another term, so a new leader has truncated the log (§5.3). */
 function hasConflictingEntry({ terms, startIndex, appliedIndex }: ReplayRun, index: bigint, term: bigint): boolean {
   return index > startIndex && index <= appliedIndex && terms.getRunValue(terms.findRun(Number(index))) !== term;
 }
 
-/**
- * Whether to restart a failed replay: only after a transient error, and only for a different entry that the replay
- * has not reached.
- */
+/** Whether to restart a failed replay: after a transient error, once another unreached entry is requested. */
 function shouldRetry({ failure, appliedIndex }: ReplayRun, index: bigint): boolean {
   if (failure === undefined || index <= appliedIndex || index === failure.targetIndex) return false;
   return !isPermanentLogError(failure.error);

@@ -8,10 +8,7 @@ export class TimeSearch {
   readonly timeMs: number;
   /** The index of the last entry whose own timestamp is at or before `timeMs`; 0n if there is none. */
   lastTimestampedIndex = 0n;
-  /**
-   * The possible results: each index that is followed by a crossing of `timeMs`. There are several if the clock went
-   * backwards.
-   */
+  /** Each index after which the timestamps pass `timeMs`. There are several if the clock went backwards. */
   readonly #candidateIndexes: bigint[] = [];
   #isPastTarget = false;
 
@@ -24,10 +21,7 @@ export class TimeSearch {
     return this.#isPastTarget;
   }
 
-  /**
-   * Continues the search after a snapshot taken at `snapshotTimeMs`. If `timeMs` falls among the missing entries
-   * before it, no index is recorded for it.
-   */
+  /** Continues after a snapshot. If `timeMs` falls among the missing entries before it, no index is recorded. */
   resumeAfterSnapshot(snapshotTimeMs: number): void {
     this.#isPastTarget = snapshotTimeMs > this.timeMs;
   }
@@ -45,10 +39,7 @@ export class TimeSearch {
     if (!this.#isPastTarget) this.#candidateIndexes.push(lastIndex);
   }
 
-  /**
-   * Returns the index at `timeMs`, or undefined if it is among missing entries. If there are several, throws `usage`
-   * and suggests choosing one with the command-line flag `indexFlag`.
-   */
+  /** Returns the index at `timeMs`; undefined if it is among missing entries. Throws `usage` if there are several. */
   findIndex(indexFlag: string): bigint | undefined {
     if (this.#candidateIndexes.length <= 1) return this.#candidateIndexes[0];
     throw new RaftError(

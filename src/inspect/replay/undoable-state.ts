@@ -24,7 +24,6 @@ export interface StateExcerpt {
   readonly items: readonly StateItem[];
 }
 
-/** A change that can be undone. */
 interface UndoRecord {
   readonly index: bigint;
   readonly key: string;
@@ -41,10 +40,7 @@ const KEY_OVERHEAD_BYTES = 370;
 /** The memory used per change, excluding its strings. */
 const CHANGE_OVERHEAD_BYTES = 64;
 
-/**
- * A key-value state that can undo and redo its most recent changes. It retains at most `STATE_CHANGES_KEPT_MAX`
- * changes and `STATE_CHANGES_BYTES_MAX` bytes of them.
- */
+/** A key-value state that can undo and redo a bounded number of its most recent changes. */
 export class UndoableState {
   readonly #values = new Map<string, string>();
   readonly #keys = new SortedKeys();
@@ -57,12 +53,10 @@ export class UndoableState {
   #stateBytes = 0;
   #oldestIndex = 0n;
 
-  /** The lowest index whose state can be restored. */
   get oldestRestorableIndex(): bigint {
     return this.#oldestIndex;
   }
 
-  /** The estimated memory use of the state. */
   get estimatedBytes(): number {
     return this.#stateBytes;
   }
@@ -99,7 +93,6 @@ export class UndoableState {
     }
   }
 
-  /** Returns the current state for display. `index` is the index of the selected entry. */
   buildExcerpt(index: bigint): StateExcerpt {
     let start = this.#appliedCount;
     while (start > this.#droppedCount && this.#undoRecords[start - 1]?.index === index) start--;

@@ -29,10 +29,7 @@ export interface DiffEntry {
   readonly ended: readonly string[];
   /** Logs that are damaged at this index, or start after it. */
   readonly unreadable: readonly string[];
-  /**
-   * Whether the logs have different entries of the same term, or different committed entries. Raft rules out both, so
-   * a log is damaged or belongs to another cluster.
-   */
+  /** Whether the versions share a term, or several are committed. Then a log is damaged or from another cluster. */
   readonly isConflict: boolean;
 }
 
@@ -78,7 +75,6 @@ export interface DiffSummary {
   readonly notCompared: number;
   /** The entries from `divergeAt` on, in at most `DIFF_RANGES_MAX` ranges. */
   readonly ranges: readonly DiffRange[];
-  /** The number of further ranges that did not fit into `ranges`. */
   readonly rangesLeftOut: number;
   /** The number of indexes with a conflict (`isConflict`). */
   readonly conflicts: number;
@@ -114,11 +110,8 @@ export function isNothingCompared({ logs, divergeAt, agreeThrough }: DiffSummary
 
 interface EntryVersion {
   readonly frame: LogEntry;
-  /**
-   * Whether the server wrote the entry itself instead of receiving it from a leader. Two such entries of the same
-   * term count as equal whatever they contain.
-   */
-  readonly isSelfWritten: boolean;
+  /** Each server writes its own bootstrap entries, so two of the same term count as equal whatever they contain. */
+  readonly isBootstrapEntry: boolean;
   /** The cursors of the logs that have this version. */
   readonly cursors: LogCursor[];
 }
@@ -190,7 +183,6 @@ class LogComparison {
     };
   }
 
-  /** Extends the range of the previous entry if the same logs have both, or starts a new range. */
   #extendOrStartRange({ frame, cursors }: EntryVersion, unreadable: readonly string[]): EntryRange {
     const { index, term } = frame;
     const previous = this.#openRanges.find(
@@ -216,13 +208,13 @@ function collectVersions(index: bigint, cursors: readonly LogCursor[]): readonly
   for (const cursor of cursors) {
     const frame = cursor.current;
     if (frame?.index !== index) continue;
-    const isSelfWritten = cursor.isAtBootstrapEntry;
+    const isBootstrapEntry = cursor.isAtBootstrapEntry;
     const sameVersion = versions.find(
       (version) =>
         version.frame.term === frame.term &&
-        (Buffer.compare(version.frame.command, frame.command) === 0 || (isSelfWritten && version.isSelfWritten)),
+        (Buffer.compare(version.frame.command, frame.command) === 0 || (isBootstrapEntry && version.isBootstrapEntry)),
     );
-    if (sameVersion === undefined) versions.push({ frame, isSelfWritten, cursors: [cursor] });
+    if (sameVersion === undefined) versions.push({ frame, isBootstrapEntry, cursors: [cursor] });
     else sameVersion.cursors.push(cursor);
   }
   return versions;
@@ -235,7 +227,6 @@ function areContradictory(versions: readonly EntryVersion[]): boolean {
   return terms.size < versions.length || committedVersions.length > 1;
 }
 
-/** Returns the highest index that any of these logs knows to be committed. */
 function getHighestCommitIndex(cursors: readonly LogCursor[]): bigint {
   return cursors.reduce(
     (highest, { committedThrough }) => (committedThrough > highest ? committedThrough : highest),

@@ -20,7 +20,7 @@ const INT32 = { type: 'INT32' } as const;
 const TEXT = { type: 'BYTE_ARRAY', converted_type: 'UTF8', logical_type: { type: 'STRING' } } as const;
 const BYTES = { type: 'BYTE_ARRAY' } as const;
 
-/** The Parquet page size. It is small because the writer needs several times this much memory. */
+/** Small, because the writer needs several times this much memory. */
 const PAGE_BYTES = 128 * 1024;
 
 /** Column options for values that increase steadily. */
@@ -54,11 +54,7 @@ const SCHEMA: SchemaElement[] = [
   ...EXPORT_COLUMNS.map((name) => ({ name, ...COLUMN_SPECS[name].schema })),
 ];
 
-/**
- * Yields the entries of a log as a Parquet file, in chunks. Memory use is limited to one row group
- * (`EXPORT_GROUP_ROWS_MAX` rows or `EXPORT_GROUP_BYTES_MAX` of commands), plus 2 to 3 KB of footer for each earlier
- * group.
- */
+/** Yields a log as a Parquet file. Memory use is one row group, plus 2 to 3 KB of footer per earlier group. */
 export async function* exportParquet(
   location: LogLocation,
   counters: ExportCounters,
@@ -99,7 +95,6 @@ class RowGroup {
     this.#commandBytes += row.size;
   }
 
-  /** Returns the argument of `ParquetWriter.write` that writes these rows as one row group. */
   toWriteOptions(): Parameters<ParquetWriter['write']>[0] {
     const columnData = this.#columns.map(({ name, data }) => ({
       name,

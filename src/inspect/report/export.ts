@@ -14,17 +14,12 @@ export interface ExportCounters {
   entries: number;
   /** The number of damaged regions that were skipped. */
   problems: number;
-  /**
-   * The number of entries of another kind than `command`, which peterbourgon/raft would nevertheless apply as
-   * commands. Only `exportPeterbourgonLog` counts them.
-   */
+  /** Entries such as no-ops, which peterbourgon/raft would apply as commands. Only its export counts them. */
   nonCommands: number;
 }
 
-/** A row of CSV or NDJSON. */
 type TextRow = Readonly<Record<keyof ExportRow, string | number | null>>;
 
-/** Rows are written in chunks of about this length. */
 const CHUNK_CHARACTERS = 64 * 1024;
 
 /** Yields the entries of a log as table rows. Damage is skipped and counted. */
@@ -64,9 +59,8 @@ export async function* exportAsText(
 }
 
 /**
- * Yields the entries from index 1 to `throughIndex` as a log file of the Go library peterbourgon/raft. That library
- * treats every entry in a log as committed, so the caller must export only committed entries. Throws `damaged` if an
- * entry is damaged or missing.
+ * Yields the entries 1 to `throughIndex` as a log file of the Go library peterbourgon/raft, which treats every entry
+ * as committed: export only committed ones. Throws `damaged` if an entry is damaged or missing.
  */
 export async function* exportPeterbourgonLog(
   location: LogLocation,
@@ -104,7 +98,7 @@ function toTextRow(row: ExportRow): TextRow {
   };
 }
 
-/** Formats a row as in RFC 4180, but ends it with a line feed. Null becomes an empty field, and an empty string is quoted. */
+/** RFC 4180, but with a line feed at the end. Null becomes an empty field, and an empty string is quoted. */
 function formatCsvLine(fields: TextRow): string {
   return `${EXPORT_COLUMNS.map((column) => formatCsvField(fields[column])).join(',')}\n`;
 }

@@ -50,7 +50,6 @@ export class HeavyHitters {
     counter.lastValueBytes = valueBytes;
   }
 
-  /** Lists the tracked names, most bytes first. */
   listHeaviestFirst(): readonly HeavyHitter[] {
     return [...this.#counters]
       .map(([name, { weight: _, ...counter }]) => ({ name, ...counter }))

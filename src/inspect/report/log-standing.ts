@@ -2,7 +2,7 @@
 
 import type { Position } from '../../logfmt/frame.ts';
 
-/** Consecutive entries of one term. */
+/** Consecutive entries of one term, from index `from` to `to`, inclusive. */
 export interface TermRun {
   readonly term: bigint;
   readonly from: bigint;
@@ -14,7 +14,6 @@ export interface ComparedLog {
   readonly first: Position | undefined;
   readonly last: Position | undefined;
   readonly committedThrough: bigint;
-  /** The index range of each term, in log order. */
   readonly termRuns: readonly TermRun[];
 }
 

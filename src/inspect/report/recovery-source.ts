@@ -1,6 +1,5 @@
-// Chooses the data from which to recover a cluster that has lost a majority, for `raft log diff`: a server's log or a
-// saved state, which is a snapshot or database stored next to a log. A foreign system is etcd, Consul, Nomad or
-// Vault.
+// Chooses the data from which to recover a cluster that has lost a majority: a server's log, or a "saved state" (a
+// snapshot or database next to a log). A foreign system is etcd, Consul, Nomad or Vault.
 
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -18,7 +17,6 @@ import type { QuorumLossRecovery, RestorableState } from '../systems/log-format.
 import type { DiffSummary } from './diff.ts';
 import { isNewerPosition } from './log-standing.ts';
 
-/** The data from which to recover a cluster that has lost a majority of its members. */
 export interface RecoverySource {
   /** The name of the log that contains the most acknowledged entries. */
   readonly log: string;
@@ -69,6 +67,7 @@ export async function chooseRecoverySource(
     } else if (bestServer === undefined || isBetterCandidate(candidate, bestServer, recoveryProcedure))
       bestServer = candidate;
   }
+  // `through` is the last index that a saved state covers.
   if (newestSavedState !== undefined && newestSavedState.through > (bestServer?.commitIndex ?? 0n))
     return {
       best: { log: newestSavedState.logName, command: newestSavedState.commands.join('\n'), isRestore: true },
@@ -128,10 +127,7 @@ function isBetterCandidate(one: Candidate, other: Candidate, { discardsUncommitt
     : one.hasNewestEntry;
 }
 
-/**
- * Defers to `raft recover plan` for this project's own logs, because that command also compares the nodes' votes and
- * snapshots.
- */
+/** This project's own logs defer to `raft recover plan`, which also compares the nodes' votes and snapshots. */
 function createNativeRecovery(logs: readonly NamedLog[]): QuorumLossRecovery | undefined {
   if (logs.some(({ location }) => getDataDirectory(location) === undefined)) return undefined;
   const names = logs.map(({ name }) => quoteShellArg(name)).join(' ');

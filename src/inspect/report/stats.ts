@@ -25,10 +25,7 @@ import {
   type Tally,
 } from './tally.ts';
 
-/**
- * Statistics of a log, as `raft log stats --json` prints them. Every uint64 is a decimal string. Byte counts include
- * the header of each frame (the record that stores an entry in a log file).
- */
+/** The JSON of `raft log stats`. Every uint64 is a decimal string. Byte counts include each entry's header. */
 export interface LogStats {
   /** The path of the log. */
   readonly log: string;
@@ -53,10 +50,7 @@ export interface LogStats {
   readonly operations: readonly GroupStats[];
   /** Key-value commands, grouped by key prefix. Prefixes beyond `STATS_GROUPS_MAX` form one group with a null name. */
   readonly prefixes: readonly PrefixStats[];
-  /**
-   * Commands, grouped by the client that sent them. Unknown clients have the name "". Clients beyond
-   * `STATS_GROUPS_MAX` form one group with a null name.
-   */
+  /** Commands by client; "" if unknown. Clients beyond `STATS_GROUPS_MAX` form one group with a null name. */
   readonly clients: readonly GroupStats[];
   /** The keys with the most bytes written. */
   readonly keys: readonly KeyStats[];
@@ -125,8 +119,7 @@ export async function computeLogStats(
   location: LogLocation,
   options: OutputRowOptions & PrefixOptions = {},
 ): Promise<LogStats> {
-  // Drop `secrets`, so that the reader masks nothing: only the largest entries are printed, and the collector masks
-  // those.
+  // Read without masking: only the largest entries are printed, and the collector masks those.
   const { secrets: _, ...readOptions } = options;
   const collector = new StatsCollector(options);
   const extractWrites = await createLogSource(location).createWritesExtractor();

@@ -15,7 +15,6 @@ export function addToTally<Key>(tallies: Tallies<Key>, key: Key, entryBytes: num
   }
 }
 
-/** Options that determine where the prefix of a key ends. */
 export interface PrefixOptions {
   /** The characters that can end a prefix. Default: `/:`. */
   readonly separators?: string | undefined;

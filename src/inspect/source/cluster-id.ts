@@ -10,15 +10,15 @@ export async function throwIfDifferentPrograms(locations: readonly LogLocation[]
   const seen: { readonly path: string; readonly origin: LogOrigin }[] = [];
   for (const location of locations) {
     const { path } = location;
-    const writer = await createLogSource(location).identifyOrigin();
-    const mismatchedLog = seen.find((earlier) => areDifferentOrigins(earlier.origin, writer));
+    const origin = await createLogSource(location).identifyOrigin();
+    const mismatchedLog = seen.find((earlier) => areDifferentOrigins(earlier.origin, origin));
     if (mismatchedLog !== undefined)
       throw new RaftError(
         'usage',
-        `${mismatchedLog.path} is a log of ${getOriginName(mismatchedLog.origin)}, but ${path} is one of ${getOriginName(writer)}.`,
+        `${mismatchedLog.path} is a log of ${getOriginName(mismatchedLog.origin)}, but ${path} is one of ${getOriginName(origin)}.`,
         { suggestions: ['Use logs of the same cluster.'] },
       );
-    seen.push({ path, origin: writer });
+    seen.push({ path, origin });
   }
 }
 

@@ -22,8 +22,7 @@ export async function readCommitHint(location: LogLocation): Promise<bigint> {
   const directory = dirname(resolve(lastSegment.path));
   if (basename(directory) !== LOG_DIRECTORY_NAME) return 0n;
   const commitHint = await readCommitHintFile(dirname(directory));
-  // Check for a later segment only after reading the hint: meanwhile a running node may have started one, which
-  // contains the committed entries.
+  // Check for a later segment only after reading the hint: a running node may have just started one.
   return (await classifySegment(lastSegment)) === 'last' ? commitHint : 0n;
 }
 
@@ -48,7 +47,7 @@ export async function throwIfLogLost(path: string): Promise<void> {
   );
 }
 
-/** Marks a torn tail (an incomplete last write) as fatal if it contains committed entries. Returns other problems unchanged. */
+/** Marks a torn tail (an incomplete last write) as fatal if it contains committed entries. */
 export function escalateTornTail(problem: Problem, commitHint: bigint): Problem {
   const { kind, index, detail } = problem;
   if (kind !== 'torn-tail' || index === undefined || index > commitHint) return problem;
@@ -56,15 +55,13 @@ export function escalateTornTail(problem: Problem, commitHint: bigint): Problem 
   return { ...problem, detail: `${detail}; ${reason}`, fatal: true };
 }
 
-/**
- * Returns a problem if the log ends before the commit hint and has no torn tail. `firstIndex` is the expected first
- * index of the last segment.
- */
+/** Reports a log that ends before the commit hint without a torn tail. `firstIndex` is that of the last segment. */
 export function findMissingCommittedEntries(
   result: ScanResult,
   firstIndex: bigint | undefined,
   commitHint: bigint,
 ): Problem | undefined {
+  // `lastKept` is the last valid entry, and `keptBytes` its end offset.
   const lastIndex = result.lastKept?.index ?? (firstIndex ?? 1n) - 1n;
   if (lastIndex >= commitHint || result.tornTail !== undefined) return undefined;
   return {

@@ -11,7 +11,6 @@ export interface FrameHeader {
   readonly size: number;
 }
 
-/** Decodes the header at the start of a frame. Returns undefined if there are too few bytes. */
 export function decodeFrameHeader(bytes: Uint8Array): FrameHeader | undefined {
   if (bytes.length < FRAME_HEADER_BYTES) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

@@ -31,7 +31,6 @@ export async function locateAnyLog(path: string): Promise<LogLocation> {
   });
 }
 
-/** Throws if `path` is the data directory of a foreign server that has no log. */
 async function throwIfServerLacksLog(path: string): Promise<void> {
   const missingLogCase = MISSING_LOG_CASES.find(({ file }) => existsSync(join(path, file)));
   if (missingLogCase === undefined) return;
@@ -43,7 +42,6 @@ async function throwIfServerLacksLog(path: string): Promise<void> {
   throw new RaftError(code, message, { suggestions });
 }
 
-/** Locates a log that is stored in a single file. */
 async function locateSingleFileLog(path: string, format: ForeignFormat): Promise<LogLocation | undefined> {
   for (const relativePath of format.logDirectories) {
     const file = join(path, relativePath);
@@ -94,10 +92,7 @@ async function listDirectory(directory: string): Promise<readonly string[]> {
   });
 }
 
-/**
- * Reads enough of a file's start to recognize any format. Returns no bytes if the path is unreadable, for example a
- * directory. Throws `not-permitted`, so that an inaccessible log is not reported as missing.
- */
+/** Returns no bytes if unreadable, but throws `not-permitted`: an inaccessible log must not seem to be missing. */
 async function readFileHead(path: string): Promise<Uint8Array> {
   try {
     return await readBytes(path, 0, BOLT_HEAD_BYTES);

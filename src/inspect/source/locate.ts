@@ -25,10 +25,7 @@ export interface LogLocation {
   /** The path that the user gave. */
   readonly path: string;
   readonly segments: readonly [SegmentFile, ...SegmentFile[]];
-  /**
-   * `last` if `segments` ends with the log's final segment, whose tail may be torn. `earlier` if the user gave the
-   * path of an earlier segment.
-   */
+  /** `last` if `segments` ends with the log's final segment, whose tail may be torn; otherwise `earlier`. */
   readonly end: 'last' | 'earlier';
   /** The index of the newest snapshot in the data directory. Entries up to this index may have been compacted away. */
   readonly snapshotIndex?: bigint;
@@ -42,10 +39,7 @@ export const LOG_DIRECTORY_NAME = 'log';
 /** A segment is named by its first index, with twenty digits. */
 const SEGMENT_NAME_PATTERN = /^([0-9]{20})\.log$/;
 
-/**
- * Finds a log by the path of a log file, a data directory, or the `log` directory in it. Errors: `no-such-file`,
- * `not-permitted`, `disk-failed`.
- */
+/** `path` is a log file, a data directory or its `log`. Errors: `no-such-file`, `not-permitted`, `disk-failed`. */
 export async function locateLog(path: string): Promise<LogLocation> {
   const stats = await readPathStats(path);
   if (stats.isFile()) {
@@ -97,10 +91,7 @@ export function getDataDirectory(location: LogLocation): string | undefined {
   return basename(directory) === LOG_DIRECTORY_NAME ? dirname(directory) : undefined;
 }
 
-/**
- * Returns `earlier` if the segment's directory has a later segment, and otherwise `last`. A file that is not named
- * like a segment is a complete log, so it is `last`.
- */
+/** Returns `earlier` if a later segment exists. A file not named like a segment is a complete log, and so `last`. */
 export async function classifySegment(segment: SegmentFile): Promise<'last' | 'earlier'> {
   if (segment.firstIndex === undefined) return 'last';
   const siblings = await listSegments(dirname(segment.path));

@@ -51,10 +51,7 @@ export class LogCursor {
     return this.#current;
   }
 
-  /**
-   * Whether the current entry is an initial configuration that the server wrote itself instead of receiving it from a
-   * leader, as some Raft libraries do.
-   */
+  /** Whether the current entry is an initial configuration that each server writes itself, without a leader. */
   get isAtBootstrapEntry(): boolean {
     const writesFirstEntryLocally = this.log.location.segments[0].format?.hasPerServerFirstEntry === true;
     const current = this.#current;
@@ -95,16 +92,13 @@ export class LogCursor {
     return this.#repeatedIndex;
   }
 
-  /**
-   * The index up to which entries are known to be committed; 0 if none are. It stays below `repeatedIndex`, so it can
-   * decrease until the entire log has been read.
-   */
+  /** The known commit index, or 0. It stays below `repeatedIndex`, so it can decrease while the log is read. */
   get committedThrough(): bigint {
     const repeated = this.#repeatedIndex;
     return repeated === undefined || repeated > this.#commitHint ? this.#commitHint : repeated - 1n;
   }
 
-  /** Whether the cursor has reached the true end of the log. False if the log ends in damage that may hide more entries. */
+  /** Whether the whole log has been read, and it does not end in damage that may hide more entries. */
   get hasReachedCleanEnd(): boolean {
     return this.#current === undefined && this.log.location.end === 'last' && !this.#endsInDamage;
   }

@@ -31,19 +31,16 @@ export interface SegmentItem {
 export type FileScanOptions = Omit<ScanOptions, 'fileBytes'>;
 
 export interface ScanHooks {
-  /** Verifies the checksums of many frames (entry records) at once, which is faster. Concurrent scans must not share one. */
+  /** Verifies many checksums at once, which is faster. Concurrent scans must not share one. */
   readonly crcChecker?: BatchCrcChecker | undefined;
   /** Called after each chunk with the number of bytes read so far. */
   readonly onBytes?: ((doneBytes: number) => void) | undefined;
 }
 
-/** The chunk size of `readItems`. It is small to limit memory use, because each entry in a chunk becomes an object. */
+/** Small to limit memory use, because each entry in a chunk becomes an object. */
 const READ_ITEMS_CHUNK_BYTES = 128 * 1024;
 
-/**
- * A log file, opened for reading. It takes no lock, so a node may be writing to the file: an unfinished write looks
- * like a torn last entry or like trailing zeros.
- */
+/** A read-only log file. It takes no lock, so a node's unfinished write may appear as a torn tail or as zeros. */
 export class LogFile {
   readonly path: string;
   readonly #handle: FileHandle;
@@ -86,7 +83,6 @@ export class LogFile {
     return step.value;
   }
 
-  /** Yields the file's items in batches, and returns the result of the scan. */
   async *readItems(options: FileScanOptions): AsyncGenerator<readonly LogItem[], ScanResult> {
     const { bytes: fileBytes } = await this.readSizeAndMtime();
     let items: LogItem[] = [];
@@ -140,7 +136,7 @@ export class LogFile {
   }
 }
 
-/** Reads up to `length` bytes of a file. Returns no bytes if the file does not exist. Errors: `not-permitted`, `disk-failed`. */
+/** Reads up to `length` bytes; none if the file does not exist. Errors: `not-permitted`, `disk-failed`. */
 export async function readBytes(path: string, position: number, length: number): Promise<Uint8Array> {
   try {
     await using file = await LogFile.open(path);

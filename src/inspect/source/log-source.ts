@@ -1,5 +1,4 @@
-// The interface through which the inspector reads any log: a native one (this project's) or a foreign one (etcd,
-// Consul, Nomad, Vault).
+// The interface to any log: a native one (this project's) or a foreign one (etcd, Consul, Nomad, Vault).
 
 import type { Indexer, IndexerOptions } from '../browse/log-indexer.ts';
 import type { ReplaySource } from '../replay/log-replay.ts';
@@ -13,7 +12,6 @@ import type { ReadOptions } from './read-log.ts';
 import type { SnapshotReport } from './snapshot-file.ts';
 import type { VerifyOptions, VerifyReport } from './verify.ts';
 
-/** The overall result of verifying a log. */
 export interface VerifyOutcome {
   /** Whether a node would start with this log. */
   readonly ok: boolean;
@@ -59,10 +57,7 @@ export interface LogOrigin {
   readonly program?: string | undefined;
 }
 
-/**
- * The common interface of native and foreign logs. Every method can fail with `no-such-file`, `not-permitted` or
- * `disk-failed`.
- */
+/** Every method can fail with `no-such-file`, `not-permitted` or `disk-failed`. */
 export interface LogSource extends ReplaySource {
   /** The system that wrote the log; `raft` for native logs, the only ones that can be repaired. */
   readonly system: string;
@@ -77,10 +72,7 @@ export interface LogSource extends ReplaySource {
   verify(options?: VerifyOptions): AsyncGenerator<VerifyReport | SnapshotReport, VerifyOutcome>;
   createIndexer(options?: IndexerOptions): Indexer;
   createTailer(): LogTailer;
-  /**
-   * Estimates when entries were written, from the timestamps inside some commands. Returns undefined if the log
-   * format records times itself.
-   */
+  /** Estimates when entries were written. Returns undefined if the log format records times itself. */
   estimateTimes(progress?: LogProgress): Promise<LogTimes | undefined>;
   /** Returns the highest index that is known to be committed; 0 if unknown. */
   readCommitIndex(): Promise<bigint>;

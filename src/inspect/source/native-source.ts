@@ -88,14 +88,13 @@ export class NativeSource implements LogSource {
   }
 }
 
-/** Returns the path to suggest for `raft log repair`. Repair works on a complete log, so a segment maps to its data directory. */
+/** Repair works on a complete log, so a segment maps to its data directory. */
 function getRepairPath(location: LogLocation): string {
   // `shownAs` is set if the real path would mean nothing to the user, so suggest a placeholder.
   if (location.segments[0].shownAs !== undefined) return 'FILE';
   return (location.kind === 'file' ? getDataDirectory(location) : undefined) ?? location.path;
 }
 
-/** Returns the keys that a native entry writes, and the client that sent it. */
 function extractNativeWrites(entry: LogEntry): EntryWrites {
   const [first, ...transactionOps] = EntryValues.listPerChangedKey(entry);
   const entryValues = requirePresent(first, 'the values of an entry');

@@ -20,7 +20,6 @@ export interface LogTailer {
 /** The number of recent entries that are remembered, to find the last surviving one after a truncation. */
 const RECENT_ENTRIES_MAX = 4096;
 
-/** The location of an entry that has been yielded. */
 interface YieldedEntry extends Position {
   readonly segment: SegmentFile;
   readonly offset: number;
@@ -36,10 +35,7 @@ export class NativeTailer implements LogTailer {
   /** The index that the next entry must have, and the term of the entry before it. */
   #continuity: Continuity = {};
   #recentEntries: YieldedEntry[] = [];
-  /**
-   * A fingerprint of the damage that the last poll found at the end of the file. The damage is reported only if the
-   * next poll finds it unchanged.
-   */
+  /** Identifies the damage at the end of the file. It is reported only if the next poll finds it unchanged. */
   #suspectedDamageFingerprint = '';
 
   constructor({ segments: [first] }: LogLocation) {

@@ -7,10 +7,7 @@ import { readBytes } from './log-file.ts';
 
 const IDENTITY_FILE = 'node.json';
 
-/**
- * Reads the identity of the node that owns the log. Returns undefined for a single file, or if the identity file is
- * unreadable.
- */
+/** Reads the identity of the node that owns a log. Undefined outside a data directory, or if it is unreadable. */
 export async function readLogIdentity(location: LogLocation): Promise<NodeIdentity | undefined> {
   const directory = getDataDirectory(location);
   if (directory === undefined) return undefined;

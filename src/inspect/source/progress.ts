@@ -3,7 +3,6 @@ import type { LogLocation } from './locate.ts';
 import type { SegmentItem } from './log-file.ts';
 import { LogFile } from './log-file.ts';
 
-/** A progress callback that receives the number of bytes processed and the total. */
 export type OnProgress = (doneBytes: number, totalBytes: number) => void;
 
 /** A callback that receives each item read from a log. */
@@ -47,7 +46,6 @@ export async function createCombinedProgress(
   );
 }
 
-/** Returns the total size of a log's files in bytes. */
 export async function readLogSize(location: LogLocation): Promise<number> {
   let bytes = 0;
   for (const { path } of location.segments) bytes += await readFileSize(path);

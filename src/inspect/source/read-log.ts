@@ -4,10 +4,7 @@ import { escalateTornTail, findMissingCommittedEntries, readCommitHint } from '.
 import type { LogLocation, SegmentFile } from './locate.ts';
 import { type FileScanOptions, LogFile, type LogItem, type SegmentItem } from './log-file.ts';
 
-/**
- * What the next scan expects: `firstIndex` is the index that the next entry must have, and `previousTerm` the term of
- * the entry before it.
- */
+/** The index that the next entry must have (`firstIndex`), and the term of the entry before it. */
 export type Continuity = Pick<FileScanOptions, 'firstIndex' | 'previousTerm'>;
 
 /** Whether a node is writing to the log. An unfinished tail is reported as a problem unless the status is `running`. */
@@ -24,9 +21,8 @@ export interface ReadOptions {
 }
 
 /**
- * Yields the entries and the damage of one of this project's own logs in order, in bounded memory. Also checks the
- * order of entries across segments, and that the log reaches the commit hint (the commit index that the node has
- * stored).
+ * Yields the entries and the damage of one of this project's own logs, in bounded memory. Also checks the order
+ * across segments, and that the log reaches the commit hint (the commit index that the node has stored).
  */
 export async function* readLog(
   location: LogLocation,
@@ -55,18 +51,12 @@ export async function* readLog(
   }
 }
 
-/**
- * Returns the index that a segment must reach: the commit hint for the last segment, else 0. Call it before scanning
- * the segment.
- */
+/** Returns the index that a segment must reach: the commit hint for the last one, else 0. Call it before the scan. */
 export async function readRequiredLastIndex(location: LogLocation, segment: SegmentFile): Promise<bigint> {
   return segment === location.segments.at(-1) ? await readCommitHint(location) : 0n;
 }
 
-/**
- * Builds the options for scanning a segment. The expected first index comes from the preceding segments, or else from
- * the file name. The first segment must start at index 1 unless a snapshot covers the entries before it.
- */
+/** The first segment of a directory must start at index 1, unless a snapshot covers the entries before it. */
 export function buildScanOptions(location: LogLocation, segment: SegmentFile, continuity: Continuity): FileScanOptions {
   const isLastSegment = segment === location.segments.at(-1);
   const mustStartAtOne =

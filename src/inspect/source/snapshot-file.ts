@@ -12,7 +12,6 @@ export interface SnapshotFile {
   readonly index: bigint;
 }
 
-/** The subdirectory of a data directory that contains the snapshots. */
 const SNAPSHOT_DIRECTORY = 'snapshots';
 
 const SNAPSHOT_NAME_PATTERN = /^([0-9]{20})\.snapshot$/;

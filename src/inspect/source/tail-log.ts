@@ -6,7 +6,6 @@ import type { TailEvent } from './native-tailer.ts';
 export interface TailLogOptions {
   /** Ends the iteration without an error. */
   readonly signal?: AbortSignal;
-  /** The polling interval, in milliseconds. */
   readonly pollMs?: number;
 }
 
@@ -14,9 +13,8 @@ export interface TailLogOptions {
 export const TAIL_POLL_INTERVAL_MS = 100;
 
 /**
- * Yields all items (entries and damage) of a log and then whatever is appended, like `tail -f`. It continues across
- * segments and after a node replaces entries. It waits for an incomplete last entry to be finished. Other damage at
- * the tail may also be a write in progress, so it is reported only once it is unchanged between two polls.
+ * Yields all entries and damage of a log, then follows it like `tail -f`, across segments and truncations. Damage at
+ * the tail may be a write in progress, so it is reported only if it is unchanged between two polls.
  */
 export async function* tailLog(
   location: LogLocation,

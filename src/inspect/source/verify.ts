@@ -38,7 +38,7 @@ interface VerifyPosition {
 
 export interface VerifyProblem {
   readonly problem: ProblemKind;
-  /** An alias of `problem`, kept for scripts that parse the output of the first release. */
+  /** A deprecated alias of `problem`, kept for existing scripts. */
   readonly kind: ProblemKind;
   readonly offset: number;
   readonly length: number;
@@ -52,7 +52,6 @@ export interface VerifyOptions extends ReadOptions {
   readonly onProgress?: OnProgress;
 }
 
-/** The maximum number of times to rescan a file that changed during the scan. */
 const RESCANS_MAX = 5;
 
 /**
@@ -85,10 +84,7 @@ export async function* verifyLog(
   }
 }
 
-/**
- * Scans a file. If a node may be writing to it, a fatal problem could be an unfinished write, so the scan is repeated
- * while the file keeps changing, up to `RESCANS_MAX` times.
- */
+/** A fatal problem could be a node's unfinished write, so the scan is repeated while the file keeps changing. */
 async function scanUntilStable(
   segment: SegmentFile,
   {
@@ -107,10 +103,7 @@ async function scanUntilStable(
   }
 }
 
-/**
- * Adds a problem if a segment's file name does not match its expected first index. If the first entry does not match
- * either, the scan has already reported it.
- */
+/** Reports a file name with the wrong first index, unless the scan has already reported a wrong first entry. */
 function addSegmentNameProblem(
   result: ScanResult,
   { firstIndex }: FileScanOptions,
@@ -129,10 +122,7 @@ function addSegmentNameProblem(
   return { ...result, problems: [problem, ...result.problems], fatal: true };
 }
 
-/**
- * Makes a torn tail fatal if it contains committed entries, and adds a problem if the log ends before the commit
- * index that the node has stored.
- */
+/** Makes it a fatal problem if committed entries are torn or missing at the end of the log. */
 function applyCommitHintToResult(result: ScanResult, { firstIndex }: FileScanOptions, commitHint: bigint): ScanResult {
   const reclassified = result.problems.map((problem) => escalateTornTail(problem, commitHint));
   const missingEntriesProblem = findMissingCommittedEntries(result, firstIndex, commitHint);

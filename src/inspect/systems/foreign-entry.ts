@@ -8,7 +8,7 @@ import type { PayloadKind } from '../../raft/model/entry.ts';
 export interface RequestedChange {
   readonly op: string;
   readonly key: string;
-  /** Set only for a range delete: tests whether a key is in the range. The `key` property is then the start of the range. */
+  /** Set only for a range delete, which starts at `key`: tests whether a given key is in the range. */
   readonly includesKey?: (key: string) => boolean;
   /** The value as text; empty for a delete. */
   readonly value: string;
@@ -20,10 +20,7 @@ export interface RequestedChange {
   readonly text?: string | undefined;
   /** The prefix under which operators group this key, such as `/registry/pods/`, if that is not its first path segment. */
   readonly group?: string;
-  /**
-   * The check-and-set index: the change applies only if the key was last modified at this index. 0n means that the
-   * key must not exist.
-   */
+  /** The check-and-set index: the index at which the key must have been last modified; 0n if it must not exist. */
   readonly ifIndex?: bigint;
 }
 
@@ -53,10 +50,7 @@ export interface ForeignPayload {
   readonly member?: ForeignMember;
   /** The leader's wall-clock time, if the entry records it. */
   readonly timeMs?: number;
-  /**
-   * Set only if a command is split across several entries: the reassembled command in the last of them, and null in
-   * the earlier ones.
-   */
+  /** Set only if a command is split across entries: the reassembled command in the last one, null in the others. */
   readonly completeCommand?: Uint8Array | null;
 }
 
@@ -95,7 +89,6 @@ export class ForeignDetails {
     this.splitCommandId = splitCommandId;
   }
 
-  /** The payload, decoded on first access. */
   get payload(): ForeignPayload {
     this.#payload ??= this.#decode();
     return this.#payload;
@@ -137,13 +130,9 @@ export interface KeyWrite {
 /** The keys that an entry writes, and the client that sent it. */
 export interface EntryWrites {
   readonly kind: PayloadKind;
-  /** The client's name; undefined if the entry does not identify it. */
   readonly client: string | undefined;
   readonly changes: readonly KeyWrite[];
 }
 
-/**
- * Extracts the writes of an entry. Call it for every entry in log order, because earlier entries define names that
- * later ones refer to.
- */
+/** Extracts an entry's writes. Call it for every entry in log order: earlier entries define names for later ones. */
 export type WritesExtractor = (entry: LogEntry) => EntryWrites;

@@ -11,10 +11,7 @@ export interface ForeignChange {
   readonly before: Uint8Array | null;
   /** The new value; null if the key was deleted. Unreliable if `isOutcomeUnknown`. */
   readonly after: Uint8Array | null;
-  /**
-   * Set only for a range delete that may include keys which appear nowhere in the log: tests whether a key is one of
-   * them. The `key` property is then the start of the range.
-   */
+  /** Set only for a range delete, which starts at `key`: tests whether it may remove a key that no entry has named. */
   readonly includesKey?: (key: string) => boolean;
   /** The revision of the key's previous change; undefined if unknown. */
   readonly revisionBefore?: number | undefined;
@@ -22,10 +19,7 @@ export interface ForeignChange {
   readonly isSecret?: boolean;
   /** Set if the new state of the key is unknown: whether it exists, or its value. */
   readonly isOutcomeUnknown?: boolean;
-  /**
-   * An assumption that the change depends on and the log cannot confirm, as a clause such as `the key existed`. A
-   * later change of the key can confirm it.
-   */
+  /** An unconfirmed assumption behind the change, such as `the key existed`. A later change can confirm it. */
   readonly assumption?: string | undefined;
   describe(): ChangeDescription;
 }
@@ -45,7 +39,6 @@ export interface ChangeDescription {
 /** How many leading bytes of a value its fingerprint retains. See `copyOrFingerprint`. */
 const RETAINED_PREFIX_BYTES = 64;
 
-/** Formats a change's assumption as an `if …` clause, or returns an empty string if it has none. */
 export function formatAssumption({ assumption }: Pick<ForeignChange, 'assumption'>): string {
   return assumption === undefined ? '' : `if ${assumption}`;
 }
@@ -68,12 +61,10 @@ export interface ForeignEffect {
   readonly time?: TimeHint | undefined;
 }
 
-/**
- * An estimate of when an entry was written. `exact`: when the leader received it. `about`: when the client sent it.
- * `after`: a lower bound.
- */
+/** An estimate of when an entry was written. */
 export interface TimeHint {
   readonly timeMs: number;
+  // `exact`: when the leader received the request. `about`: when the client sent it. `after`: a lower bound.
   readonly precision: 'exact' | 'about' | 'after';
 }
 
@@ -104,7 +95,6 @@ export interface ForeignReplayOptions {
 
 /** Rebuilds the state of a server from its log. */
 export interface ForeignReplay {
-  /** Applies the next entry. */
   apply(entry: LogEntry): ForeignEffect;
   /** Lists the current keys and their values, sorted by key. */
   listItems(): Iterable<ForeignItem>;

@@ -5,10 +5,7 @@ import { VAULT_STATE } from './hashicorp/vault/database.ts';
 import { RAFT_WAL } from './hashicorp/wal/format.ts';
 import type { ForeignFormat, MissingLogCase, StateFormat } from './log-format.ts';
 
-/**
- * The log formats of other systems that `raft` reads. Order matters: a HashiCorp server that has both `raft.db` and
- * `raft/wal` uses `raft.db`.
- */
+/** Order matters: a HashiCorp server that has both `raft.db` and `raft/wal` uses `raft.db`. */
 export const FOREIGN_FORMATS: readonly ForeignFormat[] = [ETCD_LOG_FORMAT, RAFT_BOLTDB, RAFT_WAL];
 
 /** The database formats of other systems that `raft` can check. */

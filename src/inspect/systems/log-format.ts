@@ -22,7 +22,6 @@ export interface ForeignLogVisitor {
 export interface ForeignFile {
   readonly name: string;
   readonly fileBytes: number;
-  /** Whether this is the last file of the log. */
   readonly isLast: boolean;
 }
 
@@ -61,7 +60,6 @@ export interface LogFileLayout {
   readonly snapshots: string;
   /** Returns the index of the last entry in a snapshot, or undefined if `name` is not a snapshot's name. */
   parseSnapshotIndex(name: string): bigint | undefined;
-  /** Returns the members listed in a snapshot. */
   decodeMembers(snapshot: Uint8Array): readonly ForeignMember[];
   /** Whether the server would accept this snapshot file. Not defined for formats whose snapshots are directories. */
   isSnapshot?(bytes: Uint8Array): boolean;
@@ -96,7 +94,6 @@ export interface CheckedLog {
 
 /** The result of checking a server's database or a backup of it. */
 export interface StateReport {
-  /** Whether all checks passed. */
   readonly ok: boolean;
   /** Metadata of the database, such as its revision and its number of keys. */
   readonly facts: readonly ForeignFact[];
@@ -124,7 +121,6 @@ export interface StartupDiagnosis {
   readonly restorable?: RestorableState | undefined;
 }
 
-/** A breakdown of the space used by a database. */
 export interface DatabaseDiskUsage {
   /** False if the server was writing to the database, in which case the sizes are approximate. */
   readonly isExact: boolean;
@@ -148,19 +144,12 @@ export interface StateFormat {
   check(fileBytes: number): ReadSteps<StateReport>;
   /** Breaks down the space used by a file. Returns undefined if the file is damaged. */
   readSpace(fileBytes: number): ReadSteps<DatabaseDiskUsage | undefined>;
-  /**
-   * Loads the keys, as the starting point for replaying the log. Returns undefined if the file is damaged or the
-   * server keeps writing to it.
-   */
+  /** Loads the keys to start a replay. Returns undefined if the file is damaged or the server keeps writing to it. */
   readKeys?(isRequested: (key: string) => boolean): ReadSteps<SavedReplay | undefined>;
-  /**
-   * Returns lines of advice for a damaged file. `quotedPath` is quoted for a shell. `siblingNames` lists the names in
-   * the file's directory.
-   */
+  /** Returns advice for a damaged file. `quotedPath` is shell-quoted; `siblingNames` are the names in its directory. */
   suggestRepair(quotedPath: string, siblingNames: readonly string[]): readonly string[];
   /** Returns instructions for using an intact file, if it needs any. */
   suggestUsage?(quotedPath: string, report: StateReport): readonly string[];
-  /** How to recognize and recover a server that has this database but no log. */
   readonly withoutLog: MissingLogCase;
 }
 
@@ -193,10 +182,7 @@ export interface ForeignFormat {
   readonly logDirectories: readonly string[];
   /** Whether a log file of this format can start with these bytes. */
   matchesFileHeader(bytes: Uint8Array): boolean;
-  /**
-   * The file name of a single-file log. In a data directory, a file with this name counts as a log even if its
-   * content is unrecognizable.
-   */
+  /** The name of a single-file log. In a data directory, such a file counts as a log whatever its content. */
   readonly file?: string;
   /** The layout of a log with several files; undefined if the log is a single file. */
   readonly layout?: LogFileLayout;
@@ -204,20 +190,18 @@ export interface ForeignFormat {
   readonly isAppendOnly: boolean;
   /** Creates a clock that estimates the times of entries. Not defined if entries have their own timestamps. */
   createClock?(): ForeignClock;
-  /** Whether the log records its cluster ID, and also its commit index. If so, its last file contains both. */
+  /** Whether the log records its cluster ID and its commit index. If so, its last file contains both. */
   readonly recordsClusterId: boolean;
   /**
-   * Whether each server writes its own entry 1, the initial configuration. If so, that entry differs even between
-   * healthy logs.
+   * Whether each server writes its own entry 1 (the initial configuration), which then differs between healthy logs.
    */
   readonly hasPerServerFirstEntry: boolean;
   createReader(visitor: ForeignLogVisitor): ForeignReader;
   /** Returns the length in bytes of the record at the start of `bytes`, as far as those bytes show it. */
   measureRecord(bytes: Uint8Array): number;
   /**
-   * Decodes the entry whose record is at the start of `bytes`, or returns undefined if there is none or it is
-   * incomplete. If the entry is the last chunk of a command that is split across entries, `earlierChunks` holds the
-   * records of the others.
+   * Decodes the entry whose record starts `bytes`, if there is a complete one. For the last chunk of a command that
+   * is split across entries, `earlierChunks` holds the records of the other chunks.
    */
   decodeEntry(bytes: Uint8Array, offset: number, earlierChunks?: readonly Uint8Array[]): LogEntry | undefined;
   /** Returns the entry with its secrets masked for display, or the entry itself if it has none. */

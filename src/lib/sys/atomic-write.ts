@@ -11,23 +11,14 @@ export interface AtomicWriteOptions {
   readonly mode?: number;
   /** Called with the temporary path once the file is complete and fsynced. If it throws, the file is discarded. */
   readonly beforeRename?: (temporaryPath: string) => Promise<unknown>;
-  /**
-   * For a new file whose name depends on its content: called with the temporary path, and returns the final path,
-   * which must be in the same directory. Ignored if `overwrite` is set.
-   */
+  /** Returns the final path (same directory) of a file whose name depends on its content. Ignored with `overwrite`. */
   readonly choosePath?: (temporaryPath: string) => Promise<string>;
 }
 
-/**
- * Error codes for a directory that cannot be fsynced: some network file systems do not support it, or the user has
- * only write permission.
- */
+/** Errors of a directory fsync that a network file system does not support, or that lacks read permission. */
 const SYNC_UNSUPPORTED_CODES: ReadonlySet<string | undefined> = new Set(['EINVAL', 'ENOTSUP', 'EACCES']);
 
-/**
- * Writes a file atomically: writes a temporary file beside it, fsyncs it, then renames or links it. An error or a
- * signal removes the temporary file. Throws system errors, and any error from `chunks` or `beforeRename`.
- */
+/** Writes and fsyncs a temporary file, then renames or links it. An error or a signal removes the temporary file. */
 export async function writeFileAtomic(
   path: string,
   chunks: AsyncIterable<string | Uint8Array> | Iterable<string | Uint8Array>,

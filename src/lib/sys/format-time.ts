@@ -23,10 +23,7 @@ export function formatRecentTime(timeMs: number, nowMs: number): string {
   return nowMs - timeMs < DAY_MS ? formatLocalClock(timeMs) : formatLocalTime(timeMs).slice(0, -':00'.length);
 }
 
-/**
- * Formats a local time with its zone, in a form that the CLI's `--at` flag accepts:
- * `2026-12-21 14:05:00 +01:00` or `2026-12-21 13:05:00 UTC`.
- */
+/** Formats a local time as the `--at` flag accepts it: `2026-12-21 14:05:00 +01:00` or `2026-12-21 13:05:00 UTC`. */
 export function formatZonedTime(timeMs: number): string {
   const offsetMs = getLocalZone().getOffsetMs(timeMs);
   const offsetText = `${offsetMs < 0 ? '-' : '+'}${formatUtcTimeOfDay(new Date(Math.abs(offsetMs))).replace(/:00$/, '')}`;

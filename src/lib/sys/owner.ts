@@ -7,18 +7,12 @@ import { getSystemErrorCode } from '../fs-errors.ts';
 
 export type Owner = Pick<Stats, 'uid' | 'gid'>;
 
-/**
- * If running as root, gives a new file the owner of its directory. Otherwise the service that owns the directory
- * could not read the file.
- */
+/** If running as root, gives a new file the owner of its directory, so that the service user can read it. */
 export async function inheritDirectoryOwner(file: FileHandle, path: string): Promise<void> {
   if (process.geteuid?.() === 0) await trySetOwner(file, await stat(dirname(path)));
 }
 
-/**
- * Changes a file's owner, ignoring failure. Some file systems have no owners, and on others even root may not change
- * them. The file then keeps its creator as owner.
- */
+/** Ignores a failure: some file systems have no owners, and on others even root may not change them. */
 export async function trySetOwner(file: FileHandle, { uid, gid }: Owner): Promise<void> {
   const current = await file.stat();
   if (current.uid !== uid || current.gid !== gid) await file.chown(uid, gid).catch(() => {});
@@ -31,10 +25,7 @@ export async function needsOwnerChange(directory: string): Promise<boolean> {
   return uid !== 0 || gid !== process.getegid?.();
 }
 
-/**
- * If running as root, creates an empty file with the owner of its directory. Ignores a failure, which the caller's
- * own `open` will report.
- */
+/** If root, creates an empty file with the owner of its directory. The caller's own `open` reports a failure. */
 export async function precreateFileIfRoot(path: string): Promise<void> {
   if (process.geteuid?.() !== 0) return;
   const file = await open(path, 'wx').catch(() => undefined);

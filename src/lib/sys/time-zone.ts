@@ -64,10 +64,7 @@ function readZoneFile(path: string): TimeZone | undefined {
   }
 }
 
-/**
- * Decodes a TZif file of version 2 or later (RFC 8536): a block with 32-bit times, a block with 64-bit times, and a
- * rule for later years.
- */
+/** Decodes a TZif 2+ file (RFC 8536): a block with 32-bit times, one with 64-bit times, and a rule for later years. */
 function decodeZoneFile(file: Buffer): TimeZone | undefined {
   if (!/^TZif[2-9]/.test(file.toString('latin1', 0, 5))) return undefined;
   const block = file.subarray(decodeHeader(file, 4).blockBytes);
@@ -92,10 +89,7 @@ function decodeZoneFile(file: Buffer): TimeZone | undefined {
   };
 }
 
-/**
- * Decodes a TZif header, which ends with six 32-bit counts. `changeCount` is the number of transitions between UTC
- * offsets. `timeBytes` is the size of a time in the block.
- */
+/** Decodes a TZif header, which ends with six 32-bit counts. `changeCount` is the number of offset transitions. */
 function decodeHeader(block: Buffer, timeBytes: number) {
   const readCount = (position: number) => block.readUInt32BE(20 + 4 * position);
   const [leapCount, changeCount] = [readCount(2), readCount(3)];
@@ -109,8 +103,7 @@ function decodeHeader(block: Buffer, timeBytes: number) {
 }
 
 /**
- * Parses a POSIX time zone rule, such as `EST5EDT,M3.2.0,M11.1.0`. Returns undefined if it is invalid, or has
- * daylight saving time without dates.
+ * Parses a POSIX rule such as `EST5EDT,M3.2.0,M11.1.0`. Returns undefined if it is invalid or has DST without dates.
  */
 function parseZoneRule(text: string): UtcOffsetLookup | undefined {
   const [, standardOffset, dstOffset, startDay, startTime = '2', endDay, endTime = '2'] =

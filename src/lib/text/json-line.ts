@@ -1,6 +1,6 @@
 /**
- * Formats `value` as one line of JSON, ending in a newline. A bigint becomes a string, because most parsers round
- * large numbers. An undefined `value` gives `null`. Terminal control characters are escaped.
+ * Formats one line of JSON. A bigint becomes a string, because most parsers round large numbers. Terminal control
+ * characters are escaped.
  */
 export function formatJsonLine(value: unknown): string {
   const text = JSON.stringify(value, (_key, nestedValue: unknown) =>

@@ -3,10 +3,7 @@ export interface DiffLine {
   readonly text: string;
 }
 
-/**
- * The limit for `before.length * after.length`, not counting the common prefix and suffix. Above it, every line
- * between the prefix and the suffix is shown as removed and added.
- */
+/** The limit on `before.length * after.length`. Above it, all compared lines are shown as removed and added. */
 const COMPARISONS_MAX = 1_000_000;
 
 /** Computes a line diff of two texts, with as many unchanged lines as possible. */
@@ -31,15 +28,11 @@ function markLines(kind: DiffLine['kind'], texts: readonly string[]): readonly D
   return texts.map((text) => ({ kind, text }));
 }
 
-/**
- * Diffs lines by their longest common subsequence. On a tie, removed lines come before added ones. The `diff` package
- * breaks such ties differently.
- */
+/** On a tie, removed lines come before added ones. The `diff` package breaks such ties differently. */
 function diffByCommonSubsequence(before: readonly string[], after: readonly string[]): readonly DiffLine[] {
   const [rows, columns] = [before.length, after.length];
   if (rows * columns > COMPARISONS_MAX) return [...markLines('removed', before), ...markLines('added', after)];
-  // `commonLengths[i * width + j]` is the length of the longest common subsequence of `before.slice(i)` and
-  // `after.slice(j)`.
+  // The lengths of the longest common subsequences of `before.slice(i)` and `after.slice(j)`, row by row.
   const width = columns + 1;
   const commonLengths = new Uint32Array((rows + 1) * width);
   const getCommonLength = (i: number, j: number) => commonLengths[i * width + j] ?? 0;

@@ -1,4 +1,4 @@
-/** Formats a count with its noun: `1 entry`, `2 entries`. The default plural appends an s. */
+/** Formats a count with its noun: `1 key`, `2 keys`. */
 export function pluralize(count: number | bigint, singular: string, plural = `${singular}s`): string {
   return `${count} ${pluralizeNoun(count, singular, plural)}`;
 }

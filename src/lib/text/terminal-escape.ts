@@ -1,7 +1,4 @@
-/**
- * Makes text safe to print on one terminal line. Replaces with a dot each character that could move the cursor,
- * change colours or reverse the writing direction.
- */
+/** Replaces with a dot each character that could move the cursor, change colours or reverse the writing direction. */
 export function escapeControlCharacters(text: string): string {
   return text.replaceAll(/[\p{C}\p{Zl}\p{Zp}]/gu, '.');
 }

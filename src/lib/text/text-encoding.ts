@@ -2,17 +2,11 @@ import { tryDecodeUtf8 } from '../bytes.ts';
 
 export type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be';
 
-/**
- * How much of a file is sampled. Without a byte-order mark, a file counts as UTF-16 if the entire sample is ASCII
- * text encoded as UTF-16.
- */
+/** Without a byte-order mark, a file counts as UTF-16 if this many leading bytes are ASCII encoded as UTF-16. */
 const SAMPLE_BYTES = 1_024;
 const SAMPLE_BYTES_MIN = 4;
 
-/**
- * Decodes a text file as editors, shells and spreadsheets save it, dropping any byte-order mark. Returns undefined if
- * it is neither UTF-8 nor UTF-16.
- */
+/** Decodes a UTF-8 or UTF-16 file, dropping any byte-order mark. Returns undefined for other encodings. */
 export function decodeTextFile(bytes: Uint8Array): string | undefined {
   const encoding = detectEncoding(bytes);
   if (encoding === 'utf-8') return tryDecodeUtf8(bytes)?.replace(/^\uFEFF/, '');

@@ -12,7 +12,7 @@ import {
   readBoltPage,
 } from './bbolt-pages.ts';
 
-/** The maximum depth of a page tree. A deeper tree counts as damaged. */
+/** A deeper page tree counts as damaged. */
 const TREE_DEPTH_MAX = 32;
 
 /** The size of a bucket header: the ID of the root page and a sequence number. */
@@ -33,16 +33,12 @@ export interface BucketVisitor {
 /** The bounds of the keys in a page: inclusive start, exclusive end. Undefined means unbounded. */
 type KeyBounds = readonly [Uint8Array | undefined, Uint8Array | undefined];
 
-/** Decodes the root of the bucket that an item holds as its value. */
 export function decodeBucketRoot({ value, valueOffset }: BoltItem): BucketRoot {
   const pageId = getUint64(value, 0);
   return pageId === 0 ? decodeBoltPage(value.subarray(BUCKET_HEADER_BYTES), valueOffset + BUCKET_HEADER_BYTES) : pageId;
 }
 
-/**
- * Reads the top-level buckets, by name, of a file that no process is writing. Reports damaged pages to `onDamage`.
- * Returns undefined if both meta pages are damaged.
- */
+/** Reads the top-level buckets of a file that no process is writing; undefined if both meta pages are damaged. */
 export function* readBuckets(
   onDamage: BucketVisitor['onDamage'],
 ): ReadSteps<{ readonly meta: BoltMeta; readonly buckets: ReadonlyMap<string, BucketRoot> } | undefined> {

@@ -5,10 +5,7 @@
 import { getUint32, getUint64, startsWith } from '../../lib/bytes.ts';
 import type { ReadSteps } from '../window.ts';
 
-/**
- * The size of a page header: id (uint64), flags (uint16), count (uint16) and overflow (uint32, the number of
- * additional pages).
- */
+/** A page header: id (uint64), flags (uint16), count (uint16), overflow (uint32, the number of additional pages). */
 const PAGE_HEADER_BYTES = 16;
 const BRANCH_FLAG = 0x01;
 const LEAF_FLAG = 0x02;
@@ -90,8 +87,7 @@ function hasMagic(bytes: Uint8Array): boolean {
 /** Reads the current metadata. Returns undefined if both meta pages are damaged. */
 export function* readBoltMeta(): ReadSteps<BoltMeta | undefined> {
   const first = decodeMeta(yield { position: 0, length: PAGE_HEADER_BYTES + META_BYTES });
-  // The second meta page starts at an offset of one page size. If the first is damaged, that size is unknown, so try
-  // each.
+  // The second meta page starts at one page size. If the first is damaged, that size is unknown, so try each.
   const candidatePageSizes = first === undefined ? listPowersOfTwo(PAGE_SIZE_MIN, PAGE_SIZE_MAX) : [first.pageSize];
   for (const position of candidatePageSizes) {
     const second = decodeMeta(yield { position, length: PAGE_HEADER_BYTES + META_BYTES });

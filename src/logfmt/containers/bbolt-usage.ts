@@ -4,7 +4,6 @@ import type { ReadSteps } from '../window.ts';
 import { decodeBucketRoot, readBucket } from './bbolt-buckets.ts';
 import { type BoltItem, readBoltMeta } from './bbolt-pages.ts';
 
-/** How the space in a bbolt file is used. */
 export interface PageUsage {
   readonly usedBytes: number;
   readonly freeBytes: number;
@@ -14,10 +13,7 @@ export interface PageUsage {
   readonly isExact: boolean;
 }
 
-/**
- * Measures the page usage of a bbolt file, and passes the items of every bucket to `onItems`. Returns undefined if
- * both meta pages are damaged.
- */
+/** Also passes the items of every bucket to `onItems`. Returns undefined if both meta pages are damaged. */
 export function* readPageUsage(
   fileBytes: number,
   onItems: (bucket: string, items: readonly BoltItem[]) => void,

@@ -1,7 +1,4 @@
-/**
- * The number of entries in the lookup table. Each 64-bit entry is split over `highTable` and `lowTable`, because
- * JavaScript's bitwise operators work on 32 bits.
- */
+/** The 64-bit lookup table is split into two halves, because JavaScript's bitwise operators work on 32 bits. */
 const TABLE_SIZE = 256;
 const highTable = new Uint32Array(TABLE_SIZE);
 const lowTable = new Uint32Array(TABLE_SIZE);

@@ -1,26 +1,17 @@
 import { decodeUtf8 } from '../../lib/bytes.ts';
 
-/**
- * A decoded MessagePack value. Strings and binary data both decode to bytes, because hashicorp/go-msgpack writes both
- * as the old spec's raw type.
- */
+/** A decoded MessagePack value. Strings decode to bytes too: hashicorp/go-msgpack writes both as the old raw type. */
 export type MsgpackValue = null | boolean | number | bigint | Uint8Array | readonly MsgpackValue[] | MsgpackMap;
 export type MsgpackMap = ReadonlyMap<string, MsgpackValue>;
 
 const DEPTH_MAX = 32;
 
-/**
- * Decodes the MessagePack value (https://github.com/msgpack/msgpack) at the start of `bytes`. Returns undefined if
- * there is no valid one.
- */
+/** Decodes the value at the start of `bytes` (https://github.com/msgpack/msgpack); undefined if it is invalid. */
 export function decodeMsgpack(bytes: Uint8Array): MsgpackValue | undefined {
   return decodeMsgpackWithLength(bytes)?.value;
 }
 
-/**
- * Decodes the value at the start of `bytes` and returns it with its encoded length. Returns undefined if the value is
- * invalid or truncated.
- */
+/** Like `decodeMsgpack`, but also returns the encoded length. */
 export function decodeMsgpackWithLength(
   bytes: Uint8Array,
 ): { readonly value: MsgpackValue; readonly length: number } | undefined {

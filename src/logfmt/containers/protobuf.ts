@@ -8,10 +8,7 @@ const WIRE_64_BIT = 1;
 const WIRE_BYTES = 2;
 const WIRE_32_BIT = 5;
 
-/**
- * Reads the fields of a message one by one. Never throws: after invalid input, `isValid` is false and every value is
- * 0 or empty.
- */
+/** Reads a message field by field. Never throws: after invalid input, `isValid` is false and values are 0 or empty. */
 export class FieldReader {
   readonly #bytes: Uint8Array;
   readonly #end: number;
@@ -36,11 +33,8 @@ export class FieldReader {
     return this.#offset === this.#end;
   }
 
-  /**
-   * Reads the next tag and returns its field number, or 0 at the end or on invalid input. Read or skip the field's
-   * value before the next call.
-   */
-  readTag(): number {
+  /** Returns 0 at the end or on invalid input. Read or skip the field's value before the next call. */
+  readFieldNumber(): number {
     if (!this.isValid || this.#offset === this.#end) return 0;
     const tag = this.#readVarint();
     this.#wireType = tag & 7;
@@ -64,8 +58,7 @@ export class FieldReader {
     const start = this.#offset;
     const approximateValue = this.readNumber();
     if (approximateValue <= Number.MAX_SAFE_INTEGER) return BigInt(approximateValue);
-    // A varint above 2^53 is decoded in two exact parts, split after 5 bytes (35 bits). That is faster than one
-    // BigInt operation per byte.
+    // Decode a varint above 2^53 in two exact parts, the first of 35 bits: faster than a BigInt step per byte.
     const middle = start + 5;
     return BigInt.asUintN(
       64,
@@ -92,10 +85,7 @@ export class FieldReader {
     return new FieldReader(this.#bytes, start, this.#offset);
   }
 
-  /**
-   * Reads a varint or length-delimited value. Skips fixed-width numbers, which the supported logs do not use, and
-   * returns undefined for them.
-   */
+  /** Skips fixed-width numbers, which the supported logs do not use, and returns undefined for them. */
   readValue(): bigint | Uint8Array | undefined {
     if (this.#wireType === WIRE_VARINT) return this.readUint64();
     if (this.#wireType === WIRE_BYTES) return this.readBytes();
@@ -158,11 +148,10 @@ export class ProtoMessage {
     this.#fields = fields;
   }
 
-  /** Decodes a message, or returns undefined if the bytes are invalid. */
   static decode(bytes: Uint8Array): ProtoMessage | undefined {
     const fields = new Map<number, FieldValue[]>();
     const reader = new FieldReader(bytes);
-    for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+    for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
       const values = fields.get(field) ?? [];
       fields.set(field, values);
       const value = reader.readValue();

@@ -12,7 +12,6 @@ const MAGIC_RANGE = [257, 262] as const;
 /** The type of a PAX extended header, which holds attributes of the next file. Files of 8 GiB or more store their size there. */
 const PAX_HEADER_TYPE = 'x';
 
-/** A chunk of the content of one file in an archive. */
 export interface TarChunk {
   readonly name: string;
   readonly bytes: Uint8Array;
@@ -20,7 +19,6 @@ export interface TarChunk {
 
 /** A streaming parser for tar archives. */
 export class TarReader {
-  /** Whether the input turned out not to be a valid tar archive. */
   isDamaged = false;
   /** The number of all-zero blocks seen. Two mark the end of an archive, and some programs write more. */
   zeroBlockCount = 0;

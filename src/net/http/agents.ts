@@ -52,9 +52,8 @@ export class ExpectedCluster {
   }
 
   /**
-   * Returns the cluster id in a response's headers if it is not the expected one. If no id is expected yet, this one
-   * becomes the expected id. Returns undefined for a response without an id, as from a starting node or another
-   * program.
+   * Returns a response's cluster id if it is not the expected one. If none is expected yet, pins this id. A response
+   * without an id, as from a starting node or another program, gives undefined.
    */
   findOtherClusterId(headers: IncomingHttpHeaders): string | undefined {
     const id = headers[HEADERS.clusterId];

@@ -19,10 +19,7 @@ const UNTRUSTED_DENIAL: Denial = { cause: 'client-untrusted' };
 export type AccessTarget = Pick<AnyRoute, 'path' | 'role'> &
   Partial<Pick<Route, 'asksForToken'>> & { readonly method: string };
 
-/**
- * Thrown if a route that is marked `asksForToken` is called without a valid certificate or token. The server responds
- * with 401 instead of 403.
- */
+/** A route with `asksForToken` was called without a valid certificate or token. The status is 401, not 403. */
 export class TokenMissingError extends DeniedError {}
 
 /** Authorizes every request before its route runs. Without TLS, every request is allowed. */
@@ -46,8 +43,7 @@ export class Authorizer {
   }
 
   /**
-   * Returns the caller of a request; undefined without TLS, or if an anonymous caller uses a route that requires no
-   * role. Throws `not-permitted` if the caller lacks the required role.
+   * Returns the caller; undefined if anonymous or without TLS. Throws `not-permitted` if it lacks the required role.
    */
   authorize(
     socket: Socket,
@@ -88,22 +84,18 @@ export class Authorizer {
 
 /** Why a request does not have the role that it needs. */
 export interface CallerProblem {
-  /** A clause that describes the caller or its credentials. */
+  /** The start of the error message, such as `The request has no certificate or token`. */
   readonly description: string;
   readonly suggestion: string;
   /** The machine-readable cause, which is sent with the error. */
   readonly denial?: Denial;
 }
 
-/** Returns the command that issues a certificate with `role`. */
 function suggestIssueCommand(role: Role): string {
   return role === 'peer' ? 'raft tls issue --node ID' : `raft tls issue NAME --role ${role}`;
 }
 
-/**
- * Explains why a token was rejected. `tokenClaims` is set if a trusted CA signed the token; it was then rejected for
- * having expired.
- */
+/** Explains why a token was rejected. If `tokenClaims` is set, the signature was valid but the token has expired. */
 function diagnoseToken(tokenClaims: TokenCaller | undefined, requiredRole: Role): CallerProblem {
   const suggestion = `${suggestIssueCommand(requiredRole)}${requiredRole === 'peer' ? '' : ' --token'}`;
   if (tokenClaims !== undefined)

@@ -6,10 +6,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { closeWithLinger } from './lingering-close.ts';
 import { buildErrorResponse, type RouteResponse } from './route.ts';
 
-/**
- * Responds to a `clientError` of `node:http`, which occurs before there is a request to route: data that is not HTTP,
- * oversized headers, or a client that is too slow. Always closes the connection.
- */
+/** Responds to a `clientError` of `node:http` (not HTTP, oversized headers, too slow), and closes the connection. */
 export function respondToClientError(error: Error, socket: Duplex): void {
   if (!socket.writable) {
     socket.destroy();
@@ -35,7 +32,6 @@ export function refuseConnectRequest(socket: Duplex): void {
   refuseConnection(socket, new RaftError('method-not-allowed', 'CONNECT is not supported.'));
 }
 
-/** Writes a response without `node:http`, and closes the connection. */
 function respondAndClose(socket: Duplex, { status, contentType, body: text }: RouteResponse): void {
   const body = Buffer.from(text);
   const head = [

@@ -4,10 +4,7 @@ import { CONNECTIONS_MAX, DESCRIPTORS_RESERVED } from '../../lib/limits.ts';
 import { getField } from './json.ts';
 
 interface ConnectionState {
-  /**
-   * The value of `#idleCounter` when the connection became idle; the lowest is closed first. Infinity while the
-   * connection must not be closed.
-   */
+  /** `#idleCounter` when the connection became idle; the lowest is closed first. Infinity protects the connection. */
   idleOrder: number;
   /** Whether the connection is from another node of the cluster. */
   isPeer: boolean;
@@ -28,10 +25,7 @@ export class ConnectionLimiter {
     this.#connectionsMax = connectionsMax;
   }
 
-  /**
-   * Adds a connection. Returns false if the limit forced one to close: the longest idle one, or the new one if all
-   * others are busy.
-   */
+  /** Returns false if the limit forced a connection to close: the longest idle one, or this one if all are busy. */
   add(socket: Socket): boolean {
     socket.once('close', () => this.#remove(socket));
     this.#openConnections.set(socket, { idleOrder: this.#idleCounter++, isPeer: false });
@@ -62,10 +56,7 @@ export class ConnectionLimiter {
     if (state !== undefined && !state.isPeer) state.idleOrder = this.#idleCounter++;
   }
 
-  /**
-   * Exempts a peer's connection from being closed. Any client can pretend to be a peer, so at most half of the limit
-   * is exempted.
-   */
+  /** Exempts a peer's connection from being closed. Any client can pose as a peer, so at most half are exempted. */
   markAsPeer(socket: Socket): void {
     const state = this.#openConnections.get(socket);
     if (state === undefined || state.isPeer || this.#peerCount >= this.#connectionsMax / 2) return;

@@ -47,5 +47,4 @@ export function createCachingLookup(systemLookup: SystemLookup = lookup): Lookup
   };
 }
 
-/** The caching DNS lookup that all connections of this process share. */
 export const lookUpHost = createCachingLookup();

@@ -13,10 +13,7 @@ export interface ErrorBody {
   };
 }
 
-/**
- * A `not-permitted` error. Its `denial`, the machine-readable cause of a TLS or token problem, is sent with it, so
- * that the caller need not parse the message.
- */
+/** A `not-permitted` error with a machine-readable `denial`, so that the caller need not parse the message. */
 export class DeniedError extends RaftError {
   /** Undefined if no `DenialCause` applies, for example if the caller's role is too low. */
   readonly denial: Denial | undefined;
@@ -27,10 +24,7 @@ export class DeniedError extends RaftError {
   }
 }
 
-/**
- * Parses the `denial` property of `errorObject`. Returns undefined if it is missing, or has a cause that this release
- * does not know.
- */
+/** Parses `errorObject.denial`. Returns undefined if it is missing, or has a cause that this release does not know. */
 export function parseDenial(errorObject: unknown): Denial | undefined {
   const denial = getField(errorObject, 'denial');
   const cause = DENIAL_CAUSES.find((knownCause) => knownCause === getField(denial, 'cause'));

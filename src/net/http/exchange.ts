@@ -4,13 +4,12 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Dispatcher } from 'undici';
 import { concatBytes, EMPTY_BYTES } from '../../lib/bytes.ts';
 
-/** An HTTP request to a node. */
 export interface ExchangeRequest {
   readonly method: 'GET' | 'POST';
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: Uint8Array;
-  /** Timeout for the request and the complete response, in milliseconds. */
+  /** The timeout for the request and the complete response. */
   readonly timeoutMs: number;
   readonly responseBytesMax: number;
   /** Whether a response longer than `responseBytesMax` is truncated. By default it fails with `too-long`. */
@@ -35,8 +34,7 @@ export type ExchangeResult =
       /** The OS or Node.js error code, such as `ECONNREFUSED`. */
       readonly code?: string | undefined;
       /**
-       * What the request was still waiting for when it timed out: the DNS lookup (`address`), the connection, or the
-       * response (`answer`). Undefined if unknown.
+       * What the request was waiting for when it timed out, if known: DNS (`address`), a connection, or the response.
        */
       readonly waitingFor?: 'address' | 'connection' | 'answer' | undefined;
     };
@@ -52,7 +50,6 @@ export type ExchangeResult =
  */
 export type FailureCause = 'certificate' | 'cluster' | 'connection' | 'time' | 'cancelled' | 'too-long';
 
-/** Sends one request through a connection pool. Resolves with the response or the failure. */
 export function sendExchange(dispatcher: Dispatcher, request: ExchangeRequest): Promise<ExchangeResult> {
   return new Promise((resolve) => {
     const handler = new ExchangeHandler(request, resolve);

@@ -28,9 +28,7 @@ const SLOW_PATH_HEADERS: ReadonlySet<string> = new Set([
 export interface FastPathCallbacks {
   /** Returns the route for a path, or undefined if `node:http` must serve it. */
   findRoute(path: string): FastPathRoute | undefined;
-  /** See `Authorizer.authorize`. */
   authorize(socket: Socket, headers: Readonly<Record<string, string>>, route: FastPathRoute): Caller | undefined;
-  /** Builds the response to a request that failed with `error`. */
   buildRejection(route: FastPathRoute, error: unknown): RouteResponse;
   /** Called when a request has arrived. */
   onBusy(socket: Socket): void;
@@ -69,10 +67,10 @@ export class FastPathConnection {
   constructor(socket: Socket, callbacks: FastPathCallbacks) {
     this.#socket = socket;
     this.#callbacks = callbacks;
-    socket.on('data', this.#receive);
+    socket.on('data', this.#onData);
     // Node.js calls `push` with each chunk that it reads. Overriding it to serve a complete request at once skips the
-    // stream machinery and saves 1 µs. Any other chunk reaches `#receive` as a `data` event, so this stays correct
-    // even if Node.js stops calling `push`.
+    // stream machinery and saves 1 µs. Any other chunk reaches `#onData`, so this stays correct even if Node.js stops
+    // calling `push`.
     socket.push = (chunk: unknown, encoding?: BufferEncoding): boolean =>
       (chunk instanceof Buffer && !this.#isBusy && socket.readableLength === 0 && this.#tryServe(chunk)) ||
       Readable.prototype.push.call(socket, chunk, encoding);
@@ -84,16 +82,14 @@ export class FastPathConnection {
     return this.#isBusy;
   }
 
-  readonly #receive = (chunk: Buffer): void => {
-    // The connection is closing, and the client does not know yet. Drop the request: the client may retry it on a new
-    // connection.
+  readonly #onData = (chunk: Buffer): void => {
+    // The connection is closing. Drop the request: the client may retry it on a new connection.
     if (!this.#socket.writable) return;
     if (!this.#isBusy) {
       if (!this.#tryServe(chunk)) this.#fallBackToNodeHttp(chunk);
       return;
     }
-    // The client has pipelined a request. Put it back, and `node:http` takes over after the current response. Few
-    // clients pipeline, so this need not be fast.
+    // A pipelined request, which is rare. Put it back; `node:http` takes over after the current response.
     this.#socket.pause();
     this.#socket.unshift(chunk);
   };
@@ -169,7 +165,7 @@ export class FastPathConnection {
 
   #fallBackToNodeHttp(bytes: Uint8Array): void {
     this.#socket.push = Readable.prototype.push;
-    this.#socket.off('data', this.#receive);
+    this.#socket.off('data', this.#onData);
     this.#socket.off('error', ignore);
     this.#socket.off('end', this.#onClientEnd);
     this.#callbacks.fallBackToNodeHttp(this.#socket, bytes);
@@ -217,10 +213,7 @@ function formatResponse(
 
 const scratch = Buffer.alloc(1024);
 
-/**
- * Converts bytes to a Latin-1 string. Short arrays go through `scratch`: to wrap one in a `Buffer`, V8 must move its
- * memory, which takes many times as long as copying it.
- */
+/** Short arrays go through `scratch`: to wrap one in a `Buffer`, V8 must move it, which is slower than copying. */
 function toLatin1(bytes: Uint8Array): string {
   if (bytes.length > scratch.length)
     return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');

@@ -1,5 +1,4 @@
-// The server side of the HTTP fast path, which serves frequent, simple requests directly on the socket instead of
-// through `node:http`.
+// The HTTP fast path serves frequent, simple requests directly on the socket, instead of through `node:http`.
 
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
@@ -11,11 +10,10 @@ export interface FastPathServerOptions extends Pick<FastPathCallbacks, 'findRout
   readonly connections: ConnectionLimiter;
   /** If false, every connection goes straight to `node:http`. */
   readonly isEnabled: boolean;
-  /** Time for a client to send its first request, in milliseconds. */
   readonly firstRequestTimeoutMs: number;
-  /** An idle connection is closed after one to two times this duration, in milliseconds. */
+  /** An idle connection is closed after one to two times this duration. */
   readonly idleTimeoutMs: number;
-  /** The longest that a client may pause while reading a response, in milliseconds. */
+  /** The longest that a client may pause while reading a response. */
   readonly slowClientTimeoutMs: number;
   /** Disconnects a client that has exceeded `slowClientTimeoutMs`. */
   disconnectSlowClient(socket: Socket): void;
@@ -82,15 +80,11 @@ export class FastPath {
 
   #markIdle(socket: Socket): void {
     this.#options.connections.markIdle(socket);
-    // From now on, `#closeIdleConnections` detects idleness. A socket timeout costs more: Node.js restarts its timer
-    // on every read and write.
+    // Leave idleness to `#closeIdleConnections`. A socket timeout costs more: each read and write restarts it.
     if (socket.timeout !== 0) socket.setTimeout(0);
   }
 
-  /**
-   * Closes the connections that have had no request since the last call, even if a request is on its way. Skips those
-   * with a socket timeout, which are waiting for their first request or for a slow client to read.
-   */
+  /** Closes connections without a request since the last call, unless they have their own socket timeout. */
   #closeIdleConnections(): void {
     for (const [socket, connection] of this.#openConnections) {
       if (socket.timeout === 0 && !connection.isBusy && !connection.hadRecentRequest) socket.destroy();

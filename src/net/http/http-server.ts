@@ -55,20 +55,15 @@ export interface HttpServerOptions {
   readonly tls?: TlsOptions | undefined;
   /** Receives the details of unexpected failures, which clients do not see. */
   readonly logger?: Logger;
-  /** Time for a client to send all request headers, in milliseconds. */
   readonly headersTimeoutMs?: number;
-  /** Time for a client to send its complete request, and the longest it may pause while reading the response, in milliseconds. */
+  /** The time for a client to send its complete request, and the longest it may pause while reading the response. */
   readonly bodyTimeoutMs?: number;
   /** Default: `IDLE_CONNECTION_TIMEOUT_MS`. */
   readonly idleTimeoutMs?: number;
-  /** Limit on the total size of all concurrent request bodies for one path, in bytes. */
+  /** The limit on the total size of all concurrent request bodies for one path. */
   readonly bodiesBytesMax?: number;
-  /** Limit for open connections. */
   readonly connectionsMax?: number;
-  /**
-   * Whether to serve simple requests on the fast path, without `node:http` (docs/decisions/0021-quick-http.md).
-   * Default: true.
-   */
+  /** Whether simple requests bypass `node:http` (docs/decisions/0021-quick-http.md). Default: true. */
   readonly isFastPathEnabled?: boolean | undefined;
 }
 
@@ -89,7 +84,6 @@ export interface ListenAddress {
   readonly port: number;
 }
 
-/** How to treat a client that reads nothing for `timeoutMs`. */
 interface SlowClientPolicy {
   readonly timeoutMs: number;
   disconnect(): void;
@@ -138,12 +132,10 @@ export class HttpServer {
       keepAliveTimeout: idleTimeoutMs,
       connectionsCheckingInterval: CONNECTIONS_CHECK_INTERVAL_MS,
       noDelay: true,
-      // Node's own rejection of a missing Host header has an empty body. `validateRequestHeaders` explains what is
-      // missing.
+      // Node's own rejection of a missing Host header has no body. `validateRequestHeaders` explains the problem.
       requireHostHeader: false,
     });
-    // A client that has half-closed its connection still expects its response (RFC 9112, section 9.6). This Node.js
-    // option is undocumented.
+    // Undocumented in Node.js. A client that has half-closed still expects its response (RFC 9112, section 9.6).
     Object.assign(this.#server, { httpAllowHalfOpen: true });
     this.#fastPath = new FastPath(this.#server, {
       connections: this.#connectionLimiter,
@@ -153,6 +145,7 @@ export class HttpServer {
       slowClientTimeoutMs: this.#bodyTimeoutMs,
       disconnectSlowClient: (socket) => this.#disconnectSlowClient(socket),
       findRoute: (path) =>
+        // `isFrequent` marks the routes that the fast path may serve.
         this.#routes.find((route): route is FastPathRoute => route.path === path && 'isFrequent' in route),
       authorize: (socket, headers, route) => this.#authorizer.authorize(socket, headers, route),
       buildRejection: ({ path }, error) => buildErrorResponse(this.#toClientError(`POST ${path}`, error)),
@@ -191,10 +184,7 @@ export class HttpServer {
     );
   }
 
-  /**
-   * Listens on `host` (default: 127.0.0.1) and `port` (0: any free port), and resolves with the actual address. Throws
-   * a `RaftError`: `address-in-use`, or `cannot-create` if this process cannot listen there.
-   */
+  /** Resolves with the actual address (port 0 picks a free one). Throws `address-in-use` or `cannot-create`. */
   async listen(options: { readonly host?: string; readonly port: number }): Promise<ListenAddress> {
     const host = options.host ?? '127.0.0.1';
     await new Promise<void>((resolve, reject) => {
@@ -206,10 +196,7 @@ export class HttpServer {
     return { host, port: typeof address === 'object' && address !== null ? address.port : options.port };
   }
 
-  /**
-   * Replaces the startup routes and headers, and starts accepting peer streams. This is a separate step because a
-   * node listens before it has read its identity from disk.
-   */
+  /** Replaces the startup routes and headers, and accepts peer streams. A node listens before it knows its identity. */
   serve(
     routes: readonly AnyRoute[],
     headers: Readonly<Record<string, string>>,
@@ -221,10 +208,7 @@ export class HttpServer {
     this.#phase = 'serving';
   }
 
-  /**
-   * Stops accepting connections. Closes idle ones immediately, and the others after their response or after
-   * `graceMs`. Resolves when the last connection is closed.
-   */
+  /** Closes idle connections now, and the others after their response or `graceMs`. Resolves when all are closed. */
   async close(graceMs: number): Promise<void> {
     if (!this.#server.listening) return;
     this.#isClosing = true;
@@ -260,10 +244,7 @@ export class HttpServer {
     }
   }
 
-  /**
-   * Routes, authorizes and handles a request. Returns undefined if the client disconnected before it had sent the
-   * complete request.
-   */
+  /** Routes, authorizes and handles a request. Returns undefined if the client disconnected while sending it. */
   async #dispatch(
     request: IncomingMessage,
     response: ServerResponse,
@@ -329,10 +310,7 @@ export class HttpServer {
     return { type: 'refused', response: { ...buildErrorResponse(error), headers: { allow: allowed.join(', ') } } };
   }
 
-  /**
-   * Creates the error for an unknown path. A starting node does not have all its routes yet, so it asks for a retry
-   * (code `stopping`, HTTP 503) instead of reporting `not-found`.
-   */
+  /** A starting node lacks some routes, so it asks for a retry. It reuses the code `stopping` (HTTP 503). */
   #createUnknownPathError(path: string): RaftError {
     return this.#phase === 'starting'
       ? new RaftError('stopping', 'This node is starting. Try again later.')
@@ -406,9 +384,11 @@ export class HttpServer {
 
 /** Splits a request target into path and query. Proxy clients send an absolute URL (RFC 9112, section 3.2.2). */
 function splitRequestTarget(target: string): readonly [path: string, query: string] {
-  const relative = target.startsWith('/') ? target : target.replace(/^https?:\/\/[^/?]*/i, '');
-  const queryStart = relative.indexOf('?');
-  return queryStart === -1 ? [relative, ''] : [relative.slice(0, queryStart), relative.slice(queryStart + 1)];
+  const pathAndQuery = target.startsWith('/') ? target : target.replace(/^https?:\/\/[^/?]*/i, '');
+  const queryStart = pathAndQuery.indexOf('?');
+  return queryStart === -1
+    ? [pathAndQuery, '']
+    : [pathAndQuery.slice(0, queryStart), pathAndQuery.slice(queryStart + 1)];
 }
 
 /**

@@ -1,6 +1,5 @@
 import { RaftError } from '../../lib/errors.ts';
 
-/** Converts a failure to listen on a port into a `RaftError` with advice. */
 export function createListenError(error: NodeJS.ErrnoException, host: string, port: number): RaftError {
   const address = `${host.includes(':') ? `[${host}]` : host}:${port}`;
   switch (error.code) {

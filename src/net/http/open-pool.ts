@@ -3,7 +3,7 @@ import { PEER_TIMEOUT_MS } from '../../lib/limits.ts';
 import type { Credentials } from '../tls/credentials.ts';
 import { lookUpHost } from './dns-lookup.ts';
 
-/** Opens a connection pool to another node. The pool times out only while connecting; each request sets its own timeout. */
+/** Opens a connection pool to another node. Only connecting has a timeout; each request must set its own. */
 export function openPool(url: string, connectionsMax: number, credentials: Credentials | undefined): Pool {
   const connectOptions = { timeout: PEER_TIMEOUT_MS, lookup: lookUpHost };
   // With TLS, build a connector for each connection, so that it uses the current certificate.

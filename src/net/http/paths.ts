@@ -5,7 +5,7 @@ export const PATHS = {
   appendEntries: '/raft/appendentries',
   command: '/raft/command',
   setConfiguration: '/raft/setconfiguration',
-  /** A handshake between nodes without a Raft message: they only exchange the `hello` header. */
+  /** An exchange of only the handshake header (`HEADERS.hello`) between nodes, without a Raft message. */
   greeting: '/raft/greeting',
   preVote: '/raft/prevote',
   /** A command with session headers, which is applied at most once. */
@@ -13,7 +13,6 @@ export const PATHS = {
   installSnapshot: '/raft/installsnapshot',
   timeoutNow: '/raft/timeoutnow',
   configuration: '/raft/configuration',
-  /** Transfers leadership. */
   transfer: '/raft/transfer',
   /** Finishes a rolling upgrade. */
   upgrade: '/raft/upgrade',
@@ -48,10 +47,7 @@ export const HEADERS = {
   /** In the response to `GET /raft/log`, along with `stateHash`. See `LogPage`. */
   commitIndex: 'raft-commit-index',
   stateHash: 'raft-state-hash',
-  /**
-   * `session`, `sequence`, `acknowledged` and `sessionOpened` carry a command's position in its client session
-   * (`SessionPlace`), by which retries are deduplicated.
-   */
+  /** This and the next three headers identify a command within its client session, to deduplicate retries. */
   session: 'raft-session',
   sequence: 'raft-sequence',
   acknowledged: 'raft-acknowledged',
@@ -60,14 +56,12 @@ export const HEADERS = {
   forwarded: 'raft-forwarded',
   /** The name of the original client of a forwarded request. */
   caller: 'raft-caller',
-  /** Shows that the forwarding node has checked the request against its client's access role. Release 0.2.0 does not send it. */
+  /** Set if the forwarding node has checked the client's access role. Release 0.2.0 does not send it. */
   roleChecked: 'raft-role-checked',
-  /**
-   * `clusterId`, `nodeId` and `incarnation` (the random id of the data directory) identify the responding node. A
-   * forwarded request also carries the cluster id.
-   */
+  /** With `nodeId` and `incarnation`, identifies the responding node. Also sent with a forwarded request. */
   clusterId: 'raft-cluster-id',
   nodeId: 'raft-node-id',
+  // The random id of the node's data directory.
   incarnation: 'raft-incarnation',
   /** The highest cluster feature level (set of enabled features) that the node's release supports. */
   levelMax: 'raft-level-max',
@@ -75,9 +69,6 @@ export const HEADERS = {
   hello: 'raft-hello',
   /** Why a node rejects the sender's messages (`AdmissionProblem`). */
   refused: 'raft-refused',
-  /**
-   * Sent only by nodes of the first release (data format 1), with every request and response. Later releases are
-   * incompatible with such nodes, and recognize them by this header.
-   */
+  /** Sent only by nodes of the first release (data format 1). Identifies such nodes, which are incompatible. */
   firstRelease: 'raft-run',
 } as const;

@@ -18,12 +18,12 @@ export class PipelinedRequests {
   /** Each connection's requests, in order of arrival. */
   readonly #queues = new WeakMap<Socket, QueueItem[]>();
   /** Connections on which no further requests are served. */
-  readonly #endingSockets = new WeakSet<Socket>();
+  readonly #stoppedSockets = new WeakSet<Socket>();
 
   /** Calls `serve` once the responses to all earlier requests are sent, or never if the connection closes first. */
   add(request: IncomingMessage, response: ServerResponse, serve: () => void): void {
     const { socket } = request;
-    if (this.#endingSockets.has(socket) || !socket.writable) return;
+    if (this.#stoppedSockets.has(socket) || !socket.writable) return;
     const queue = this.#queues.get(socket) ?? this.#createQueue(socket);
     queue.push({ start: serve, request, response });
     response.once('close', () => advanceQueue(socket, queue));
@@ -47,8 +47,8 @@ export class PipelinedRequests {
    * responses to all complete requests are sent, or never if the connection closes first.
    */
   stopServing(socket: Socket, finish: () => void): void {
-    if (this.#endingSockets.has(socket)) return;
-    this.#endingSockets.add(socket);
+    if (this.#stoppedSockets.has(socket)) return;
+    this.#stoppedSockets.add(socket);
     // Remove the `end` listener of `node:http`: if the client half-closes, it would close the connection after the
     // last response, before `finish` runs.
     socket.removeAllListeners('end');
@@ -66,8 +66,7 @@ export class PipelinedRequests {
 /** Removes the finished request from the front of the queue and starts the next item. */
 function advanceQueue(socket: Socket, queue: QueueItem[]): void {
   if (queue.length > 1) {
-    // If the finished response has closed the connection, drop the queued requests. Resuming then discards further
-    // input.
+    // If the connection is closed for writing, drop the queued requests. `resume` below discards further input.
     if (!socket.writable) queue.length = 1;
     // No request will be left waiting, so read from the socket again.
     if (queue.length <= 2) socket.off('resume', pauseSocket).resume();

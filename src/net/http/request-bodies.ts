@@ -16,16 +16,13 @@ export class RequestBodyReader {
   /** Each path has its own budget, so that client uploads cannot starve peers. */
   readonly #budgets = new Map<string, BodyBudget>();
 
-  /** `bytesMax` limits the total of all concurrent bodies for one path. `timeoutMs` applies to each body. */
-  constructor(bytesMax: number, timeoutMs: number) {
-    this.#bytesPerPathMax = bytesMax;
+  /** `bytesPerPathMax` limits the sum of all concurrent bodies for one path. `timeoutMs` applies to each body. */
+  constructor(bytesPerPathMax: number, timeoutMs: number) {
+    this.#bytesPerPathMax = bytesPerPathMax;
     this.#timeoutMs = timeoutMs;
   }
 
-  /**
-   * Reads a request's body. Returns undefined if the client disconnects or times out first. Throws if the body
-   * exceeds the route's limit or the remaining budget.
-   */
+  /** Returns undefined if the client disconnects or times out. Throws if the body exceeds a limit. */
   async read(
     request: IncomingMessage,
     response: ServerResponse,

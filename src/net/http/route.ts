@@ -10,16 +10,13 @@ export interface Route {
   readonly path: string;
   /** The role that a caller needs; null if anyone may call the route. See `Authorizer`. */
   readonly role: Role | null;
-  /** If set, an unauthenticated caller gets 401 and `WWW-Authenticate`, as web clients expect. Otherwise it gets 403. */
+  /** If set, an unauthenticated caller gets 401 and `WWW-Authenticate`, as web clients expect, instead of 403. */
   readonly asksForToken?: true;
   /** Marks a route that other nodes call. A connection that uses it is not closed to make room for new connections. */
   readonly isForPeers?: true;
   /** A longer body is rejected with `too-large` (413). */
   readonly bodyBytesMax: number;
-  /**
-   * Handles a request. A thrown `RaftError` is sent as an `ErrorBody` with the status of its code; any other
-   * exception as a 500.
-   */
+  /** A thrown `RaftError` is sent as an `ErrorBody` with the status of its code; any other exception as a 500. */
   handle(request: RouteRequest): RouteResponse | Promise<RouteResponse | StreamedRouteResponse>;
 }
 
@@ -42,7 +39,7 @@ export interface RouteRequest {
   /** The authenticated sender. Undefined without TLS, or without a certificate or token. */
   readonly caller: Caller | undefined;
   readonly query: URLSearchParams;
-  /** The part of the path after a prefix route's own path, not yet percent-decoded. */
+  /** For a prefix route, the rest of the path (`KEY` in `/kv/KEY`), not yet percent-decoded. */
   readonly rest?: string;
   readonly body: Uint8Array;
   /**
@@ -65,10 +62,7 @@ export interface RouteResponse {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/**
- * A response of unlimited length that is sent in chunks. If `chunks` throws, the connection is closed with the
- * response incomplete.
- */
+/** A response of unlimited length. If `chunks` throws, the connection is closed mid-response. */
 export interface StreamedRouteResponse {
   readonly status: number;
   readonly contentType: string;
@@ -83,12 +77,11 @@ export const TEXT_CONTENT_TYPE = 'text/plain; charset=utf-8';
 
 const JSON_CONTENT_TYPE = 'application/json; charset=utf-8';
 
-/** Builds a JSON response. The body ends with a line feed, for readability in a terminal. */
+/** The body ends with a line feed, for readability in a terminal. */
 export function buildJsonResponse(status: number, value: unknown): RouteResponse {
   return { status, contentType: JSON_CONTENT_TYPE, body: `${JSON.stringify(value)}\n` };
 }
 
-/** Builds an error response. The status defaults to the one for the error's code. */
 export function buildErrorResponse(error: RaftError, status: number = getHttpStatus(error.code)): RouteResponse {
   return buildJsonResponse(status, toErrorBody(error));
 }

@@ -17,13 +17,12 @@ export interface TlsOptions {
   readonly acceptsPlain: boolean;
 }
 
-/** Whether `url` is unencrypted although this node requires TLS, so that the node must not connect to it. */
+/** Whether `url` is `http:` although this node requires TLS. */
 export function isPlaintextForbidden(url: string, tls: TlsOptions | undefined): boolean {
   return tls !== undefined && !tls.acceptsPlain && url.startsWith('http:');
 }
 
 export interface TlsAcceptorOptions extends TlsOptions {
-  /** Time for a client to finish the TLS handshake, in milliseconds. */
   readonly handshakeTimeoutMs: number;
   /** Called when the TLS handshake is complete. */
   onSecure(socket: TLSSocket, tcpSocket: Socket): void;
@@ -34,7 +33,7 @@ export interface TlsAcceptorOptions extends TlsOptions {
 export class TlsAcceptor {
   readonly #options: TlsAcceptorOptions;
   readonly #server: Server;
-  /** Connections that are not ready for HTTP yet, by remote address. */
+  /** Connections whose protocol detection or TLS handshake is unfinished, by remote address. */
   readonly #pendingSockets = new Map<string, Socket>();
   #installedIdentity: Identity;
 
@@ -79,7 +78,7 @@ export class TlsAcceptor {
     detectProtocol();
   }
 
-  /** Closes the connections that are not ready for HTTP yet. */
+  /** Closes the connections that are still pending. */
   close(): void {
     for (const socket of this.#pendingSockets.values()) socket.destroy();
   }
@@ -91,7 +90,7 @@ export class TlsAcceptor {
 
   #startHandshake(tcpSocket: Socket): void {
     const { identity } = this.#options.credentials;
-    // `Credentials` returns a new object after its files have changed.
+    // `identity` (the key and certificates) is a new object whenever its files have changed.
     if (identity !== this.#installedIdentity) {
       this.#installedIdentity = identity;
       this.#server.setSecureContext({ ...identity.pem, secureOptions });

@@ -3,7 +3,6 @@ import type { DenialCause } from '../../lib/denial.ts';
 /** Why a client aborted a TLS handshake with a server. */
 export type TlsFailureCause = Extract<DenialCause, `server-${string}`>;
 
-/** The keys are the error codes of Node.js. */
 const CAUSES_BY_ERROR_CODE: Readonly<Record<string, TlsFailureCause>> = {
   CERT_HAS_EXPIRED: 'server-expired',
   CERT_NOT_YET_VALID: 'server-not-yet-valid',
@@ -31,7 +30,7 @@ export function classifyTlsError(code: string | undefined): TlsFailureCause | un
   return CAUSES_BY_ERROR_CODE[code ?? ''];
 }
 
-/** Describes why a TLS connection failed, as a clause about the server. Returns undefined if `error` is not a known TLS error. */
+/** Describes a TLS failure as a clause about the server. Returns undefined for any other error. */
 export function describeTlsError(error: NodeJS.ErrnoException): string | undefined {
   const cause = classifyTlsError(error.code);
   return cause && DESCRIPTIONS_BY_CAUSE[cause];

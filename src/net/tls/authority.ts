@@ -47,7 +47,7 @@ export class CertificateAuthority {
     this.#key = key;
   }
 
-  /** Creates a new CA in `directory`. Throws `cannot-create` if one exists there. */
+  /** Throws `cannot-create` if `directory` already contains a CA. */
   static async create(directory: string): Promise<CertificateAuthority> {
     await makeDirectories(directory).catch((cause: unknown) => {
       throw createWriteError(directory, cause);
@@ -66,7 +66,7 @@ export class CertificateAuthority {
       : CertificateAuthority.create(directory);
   }
 
-  /** Loads the CA in `directory`. Throws `no-such-file` if there is none, or `configuration` if it is unusable. */
+  /** Throws `no-such-file` if `directory` contains no CA, or `configuration` if the CA is unusable. */
   static open(directory: string): CertificateAuthority {
     try {
       const { path, text } = toPemFile(join(directory, KEY_FILE), readFileSync(join(directory, KEY_FILE)));
@@ -90,6 +90,7 @@ export class CertificateAuthority {
   async issue({ name, role, hosts, days }: CertificateRequest): Promise<string> {
     const key = generatePrivateKey();
     const usage =
+      // `peer` is the access role of nodes.
       role === 'peer'
         ? ({ type: 'node', hosts: [...new Set([...LOCAL_HOSTS, ...hosts])] } as const)
         : ({ type: 'client' } as const);
@@ -154,7 +155,6 @@ export class CertificateAuthority {
     return CertificateAuthority.#save(this.#directory, `${root}${crossSigned}${this.#trustedPem}`, key);
   }
 
-  /** Stops trusting the CAs that this one has replaced. */
   dropOldAuthorities(): Promise<CertificateAuthority> {
     return CertificateAuthority.#save(this.#directory, this.#ownRootPem, this.#key);
   }
@@ -175,10 +175,7 @@ export class CertificateAuthority {
   }
 }
 
-/**
- * Creates the error for an encrypted `ca.key`. The suggested command appends the certificates, because `openssl`
- * writes only the key.
- */
+/** The suggested command appends the certificates, because `openssl` writes only the key. */
 function createPassphraseError(keyPath: string, certificatesPath: string): RaftError {
   const [keyArg, newKeyArg] = [quoteShellArg(keyPath), quoteShellArg(`${keyPath}.new`)];
   return new RaftError('configuration', `${keyPath} is protected by a passphrase.`, {
@@ -201,10 +198,7 @@ function createRootCertificate(key: KeyObject): Promise<string> {
   return signCertificate(content, { certificate: undefined, key });
 }
 
-/**
- * Calls `createCertificate`, which is imported lazily because its X.509 library takes longer to load than most CLI
- * commands take to run.
- */
+/** Imports the X.509 library lazily, because it takes longer to load than most CLI commands take to run. */
 async function signCertificate(content: CertificateContent, issuer: Issuer): Promise<string> {
   const { createCertificate } = await import('./certificate.ts');
   return createCertificate(content, issuer);

@@ -22,7 +22,6 @@ const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 const CLOCK_SKEW_MS = 3_600_000;
 const SERIAL_BYTES = 16;
 
-/** The CA that signs a certificate. */
 export interface Issuer {
   /** The CA's certificate as PEM; undefined when a new CA signs its own certificate. */
   readonly certificate: string | undefined;
@@ -64,7 +63,7 @@ export async function createCertificate(content: CertificateContent, issuer: Iss
     signingKey: await importSigningKey(issuer.key),
     notBefore: new Date(nowMs - CLOCK_SKEW_MS),
     notAfter: new Date(expiresAtMs),
-    serialNumber: generateSerialNumber(),
+    serialNumber: generateHexSerialNumber(),
     signingAlgorithm: ALGORITHM,
     extensions: [
       await SubjectKeyIdentifierExtension.create(publicKey),
@@ -92,10 +91,9 @@ function buildExtensions(usage: CertificateContent['usage']) {
   }
 }
 
-/** Returns a random serial number in hex that is positive when read as a signed integer. */
-function generateSerialNumber(): string {
+function generateHexSerialNumber(): string {
   const bytes = randomBytes(SERIAL_BYTES);
-  // Clear the sign bit, and set the next bit so that there is no leading zero byte.
+  // Clear the sign bit to keep the number positive, and set the next bit to avoid a leading zero byte.
   bytes[0] = ((bytes[0] ?? 0) & 0x7f) | 0x40;
   return bytes.toString('hex');
 }

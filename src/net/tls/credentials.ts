@@ -17,7 +17,6 @@ import { findPemMistake } from './pem-mistake.ts';
 import { type Caller, parseCertificateSubject } from './roles.ts';
 import { getCertificateValidity, isDueForRenewal, type Validity } from './validity.ts';
 
-/** How often the files are checked for changes, in milliseconds. */
 const RELOAD_CHECK_INTERVAL_MS = 1_000;
 
 /**
@@ -105,10 +104,7 @@ export class Credentials {
     return leaf && getCertificateValidity(leaf);
   }
 
-  /**
-   * When the certificate expires, in milliseconds since the Unix epoch; undefined without a certificate. A
-   * convenience for library users.
-   */
+  /** When the certificate expires, in milliseconds since the Unix epoch; undefined without a certificate. */
   get endsMs(): number | undefined {
     return this.validity?.endsMs;
   }
@@ -159,10 +155,7 @@ class ReloadingAgent extends Agent {
   }
 }
 
-/**
- * Accepts a certificate with the `peer` role at any address. Any other server, such as a proxy, needs a certificate
- * for its host name.
- */
+/** Accepts a node's certificate (role `peer`) at any address. Other servers must match their host name. */
 function checkNodeIdentity(host: string, certificate: PeerCertificate): Error | undefined {
   return parseCertificateSubject({ ...certificate.subject })?.role === 'peer'
     ? undefined
@@ -198,12 +191,10 @@ function readIdentity(files: readonly string[]): Identity {
     const certificates = parsePemCertificates(text);
     const roots = certificates.filter(isRootCertificate);
     const leaf = certificates.find((each) => !each.ca);
-    // A file without a leaf can still contain an intermediate: the cross-signed certificate of a rotated CA. The
-    // chain is empty in that case.
+    // Without a leaf there is no chain, even if there is an intermediate (a rotated CA's cross-signed certificate).
     const intermediates = certificates.filter((each) => each !== leaf && !isRootCertificate(each));
     const chain = leaf === undefined ? [] : [leaf, ...intermediates];
     const key = findPemPrivateKey(text);
-    // Look for unusable files only if a CA, a certificate or a key is missing.
     const isComplete = roots.length > 0 && leaf !== undefined && key !== undefined;
     const mistake = isComplete ? undefined : pems.map(findPemMistake).find((each) => each !== undefined);
     if (mistake !== undefined) throw mistake;

@@ -10,10 +10,7 @@ const ISSUE_SUGGESTION = 'raft tls issue --help   # creates a certificate';
 /** Matches a passphrase-protected private key, in PKCS#8 or the legacy PEM format. */
 const ENCRYPTED_KEY_PATTERN = /BEGIN ENCRYPTED PRIVATE KEY|Proc-Type: 4,ENCRYPTED/;
 
-/**
- * Kinds of text that users mistake for a usable certificate or key. Each entry is a pattern, a description of the
- * problem, and a function that suggests a fix for a given file.
- */
+/** Text that users mistake for a usable certificate or key, as `[pattern, problem, suggestFix]`. */
 const TEXT_MISTAKES: readonly (readonly [RegExp, string, (file: string) => string])[] = [
   [
     ENCRYPTED_KEY_PATTERN,
@@ -41,14 +38,13 @@ const TEXT_MISTAKES: readonly (readonly [RegExp, string, (file: string) => strin
   ],
 ];
 
-/** Whether PEM text contains a passphrase-protected private key. */
 export function hasEncryptedKey(text: string): boolean {
   return ENCRYPTED_KEY_PATTERN.test(text);
 }
 
-/** Returns an error if a file shows a common mistake: it is empty, truncated, passphrase-protected or in another format. */
+/** Returns an error if the file is empty, truncated, passphrase-protected or in another format. */
 export function findPemMistake({ path, bytes, text }: PemFile): RaftError | undefined {
-  // An empty `text` alone does not mean an empty file: it is also empty for a binary file.
+  // A binary file has bytes but an empty `text`, and must not count as empty.
   if (bytes.length === 0 || (text !== '' && text.trim() === ''))
     return createMistakeError(path, 'is empty', ISSUE_SUGGESTION);
   for (const [pattern, problem, suggestFix] of TEXT_MISTAKES)

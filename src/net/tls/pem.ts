@@ -29,12 +29,10 @@ export function parsePemCertificates(text: string): readonly X509Certificate[] {
   return extractPemBlocks(text, 'CERTIFICATE').map((pem) => new X509Certificate(pem));
 }
 
-/** Returns the first private key block in PEM text, if any. */
 export function findPemPrivateKey(text: string): string | undefined {
   return extractPemBlocks(text, '(?:EC |RSA )?PRIVATE KEY')[0];
 }
 
-/** Whether a certificate is a self-signed CA certificate. */
 export function isRootCertificate(certificate: X509Certificate): boolean {
   return certificate.ca && certificate.checkIssued(certificate);
 }

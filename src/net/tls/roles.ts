@@ -18,7 +18,7 @@ export interface Caller {
   readonly role: Role;
 }
 
-/** A certificate's organizational unit (OU) is this prefix followed by the role. Its common name (CN) is the caller's name. */
+/** A certificate's organizational unit (OU) is this prefix plus the role. Its common name (CN) is the caller. */
 const ORGANIZATIONAL_UNIT_PREFIX = 'raft-';
 
 export function toOrganizationalUnit(role: Role): string {

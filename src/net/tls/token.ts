@@ -16,7 +16,7 @@ export interface TokenCaller extends Caller {
   readonly expiresAtMs: number;
 }
 
-/** Returns the caller that a token names, or undefined if it is invalid or no CA in `roots` signed it. Does not check expiry. */
+/** Returns the token's caller, or undefined unless it is valid and signed by one of `roots`. Ignores expiry. */
 export function verifyBearerToken(token: string, roots: readonly X509Certificate[]): TokenCaller | undefined {
   const [header, claims = '', signature = '', ...rest] = token.split('.');
   if (header !== JWT_HEADER || rest.length > 0) return undefined;

@@ -1,10 +1,6 @@
 import type { X509Certificate } from 'node:crypto';
 import { DAY_MS } from '../../lib/time.ts';
 
-/**
- * Expiry warnings start 30 days ahead. For a certificate valid for less than three months, they start in the last
- * third of its lifetime.
- */
 const EXPIRY_WARNING_MS_MAX = 30 * DAY_MS;
 
 /** A certificate's validity period, in milliseconds since the Unix epoch. */
@@ -17,7 +13,7 @@ export function getCertificateValidity({ validFrom, validTo }: X509Certificate):
   return { startsMs: Date.parse(validFrom), endsMs: Date.parse(validTo) };
 }
 
-/** Whether a certificate has expired or expires soon. */
+/** Whether a certificate has expired, or has less than both 30 days and a third of its lifetime left. */
 export function isDueForRenewal({ startsMs, endsMs }: Validity, nowMs: number): boolean {
   return endsMs - nowMs < Math.min(EXPIRY_WARNING_MS_MAX, (endsMs - startsMs) / 3);
 }

@@ -8,7 +8,7 @@ import { openDataDisk } from '../data-directory.ts';
 import { STARTUP_FILE, type StartupSettings, saveStartupSettings } from '../startup-settings.ts';
 
 export interface MoveAsideOptions {
-  /** New startup settings to save in the directory, in place of the existing ones. */
+  /** New startup settings to save in place of the existing ones. */
   readonly startup?: StartupSettings | undefined;
   /** Called after `startup` is saved, and before any file is moved. */
   beforeMoving?(): Promise<unknown>;

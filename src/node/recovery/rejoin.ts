@@ -45,11 +45,9 @@ export interface RejoinOptions {
   readonly id: string;
   /** How the node was last started; undefined if that is not known. */
   readonly startup: StartupSettings | undefined;
-  /** How to reach the other nodes. */
   readonly targetCluster: ClusterEndpoints;
   /** The node's own certificate; undefined without TLS. */
   readonly certificate: Credentials | undefined;
-  /** Runs a membership change while showing its progress. */
   readonly withProgress: ProgressRunner;
   /** The directory lock, if this process already holds it. */
   readonly lock?: HeldLock;
@@ -112,6 +110,7 @@ async function waitUntilMemberDown(targetCluster: ClusterEndpoints, id: string):
     for (;;) {
       const leaderStatus = requireLeader(await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS));
       const member = leaderStatus.members.find((each) => each.id === id);
+      // `isHeard`: the leader has heard from the member within an election timeout.
       if (member?.isHeard !== true) return member;
       const elapsedMs = performance.now() - startedAtMs;
       const result = await probe.fetchReport(leaderStatus.leaderUrl ?? '', { timeoutMs: CLIENT_TIMEOUT_MS });
@@ -161,10 +160,10 @@ async function waitForQuorumWithout(targetCluster: ClusterEndpoints, id: string)
   return leader;
 }
 
-/** Whether the voters that a leader hears from, counting itself but not the rejoining node, are a majority. */
+/** Whether the voters that the leader hears from are a majority without the rejoining node. */
 interface QuorumCheck {
   readonly reachableVoters: number;
-  /** The number of all voters, including the rejoining node. */
+  /** Includes the rejoining node. */
   readonly totalVoters: number;
   readonly hasQuorum: boolean;
 }
@@ -195,7 +194,6 @@ function requireQuorumWithout(leader: NodeStatus, id: string): void {
   );
 }
 
-/** A node that is going to leave its cluster and join it again. */
 export interface RejoiningNode {
   readonly id: string;
   /** The name of its state machine; null if it is not known. */
@@ -204,10 +202,7 @@ export interface RejoiningNode {
   readonly certificate: Credentials | undefined;
 }
 
-/**
- * The handshake rejection that rejoining cannot resolve: the node's cluster id, data format, release or state machine
- * does not match the cluster's.
- */
+/** The rejection that rejoining cannot resolve: a different cluster id, data format, release or state machine. */
 const PERMANENT_REJECTION: AdmissionProblem = 'foreign';
 
 /**

@@ -89,10 +89,7 @@ async function retryRejoin(
   return null;
 }
 
-/**
- * Throws if the reachable cluster has a different id, or has removed this node. A node with join options need not be
- * a member.
- */
+/** Throws if the cluster has a different id, or if this node is neither a member nor about to join. */
 async function requireMembership(
   targetCluster: ClusterEndpoints,
   self: Pick<NodeOptions, 'id' | 'join'> & { readonly clusterId: string | undefined },

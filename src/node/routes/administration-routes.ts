@@ -16,10 +16,7 @@ import {
 } from '../../net/http/route.ts';
 import type { RaftService, RequestOptions } from '../../raft/service.ts';
 
-/**
- * Creates the admin routes: membership change, leadership transfer, reserving the right to stop a node, and finishing
- * a rolling upgrade. `toRequestOptions` may throw to reject a request.
- */
+/** `toRequestOptions` may throw to reject a request. */
 export function createAdministrationRoutes(
   service: RaftService,
   toRequestOptions: (request: RouteRequest) => RequestOptions,
@@ -42,7 +39,7 @@ export function createAdministrationRoutes(
     createPostRoute(PATHS.transfer, async (body, options) =>
       buildJsonResponse(200, await service.transferLeadership(parseTransferRequest(body), options)),
     ),
-    // This request is not forwarded: only the leader accepts it.
+    // Reserves the right to stop a node. The request is not forwarded: only the leader accepts it.
     createPostRoute(PATHS.reserve, async (body, options) =>
       buildJsonResponse(200, await service.reserveStop(parseReservationRequest(body), options)),
     ),

@@ -8,13 +8,11 @@ import { NDJSON_CONTENT_TYPE, type StreamRequest, type StreamRoute } from '../..
 import type { SessionPlace } from '../../raft/model/session-command.ts';
 import type { ClientCommand, RaftService, RequestOptions } from '../../raft/service.ts';
 
-/** The most commands that are replicated in one batch. */
 const BATCH_COMMANDS_MAX = 1024;
 
-/** Result lines are buffered up to this many characters before they are sent. */
 const CHUNK_CHARACTERS_MAX = 64 * 1024;
 
-/** Creates `POST /raft/commands`: each line of the body is a command, and each line of the response is one command's result. */
+/** Creates `POST /raft/commands`, which takes one command per line and returns one result per line. */
 export function createCommandsRoute(
   service: RaftService,
   toRequestOptions: (request: StreamRequest) => RequestOptions,
@@ -57,7 +55,7 @@ async function* streamResults(
 
 /**
  * Yields batches of commands as they arrive, skipping empty lines. In a client session, the headers give the first
- * command's session id and sequence number, and the others get consecutive sequence numbers.
+ * command's session id and sequence number (`place`), and the others are numbered consecutively.
  */
 async function* readCommandBatches({ headers, chunks }: StreamRequest): AsyncGenerator<readonly ClientCommand[]> {
   const firstPosition = parseSessionHeaders(headers);

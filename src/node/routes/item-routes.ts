@@ -13,7 +13,7 @@ import {
 } from '../../net/http/route.ts';
 import type { KvRequest, KvResponse } from '../../raft/kv/protocol.ts';
 
-/** Runs key-value commands and queries on behalf of an HTTP request, and returns the store's parsed JSON responses. */
+/** Runs the key-value commands and queries of HTTP requests, and returns the parsed JSON responses. */
 export interface ItemStore {
   sendCommand(
     request: RouteRequest,
@@ -38,10 +38,7 @@ const CONDITION_PARAMETER_PATTERN =
   /^(cas|acquire|release|prev(exist|value|index)|conditions|value|index|exists|lock|if(-(index|exists|absent|lock))?)$/;
 const EXPIRY_PARAMETER_PATTERN = /^(ttl|ttlms|lease|ignore_lease)$/;
 
-/**
- * Creates the REST routes of the key-value store. `/kv/KEY` is an item, with the index of its last write as its ETag;
- * `/kv/` lists items.
- */
+/** Creates the REST routes: `/kv/` lists items, and `/kv/KEY` is an item, whose ETag is its last write's index. */
 export function createItemRoutes(store: ItemStore): readonly Route[] {
   const path = PATHS.items;
   return [
@@ -118,7 +115,7 @@ async function handleWrite(store: ItemStore, request: RouteRequest, value: strin
   return value === null ? response : { ...response, headers: { etag: formatEtag(index) } };
 }
 
-/** Returns the error response for a write that the store did not make, or undefined if it made it. */
+/** Returns the error response if the store rejected the write. */
 function findRejectionResponse(key: string, op: KvRequest['op'], storeResponse: unknown): RouteResponse | undefined {
   switch (op) {
     case 'delete':
@@ -149,7 +146,7 @@ function throwIfUnsupportedParameter(query: URLSearchParams): void {
   }
 }
 
-/** Builds the store command for a write, or for a delete if `value` is null. */
+/** A null `value` means a delete. */
 function buildWriteCommand(key: string, value: string | null, condition: WritePrecondition): KvRequest {
   if (condition.type === 'index') return { op: 'replace', key, index: condition.index, value };
   if (condition.type !== 'absent') return value === null ? { op: 'delete', key } : { op: 'put', key, value };
@@ -157,7 +154,7 @@ function buildWriteCommand(key: string, value: string | null, condition: WritePr
   throw new RaftError('bad-request', 'If-None-Match: * creates a key, so it cannot delete one.');
 }
 
-/** Returns the key from the part of the request path after `/kv/` (`rest`), which may be percent-encoded or plain UTF-8. */
+/** Decodes the key from `rest`, the path after `/kv/`, which may be percent-encoded or plain UTF-8. */
 function parseKey({ rest = '' }: RouteRequest): string {
   const hasValidEscapes = !/%(?![0-9a-f]{2})/i.test(rest);
   // Decode each escape to one byte (a Latin-1 character), and then all bytes as UTF-8.
@@ -210,10 +207,7 @@ function formatEtag(index: number): string {
   return `"${index}"`;
 }
 
-/**
- * Parses `If-Match` and `If-None-Match` for a write. Throws `bad-request` for conditions that a single command cannot
- * express.
- */
+/** Throws `bad-request` for conditions that a single command cannot express. */
 function parseWritePrecondition(headers: IncomingHttpHeaders): WritePrecondition {
   const [match, noneMatch] = [headers['if-match']?.trim(), headers['if-none-match']?.trim()];
   if (match !== undefined && noneMatch !== undefined)

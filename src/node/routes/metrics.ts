@@ -2,17 +2,13 @@ import type { NodeReport } from '../../client/protocol/schema.ts';
 import { stripScheme } from '../../lib/node-url.ts';
 import { LATENCY_BOUNDS_MS, type Latency, type ServiceStats } from '../../raft/stats.ts';
 
-/** The content type of the Prometheus text format. */
 export const METRICS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
 type Labels = Readonly<Record<string, string>>;
 /** One value of a gauge. A sample whose value is null is left out. */
 type Sample = readonly [value: number | null, labels?: Labels];
 
-/**
- * Renders the body of `GET /metrics`. Metric names end with their unit, or with `_total` for counters, which reset
- * only when the process exits.
- */
+/** Metric names end with their unit, or with `_total` for counters, which reset only when the process exits. */
 export function renderPrometheusMetrics({ status, stats, certificate }: NodeReport): string {
   const { totals, latencies, queues, peers, differences } = stats;
   // Label peers by address, which is how operators and Prometheus identify a node.
@@ -20,8 +16,7 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
     const url = status.members.find((member) => member.id === id)?.url;
     return { peer: url == null ? id : stripScheme(url) };
   };
-  // Empty unless this node is the leader: only the leader knows whether it has recently heard from a member
-  // (`isHeard`).
+  // Empty on a follower: only the leader knows whether a member has responded recently (`isHeard`).
   const peersWithLiveness = status.members.filter(({ id, isHeard }) => id !== status.id && isHeard !== null);
   return [
     renderGauge('raft_is_leader', 'Whether this node is the leader.', [[status.role === 'leader' ? 1 : 0]]),
@@ -137,7 +132,7 @@ function renderMetricFamily(name: string, type: string, help: string, lines: rea
   return lines.length === 0 ? '' : `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${lines.join('')}`;
 }
 
-/** Formats one sample line. Label values are addresses, ids and fixed words, so they need no escaping. */
+/** Label values are addresses, ids and fixed words, so they need no escaping. */
 function formatSample(name: string, value: number, labels: Labels = {}): string {
   const labelTexts = Object.entries(labels).map(([label, labelValue]) => `${label}="${labelValue}"`);
   return `${name}${labelTexts.length === 0 ? '' : `{${labelTexts.join(',')}}`} ${value}\n`;

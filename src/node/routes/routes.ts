@@ -1,5 +1,4 @@
-// The HTTP routes for clients and operators. The routes for messages between nodes are in the transport. A command's
-// `place` is its position in its client's session, by which retries are deduplicated.
+// The HTTP routes for clients and operators. The routes for messages between nodes are in the transport.
 
 import { parseCallerHeader, parseSessionHeaders, unwrapMachineError } from '../../client/protocol/command-headers.ts';
 import type { NodeProbeResult } from '../../client/protocol/probe-result.ts';
@@ -33,7 +32,7 @@ export interface ClientRoutesOptions {
   readonly service: RaftService;
   /** Fetches another member's status and statistics. Returns undefined if no member has this id. */
   probePeer?(id: string): Promise<NodeProbeResult> | undefined;
-  /** Checks whether the disk accepts writes. Called before `GET /raft/stats` responds, so that its disk status is current. */
+  /** Checks whether the disk accepts writes, so that `GET /raft/stats` reports its current status. */
   checkDisk?(): Promise<void>;
   /** The fields of the node's status that `RaftService` does not know. */
   readonly node: Pick<NodeStatus, 'clusterId' | 'incarnation' | 'version' | 'pid' | 'machine'>;
@@ -43,6 +42,7 @@ export interface ClientRoutesOptions {
 
 export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRoute[] {
   const { service, node } = options;
+  // Below, `isFrequent` lets a route use the fast path, which bypasses `node:http`.
   const toCheckedOptions = (request: RouteRequest) => toRequestOptions(requireSameCluster(node.clusterId, request));
   return [
     {
@@ -95,10 +95,10 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
   ];
 }
 
-/** Creates the adapter through which the `/kv/` routes send JSON commands and queries to `service`. */
 function createItemStore(service: RaftService, clusterId: string): ItemStore {
   return {
     sendCommand: async (request, command) => {
+      // `place` is the command's session id and sequence number, by which retries are deduplicated.
       const place = parseSessionHeaders(requireSameCluster(clusterId, request).headers);
       const options = { place, forwarded: false, caller: getCallerName(request), lacksAdmin: lacksAdmin(request) };
       const { index, response } = await service
@@ -118,10 +118,7 @@ function createItemStore(service: RaftService, clusterId: string): ItemStore {
   };
 }
 
-/**
- * Creates `GET /livez`, which succeeds whenever the process responds: a restart would not help a node that is still
- * starting or has no leader.
- */
+/** `GET /livez` always succeeds: a restart would not help a node that is still starting or has no leader. */
 export function createLivenessRoute(): Route {
   return createGetRoute(PATHS.live, null, () => ({ status: 200, contentType: TEXT_CONTENT_TYPE, body: 'ok\n' }));
 }
@@ -141,8 +138,7 @@ function handleCommand(service: RaftService, request: RouteRequest): Promise<Rou
     });
   }
   const place = parseSessionHeaders(request.headers);
-  // Pass no abort signal: the command may already be in the log when its client disconnects, and a signal per command
-  // is costly.
+  // No abort signal: one per command is costly, and the command may be in the log before its client disconnects.
   const options = {
     place,
     forwarded: isForwarded(request),
@@ -161,7 +157,6 @@ function buildCommandResponse({ index, term, response }: CommandResult): RouteRe
   return { status: 200, contentType: detectContentType(response), body: response, headers };
 }
 
-/** Like `handleCommand`, but requires the session headers. */
 async function handleSessionCommand(service: RaftService, request: RouteRequest): Promise<RouteResponse> {
   if (parseSessionHeaders(request.headers) !== undefined) return handleCommand(service, request);
   throw new RaftError('bad-request', 'The session headers of the command are missing.', {
@@ -196,7 +191,7 @@ function isForwarded(request: Pick<RouteRequest, 'headers'>): boolean {
   return request.headers[HEADERS.forwarded] !== undefined;
 }
 
-/** Returns the name of the client that sent a command. For a forwarded command, the forwarding node supplies it in a header. */
+/** Returns the client's name. For a forwarded command, the forwarding node supplies it in a header. */
 function getCallerName(request: Pick<RouteRequest, 'headers' | 'caller'>): string | undefined {
   const { headers, caller } = request;
   if (caller?.role !== 'peer' || !isForwarded(request)) return caller?.name;
@@ -205,9 +200,8 @@ function getCallerName(request: Pick<RouteRequest, 'headers' | 'caller'>): strin
 }
 
 /**
- * Whether the client lacks the `admin` role. Always false without TLS, which has no roles. For a forwarded request,
- * false if the forwarding node has checked the role itself (`HEADERS.roleChecked`); otherwise the client counts as
- * having only `write`.
+ * Always false without TLS, which has no roles. A forwarded request counts as having only `write`, unless the
+ * forwarding node has checked its client's role itself (`HEADERS.roleChecked`).
  */
 function lacksAdmin(request: Pick<RouteRequest, 'headers' | 'caller'>): boolean {
   const { headers, caller } = request;

@@ -5,10 +5,8 @@ import { buildJsonResponse, type Route, type RouteRequest } from '../../net/http
 import type { RaftService, RequestOptions } from '../../raft/service.ts';
 
 /**
- * Creates two routes:
- * - `GET /raft/snapshot` returns the state as a snapshot file that includes every command acknowledged before the
- *   request.
- * - `POST /raft/readindex` gives a follower the leader's read index, which it needs for that guarantee.
+ * `GET /raft/snapshot` returns a snapshot file that includes every command acknowledged before the request. For that
+ * guarantee, a follower fetches the leader's read index from `POST /raft/readindex`.
  */
 export function createSnapshotRoutes(
   service: RaftService,

@@ -14,10 +14,7 @@ import { type LogIndex, logIndex } from '../../raft/model/brands.ts';
 import type { RaftService, Watch, WatchNews } from '../../raft/service.ts';
 import type { ChangeSelector } from '../../raft/state-machine.ts';
 
-/**
- * Creates `GET /raft/watch`, which streams a JSON line for each change, with heartbeats in between. `checkRequest`
- * returns the request, or throws to reject it.
- */
+/** Streams a JSON line for each change, with heartbeats in between. `checkRequest` throws to reject a request. */
 export function createWatchRoute(service: RaftService, checkRequest: (request: RouteRequest) => RouteRequest): Route {
   return {
     method: 'GET',
@@ -57,7 +54,6 @@ async function* streamWatchLines(watch: Watch, service: RaftService): AsyncGener
   }
 }
 
-/** Formats one line for each change, or a heartbeat line if the update has no changes. */
 function formatWatchUpdate({ changes, index, leader }: WatchNews, memberUrls: readonly string[]): string {
   const lines = changes.map((change, i) =>
     formatWatchLine(changes[i + 1]?.index === change.index ? { ...change, more: true } : change),

@@ -15,13 +15,13 @@ export interface BackupContents {
   readonly dir: string;
   /** Null if no snapshot could be read. */
   readonly clusterId: string | null;
-  /** The ranges that can be restored. Entries are missing between consecutive ranges. */
+  /** The ranges of log indexes that can be restored. Entries are missing between consecutive ranges. */
   readonly ranges: readonly { readonly from: RestorePoint; readonly to: RestorePoint }[];
   /** The highest index in any file. If it is past the end of the last range, the entries in between are missing. */
   readonly lastIndex: number;
   /** The log index of each snapshot. */
   readonly snapshots: readonly number[];
-  /** The number of snapshot files and entries files. `bytes` is their total size. */
+  /** The number of files, of both snapshots and log entries. `bytes` is their total size. */
   readonly files: number;
   readonly bytes: number;
 }
@@ -31,6 +31,7 @@ export async function readBackupContents(backup: BackupListing): Promise<BackupC
   const { dir, snapshots, entriesFiles } = backup;
   const ranges: { from: RestorePoint; to: RestorePoint }[] = [];
   let clusterId: string | null = null;
+  // A chain is a snapshot and the files of log entries that follow it without a gap, up to index `last`.
   for (const chain of listRestoreChains(backup)) {
     const info = await readBackupSnapshotInfo(chain.snapshot).catch(returnIfDamaged);
     // Start over without the damaged snapshot: a later one may still restore part of this range.

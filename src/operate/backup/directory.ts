@@ -12,7 +12,7 @@ export interface BackupSnapshotFile {
   readonly index: number;
 }
 
-/** A file with the log entries from `first` to `last`. These files can overlap. */
+/** A file with the log entries from index `first` to `last`. The ranges of these files can overlap. */
 export interface EntriesFile {
   readonly path: string;
   readonly first: number;
@@ -27,19 +27,13 @@ export interface BackupListing {
   readonly snapshots: readonly BackupSnapshotFile[];
   readonly entriesFiles: readonly EntriesFile[];
   /**
-   * Anchor files, each with the last log entries up to a snapshot's index. Comparing them with the cluster's log
-   * shows whether the snapshot belongs to that log. Backups written by release 0.2.0 have none.
+   * Anchors: copies of the last log entries up to each snapshot's index. Comparing one with the cluster's log shows
+   * whether the snapshot belongs to that log. Backups written by release 0.2.0 have none.
    */
   readonly anchors: readonly BackupSnapshotFile[];
-  /**
-   * Start markers: empty files that record where the backup begins. The last one has the index of the oldest snapshot
-   * that must exist.
-   */
+  /** Empty files whose names record where the backup begins. The last names the oldest snapshot that must exist. */
   readonly startMarkers: readonly { readonly path: string; readonly index: number }[];
-  /**
-   * Gap markers: ranges of entries that the backup never received. After each gap, the backup resumed with a snapshot
-   * at `last`.
-   */
+  /** Markers for ranges of entries that the backup never received. It resumed with a snapshot at `last`. */
   readonly gaps: readonly Omit<EntriesFile, 'isMerged'>[];
   /** The incarnations (random ids of data directories) of all nodes that the backup has seen in the cluster. */
   readonly incarnations: readonly string[];
@@ -47,10 +41,7 @@ export interface BackupListing {
   readonly temporaryPaths: readonly string[];
 }
 
-/**
- * A snapshot and the entry files that follow it without a gap. The state after any index up to `last` can be restored
- * from them.
- */
+/** A snapshot and the entries files that follow it without a gap, which can restore any index up to `last`. */
 export interface RestoreChain {
   readonly snapshot: BackupSnapshotFile;
   readonly entriesFiles: readonly EntriesFile[];
@@ -65,8 +56,7 @@ const GAP_MARKER_PATTERN = /^(\d{20})-(\d{20})\.gap$/;
 const INCARNATION_MARKER_PATTERN = /^(.+)\.incarnation$/;
 const TEMPORARY_NAME_PATTERN = /\.(snapshot|entries\.gz|anchor|start|gap|incarnation)\.[0-9a-f]{8}\.new$/;
 
-/** How many times to list a directory that keeps changing. */
-const LISTINGS_MAX = 5;
+const LISTING_ATTEMPTS_MAX = 5;
 
 const padIndex = (index: number) => String(index).padStart(20, '0');
 
@@ -100,13 +90,10 @@ function listFileNames(dir: string): Promise<string[]> {
   });
 }
 
-/**
- * Lists `dir` until two listings agree. A listing is not atomic: while a backup runs, it can miss a new file yet
- * include the next one.
- */
+/** Repeats until two listings agree: while a backup runs, a listing can miss a new file yet include the next. */
 async function listUntilStable(dir: string): Promise<string[]> {
   let names = await listFileNames(dir);
-  for (let listings = 1; listings < LISTINGS_MAX; listings++) {
+  for (let listings = 1; listings < LISTING_ATTEMPTS_MAX; listings++) {
     const previous = names;
     names = await listFileNames(dir);
     if (names.length === previous.length && names.every((name, i) => name === previous[i])) break;
@@ -114,7 +101,7 @@ async function listUntilStable(dir: string): Promise<string[]> {
   return names.sort();
 }
 
-/** Lists the backup files in `dir`, ignoring all other files. Throws if the directory cannot be read. */
+/** Ignores files that are not part of a backup. Throws if the directory cannot be read. */
 export async function listBackup(dir: string): Promise<BackupListing> {
   const names = await listUntilStable(dir);
   const matchNames = (pattern: RegExp) => names.map((name) => pattern.exec(name)).filter((match) => match !== null);
@@ -141,7 +128,6 @@ export async function listBackup(dir: string): Promise<BackupListing> {
   };
 }
 
-/** Like `listBackup`, but throws `no-such-file` if the backup has no snapshot. */
 async function requireBackup(dir: string): Promise<BackupListing> {
   const backup = await listBackup(dir);
   if (backup.snapshots.length > 0) return backup;
@@ -194,12 +180,11 @@ export function withoutBackupFile(backup: BackupListing, file: object): BackupLi
   return { ...backup, snapshots: backup.snapshots.filter(isOther), entriesFiles: backup.entriesFiles.filter(isOther) };
 }
 
-/** Returns the highest log index in any file of the backup. */
 export function getLastBackupIndex({ snapshots, entriesFiles }: BackupListing): number {
   return entriesFiles.reduce((highest, { last }) => Math.max(highest, last), snapshots.at(-1)?.index ?? 0);
 }
 
-/** Collects the entry files that follow `snapshot` without a gap. If files overlap, picks the one that reaches furthest. */
+/** Collects the files that follow `snapshot` without a gap. Of overlapping files, picks the furthest-reaching. */
 export function buildRestoreChain(
   snapshot: BackupSnapshotFile,
   { entriesFiles }: Pick<BackupListing, 'entriesFiles'>,

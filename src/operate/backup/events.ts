@@ -1,10 +1,6 @@
 /** An event that `raft backup` reports. With `--json`, each event is one line. */
 export type BackupEvent =
-  /**
-   * - `snapshot`: a snapshot at `index` was saved.
-   * - `following`: the backup has caught up with the cluster, and is complete up to `index`.
-   * - `stopped`: the backup has finished, and is complete up to `index`.
-   */
+  /** `snapshot`: one was saved. `following`: caught up with the cluster. `stopped`: finished, up to `index`. */
   | { readonly type: 'snapshot' | 'following' | 'stopped'; readonly index: number }
   /** Entries were missed, so the state cannot be restored at any index in the range `from` to `to`. */
   | { readonly type: 'gap'; readonly from: number; readonly to: number }
@@ -20,7 +16,7 @@ export type BackupEvent =
       readonly files: number;
       readonly bytes: number;
     }
-  /** The history before `index` was not deleted, because file times and entry timestamps disagree on whether it has expired. */
+  /** Old files before `index` were not deleted: their file times and entry timestamps disagree on their age. */
   | { readonly type: 'kept'; readonly index: number; readonly fileAgeMs: number; readonly entryAgeMs: number };
 
 export type BackupReporter = (event: BackupEvent) => void;

@@ -30,10 +30,9 @@ const ENTRIES_FORMAT_NAME = 'raft-backup';
 const ENTRIES_FORMAT_VERSION = 1;
 const LINE_FEED = 0x0a;
 
-/** The header is compressed as a separate gzip member, so it can be decompressed and verified from this many leading bytes. */
+/** The header is a separate gzip member, so this many leading bytes suffice to decompress and verify it. */
 const HEADER_BYTES_MAX = 1_024;
 
-/** The position of an entry in the log of a particular cluster. */
 export interface ClusterLogPosition {
   readonly clusterId: string;
   readonly index: number;
@@ -52,7 +51,7 @@ export interface EntriesHeader {
 
 /** The content of one entries file. */
 export interface EntryBatch extends Omit<EntriesHeader, 'timesMs'> {
-  /** The decoded entries. Never empty. */
+  /** Never empty. */
   readonly entries: readonly Entry[];
   /** `entries`, encoded as log frames. */
   readonly frames: Uint8Array;
@@ -83,7 +82,7 @@ export async function writeEntriesFile(dir: string, batch: EntryBatch, { isMerge
   );
 }
 
-/** Reads an entries file and checks it against its name. Throws `damaged`, `unsupported`, or a read error. */
+/** Checks the content against the file's name. Throws `damaged`, `unsupported`, or a read error. */
 export async function readEntriesFile(file: EntriesFile): Promise<EntryBatch> {
   const { header, frames } = await decompressEntriesFile(file);
   const { entries, stopReason } = decodeEntries(frames);
@@ -110,6 +109,7 @@ export async function writeBackupSnapshot(
   validate?: (info: SnapshotInfo) => Promise<void>,
 ): Promise<SnapshotInfo> {
   let info: SnapshotInfo | undefined;
+  // Index 0 is a placeholder until `choosePath` returns the real name.
   await writeBackupFile(getBackupSnapshotPath(dir, 0), chunks, {
     async choosePath(temporaryPath) {
       info = await verifySnapshotFile(temporaryPath);
@@ -160,13 +160,13 @@ export function createDamagedFileError({ path }: { readonly path: string }, prob
   return new RaftError('damaged', `${path} ${problem}.`);
 }
 
-/** A `catch` handler that returns a `damaged` error and rethrows all others. */
+/** A `catch` handler: returns the error if its code is `damaged`, and rethrows it otherwise. */
 export function returnIfDamaged(error: unknown): RaftError {
   if (error instanceof RaftError && error.code === 'damaged') return error;
   throw error;
 }
 
-/** A `catch` handler that returns a `damaged` or `no-such-file` error and rethrows all others. */
+/** Like `returnIfDamaged`, but also for the code `no-such-file`. */
 export function returnIfDamagedOrMissing(error: unknown): RaftError {
   return error instanceof RaftError && error.code === 'no-such-file' ? error : returnIfDamaged(error);
 }

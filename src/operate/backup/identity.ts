@@ -9,12 +9,12 @@ import { type ClusterLogPosition, writeMarker } from './files.ts';
 const NEW_DIRECTORY_ADVICE = 'Choose a new directory. A cluster that was restored or recovered needs one, too.';
 
 /**
- * Checks that at least one responding node is known to the backup, and records the new nodes. Nodes are known by
- * their incarnations (random ids of their data directories), because a cluster that was deleted and recreated has the
- * same cluster id. Pass `isProven` to skip the check if a matching log entry has already identified the cluster.
+ * Checks that the backup knows at least one responding node, and records the new ones. Nodes are known by their
+ * incarnations (random ids of data directories), because a recreated cluster has the same cluster id. `isProven`
+ * skips the check if a matching log entry has already identified the cluster.
  *
- * Returns the path of a marker file that is never deleted, by which the caller can notice that the directory was
- * emptied. Throws `configuration`, or `unreachable` if a known node may be among those that do not respond.
+ * Returns the path of a permanent marker file, whose absence shows that the directory was emptied. Throws
+ * `configuration`, or `unreachable` if a known node may be among those that do not respond.
  */
 export async function verifyAndRecordNodes(dir: string, view: ClusterView, { isProven = false } = {}): Promise<string> {
   const statuses = view.answers.flatMap(({ status }) => status ?? []);
@@ -25,6 +25,7 @@ export async function verifyAndRecordNodes(dir: string, view: ClusterView, { isP
     .filter((name) => !incarnations.includes(name));
   // The backup has data, but knows none of the responding nodes.
   if (!isProven && snapshots.length + entriesFiles.length > 0 && newIncarnations.length === statuses.length) {
+    // Some member has not responded, and the backup may know that one.
     if (view.source?.members.some(({ id }) => !statuses.some((status) => status.id === id)))
       throw new RaftError('unreachable', `No node that this backup has seen before answers: ${view.responseSummary}.`);
     throw new RaftError(

@@ -1,5 +1,4 @@
-// Periodic maintenance of a backup directory: deciding when to take a snapshot, merging small files and deleting
-// leftovers.
+// Periodic maintenance of a backup: deciding when to take a snapshot, merging small files, deleting leftovers.
 
 import { rm, stat } from 'node:fs/promises';
 import { concatBytes } from '../../lib/bytes.ts';
@@ -9,28 +8,20 @@ import { HOUR_MS } from '../../lib/time.ts';
 import { type BackupListing, buildRestoreChain, type EntriesFile, listBackup, listRestoreChains } from './directory.ts';
 import { type EntryBatch, readEntriesFile, returnIfDamagedOrMissing, writeEntriesFile } from './files.ts';
 
-/**
- * How long a superseded or temporary file is retained. Anyone who copies the backup directory within this time gets
- * either the file or its replacement.
- */
+/** How long superseded and temporary files stay, so that a concurrent copy gets a file or its replacement. */
 const DELETION_DELAY_MS = HOUR_MS;
 
-/**
- * A busy cluster produces 200,000 files a day. Small files are merged in groups of up to this many files, or
- * `MERGE_BYTES_MAX` of uncompressed entries.
- */
+/** Small files are merged in groups of up to this many, because a busy cluster produces 200,000 a day. */
 const MERGE_FILES_MAX = 256;
+/** The uncompressed size at which a merged file is full. */
 const MERGE_BYTES_MAX = 16 * 1024 * 1024;
 const SMALL_FILE_BYTES = 64 * 1024;
 
-/**
- * A restore replays everything since the last snapshot, so a new one is due after this time. It is also due once the
- * entries files since then exceed both `SNAPSHOT_TRIGGER_BYTES_MIN` and the size of that snapshot.
- */
+/** A restore replays everything since the last snapshot, so this limits its duration. */
 const SNAPSHOT_AGE_MS_MAX = 24 * HOUR_MS;
 const SNAPSHOT_TRIGGER_BYTES_MIN = 64 * 1024 * 1024;
 
-/** Whether a new snapshot is due, judging by the age of the newest one and the size of the entries after it. */
+/** Whether the newest snapshot is too old, or the entries after it exceed both its size and a fixed minimum. */
 export async function isSnapshotDue(dir: string, nowMs: number, keepMs = Number.POSITIVE_INFINITY): Promise<boolean> {
   const backup = await listBackup(dir);
   const newestSnapshot = backup.snapshots.at(-1);
@@ -48,10 +39,7 @@ export async function sumFileSizes(files: readonly { readonly path: string }[]):
   return sum(sizes);
 }
 
-/**
- * Deletes unfinished files, and small files that have been merged. Verifies a merged file before deleting the files
- * that it replaces.
- */
+/** Deletes unfinished files, and small files that have been merged into an intact larger one. */
 export async function deleteLeftovers(dir: string, nowMs: number): Promise<void> {
   const backup = await listBackup(dir);
   for (const path of backup.temporaryPaths)
@@ -64,10 +52,7 @@ export async function mergeSmallFiles(dir: string): Promise<void> {
     await mergeConsecutiveSmallFiles(dir, entriesFiles);
 }
 
-/**
- * Deletes each entries file whose range lies within another file, if that covering file is intact and older than
- * `cutoffAtMs`.
- */
+/** Deletes each entries file whose range is covered by an intact file older than `cutoffAtMs`. */
 async function deleteSupersededFiles({ entriesFiles }: BackupListing, cutoffAtMs: number): Promise<void> {
   let coveringFile: EntriesFile | undefined;
   let canDelete: boolean | undefined;

@@ -8,10 +8,7 @@ import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
 import type { EntriesFile } from './directory.ts';
 import { createDamagedFileError, type EntryBatch, getEntryTimeMs } from './files.ts';
 
-/**
- * Replays a backup's entries on top of a snapshot. For state machines other than the key-value store, it tracks only
- * the log position.
- */
+/** Replays a backup's entries on a snapshot. Unless it is a key-value store, only the log position is tracked. */
 export class BackupReplay {
   readonly #startSnapshot: Snapshot;
   readonly #kvReplay: Replay | undefined;
@@ -21,8 +18,7 @@ export class BackupReplay {
   constructor(startSnapshot: Snapshot) {
     this.#startSnapshot = startSnapshot;
     this.#info = startSnapshot.info;
-    // `Replay` keeps its own copy of the values of the keys that it is told to track. Pass the empty key, which never
-    // exists, so that it keeps none.
+    // The second argument is a key whose values to track. The empty key never exists, so nothing is tracked.
     this.#kvReplay = isKvSnapshot(decodeSessionSnapshot(startSnapshot.state).machineSnapshot)
       ? new Replay(startSnapshot, '')
       : undefined;
@@ -36,10 +32,7 @@ export class BackupReplay {
     return this.#kvReplay?.hash;
   }
 
-  /**
-   * Whether the state after the last applied entry has been checked against a state hash that a node reported. Also
-   * true before any entry is applied, and for state machines that are not replayed.
-   */
+  /** Whether the current state has matched a node's state hash. Also true if no entry has been replayed. */
   get isHashVerified(): boolean {
     return this.#isHashVerified || this.#kvReplay === undefined;
   }
@@ -84,10 +77,7 @@ export class BackupReplay {
     return true;
   }
 
-  /**
-   * Returns the current state as a snapshot. Throws `unsupported` if entries were applied and the state machine is
-   * not the key-value store.
-   */
+  /** Throws `unsupported` if entries were applied and the state machine is not the key-value store. */
   toSnapshot(): Snapshot {
     const { index } = this.#startSnapshot.info;
     if (this.#info.index === index) return this.#startSnapshot;

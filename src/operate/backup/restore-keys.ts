@@ -13,10 +13,7 @@ import type { Snapshot } from '../../raft/model/snapshot.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
 import type { TargetCluster } from '../target-cluster.ts';
 
-/**
- * A key that differs between the live cluster (`now`) and a snapshot (`restored`). Null means that the key does not
- * exist there.
- */
+/** A key whose value differs between the cluster (`now`) and a snapshot (`restored`). Null means absent. */
 export interface KeyDifference {
   readonly key: string;
   readonly now: string | null;
@@ -28,24 +25,15 @@ export interface KeyDifference {
 export interface KeyComparison {
   /** The keys to restore, sorted. */
   readonly changes: readonly KeyDifference[];
-  /**
-   * Keys that differ, but have a lease in the snapshot or the cluster. They are not restored: such a key signals that
-   * its owner is alive, which a backup cannot know.
-   */
+  /** Keys that differ, but are not restored: their lease signals a live owner, which a backup cannot know. */
   readonly leasedKeys: readonly string[];
   /** Whether any key in the snapshot or the cluster has the prefix. */
-  readonly hasKeys: boolean;
-  /**
-   * Whether the snapshot comes from another cluster or history, and so is not an earlier state of the live cluster.
-   * The cluster id alone cannot show this: a recreated cluster can have the same id.
-   */
+  readonly hasMatchingKeys: boolean;
+  /** Whether the snapshot is not an earlier state of the live cluster. A recreated cluster can have the same id. */
   readonly isOtherCluster: boolean;
 }
 
-/**
- * Fetches a consistent snapshot of the cluster. A key listing would not do: a transaction can commit between two of
- * its pages.
- */
+/** Fetches a snapshot, because a key listing is not atomic: a transaction can commit between two pages. */
 export async function fetchLiveState(targetCluster: TargetCluster, timeoutMs: number): Promise<Snapshot> {
   const chunks = fetchClusterSnapshot(targetCluster.servers, targetCluster, timeoutMs);
   const snapshot = await readSnapshot(createStreamReader(chunks)).finally(() => chunks.return());
@@ -55,7 +43,6 @@ export async function fetchLiveState(targetCluster: TargetCluster, timeoutMs: nu
   });
 }
 
-/** Compares the keys with `prefix` in a backup's snapshot with those in the live cluster. */
 export function compareKeys(backupSnapshot: Snapshot, liveSnapshot: Snapshot, prefix: string): KeyComparison {
   const [savedState, liveState] = [decodeKvState(backupSnapshot), decodeKvState(liveSnapshot)];
   if (savedState === undefined) throw new RaftError('unsupported', 'This is not a backup of the key-value store.');
@@ -74,7 +61,7 @@ export function compareKeys(backupSnapshot: Snapshot, liveSnapshot: Snapshot, pr
     backupSnapshot.info.index > liveSnapshot.info.index;
   for (const { key, value, index } of liveState.items) {
     const item = savedItems.get(key);
-    // Within one history, a key that has not been written since the snapshot must be identical in the snapshot.
+    // If both have the same history, a key last written before the snapshot must be identical in the snapshot.
     isOtherCluster ||= index <= backupSnapshot.info.index && (item?.index !== index || item.value !== value);
     if (!key.startsWith(prefix)) continue;
     if (item?.value === value) differences.delete(key);
@@ -82,7 +69,7 @@ export function compareKeys(backupSnapshot: Snapshot, liveSnapshot: Snapshot, pr
   }
   const sortedDifferences = [...differences.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
   return {
-    hasKeys: savedPrefixKeyCount > 0 || sortedDifferences.length > 0,
+    hasMatchingKeys: savedPrefixKeyCount > 0 || sortedDifferences.length > 0,
     isOtherCluster,
     changes: sortedDifferences.filter(({ key }) => !keysWithLease.has(key)),
     leasedKeys: sortedDifferences.map(({ key }) => key).filter((key) => keysWithLease.has(key)),

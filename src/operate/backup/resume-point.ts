@@ -21,11 +21,11 @@ export interface ResumePoint extends ClusterLogPosition {
    * different histories. Empty if the backup does not have these entries.
    */
   readonly tail: readonly Entry[];
-  /** The snapshot at this position. Set only if no entries file ends here. */
+  /** The snapshot at this position. Set only if no file of log entries ends here. */
   readonly snapshot?: SnapshotInfo;
 }
 
-/** Returns the entries from the last timestamped one on, or none if no entry has a timestamp. See `ResumePoint.tail`. */
+/** Returns the entries from the last one that has a timestamp onward, or none if no entry has one. */
 export function sliceFromLastTimestamp(entries: readonly Entry[]): readonly Entry[] {
   const start = entries.findLastIndex((entry) => getEntryTimeMs(entry) !== undefined);
   return start < 0 ? [] : entries.slice(start);

@@ -31,10 +31,7 @@ export interface ClockReadings {
   readonly clusterNowMs: number;
 }
 
-/**
- * Deletes history that has expired according to both the file times and the entry timestamps. Both must agree,
- * because either clock can be wrong.
- */
+/** Deletes old files once both their file times and entry timestamps have expired: either clock can be wrong. */
 export class Retention {
   readonly #dir: string;
   readonly #keepMs: number;
@@ -61,8 +58,7 @@ export class Retention {
       const nextIndex = Math.min(baseSnapshot.index + 1, buildRestoreChain(baseSnapshot, backup).last);
       if ((await findRestoreProblem(backup, baseSnapshot, nextIndex)) !== undefined) continue;
       const bytes = await sumFileSizes(expiredFiles);
-      // The start marker names the oldest snapshot that must exist. Move it first, so that the deleted files are
-      // never reported as lost.
+      // The start marker names the oldest required snapshot. Move it first, or deleted files could seem lost.
       await moveStartMarker(backup, baseSnapshot.index);
       for (const { path } of expiredFiles) await rm(path, { force: true });
       this.#report({
@@ -76,7 +72,7 @@ export class Retention {
     }
   }
 
-  /** Whether a snapshot has expired by both its file time and its entry timestamp. Reports `kept` if the two disagree. */
+  /** Whether both a snapshot's file time and its timestamp have expired. Emits a `kept` event if they disagree. */
   async #isExpired(
     { path, index }: BackupSnapshotFile,
     snapshotTimeMs: number,
@@ -142,7 +138,7 @@ async function readSnapshotTime({ dir }: BackupListing, snapshot: BackupSnapshot
   return info instanceof RaftError ? null : info.timeMs;
 }
 
-/** Moves the start marker to `index`. Renames it if possible, because a full disk may have no room even for an empty file. */
+/** Prefers a rename, because a full disk may have no room even for an empty file. */
 async function moveStartMarker({ dir, startMarkers }: BackupListing, index: number): Promise<void> {
   const [marker, path] = [startMarkers.at(-1), getStartMarkerPath(dir, index)];
   if (marker === undefined) return await writeMarker(path);

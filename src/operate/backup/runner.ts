@@ -14,7 +14,7 @@ import { BackupSource } from './source.ts';
 import { findRestoreProblem } from './state-at.ts';
 import { BackupWriter, returnIfOutage } from './writer.ts';
 
-/** How often new entries are fetched. It is short enough that, if one node fails, another is tried within a second. */
+/** How often new entries are fetched: so often that, if one node fails, another is tried within a second. */
 const POLL_MS = 400;
 
 /** Outages shorter than this, such as elections, are not reported. */
@@ -28,7 +28,7 @@ const TEST_RESTORE_INTERVAL_MS = 3_600_000;
 
 export interface BackupOptions {
   readonly dir: string;
-  /** The retention period: how far back a restore must be possible. Default: forever. */
+  /** How far back a restore must be possible. Default: forever. */
   readonly keepMs?: number | undefined;
   /** Whether to return once everything that was committed at the start is saved. */
   readonly isOnce?: boolean;
@@ -69,10 +69,10 @@ class BackupRunner {
   readonly #retention: Retention | undefined;
   /** `following`: caught up with the cluster. `waiting`: an outage has been reported. */
   #state: 'starting' | 'following' | 'waiting' = 'starting';
-  #stepQueue: Promise<unknown> = Promise.resolve();
+  #fetchQueue: Promise<unknown> = Promise.resolve();
   #hasPruned = false;
-  /** Start time of the last step, or -Infinity if it failed. */
-  #lastStepStartedAtMs = Number.NEGATIVE_INFINITY;
+  /** -Infinity if the last fetch failed. */
+  #lastFetchStartedAtMs = Number.NEGATIVE_INFINITY;
   #lastSuccessAtMs = performance.now();
   #lastTestRestoreAtMs = Number.NEGATIVE_INFINITY;
 
@@ -84,10 +84,7 @@ class BackupRunner {
     this.#retention = keepMs === undefined ? undefined : new Retention(dir, keepMs, report);
   }
 
-  /**
-   * Runs the fetch and maintenance loops concurrently, so that a long snapshot download does not delay new entries.
-   * If one loop fails, both stop.
-   */
+  /** The loops run concurrently, so that a snapshot download does not delay entries. If one fails, both stop. */
   async run(): Promise<void> {
     const loopExited = new AbortController();
     const stopSignal = AbortSignal.any([this.#options.stopSignal, loopExited.signal]);
@@ -114,7 +111,7 @@ class BackupRunner {
     for (let isFinalFetch = false; !isFinalFetch; ) {
       isFinalFetch = stopSignal.aborted;
       const startedAtMs = performance.now();
-      const result = await this.#enqueueStep();
+      const result = await this.#enqueueFetch();
       if (result === 'more') continue;
       if (result === 'current') {
         if (this.#state !== 'following') report({ type: 'following', index: this.#writer.lastSavedIndex });
@@ -127,10 +124,10 @@ class BackupRunner {
     }
   }
 
-  /** Saves all entries up to `index`. Unlike `#runFetchLoop`, throws if an outage lasts longer than `OUTAGE_GRACE_MS`. */
+  /** Saves all entries up to `index`. Throws if an outage lasts longer than `OUTAGE_GRACE_MS`. */
   async #catchUp(index: number): Promise<void> {
     for (let failingSinceMs: number | undefined; ; ) {
-      const result = await this.#enqueueStep();
+      const result = await this.#enqueueFetch();
       if (result === 'current' && this.#writer.lastSavedIndex >= index) return;
       failingSinceMs = result === 'more' ? undefined : (failingSinceMs ?? performance.now());
       if (failingSinceMs === undefined) continue;
@@ -141,12 +138,11 @@ class BackupRunner {
   }
 
   /**
-   * Queues a step, which saves the next page of entries. Returns `more` if further entries are waiting, `current` if
-   * the backup has caught up, or the error of an outage. The queue is needed because a snapshot calls `#catchUp`
-   * while the fetch loop runs.
+   * Saves the next page of entries. Returns `more` if others are waiting, `current` if caught up, or the error of an
+   * outage. Fetches are queued because `#addSnapshot` also fetches, while the fetch loop runs.
    */
-  #enqueueStep(): Promise<'more' | 'current' | RaftError> {
-    const step = this.#stepQueue.then(() =>
+  #enqueueFetch(): Promise<'more' | 'current' | RaftError> {
+    const queuedFetch = this.#fetchQueue.then(() =>
       this.#saveNextPage()
         .catch(async (error: unknown) => {
           if (toRaftError(error).code !== 'disk-full') throw error;
@@ -155,19 +151,19 @@ class BackupRunner {
         })
         .catch(returnIfOutage),
     );
-    this.#stepQueue = step;
-    return step;
+    this.#fetchQueue = queuedFetch;
+    return queuedFetch;
   }
 
   async #saveNextPage(): Promise<'more' | 'current'> {
     const startedAtMs = performance.now();
     // After an outage, or if this process was suspended, the cluster or the directory may have been replaced.
-    const followsRecentStep = startedAtMs - this.#lastStepStartedAtMs < OUTAGE_GRACE_MS;
-    this.#lastStepStartedAtMs = Number.NEGATIVE_INFINITY;
-    if (!followsRecentStep) await this.#writer.checkCluster();
+    const followsRecentFetch = startedAtMs - this.#lastFetchStartedAtMs < OUTAGE_GRACE_MS;
+    this.#lastFetchStartedAtMs = Number.NEGATIVE_INFINITY;
+    if (!followsRecentFetch) await this.#writer.checkCluster();
     if (!this.#hasPruned) await this.#prune();
     const result = await this.#writer.saveNextPage();
-    [this.#lastStepStartedAtMs, this.#lastSuccessAtMs] = [startedAtMs, performance.now()];
+    [this.#lastFetchStartedAtMs, this.#lastSuccessAtMs] = [startedAtMs, performance.now()];
     return result;
   }
 

@@ -14,26 +14,25 @@ import type { TargetCluster } from '../target-cluster.ts';
 import { createDivergedHistoryError } from './identity.ts';
 import { sliceFromLastTimestamp } from './resume-point.ts';
 
-/** How long a node may send nothing before the next one is tried. The timeout doubles if no node can serve the request. */
+/** How long a node may send nothing before the next is tried. Doubles if no node can serve the request. */
 const READ_TIMEOUT_MS = { min: 500, max: 16_000 } as const;
 
 /** How long to wait for an unreachable node that may still have entries that the others have compacted. */
 const UNREACHABLE_NODE_WAIT_MS = 10_000;
 
-/** Timeout for reading a node's clock. */
 const CLOCK_READ_TIMEOUT_MS = 2_000;
 
-/** A request for this index returns no entries, so it is the cheapest way to read a node's clock from the `Date` header. */
+/** A request for this index returns no entries: the cheapest way to read a node's clock (the `Date` header). */
 const INDEX_BEYOND_ANY_LOG = 10 ** 15 - 1;
 
 interface PageRequirements {
-  /** A node that lacks the entry at this index is stale. */
+  /** The node must have the entries up to this index; otherwise it is stale. */
   readonly throughIndex: number;
   /** Entries that the backup already has, and that the page must start with (see `ResumePoint.tail`). */
   readonly tail?: readonly Entry[];
 }
 
-/** Reads entries and snapshots from a cluster for a backup. Sticks to one node as long as that node has all committed entries. */
+/** Reads entries and snapshots for a backup. Sticks to one node as long as it has all committed entries. */
 export class BackupSource {
   readonly clusterId: string | undefined;
   readonly #targetCluster: TargetCluster;
@@ -96,10 +95,7 @@ export class BackupSource {
     );
   }
 
-  /**
-   * Fetches the entries from the last timestamped one up to `throughIndex` (see `ResumePoint.tail`). Empty if no node
-   * can serve them.
-   */
+  /** Fetches the entries from the last timestamped one up to `throughIndex`. Empty if no node can serve them. */
   async readTail(throughIndex: number): Promise<readonly Entry[]> {
     for (let from = throughIndex; from > 0; from--) {
       const page = await this.readPage(from, { throughIndex }).catch(ignoreCompactedOrUnsupported);
@@ -110,10 +106,7 @@ export class BackupSource {
     return [];
   }
 
-  /**
-   * Returns the earliest time on the nodes' clocks, or NaN if no node responds. All nodes are asked, because a single
-   * one may share its clock with the host of the backup.
-   */
+  /** Returns NaN if no node responds. Queries all nodes, because one may share its clock with the backup's host. */
   async readEarliestClockMs(): Promise<number> {
     const request = { from: INDEX_BEYOND_ANY_LOG, idleTimeoutMs: CLOCK_READ_TIMEOUT_MS };
     const pages = await Promise.all(
@@ -156,8 +149,7 @@ export class BackupSource {
     const view = await fetchClusterView({ ...this.#targetCluster, servers }, 0);
     if (view.leader === undefined) return view;
     this.#servers = rankServers(view);
-    // The cluster may have been rolled back, though not behind the backup's position. Do not require entries that the
-    // leader no longer has.
+    // The cluster may have been rolled back, so do not require entries that the leader no longer has.
     this.#highestCommitIndex = Math.min(this.#highestCommitIndex, view.leader.lastIndex);
     return view;
   }
@@ -183,10 +175,7 @@ export class BackupSource {
   }
 }
 
-/**
- * Whether a page is usable. A page from a stale node is usable if it contains new entries. Throws `configuration` if
- * the cluster has a different history.
- */
+/** A stale node's page is usable only if it has new entries. Throws `configuration` if it contradicts `tail`. */
 function isPageUsable(
   { entries, commitIndex }: FetchedLog,
   { throughIndex, tail = [] }: PageRequirements,
@@ -202,16 +191,13 @@ function isPageUsable(
   throw createDivergedHistoryError(`its entry ${mismatchedEntry.index} differs`);
 }
 
-/**
- * A `catch` handler that ignores errors meaning that the nodes have compacted the entries, or that their release
- * cannot serve entries.
- */
+/** A `catch` handler for nodes that have compacted the entries, or whose release cannot serve entries. */
 function ignoreCompactedOrUnsupported(error: unknown): undefined {
   const { code } = toRaftError(error);
   if (code !== 'compacted' && code !== 'unsupported') throw error;
 }
 
-/** Orders the servers for reading: responding followers, then the leader (which has the most work), then unresponsive nodes. */
+/** Orders the servers for reading: followers, then the leader (which is busiest), then unresponsive nodes. */
 function rankServers({ answers, known }: ClusterView): string[] {
   const rank = ({ status }: (typeof answers)[number]) => (status === undefined ? 2 : Number(status.role === 'leader'));
   return answers
@@ -220,10 +206,7 @@ function rankServers({ answers, known }: ClusterView): string[] {
     .map(({ url }) => url);
 }
 
-/**
- * Picks the most informative failure. Any other error, such as a rejection, is reported only if no node is merely
- * unavailable.
- */
+/** Prefers the listed codes: another error, such as a rejection, matters only if no node is merely unavailable. */
 function pickFailureToReport(failures: readonly RaftError[]): RaftError {
   const findByCode = (code: string) => failures.find((failure) => failure.code === code);
   return requirePresent(

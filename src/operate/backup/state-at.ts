@@ -35,7 +35,7 @@ export function restoreStateAt(backup: BackupListing, index: number): Promise<Sn
   return replayTo(backup, index, (replay) => replay.toSnapshot());
 }
 
-/** Test-restores the state after entry `index` from the snapshot `base`. Returns the error, or undefined on success. */
+/** Test-restores the state after entry `index` from `baseSnapshot`. Returns the error, if any. */
 export function findRestoreProblem(
   backup: BackupListing,
   baseSnapshot: BackupSnapshotFile,
@@ -44,7 +44,7 @@ export function findRestoreProblem(
   return replayTo({ ...backup, snapshots: [baseSnapshot] }, index, () => undefined).catch(returnIfDamagedOrMissing);
 }
 
-/** Replays up to `index` and returns the result of `getResult`. If a file is damaged, tries again without it. */
+/** Replays up to `index` and calls `getResult`. If a file is damaged, tries again without that file. */
 async function replayTo<T>(backup: BackupListing, index: number, getResult: (replay: BackupReplay) => T): Promise<T> {
   let firstDamageError: RaftError | undefined;
   for (let remainingBackup = backup; ; ) {
@@ -135,14 +135,16 @@ async function feedTimestamps(
 type EntryTime = readonly [index: number, timeMs: number];
 
 /**
- * Returns the timestamps in `file` that the search needs: at least those where the log crosses the target time. Reads
- * only the header if its time range shows that the file has no crossing. `timesMs` is that range, as [earliest,
- * latest].
+ * Returns the timestamps in `file` that the search needs. If the header's time range shows that the log does not
+ * cross the target time in this file, reads nothing more.
  */
-async function readEntryTimes(file: EntriesFile, { timeMs, isPastTarget }: TimeSearch): Promise<readonly EntryTime[]> {
-  const { timesMs } = await readEntriesHeader(file);
-  if (timesMs === null || (isPastTarget && timesMs[0] > timeMs)) return [];
-  if (timesMs[1] <= timeMs) return [[file.last, timesMs[1]]];
+async function readEntryTimes(
+  file: EntriesFile,
+  { timeMs: targetMs, isPastTarget }: TimeSearch,
+): Promise<readonly EntryTime[]> {
+  const { timesMs: timeRangeMs } = await readEntriesHeader(file);
+  if (timeRangeMs === null || (isPastTarget && timeRangeMs[0] > targetMs)) return [];
+  if (timeRangeMs[1] <= targetMs) return [[file.last, timeRangeMs[1]]];
   return (await readEntriesFile(file)).entries.flatMap((entry): EntryTime[] => {
     const entryTimeMs = getEntryTimeMs(entry);
     return entryTimeMs === undefined ? [] : [[entry.index, entryTimeMs]];

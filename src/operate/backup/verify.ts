@@ -16,7 +16,7 @@ import { BackupReplay } from './replay.ts';
 export interface BackupVerifyResult extends BackupContents {
   readonly ok: boolean;
   readonly problems: readonly string[];
-  /** How many times the replayed state matched a node's state hash. 0 for state machines other than the key-value store. */
+  /** How many times the replayed state matched a node's state hash. 0 unless it is a key-value store. */
   readonly hashes: number;
 }
 
@@ -84,7 +84,7 @@ class BackupVerifier {
     };
   }
 
-  /** Runs `check`. If `file` turns out to be damaged or missing, records that and marks the file as unusable. */
+  /** Runs `check`, and marks `file` as unusable if it turns out to be damaged or missing. */
   async #runCheck(file: object, check: () => Promise<void>): Promise<void> {
     try {
       await check();
@@ -136,10 +136,7 @@ class BackupVerifier {
     this.#replay = snapshotState;
   }
 
-  /**
-   * Extends the last restorable range to the replay's position. Call it only after the state has matched a hash, or
-   * if no further hash can check it.
-   */
+  /** Extends the last restorable range. Call it only once the state has matched a hash, or no hash follows. */
   #extendLastRange(): void {
     const [range, info] = [this.#ranges.at(-1), this.#replay?.info];
     if (range !== undefined && info !== undefined && info.index > range.to.index)

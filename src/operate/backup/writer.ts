@@ -1,5 +1,5 @@
-// Writes a continuous backup. The resume point is the last saved log position. Its tail is the entries from the last
-// timestamped one up to that position: a cluster whose log has the same tail has the same history.
+// Writes a continuous backup. The resume point is the last saved log position. The `tail` is the last timestamped
+// entry and all entries after it: a cluster whose log has the same tail has the same history.
 
 import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -47,7 +47,6 @@ export class BackupWriter {
     this.#report = report;
   }
 
-  /** The last saved index, or 0 if there is none. */
   get lastSavedIndex(): number {
     return this.#resumePoint?.index ?? 0;
   }
@@ -59,10 +58,7 @@ export class BackupWriter {
     });
   }
 
-  /**
-   * Reloads the resume point if the directory is ahead of it: another process may have continued the backup. Throws
-   * `configuration` if the backup has another cluster id.
-   */
+  /** Another process may have continued the backup. Throws `configuration` if it has another cluster id. */
   async #reloadAndCheckResumePoint(): Promise<void> {
     this.throwIfDirectoryGone();
     const backup = await listBackup(this.#dir);
@@ -89,10 +85,7 @@ export class BackupWriter {
     if (historyMatch instanceof RaftError) throw historyMatch;
   }
 
-  /**
-   * Whether the cluster's log proves that it has the backup's history. False if that cannot be proven. Throws
-   * `configuration` if the histories differ.
-   */
+  /** Whether the cluster's log proves that it has the backup's history. Throws `configuration` if it differs. */
   async #canProveSameHistory({ index, tail, snapshot }: ResumePoint): Promise<boolean> {
     if (tail.length > 0) return (await this.#source.readAfter(tail)) !== undefined;
     if (snapshot !== undefined && !canTailPrecedeSnapshot(await this.#source.readTail(index), snapshot))
@@ -121,8 +114,8 @@ export class BackupWriter {
   }
 
   /**
-   * Whether a cluster that was idle at the last poll still has no new entries. Always false if comparing histories is
-   * cheap. It is expensive if the tail is large, or if there is none and a snapshot would be needed.
+   * Whether an idle cluster still has no new entries. This avoids comparing histories if that is expensive: if the
+   * tail is large, or empty so that a snapshot would be needed. Otherwise always false.
    */
   async #isStillIdle(resumePoint: ResumePoint): Promise<boolean> {
     const isComparisonCheap = resumePoint.tail.length > 0 && sumCommandBytes(resumePoint.tail) <= POLLED_TAIL_BYTES_MAX;
@@ -146,8 +139,7 @@ export class BackupWriter {
     });
     const { clusterId, index, term } = snapshot;
     const { entriesFiles, gaps, startMarkers } = await listBackup(this.#dir);
-    // Start the gap after the highest saved entry, even if an earlier file was lost: a lost file must not be recorded
-    // as a gap.
+    // Start the gap after the highest saved entry, so that an earlier lost file is not recorded as a gap.
     const gapStartIndex =
       1 + [...entriesFiles, ...gaps].reduce((max, { last }) => Math.max(max, last), startMarkers.at(-1)?.index ?? 0);
     if (gapStartIndex <= index) await writeMarker(getGapMarkerPath(this.#dir, gapStartIndex, index));
@@ -161,10 +153,7 @@ export class BackupWriter {
     return 'current';
   }
 
-  /**
-   * Saves a snapshot. May run concurrently with `saveNextPage`. The snapshot is accepted only after `catchUp` has
-   * saved the entries that lead up to it.
-   */
+  /** May run concurrently with `saveNextPage`. `catchUp` must save the entries that lead up to the snapshot. */
   async addSnapshot(catchUp: (index: number) => Promise<void>): Promise<void> {
     const { snapshot, tail } = await this.#downloadSnapshot(async ({ index }) => {
       await catchUp(index);
@@ -173,10 +162,7 @@ export class BackupWriter {
     if (tail.length > 0) await writeAnchor(this.#dir, snapshot.index, tail);
   }
 
-  /**
-   * Downloads and saves a snapshot. `verifyHistory` must throw unless the cluster has the backup's history. The
-   * snapshot is then checked against the cluster's log at its index.
-   */
+  /** Downloads, checks and saves a snapshot. `verifyHistory` must throw if the cluster has another history. */
   async #downloadSnapshot(
     verifyHistory: (info: SnapshotInfo) => Promise<void>,
   ): Promise<{ snapshot: SnapshotInfo; tail: readonly Entry[] }> {
@@ -213,10 +199,7 @@ export class BackupWriter {
   }
 }
 
-/**
- * Whether a fresh snapshot can continue the backup. Such a snapshot contains every acknowledged write, so within one
- * history it is never behind the resume point.
- */
+/** A fresh snapshot contains every acknowledged write, so it is behind the backup only in another history. */
 function canSnapshotFollow(info: SnapshotInfo, { index, term, snapshot }: ResumePoint): boolean {
   if (info.index !== index) return info.index > index && info.term >= term;
   return info.term === term && (snapshot === undefined || snapshot.timeMs === info.timeMs);
@@ -235,7 +218,7 @@ function sumCommandBytes(entries: readonly Entry[]): number {
   return sum(entries.map(({ command }) => command.length));
 }
 
-/** A `catch` handler that returns an outage error and rethrows all others. */
+/** A `catch` handler: returns the error if it shows an outage, and rethrows it otherwise. */
 export function returnIfOutage(error: unknown): RaftError {
   if (isOutage(error)) return error;
   throw error;

@@ -25,8 +25,7 @@ export function computeAvailability(observation: EtcdObservation): Availability 
   const disconnectedFollowers = serving.filter(
     (member) => member.isMissingPeerTraffic && member !== observation.leader,
   );
-  // Followers that are disconnected from each other cannot vote for each other, so exclude all but one of them. If
-  // there is only one such follower, exclude it.
+  // Disconnected followers cannot vote for each other: exclude all but one of them, but at least one.
   const excludedCount = disconnectedFollowers.length === 0 ? 0 : Math.max(1, disconnectedFollowers.length - 1);
   return {
     voterCount,
@@ -55,8 +54,8 @@ export function classifyEtcdWrites(observation: EtcdObservation): ClusterOvervie
 }
 
 /**
- * Whether a member is down: it has never started, it does not respond, or it refuses connections and its peers have
- * lost it too. No response counts by itself, because peers do not notice a paused or hung process.
+ * Whether a member is down. A refused connection counts only if the peers have lost the member too. A timeout
+ * (`silent`) counts by itself, because peers do not notice a paused or hung process.
  */
 export function isDown({ probeFailure, isConnected, hasStarted }: EtcdMember): boolean {
   if (!hasStarted || probeFailure?.type === 'silent') return true;
@@ -72,10 +71,10 @@ export function isUpButUnreachable({ probeFailure, isConnected }: EtcdMember): b
 function isServing(member: EtcdMember, { leader, hasLeader }: EtcdObservation): boolean {
   if (!hasLeader || (leader !== null && isDown(leader))) return false;
   if (!isMemberRunning(member)) return isUpButUnreachable(member);
-  const { facts } = member;
+  const { reported } = member;
   // The peers receive nothing from this follower, so its acknowledgements do not reach the leader.
   if (member !== leader && member.isHeard === false) return false;
-  return facts.hasLeader && (facts.leaderId === null || leader === null || facts.leaderId === leader.id);
+  return reported.hasLeader && (reported.leaderId === null || leader === null || reported.leaderId === leader.id);
 }
 
 function isKnownNotServing(member: EtcdMember, observation: EtcdObservation): boolean {

@@ -5,10 +5,7 @@ import type { MemberTlsOptions } from './member-client.ts';
 
 const CLIENT_AUTH_OID = '1.3.6.1.5.5.7.3.2';
 
-/**
- * Returns what is wrong with this client's certificate as a clause, or undefined if no defect is visible. etcd does
- * not report why it rejects one.
- */
+/** Describes a visible defect of this client's certificate, if any. etcd does not report why it rejects one. */
 export function diagnoseClientCertificate({ cert, ca }: MemberTlsOptions): string | undefined {
   if (typeof cert !== 'string') return undefined;
   const certificate = new X509Certificate(cert);

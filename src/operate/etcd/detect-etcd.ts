@@ -43,8 +43,7 @@ export async function detectEtcd(
     // etcd closes a plain HTTP connection to a TLS port without a response, whereas our own nodes respond.
     const needsHttps = firstResult === 'closed' && url.startsWith('http:');
     const probeResult = needsHttps ? await probeVersion(unverifiedClient, toHttpsUrl(url)) : firstResult;
-    // With TLS 1.3, a server rejects a client without a certificate only after the connection is established.
-    // `certificate` means that one is required.
+    // With TLS 1.3, a server that requires a client certificate accepts the connection, and then closes it.
     if (probeResult === 'closed' && tls.cert === undefined) return 'certificate' as const;
     hasResponse ||= probeResult !== undefined;
     if (probeResult === 'grpc') grpcUrl = url;
@@ -94,13 +93,9 @@ function createUnsupportedProgramError(
 }
 
 /**
- * Requests `/version` to identify the program. Returns:
- * - true for etcd
- * - false for any other JSON response, as from our own nodes
- * - `other` for a program that does not respond with JSON
- * - `grpc` for one that speaks only HTTP/2
- * - `closed` if the server closed the connection after the request
- * - undefined if nothing responds
+ * Identifies the program by `/version`. Returns true for etcd, false for other JSON (as from our own nodes), `other`
+ * for a response that is not JSON, `grpc` if it speaks only HTTP/2, `closed` if it closed the connection after the
+ * request, and undefined if nothing responds.
  */
 async function probeVersion(
   client: MemberClient,
@@ -123,10 +118,7 @@ function toHttpsUrl(url: string): string {
   return url.replace(/^http:/, 'https:');
 }
 
-/**
- * Returns the status of the Consul, Nomad or Vault server at `url`, if there is one. `getUnverified` accepts any
- * certificate and only identifies the program. The state comes only from `getVerified`.
- */
+/** Probes for Consul, Nomad or Vault. `getUnverified` accepts any certificate, so it only identifies them. */
 async function probeHashicorpServer(
   url: string,
   getUnverified: HttpGet,

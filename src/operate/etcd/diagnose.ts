@@ -55,10 +55,7 @@ const findExpiringEtcdCertificates: EtcdRule = ({ atMs, members }) =>
     return [{ code: 'certificate-expires', nodes: [member], message, suggestions: [{ text }] }];
   });
 
-/**
- * Reports members that are known only from peer metrics: the member list is unavailable, and the user did not give
- * their addresses.
- */
+/** Reports members that are known only from peer metrics: no member list or flag gives their addresses. */
 const findMembersWithoutAddress: EtcdRule = ({ unknownPeerCount, members }) => {
   if (unknownPeerCount === 0) return [];
   const message = `The cluster has ${pluralize(unknownPeerCount, 'more member')}, whose ${unknownPeerCount === 1 ? 'address is' : 'addresses are'} not known: ${formatNodeNames(members.filter(isMemberRunning))} does not give the list.`;
@@ -93,7 +90,7 @@ const RULES: readonly EtcdRule[] = [
   findUnlistedAddresses,
 ];
 
-/** Runs all rules and returns the problems of an etcd cluster, root cause first. `etcdctl` formats suggested commands. */
+/** Returns the problems of an etcd cluster, root cause first. `etcdctl` formats suggested commands. */
 export function diagnoseEtcd(observation: EtcdObservation, etcdctl: EtcdRuleContext['etcdctl']): readonly Problem[] {
   const applyRule = (rule: EtcdRule, explained: ReadonlySet<EtcdMember>) =>
     rule(observation, { explainedMembers: explained, etcdctl });

@@ -15,19 +15,15 @@ import { buildEtcdOverview } from './overview.ts';
 import { CERTIFICATE_REJECTED_REASON, needsLogin, pollMember, ROOT_ONLY_REASON } from './poll-member.ts';
 import { KEEP_ALIVE_WINDOW_MS } from './traffic.ts';
 
-/** A member that takes longer than this to respond counts as unresponsive. */
 const RESPONSE_TIMEOUT_MS = 2_500;
 
 /** Interval between fetches of the metrics and the member list. */
 const METRICS_INTERVAL_MS = 5_000;
 
-/**
- * Delay before the metrics are read a second time. Some facts need two readings, such as disk latency and which
- * members hear from each other.
- */
+/** Delay before a second scrape of the metrics. Disk latency and traffic between members need two scrapes. */
 const SECOND_READING_DELAY_MS = 1_000;
 
-/** How long to wait for a new leader. An election takes one or two election timeouts, of one second by default. */
+/** How long to wait for a new leader. An election takes one or two election timeouts (1 s each by default). */
 const ELECTION_WAIT_MS = 2_500;
 const ELECTION_POLL_MS = 500;
 
@@ -66,8 +62,7 @@ export class EtcdWatcher {
     if (this.#lastObservation === undefined) await this.#runFirstPoll(waitMs);
     else {
       await this.#pollAll(waitMs, METRICS_INTERVAL_MS);
-      // Poll the responsive members again for evidence: which are still connected to the failed member, and whether
-      // there is a new leader.
+      // Poll the responsive members again, to see which still hear from the failed one, and who leads now.
       if (this.#hasNewProblem(this.#lastObservation)) {
         await this.#pollResponsive(0);
         await delay(SECOND_READING_DELAY_MS);
@@ -98,11 +93,11 @@ export class EtcdWatcher {
     this.#client.close();
   }
 
-  /** Polls twice, because some facts need two readings, and then waits briefly if an election is under way. */
+  /** Polls twice, because rates need two readings, and then waits briefly if an election is under way. */
   async #runFirstPoll(waitMs: number): Promise<void> {
     await this.#pollAll(waitMs, 0);
     if (this.#listSuccessfulPolls().length === 0) return;
-    // With two or more followers, wait longer to see whether they hear from each other: they exchange only keep-alives.
+    // Followers exchange only keep-alives, so it takes longer to see whether they hear from each other.
     const hasSeveralFollowers = this.#buildObservation().members.filter(isMemberRunning).length > 2;
     await delay(hasSeveralFollowers ? KEEP_ALIVE_WINDOW_MS : SECOND_READING_DELAY_MS);
     await this.#pollResponsive(0);
@@ -113,11 +108,11 @@ export class EtcdWatcher {
     }
   }
 
-  /** Whether a member that was healthy in the last poll is now unresponsive, has no leader, or follows a different one. */
+  /** Whether a member that was healthy in the last poll is now unresponsive, or does not follow the leader. */
   #hasNewProblem(previous: EtcdObservation): boolean {
     const isHealthy = ({ members, leader }: EtcdObservation, id: string | null): boolean => {
-      const facts = members.find((member) => member.id === id)?.facts;
-      return facts?.hasLeader === true && (facts.leaderId ?? leader?.id) === leader?.id;
+      const reported = members.find((member) => member.id === id)?.reported;
+      return reported?.hasLeader === true && (reported.leaderId ?? leader?.id) === leader?.id;
     };
     const current = this.#buildObservation();
     return current.members.some(({ id }) => isHealthy(previous, id) && !isHealthy(current, id));
@@ -132,10 +127,7 @@ export class EtcdWatcher {
     return members.some(isMemberRunning) && isLeaderless && 2 * upCount > voters.length;
   }
 
-  /**
-   * Polls the given addresses, then the client URLs of the members that did not respond at one of them. Metrics
-   * younger than `metricsMaxAgeMs` are reused; 0 always fetches them.
-   */
+  /** Polls the given addresses, then the other members' client URLs. Reuses metrics up to `metricsMaxAgeMs` old. */
   async #pollAll(waitMs: number, metricsMaxAgeMs: number): Promise<void> {
     const startedAtMs = performance.now();
     const { urls } = this.#target;
@@ -189,7 +181,7 @@ export class EtcdWatcher {
   }
 
   #buildObservation(): EtcdObservation {
-    return buildEtcdObservation(this.#poller.listWithOverdueFlag(), Date.now());
+    return buildEtcdObservation(this.#poller.listWithLateFlag(), Date.now());
   }
 
   /** Throws `not-permitted` if no member accepts this client, since the cluster's state is then unknown. */
@@ -226,10 +218,7 @@ export class EtcdWatcher {
   }
 }
 
-/**
- * Returns a string that changes whenever the members' data hashes may have changed: when the membership or a revision
- * changes.
- */
+/** Returns a string that changes with the membership or a revision, and so whenever data hashes may change. */
 function computeDataFingerprint({ members }: EtcdObservation): string {
-  return JSON.stringify(members.map(({ id, name, isLearner, facts }) => [id, name, isLearner, facts?.revision]));
+  return JSON.stringify(members.map(({ id, name, isLearner, reported }) => [id, name, isLearner, reported?.revision]));
 }

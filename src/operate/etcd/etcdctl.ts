@@ -9,11 +9,7 @@ export interface EtcdctlOptions {
   readonly flagsFromEnvironment: readonly string[];
 }
 
-/**
- * Formats an `etcdctl` command that can be pasted into a shell. `etcdctl` exits if both a flag and its environment
- * variable are set, so a setting that comes from the environment is written as a variable assignment instead of a
- * flag.
- */
+/** `etcdctl` exits if both a flag and its variable are set, so settings from the environment stay variables. */
 export function formatEtcdctlCommand(
   { flags, flagsFromEnvironment }: EtcdctlOptions,
   members: readonly EtcdMember[],
@@ -31,10 +27,7 @@ export function formatEtcdctlCommand(
   ].join(' ');
 }
 
-/**
- * Adds `--user=root`, for a cluster that has rejected this client; `etcdctl` prompts for the password. Keeps
- * `ETCDCTL_USER` if it is set, because that user was not tried.
- */
+/** `etcdctl` will prompt for root's password. Keeps `ETCDCTL_USER` if set, because that user was not tried. */
 export function addRootUser(options: EtcdctlOptions): EtcdctlOptions {
   return options.flagsFromEnvironment.includes('user')
     ? options
@@ -45,10 +38,7 @@ function toEnvironmentVariable(name: string): string {
   return `ETCDCTL_${name.toUpperCase().replaceAll('-', '_')}`;
 }
 
-/**
- * Returns a member's gRPC URL, for `etcdctl`. It can differ from the polled URL: with `--listen-client-http-urls`, a
- * member serves HTTP and gRPC on different ports.
- */
+/** The gRPC URL can differ from the polled one: `--listen-client-http-urls` moves HTTP to another port. */
 function getGrpcEndpoint({ url, clientUrls }: EtcdMember): string {
   if (clientUrls.includes(url)) return url;
   return clientUrls.find((each) => new URL(each).hostname === new URL(url).hostname) ?? url;

@@ -2,7 +2,7 @@ import type { ClusterEvent } from '../health/overview.ts';
 import { getGauge } from './metrics.ts';
 import type { EtcdMember, EtcdObservation } from './observation.ts';
 
-/** Returns an event for each member's process start, and one for any change of leader since the previous poll, newest first. */
+/** Returns each member's process start, and any change of leader since the previous poll, newest first. */
 export function collectEtcdEvents(
   current: EtcdObservation,
   previous: EtcdObservation | undefined,
@@ -15,7 +15,7 @@ export function collectEtcdEvents(
     return startedAtMs === undefined ? [] : [{ atMs: startedAtMs, node: member.name, ...details }];
   });
   if (previous !== undefined && leader !== null && leader.id !== previous.leader?.id) {
-    const term = Math.max(0, ...members.map(({ facts }) => facts?.term ?? 0));
+    const term = Math.max(0, ...members.map(({ reported }) => reported?.term ?? 0));
     const base = { atMs, node: leader.name };
     // Use `other` if the term is unknown: consumers take a `role` event without a term for the loss of a leader.
     events.push(

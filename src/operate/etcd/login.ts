@@ -29,7 +29,6 @@ export class EtcdLogin {
     this.#urls = urls;
   }
 
-  /** The current token; undefined before the first login. */
   get token(): string | undefined {
     return this.#token;
   }
@@ -44,7 +43,7 @@ export class EtcdLogin {
    * or no member can authenticate. Throws `not-permitted` if the name or password is rejected.
    */
   async renew(rejectedToken: string | undefined): Promise<void> {
-    // Already renewed: every member rejects the old token, but one login is enough.
+    // Already renewed. All members reject the old token at once, but one login is enough.
     if (this.#token !== rejectedToken) return;
     if (this.#pendingLogin === undefined && performance.now() - this.#lastAttemptAtMs >= RETRY_INTERVAL_MS) {
       this.#lastAttemptAtMs = performance.now();

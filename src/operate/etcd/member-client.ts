@@ -11,7 +11,7 @@ import type { MemberRequest } from './requests.ts';
 /** TLS options, with certificates in PEM. Without `ca`, the system's certificate authorities are trusted. */
 export type MemberTlsOptions = Pick<AgentOptions, 'ca' | 'cert' | 'key' | 'rejectUnauthorized'>;
 
-/** Interval at which TLS connections are reopened. Only a new handshake shows that a certificate was renewed or has expired. */
+/** How often TLS connections are reopened: only a handshake shows that a certificate was renewed or expired. */
 const HANDSHAKE_INTERVAL_MS = 60_000;
 
 interface MemberConnection {
@@ -22,10 +22,7 @@ interface MemberConnection {
   validity?: Validity;
 }
 
-/**
- * Sends HTTP requests to etcd members. Keeps one connection to each, because a TLS handshake costs a member more than
- * a response.
- */
+/** An HTTP client that keeps one connection per etcd member, because a TLS handshake costs more than a response. */
 export class MemberClient {
   readonly #tls: MemberTlsOptions;
   readonly #connections = new Map<string, MemberConnection>();
@@ -34,7 +31,7 @@ export class MemberClient {
     this.#tls = tls;
   }
 
-  /** Sends one request. Never rejects: a failure is returned as an `ExchangeResult`. */
+  /** Never rejects: a failure is returned as an `ExchangeResult`. */
   async send(
     url: string,
     request: MemberRequest,
@@ -65,7 +62,7 @@ export class MemberClient {
       : exchange;
   }
 
-  /** Returns the validity period of a member's certificate; undefined without TLS. */
+  /** Undefined without TLS. */
   getCertificateValidity(url: string): Validity | undefined {
     return this.#connections.get(url)?.validity;
   }

@@ -1,6 +1,5 @@
 // Parses etcd's Prometheus metrics, and computes counter increases and histogram quantiles between two readings.
 
-/** One value of a metric, with its labels. */
 export interface MetricSample {
   readonly labels: Readonly<Record<string, string>>;
   readonly value: number;
@@ -46,7 +45,7 @@ export function getGauge(metrics: Metrics | undefined, name: string): number | n
   return metrics?.get(name)?.[0]?.value ?? null;
 }
 
-/** Returns all metrics that have no labels, for inclusion in a report. */
+/** Returns all metrics that have no labels. */
 export function collectGauges(metrics: Metrics | undefined): Readonly<Record<string, number>> {
   const gauges = [...(metrics ?? [])].flatMap(([name, [first]]) =>
     first === undefined || Object.keys(first.labels).length > 0 ? [] : [[name, first.value] as const],
@@ -72,17 +71,13 @@ export function computeCounterIncrease(
     : currentValue - previousValue;
 }
 
-/** A histogram of `count` measured durations. */
 export interface DurationHistogram {
   readonly count: number;
-  /** Returns the bounds, in milliseconds, of the bucket that contains a quantile such as 0.5. Undefined without samples. */
+  /** Returns the bounds of the bucket that contains a quantile such as 0.5. Undefined without samples. */
   readonly findQuantileBucket: (quantile: number) => readonly [fromMs: number, toMs: number] | undefined;
 }
 
-/**
- * Returns the histogram of the samples between two readings, or since the process started if `previous` is undefined.
- * `to` selects one peer by its member id.
- */
+/** Covers the time between two readings, or since the process started. `to` selects one peer by its member id. */
 export function computeHistogram(
   previous: MetricsReading | undefined,
   current: MetricsReading | undefined,

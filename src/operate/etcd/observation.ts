@@ -1,5 +1,4 @@
-// Combines the responses from one poll of an etcd cluster into an `EtcdObservation`, the input of the etcd health
-// rules.
+// Combines the responses from one poll of an etcd cluster into the input of the etcd health rules.
 
 import { compareNodes } from '../../client/protocol/compare-nodes.ts';
 import { stripScheme } from '../../lib/node-url.ts';
@@ -13,13 +12,10 @@ import { hasHeardFromPeer, isMissingKeepAlives } from './traffic.ts';
 
 /** The hash of everything a member stores: its keys, and also the member list, which has no revision. */
 export interface DataHash {
-  /**
-   * The `hashGeneration` at which the hash was fetched: a counter that the watcher increments when the data may have
-   * changed. Only hashes of the same generation and revision are comparable.
-   */
+  /** Rises whenever the data may have changed. Only hashes of the same generation and revision are comparable. */
   readonly generation: number;
   readonly revision?: string;
-  /** The hash; undefined if the member did not return it in time. */
+  /** Undefined if the member did not return the hash in time. */
   readonly value?: number | undefined;
 }
 
@@ -46,8 +42,8 @@ export interface MemberPollResult {
   readonly clock?: ClockOffset | undefined;
 }
 
-/** Facts about a running member, from its status or else its metrics. A value is null if neither has it. */
-export interface MemberFacts {
+/** What a running member reports in its status, or else in its metrics. A value is null if neither has it. */
+export interface ReportedState {
   readonly version: string | null;
   /** The cluster-wide version, as this member reports it: the lowest version among all members. */
   readonly clusterVersion: string | null;
@@ -64,8 +60,8 @@ export interface MemberFacts {
 
 /** An etcd member as the rules see it. The inherited `report` is always null, because only our own nodes have one. */
 export interface EtcdMember extends ObservedNode {
-  /** Null if the member did not respond. */
-  readonly facts: MemberFacts | null;
+  /** The state that the member reports about itself; null if it did not respond. */
+  readonly reported: ReportedState | null;
   readonly pollResult: MemberPollResult | undefined;
   readonly isLearner: boolean;
   /** False if the member was added but has never started. */
@@ -75,31 +71,27 @@ export interface EtcdMember extends ObservedNode {
   readonly clientUrls: readonly string[];
   /** Whether responding members receive messages from this one; null if unknown. */
   readonly isHeard: boolean | null;
-  /**
-   * The same as `isHeard` if that is known. Otherwise false if all peers report no active connection to this member,
-   * and null if not.
-   */
+  /** Equals `isHeard` if that is known. Otherwise false if all peers report no connection to it, or else null. */
   readonly isConnected: boolean | null;
   /** Whether this member receives nothing from at least one running peer. */
   readonly isMissingPeerTraffic: boolean;
 }
 
-export type RunningMember = EtcdMember & { readonly facts: MemberFacts; readonly pollResult: MemberPollResult };
+export type RunningMember = EtcdMember & { readonly reported: ReportedState; readonly pollResult: MemberPollResult };
 
 export function isMemberRunning(member: EtcdMember): member is RunningMember {
-  return member.facts !== null;
+  return member.reported !== null;
 }
 
 /** The overhead that etcd adds to each write when it checks the quota. */
 const WRITE_OVERHEAD_BYTES = 256;
 
-/** Whether a member has no room for even the smallest write. The next write raises the alarm that stops writes on all members. */
-export function isAtQuota({ facts }: EtcdMember): boolean {
-  const { dbBytes = null, quotaBytes = null } = facts ?? {};
+/** Whether a member has no room for any write. The next write raises the alarm that stops writes on all members. */
+export function isAtQuota({ reported }: EtcdMember): boolean {
+  const { dbBytes = null, quotaBytes = null } = reported ?? {};
   return dbBytes !== null && quotaBytes !== null && quotaBytes > 0 && dbBytes + WRITE_OVERHEAD_BYTES >= quotaBytes;
 }
 
-/** The state of an etcd cluster at one point in time. */
 export interface EtcdObservation {
   readonly atMs: number;
   readonly clusterId: string | null;
@@ -113,10 +105,7 @@ export interface EtcdObservation {
   readonly unknownPeerCount: number;
   /** Responses of members that were removed but do not know it yet. */
   readonly removedResults: readonly MemberPollResult[];
-  /**
-   * Responses from the smaller side of a split brain: members with the same cluster id but another leader, which are
-   * a majority of their own member list.
-   */
+  /** Responses from the smaller side of a split brain: same cluster id, but its own leader and member list. */
   readonly splitBrainResults: readonly MemberPollResult[];
   /** Addresses that the user gave, but that do not respond and are not in the member list. */
   readonly unlistedResults: readonly MemberPollResult[];
@@ -124,10 +113,7 @@ export interface EtcdObservation {
   readonly otherClusterResults: readonly MemberPollResult[];
 }
 
-/**
- * For this long after a member's last response, the traffic that its peers report from it may predate its exit, and
- * so does not prove that it runs.
- */
+/** For this long after a member's last response, traffic that its peers report may predate its exit. */
 const STALE_TRAFFIC_WINDOW_MS = 10_000;
 
 export function buildEtcdObservation(pollResults: readonly MemberPollResult[], atMs: number): EtcdObservation {
@@ -143,7 +129,7 @@ export function buildEtcdObservation(pollResults: readonly MemberPollResult[], a
   const activePeerSamples = running.flatMap(({ pollResult }) => getActivePeerSamples(pollResult));
   const unknownPeerCount = memberList.length > 0 ? 0 : countUnknownPeers(activePeerSamples, ids);
   const mainGroup = running.filter(({ pollResult }) => !splitBrainResults.includes(pollResult));
-  const leaderId = findLeaderId(mainGroup.map(({ id, pollResult }) => collectMemberFacts(id, pollResult)));
+  const leaderId = findLeaderId(mainGroup.map(({ id, pollResult }) => collectReportedState(id, pollResult)));
   const members = [...ids].map((id): EtcdMember => {
     const listEntry = memberList.find((each) => each.id === id);
     const pollResult = running.find((each) => each.id === id)?.pollResult;
@@ -168,7 +154,7 @@ export function buildEtcdObservation(pollResults: readonly MemberPollResult[], a
       answeredAtMs,
       probeFailure: failure,
       clock: pollResult?.clock,
-      facts: pollResult === undefined ? null : collectMemberFacts(id, pollResult),
+      reported: pollResult === undefined ? null : collectReportedState(id, pollResult),
       pollResult,
       isLearner: listEntry?.isLearner ?? pollResult?.status?.isLearner ?? isLearnerInMetrics(pollResult),
       hasStarted,
@@ -185,7 +171,7 @@ export function buildEtcdObservation(pollResults: readonly MemberPollResult[], a
     memberList.length > 0
       ? []
       : clusterResults.filter((result) => getMemberId(result) === null).map(toUnidentifiedMember);
-  const facts = members.flatMap((member) => member.facts ?? []);
+  const reportedStates = members.flatMap((member) => member.reported ?? []);
   const namedLeader = members.find(({ id }) => id === leaderId) ?? null;
   const isDeposed = namedLeader !== null && hasLostLeadership(namedLeader, members);
   return {
@@ -193,7 +179,7 @@ export function buildEtcdObservation(pollResults: readonly MemberPollResult[], a
     clusterId,
     members: [...members, ...unidentified].sort(compareNodes),
     leader: isDeposed ? null : namedLeader,
-    hasLeader: !isDeposed && facts.some(({ hasLeader }) => hasLeader),
+    hasLeader: !isDeposed && reportedStates.some(({ hasLeader }) => hasLeader),
     alarms: dedupeAlarms(
       running.flatMap(({ pollResult }) => pollResult.alarms ?? parseAlarms(pollResult.status?.errors ?? [])),
     ),
@@ -208,13 +194,13 @@ export function buildEtcdObservation(pollResults: readonly MemberPollResult[], a
   };
 }
 
-/** Pairs a result with its member's id; empty if the member could not be identified. */
+/** Pairs a result with its member's id. Returns an empty list if the id is unknown. */
 function identifyResult(pollResult: MemberPollResult) {
   const id = getMemberId(pollResult);
   return id === null ? [] : [{ id, pollResult }];
 }
 
-/** Takes the largest group of members for the cluster, and returns its member list and the groups that split off. */
+/** Treats the largest group as the cluster. Returns its member list, and the responses of the other groups. */
 function separateSplitBrain(results: readonly MemberPollResult[]) {
   const splitBrainResults = findMajorityGroups(results).slice(1).flat();
   const memberList = findNewestMemberList(results.filter((result) => !splitBrainResults.includes(result)));
@@ -225,10 +211,7 @@ function getActivePeerSamples({ readings }: MemberPollResult): readonly MetricSa
   return readings.at(-1)?.metrics.get('etcd_network_active_peers') ?? [];
 }
 
-/**
- * Counts the peers that appear only in the metrics. Use it only without a member list: with one, such a peer was
- * removed, because metrics retain a peer until the process exits.
- */
+/** Counts peers that appear only in the metrics. These include removed members, so prefer a member list. */
 function countUnknownPeers(activePeerSamples: readonly MetricSample[], knownIds: ReadonlySet<string>): number {
   const peerIds = new Set(activePeerSamples.flatMap(({ labels }) => labels.Remote ?? []));
   return [...peerIds].filter((id) => !knownIds.has(id)).length;
@@ -290,7 +273,7 @@ function isLearnerInMetrics(pollResult: MemberPollResult | undefined): boolean {
   return getGauge(pollResult?.readings.at(-1)?.metrics, 'etcd_server_is_learner') === 1;
 }
 
-function collectMemberFacts(id: string, { status, readings }: MemberPollResult): MemberFacts {
+function collectReportedState(id: string, { status, readings }: MemberPollResult): ReportedState {
   const metrics = readings.at(-1)?.metrics;
   const getValue = (name: string) => getGauge(metrics, name);
   return {
@@ -314,31 +297,25 @@ function getIdIfLeader(id: string, metrics: Metrics | undefined): string | null 
   return getGauge(metrics, 'etcd_server_is_leader') === 1 ? id : null;
 }
 
-/**
- * Returns the leader that the member with the highest term reports. A partitioned leader may still report itself in
- * an earlier term.
- */
-function findLeaderId(facts: readonly MemberFacts[]): string | null {
-  const withLeader = facts.filter(({ leaderId }) => leaderId !== null);
+/** Trusts the member with the highest term: a partitioned leader may still report itself in an earlier one. */
+function findLeaderId(reportedStates: readonly ReportedState[]): string | null {
+  const withLeader = reportedStates.filter(({ leaderId }) => leaderId !== null);
   const [first] = withLeader.toSorted(
     (a, b) => (b.term ?? 0) - (a.term ?? 0) || (b.commitIndex ?? 0) - (a.commitIndex ?? 0),
   );
   return first?.leaderId ?? null;
 }
 
-/**
- * Whether a member that others still report as leader has stepped down, or is about to: without any peer connection,
- * it steps down within an election timeout.
- */
+/** Whether the reported leader has stepped down, or will within an election timeout because it is isolated. */
 function hasLostLeadership(
-  { id, facts, pollResult, isConnected }: EtcdMember,
+  { id, reported, pollResult, isConnected }: EtcdMember,
   members: readonly EtcdMember[],
 ): boolean {
-  if (facts === null) return false;
+  if (reported === null) return false;
   // Also check the leader's own connections: one direction is enough for it to keep leading.
   const outgoingLinks = pollResult?.readings.at(-1)?.metrics.get('etcd_network_active_peers') ?? [];
   const isIsolated = isConnected === false && outgoingLinks.every(({ value }) => value === 0);
-  return facts.leaderId !== id || (isIsolated && members.filter(({ isLearner }) => !isLearner).length > 1);
+  return reported.leaderId !== id || (isIsolated && members.filter(({ isLearner }) => !isLearner).length > 1);
 }
 
 /** Returns why a listed member did not respond. */
@@ -371,7 +348,7 @@ function toUnidentifiedMember({ url, failure, refusal, answeredAtMs }: MemberPol
     answeredAtMs,
     probeFailure,
     clock: undefined,
-    facts: null,
+    reported: null,
     pollResult: undefined,
     isLearner: false,
     hasStarted: true,

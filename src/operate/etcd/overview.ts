@@ -1,5 +1,4 @@
-// Converts an observation of etcd into a `ClusterOverview`, the summary that is also shown for our own clusters.
-// Fields that etcd has no equivalent for are null.
+// Converts an observation of etcd into the overview that our own clusters use. Fields that etcd lacks are null.
 
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/overview.ts';
 import { classifyEtcdWrites, computeAvailability, isDown, isUpButUnreachable } from './availability.ts';
@@ -9,7 +8,6 @@ import { type EtcdMember, type EtcdObservation, isMemberRunning } from './observ
 import type { EtcdRuleContext } from './rule.ts';
 import { computeFsyncHistogram, findMedianRoundTripBucket, getLastTwoReadings } from './rules/performance-rules.ts';
 
-/** What is known from earlier polls of the cluster. */
 export interface PollHistory {
   /** How long the current leader has led; null if no change of leader was observed. */
   readonly leaderForMs: number | null;
@@ -31,10 +29,10 @@ export function buildEtcdOverview(
     atMs,
     system: {
       title: formatTitle(observation),
-      answers: members.filter(isMemberRunning).map(({ name, url, facts, pollResult }) => ({
+      answers: members.filter(isMemberRunning).map(({ name, url, reported, pollResult }) => ({
         name,
         url,
-        ...facts,
+        ...reported,
         errors: pollResult.status?.errors ?? [],
         refusal: pollResult.refusal ?? null,
         metrics: collectGauges(pollResult.readings.at(-1)?.metrics),
@@ -48,6 +46,7 @@ export function buildEtcdOverview(
     toleratedFailures: writes === 'accepted' ? toleratedFailures : 0,
     nodes: members.map((member) => buildMemberOverview(member, observation)),
     configuration: null,
+    // Feature levels exist only in our own clusters.
     upgrade: { level: null, levelMax: null, heldBackBy: [] },
     problems: diagnoseEtcd(observation, etcdctl),
     events: pollHistory.events,
@@ -58,7 +57,7 @@ export function buildEtcdOverview(
 
 function formatTitle({ clusterId, members }: EtcdObservation): string {
   if (members.every(({ id }) => id === null)) return 'Assuming etcd: no answer confirms it.';
-  const versions = new Set(members.flatMap(({ facts }) => facts?.version ?? []));
+  const versions = new Set(members.flatMap(({ reported }) => reported?.version ?? []));
   const version = versions.size === 1 ? ` ${[...versions][0]}` : '';
   const refusal = members.find(isMemberRunning)?.pollResult.refusal;
   if (clusterId === null && refusal !== undefined) return `etcd${version}, from its metrics: ${refusal}`;
@@ -66,10 +65,10 @@ function formatTitle({ clusterId, members }: EtcdObservation): string {
 }
 
 function buildMemberOverview(member: EtcdMember, { leader }: EtcdObservation): NodeOverview {
-  const { id, name, url, state, probeFailure, facts, isLearner, answeredAtMs = null } = member;
-  const isLeader = facts?.leaderId !== null && facts?.leaderId === id;
-  const leaderCommitIndex = leader?.facts?.commitIndex ?? null;
-  const commitIndex = facts?.commitIndex ?? null;
+  const { id, name, url, state, probeFailure, reported, isLearner, answeredAtMs = null } = member;
+  const isLeader = reported?.leaderId !== null && reported?.leaderId === id;
+  const leaderCommitIndex = leader?.reported?.commitIndex ?? null;
+  const commitIndex = reported?.commitIndex ?? null;
   const [previous, current] = getLastTwoReadings(member.pollResult?.readings ?? []);
   const cpuSeconds = computeCounterIncrease(previous, current, 'process_cpu_seconds_total');
   const fsyncHistogram = isMemberRunning(member) ? computeFsyncHistogram(member) : undefined;
@@ -81,15 +80,15 @@ function buildMemberOverview(member: EtcdMember, { leader }: EtcdObservation): N
     reachable: probeFailure === undefined,
     reason: probeFailure?.reason ?? null,
     answeredAtMs,
-    version: facts?.version ?? null,
-    role: facts === null ? null : isLeader ? 'leader' : facts.hasLeader ? 'follower' : 'candidate',
+    version: reported?.version ?? null,
+    role: reported === null ? null : isLeader ? 'leader' : reported.hasLeader ? 'follower' : 'candidate',
     // `part` is the suffrage: voter or learner. Null for an address whose member is unidentified.
     part: id === null ? null : isLearner ? 'learner' : 'voter',
-    term: facts?.term ?? null,
+    term: reported?.term ?? null,
     // etcd does not report entries beyond the commit index.
     lastIndex: null,
     commitIndex,
-    lastApplied: facts?.appliedIndex ?? null,
+    lastApplied: reported?.appliedIndex ?? null,
     lagEntries:
       leaderCommitIndex === null || commitIndex === null ? null : Math.max(0, leaderCommitIndex - commitIndex),
     lagMs: null,

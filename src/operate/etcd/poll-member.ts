@@ -12,7 +12,7 @@ import type { DataHash, MemberPollResult } from './observation.ts';
 import { ETCD_REQUESTS } from './requests.ts';
 import { parseAlarms, parseEtcdStatus, parseMemberList } from './responses.ts';
 
-/** How long metrics readings are retained: one minute, plus one earlier reading. */
+/** How long scrapes of `/metrics` are retained: one minute, plus one earlier scrape. */
 const READINGS_RETENTION_MS = 65_000;
 
 export interface PollMemberOptions {
@@ -24,10 +24,7 @@ export interface PollMemberOptions {
   readonly hashGeneration: number;
 }
 
-/**
- * Polls one address. The status is always fetched; metrics, member list and hash are reused from `previous` while
- * still fresh.
- */
+/** Always fetches the status. Reuses the metrics, member list and hash from `previous` while they are fresh. */
 export async function pollMember(
   client: Pick<MemberClient, 'send' | 'getCertificateValidity'>,
   url: string,
@@ -77,17 +74,15 @@ export async function pollMember(
   };
 }
 
-/** Whether to log in now: the member requires a login or a new token, and it has a leader, without which a login fails. */
+/** Whether the member requires a login or a new token, and has a leader, without which a login fails. */
 export function needsLogin({ refusal, readings }: MemberPollResult, token: string | undefined): boolean {
   const isLoginRequired = refusal === INVALID_TOKEN_REASON || (refusal === ROOT_ONLY_REASON && token === undefined);
   return isLoginRequired && getGauge(readings.at(-1)?.metrics, 'etcd_server_has_leader') !== 0;
 }
 
-/** The reason given when a member rejects this client's certificate. */
 export const CERTIFICATE_REJECTED_REASON = 'it does not accept this certificate';
 
 const INVALID_TOKEN_REASON = 'the login has ended';
-/** The reason given when a member requires a login as root. */
 export const ROOT_ONLY_REASON = 'it tells its status only to root (--user root)';
 
 function parseBodyIfOk<T>(exchange: ExchangeResult, parse: (body: Uint8Array) => T): T | undefined {
@@ -118,10 +113,7 @@ function parseDataHash(body: Uint8Array): Omit<DataHash, 'generation'> {
   };
 }
 
-/**
- * Estimates a member's clock offset from the `Date` header. The header has a resolution of one second, so this
- * assumes the middle of that second and adds 500 ms to the error.
- */
+/** The `Date` header has a resolution of one second, so this assumes the middle of it, with 500 ms more error. */
 function estimateOffsetFromDate(exchange: ExchangeResult, sentAtMs: number): MemberPollResult['clock'] {
   const serverTimeMs = exchange.type === 'answered' ? Date.parse(exchange.headers.date ?? '') : Number.NaN;
   if (Number.isNaN(serverTimeMs)) return undefined;
@@ -129,10 +121,6 @@ function estimateOffsetFromDate(exchange: ExchangeResult, sentAtMs: number): Mem
   return { aheadMs, errorMs: errorMs + 500 };
 }
 
-/**
- * Classifies a failed request. A connection that closes after the request was sent counts as `forbidden`: with TLS
- * 1.3, a server rejects a client certificate only after the connection is established.
- */
 function classifyRequestFailure(url: string, exchange: Extract<ExchangeResult, { type: 'failed' }>): ProbeFailure {
   const { cause, code = '', sent } = exchange;
   if (/CERTIFICATE_REQUIRED|HANDSHAKE_FAILURE/.test(code))
@@ -145,6 +133,7 @@ function classifyRequestFailure(url: string, exchange: Extract<ExchangeResult, {
   }
   // `HPE_` codes come from Node's HTTP parser: the response is not HTTP.
   if (code.startsWith('HPE_')) return { type: 'unreachable', reason: `${stripScheme(url)} is not for HTTP` };
+  // With TLS 1.3, a server rejects a client certificate by closing a connection that is already established.
   if (sent && cause === 'connection') {
     const hint = url.startsWith('http:') ? ', so it may need https://' : '';
     return { type: 'forbidden', reason: `it closes the connection${hint}` };
@@ -153,7 +142,7 @@ function classifyRequestFailure(url: string, exchange: Extract<ExchangeResult, {
   return failure;
 }
 
-/** Returns why a responding member withholds its status. `/metrics` may still provide the same facts. */
+/** Returns why a responding member withholds its status. Its `/metrics` may still be readable. */
 function describeStatusRefusal(exchange: Extract<ExchangeResult, { type: 'answered' }>): string {
   const text = decodeUtf8(exchange.body).slice(0, 500);
   if (/invalid auth token/.test(text)) return INVALID_TOKEN_REASON;

@@ -28,7 +28,7 @@ export const ETCD_REQUESTS = {
   hash: { method: 'POST', path: '/v3/maintenance/hash', body: '{}', bytesMax: 64 * KIB },
 } as const satisfies Record<string, MemberRequest>;
 
-/** Builds the login request. It appends one log entry, so it is sent only if the user gives credentials, and once per token. */
+/** A login appends a log entry, so it is sent only if the user gives credentials, and once per token. */
 export function buildLoginRequest(name: string, password: string): MemberRequest {
   const body = JSON.stringify({ name, password });
   return { method: 'POST', path: '/v3/auth/authenticate', body, bytesMax: 64 * KIB, writes: true };

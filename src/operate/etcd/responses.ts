@@ -1,5 +1,4 @@
-// Parses the JSON responses of etcd's HTTP gateway. etcd omits fields that are 0, false or empty, and encodes 64-bit
-// numbers as strings.
+// Parses the JSON of etcd's HTTP gateway, which omits 0, false and empty fields, and quotes 64-bit numbers.
 
 import { getField } from '../../net/http/json.ts';
 
@@ -32,7 +31,7 @@ export interface ListedMember {
   readonly isLearner: boolean;
 }
 
-/** Parses a `maintenance/status` response. Returns undefined if it has no member id or version. */
+/** Returns undefined if the response has no member id or version. */
 export function parseEtcdStatus(json: unknown): EtcdStatus | undefined {
   const header = getField(json, 'header');
   const version = getField(json, 'version');

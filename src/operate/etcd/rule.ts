@@ -2,10 +2,7 @@ import type { Finding } from '../health/finding.ts';
 import type { EtcdMember, EtcdObservation } from './observation.ts';
 
 export interface EtcdRuleContext {
-  /**
-   * Members that an earlier rule has reported. Later rules skip them, so that the effects of one cause are not
-   * reported again.
-   */
+  /** Members that an earlier rule has reported. Later rules skip them, so that one cause is reported once. */
   readonly explainedMembers: ReadonlySet<EtcdMember>;
   /** Formats a ready-to-paste `etcdctl` command whose endpoints are `members`. */
   readonly etcdctl: (members: readonly EtcdMember[], command: string) => string;
@@ -14,16 +11,13 @@ export interface EtcdRuleContext {
 /** Finds one kind of problem in an observation of an etcd cluster. */
 export type EtcdRule = (observation: EtcdObservation, context: EtcdRuleContext) => readonly Finding[];
 
-/** Returns the running members in the order for a rolling operation: the leader last, because clients notice its pause most. */
+/** Orders the members for a rolling operation: the leader last, because clients notice its pause most. */
 export function listRunningLeaderLast({ members, leader }: EtcdObservation): readonly EtcdMember[] {
-  const running = members.filter(({ facts }) => facts !== null);
+  const running = members.filter(({ reported }) => reported !== null);
   return [...running.filter((member) => member !== leader), ...running.filter((member) => member === leader)];
 }
 
-/**
- * Returns the member to send a cluster-wide command to: the leader, or else a running voter. The list has at most one
- * element.
- */
+/** Picks the leader, or else a running voter, for a cluster-wide command. Returns a list of at most one. */
 export function pickCommandTarget(observation: EtcdObservation): readonly EtcdMember[] {
   return listRunningLeaderLast(observation)
     .filter(({ isLearner }) => !isLearner)

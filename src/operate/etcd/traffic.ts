@@ -3,14 +3,14 @@
 
 import { getGauge, type MetricsReading } from './metrics.ts';
 
-/** A time span that contains several heartbeats, which a leader and its followers exchange ten times a second by default. */
+/** Long enough for several heartbeats, which are sent ten times a second by default. */
 const HEARTBEAT_WINDOW_MS = 900;
 
 /** etcd sends a 30-byte keep-alive on each peer connection at this interval, regardless of other traffic. */
 const KEEP_ALIVE_INTERVAL_MS = 5_000 / 3;
 const KEEP_ALIVE_BYTES = 30;
 
-/** A member keeps two connections to each peer for receiving from it. */
+/** A member receives from each peer on two connections. */
 const CONNECTIONS_PER_PEER = 2;
 
 /** How late a keep-alive or a reading may be. */
@@ -63,10 +63,7 @@ export function hasNoPeerTraffic(readings: readonly MetricsReading[]): boolean {
   return measureReceivedBytes(readings, '0', KEEP_ALIVE_INTERVAL_MS + JITTER_MS)?.bytes === 0;
 }
 
-/**
- * Whether a member has run continuously since `sinceMs`. An unresponsive member loses its readings, and a restart
- * changes its start time.
- */
+/** Whether a member has responded without a restart since `sinceMs`. A failed poll discards its readings. */
 function hasRunSince(readings: readonly MetricsReading[], sinceMs: number): boolean {
   // Allow 500 ms, because the members are not all scraped at the same instant.
   const readingAtStart = readings.findLast(({ atMs }) => atMs <= sinceMs + 500);
@@ -77,9 +74,8 @@ function hasRunSince(readings: readonly MetricsReading[], sinceMs: number): bool
 }
 
 /**
- * Returns the bytes received from `peerId` between two readings: `now`, the latest, and `before`, the newest that is
- * at least `minAgeMs` older. Null if there is no such reading, or after a restart. Keep-alives are counted under the
- * peer id `0`.
+ * Returns the bytes received from `peerId` between the latest reading (`now`) and one at least `minAgeMs` older
+ * (`before`). Null without such a reading, or after a restart.
  */
 function measureReceivedBytes(readings: readonly MetricsReading[], peerId: string, minAgeMs: number) {
   const now = readings.at(-1);

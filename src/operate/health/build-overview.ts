@@ -16,10 +16,7 @@ import { computeUpgradeProgress } from './upgrade.ts';
 import { findLargestVoterGroup, isMajority } from './voter-groups.ts';
 import { hasWriteQuorum, isNewlyElected, isQuorumKeepingUp } from './write-quorum.ts';
 
-/**
- * Summarizes one poll of a cluster as the overview that `raft status` and `raft top` show. `context` determines which
- * commands are suggested.
- */
+/** Summarizes one poll of a cluster for `raft status` and `raft top`. */
 export function buildOverview(observation: Observation, context: SuggestionContext): ClusterOverview {
   const { atMs, leader, unresponsiveLeader, membershipSource, nodes } = observation;
   const locks = leader?.stats.locks;
@@ -85,8 +82,7 @@ function buildNodeOverview(node: ObservedNode, { leader, membershipSource }: Obs
     answeredAtMs,
     version: report?.status.version ?? null,
     role: report?.status.role ?? null,
-    // `part` is the membership status. A node that is not a member was removed, unless it has never had a
-    // configuration.
+    // `part` is the membership status. A non-member was removed, unless it has never had a configuration.
     part: id === null || membershipSource === null ? null : (member?.part ?? (hasNoConfiguration ? null : 'removed')),
     term: report?.status.term ?? null,
     lastIndex: report?.status.lastIndex ?? null,
@@ -107,10 +103,7 @@ function buildNodeOverview(node: ObservedNode, { leader, membershipSource }: Obs
   };
 }
 
-/**
- * Merges the nodes' per-second metrics of the last minute, during which several nodes may have led. A node's metrics
- * are lost when it exits, so a second is null if its leader has since stopped or restarted.
- */
+/** Merges the nodes' per-second metrics. A second is null if its leader has since exited, losing its metrics. */
 function buildRecentHistory(
   nodes: readonly ObservedNode[],
   { atMs, events }: Pick<ClusterOverview, 'atMs' | 'events'>,

@@ -3,13 +3,9 @@ import type { ServiceEvent } from '../../raft/stats.ts';
 import type { ObservedNode } from './observation.ts';
 import type { ClusterEvent } from './overview.ts';
 
-/** Maximum number of events in a `ClusterOverview`. */
 export const OVERVIEW_EVENTS_MAX = 50;
 
-/**
- * Merges the recent events of all nodes, newest first. A new leader or configuration is listed only once, although
- * every node reports it.
- */
+/** Merges all nodes' events, newest first. Lists a new leader or configuration once, though all report it. */
 export function mergeNodeEvents(nodes: readonly ObservedNode[]): readonly ClusterEvent[] {
   const getName = (id: string): string => nodes.find((node) => node.id === id)?.name ?? id;
   const events = nodes.flatMap((node) =>
@@ -45,17 +41,14 @@ export function mergeNodeEvents(nodes: readonly ObservedNode[]): readonly Cluste
 /** Assumed maximum skew between the nodes' clocks. */
 const CLOCK_TOLERANCE_MS = 1_000;
 
-/**
- * Returns how long no peer had heard from a node when it restarted at `startedAtMs`. Undefined if no peer knew an
- * earlier process of that node.
- */
+/** Returns how long no peer had heard from a node before its restart, or undefined if no peer saw it restart. */
 function estimateDowntimeMs(
   { id }: ObservedNode,
   startedAtMs: number,
   nodes: readonly ObservedNode[],
 ): number | undefined {
   const lastHeardTimesMs = nodes.flatMap(({ report }) => {
-    // `lastMs` is how long ago the peer saw the node return from a restart; `lastAwayMs` how long it had been gone.
+    // `lastMs`: time since the peer saw the node return from a restart. `lastAwayMs`: how long it had been down.
     const { lastMs, lastAwayMs } = report?.stats.peers.find((peer) => peer.id === id)?.restarts ?? {};
     if (report === null || lastMs == null || lastAwayMs === undefined) return [];
     const returnedAtMs = report.stats.atMs - lastMs;
@@ -66,10 +59,7 @@ function estimateDowntimeMs(
   return Number.isFinite(downtimeMs) && downtimeMs > 0 ? downtimeMs : undefined;
 }
 
-/**
- * Whether an event is worth listing. A node without a leader becomes pre-candidate repeatedly, and only the first
- * time is listed.
- */
+/** A node without a leader becomes pre-candidate repeatedly, and only the first time is listed. */
 function shouldListEvent(event: ServiceEvent, earlierEvents: readonly ServiceEvent[]): boolean {
   if (event.type !== 'role' || event.role !== 'pre-candidate') return true;
   const lastLeaderOrRoleEvent = earlierEvents.findLast(({ type }) => type === 'leader' || type === 'role');

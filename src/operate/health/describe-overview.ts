@@ -1,12 +1,10 @@
-// Labels and sentences for a `ClusterOverview`, shared by the commands and screens that show one. A node's `part` is
-// its membership status: voter or learner, or joining, leaving or removed.
+// Labels and sentences for a `ClusterOverview`. A node's `part` is its membership status, such as voter.
 
 import { assertNever } from '../../lib/assert.ts';
 import { stripScheme } from '../../lib/node-url.ts';
 import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
 import type { ClusterOverview, NodeOverview } from './overview.ts';
 
-/** Returns the node's name, falling back to its id, then its address. */
 export function getNodeLabel({ name, id, url }: NodeOverview): string {
   return name || id || stripScheme(url);
 }
@@ -16,10 +14,7 @@ export function getNodeLabelById({ nodes }: Pick<ClusterOverview, 'nodes'>, id: 
   return node === undefined ? id : getNodeLabel(node);
 }
 
-/**
- * Returns a short label for a node's role or, if it is not running normally, for its state. `leaderId` is the leader
- * that a majority follows.
- */
+/** Labels a node with its role, or with its state if it is not running. A majority follows `leaderId`. */
 export function formatNodeRole(node: NodeOverview, leaderId: string | null): string {
   const { state, role, part, id } = node;
   if (part === 'removed') return part;

@@ -45,10 +45,7 @@ import {
 import { findRestartLoopsWhileDown, findRestartLoopsWhileUp } from './rules/restart-rules.ts';
 import { runRules, type SuggestionContext } from './rules/run-rules.ts';
 
-/**
- * All health rules. Order matters: causes come before their effects, and many rules skip nodes for which an earlier
- * rule has reported a problem.
- */
+/** Order matters: causes come before effects, and many rules skip nodes that an earlier rule has reported. */
 const RULES: readonly HealthRule[] = [
   findIncompatibleNodes,
   findOtherClusters,
@@ -89,10 +86,7 @@ const RULES: readonly HealthRule[] = [
   findNodesOutOfReach,
 ];
 
-/**
- * Runs all rules and returns the problems, root cause first. The caller must still add the flags that select the
- * cluster to the suggested commands.
- */
+/** Returns the problems, root cause first. Suggested commands still lack the flags that select the cluster. */
 export function diagnose(observation: Observation, context: SuggestionContext): readonly Problem[] {
   return runRules(RULES, observation.nodes, (rule, explained) => rule(observation, explained), context);
 }

@@ -11,7 +11,7 @@ import { STUCK_WRITE_MS } from './slow-writes.ts';
 import { canVote } from './voter-groups.ts';
 import { canAcknowledgeWrites } from './write-quorum.ts';
 
-/** A voter that could become leader. `supporterIds` holds its own id and those of the voters that accept its messages. */
+/** A voter that could become leader. `supporterIds`: itself and the voters that accept its messages. */
 export interface PotentialLeader {
   readonly id: string;
   readonly supporterIds: ReadonlySet<string>;
@@ -100,10 +100,7 @@ function isNodeStalling(node: ObservedNode | undefined): boolean {
   return node?.report != null && isStalling(node.report);
 }
 
-/**
- * Whether a node can open new connections, as it must when another node fails. One whose certificate is rejected
- * keeps only its existing ones.
- */
+/** Whether a node can open new connections, as a failover requires. A rejected certificate prevents that. */
 function canOpenConnections(node: ObservedNode | undefined): boolean {
   return node === undefined || node.report !== null || node.probeFailure?.type !== 'forbidden';
 }
@@ -145,8 +142,7 @@ function canFailuresPreventElection(
       .sort((a, b) => a.spareVotes - b.spareVotes);
     const [weakest] = viableCandidates;
     if (weakest === undefined) return true;
-    // These candidates keep a majority whichever other voters fail, so an election is prevented only if they all fail
-    // themselves.
+    // These candidates keep a majority whichever other voters fail, so they must all fail themselves.
     const resilientIds = viableCandidates
       .filter(({ spareVotes }) => spareVotes >= failuresLeft)
       .map(({ candidate }) => candidate.id);

@@ -6,10 +6,7 @@ import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Observation, ObservedNode, ProbeFailure } from './observation.ts';
 import type { Problem } from './overview.ts';
 
-/**
- * Finds one kind of problem in an observation. `explained` holds the nodes for which an earlier rule found a problem,
- * which may be the cause of this one.
- */
+/** Finds one kind of problem. `explained` holds the nodes that earlier rules have reported: possible causes. */
 export type HealthRule = (observation: Observation, explained: ReadonlySet<ObservedNode>) => readonly Finding[];
 
 /** A problem as a rule returns it, before formatting. The best suggestion comes first. */
@@ -33,15 +30,11 @@ export type Suggestion =
   | { readonly authority: string; readonly fallbackText: string }
   | { readonly text: string };
 
-/** Whether a node has reported that its data is damaged or gone. */
 export function hasDamagedData({ probeFailure }: ObservedNode): boolean {
   return probeFailure?.isDamaged === true;
 }
 
-/**
- * Returns why TLS, a certificate or a token was rejected in a probe (a request for a node's report). Releases up to
- * 0.2.0 send no structured cause, so it is then parsed from the reason text.
- */
+/** Returns why TLS, a certificate or a token was rejected. Releases up to 0.2.0 send the cause only as text. */
 export function findDenial(failure: ProbeFailure | undefined): Denial | undefined {
   return failure && (failure.denial ?? parseLegacyDenial(failure.reason));
 }
@@ -89,10 +82,7 @@ function suggestIfAny(
   return nodes.length === 0 ? [] : [suggest(nodes.map(({ name }) => quoteShellArg(name)).join(' '))];
 }
 
-/**
- * Returns advice for nodes at whose address nothing listens. This host cannot distinguish a process that exited from
- * one that listens elsewhere.
- */
+/** If nothing listens at an address, the process may have exited or may listen elsewhere. */
 function formatRestartAdvice(nodes: readonly ObservedNode[]): string {
   // Do not name the address flag: this text is also used for other programs, such as etcd.
   const [address, runs] = nodes.length === 1 ? ['its address', 'it runs'] : ['their addresses', 'they run'];

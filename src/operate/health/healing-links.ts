@@ -1,21 +1,15 @@
 import type { BlockedLink } from '../../lib/link-faults.ts';
 import type { ProbeResult } from './observation.ts';
 
-/** Time for a node to notice that a partition has healed. It sends a hello (a handshake) to each peer every second. */
+/** Time for a node to notice that a partition has healed. It sends a handshake to each peer every second. */
 const HEAL_DETECTION_MS = 2_500;
 
-/**
- * Hides the status of links that the user has just unblocked, because a node reports such a link as broken until its
- * next hello.
- */
+/** Hides links that the user has just unblocked: a node reports them as broken until its next handshake. */
 export class HealedLinkFilter {
   #blockedLinks: readonly BlockedLink[] = [];
   #recentlyHealed: readonly (BlockedLink & { readonly untilMs: number })[] = [];
 
-  /**
-   * Returns `results` without the status of recently healed links. `blockedLinks` are the links that the user
-   * currently blocks.
-   */
+  /** Removes recently healed links from `results`. `blockedLinks` are those that the user still blocks. */
   dropStaleLinks(
     results: readonly ProbeResult[],
     blockedLinks: readonly BlockedLink[],

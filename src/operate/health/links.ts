@@ -1,10 +1,9 @@
-// Determines which directed links between nodes work, from the results of the hellos (handshakes) that each node
-// sends to its peers every second.
+// Determines which directed links between nodes work, from the handshakes that peers exchange every second.
 
 import type { Observation, ObservedNode } from './observation.ts';
 import type { CutLink } from './overview.ts';
 
-/** A link is broken after this long without a response, the time for three hellos. */
+/** A link is broken after this long without a response, the time for three handshakes. */
 const LINK_TIMEOUT_MS = 3_000;
 
 /**
@@ -23,7 +22,7 @@ export function isAcceptedBy(sender: ObservedNode, receiver: ObservedNode): bool
   return isLinkUp(sender, receiver, 'acceptedMs');
 }
 
-/** Lists the broken links between running nodes. Links that the user blocked appear at once, others after a few seconds. */
+/** Lists broken links between running nodes: at once if the user blocked them, otherwise after a few seconds. */
 export function listCutLinks({ nodes, userCuts }: Observation): readonly CutLink[] {
   // Skip stopped nodes: they are unreachable too, but their links may be intact.
   const running = nodes.filter(({ report }) => report !== null);
@@ -39,13 +38,13 @@ export function listCutLinks({ nodes, userCuts }: Observation): readonly CutLink
 function isLinkUp(
   from: ObservedNode,
   to: ObservedNode,
-  successAgeField: 'reachedMs' | 'acceptedMs',
+  lastSuccessKey: 'reachedMs' | 'acceptedMs',
 ): boolean | undefined {
   const link = from.report?.stats.links?.find(({ id }) => id === to.id);
   if (link === undefined || from.isLate || to.isLate) return undefined;
-  const sinceSuccessMs = link[successAgeField];
+  const sinceSuccessMs = link[lastSuccessKey];
   if (sinceSuccessMs !== null && sinceSuccessMs < LINK_TIMEOUT_MS) return true;
-  // `greetedForMs` is how long `from` has been sending hellos to `to`. Until the timeout, silence proves nothing.
+  // `greetedForMs` is how long `from` has been sending handshakes to `to`. It may be too early to tell.
   return link.greetedForMs < LINK_TIMEOUT_MS || !hasRunLongEnough(to) ? undefined : false;
 }
 

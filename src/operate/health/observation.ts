@@ -23,7 +23,7 @@ export interface ProbeResult {
   readonly response: NodeProbeResult | ProbeFailure;
   /** When the address last returned a report, in milliseconds since 1970. */
   readonly answeredAtMs?: number | undefined;
-  /** The node's clock offset; undefined without a report. */
+  /** Undefined without a report. */
   readonly clock?: ClockOffset | undefined;
 }
 
@@ -38,7 +38,7 @@ export interface ProbeFailure {
   readonly type: NodeProbeFailure['type'] | 'stopped' | 'foreign';
   /** The cause, as a clause to embed in a sentence about the node. */
   readonly reason: string;
-  /** The cause of `forbidden`. Releases up to 0.2.0 send none, so rules read it with `findDenial`. */
+  /** Why access was denied, for `forbidden`. Read it with `findDenial`: releases up to 0.2.0 send none. */
   readonly denial?: Denial;
   /** Whether the node has reported that its data is damaged or gone. */
   readonly isDamaged?: boolean;
@@ -71,7 +71,7 @@ export interface ObservedNode {
   readonly probeFailure: ProbeFailure | undefined;
   /** When the node last responded to this host, possibly in an earlier poll. */
   readonly answeredAtMs: number | undefined;
-  /** The node's clock offset. Undefined unless it responded directly, because the timing of a relayed report is unknown. */
+  /** Undefined unless the node responded directly, because the timing of a relayed report is unknown. */
   readonly clock: ClockOffset | undefined;
 }
 
@@ -115,9 +115,8 @@ export interface DuplicateProcess {
   readonly url: string;
 }
 
-/** Inputs to `buildObservation` other than the probe results. */
 export interface ObservationContext {
-  /** The nodes that the local cluster's directory lists, which identifies those that do not respond. */
+  /** The nodes in the local cluster's directory, by which unresponsive addresses are identified. */
   readonly knownNodes: readonly KnownNode[];
   /** The expected cluster id. Defaults to the cluster whose configuration contains the most probed addresses. */
   readonly clusterId?: string | undefined;
@@ -127,10 +126,7 @@ export interface ObservationContext {
   readonly lastErrors?: ReadonlyMap<string, string>;
 }
 
-/**
- * Combines probe results into an observation. Unresponsive addresses are matched to members through the
- * configurations that other nodes report.
- */
+/** Matches unresponsive addresses to members through the configurations that other nodes report. */
 export function buildObservation(
   results: readonly ProbeResult[],
   context: ObservationContext,
@@ -152,7 +148,7 @@ export function buildObservation(
     ...peerProbes.map(({ response }) => response),
   ].flatMap((response) => (response.type === 'report' ? response.report.status.members : []));
   const nodes = new Map<string, ObservedNode>();
-  const copies: DuplicateProcess[] = [];
+  const duplicateProcesses: DuplicateProcess[] = [];
   for (const { url, response, answeredAtMs, clock, isLate = false } of sortConfiguredAddressFirst(directResults)) {
     const directReport = response.type === 'report' ? response.report : null;
     const knownNode = knownNodes.find((node) => node.url === url);
@@ -161,10 +157,9 @@ export function buildObservation(
     const name = report?.status.name || knownNodes.find((node) => node.id === id)?.name || stripScheme(url);
     const existing = nodes.get(id ?? url);
     if (existing?.report != null) {
-      // Only a different pid means a second process: a moved node is gone from its old address, and one process can
-      // have several addresses.
+      // Only a different pid proves a second process, because one process can have several addresses.
       if (directReport !== null && directReport.status.pid !== existing.report.status.pid)
-        copies.push({ node: existing, url });
+        duplicateProcesses.push({ node: existing, url });
       continue;
     }
     const probeFailure = response.type === 'report' ? undefined : response;
@@ -208,14 +203,11 @@ export function buildObservation(
     isCutByUser,
     userCuts,
     lastErrors,
-    duplicateProcesses: copies,
+    duplicateProcesses,
   };
 }
 
-/**
- * Rejects responses that came from the wrong node, and puts those from a node's configured address first: if two
- * processes have the same id, that one counts as the node.
- */
+/** If two processes have the same id, the one at the configured address comes first, and counts as the node. */
 function sortConfiguredAddressFirst(results: readonly ProbeResult[]): readonly ProbeResult[] {
   const statuses = results.flatMap(({ response }) => (response.type === 'report' ? response.report.status : []));
   const members = findNewestConfigStatus(statuses)?.members ?? [];
@@ -269,18 +261,15 @@ function mayBeOnlyOutOfReach({ id, report, probeFailure }: ObservedNode, peerPro
 /** Longer than any delay of a heartbeat from a live leader. */
 const HEARTBEAT_TIMEOUT_MS = 2_000;
 
-/** Returns the node's status, with `leaderId` cleared if it no longer hears from that leader. Empty without a current report. */
+/** Returns the status with `leaderId` cleared if that leader has gone quiet. Empty without a current report. */
 function getFreshStatus({ report, isLate }: ObservedNode): readonly NodeStatus[] {
   if (report === null || isLate) return [];
   const { status, stats } = report;
-  const contact = stats.peers.find(({ id }) => id === status.leaderId);
-  return (contact?.lastContactMs ?? 0) < HEARTBEAT_TIMEOUT_MS ? [status] : [{ ...status, leaderId: null }];
+  const leaderContact = stats.peers.find(({ id }) => id === status.leaderId);
+  return (leaderContact?.lastContactMs ?? 0) < HEARTBEAT_TIMEOUT_MS ? [status] : [{ ...status, leaderId: null }];
 }
 
-/**
- * Whether a node without a report may still be leading. Followers keep naming a leader for a while after its process
- * has exited.
- */
+/** Followers keep naming a leader for a while after its process has exited, so check its state too. */
 function mayStillLead({ state, report }: ObservedNode): boolean {
   return report === null && (state === 'silent' || state === 'unreachable');
 }

@@ -13,10 +13,7 @@ export interface ClusterOverview {
   readonly leaderForMs: number | null;
   /** Shorthand for `writes === 'accepted'`. */
   readonly canWrite: boolean;
-  /**
-   * Whether writes are possible. `unknown` if the nodes that could show it do not respond to this host, such as a
-   * leader that its followers still hear from.
-   */
+  /** Whether writes are possible. `unknown` if the nodes that could show it do not respond to this host. */
   readonly writes: 'accepted' | 'refused' | 'unknown';
   /** Whether enough voters are running and connected to elect a leader. */
   readonly canElect: boolean;
@@ -62,11 +59,10 @@ export interface NodeOverview {
   readonly name: string | null;
   readonly url: string;
   readonly reachable: boolean;
-  /** Why the node does not respond to this host, as a clause; null if it does. A peer may still have relayed its report. */
+  /** Why the node does not respond to this host, as a clause; null if it does. A peer may still relay its report. */
   readonly reason: string | null;
   /** When the node last responded to this host, in milliseconds since 1970; null if it never has. */
   readonly answeredAtMs: number | null;
-  /** The node's software version. */
   readonly version: string | null;
   /**
    * The state of the node's process:
@@ -104,16 +100,13 @@ export interface NodeOverview {
   readonly diskFreeBytes: number | null;
 }
 
-/**
- * The progress of an upgrade. The feature level selects the rules by which entries are applied, and can be raised
- * once all members support the new level (see `LEVEL_MAX`).
- */
+/** The feature level selects the rules by which entries are applied. It can rise once all members support it. */
 export interface UpgradeProgress {
   /** The cluster's feature level; null if no node responds. */
   readonly level: number | null;
   /** The highest level that any node supports; null if no node responds. */
   readonly levelMax: number | null;
-  /** Names of the members that keep the cluster below `levelMax`, because they run an older version or do not respond. */
+  /** Names of the members that keep the cluster below `levelMax`: they run an older version or do not respond. */
   readonly heldBackBy: readonly string[];
 }
 

@@ -1,22 +1,17 @@
 import type { Observation, ObservedNode } from './observation.ts';
 
-/** A request to one member to fetch another member's report, which tests the link between them. */
+/** A request to member `from` to fetch the report of member `to`, which tests the link between them. */
 export interface PeerProbeRequest {
   /** The address of the member `from`. */
   readonly url: string;
-  /** The id of the member that sends the probe. */
   readonly from: string;
-  /** The id of the member to probe. */
   readonly to: string;
 }
 
 /** How many members probe each node that this host or the leader cannot reach. */
 const PROBERS_PER_NODE_MAX = 2;
 
-/**
- * Returns the peer probes to send: to each member that this host cannot reach or that the leader does not hear from.
- * Without a leader, every responding member probes all others.
- */
+/** Plans probes of the members that this host or the leader cannot reach; without a leader, of all members. */
 export function planPeerProbes({
   nodes,
   leader,

@@ -1,6 +1,6 @@
 import type { Problem, ProblemCode } from './overview.ts';
 
-/** Problems that are based on a few seconds of measurements, and so would appear and disappear from poll to poll. */
+/** Problems that are based on a few seconds of measurements, and so come and go from poll to poll. */
 const FLAPPING_CODES: ReadonlySet<ProblemCode> = new Set([
   'large-writes',
   'slow-disk',

@@ -1,5 +1,3 @@
-// Thresholds that classify a node's process as delayed, stalling or busy.
-
 import type { NodeReport } from '../../client/protocol/schema.ts';
 
 /** Event loop delays at which a process is no longer keeping up with its work. */

@@ -2,10 +2,6 @@
 
 import type { NodeReport } from '../../client/protocol/schema.ts';
 
-/**
- * A disk is slow if its median write takes this long, or one write takes `STUCK_WRITE_MS`. The median counts only if
- * there are `SAMPLES_MIN` writes, or fewer that together take `SAMPLED_TIME_MS_MIN`.
- */
 const SLOW_MEDIAN_WRITE_MS = 40;
 const SAMPLES_MIN = 4;
 const SAMPLED_TIME_MS_MIN = 400;
@@ -14,21 +10,14 @@ export const STUCK_WRITE_MS = 1_000;
 /** A node is busy for this long after it starts, so its latencies are ignored. */
 export const STARTUP_GRACE_MS = 10_000;
 
-/**
- * Slow writes are blamed on their size if the disk still writes 5 MB per second and commands average at least
- * `LARGE_COMMAND_BYTES`.
- */
+/** Slow writes are blamed on their size if the disk is at least this fast, and commands are large on average. */
 const HEALTHY_DISK_BYTES_PER_MS = 5_000;
 const LARGE_COMMAND_BYTES = 50_000;
 
-/** The duration of a node's slow disk writes, and whether their size explains it. */
 export interface SlowWrites {
   /** The median duration of a write, or the age of the write in progress if that is greater. */
   readonly tookMs: number;
-  /**
-   * The average size of a disk write and of a command, if size explains the slowness. Otherwise undefined, as it is
-   * for a node of release 0.1.0, which does not report sizes.
-   */
+  /** The average sizes, if they explain the slowness. Always undefined for release 0.1.0, which reports none. */
   readonly largeWriteSizes: { readonly writeBytes: number; readonly commandBytes: number } | undefined;
 }
 
@@ -39,6 +28,7 @@ export function detectSlowWrites({ stats }: NodeReport): SlowWrites | undefined 
   const cpuDelayThresholdMs = 4 * (latencies.loopDelay.recent.p50Ms ?? 0);
   // `writingForMs` is how long the write in progress has taken so far.
   const isWriteStuck = writingForMs >= Math.max(STUCK_WRITE_MS, cpuDelayThresholdMs);
+  // The median counts only if there are several writes, or a few that together take long.
   const hasEnoughSamples = count >= SAMPLES_MIN || count * (p50Ms ?? 0) >= SAMPLED_TIME_MS_MIN;
   const isMedianSlow =
     uptimeMs >= STARTUP_GRACE_MS &&

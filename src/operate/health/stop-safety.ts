@@ -9,10 +9,7 @@ import { markLostLogsAsDown } from './rules/data-integrity-rules.ts';
 /** A follower that lags by at least this much counts as still catching up. */
 const CATCHING_UP_LAG_MS = 1_000;
 
-/**
- * Ids of nodes that cannot be counted on, for reasons that an observation does not show. `reserved` nodes have
- * already been granted permission to stop.
- */
+/** Ids of nodes that cannot be counted on. `reserved` nodes have already been granted permission to stop. */
 export interface UnavailableNodes {
   readonly reserved: readonly string[];
   /** Nodes that have not yet confirmed all entries to the leader. */

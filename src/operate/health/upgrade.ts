@@ -19,7 +19,7 @@ export function computeUpgradeProgress({ nodes, membershipSource }: Observation)
   return { level, levelMax, heldBackBy: heldBackBy.map(({ name }) => name) };
 }
 
-/** Returns the highest feature level that a node supports. A node of release 0.1.0 reports none, and supports level 0. */
+/** A node of release 0.1.0 reports no `levelMax`, and supports level 0. */
 function getLevelMax({ levelMax = 0 }: NodeStatus): number {
   return levelMax;
 }
@@ -33,7 +33,7 @@ export function isUpgrading({
   return groupNamesByVersion(nodes).size > 1 || (leader !== null && upgrade.level !== upgrade.levelMax);
 }
 
-/** Returns lines that show each node's version and what the upgrade is waiting for. The last line may be a command to run. */
+/** Returns lines with each node's version and what the upgrade waits for. The last may be a command to run. */
 export function describeUpgrade({
   nodes,
   upgrade,
@@ -67,8 +67,7 @@ export function describeUpgrade({
     return [`${versionText}. New features stay off until ${conditions.join(' and ')}.`];
   }
   return [
-    // Every member supports the new level. This happens after an upgrade, or in a new cluster whose first leader
-    // failed before all members had started.
+    // All members support the new level: after an upgrade, or if a new cluster's first leader failed early.
     `${versionText}. Its new features are still off:`,
     '  raft upgrade finish   # turns them on; cannot be undone',
   ];

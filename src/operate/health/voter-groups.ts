@@ -47,18 +47,12 @@ export function canVote(node: ObservedNode): boolean {
   return node.report !== null && !hasLostData(node);
 }
 
-/**
- * Whether a member has lost data: it runs on an older copy of its data, or it knows no members, which means that it
- * has no data at all.
- */
+/** Whether a member runs on an older copy of its data, or has no data at all and so knows no members. */
 export function hasLostData({ report }: ObservedNode): boolean {
   return report !== null && (report.status.isOutdated || report.status.members.length === 0);
 }
 
-/**
- * Returns the voters that some candidate can request votes from, including the candidate: the first such group that
- * is a majority, or else the largest one.
- */
+/** Groups the voters by the candidate that reaches them. Returns the first majority, or else the largest group. */
 export function findLargestVoterGroup(observation: Observation): readonly ObservedNode[] {
   const { membershipSource, nodes } = observation;
   const voters = nodes.filter((node) => canVote(node) && isVoter(node, membershipSource?.members ?? []));
@@ -67,7 +61,7 @@ export function findLargestVoterGroup(observation: Observation): readonly Observ
   return groups.find((group) => isMajority(group, members)) ?? groups.toSorted((a, b) => b.length - a.length)[0] ?? [];
 }
 
-/** Whether `group` is a majority of the voters. In a joint configuration (§6), it must be a majority of both C_old and C_new. */
+/** In a joint configuration (§6), `group` must be a majority of both C_old and C_new. */
 export function isMajority(group: readonly ObservedNode[], members: readonly MemberStatus[]): boolean {
   return getVoterSets(members).every(
     (voters) => voters.filter(({ id }) => group.some((node) => node.id === id)).length >= getQuorumSize(voters.length),

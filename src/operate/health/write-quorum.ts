@@ -8,13 +8,10 @@ import type { Observation, ObservedNode } from './observation.ts';
 import { STUCK_WRITE_MS } from './slow-writes.ts';
 import { canVote } from './voter-groups.ts';
 
-/** How long a follower may seem silent only because a leader that is short of CPU time has not read its messages yet. */
+/** How long a follower may seem unresponsive just because a leader short of CPU has not read its messages. */
 const CONTACT_GRACE_MS = 2_000;
 
-/**
- * Whether a voter can acknowledge a write before the client times out: it follows the leader, has disk space, and is
- * not far behind.
- */
+/** Whether a voter can acknowledge a write in time: it follows the leader, has disk space, and keeps up. */
 export function canAcknowledgeWrites(
   { id, isHeard }: MemberStatus,
   node: ObservedNode | undefined,
@@ -49,10 +46,7 @@ export function isReplicationStuck(id: string, leader: NodeReport): boolean {
   return !isNewlyElected(leader) && leader.stats.peers.find((peer) => peer.id === id)?.lagMs === null;
 }
 
-/**
- * Time for a new leader and its followers to hear from each other. Until then, the majority that elected the leader
- * is assumed to follow it.
- */
+/** For this long after an election, voters are assumed to follow the leader, even without contact yet. */
 const NEW_LEADER_GRACE_MS = 2_000;
 
 export function isNewlyElected({ stats }: NodeReport): boolean {

@@ -26,7 +26,7 @@ import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR } from './names.ts';
 const EDIT_LOCK_TIMEOUT_MS = 5_000;
 const EDIT_POLL_MS = 20;
 
-/** Matches the temporary file of a `cluster.json` write. A killed process can leave one behind, which is harmless. */
+/** The temporary file of a `cluster.json` write, which a killed process can leave behind. */
 const TEMPORARY_FILE_PATTERN = /^cluster\.json\..+\.new$/;
 
 /** Settings for a new cluster: one node for each port, on the loopback address. */
@@ -55,10 +55,7 @@ export async function readCluster(directory: string): Promise<Cluster | undefine
   );
 }
 
-/**
- * Creates a cluster's directory and `cluster.json`. Throws `already-running` if another command created the cluster
- * first, and `not-permitted` or `cannot-create` if writing fails.
- */
+/** Throws `already-running` if another command was first; `not-permitted` or `cannot-create` if writing fails. */
 export async function createCluster(directory: string, plan: ClusterPlan): Promise<Cluster> {
   const cluster = buildCluster(resolve(directory), plan);
   try {
@@ -98,10 +95,7 @@ export async function editCluster(
   }
 }
 
-/**
- * Sets `established` on the nodes that have initialized their data directories. From then on, an empty data directory
- * means that the node lost its data.
- */
+/** Marks the nodes that have data as `established`. From then on, an empty data directory means data loss. */
 export function markEstablished(cluster: Pick<Cluster, 'dir'>): Promise<Cluster> {
   return editCluster(cluster, async (before) => {
     const isNewlyEstablished = (node: ClusterNode): boolean => !node.established && isDataDirInitialized(node);

@@ -11,9 +11,8 @@ import { CLUSTER_FILE } from './names.ts';
 
 const FORMAT_VERSION = 1;
 
-/** A local cluster, whose nodes `raft cluster` runs on this host: the content of `cluster.json`, with absolute paths. */
+/** A cluster that `raft cluster` runs on this host: the content of `cluster.json`, with absolute paths. */
 export interface Cluster {
-  /** The cluster directory. */
   readonly dir: string;
   readonly clusterId: string;
   /** The state machine that the nodes run, as given to `--machine`. */
@@ -38,7 +37,6 @@ export interface ClusterPeer {
   readonly url: string;
 }
 
-/** One node of a local cluster. */
 export interface ClusterNode extends ClusterPeer {
   /** `node1`, `node2` and so on. */
   readonly name: string;
@@ -100,7 +98,7 @@ export function getNodePaths(
   return { dataDir: resolve(dir, dataDir), outputPath: join(dir, `${name}.out`) };
 }
 
-/** Whether `text` is a valid node name. Node names are also used as file names. */
+/** Node names are also used as file names. */
 export function isNodeName(text: string): boolean {
   return /^[\w.-]+$/.test(text);
 }

@@ -56,7 +56,7 @@ async function readNodeRow(node: ClusterNode): Promise<Omit<ClusterNodeRow, 'rem
   return { id, name, url, pid, state: nodeProcess.state, dataDir, log: join(dataDir, 'log'), output: outputPath };
 }
 
-/** Returns the ids of the stopped nodes that are not in the leader's configuration. Returns none if there is no leader. */
+/** Returns the stopped nodes' ids that are not in the leader's configuration; none if there is no leader. */
 async function findRemovedNodeIds(stopped: readonly ClusterNode[], cluster: Cluster): Promise<readonly string[]> {
   const processes = await Promise.all(cluster.nodes.map((node) => findNodeProcess(node)));
   const urls = processes.flatMap((nodeProcess) => (nodeProcess.state === 'running' ? nodeProcess.url : []));
@@ -64,7 +64,7 @@ async function findRemovedNodeIds(stopped: readonly ClusterNode[], cluster: Clus
     (await fetchNodeStatuses(urls, cluster)).filter((status) => status !== undefined),
   );
   if (leader === undefined) return [];
-  // A node that is not `established` has never had data: it is still being added, so it does not count as removed.
+  // A node that has never had data (is not `established`) is still being added, and was not removed.
   return stopped
     .filter(({ id, established }) => established && !leader.members.some((member) => member.id === id))
     .map(({ id }) => id);

@@ -12,15 +12,12 @@ export function isTlsNode({ url }: Pick<ClusterNode, 'url'>): boolean {
   return url.startsWith('https:');
 }
 
-/** Returns the path of a node's certificate. The file is named by id, because a name can be reused for another node. */
+/** The file is named by id, because a node's name can be reused for another node. */
 export function getLocalCertificatePath({ dir }: Pick<Cluster, 'dir'>, { id }: Pick<ClusterNode, 'id'>): string {
   return join(dir, TLS_DIR, `node-${id}.pem`);
 }
 
-/**
- * Returns the cluster with its admin credentials, after issuing any missing certificates. A cluster without TLS is
- * returned unchanged.
- */
+/** If the cluster uses TLS, issues any missing certificates and returns it with its admin credentials. */
 export async function ensureClusterCredentials(cluster: Cluster): Promise<Cluster> {
   if (!cluster.nodes.some(isTlsNode)) return cluster;
   await issueMissingCertificates(cluster);

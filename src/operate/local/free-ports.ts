@@ -4,10 +4,7 @@ import { createListenError } from '../../net/http/listen-error.ts';
 
 const HOST = '127.0.0.1';
 
-/**
- * The ports to choose from; `end` is exclusive. The range stays below the ephemeral ports (32768 and above), or an
- * outgoing connection could take the port of a stopped node.
- */
+/** Below the ephemeral ports, or an outgoing connection could take a stopped node's port. `end` is exclusive. */
 const PORT_RANGE = { start: 10_240, end: 32_768 } as const;
 
 /** Whether a loopback port is currently free. Throws on any listen error other than `EADDRINUSE`. */
@@ -22,7 +19,6 @@ export function isPortFree(port: number): Promise<boolean> {
   });
 }
 
-/** Returns `count` distinct ports that are currently free. */
 export async function findFreePorts(count: number): Promise<readonly number[]> {
   const ports = new Set<number>();
   while (ports.size < count) {

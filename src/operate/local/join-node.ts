@@ -14,7 +14,7 @@ import { stopNodes } from './stop-nodes.ts';
 
 const LEADER_WAIT_MS = 5_000;
 
-/** `joins` is the role to wait for: voter or learner. `withProgress` shows progress during the wait. */
+/** `joins` is the role to wait for: voter or learner. */
 interface JoinOptions extends Pick<NewNode, 'joins'> {
   readonly timeoutMs: number;
   readonly withProgress: ProgressRunner;
@@ -65,10 +65,7 @@ async function waitForMembership(
   }
 }
 
-/**
- * Deletes a node after a failed join, but only if it is certain that the node did not become a member. Returns the
- * error to report.
- */
+/** Deletes the node only if it certainly did not become a member. Returns the error to report. */
 async function rollBackJoin(cluster: Cluster, node: ClusterNode, error: RaftError): Promise<RaftError> {
   const { code, message } = error;
   const { leader } = await fetchClusterView(toTargetCluster(cluster), LEADER_WAIT_MS);
@@ -90,7 +87,6 @@ async function rollBackJoin(cluster: Cluster, node: ClusterNode, error: RaftErro
   });
 }
 
-/** Deletes a node's data directory and output files. */
 export async function removeNodeFiles({ dataDir, outputPath }: ClusterNode): Promise<void> {
   for (const path of [dataDir, outputPath, getRotatedOutputPath(outputPath)])
     await rm(path, { recursive: true, force: true });

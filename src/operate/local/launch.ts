@@ -16,10 +16,7 @@ import { STOP_GRACE_MS } from './stop-nodes.ts';
 export type LaunchMode =
   /** The node ignores Ctrl-C, and stops when the command exits, even by SIGKILL. */
   | 'supervised'
-  /**
-   * The node keeps running when the command exits, even if the command runs under `raft lock`, which stops the other
-   * processes that it started.
-   */
+  /** The node keeps running when the command exits, even under `raft lock`, which stops other descendants. */
   | 'detached';
 
 /** How a process exited. Either `code` or `signal` is defined. */
@@ -65,7 +62,6 @@ export async function launchNodes(
   }
 }
 
-/** A node's output file, open for appending. */
 interface OutputFile {
   readonly node: ClusterNode;
   readonly file: FileHandle;
@@ -95,8 +91,7 @@ function spawnNode(
     reject: false,
     cleanup: false,
     detached: mode === 'detached',
-    // `raft lock` stops the processes that inherited its value of this variable. A detached node must not be one of
-    // them.
+    // Override the variable by which `raft lock` finds the processes to stop, so that a detached node survives.
     env: mode === 'detached' ? { [JOB_VARIABLE]: NO_JOB } : {},
   });
   if (mode === 'detached') {
@@ -144,7 +139,7 @@ export function describeExit(exit: ProcessExit): string {
   return `ended with exit code ${exit.code ?? 'unknown'}`;
 }
 
-/** Returns the Node.js options and script path with which a node of the cluster runs the currently running program. */
+/** Returns the Node.js options and script path with which a node runs this same program. */
 export function getCurrentProgramArgs({ nodes }: Cluster): readonly string[] {
   const script = requirePresent(process.argv[1], 'the file that Node was started with');
   return [...process.execArgv, formatV8PoolOption(nodes.length), script];
@@ -153,10 +148,7 @@ export function getCurrentProgramArgs({ nodes }: Cluster): readonly string[] {
 /** Node's default size of the V8 thread pool. */
 const V8_THREADS_MAX = 4;
 
-/**
- * Returns the option that sizes V8's pool of compiler and garbage collector threads. Local nodes share the CPUs, so
- * with too many threads, one node delays the requests of another.
- */
+/** Limits V8's compiler and GC threads: local nodes share the CPUs, and would otherwise delay each other. */
 function formatV8PoolOption(nodeCount: number): string {
   const threads = Math.floor(availableParallelism() / nodeCount);
   return `--v8-pool-size=${Math.min(Math.max(threads, 1), V8_THREADS_MAX)}`;
@@ -180,10 +172,7 @@ function buildNodeArgs(cluster: Cluster, node: ClusterNode, mode: LaunchMode): r
   ];
 }
 
-/**
- * Returns `--listen`, plus `--peers` for an initial member or `--join` for a node that was added later. Such a node
- * reads the membership from its log.
- */
+/** Returns `--listen`, plus `--peers` for an initial member or `--join` for a node that was added later. */
 function buildMembershipArgs({ initialPeers, nodes }: Cluster, node: ClusterNode): readonly string[] {
   const listenArgs = ['--listen', new URL(node.url).host];
   if (node.joins === null) {

@@ -1,5 +1,4 @@
-// Names of the files and environment variables of a local cluster, and helpers for commands that are suggested to the
-// user.
+// Names of a local cluster's files and environment variables, and helpers for suggested commands.
 
 import { resolve } from 'node:path';
 import { quoteShellArg } from '../../lib/text/quote.ts';
@@ -16,10 +15,7 @@ export const NETWORK_FILE = 'network.json';
 /** The subdirectory with the node and admin certificates, if the cluster uses TLS. */
 export const TLS_DIR = 'tls';
 
-/**
- * Environment variable that identifies the jobs that a process belongs to. A job is a command run by `raft lock`,
- * together with all its descendants, which inherit the variable.
- */
+/** Environment variable that marks a job: a command run by `raft lock`, and all its descendants. */
 export const JOB_VARIABLE = 'RAFT_LOCK_JOB';
 
 /** The value of `JOB_VARIABLE` for a process that is not part of a job, even if its parent is. */
@@ -31,10 +27,7 @@ function getProgramName(): string {
   return npmEvent === 'npx' && /^['"]?raft\b/.test(npmScript ?? '') ? 'npx raft' : 'raft';
 }
 
-/**
- * Regular expression fragment that matches the position where a command starts in a suggestion: at the start of a
- * line, or after a colon, a pipe or `&&`. After `&&`, a variable assignment may come first.
- */
+/** Matches where a command starts in a suggestion: at line start, or after `:`, `|`, `&&` or `&& VAR=value`. */
 export const COMMAND_START_PATTERN = '(?<=^ *|: |\\| |&& (?:[A-Z_]+=\\S+ )?)';
 
 const PROGRAM_NAME_PATTERN = new RegExp(`${COMMAND_START_PATTERN}raft (?=[a-z-])`, 'gm');
@@ -45,10 +38,7 @@ export function substituteProgramName(text: string): string {
   return name === 'raft' ? text : text.replaceAll(PROGRAM_NAME_PATTERN, `${name} `);
 }
 
-/**
- * Returns ` --dir DIR` for a suggested command, or an empty string if the command finds the directory by default. If
- * `RAFT_SERVER` is set, the flag is always needed, because the command would otherwise use that server.
- */
+/** Returns ` --dir DIR`, unless it is the default directory and `RAFT_SERVER`, which would win, is not set. */
 export function formatDirFlagIfNeeded(dir: string): string {
   const isDefault = dir === resolve(DEFAULT_CLUSTER_DIR) && (process.env.RAFT_SERVER ?? '') === '';
   return isDefault ? '' : formatDirFlag(dir);

@@ -96,7 +96,6 @@ export async function signalNodes(
   return await readLocalClusterStatus(cluster, nodes);
 }
 
-/** Creates the actions that `raft top` can perform on the nodes of a local cluster. */
 export function createTopActions({ dir }: Cluster): TopNodeActions {
   // Each action rereads `cluster.json`, because nodes may have been added.
   return {

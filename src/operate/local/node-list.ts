@@ -10,9 +10,8 @@ import { isTlsNode } from './cluster-tls.ts';
 import { findFreePorts, isPortFree } from './free-ports.ts';
 import { getNodePort } from './prepare.ts';
 
-/** A node to add to a cluster. */
 export interface NewNode {
-  /** The node's name. Defaults to `nodeN` with the next unused number. */
+  /** Defaults to `nodeN` with the next unused number. */
   readonly name: string | undefined;
   /** The role in which the node joins the cluster. */
   readonly joins: 'voter' | 'learner';
@@ -43,10 +42,7 @@ export async function addToClusterFile(
   return { cluster: updated, node: requirePresent(updated.nodes.at(-1), 'the new node') };
 }
 
-/**
- * Removes the nodes with these ids from `cluster.json`. Does nothing if no node would remain, because a cluster
- * directory needs one.
- */
+/** Does nothing if no node would remain, because a cluster directory needs one. */
 export function removeFromClusterFile(cluster: Cluster, ids: readonly string[]): Promise<Cluster> {
   return editCluster(cluster, async (current) => {
     const nodes = current.nodes.filter(({ id }) => !ids.includes(id));
@@ -56,10 +52,7 @@ export function removeFromClusterFile(cluster: Cluster, ids: readonly string[]):
   });
 }
 
-/**
- * Returns the names of the current nodes and of all files in the cluster directory, which include those that removed
- * nodes left behind.
- */
+/** Includes the names of all files in the cluster directory, because removed nodes may have left some behind. */
 async function listUsedNames({ dir, nodes }: Cluster): Promise<readonly string[]> {
   const fileNames = (await readdir(dir)).map((name) => name.replace(/\.out(\.old)?$/, ''));
   return [...nodes.map(({ name }) => name), ...fileNames];

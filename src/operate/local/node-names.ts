@@ -1,15 +1,12 @@
 import { readCluster } from './cluster-file.ts';
 
-/**
- * Matches a node id or a comma-separated list of ids, with an optional `node ` prefix, except within a path or a
- * command's arguments.
- */
+/** Matches `ID`, `ID, ID` or `node ID`, except within a path or a command's arguments. */
 const NODE_IDS_PATTERN = /(?<![\w/.=-]|--[\w-]+ )(?:node )?(\d{19,20}(?:, \d{19,20})*)(?![\w=-]|\.\w)/gi;
 
 /** Replaces node ids with names in the output of nodes, for human readers. Programs get the output unchanged. */
 export class NodeNameResolver {
   readonly #dir: string;
-  /** The value is undefined for an id that was looked up but is not in `cluster.json`, so that it causes no further reload. */
+  /** An id that is not in `cluster.json` maps to undefined, so that it causes no further reload. */
   readonly #nameById = new Map<string, string | undefined>();
 
   constructor(dir: string) {
@@ -29,7 +26,6 @@ export class NodeNameResolver {
     return withNames.replaceAll(/(\S+) \(\1\)/g, '$1');
   }
 
-  /** Returns the sorted names of `ids` as a list, or undefined if none of them is known. */
   #formatNames(ids: readonly string[]): string | undefined {
     if (ids.every((id) => this.#nameById.get(id) === undefined)) return undefined;
     const names = ids.map((id) => this.#nameById.get(id) ?? id);

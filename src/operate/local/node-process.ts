@@ -15,8 +15,7 @@ import type { ClusterNode } from './cluster-format.ts';
 import { pollUntil } from './poll-until.ts';
 
 /** Looks up locks and processes. Tests substitute their own. */
-export interface ProcessSource {
-  /** Reads the lock file of a data directory. */
+export interface ProcessLookup {
   readLock(dataDir: string): Promise<(ProcessIdentity & LockDetails) | undefined>;
   find(pid: number): ProcessIdentity | undefined;
 }
@@ -29,13 +28,13 @@ export type NodeProcess =
       readonly identity: ProcessIdentity;
       /** The URL that the process listens on. It may differ from `cluster.json` if the node was started by hand. */
       readonly url: string;
-      /** Why the node is not listening yet: the `waits` field of its lock file. */
+      /** Why the node is not listening yet, if it is waiting for a repair. */
       readonly waitReason?: string | undefined;
     };
 
 export type NodeState = NodeProcess['state'];
 
-function createHostProcessSource(): ProcessSource {
+function createHostProcessLookup(): ProcessLookup {
   const processes = createSystemProcessTable();
   return { readLock, find: (pid) => processes.find(pid) };
 }
@@ -44,28 +43,27 @@ export type NodeSignal = 'SIGTERM' | 'SIGKILL' | 'SIGSTOP' | 'SIGCONT';
 
 const PROBE_TIMEOUT_MS = 500;
 
-/** Finds the process that holds a node's lock. The state is `stopped` if that process has exited, even if its pid was reused. */
-export async function findNodeProcess(node: ClusterNode, source = createHostProcessSource()): Promise<NodeProcess> {
-  const lockHolder = await source.readLock(node.dataDir);
-  if (lockHolder === undefined || lockHolder.id !== node.id || !isRunning(lockHolder, source))
+/** Finds the process that holds a node's lock. `stopped` if it has exited, even if its pid was reused. */
+export async function findNodeProcess(node: ClusterNode, lookup = createHostProcessLookup()): Promise<NodeProcess> {
+  const lockHolder = await lookup.readLock(node.dataDir);
+  if (lockHolder === undefined || lockHolder.id !== node.id || !isRunning(lockHolder, lookup))
     return { state: 'stopped' };
-  const runState = (await readRunState(lockHolder.pid)) ?? (isRunning(lockHolder, source) ? 'running' : 'gone');
+  const runState = (await readRunState(lockHolder.pid)) ?? (isRunning(lockHolder, lookup) ? 'running' : 'gone');
   if (runState === 'gone') return { state: 'stopped' };
   const { pid, startTime, bootId, url = node.url, waits: waitReason } = lockHolder;
   return { state: runState, identity: { pid, startTime, bootId }, url, waitReason };
 }
 
 /**
- * Sends a signal to a node's process, and returns the process, or undefined if there is none. Verifies first that the
- * pid belongs to the node: the start time and boot id must match the lock, and any response from its address must
- * have the node's id.
+ * Signals a node's process and returns it, or undefined if there is none. To rule out a reused pid, the start time
+ * and boot id must match the lock, and any response from the node's address must have the node's id.
  */
 export async function signalNode(
   node: ClusterNode,
   signal: NodeSignal,
-  source = createHostProcessSource(),
+  lookup = createHostProcessLookup(),
 ): Promise<ProcessIdentity | undefined> {
-  const nodeProcess = await findNodeProcess(node, source);
+  const nodeProcess = await findNodeProcess(node, lookup);
   if (nodeProcess.state === 'stopped') return undefined;
   const { identity, state, url } = nodeProcess;
   const respondingId = state === 'paused' ? undefined : await probeNodeId(url);
@@ -77,7 +75,7 @@ export async function signalNode(
     );
   }
   // Check again: the process may have exited during the probe, and its pid may have been reused.
-  if (!isRunning(identity, source)) return undefined;
+  if (!isRunning(identity, lookup)) return undefined;
   return sendSignal(identity.pid, signal) ? identity : undefined;
 }
 
@@ -88,14 +86,14 @@ function probeNodeId(url: string): Promise<string | undefined> {
   );
 }
 
-/** Waits until the node's process is in `state`. Returns false on timeout. */
+/** Returns false on timeout. */
 export async function waitForProcessState(
   node: ClusterNode,
   state: NodeState,
   timeoutMs: number,
-  source = createHostProcessSource(),
+  lookup = createHostProcessLookup(),
 ): Promise<boolean> {
-  const isReached = async () => (await findNodeProcess(node, source)).state === state || undefined;
+  const isReached = async () => (await findNodeProcess(node, lookup)).state === state || undefined;
   return (await pollUntil(isReached, timeoutMs)) === true;
 }
 
@@ -103,12 +101,12 @@ export async function waitForProcessState(
 export async function waitForProcessExit(
   identity: ProcessIdentity,
   timeoutMs: number,
-  source = createHostProcessSource(),
+  lookup = createHostProcessLookup(),
 ): Promise<boolean> {
-  return (await pollUntil(async () => !isRunning(identity, source) || undefined, timeoutMs)) === true;
+  return (await pollUntil(async () => !isRunning(identity, lookup) || undefined, timeoutMs)) === true;
 }
 
-/** Sends a signal. Returns false if the process does not exist, and throws `not-permitted` on any other failure. */
+/** Returns false if the process does not exist, and throws `not-permitted` on any other failure. */
 function sendSignal(pid: number, signal: NodeSignal): boolean {
   try {
     return process.kill(pid, signal);
@@ -134,10 +132,7 @@ export async function readProgramArgs(node: ClusterNode): Promise<readonly strin
   return subcommandPosition > 0 ? args.slice(0, subcommandPosition) : undefined;
 }
 
-/**
- * Returns whether a process is running, paused or gone. A zombie counts as gone. Undefined if there is no such
- * process, or if the system does not report its state.
- */
+/** A zombie counts as `gone`. Undefined if the process is not found, or the system does not report its state. */
 async function readRunState(pid: number): Promise<'running' | 'paused' | 'gone' | undefined> {
   const stateLetter = process.platform === 'linux' ? await readStateFromProc(pid) : await readStateFromPs(pid);
   if (stateLetter === undefined) return undefined;
@@ -146,10 +141,7 @@ async function readRunState(pid: number): Promise<'running' | 'paused' | 'gone' 
   return stateLetter === 'T' ? 'paused' : 'running';
 }
 
-/**
- * Reads the state letter from /proc/PID/stat. The letter comes after the last `)`, because the command name before it
- * may contain spaces and parentheses (proc(5)).
- */
+/** The state letter follows the last `)`, because the command name may contain parentheses (proc(5)). */
 async function readStateFromProc(pid: number): Promise<string | undefined> {
   const stat = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => undefined);
   return stat?.slice(stat.lastIndexOf(')') + 2, stat.lastIndexOf(')') + 3);

@@ -16,10 +16,7 @@ export function getRotatedOutputPath(path: string): string {
   return `${path}.old`;
 }
 
-/**
- * Once this process's output file has reached `bytesMax`, copies it to the rotated file and truncates it. It is not
- * renamed, because this process and its readers have it open.
- */
+/** Rotates by copy and truncate, not by rename, because this process and its readers have the file open. */
 export function rotateOutputIfFull(path: string, descriptor: number, bytesMax: number = OUTPUT_BYTES_MAX): void {
   if (fstatSync(descriptor).size < bytesMax) return;
   copyFileSync(path, getRotatedOutputPath(path));
@@ -31,7 +28,7 @@ export async function readLastLines(path: string, count: number, startOffset = 0
   return takeLastLines((await readToEnd(path, startOffset)).bytes, count);
 }
 
-const RECENT_BYTES = 64 * 1024;
+const RECENT_OUTPUT_BYTES = 64 * 1024;
 
 /** Returns the complete lines in the last 64 KiB of a file, or none if the file is missing. */
 export async function readRecentLines(path: string): Promise<readonly string[]> {
@@ -39,7 +36,7 @@ export async function readRecentLines(path: string): Promise<readonly string[]> 
     (file) => file.size,
     () => 0,
   );
-  const startOffset = Math.max(0, size - RECENT_BYTES);
+  const startOffset = Math.max(0, size - RECENT_OUTPUT_BYTES);
   // Drop the first line if reading may have started in the middle of it.
   return (await readLastLines(path, Number.POSITIVE_INFINITY, startOffset)).slice(startOffset === 0 ? 0 : 1);
 }
@@ -50,10 +47,7 @@ function takeLastLines(bytes: Buffer, count: number): readonly string[] {
   return count === 0 ? [] : lines.slice(-count);
 }
 
-/**
- * Reads a file from `position` to its end. Starts from 0 if the file is shorter than that, because its writer has
- * then truncated it.
- */
+/** Reads from `position` to the end, or from 0 if the file is shorter (its writer has truncated it). */
 async function readToEnd(
   path: string,
   position: number,
@@ -82,7 +76,6 @@ export class OutputTailer {
     this.#path = path;
   }
 
-  /** Returns the last `count` lines, and moves the read position to the end of the file. */
   async readLastAndSeekToEnd(count: number): Promise<readonly string[]> {
     const { bytes } = await readToEnd(this.#path, 0);
     this.#position = bytes.length;
@@ -98,7 +91,6 @@ export class OutputTailer {
   }
 }
 
-/** A line of a node's output. */
 export interface OutputLine {
   readonly node: string;
   readonly line: string;
@@ -125,14 +117,14 @@ export function sortOutputByTime(lines: readonly OutputLine[]): readonly OutputL
 
 /** Yields the output of several nodes as it is written. After `signal` aborts, yields the remaining lines and returns. */
 export async function* tailOutputs(
-  readers: ReadonlyMap<string, OutputTailer>,
+  tailers: ReadonlyMap<string, OutputTailer>,
   signal: AbortSignal,
 ): AsyncGenerator<OutputLine> {
   for (let isLastPoll = false; !isLastPoll; ) {
     isLastPoll = signal.aborted;
     const newLines: OutputLine[] = [];
-    for (const [node, reader] of readers) {
-      for (const line of await reader.readNewLines()) newLines.push({ node, line });
+    for (const [node, tailer] of tailers) {
+      for (const line of await tailer.readNewLines()) newLines.push({ node, line });
     }
     yield* sortOutputByTime(newLines);
     if (!isLastPoll) await sleep(TAIL_POLL_MS, signal);
@@ -145,16 +137,12 @@ const ERROR_LINES_MAX = 8;
 export interface NodeExitError {
   /** The first sentence of the error message, without the full stop. */
   readonly reason: string;
-  /** The suggestions that the node printed with the error, one line each. */
   readonly suggestions: readonly string[];
   /** Whether the error is about damaged or missing data. */
   readonly isDamaged: boolean;
 }
 
-/**
- * Reads the error that a stopped node exited with from its output. Returns undefined if the node was killed or
- * stopped normally.
- */
+/** Reads a stopped node's exit error from its output. Undefined if the node was killed or stopped normally. */
 export async function readLastError({
   outputPath,
 }: Pick<ClusterNode, 'outputPath'>): Promise<NodeExitError | undefined> {

@@ -3,7 +3,7 @@ import { createCluster, readCluster } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { isTlsNode } from './cluster-tls.ts';
 import { findFreePorts, isPortFree } from './free-ports.ts';
-import { findNodeProcess, type ProcessSource } from './node-process.ts';
+import { findNodeProcess, type ProcessLookup } from './node-process.ts';
 
 /** The flags of `raft cluster up`. `count` and `basePort` are ignored if the cluster already exists. */
 export interface ClusterUpOptions {
@@ -14,9 +14,7 @@ export interface ClusterUpOptions {
   readonly basePort: number | undefined;
   /** The state machine that the nodes run. */
   readonly machine: string | undefined;
-  /** Whether to encrypt all connections and require certificates. */
   readonly tls?: boolean;
-  /** Whether to fail if the directory already has a cluster. */
   readonly mustBeNew?: boolean;
 }
 
@@ -28,27 +26,27 @@ const PORT_MAX = 65_535;
  * Reads or creates a cluster, and checks that its nodes can start. Throws `already-running`, `address-in-use`, or
  * `configuration` if the directory contains unrelated files or a cluster that contradicts the flags.
  */
-export async function prepareCluster(request: ClusterUpOptions, processSource?: ProcessSource): Promise<Cluster> {
-  const existing = await readCluster(request.dir);
-  if (existing === undefined) return createNewCluster(request);
-  if (request.mustBeNew === true)
+export async function prepareCluster(options: ClusterUpOptions, processLookup?: ProcessLookup): Promise<Cluster> {
+  const existing = await readCluster(options.dir);
+  if (existing === undefined) return createNewCluster(options);
+  if (options.mustBeNew === true)
     throw new RaftError('configuration', `${existing.dir} already has a cluster.`, {
       suggestions: ['Choose a new directory: --dir DIR --base-port 0'],
     });
-  assertFlagsMatchCluster(existing, request);
-  await assertNoNodeRunning(existing, processSource);
+  assertFlagsMatchCluster(existing, options);
+  await assertNoNodeRunning(existing, processLookup);
   await assertPortsFree(existing.nodes.map(getNodePort), 'Start the other nodes: raft cluster start');
   return existing;
 }
 
-async function createNewCluster(request: ClusterUpOptions): Promise<Cluster> {
+async function createNewCluster(options: ClusterUpOptions): Promise<Cluster> {
   const {
     dir,
     count = CLUSTER_DEFAULTS.count,
     basePort = CLUSTER_DEFAULTS.basePort,
     machine = CLUSTER_DEFAULTS.machine,
     tls = false,
-  } = request;
+  } = options;
   return createCluster(dir, { machine, tls, ports: await choosePorts(count, basePort) });
 }
 
@@ -64,10 +62,7 @@ async function choosePorts(count: number, basePort: number): Promise<readonly nu
   return ports;
 }
 
-/**
- * Throws `configuration` for flags that would be misleading to ignore: a different state machine, or `--tls` for a
- * cluster without TLS.
- */
+/** Rejects flags that would be misleading to ignore: another state machine, or `--tls` without TLS. */
 function assertFlagsMatchCluster(cluster: Cluster, { machine, tls }: ClusterUpOptions): void {
   const createMismatchError = (mismatch: string): RaftError =>
     new RaftError('configuration', `The cluster in ${cluster.dir} ${mismatch}.`, {
@@ -79,8 +74,8 @@ function assertFlagsMatchCluster(cluster: Cluster, { machine, tls }: ClusterUpOp
   if (tls === true && !cluster.nodes.some(isTlsNode)) throw createMismatchError('does not use TLS');
 }
 
-async function assertNoNodeRunning(cluster: Cluster, processSource: ProcessSource | undefined): Promise<void> {
-  const processes = await Promise.all(cluster.nodes.map((node) => findNodeProcess(node, processSource)));
+async function assertNoNodeRunning(cluster: Cluster, processLookup: ProcessLookup | undefined): Promise<void> {
+  const processes = await Promise.all(cluster.nodes.map((node) => findNodeProcess(node, processLookup)));
   const running = cluster.nodes.filter((_, position) => processes[position]?.state !== 'stopped');
   if (running.length === 0) return;
   const names = running.map((node) => node.name).join(', ');
@@ -92,14 +87,13 @@ async function assertNoNodeRunning(cluster: Cluster, processSource: ProcessSourc
   });
 }
 
-/** Throws `address-in-use` if a process listens on one of these ports. */
 async function assertPortsFree(ports: readonly number[], ...suggestions: readonly string[]): Promise<void> {
   const isFree = await Promise.all(ports.map(isPortFree));
   const takenPort = ports.find((_, position) => isFree[position] === false);
   if (takenPort !== undefined) throw createPortInUseError(takenPort, 'no node was started', ...suggestions);
 }
 
-/** Creates an `address-in-use` error. `consequence` is a clause such as `no node was started`. */
+/** `consequence` is a clause such as `no node was started`. */
 export function createPortInUseError(port: number, consequence: string, ...suggestions: readonly string[]): RaftError {
   return new RaftError('address-in-use', `Port ${port} on 127.0.0.1 is in use: ${consequence}.`, {
     suggestions: [`ss -ltnp 'sport = :${port}'   # shows the process that uses it`, ...suggestions],

@@ -29,7 +29,6 @@ const DEFAULT_START_OPTIONS: StartOptions = { timeoutMs: 30_000, timeoutCode: 'u
 const POLL_MS = 50;
 const OUTPUT_LINES_SHOWN = 5;
 
-/** A started cluster that has a leader. */
 export interface ReadyCluster {
   readonly leader: NodeStatus;
   /** Nodes that are running, but do not follow the leader. */
@@ -37,8 +36,8 @@ export interface ReadyCluster {
 }
 
 /**
- * Waits until newly launched nodes agree on a leader. If the cluster has run before, a minority may fail to start or
- * to follow, and `onFailure` is called for each. Throws the errors of `pollStartup`, or the abort reason of `signal`.
+ * Waits until newly launched nodes agree on a leader. If the cluster has run before (`established`), a minority may
+ * fail to start or to follow; `onFailure` is called for each.
  */
 export async function waitForLeader(
   children: readonly LaunchedNode[],
@@ -56,8 +55,7 @@ export async function waitForLeader(
     const rejected = statuses.filter(({ certificateError }) => certificateError !== undefined);
     if (rejected.length > failuresMax && rejected[0] !== undefined) throw await createNotFollowingError(rejected[0]);
     latestAgreement = findLeaderAgreement(statuses);
-    // A node that does not follow yet may only need more time. Finish early only if every such node has a certificate
-    // error.
+    // A node may only need more time to follow, so finish early only if all stragglers have certificate errors.
     return latestAgreement?.notFollowing.every(({ certificateError }) => certificateError !== undefined)
       ? getAcceptableAgreement()
       : undefined;
@@ -72,7 +70,6 @@ export async function waitForLeader(
   return { leader, notFollowing: notFollowing.map(({ child }) => child.node) };
 }
 
-/** The leader among newly launched nodes, and the nodes that do not follow it. */
 interface LeaderAgreement {
   readonly leader: NodeStatus;
   readonly notFollowing: readonly ChildStatus[];
@@ -84,7 +81,7 @@ function findLeaderAgreement(statuses: readonly ChildStatus[]): LeaderAgreement 
   return { leader, notFollowing: statuses.filter(({ status }) => findUnanimousLeader([leader, status]) === undefined) };
 }
 
-/** Waits until every newly launched node responds, with or without a leader. Throws the errors of `pollStartup`. */
+/** Waits until every newly launched node responds, with or without a leader. */
 export async function waitForResponses(children: readonly LaunchedNode[]): Promise<void> {
   await pollStartup(children, async (running) => {
     const statuses = await fetchChildStatuses(running);
@@ -96,7 +93,6 @@ export async function waitForResponses(children: readonly LaunchedNode[]): Promi
   });
 }
 
-/** Waits until `isMember` is true for a node that was launched to join the cluster. Throws the errors of `pollStartup`. */
 export async function waitForJoin(
   child: LaunchedNode,
   isMember: () => Promise<boolean>,
@@ -106,10 +102,7 @@ export async function waitForJoin(
   await pollStartup([child], check, { timeoutMs, timeoutCode: 'outcome-unknown' });
 }
 
-/**
- * Polls `check` with the processes that are still running until it returns a value. Throws on timeout, or if too many
- * processes exit early. The error includes their last output.
- */
+/** Polls `check` until it returns a value. Throws on timeout, or if too many processes exit early. */
 async function pollStartup<T>(
   children: readonly LaunchedNode[],
   check: (running: readonly LaunchedNode[]) => Promise<T | undefined>,
@@ -125,8 +118,7 @@ async function pollStartup<T>(
   const reportedFailures = new Set<LaunchedNode>();
   for (const child of children) void child.exited.then((exit) => exits.set(child, exit));
   const checkExitsThenPoll = async (): Promise<T | undefined> => {
-    // A node that was removed from the cluster exits with code 0, so that code is a failure only if all nodes have
-    // exited.
+    // A node that was removed from the cluster exits with code 0, so 0 is a failure only if all nodes exited.
     const failures = [...exits].filter(([, exit]) => exit.code !== 0 || exits.size === children.length);
     for (const [child, exit] of failures) {
       if (reportedFailures.has(child)) continue;
@@ -147,13 +139,9 @@ async function pollStartup<T>(
   });
 }
 
-/** The result of querying a newly launched node. */
 interface ChildStatus {
   readonly child: LaunchedNode;
-  /**
-   * Undefined if there is no response, or if it came from a different pid, such as a node that another command has
-   * just started on that port.
-   */
+  /** Undefined without a response from the child's own pid: another command's node may have taken the port. */
   readonly status: NodeStatus | undefined;
   /** The error if the node and this command do not accept each other's certificates. */
   readonly certificateError: RaftError | undefined;
@@ -181,10 +169,7 @@ async function createNotFollowingError({ child, certificateError }: ChildStatus)
   });
 }
 
-/**
- * Exit codes that are never tolerated, because the cause affects every node: a usage error (2), or the nodes are
- * already running (73).
- */
+/** Never tolerated, because they affect every node: a usage error (2), or already running (73). */
 const FATAL_EXIT_CODES: readonly ProcessExit['code'][] = [2, 73];
 
 async function createEarlyExitError(child: LaunchedNode, exit: ProcessExit): Promise<RaftError> {
@@ -204,7 +189,7 @@ async function formatLastOutput({ node, outputStartOffset }: LaunchedNode): Prom
   return namedLines.map((line) => `\n  ${node.name} | ${line}`).join('');
 }
 
-/** Maps the exit code of `raft node run` to an error code, so that the command that started the node exits with the same code. */
+/** Makes the command that started a node exit with the same code as that node's `raft node run`. */
 const ERROR_CODE_BY_EXIT_CODE: Readonly<Record<number, RaftErrorCode>> = {
   2: 'usage',
   3: 'answered-no',

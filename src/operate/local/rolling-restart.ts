@@ -16,7 +16,7 @@ const VOTERS_MIN = 3;
 /** Lifetime of a reservation (the exclusive permission to stop a node), so that it expires if this command dies. */
 const RESERVATION_TTL_MS = 120_000;
 
-/** Marks the reservations that are held by a rolling restart. */
+/** Prefix of the owner name of each reservation that a rolling restart holds. */
 const OWNER_PREFIX = 'restart:';
 
 /**
@@ -34,6 +34,7 @@ export async function* runRollingRestart(
 ): AsyncGenerator<ClusterNode, void> {
   const clusterView = await fetchClusterView(toTargetCluster(cluster), CLIENT_TIMEOUT_MS);
   const { id: leaderId, members } = requireLeader(clusterView);
+  // `part` is a member's voting rights.
   const voters = members.filter(({ part }) => part !== 'learner');
   if (voters.length < VOTERS_MIN && nodes.some(({ id }) => voters.some((voter) => voter.id === id)))
     throw new RaftError('quorum-at-risk', `With fewer than ${VOTERS_MIN} voters, a restart interrupts writes.`, {
@@ -70,8 +71,7 @@ function acquireStopPermit(cluster: Cluster, { id }: ClusterNode, options: StopP
     // Never share the node's reservation with another restart: one would stop the process that the other is starting.
     canShareWith: (owner) => !owner.startsWith(OWNER_PREFIX),
   }).catch((error: unknown) => {
-    // Reservations are unsupported during an upgrade and with state machines other than the key-value store, so
-    // request a permit without one.
+    // Retry without a reservation, which is unsupported during an upgrade and with state machines other than `kv`.
     if (toRaftError(error).code === 'unsupported') return requestStopPermit(targetCluster, id, options);
     throw error;
   });

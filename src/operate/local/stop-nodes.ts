@@ -1,9 +1,8 @@
 import { RaftError } from '../../lib/errors.ts';
 import type { ClusterNode } from './cluster-format.ts';
-import { findNodeProcess, type ProcessSource, signalNode, waitForProcessExit } from './node-process.ts';
+import { findNodeProcess, type ProcessLookup, signalNode, waitForProcessExit } from './node-process.ts';
 
 export type StopResult =
-  // The node was already stopped, so no signal was sent.
   | 'was-stopped'
   // The node exited after SIGTERM.
   | 'stopped'
@@ -13,18 +12,14 @@ export type StopResult =
 export interface StopOptions {
   /** How long to wait after SIGTERM before sending SIGKILL. */
   readonly graceMs?: number;
-  readonly processSource?: ProcessSource;
+  readonly processLookup?: ProcessLookup;
 }
 
-/** Default time that a node gets to stop before it is sent SIGKILL. */
 export const STOP_GRACE_MS = 8_000;
 
 const KILL_WAIT_MS = 5_000;
 
-/**
- * Stops nodes in parallel, no matter which command started them. If one cannot be stopped, waits for the others
- * before throwing.
- */
+/** Stops nodes in parallel, whichever command started them. On a failure, waits for the rest before throwing. */
 export async function stopNodes(
   nodes: readonly ClusterNode[],
   options: StopOptions = {},
@@ -38,16 +33,16 @@ export async function stopNodes(
 
 async function stopNode(
   node: ClusterNode,
-  { graceMs = STOP_GRACE_MS, processSource }: StopOptions,
+  { graceMs = STOP_GRACE_MS, processLookup }: StopOptions,
 ): Promise<StopResult> {
-  const { state } = await findNodeProcess(node, processSource);
-  const identity = await signalNode(node, 'SIGTERM', processSource);
+  const { state } = await findNodeProcess(node, processLookup);
+  const identity = await signalNode(node, 'SIGTERM', processLookup);
   if (identity === undefined) return 'was-stopped';
   // A paused process handles SIGTERM only after SIGCONT.
-  if (state === 'paused') await signalNode(node, 'SIGCONT', processSource);
-  if (await waitForProcessExit(identity, graceMs, processSource)) return 'stopped';
-  await signalNode(node, 'SIGKILL', processSource);
-  if (await waitForProcessExit(identity, KILL_WAIT_MS, processSource)) return 'killed';
+  if (state === 'paused') await signalNode(node, 'SIGCONT', processLookup);
+  if (await waitForProcessExit(identity, graceMs, processLookup)) return 'stopped';
+  await signalNode(node, 'SIGKILL', processLookup);
+  if (await waitForProcessExit(identity, KILL_WAIT_MS, processLookup)) return 'killed';
   throw new RaftError(
     'unexpected',
     `${node.name} (pid ${identity.pid}) is still running ${KILL_WAIT_MS / 1000} s after SIGKILL.`,

@@ -59,10 +59,7 @@ async function forwardLines(lines: AsyncIterable<OutputLine>, { onLine }: Superv
   for await (const line of lines) await onLine(line);
 }
 
-/**
- * Whether the last running nodes were stopped cleanly: at least one has released its lock, and none exited with an
- * error code.
- */
+/** Whether at least one of the last running nodes has released its lock, and none exited with an error code. */
 async function wereStoppedCleanly(
   lastRunning: readonly ClusterNode[],
   children: readonly LaunchedNode[],

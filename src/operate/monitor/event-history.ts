@@ -30,10 +30,7 @@ export class ClusterEventHistory {
     return events.slice(0, OVERVIEW_EVENTS_MAX).map(([, event]) => event);
   }
 
-  /**
-   * Records an event that only an outside observer can see: a node went down, was paused, stopped responding or
-   * responds again.
-   */
+  /** Records what only an observer can see: a node went down, was paused, or stopped or resumed responding. */
   #recordStateChange(node: NodeOverview, overview: ClusterOverview): void {
     const previousNode = this.#previousOverview?.nodes.find(({ id, url }) =>
       node.id === null ? url === node.url : id === node.id,
@@ -52,6 +49,7 @@ export class ClusterEventHistory {
     if (unresponsiveEvent !== undefined && node.state === 'stopped')
       this.#eventsByKey.delete(getEventKey(unresponsiveEvent));
     const changedAtMs = wasRunning ? (findPhaseStart(node, overview) ?? atMs) : (unresponsiveEvent?.atMs ?? atMs);
+    // The type `answers` marks a change in whether a node responds.
     const event: ClusterEvent = { atMs: Math.min(changedAtMs, atMs), node: name, type: 'answers', message };
     this.#eventsByKey.set(getEventKey(event), event);
   }
@@ -76,10 +74,7 @@ function describeStateChange(previous: NodeOverview, { state }: NodeOverview): s
   }
 }
 
-/**
- * Returns the key by which events are deduplicated. An event with a term is keyed by its message alone, because every
- * node reports a new leader, each with a different time.
- */
+/** Returns the deduplication key. Events with a term omit node and time: every node reports the same election. */
 function getEventKey({ atMs, node, message, term }: ClusterEvent): string {
   return term === undefined ? `${atMs} ${node} ${message}` : message;
 }

@@ -31,10 +31,7 @@ import { ClusterEventHistory } from './event-history.ts';
 import { computeLastMinuteHistory } from './timeline/cells.ts';
 import { Timeline } from './timeline/timeline.ts';
 
-/**
- * A node that takes longer than this to respond counts as unresponsive. While a request is pending, the node's
- * previous response is used.
- */
+/** A slower node counts as unresponsive. While a request is pending, the node's previous response is used. */
 const RESPONSE_TIMEOUT_MS = 2_500;
 
 /** The first poll waits for every response. */
@@ -56,8 +53,8 @@ interface DirectView {
 }
 
 /**
- * Polls the cluster once and returns its overview. Throws `not-permitted` if no node returns a report, and either
- * side rejected the other's certificate.
+ * Polls once, through `options.watcher` if the cluster is of another system, such as etcd. Throws `not-permitted` if
+ * no node returns a report and a certificate was rejected.
  */
 export async function fetchClusterOverview(options: TargetCluster): Promise<ClusterOverview> {
   const poller = options.watcher ?? new NativeClusterPoller(options);
@@ -98,13 +95,13 @@ export async function* watchCluster(options: WatchClusterOptions): AsyncGenerato
   }
 }
 
-/** Polls a cluster of native nodes, as opposed to etcd, Consul, Nomad or Vault. A probe is a request for a node's report. */
+/** Polls this program's nodes, as opposed to etcd, Consul, Nomad or Vault. A probe requests a node's report. */
 class NativeClusterPoller implements ClusterPoller {
   readonly #options: TargetCluster;
   readonly #probeClient: NodeProbe;
   /** The last response from each URL. */
   readonly #responses = new Poller<ProbeResult>();
-  /** Results of probes between nodes, keyed by both ids. The value is undefined if a node does not support such probes. */
+  /** Probes between nodes, keyed by both ids. Undefined if a node does not support such probes. */
   readonly #peerProbes = new Poller<PeerProbe | undefined>();
   readonly #healedLinkFilter = new HealedLinkFilter();
   /** When the current poll started, on the monotonic clock. */
@@ -162,10 +159,7 @@ class NativeClusterPoller implements ClusterPoller {
     return this.#buildDirectView();
   }
 
-  /**
-   * Probes the responsive nodes again after no leader was found. They may have elected one while this poll was
-   * waiting for the old leader to time out.
-   */
+  /** Probes again: a leader may have been elected while this poll waited for the old leader to time out. */
   async #reprobeResponsiveNodes({ observation }: DirectView): Promise<DirectView> {
     const responding = observation.nodes.filter(({ probeFailure }) => probeFailure === undefined);
     await this.#probeAll(
@@ -178,9 +172,9 @@ class NativeClusterPoller implements ClusterPoller {
 
   async #buildDirectView(): Promise<DirectView> {
     const { localCluster, clusterId } = this.#options;
-    // Mark responses whose refresh is still pending: the node may have just been paused or partitioned, so its last
-    // report may be stale.
-    const responses = this.#responses.listWithOverdueFlag();
+    // Flag responses whose refresh is pending: the node may have just been paused or partitioned.
+    const responses = this.#responses.listWithLateFlag();
+    // The links that the user has blocked to simulate a partition.
     const userCuts = localCluster === undefined ? [] : (await readLinkFaults(localCluster)).cuts;
     const results = this.#healedLinkFilter.dropStaleLinks(responses, userCuts, performance.now());
     // Also include the nodes of `cluster.json`, which still lists the old address of a node that has moved.
@@ -252,8 +246,8 @@ class NativeClusterPoller implements ClusterPoller {
     }
     if (nodeProcess.url === url) return { url, response: { type: 'starting', reason: 'it does not listen yet' } };
     // The node listens at a new address. Its own report shows which members know that address.
-    const resultAtNewUrl = await this.#probeClient.fetchReport(nodeProcess.url, { timeoutMs: RESPONSE_TIMEOUT_MS });
-    if (resultAtNewUrl.type === 'report') return { url: nodeProcess.url, response: resultAtNewUrl };
+    const responseAtNewUrl = await this.#probeClient.fetchReport(nodeProcess.url, { timeoutMs: RESPONSE_TIMEOUT_MS });
+    if (responseAtNewUrl.type === 'report') return { url: nodeProcess.url, response: responseAtNewUrl };
     const movedFailure: ProbeFailure = { type: 'refused', reason: `it listens at ${nodeProcess.url} now` };
     return { url, response: movedFailure };
   }

@@ -8,7 +8,7 @@ import {
   type WriteInterruptions,
 } from './interruptions.ts';
 
-/** An interval between two leaders, or, if both leaders are undefined, one in which writes were refused under the same leader. */
+/** An interval between two leaders or, if both are undefined, one in which a sitting leader refused writes. */
 export interface ServiceGap extends TimeSpan {
   /** Undefined if the gap does not start with the loss of a leader. */
   readonly previousLeader: LeadershipPeriod | undefined;
@@ -17,9 +17,8 @@ export interface ServiceGap extends TimeSpan {
 }
 
 /**
- * Two phrases for each reason: one for a failure that ended, and one for a failure that lasted until the end of the
- * recording. `no-contact` is a running node that did not follow the leader; `cut-off` is an observed network
- * partition.
+ * `during` is for a failure that ended, `since` for one that lasted until the end of the recording. `no-contact`: the
+ * node ran, but did not follow the leader. `cut-off`: an observed network partition.
  */
 const FAILURE_PHRASES: Readonly<Record<NodeFailure['reason'], readonly [during: string, since: string]>> = {
   down: ['was down', 'went down'],
@@ -30,10 +29,7 @@ const FAILURE_PHRASES: Readonly<Record<NodeFailure['reason'], readonly [during: 
   'cut-off': ['was cut off', 'was cut off'],
 };
 
-/**
- * Describes one failure: which nodes failed, for how long, and the effect on writes. `gap` is the service gap that
- * the failure caused, if any.
- */
+/** Describes who failed, for how long, and the effect on writes. `gap` is the gap that the failure caused. */
 export function describeNodeFailure(
   failure: NodeFailure,
   gap: ServiceGap | undefined,
@@ -71,7 +67,6 @@ export function describeUnexplainedGap(gap: ServiceGap, interruptions: WriteInte
   return `${previousLeader.name} ${lossText}. ${outcomeText}`;
 }
 
-/** Describes how a gap ended: which node took over, and for how long writes were refused. */
 function describeGapOutcome(gap: ServiceGap, { refusedSpans }: WriteInterruptions): string {
   const { previousLeader, nextLeader, fromMs, toMs } = gap;
   const interruption = refusedSpans.find((each) => overlaps(each, gap));

@@ -7,7 +7,6 @@ import type { Phase } from '../monitor/timeline/phase.ts';
 import type { Lane, Period } from '../monitor/timeline/timeline.ts';
 import { ELECTION_MS_MAX, type LeadershipPeriod } from './interruptions.ts';
 
-/** A phase in which a node is out of service. */
 export type OutagePhase = Exclude<Phase, 'leader' | 'follower'>;
 
 /** An interval during which some nodes were out of service for the same reason. Times are Unix times. */
@@ -16,23 +15,15 @@ export interface NodeFailure {
   /** When the last of the nodes recovered. Undefined if one never did. */
   readonly toMs: number | undefined;
   readonly names: readonly string[];
-  /**
-   * `no-contact`: the node ran, but did not follow the leader. `cut-off`: broken links were reported between these
-   * nodes and all others.
-   */
+  /** `no-contact`: the nodes ran, but did not follow the leader. `cut-off`: their links to all others broke. */
   readonly reason: OutagePhase | 'cut-off';
   /** For a partition, the number of nodes on the other side. */
   readonly otherSideCount: number;
 }
 
-/**
- * A network partition: an interval in which some nodes were running, but could reach none of the others. Times are
- * Unix times.
- */
+/** From the first to the last poll (Unix times) in which some running nodes could not reach the others. */
 interface Partition {
-  /** When the partition was first seen. */
   readonly fromMs: number;
-  /** When the partition was last seen. */
   readonly toMs: number;
   /** Names of the nodes outside the largest group. */
   readonly names: readonly string[];
@@ -59,20 +50,19 @@ export function findNodeFailures(
   const noContactOutages = outages.filter(({ reason }) => reason === 'no-contact');
   const recordingEndMs = overviews.at(-1)?.atMs ?? 0;
   const partitions = findPartitions(overviews).map(({ fromMs, toMs, names, otherSideCount }): NodeFailure => {
-    // Include events from shortly before the partition was seen: nodes notice it one by one, and broken links are
-    // reported with a delay.
+    // Include slightly earlier events: nodes notice a partition one by one, and report broken links late.
     const isAffected = (name: string, atMs: number) =>
       names.includes(name) && atMs > fromMs - ELECTION_MS_MAX && atMs <= toMs;
-    const contactLosses = noContactOutages.filter((absence) => isAffected(absence.names[0] ?? '', absence.fromMs));
+    const contactLosses = noContactOutages.filter((loss) => isAffected(loss.names[0] ?? '', loss.fromMs));
     // A leadership has a `nextPhase` only if it ended during the recording.
     const lostLeaderships = leaderships.filter(
       (leadership) => leadership.nextPhase !== undefined && isAffected(leadership.name, leadership.toMs),
     );
-    const recoveryTimes = contactLosses.map((absence) => absence.toMs ?? recordingEndMs);
+    const recoveryTimes = contactLosses.map((loss) => loss.toMs ?? recordingEndMs);
     return {
       fromMs: Math.min(
         fromMs,
-        ...contactLosses.map((absence) => absence.fromMs),
+        ...contactLosses.map((loss) => loss.fromMs),
         ...lostLeaderships.map((leadership) => leadership.toMs),
       ),
       toMs: toMs === recordingEndMs ? undefined : Math.max(...(recoveryTimes.length === 0 ? [toMs] : recoveryTimes)),
@@ -124,19 +114,13 @@ function findOutages({ name, periods }: Lane, otherLeaderships: readonly Leaders
   });
 }
 
-/**
- * A shorter loss of contact is ignored: an election that falls between two polls looks like a loss of contact since
- * the first poll.
- */
+/** Shorter losses are ignored: an election between two polls looks like a loss of contact since the first. */
 const CONTACT_LOSS_MS_MIN = 2_000;
 
 /** Allowance for nodes reporting a new leader at slightly different times. */
 const LEADER_REPORT_LAG_MS = 1_000;
 
-/**
- * Whether some node led for a significant part of an interval: more than half of it, or, if several leaderships
- * overlap it, for longer than an election takes.
- */
+/** Whether one leadership covers over half of the interval or, if there are several, outlasts an election. */
 function hadLeaderDuring(
   leaderships: readonly LeadershipPeriod[],
   { fromMs, toMs }: Pick<Period, 'fromMs' | 'toMs'>,
@@ -151,11 +135,9 @@ function hadLeaderDuring(
   return Math.max(0, ...overlapsMs) > thresholdMs;
 }
 
-/**
- * Nodes form one failure if they fail within this window and recover within `RECOVERY_WINDOW_MS`, which is longer
- * because their recoveries may be seen one poll apart.
- */
+/** Nodes form one failure if they fail within this window and recover within `RECOVERY_WINDOW_MS`. */
 const FAILURE_WINDOW_MS = 1_000;
+/** Longer, because simultaneous recoveries may be seen one poll apart. */
 const RECOVERY_WINDOW_MS = 2_000;
 
 function groupSimultaneous(outages: readonly NodeFailure[]): readonly NodeFailure[] {
@@ -200,10 +182,7 @@ function findPartitions(overviews: readonly ClusterOverview[]): readonly Partiti
   return partitions;
 }
 
-/**
- * Groups the names of the running nodes by which of them can reach each other, largest group first. Returns no groups
- * if no link is broken.
- */
+/** Returns the names in each connected group of running nodes, largest first. Empty if no link is broken. */
 function findConnectedGroups({ nodes, cutLinks = [] }: ClusterOverview): readonly (readonly string[])[] {
   if (cutLinks.length === 0) return [];
   const brokenLinks = new Set(cutLinks.map(({ from, to }) => `${from} ${to}`));

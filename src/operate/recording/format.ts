@@ -27,7 +27,7 @@ export function encodeRecordingHeader(header: RecordingHeader): string {
   return toJsonLine({ format: FORMAT_NAME, formatVersion: FORMAT_VERSION, ...header });
 }
 
-/** Parses a header line. Returns undefined if `value` is not a header. Throws `unsupported` for a newer format. */
+/** Returns undefined if `value` is not a header. Throws `unsupported` for a newer format. */
 export function parseRecordingHeader(value: unknown): RecordingHeader | undefined {
   if (getField(value, 'format') !== FORMAT_NAME) return undefined;
   const [intervalMs, version, utcOffsetMinutes] = ['intervalMs', 'version', 'utcOffsetMinutes'].map((name) =>
@@ -60,8 +60,7 @@ export class OverviewEncoder {
       new Set(overview.events.map(toEventKey)),
     ];
     const oldestEventAtMs = overview.events.at(-1)?.atMs ?? 0;
-    // An earlier event may since have been revised or retracted. In that case, write all events again and set
-    // `areAllEvents`, so that the decoder replaces its list.
+    // If an earlier event was revised or retracted, `areAllEvents` makes the decoder replace its whole list.
     const wereEventsRevised = previous.events.some(
       (event) => event.atMs > oldestEventAtMs && !currentEventKeys.has(toEventKey(event)),
     );

@@ -10,19 +10,15 @@ export interface TimeSpan {
   readonly toMs: number;
 }
 
-/** The intervals in which writes were refused, and those for which that is unknown. At all other times, writes were accepted. */
+/** When writes were refused, and when their availability is unknown. At all other times, they were accepted. */
 export interface WriteInterruptions {
   readonly refusedSpans: readonly TimeSpan[];
   readonly unknownSpans: readonly TimeSpan[];
 }
 
-/** A period in which one node was the leader. */
 export interface LeadershipPeriod extends Period {
   readonly name: string;
-  /**
-   * The phase that the node entered afterwards, such as follower or down. Undefined if the leadership did not end
-   * during the recording.
-   */
+  /** The node's next state, such as follower or down. Undefined if it still led when the recording ended. */
   readonly nextPhase: Phase | undefined;
 }
 
@@ -32,17 +28,13 @@ export const NOTICEABLE_GAP_MS = 100;
 /** The longest that an election takes if a majority is available. */
 export const ELECTION_MS_MAX = 3_000;
 
-/**
- * Finds when writes were impossible. Overviews sample only one instant per poll, so the lanes (each node's history)
- * supply the precise times at which there was no leader.
- */
+/** Uses the lanes (each node's history) for precise leaderless times, which overviews only sample once per poll. */
 export function findWriteInterruptions(
   lanes: readonly Lane[],
   overviews: readonly ClusterOverview[],
 ): WriteInterruptions {
   const leaderships = findLeadershipPeriods(lanes);
-  // Ignore short unknown spans: they occur after every leader failure, while the other nodes still follow the old
-  // leader.
+  // A short unknown span follows every leader failure, while the other nodes still follow the old leader.
   const unknownSpans = findUnknownSpans(overviews).filter(({ fromMs, toMs }) => toMs - fromMs > ELECTION_MS_MAX);
   const leaderless = findLeaderlessSpans(leaderships, overviews).filter(
     (leaderlessSpan) => !unknownSpans.some((unknownSpan) => overlaps(leaderlessSpan, unknownSpan)),
@@ -82,7 +74,6 @@ function findRefusedSpans(
   });
 }
 
-/** Returns a span for each run of consecutive overviews in which it is unknown whether writes were accepted. */
 function findUnknownSpans(overviews: readonly ClusterOverview[]): readonly TimeSpan[] {
   const unknownSpans: TimeSpan[] = [];
   for (const [i, { atMs, writes }] of overviews.entries()) {

@@ -1,4 +1,3 @@
-/** A parsed JSON value. */
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
 /**
@@ -39,10 +38,7 @@ function isContainer(value: Json): value is Exclude<Json, null | boolean | numbe
   return typeof value === 'object' && value !== null;
 }
 
-/**
- * Whether both values are equally long arrays of objects. Arrays of strings and numbers are short, so they are
- * replaced entirely.
- */
+/** Only arrays of objects qualify. Arrays of strings and numbers are short, so they are replaced entirely. */
 function canDiffByPosition(before: Json, after: Json): boolean {
   return (
     Array.isArray(before) &&

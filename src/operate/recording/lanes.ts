@@ -3,10 +3,7 @@ import type { Phase } from '../monitor/timeline/phase.ts';
 import type { ThroughputStep } from '../monitor/timeline/timeline.ts';
 import { type Lane, type Period, SILENCE_BEFORE_DOWN_MS, Timeline } from '../monitor/timeline/timeline.ts';
 
-/**
- * Builds the timeline of a recording, clipped to start at its first overview: a lane of periods for each node, and
- * the write throughput over time. Corrects the periods with what later overviews show.
- */
+/** Builds each node's periods and the write throughput from the first overview on, corrected with hindsight. */
 export function buildRecordedTimeline(
   intervalMs: number,
   overviews: readonly ClusterOverview[],

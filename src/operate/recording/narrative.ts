@@ -26,7 +26,6 @@ import {
   type WriteInterruptions,
 } from './interruptions.ts';
 
-/** One event of the narrative, described in a few sentences. */
 export interface NarrativeEvent {
   /** The Unix time of the event. */
   readonly atMs: number;
@@ -69,10 +68,7 @@ export function buildNarrative(
   ];
 }
 
-/**
- * Injected faults are sorted this much earlier: a node may be seen to fail just before the test reports the fault
- * that caused it.
- */
+/** Injected faults sort this much earlier: a node may be seen to fail before the test reports the fault. */
 const FAULT_REPORT_LAG_MS = 500;
 
 function getSortTime({ atMs, isFault }: SortableEvent): number {
@@ -88,8 +84,7 @@ function findServiceGaps(
   const leaderGaps = [undefined, ...leaderships].flatMap((previous, i): readonly ServiceGap[] => {
     const successor = leaderships[i];
     const span = { fromMs: previous?.toMs ?? recordingSpan.fromMs, toMs: successor?.fromMs ?? recordingSpan.toMs };
-    // There is a gap before a first leader that was elected during the recording, and after each leadership that
-    // ended (one with a `nextPhase`).
+    // A gap precedes the first election, and follows each leadership that ended (one with a `nextPhase`).
     const isLeaderGap =
       previous === undefined ? successor !== undefined && span.toMs > span.fromMs : previous.nextPhase !== undefined;
     return isLeaderGap ? [{ ...span, previousLeader: previous, nextLeader: successor }] : [];
@@ -101,10 +96,7 @@ function findServiceGaps(
   ];
 }
 
-/**
- * Whether `failure` explains `gap`: they start at about the same time, and either the leader or at least half of the
- * nodes failed.
- */
+/** Whether both start at about the same time, and the leader or at least half of the nodes failed. */
 function didCauseGap(failure: NodeFailure, gap: ServiceGap, nodeCount: number): boolean {
   const { fromMs, toMs, previousLeader, nextLeader } = gap;
   const { names } = failure;
@@ -144,10 +136,7 @@ function describeEnd(last: ClusterOverview): NarrativeEvent {
   };
 }
 
-/**
- * The lag at which a follower counts as behind. Systems such as etcd report lag only in entries, so
- * `LAG_THRESHOLD_ENTRIES` applies to them.
- */
+/** The lag at which a follower counts as behind. Systems such as etcd report lag only in entries. */
 const LAG_THRESHOLD_MS = 1_000;
 const LAG_THRESHOLD_ENTRIES = 1_000;
 
@@ -155,7 +144,6 @@ function isBehind({ lagMs, lagEntries }: NodeOverview): boolean {
   return lagMs === null ? (lagEntries ?? 0) >= LAG_THRESHOLD_ENTRIES : lagMs >= LAG_THRESHOLD_MS;
 }
 
-/** The singular and plural phrase for each phase in which a node is out of service. */
 const OUTAGE_PHRASES: Readonly<Record<OutagePhase, readonly [one: string, several: string]>> = {
   down: ['is down', 'are down'],
   paused: ['is paused', 'are paused'],
@@ -164,7 +152,6 @@ const OUTAGE_PHRASES: Readonly<Record<OutagePhase, readonly [one: string, severa
   'no-contact': ['runs, but has no contact with a leader', 'run, but have no contact with a leader'],
 };
 
-/** Returns one sentence for each group of nodes that is out of service. */
 function describeOutages(overview: ClusterOverview): readonly string[] {
   return Object.entries(OUTAGE_PHRASES).flatMap(([phase, [one, several]]) => {
     // Without a leader, no node has contact with one, so that is not worth mentioning.
@@ -195,7 +182,6 @@ function collectClusterEvents(overviews: readonly ClusterOverview[]): readonly S
   return [...eventsByKey.values()];
 }
 
-/** Problems that the narrative omits, because the lanes already show them. */
 const PROBLEMS_SHOWN_IN_LANES: ReadonlySet<ProblemCode> = new Set([
   'leader-silent',
   'no-quorum',

@@ -35,7 +35,7 @@ export async function readRecording(path: string): Promise<Recording> {
         lineCount++;
         const value = tryParseJsonBytes(line);
         if (lineCount === 1) header = parseRecordingHeader(value);
-        // Skip the header. After a damaged line, only count the rest, because they are deltas that build on it.
+        // After a damaged line, only count the remaining lines: they are deltas that build on the damaged one.
         if (damagedLineNumber !== undefined || (lineCount === 1 && header !== undefined)) continue;
         const overview = decoder.decode(value);
         if (overview === undefined && lineCount === 1) throw createNotRecordingError(path);

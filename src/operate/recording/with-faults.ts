@@ -8,7 +8,6 @@ export interface InjectedFault {
   readonly description: string;
 }
 
-/** Returns the overview with `faults` merged into its events. */
 export function withFaultEvents(overview: ClusterOverview, faults: readonly InjectedFault[]): ClusterOverview {
   const faultEvents = faults
     .slice(-OVERVIEW_EVENTS_MAX)

@@ -4,10 +4,7 @@ import { classifyDiskError, createWriteError, describeSystemError } from '../../
 import type { ClusterOverview } from '../health/overview.ts';
 import { encodeRecordingHeader, OverviewEncoder, type RecordingHeader } from './format.ts';
 
-/**
- * Writes a recording to a new file, one overview (the cluster's state at one poll) at a time, so that a crash loses
- * at most one. Throws `cannot-create`, `disk-full` or `disk-failed`.
- */
+/** Writes each poll at once, so a crash loses at most one. Throws `cannot-create`, `disk-full`, `disk-failed`. */
 export class RecordingWriter {
   readonly #path: string;
   readonly #fd: number;

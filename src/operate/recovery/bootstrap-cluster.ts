@@ -16,16 +16,12 @@ export interface BootstrapOptions {
   readonly survivor: Survivor;
   /** The new data directory, which must be empty. */
   readonly targetDir: string;
-  /** The address of the node. */
   readonly url: string;
   /** The id of the new cluster. It differs from the old one, so that nodes of the old cluster are rejected. */
   readonly clusterId: string;
 }
 
-/**
- * Bootstraps a new single-node cluster from the log of one survivor. All entries of that log become committed. Throws
- * `damaged` or a disk error.
- */
+/** Bootstraps a one-node cluster that commits the survivor's entire log. Throws `damaged` or a disk error. */
 export async function bootstrapFromSurvivor({ survivor, targetDir, url, clusterId }: BootstrapOptions): Promise<void> {
   const { id, name, peers } = survivor.identity;
   const disk = await openDataDisk(targetDir);
@@ -53,7 +49,7 @@ export async function bootstrapFromSurvivor({ survivor, targetDir, url, clusterI
   }
 }
 
-/** Copies the survivor's snapshot, if one is needed (see `Survivor.snapshotPath`). Returns its index, or 0. */
+/** Returns the index of the copied snapshot, or 0 if the log needs none. */
 async function copySnapshot(
   { name, snapshotPath }: Survivor,
   target: Pick<OpenedStore, 'store' | 'snapshots'> & { readonly clusterId: string },
@@ -80,7 +76,6 @@ export async function seedStoreWithSnapshot(
   await store.persist({ snapshot: info, entries: [] });
 }
 
-/** Copies the survivor's entries after `afterIndex` into `store`, in batches. */
 async function copyEntries(
   { location, name, lastIndex }: Survivor,
   afterIndex: bigint,

@@ -36,7 +36,7 @@ export interface Survivor {
   readonly lastTerm: bigint;
   /** The entries up to this index are known to be committed. */
   readonly committedThrough: bigint;
-  /** Each term with its first index (`from`), in order. The list starts at the snapshot's last entry, if there is a snapshot. */
+  /** Each term with its first index (`from`), in order, starting at the snapshot's last entry, if any. */
   readonly terms: readonly { readonly from: bigint; readonly term: bigint }[];
   /** The latest configuration in the log; undefined if only the initial one is known. */
   readonly configuration: Configuration | undefined;

@@ -15,26 +15,16 @@ export interface RecoveryPlan {
    * been committed, and committed ones may be missing.
    */
   readonly safeThrough: bigint;
-  /**
-   * The highest index that any survivor knows to be committed. It exceeds `safeThrough` if the best survivor may lack
-   * committed entries.
-   */
+  /** The highest commit index of a trusted survivor. Above `safeThrough` if the best one may lack entries. */
   readonly committedThrough: bigint;
   /** The survivors that would vote if they were started. */
   readonly voting: readonly Survivor[];
   /** Whether the `voting` survivors can elect a leader, in which case no recovery is needed. */
   readonly isMajority: boolean;
-  /**
-   * Damaged survivors that would restore a majority once they are repaired from the best survivor's log. Empty if no
-   * repair is needed, or if repairing them would not be enough.
-   */
+  /** Damaged survivors that restore a majority once repaired from the best log. Empty if needless or not enough. */
   readonly repairable: readonly Survivor[];
-  /**
-   * Survivors that have lost data and whose logs may have diverged since. They rank last, and their commit indexes
-   * are not trusted.
-   */
+  /** Outdated survivors whose logs may have diverged. They rank last, and their commit indexes are not trusted. */
   readonly strayed: readonly Survivor[];
-  /** How the logs of the survivors differ. */
   readonly differences: DiffSummary;
 }
 
@@ -85,12 +75,11 @@ export async function planRecovery(
   };
 }
 
-/** Whether trusted logs have different committed entries. Whichever log is kept, acknowledged writes are lost. */
+/** Whether trusted logs have conflicting committed entries, so that any choice loses acknowledged writes. */
 export function hasCommittedConflict({ differences, strayed }: RecoveryPlan): boolean {
   return differences.conflicts > 0 && strayed.length === 0;
 }
 
-/** Returns the survivor with the highest known commit index. */
 function findMostCommitted(survivors: readonly Survivor[]): Survivor {
   return survivors.reduce((a, b) => (b.committedThrough > a.committedThrough ? b : a));
 }
@@ -116,10 +105,7 @@ function lacksCommittedEntries(survivor: Survivor, mostCommitted: Survivor): boo
   return survivor.lastIndex < mostCommitted.committedThrough || hasDifferentTerm;
 }
 
-/**
- * Returns the index up to which a survivor certainly has the committed entries. `witnesses` are the survivors whose
- * commit indexes are trusted.
- */
+/** Returns the highest index up to which any of `witnesses` (the trusted survivors) vouches for the log. */
 function computeSafeIndex(survivor: Survivor, witnesses: readonly Survivor[]): bigint {
   return witnesses.map((witness) => computeSafeIndexByWitness(survivor, witness)).reduce(maxBigInt);
 }
@@ -147,10 +133,7 @@ function computeSafeIndexByWitness(survivor: Survivor, witness: Survivor): bigin
   }
 }
 
-/**
- * Returns the run of same-term entries that contains `index`: the term and its first index. Undefined if the entry
- * precedes the snapshot's last one.
- */
+/** Returns the term of entry `index`, and where that term starts. Undefined before the snapshot's last entry. */
 function findTermRun({ terms }: Survivor, index: bigint): Survivor['terms'][number] | undefined {
   return terms.findLast(({ from }) => from <= index);
 }

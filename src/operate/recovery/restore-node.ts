@@ -22,10 +22,7 @@ export interface RestoreOptions {
   readonly node: { readonly id: PeerAddress['id']; readonly name: string; readonly dataDir: string };
 }
 
-/**
- * Creates the data directory for one member of a new cluster that starts from a snapshot. Throws `cannot-create` if
- * the directory is not empty, or a disk error.
- */
+/** Creates one member's data directory from a snapshot. Throws `cannot-create` if not empty, or a disk error. */
 export async function restoreNode({ snapshot, clusterId, members, node }: RestoreOptions): Promise<void> {
   const { id, name, dataDir: directory } = node;
   if ((snapshot.info.level ?? 0) > LEVEL_MAX) throw createOtherVersionError('Could not use the snapshot');

@@ -16,23 +16,18 @@ import {
 } from '../../raft/model/configuration.ts';
 import type { Survivor } from './read-survivor.ts';
 
-/**
- * Whether a node would vote if it were started. It needs an intact log, a readable hard state, and no sign of data
- * loss in its own or the other survivors' records. Entries that it truncated are no obstacle if a possible candidate
- * has them.
- */
+/** Whether a node would vote if it were started. */
 export function canVote(survivor: Survivor, allSurvivors: readonly Survivor[]): boolean {
   return survivor.damage === undefined && !survivor.isBehindSnapshot && hasNoDataLoss(survivor, allSurvivors);
 }
 
-/** Whether `voters` would elect the candidate. The quorum is that of the configuration in the candidate's own log (§6). */
+/** The quorum is that of the configuration in the candidate's own log (§6). */
 export function canWinElection(candidate: Survivor, votingSurvivors: readonly Survivor[]): boolean {
   const supporters = votingSurvivors.filter(
     (voter) =>
       !hasNewerLog(voter, candidate) &&
       coversTruncatedEntries(candidate, voter) &&
-      // A voter with an empty log votes only if a quorum of its own configuration is present: see
-      // `isDataConfirmedFor` in the core.
+      // A voter with an empty log needs a quorum of its own configuration (`isDataConfirmedFor` in the core).
       (voter.lastIndex > 0n || isQuorumAmong(votingSurvivors, getSurvivorVoterGroups(voter))),
   );
   return mayCampaign(candidate, votingSurvivors) && isQuorumAmong(supporters, getSurvivorVoterGroups(candidate));
@@ -59,10 +54,7 @@ export async function canVoteAfterRepair(
   return verdict === 'repairable' && abstainThrough === undefined;
 }
 
-/**
- * Whether a node is outdated and is the only voter in its own configuration. It could then commit entries without a
- * peer noticing, so its log may have diverged from the cluster's.
- */
+/** Whether an outdated node is its own sole voter, and so may have committed entries that no peer saw. */
 export function mayHaveRunAlone(survivor: Survivor, allSurvivors: readonly Survivor[]): boolean {
   return isOutdated(survivor, allSurvivors) && isSoleVoter(getSurvivorVoterGroups(survivor), survivor.identity.id);
 }
@@ -90,13 +82,11 @@ export function isOutdated(
   );
 }
 
-/**
- * Whether every entry that the node may have acknowledged is still in its log or, after a truncation, in that of a
- * possible candidate.
- */
+/** Whether each entry that the node may have acknowledged is still in its log, or in a possible candidate's. */
 function hasNoDataLoss(survivor: Survivor, allSurvivors: readonly Survivor[]): boolean {
   const isCandidateWithTruncatedEntries = (other: Survivor) =>
     mayCampaign(other, allSurvivors) && coversTruncatedEntries(other, survivor) && canVote(other, allSurvivors);
+  // `state` is the hard state, and is undefined if it is unreadable.
   if (survivor.state === undefined || isOutdated(survivor, allSurvivors)) return false;
   if (!isAbstaining(survivor)) return true;
   // A sole voter refuses to start after a truncation: see `restoreCore`.
@@ -148,10 +138,7 @@ function blocksCandidate(survivor: Survivor, allSurvivors: readonly Survivor[]):
   );
 }
 
-/**
- * Whether the candidate's log is recent enough to contain the entries that the voter truncated. See
- * `coversTruncatedEntries` in the core.
- */
+/** Whether the candidate's log is recent enough to contain what the voter truncated. Mirrors the core. */
 function coversTruncatedEntries(candidate: Survivor, { state }: Survivor): boolean {
   if (state === undefined || state.abstainThrough === 0) return true;
   return !hasNewerLog({ lastTerm: BigInt(state.currentTerm), lastIndex: BigInt(state.abstainThrough) }, candidate);

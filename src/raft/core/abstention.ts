@@ -26,7 +26,7 @@ export function receiveDataVerdict(
     state.provenBy?.set(by, voters ?? state.provenBy.get(by));
     return;
   }
-  // A node that is on its first start and waits to be added cannot be running on an old copy of its data.
+  // A node on its first start that is not a member yet cannot be running on an old copy of its data.
   const canBeOldCopy = !state.isFirstStart || isSelfMember(state, state.configuration);
   if (state.outdatedBy !== undefined || !(finding === 'outdated' ? canBeOldCopy : hasReplacedDataDir(state, asOf)))
     return;
@@ -37,9 +37,8 @@ export function receiveDataVerdict(
 }
 
 /**
- * Called when a peer expects a different data directory for this node's id. Whether the directory really was
- * replaced: false if the peer has merely not committed the change that added this directory, or if this node was
- * never a member.
+ * Whether this node's data directory really was replaced, given that a peer expects a different one. False if the
+ * peer has merely not committed the change that added this directory, or if this node was never a member.
  */
 export function hasReplacedDataDir(state: CoreState, peerCommitIndex: LogIndex = INDEX_ZERO): boolean {
   const membershipIndex = findMembershipIndex(state);
@@ -56,7 +55,7 @@ export function findMembershipIndex(state: CoreState): LogIndex | undefined {
   return state.configurations.findLast(({ configuration }) => listsSelfIncarnation(state, configuration))?.index;
 }
 
-/** Whether this node must withhold its vote from `candidate`, which may be the node itself, because it may have lost data. */
+/** Whether possible data loss forbids a vote for `candidate`, which may be this node itself. */
 export function mustAbstain(state: CoreState, candidate: NodeId): boolean {
   return state.outdatedBy !== undefined || !(isDataConfirmed(state) || isDataConfirmedFor(state, candidate));
 }

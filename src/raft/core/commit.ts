@@ -24,10 +24,7 @@ export function advanceCommitIndex(draft: Draft): void {
   advanceReads(draft);
 }
 
-/**
- * Applies the follower's commit rule (figure 2): adopts the leader's commit index, up to the last entry that is known
- * to match.
- */
+/** The follower's commit rule (figure 2). `matchedThrough` is the last index known to match the leader's log. */
 export function adoptLeaderCommit(draft: Draft, leaderCommit: LogIndex, matchedThrough: LogIndex): void {
   // The log's last index is not a safe limit, because the entries after `matchedThrough` may diverge.
   const newCommitIndex = logIndex(Math.min(leaderCommit, matchedThrough));

@@ -26,10 +26,7 @@ export function recordConfigurations(state: CoreState, entries: readonly Entry[]
   return hasNewConfiguration;
 }
 
-/**
- * Restores the configuration from before `index`, after the log was truncated there. Returns whether the
- * configuration changed.
- */
+/** Undoes the configurations from `index` on, after a truncation. Returns whether there were any. */
 export function rollBackConfigurations(state: CoreState, index: LogIndex): boolean {
   const previousCount = state.configurations.length;
   while (state.configurations.length > 1 && getLatestConfiguration(state).index >= index) state.configurations.pop();

@@ -11,10 +11,7 @@ import { type CoreOptions, type CoreState, isSelfMember, resetElectionTimer } fr
 export interface RestoredCoreState {
   readonly hardState: HardState;
   readonly lastIndex: LogIndex;
-  /**
-   * The terms of the log, as runs of consecutive entries with the same term. The first run starts at the index just
-   * before the first entry: index 0 with term 0 if nothing was compacted.
-   */
+  /** Runs of entries with the same term. The first run starts at the last compacted index, or at 0 with term 0. */
   readonly termRuns: readonly TermRun[];
   /** Entries up to this index are known to be committed. */
   readonly commitIndex: LogIndex;

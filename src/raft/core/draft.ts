@@ -8,10 +8,7 @@ import { appendToLog, getWindowRange, truncateFrom } from './log.ts';
 import type { Message } from './messages.ts';
 import { type CoreState, getApplicableIndex, isSelfMember } from './state.ts';
 
-/**
- * The working context of one `step`: the core's state and the effects collected so far. The fields are documented on
- * `Effects` and `Persist`, which `buildEffects` creates from it.
- */
+/** The core's state, and the effects that one `step` has collected so far. See `Effects` and `Persist`. */
 export interface Draft {
   readonly state: CoreState;
   readonly sendBeforePersist: OutgoingMessage[];
@@ -57,7 +54,7 @@ export function appendEntries(draft: Draft, entries: readonly Entry[]): void {
   if (recordConfigurations(state, entries)) onConfigurationChanged(draft);
 }
 
-/** Removes the entries from `index` on. Pending writes of these entries no longer advance `durableIndex` when they complete. */
+/** Removes the entries from `index` on. Their pending writes no longer advance `durableIndex`. */
 export function truncateLog(draft: Draft, index: LogIndex): void {
   const { state } = draft;
   truncateFrom(state.log, index);
@@ -69,7 +66,6 @@ export function truncateLog(draft: Draft, index: LogIndex): void {
   if (rollBackConfigurations(state, index)) onConfigurationChanged(draft);
 }
 
-/** Records whether this node is a member of the new current configuration, and reports the configuration to the runtime. */
 export function onConfigurationChanged(draft: Draft): void {
   const { state } = draft;
   if (isSelfMember(state, state.configuration)) state.hasBeenMember = true;

@@ -24,7 +24,6 @@ export interface HardState {
   readonly outdatedBy?: NodeId | undefined;
 }
 
-/** A message for the runtime to send. */
 export interface OutgoingMessage {
   readonly to: NodeId;
   readonly requestId: number;
@@ -58,7 +57,7 @@ export type ChangeRefusal =
   | { readonly reason: 'not-leader' | 'change-in-progress' }
   /** The current configuration, at `index`, is not the one that the client expected. */
   | { readonly reason: 'expectation-failed'; readonly index: LogIndex }
-  /** The new voters would have no majority once the nodes in `reserved`, which hold a permission to stop, have stopped. */
+  /** The new voters would lose their majority if the `reserved` nodes used their permission to stop. */
   | { readonly reason: 'stop-reserved'; readonly reserved: readonly NodeId[] }
   /** The new voters would have no majority, because the nodes in `silent` do not respond to the leader. */
   | { readonly reason: 'quorum-at-risk'; readonly silent: readonly NodeId[]; readonly quorum: number }
@@ -98,7 +97,7 @@ export type Outcome =
 export interface CommittedRange {
   readonly from: LogIndex;
   readonly through: LogIndex;
-  /** The entries, or null if the core no longer has all of them in memory. The runtime then reads them from the log store. */
+  /** Null if some are no longer in memory. The runtime then reads them from the log store. */
   readonly entries: readonly Entry[] | null;
 }
 

@@ -26,7 +26,6 @@ import {
 export function campaign(draft: Draft): void {
   const { state } = draft;
   if (!hasCompleteData(state) || !mayCampaign(state)) {
-    // This node cannot campaign, so it only forgets the leader that timed out, and keeps waiting.
     resetElectionTimer(state);
     state.leaderId = null;
     checkSelfRemoval(draft);
@@ -45,16 +44,10 @@ function checkSelfRemoval(draft: Draft): void {
   if (index !== null) emitRemovalAfterDelay(draft, index);
 }
 
-/**
- * How many election timeouts a node waits after the first report of its removal. If no leader contacts it in that
- * time, it accepts the removal.
- */
+/** How many election timeouts without a leader's message a node waits before it believes its removal. */
 const REMOVAL_DELAY_TIMEOUTS = 3;
 
-/**
- * Emits the `removed` event if the delay since the first report has passed. The reporter may be behind: if a later
- * configuration added this node again, the leader sends it entries during the delay.
- */
+/** The report may be stale: if this node was added again, the leader contacts it during the delay. */
 function emitRemovalAfterDelay(draft: Draft, index: LogIndex): void {
   const { state } = draft;
   state.removalReportedMs ??= state.nowMs;
@@ -76,8 +69,7 @@ export function receiveRequestVote(draft: Draft, from: NodeId, requestId: number
       state.votedFor = request.candidateId;
       draft.hardStateChanged = true;
     }
-    // Abandon this node's own pre-vote, or a late response could make it campaign against the candidate that it just
-    // voted for.
+    // End this node's own pre-vote, or a late response could make it campaign against the node it voted for.
     if (state.role === 'pre-candidate') becomeFollower(draft, state.currentTerm, null, 'voted-for-another');
     // Only a granted vote resets the election timer.
     resetElectionTimer(state);
@@ -85,10 +77,7 @@ export function receiveRequestVote(draft: Draft, from: NodeId, requestId: number
   reply(draft, from, requestId, { type: 'requestVoteResponse', term: state.currentTerm, voteGranted });
 }
 
-/**
- * After this many election timeouts without a leader, any leader is better than none: even a candidate that this node
- * cannot connect to, or a learner.
- */
+/** After this many election timeouts without a leader, even an unreachable candidate or a learner will do. */
 const LEADERLESS_TIMEOUTS_MAX = 3;
 
 /**
@@ -121,10 +110,7 @@ export function receivePreVote(
   });
 }
 
-/**
- * Whether this node may be why no leader gets elected: it denies its vote because its own log is newer, but is not
- * allowed to campaign itself.
- */
+/** Whether this node may be preventing an election: it denies its vote for a newer log, but cannot campaign. */
 function isBlockingCandidate(state: CoreState, request: PreVote): boolean {
   return (
     state.role === 'follower' &&
@@ -147,10 +133,7 @@ function findCandidateRemovalIndex(state: CoreState, request: PreVote): LogIndex
   return index;
 }
 
-/**
- * Handles a response to RequestVote or PreVote. `state.ballot` tracks the requests and votes of the current election
- * or pre-vote; responses to earlier ones are ignored.
- */
+/** `state.ballot` tracks the current election or pre-vote; responses to earlier ones do not count as votes. */
 export function receiveVoteResponse(
   draft: Draft,
   from: NodeId,
@@ -158,6 +141,7 @@ export function receiveVoteResponse(
   response: RequestVoteResponse | PreVoteResponse,
 ): void {
   const { state } = draft;
+  // `removedAt` is the log index of a committed configuration that excludes this node.
   if (response.type === 'preVoteResponse' && response.removedAt !== undefined)
     receiveRemovalReport(draft, response.removedAt);
   if (response.term > state.currentTerm) {
@@ -171,10 +155,7 @@ export function receiveVoteResponse(
   countVotes(draft);
 }
 
-/**
- * Handles TimeoutNow: the leader transfers leadership to this node, which starts an election at once, without a
- * pre-vote (dissertation 3.10).
- */
+/** Handles a leadership transfer to this node: starts an election without a pre-vote (dissertation 3.10). */
 export function receiveTimeoutNow(draft: Draft, from: NodeId, requestId: number, request: TimeoutNow): void {
   const { state } = draft;
   const isStale = request.term < state.currentTerm || state.role === 'leader';
@@ -189,10 +170,7 @@ export function receiveTimeoutNow(draft: Draft, from: NodeId, requestId: number,
   reply(draft, from, requestId, { type: 'timeoutNowResponse', term: state.currentTerm });
 }
 
-/**
- * Handles a report that a committed configuration excludes this node. Ignores reports that are older than this node's
- * own configuration.
- */
+/** Ignores a report that is older than this node's own configuration. */
 function receiveRemovalReport(draft: Draft, index: LogIndex): void {
   const { state } = draft;
   const latest = getLatestConfiguration(state);
@@ -201,10 +179,7 @@ function receiveRemovalReport(draft: Draft, index: LogIndex): void {
   if (state.hasBeenMember && isReportCurrent) emitRemovalAfterDelay(draft, index);
 }
 
-/**
- * Counts the candidate's vote for itself once it is durable. `durableSequence` is the number of the last completed
- * disk write.
- */
+/** Counts the candidate's own vote once it is on disk. `durableSequence` numbers the last completed write. */
 export function countSelfVote(draft: Draft, durableSequence: number): void {
   const { ballot, options } = draft.state;
   const selfVoteSequence = ballot?.ownVoteSequence ?? null;
@@ -225,10 +200,7 @@ function countVotes(draft: Draft): void {
   }
 }
 
-/**
- * Whether the candidate's own vote is on disk. It must not lead before its new term is durable, even with a majority
- * of other votes.
- */
+/** A candidate must not lead before its new term is durable, even with a majority of other votes. */
 function isSelfVoteDurable(ballot: Ballot, state: CoreState): boolean {
   return ballot.granted.has(state.options.id);
 }
@@ -268,10 +240,7 @@ function mayVoteFor(state: CoreState, request: RequestVote): boolean {
   return isCandidateLogUpToDate(state, request);
 }
 
-/**
- * Whether the candidate's log is at least as up to date as this node's: its last term is later, or the terms are
- * equal and it is at least as long (§5.4.1).
- */
+/** The election restriction (§5.4.1). */
 function isCandidateLogUpToDate(state: CoreState, request: RequestVote | PreVote): boolean {
   if (!coversTruncatedEntries(state, request)) return false;
   const localLastTerm = getLastTerm(state.log);

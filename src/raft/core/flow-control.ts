@@ -1,16 +1,13 @@
 // Flow control for replication: limits the unacknowledged bytes in flight to a peer, based on the measured throughput
 // and round-trip time of its link (docs/decisions/0022-rounds.md).
 
-/**
- * How long data may queue on the link to a peer. Queued data delays everything that is sent after it: heartbeats, and
- * the entries for other peers.
- */
+/** How long data may queue on a link. Queued data delays heartbeats, and the entries for other peers. */
 const TARGET_QUEUE_DELAY_MS = 25;
 
 const LIMIT_BYTES_MIN = 64 * 1024;
 const LIMIT_BYTES_MAX = 4 * 1024 * 1024;
 
-/** A request is sent only if at least this fraction of the limit is free. Otherwise requests would become ever smaller. */
+/** A request waits until this fraction of the limit is free. Otherwise requests would become ever smaller. */
 const REQUEST_FRACTION_MIN = 1 / 4;
 
 /** The shortest interval from which a rate is computed, because clocks are imprecise. */
@@ -39,7 +36,6 @@ export interface FlowControl {
   bytesPerMs: number;
 }
 
-/** The fields of an in-flight request that flow control needs. */
 interface SentRequest {
   readonly bytes: number;
   readonly sentAtMs: number;
@@ -85,16 +81,13 @@ export function captureDeliveryBaseline(
   return { bytes: flow.deliveredBytes, sinceMs: hasDataInFlight ? flow.deliveredMs : nowMs };
 }
 
-/**
- * Restarts the measurement, periodically or after a lost request. The limit drops to its minimum, so the next
- * responses show the latency of the network without queueing.
- */
+/** Drops the limit to its minimum, so that the next responses show the network's latency without queueing. */
 export function restartFlowMeasurement(flow: FlowControl, nowMs: number): void {
   const { deliveredBytes, deliveredMs } = flow;
   Object.assign(flow, createFlowControl(), { deliveredBytes, deliveredMs, sinceMs: nowMs });
 }
 
-/** Updates the measured rate, the round-trip time and the limit after a peer has responded to a request. */
+/** Updates the measurement and the limit after a peer has responded to a request. */
 export function updateFlowControl(flow: FlowControl, { bytes, sentAtMs, delivered }: SentRequest, nowMs: number): void {
   // Heartbeats do not wait for the disk, so their timing does not apply to entries.
   if (bytes === 0) return;
@@ -104,8 +97,8 @@ export function updateFlowControl(flow: FlowControl, { bytes, sentAtMs, delivere
     restartFlowMeasurement(flow, nowMs);
     return;
   }
-  // Ignore a request that was sent before the current measurement started.
   if (sentAtMs < flow.sinceMs) return;
+  // `quickestMs` is the shortest round-trip time.
   flow.quickestMs = Math.min(flow.quickestMs, nowMs - sentAtMs);
   const sampleBytesPerMs =
     (flow.deliveredBytes - delivered.bytes) /

@@ -42,10 +42,7 @@ export function receiveInstallSnapshot(draft: Draft, from: NodeId, requestId: nu
   reply(draft, from, requestId, { type: 'installSnapshotResponse', term, success, receivedBytes });
 }
 
-/**
- * Follows the sender of a request if it is the leader of the current term or a newer one. Returns false if the
- * request must be rejected.
- */
+/** Follows the sender if it leads the current or a newer term. Returns false if the request must be rejected. */
 function acceptLeader(draft: Draft, { term, leaderId }: AppendEntries | InstallSnapshot): boolean {
   const { state } = draft;
   // There cannot be a second leader in one term (§5.2), so such a request is refused.
@@ -67,8 +64,7 @@ function acceptEntries(draft: Draft, request: AppendEntries): AppendEntriesRespo
   const existingCount = countExistingEntries(state, request.entries);
   const newEntries = request.entries.slice(existingCount);
   const firstNewIndex = newEntries[0]?.index;
-  // The leader contradicts an entry that is committed here. That would violate Leader Completeness (§5.4.3), so
-  // reject the request.
+  // Overwriting a committed entry would violate Leader Completeness (§5.4.3).
   if (firstNewIndex !== undefined && firstNewIndex <= state.commitIndex) return createAppendRejection(state);
   if (!checkSupportedOrHalt(draft, newEntries)) return createAppendRejection(state);
   if (firstNewIndex !== undefined && firstNewIndex <= state.log.lastIndex) truncateLog(draft, firstNewIndex);
@@ -76,8 +72,7 @@ function acceptEntries(draft: Draft, request: AppendEntries): AppendEntriesRespo
   const matchedThrough = logIndex(request.prevLogIndex + request.entries.length);
   adoptLeaderCommit(draft, request.leaderCommit, matchedThrough);
   endAbstentionIfCaughtUp(draft, matchedThrough);
-  // The response also reports the number of committed entries that are not applied yet, and the free disk space if it
-  // is low.
+  // Also report how many committed entries are `unapplied`, and the free disk space if it is low.
   const { currentTerm: term, unapplied, spareBytes } = state;
   return {
     type: 'appendEntriesResponse',
@@ -88,10 +83,7 @@ function acceptEntries(draft: Draft, request: AppendEntries): AppendEntriesRespo
   };
 }
 
-/**
- * Checks that the log contains the entry before the new ones (§5.3). If it does not, returns a hint that tells the
- * leader where to retry.
- */
+/** The consistency check (§5.3). If it fails, returns a hint that tells the leader where to retry. */
 function findConflict(state: CoreState, request: AppendEntries): Conflict | undefined {
   // The entry is covered by a snapshot, so it is committed and identical on every leader.
   if (request.prevLogIndex < state.log.baseIndex) return undefined;
@@ -101,10 +93,7 @@ function findConflict(state: CoreState, request: AppendEntries): Conflict | unde
   return { index: getRunFirstIndex(state.log, request.prevLogIndex), term };
 }
 
-/**
- * Counts the leading `entries` that the log already has. The log is truncated only on a real conflict, because an
- * older, shorter request may arrive late.
- */
+/** Entries that the log already has must not cause a truncation: an older, shorter request may arrive late. */
 function countExistingEntries(state: CoreState, entries: readonly Entry[]): number {
   const firstNewPosition = entries.findIndex(
     ({ index, term }) => index >= state.log.baseIndex && getTermAt(state.log, index) !== term,
@@ -112,10 +101,7 @@ function countExistingEntries(state: CoreState, entries: readonly Entry[]): numb
   return firstNewPosition === -1 ? entries.length : firstNewPosition;
 }
 
-/**
- * Returns whether this version supports the kinds of `entries` and any cluster feature level that they set. If not,
- * halts the node, which must not acknowledge them.
- */
+/** Halts the node and returns false if an entry has an unknown kind, or sets an unsupported feature level. */
 function checkSupportedOrHalt(draft: Draft, entries: readonly Entry[]): boolean {
   for (const entry of entries) {
     const unknownKind = findUnknownKind(entry.command);
@@ -167,10 +153,7 @@ function createAppendRejection(state: CoreState, conflict?: Conflict): AppendEnt
   return conflict === undefined ? rejection : { ...rejection, conflict };
 }
 
-/**
- * Converts free space to the value sent to the leader: 0 if the disk accepts no more writes, and otherwise at least
- * 1, even if only the reserved space is left.
- */
+/** Returns 0 if the disk accepts no more writes. Otherwise at least 1, even if only reserved space is left. */
 function toReportedSpareBytes(spareBytes: number): number {
   return spareBytes === Number.NEGATIVE_INFINITY ? 0 : Math.max(1, Math.floor(spareBytes));
 }

@@ -30,10 +30,7 @@ export type Input =
       readonly message: Message;
       readonly isReachable?: boolean;
     }
-  /**
-   * Peer `by` has compared this node's data with what it remembers of this node, to detect data loss. `finding` is
-   * its verdict: see `receiveDataVerdict`.
-   */
+  /** Peer `by` has checked this node for data loss, and `finding` is its verdict: see `receiveDataVerdict`. */
   | ({ readonly type: 'compared'; readonly by: NodeId; readonly finding: Finding } & FindingBasis)
   /** Clients propose commands, which are appended as one batch. */
   | { readonly type: 'propose'; readonly proposals: readonly Proposal[] }
@@ -54,7 +51,7 @@ export type Input =
   | { readonly type: 'snapshotSaved'; readonly snapshot: SnapshotInfo; readonly coveredThrough: LogIndex }
   /** Entries that the core requested from the log store (`LogRead`), to send them to peer `to`. */
   | { readonly type: 'logRead'; readonly to: NodeId; readonly entries: readonly Entry[] }
-  /** The transport could not deliver a request or got no response. This is only a hint: the request may have been processed. */
+  /** A request was not delivered or got no response. Only a hint: the request may have been processed. */
   | { readonly type: 'lost'; readonly to: NodeId; readonly requestId: number };
 
 /** A client's command to append to the log. */
@@ -80,10 +77,7 @@ export interface ChangeRequest {
   readonly expectIndex: LogIndex | null;
   /** Whether to make the change even if the leader does not hear from a majority of the new voters. */
   readonly isForced: boolean;
-  /**
-   * The ids of nodes that hold a stop reservation (a lock that permits a planned stop), and so may stop at any time.
-   * They do not count towards the majority of the new voters.
-   */
+  /** Nodes with permission for a planned stop. They do not count towards the majority of the new voters. */
   readonly reserved?: readonly string[];
 }
 

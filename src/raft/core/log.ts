@@ -59,7 +59,6 @@ export function getTermAt(log: CoreLog, index: LogIndex): Term | undefined {
   return log.runs[findRunPosition(log, index)]?.term;
 }
 
-/** Returns the first index of the term run that contains `index`. */
 export function getRunFirstIndex(log: CoreLog, index: LogIndex): LogIndex {
   return log.runs[findRunPosition(log, index)]?.firstIndex ?? index;
 }
@@ -111,10 +110,7 @@ export function truncateFrom(log: CoreLog, index: LogIndex): void {
   log.lastIndex = logIndex(index - 1);
 }
 
-/**
- * Moves `baseIndex` up to `index`, which a snapshot covers, and forgets the terms before it. The window is trimmed
- * separately.
- */
+/** Forgets the terms before `index`, which a snapshot covers. The window is trimmed separately. */
 export function compactLogThrough(log: CoreLog, index: LogIndex): void {
   const position = findRunPosition(log, index);
   const { term } = requirePresent(log.runs[position], 'term run');
@@ -131,10 +127,7 @@ export function isInWindow(log: CoreLog, index: LogIndex): boolean {
   return index >= log.windowFirstIndex && index <= log.lastIndex;
 }
 
-/**
- * Returns a batch of entries from the window, starting at `fromIndex`. It has at most `entriesMax` entries and
- * `bytesMax` bytes of commands, but the first entry is included whatever its size.
- */
+/** Returns entries from `fromIndex` on, within both limits. The first entry is included whatever its size. */
 export function getWindowBatch(log: CoreLog, fromIndex: LogIndex, bytesMax: number, entriesMax: number): Entry[] {
   const batch: Entry[] = [];
   let bytes = 0;
@@ -153,10 +146,7 @@ export function getWindowRange(log: CoreLog, fromIndex: LogIndex, throughIndex: 
   return log.window.slice(fromIndex - log.windowFirstIndex, throughIndex - log.windowFirstIndex + 1);
 }
 
-/**
- * Drops the oldest durable entries from memory when the window has grown to twice `bytesMax`. They can still be read
- * from the log store. The factor of two amortizes the cost of moving the remaining entries.
- */
+/** Drops the oldest durable entries from memory. Waits for twice `bytesMax`, to amortize moving the rest. */
 export function trimWindow(log: CoreLog, bytesMax: number, durableIndex: LogIndex): void {
   if (log.windowBytes <= 2 * bytesMax) return;
   let droppedCount = 0;
@@ -169,10 +159,7 @@ export function trimWindow(log: CoreLog, bytesMax: number, durableIndex: LogInde
   log.windowFirstIndex = logIndex(log.windowFirstIndex + droppedCount);
 }
 
-/**
- * Returns the position in `log.runs` of the run that contains `index`, by binary search. Checks the last run first,
- * as the most frequent case.
- */
+/** Binary search for the run that contains `index`. Checks the last run first, as the most frequent case. */
 function findRunPosition(log: CoreLog, index: LogIndex): number {
   let low = 0;
   let high = log.runs.length - 1;

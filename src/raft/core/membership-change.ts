@@ -30,7 +30,7 @@ type CatchUpProgress =
   | { readonly type: 'done' }
   | { readonly type: 'failed'; readonly behind: readonly NodeId[] };
 
-/** Handles a request for a membership change. Only one change runs at a time; `advanceMembershipChange` performs its steps. */
+/** Starts a membership change; `advanceMembershipChange` performs its steps. Only one change runs at a time. */
 export function receiveMembershipChange(draft: Draft, request: ChangeRequest): void {
   const { state } = draft;
   const refusal = findChangeRefusal(state, request);
@@ -70,8 +70,7 @@ function findChangeRefusal(state: CoreState, request: ChangeRequest): ChangeRefu
   const isExpected = request.expectIndex === null || request.expectIndex === index;
   if (!isExpected || wouldReplaceVoter(configuration, request)) return { reason: 'expectation-failed', index };
   const isInProgress = state.change !== null || configuration.oldVoters !== null || !isConfigurationCommitted(state);
-  // A non-voter can be the leader, but only to finish an interrupted change. It then steps down, which would abandon
-  // a new change.
+  // A non-voter leads only to finish an interrupted change. It then steps down, abandoning any new change.
   return isInProgress || !isSelfCurrentVoter(state) ? { reason: 'change-in-progress' } : null;
 }
 
@@ -193,10 +192,7 @@ function addLearners(configuration: Configuration, newVoters: readonly Member[])
   return createConfiguration({ voters: configuration.voters, learners: [...otherLearners, ...newVoters] });
 }
 
-/**
- * Returns `wait` or `fail` if C_new would have no responsive majority, and otherwise undefined. A forced change skips
- * this check.
- */
+/** Returns `wait` or `fail` if C_new would have no responsive majority, unless the change is forced. */
 function checkTargetQuorum(
   state: CoreState,
   change: MembershipChange,
@@ -208,10 +204,7 @@ function checkTargetQuorum(
   return state.nowMs < state.quorumGraceUntilMs ? { type: 'wait' } : { type: 'fail', refusal };
 }
 
-/**
- * Returns a refusal if C_new has no majority without its voters that are unresponsive (`silent`) or have reserved a
- * planned stop (`reserved`).
- */
+/** Refuses if C_new lacks a majority without its unresponsive voters and those with permission to stop. */
 function findQuorumRisk(
   state: CoreState,
   change: MembershipChange,
@@ -267,7 +260,7 @@ export function listBlockingVoters(state: CoreState): readonly NodeId[] {
   );
 }
 
-/** Updates the catch-up progress of all new voters. Returns `done` when all have caught up, and `failed` if any has failed. */
+/** Returns `done` when all new voters have caught up, and `failed` if any has failed. */
 function trackCatchUps(
   state: CoreState,
   catchUps: Map<NodeId, CatchUp>,
@@ -297,8 +290,7 @@ function advanceCatchUp(state: CoreState, catchUp: CatchUp, id: NodeId): CatchUp
   }
   if (snapshot !== null) catchUp.progressMs = Math.max(catchUp.progressMs, snapshot.progressMs);
   if (matchIndex < catchUp.throughIndex) return hasStalled(state, catchUp) ? 'failed' : 'under-way';
-  // The last round took less than an election timeout, so the missing entries cannot delay commits for longer than that
-  // (dissertation 4.2.1).
+  // This round was shorter than an election timeout, so the remaining lag is small (dissertation 4.2.1).
   if (state.nowMs - catchUp.roundBeganMs <= state.options.electionTimeoutMsMin) return 'done';
   if (catchUp.round >= CATCH_UP_ROUNDS_MAX) return 'failed';
   catchUp.round++;

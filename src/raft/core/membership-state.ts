@@ -31,12 +31,9 @@ export interface CatchUp {
   roundBeganMs: number;
   /** The round ends when the learner has the entries up to this index. */
   throughIndex: LogIndex;
-  /** When the learner last received entries or part of a snapshot or, once it has caught up, when it was last in contact. */
+  /** When the learner last received data or, once it has caught up, when it was last in contact. */
   progressMs: number;
   matchIndex: LogIndex;
-  /**
-   * Whether the learner has caught up. Stays true while it waits for other new voters: under load, their rounds may
-   * never end at the same time.
-   */
+  /** Whether the learner has caught up. Stays true: under load, several learners may never finish a round together. */
   isDone: boolean;
 }

@@ -38,10 +38,7 @@ export interface PreVoteResponse {
   /** The responder's current term. */
   readonly term: Term;
   readonly voteGranted: boolean;
-  /**
-   * Set if the candidate was removed from the cluster, which it may not know: the index of the committed
-   * configuration that excludes it.
-   */
+  /** Set if the candidate was removed from the cluster: the index of the committed configuration without it. */
   readonly removedAt?: LogIndex;
 }
 
@@ -64,10 +61,7 @@ export interface AppendEntriesResponse {
   readonly unapplied?: number;
   /** The follower's free disk space for entries; absent if it has plenty, and 0 if the disk accepts no more writes. */
   readonly spareBytes?: number;
-  /**
-   * Where the logs diverge, so that the leader can skip a whole term instead of one index at a time (§5.3). Sent only
-   * with `success: false`.
-   */
+  /** With `success: false`: where the logs diverge, so that the leader can skip a whole term at once (§5.3). */
   readonly conflict?: Conflict;
 }
 
@@ -105,10 +99,7 @@ export interface InstallSnapshotResponse {
   readonly receivedBytes: number;
 }
 
-/**
- * TimeoutNow (dissertation 3.10): tells the target of a leadership transfer, whose log is up to date, to start an
- * election at once.
- */
+/** TimeoutNow (dissertation 3.10): tells the up-to-date target of a leadership transfer to campaign at once. */
 export interface TimeoutNow {
   readonly type: 'timeoutNow';
   readonly term: Term;
@@ -130,10 +121,7 @@ export type Response =
   | TimeoutNowResponse;
 export type Message = Request | Response;
 
-/**
- * A message with its request id. The sender of a request chooses the id, and the response repeats it. Responses are
- * matched by id alone, never by order.
- */
+/** A message with the id that the requester chose. Responses are matched by this id alone, never by order. */
 export interface Envelope<M extends Message = Message> {
   readonly requestId: number;
   readonly message: M;

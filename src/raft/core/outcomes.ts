@@ -27,10 +27,7 @@ export function settleProposals(draft: Draft, commitIndex: LogIndex): void {
   if (settledCount > 0) proposals.splice(0, settledCount);
 }
 
-/**
- * Settles all pending proposals as unknown. A leader that lost its majority or was removed cannot find out whether they
- * are committed.
- */
+/** Settles all pending proposals as unknown, when this node cannot find out whether they are committed. */
 export function abandonProposals(draft: Draft): void {
   const { state } = draft;
   for (const { proposalId } of state.proposals) draft.outcomes.push({ type: 'unknown', proposalId });
@@ -47,7 +44,7 @@ export function rejectReads(draft: Draft): void {
   state.waitingReads = [];
 }
 
-/** Settles a membership change as unknown when this node loses leadership. The outcome depends on the next leader's log. */
+/** Settles a membership change as unknown, because its outcome depends on the next leader's log. */
 export function abandonMembershipChange(draft: Draft): void {
   const { state } = draft;
   if (state.change === null) return;

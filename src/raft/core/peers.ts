@@ -14,10 +14,7 @@ export function resetPeers(state: CoreState): void {
   for (const peerId of listOtherMemberIds(state)) state.peers.set(peerId, createPeerProgress(state));
 }
 
-/**
- * Applies the configuration at `index` to the tracked peers: new members start to receive the log, and removed ones
- * receive it up to the entry that removes them.
- */
+/** Adds new members to the tracked peers, and marks those that the configuration at `index` removes. */
 export function reconcilePeers(state: CoreState, index: LogIndex): void {
   const memberIds = new Set(listOtherMemberIds(state));
   for (const [id, progress] of state.peers) {
@@ -27,10 +24,7 @@ export function reconcilePeers(state: CoreState, index: LogIndex): void {
   for (const id of memberIds) if (!state.peers.has(id)) state.peers.set(id, createPeerProgress(state));
 }
 
-/**
- * Whether the leader has heard from a node within `withinMs`, by default an election timeout. Always true for the
- * leader itself.
- */
+/** Whether the leader has heard from a node within `withinMs`. Always true for the leader itself. */
 export function hasRecentContact(
   state: CoreState,
   id: NodeId,
@@ -46,7 +40,7 @@ export function dropRemovedPeerIfInformed(state: CoreState, peerId: NodeId, prog
   if (progress.leaving !== null && progress.knownCommitIndex >= progress.leaving.index) state.peers.delete(peerId);
 }
 
-/** Stops sending to removed peers that have not confirmed their removal in time. They learn of it when they request pre-votes. */
+/** Gives up on peers that do not confirm their removal. They learn of it when they request pre-votes. */
 export function dropUnresponsiveRemovedPeers(state: CoreState): void {
   const timeoutMs = REMOVAL_NOTICE_TIMEOUTS * state.options.electionTimeoutMsMax;
   for (const [id, { leaving }] of state.peers) {
@@ -55,7 +49,7 @@ export function dropUnresponsiveRemovedPeers(state: CoreState): void {
   }
 }
 
-/** Creates the progress of a new peer: nextIndex starts after the leader's last entry, and matchIndex at 0 (§5.3). */
+/** The initial nextIndex and matchIndex follow §5.3. */
 function createPeerProgress(state: CoreState): PeerProgress {
   return {
     nextIndex: logIndex(state.log.lastIndex + 1),

@@ -18,7 +18,7 @@ export function receiveProposals(draft: Draft, proposals: readonly Proposal[]): 
   else appendProposals(draft, proposals);
 }
 
-/** Buffers proposals until the transfer ends (dissertation 3.10). They count towards the limits on pending proposals. */
+/** Buffers proposals until the leadership transfer ends (dissertation 3.10). They count as pending. */
 function bufferProposals(draft: Draft, proposals: readonly Proposal[]): void {
   const { state } = draft;
   let refusal: ProposalRefusal | null = null;
@@ -54,15 +54,11 @@ export function appendProposals(draft: Draft, proposals: readonly Proposal[]): v
   replicateToAll(draft);
 }
 
-/**
- * Whether the free disk space, `spareBytes`, may be too little for the largest allowed backlog of commands. The
- * factor is 2 because each command is written to the log, and again to the next snapshot.
- */
+/** Whether the largest allowed backlog may not fit twice: once in the log, and once in the next snapshot. */
 export function isLowOnSpace({ options }: CoreState, spareBytes: number): boolean {
   return spareBytes < 2 * options.limits.pendingProposalBytesMax;
 }
 
-/** Whether this node or any peer is low on disk space. */
 export function isAnyNodeLowOnSpace(state: CoreState): boolean {
   if (isLowOnSpace(state, state.spareBytes)) return true;
   for (const { spareBytes } of state.peers.values()) if (isLowOnSpace(state, spareBytes)) return true;
@@ -92,10 +88,7 @@ interface ProposalRefusal {
   readonly reason: RejectReason;
 }
 
-/**
- * Returns why a proposal is rejected, or null. A proposal with `isChained` depends on the one before it in the batch,
- * and is rejected whenever that one was.
- */
+/** A proposal with `isChained` depends on its predecessor in the batch, and is rejected together with it. */
 function findRefusalInBatch(
   previousRefusal: ProposalRefusal | null,
   state: CoreState,

@@ -9,10 +9,7 @@ export interface LoggedConfiguration {
   readonly configuration: Configuration;
 }
 
-/**
- * Whether the nodes for which `isCounted` is true are a quorum: a majority of the voters and, in a joint
- * configuration, also a majority of C_old's voters (§6).
- */
+/** Whether the counted nodes are a majority of the voters and, in a joint configuration, of C_old too (§6). */
 export function isQuorum({ voters, oldVoters }: Configuration, isCounted: (id: NodeId) => boolean): boolean {
   return isMajority(voters, isCounted) && (oldVoters === null || isMajority(oldVoters, isCounted));
 }
@@ -41,7 +38,7 @@ export function containsId(members: readonly Member[], id: NodeId): boolean {
   return members.some((member) => member.id === id);
 }
 
-/** Whether two lists have the same members in the same order, with equal addresses and incarnations (data directory ids). */
+/** Whether two lists have the same ids, addresses and incarnations (data directory ids), in the same order. */
 export function areSameMembers(a: readonly Member[], b: readonly Member[]): boolean {
   return a.length === b.length && a.every((member, position) => isSameMember(member, b[position]));
 }

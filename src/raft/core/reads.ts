@@ -23,10 +23,7 @@ export function receiveReads(draft: Draft, readIds: readonly number[]): void {
   advanceReads(draft);
 }
 
-/**
- * Completes the current confirmation round if a quorum has responded, and starts the next one. All reads that arrive
- * during a round share the next round.
- */
+/** Completes the current heartbeat round if possible, and starts the next for all reads that arrived meanwhile. */
 export function advanceReads(draft: Draft): void {
   if (draft.state.role !== 'leader') return;
   finishRoundIfConfirmed(draft);

@@ -15,10 +15,7 @@ import { becomeFollower } from './roles.ts';
 import type { CoreState, InFlightRequest, PeerProgress } from './state.ts';
 import { advanceTransfer } from './transfer.ts';
 
-/**
- * Handles a response to AppendEntries or InstallSnapshot. Responses are matched by request id alone and may arrive in
- * any order. A response from an earlier term in which this node led matches no request.
- */
+/** Responses may arrive in any order. One from an earlier term of this leader matches no request id. */
 export function receiveFollowerResponse(
   draft: Draft,
   from: NodeId,
@@ -34,8 +31,7 @@ export function receiveFollowerResponse(
   const request = progress?.flights.get(requestId);
   if (progress === undefined || request === undefined || response.term !== state.currentTerm) return;
   progress.flights.delete(requestId);
-  // Date the contact at the time of sending: the peer is only known to have followed this leader at some point after
-  // that.
+  // Use the time of sending: the peer is only known to have followed this leader at some point after it.
   progress.contactMs = Math.max(progress.contactMs ?? request.sentAtMs, request.sentAtMs);
   updateFlowControl(
     progress.flow,
@@ -44,6 +40,7 @@ export function receiveFollowerResponse(
   );
   progress.confirmedRequestId = Math.max(progress.confirmedRequestId, requestId);
   if (response.type === 'appendEntriesResponse') {
+    // `unapplied` counts the committed entries that the peer's state machine has yet to apply.
     progress.unapplied = response.unapplied ?? 0;
     progress.spareBytes = response.spareBytes ?? Number.POSITIVE_INFINITY;
   }
@@ -61,10 +58,7 @@ export function receiveFollowerResponse(
   if (state.peers.has(from)) replicateTo(draft, from, progress);
 }
 
-/**
- * Returns how many bytes of a request the peer has received. For a snapshot chunk, `bytes` is only an upper bound
- * (the last chunk is shorter), so the peer's own count is used.
- */
+/** For a snapshot chunk, `bytes` is only an upper bound (the last is shorter), so the peer's count is used. */
 function countDeliveredBytes(
   response: AppendEntriesResponse | InstallSnapshotResponse,
   { snapshot }: PeerProgress,
@@ -74,7 +68,7 @@ function countDeliveredBytes(
   return response.success ? 0 : Math.max(0, response.receivedBytes - (snapshot?.receivedBytes ?? 0));
 }
 
-/** Records that the entries up to `request.lastIndex` are durable on the peer (§5.3). A late response never lowers matchIndex. */
+/** Records that the peer has the request's entries on disk (§5.3). A late response never lowers matchIndex. */
 function recordAcknowledgement(state: CoreState, progress: PeerProgress, request: InFlightRequest): void {
   if (request.lastIndex > progress.matchIndex) {
     progress.matchIndex = request.lastIndex;
@@ -88,7 +82,7 @@ function recordAcknowledgement(state: CoreState, progress: PeerProgress, request
   if (progress.nextIndex >= state.log.windowFirstIndex) progress.snapshot = null;
 }
 
-/** Advances a snapshot transfer to the offset that the peer reports. Pauses for a heartbeat interval if there was no progress. */
+/** Continues at the offset that the peer reports, or pauses for a heartbeat interval if it made no progress. */
 function advanceSnapshotTransfer(state: CoreState, progress: PeerProgress, receivedBytes: number): void {
   const { snapshot } = progress;
   if (snapshot === null || receivedBytes === snapshot.receivedBytes) {
@@ -99,10 +93,7 @@ function advanceSnapshotTransfer(state: CoreState, progress: PeerProgress, recei
   snapshot.progressMs = state.nowMs;
 }
 
-/**
- * Lowers nextIndex because the logs do not match at prevLogIndex (§5.3). The follower's hint allows skipping an
- * entire term at a time.
- */
+/** Lowers nextIndex after a mismatch at prevLogIndex (§5.3), by a whole term if the follower sent a hint. */
 function handleAppendRejection(
   state: CoreState,
   progress: PeerProgress,
@@ -127,10 +118,7 @@ function handleAppendRejection(
   dropInFlightAppends(progress);
 }
 
-/**
- * Returns the next index to try: after the leader's own entries of the conflicting term or, if it has none, where the
- * follower's entries of that term start.
- */
+/** Resumes after the leader's entries of the conflicting term, or else where the follower's entries of it start. */
 function computeNextIndexAfterConflict(state: CoreState, conflict: Conflict): LogIndex {
   const lastIndexOfConflictTerm =
     conflict.term === undefined ? undefined : findLastIndexOfTerm(state.log, conflict.term);

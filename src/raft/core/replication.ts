@@ -12,10 +12,7 @@ import { getTermAt, getWindowBatch, isInWindow } from './log.ts';
 import { hasRecentContact } from './peers.ts';
 import { allocateRequestId, type CoreState, type InFlightRequest, type PeerProgress } from './state.ts';
 
-/**
- * The maximum number of unanswered heartbeats to a peer, so that they do not accumulate if it hangs. Requests with
- * entries are limited separately.
- */
+/** Keeps heartbeats to a hung peer from accumulating. Requests with entries are limited separately. */
 const HEARTBEATS_IN_FLIGHT_MAX = 2;
 
 const NO_DATA = new Uint8Array(0);
@@ -64,10 +61,7 @@ function areStillInLog({ log }: CoreState, entries: readonly Entry[]): boolean {
   return entries.every(({ index, term }) => index > log.baseIndex && getTermAt(log, index) === term);
 }
 
-/**
- * Sends a heartbeat to every peer, for a read round. A response to any request sent from now on confirms that this
- * node still leads (dissertation 6.4).
- */
+/** Starts a read round: a response to any later request confirms that this node still leads (dissertation 6.4). */
 export function sendReadHeartbeats(draft: Draft): void {
   for (const [peer, progress] of draft.state.peers) sendHeartbeat(draft, peer, progress);
 }
@@ -227,7 +221,7 @@ function sendAppendEntries(
   });
 }
 
-/** Whether another request may be sent: no log read is pending, no retry delay is running, and the in-flight limits allow it. */
+/** Whether no log read is pending, no retry delay is running, and the in-flight limits allow a request. */
 function maySendAppend(state: CoreState, progress: PeerProgress): boolean {
   if (progress.readingSinceMs !== null || state.nowMs < progress.pausedUntilMs) return false;
   const inFlightMax = progress.mode === 'probe' ? 1 : state.options.appendsInFlightMax;

@@ -21,7 +21,7 @@ export type StepDownReason =
   | 'outdated'
   | 'removed';
 
-/** Becomes a follower of `leaderId` in `newTerm` (§5.1). Within a term the vote is kept, because a node must not vote twice. */
+/** Becomes a follower in `newTerm` (§5.1). Within a term the vote is kept: a node must not vote twice. */
 export function becomeFollower(draft: Draft, newTerm: Term, leaderId: NodeId | null, reason: StepDownReason): void {
   const { state } = draft;
   const wasLeader = state.role === 'leader';
@@ -61,8 +61,7 @@ export function becomePreCandidate(draft: Draft): void {
     enterRole(draft, 'pre-candidate', 'it did not hear from a leader for an election timeout');
   }
   resetPreVoteTimer(state);
-  // On a slow network, responses can take longer than the pre-vote retry interval. Keep a recent ballot (the tally of
-  // requests and votes), so that responses to earlier requests still count.
+  // Keep a recent ballot (vote tally): on a slow network, responses can arrive after the pre-vote is retried.
   const hasRecentBallot =
     state.ballot !== null && state.nowMs - state.ballot.beganMs < state.options.electionTimeoutMsMin;
   if (hasRecentBallot) return;
@@ -75,7 +74,6 @@ export function becomePreCandidate(draft: Draft): void {
   };
 }
 
-/** Why a node starts an election: it won the pre-vote, or the leader transfers leadership to it. */
 export type CampaignReason = 'pre-vote-won' | 'transfer';
 
 /** Increments the term and votes for this node (§5.2). That vote counts only once it is durable. */
@@ -101,10 +99,7 @@ export function becomeCandidate(draft: Draft, reason: CampaignReason): void {
   };
 }
 
-/**
- * Becomes the leader after winning an election (§5.2). Appends a no-op entry, because a leader knows the commit index
- * only after it has committed an entry of its own term (§8).
- */
+/** Also appends a no-op: a leader knows the commit index only after it commits an entry of its own term (§8). */
 export function becomeLeader(draft: Draft): void {
   const { state } = draft;
   enterRole(draft, 'leader', 'a majority voted for it');

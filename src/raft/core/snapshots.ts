@@ -8,21 +8,15 @@ import { abandonProposals } from './outcomes.ts';
 import { hasRecentContact } from './peers.ts';
 import type { CoreState } from './state.ts';
 
-/**
- * The leader retains the entries after the snapshot that a peer is receiving, unless the peer makes no progress for
- * this long.
- */
+/** A snapshot transfer without progress for this long no longer holds back compaction. */
 const SNAPSHOT_STALL_MS = 60_000;
 
-/** Whether this node already has an entry that is known to be committed, in its log or in a snapshot. */
+/** Whether this node's log or snapshot has the given entry, which the caller knows to be committed. */
 export function hasCommittedEntry({ log, commitIndex }: CoreState, index: LogIndex, term: Term): boolean {
   return index <= commitIndex || getTermAt(log, index) === term;
 }
 
-/**
- * Replaces the log with a snapshot from a leader (§7). Does nothing if this node already has the snapshot's last
- * entry. The state machine loads the snapshot once it is durable.
- */
+/** Replaces the log with a leader's snapshot (§7). The state machine loads the snapshot once it is durable. */
 export function installSnapshot(draft: Draft, snapshot: SnapshotInfo): void {
   const { state } = draft;
   const { index, term, configuration: loggedConfiguration } = snapshot;
@@ -41,10 +35,7 @@ export function installSnapshot(draft: Draft, snapshot: SnapshotInfo): void {
   abandonProposals(draft);
 }
 
-/**
- * Records a snapshot of this node's own state machine, and compacts the log through `coveredThrough`, or less far if
- * a peer still needs the entries. A restart needs no entry up to `coveredThrough`.
- */
+/** Records a local snapshot, and compacts the log through `coveredThrough`, unless a peer needs the entries. */
 export function receiveSnapshotSaved(draft: Draft, snapshot: SnapshotInfo, coveredThrough: LogIndex): void {
   const { state } = draft;
   // A newer snapshot from a leader may have been installed while this one was being saved.
@@ -57,10 +48,7 @@ export function receiveSnapshotSaved(draft: Draft, snapshot: SnapshotInfo, cover
   draft.compactThrough = compactThrough;
 }
 
-/**
- * Whether a peer is catching up from a snapshot. Taking a newer snapshot is pointless meanwhile, because the log
- * cannot be compacted beyond the one being sent.
- */
+/** While a peer catches up from a snapshot, a newer one is pointless: the log cannot be compacted further. */
 export function isSendingSnapshot(state: CoreState): boolean {
   return findLowestSentSnapshotIndex(state) < Number.POSITIVE_INFINITY;
 }
@@ -77,10 +65,7 @@ function findLowestLiveMatchIndex(state: CoreState): number {
   return lowestIndex;
 }
 
-/**
- * Returns the lowest index of any snapshot that a peer is catching up from; infinite if there is none. That peer
- * still needs the entries after it.
- */
+/** Returns the lowest index of a snapshot that a peer is catching up from; infinite if there is none. */
 function findLowestSentSnapshotIndex({ peers, nowMs }: CoreState): number {
   let lowestIndex = Number.POSITIVE_INFINITY;
   for (const { snapshot } of peers.values())

@@ -30,7 +30,7 @@ export interface CoreOptions {
   readonly requestTimeoutMs: number;
   /** The maximum number of in-flight AppendEntries to one peer, not counting heartbeats. */
   readonly appendsInFlightMax: number;
-  /** The id of the first request. It differs for each start of the process, so that responses to earlier requests are ignored. */
+  /** The id of the first request. It differs on each start, so that responses to an earlier process are ignored. */
   readonly firstRequestId: number;
   readonly limits: CoreLimits;
 }
@@ -44,7 +44,7 @@ export interface CoreLimits {
   readonly pendingProposalsMax: number;
   readonly pendingProposalBytesMax: number;
   readonly pendingReadsMax: number;
-  /** A message whose term exceeds currentTerm by more than this is rejected, so that no peer can exhaust the range of terms. */
+  /** The largest accepted increase of the term in one message, so that no peer can exhaust the range of terms. */
   readonly termJumpMax: number;
 }
 
@@ -60,10 +60,7 @@ export interface InFlightRequest {
   readonly isHeartbeat: boolean;
   /** The commit index that the follower learns from the request. */
   readonly leaderCommit: LogIndex;
-  /**
-   * Whether the peer had acknowledged prevLogIndex before this request was sent. If so, a conflict there means that
-   * the peer has lost entries.
-   */
+  /** Whether the peer had acknowledged prevLogIndex before. If so, a conflict there means that it lost entries. */
   readonly isPrevAcknowledged: boolean;
 }
 
@@ -74,10 +71,7 @@ export interface PeerProgress {
   matchIndex: LogIndex;
   /** The peer knows that entries up to this index are committed. */
   knownCommitIndex: LogIndex;
-  /**
-   * The number of committed entries that the peer's state machine has not applied. If it became the leader, it would
-   * have to apply them before it could serve reads.
-   */
+  /** How many committed entries the peer has yet to apply. As leader, it could not serve reads before that. */
   unapplied: number;
   /** The peer's free disk space for entries after `matchIndex`; infinite if it has plenty. */
   spareBytes: number;
@@ -89,25 +83,16 @@ export interface PeerProgress {
   /** The in-flight requests, by request id. */
   readonly flights: Map<number, InFlightRequest>;
   readonly flow: FlowControl;
-  /**
-   * The highest request id that the peer has responded to in this term. The peer still followed this leader when that
-   * request was sent.
-   */
+  /** The highest request id answered in this term. The peer followed this leader after that request was sent. */
   confirmedRequestId: number;
-  /**
-   * When the leader sent the latest request that the peer has responded to; null if there is none, or after a pause
-   * of this process.
-   */
+  /** When the latest answered request was sent; null if there is none, or after a pause of this process. */
   contactMs: number | null;
   lastSentMs: number;
   /** Nothing is sent to the peer before this time, because a request was lost or made no progress. */
   pausedUntilMs: number;
   /** When the pending read from the log store for this peer was requested; null if there is none. */
   readingSinceMs: number | null;
-  /**
-   * The snapshot that the peer is catching up from, because it needs compacted entries. Reset to null once the peer
-   * has reached the entries in memory.
-   */
+  /** The snapshot that the peer is catching up from. Null again once the peer has reached the entries in memory. */
   snapshot: SnapshotProgress | null;
   /** Set if the peer was removed. The leader informs it of the removal, and then stops contacting it. */
   leaving: PeerRemoval | null;
@@ -170,7 +155,7 @@ export interface Transfer {
 /** A disk write ("persist") that is not durable yet. Writes are numbered by `sequence`. */
 export interface PendingPersist {
   readonly sequence: number;
-  /** When the write started, or when the process last resumed after a pause, so that a pause does not look like a slow disk. */
+  /** When the write started, or when the process last resumed, so that a pause does not look like a slow disk. */
   sinceMs: number;
   /** Entries up to this index are durable after the write. Lowered when a later step truncates the log. */
   lastIndex: LogIndex;
@@ -212,10 +197,7 @@ export interface CoreState {
   outdatedBy: NodeId | undefined;
   readonly log: CoreLog;
 
-  /**
-   * The term in which this process started: an upper bound for the terms of the entries truncated at recovery
-   * (`abstainThrough`).
-   */
+  /** The term at process start: an upper bound for the terms of the entries truncated then (`abstainThrough`). */
   readonly startTerm: Term;
 
   // The progress of writes to disk. `lastSequence` is the number of the latest write.
@@ -266,10 +248,7 @@ export interface CoreState {
 
   // Leader state.
   readonly peers: Map<NodeId, PeerProgress>;
-  /**
-   * Until this time, a leader does not step down for lack of contact with a majority, because it was just elected or
-   * its process was paused.
-   */
+  /** Until this time, a just elected or resumed leader does not step down for lack of contact with a majority. */
   quorumGraceUntilMs: number;
   /** The index of the no-op entry that started this leader's term. */
   termStartIndex: LogIndex;
@@ -282,10 +261,7 @@ export interface CoreState {
   /** The membership change that this leader is executing. */
   change: MembershipChange | null;
   transfer: Transfer | null;
-  /**
-   * Proposals that are buffered during a leadership transfer. They are not in the log, so they can be rejected safely
-   * if the transfer succeeds.
-   */
+  /** Proposals buffered during a leadership transfer. Not in the log, so safe to reject if the transfer succeeds. */
   heldProposals: Proposal[];
   heldProposalBytes: number;
 }
@@ -302,17 +278,13 @@ export function isSelfMember(state: CoreState, configuration: Configuration): bo
   return listAllMembers(configuration).some((member) => isSelf(state, member));
 }
 
-/**
- * Whether a configuration lists this node's id with its incarnation (the id of its data directory). Initial members
- * are listed without one, so they never match.
- */
+/** Whether a configuration lists this node's incarnation (data directory id). Never true for an initial member. */
 export function listsSelfIncarnation({ options }: CoreState, configuration: Configuration): boolean {
   return listAllMembers(configuration).some(
     ({ id, incarnation }) => id === options.id && incarnation === options.incarnation,
   );
 }
 
-/** Whether this node is a voter in the current configuration. */
 export function isSelfCurrentVoter(state: CoreState): boolean {
   return isSelfVoter(state, state.configuration);
 }
@@ -364,7 +336,7 @@ export function allocateRequestId(state: CoreState): number {
   return state.nextRequestId++;
 }
 
-/** Whether this node heard from a leader within the minimum election timeout. If so, it grants no votes (dissertation 4.2.3). */
+/** A node that heard from a leader within the minimum election timeout grants no votes (dissertation 4.2.3). */
 export function hasRecentLeaderContact(state: CoreState): boolean {
   return (
     state.leaderId !== null &&

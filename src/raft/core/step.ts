@@ -29,10 +29,7 @@ import type { CoreState } from './state.ts';
 import { receiveTick } from './tick.ts';
 import { receiveTransferRequest } from './transfer.ts';
 
-/**
- * Processes one input: changes the state and returns what the runtime must do. It is deterministic, never waits, and is
- * the only code that changes the state.
- */
+/** Processes one input, and returns what the runtime must do. No other code changes the state. */
 export function step(state: CoreState, input: Input): Effects {
   const draft = createDraft(state);
   dispatch(draft, input);
@@ -50,6 +47,7 @@ function dispatch(draft: Draft, input: Input): void {
       return receiveTick(draft, input.elapsedMs);
     case 'receive':
       return receiveMessage(draft, input);
+    // A peer has checked this node for data loss.
     case 'compared':
       return receiveDataVerdict(draft, input);
     case 'propose':
@@ -108,10 +106,7 @@ function receiveMessage(draft: Draft, input: Extract<Input, { type: 'receive' }>
 /** Terms must stay below 2^53 to be safe integers. From this term on, half of that range is used up. */
 const HIGH_TERM_MIN = 2 ** 52;
 
-/**
- * The most that one message may raise a term that has reached `HIGH_TERM_MIN`. Even a flood of requests would then
- * need years to use up the remaining terms.
- */
+/** The most that one message may raise a high term. Even a flood of requests then needs years to exhaust terms. */
 const HIGH_TERM_JUMP_MAX = 1024;
 
 /** Whether a message raises the term by so much that terms could run out. */
@@ -140,10 +135,7 @@ function rejectRequest(draft: Draft, to: NodeId, requestId: number, request: Req
   }
 }
 
-/**
- * Handles the completion of all disk writes up to number `sequence`. Their entries now count towards commitment, and
- * this node's own vote towards its election.
- */
+/** Disk writes up to `sequence` are durable, so their entries and the candidate's own vote now count. */
 function receivePersisted(draft: Draft, sequence: number): void {
   const { state } = draft;
   for (;;) {
@@ -158,7 +150,7 @@ function receivePersisted(draft: Draft, sequence: number): void {
   advanceMembershipChange(draft);
 }
 
-/** Steps down if the response has a newer term (§5.1). Nothing else is needed: the transfer target starts its own election. */
+/** Only the term matters (§5.1): the transfer target starts its own election. */
 function receiveTimeoutNowResponse(draft: Draft, response: TimeoutNowResponse): void {
   if (response.term > draft.state.currentTerm) becomeFollower(draft, response.term, null, 'newer-term');
 }

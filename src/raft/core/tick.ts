@@ -11,10 +11,7 @@ import { becomeFollower } from './roles.ts';
 import { type CoreState, resetElectionTimer } from './state.ts';
 import { handOverLeadership, tickTransfer } from './transfer.ts';
 
-/**
- * Advances the clock. A jump of more than the minimum election timeout means that this process was paused, so its
- * record of recent contacts is stale.
- */
+/** Advances the clock. A jump of more than the minimum election timeout means that this process was paused. */
 export function receiveTick(draft: Draft, elapsedMs: number): void {
   const { state } = draft;
   state.nowMs += elapsedMs;
@@ -27,7 +24,7 @@ export function receiveTick(draft: Draft, elapsedMs: number): void {
   if (state.nowMs >= state.electionDeadlineMs) campaign(draft);
 }
 
-/** Resets all timers, so that a pause of this process counts neither as contact with other nodes nor as their failure. */
+/** Resets all timers, so that a pause counts neither as contact with other nodes nor as their failure. */
 function resumeAfterPause(state: CoreState): void {
   resetElectionTimer(state);
   for (const progress of state.peers.values()) progress.contactMs = null;
@@ -49,8 +46,7 @@ function tickLeader(draft: Draft): void {
     becomeFollower(draft, state.currentTerm, null, 'disk-stalled');
     return;
   }
-  // This must follow the checks above: an expired transfer appends the buffered proposals, which a leader that steps
-  // down must not do.
+  // Keep this after the checks above: an expired transfer appends proposals, which only a leader may do.
   tickTransfer(draft);
   expireInFlightRequests(draft);
   dropUnresponsiveRemovedPeers(state);
@@ -81,10 +77,7 @@ function isDiskStalled(state: CoreState): boolean {
   return state.nowMs - oldestWrite.sinceMs > WRITE_STALL_TIMEOUTS * state.options.electionTimeoutMsMax;
 }
 
-/**
- * Whether the leader has had no contact with a majority for an election timeout. It then steps down, so that clients
- * can look for another leader (dissertation 6.2).
- */
+/** CheckQuorum: a leader without a majority steps down, so that clients look for another (dissertation 6.2). */
 function hasLostQuorum(state: CoreState): boolean {
   if (state.nowMs < state.quorumGraceUntilMs) return false;
   return !isQuorum(state.configuration, (id) => hasRecentContact(state, id));

@@ -20,8 +20,7 @@ export function receiveTransferRequest(draft: Draft, transferId: number, request
     draft.outcomes.push({ type: 'transferred', transferId, leaderId: requestedTarget });
     return;
   }
-  // A target only needs to have reached the commit index: it receives the rest of the log during the transfer, while
-  // no new proposals are appended.
+  // The commit index is enough: the target receives the rest during the transfer, while the log does not grow.
   const target = requestedTarget ?? findBestTransferTarget(state, state.commitIndex);
   if (target === null || !isVoter(state.configuration, target))
     return rejectTransfer(draft, transferId, 'no-such-voter');
@@ -30,7 +29,7 @@ export function receiveTransferRequest(draft: Draft, transferId: number, request
   advanceTransfer(draft);
 }
 
-/** Continues a transfer: sends TimeoutNow when the target has the complete log, and repeats it because it may be lost. */
+/** Sends TimeoutNow once the target has the complete log, and repeats it because it may be lost. */
 export function advanceTransfer(draft: Draft): void {
   const { state } = draft;
   const { transfer } = state;
@@ -46,10 +45,6 @@ export function advanceTransfer(draft: Draft): void {
   sendTimeoutNow(draft, transfer.target);
 }
 
-/**
- * Aborts a transfer that has passed its deadline, and appends the buffered proposals. Before the deadline, advances
- * the transfer.
- */
 export function tickTransfer(draft: Draft): void {
   const { state } = draft;
   const { transfer } = state;
@@ -79,19 +74,13 @@ export function completeTransfer(draft: Draft, leaderId: NodeId): void {
   draft.outcomes.push({ type: 'transferred', transferId: transfer.transferId, leaderId });
 }
 
-/**
- * Rejects the proposals that were buffered during a transfer. They are not in any log, so clients can safely resend
- * them to the new leader.
- */
+/** Proposals buffered during a transfer are in no log, so clients can safely resend them to the new leader. */
 export function rejectHeldProposals(draft: Draft): void {
   for (const { proposalId } of takeHeldProposals(draft.state))
     draft.outcomes.push({ type: 'rejected', proposalId, reason: 'not-leader' });
 }
 
-/**
- * Sends TimeoutNow to another voter when this leader steps down, so that the cluster does not wait for an election
- * timeout. Prefers the target of a transfer in progress.
- */
+/** Sends TimeoutNow when this leader steps down, so that the cluster does not wait for an election timeout. */
 export function handOverLeadership(draft: Draft): void {
   const { state } = draft;
   const transferTarget = state.transfer?.target;

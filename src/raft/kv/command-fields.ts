@@ -11,7 +11,6 @@ export type ParseResult<Command> =
   | { readonly ok: true; readonly command: Command }
   | { readonly ok: false; readonly problem: KvProblem };
 
-/** Returns a failed parse result with the code `bad-command`. */
 export function rejectCommand(message: string): ParseResult<never> {
   return { ok: false, problem: { code: 'bad-command', message } };
 }
@@ -21,10 +20,7 @@ export function toRejectionResponse(error: KvProblem): KvErrorResponse {
   return { ok: false, error };
 }
 
-/**
- * Whether `fields` contains only allowed names. An unknown field may be a typo, and ignoring it could change the
- * command's meaning.
- */
+/** An unknown field may be a typo, and ignoring it could change the command's meaning. */
 export function hasOnlyFields(fields: CommandFields, allowedNames: readonly string[]): boolean {
   for (const name in fields) if (!allowedNames.includes(name)) return false;
   return true;

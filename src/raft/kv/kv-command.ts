@@ -17,7 +17,6 @@ import { parseTxn } from './txn-command.ts';
 
 export type ParsedKvCommand = ParseResult<KvCommand>;
 
-/** The cluster feature level that introduced `replace`. */
 const REPLACE_LEVEL = 1;
 
 /** The cluster feature level that each operation requires. Unlisted operations work at every level. */
@@ -30,10 +29,7 @@ const REQUIRED_LEVELS: Readonly<Partial<Record<KvCommand['op'], number>>> = {
   expire: LEASE_LEVEL,
 };
 
-/**
- * Returns the error message for an unrecognized command. It is part of the response, so the text for each level must
- * never change.
- */
+/** This error message is part of the replicated response, so the text for each level must never change. */
 function describeValidCommands(level: number): string {
   const addedOps = Object.entries(REQUIRED_LEVELS).flatMap(([op, requiredLevel]) =>
     level < requiredLevel ? [] : `, ${op}`,
@@ -53,20 +49,14 @@ export function getRequiredLevel(bytes: Uint8Array): number {
 
 const TEXT_PUT_PREFIX = encodeUtf8('put ');
 
-/**
- * Whether a command begins like a put. Such a command is never a lease operation, even with a duplicate "op" field,
- * because none of those takes a "key".
- */
+/** Such a command is never a lease operation, even with a duplicate "op" field: none of those takes a "key". */
 export function startsLikePut(bytes: Uint8Array): boolean {
   return startsWith(bytes, JSON_PUT_PREFIX) || startsWith(bytes, TEXT_PUT_PREFIX);
 }
 
 const JSON_GET_PREFIX = encodeUtf8('{"op":"get",');
 
-/**
- * Parses a query about leases or locks; returns undefined for any other query. Queries are never logged, so no
- * feature level applies.
- */
+/** Returns undefined unless the query is about leases or locks. Queries are not logged, so no level applies. */
 export function tryParseLeaseQuery(bytes: Uint8Array): ParseResult<LeaseQuery> | undefined {
   const text = startsWith(bytes, JSON_GET_PREFIX) ? undefined : tryDecodeUtf8(bytes);
   if (text === undefined || !JSON_START_PATTERN.test(text)) return undefined;
@@ -74,10 +64,7 @@ export function tryParseLeaseQuery(bytes: Uint8Array): ParseResult<LeaseQuery> |
   return fields && parseLeaseQuery(fields);
 }
 
-/**
- * Parses a command, in JSON or in the text form (`put KEY VALUE`), by the rules of a feature level. Never throws, and
- * returns the same result on every node.
- */
+/** Parses a command in JSON or text form (`put KEY VALUE`). Never throws, and is deterministic. */
 export function parseKvCommand(bytes: Uint8Array, level = LEVEL_MAX): ParsedKvCommand {
   const put = bytes.length <= FAST_PUT_BYTES_MAX ? tryParsePlainPut(bytes) : undefined;
   if (put !== undefined) return validateKey(put);
@@ -129,17 +116,14 @@ function findPlainTextEnd(bytes: Uint8Array, start: number): number {
   }
 }
 
-/**
- * If a command is longer than this, its key is copied instead of sliced. A string slice keeps the entire command in
- * memory, and the store retains the key even after the value is overwritten.
- */
+/** The key of a longer command is copied: a string slice would keep the entire command in memory. */
 const KEY_COPY_THRESHOLD_LENGTH = 256;
 
 function copyString(text: string): string {
   return Buffer.from(text).toString();
 }
 
-/** Parses `put KEY VALUE`, `get KEY` or `delete KEY`. Ignores one trailing line break, which tools such as `echo` add. */
+/** Parses `put KEY VALUE`, `get KEY` or `delete KEY`. Ignores one trailing line break, as `echo` adds. */
 function parseTextCommand(text: string, level: number): ParsedKvCommand {
   const match = /^(put|get|delete) (\S+)/.exec(text);
   if (match === null) return rejectCommand(describeValidCommands(level));

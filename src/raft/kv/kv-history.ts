@@ -31,10 +31,7 @@ export class KvHistory implements ChangeHistory {
   readonly #limits: HistoryLimits;
   /** The ring buffer. It grows to `changesMax` items, then wraps around. */
   readonly #changes: (Change | undefined)[] = [];
-  /**
-   * The estimated size of each slot's change. It is stored instead of recomputed on eviction, because the oldest
-   * changes have left the CPU cache and are slow to read.
-   */
+  /** Each slot's estimated size. Recomputing it on eviction is slow: old changes have left the CPU cache. */
   readonly #changeSizes: number[] = [];
   /** The slot of the oldest change. */
   #head = 0;
@@ -75,10 +72,7 @@ export class KvHistory implements ChangeHistory {
     this.#lastEvicted = { index };
   }
 
-  /**
-   * Returns one page of the selected changes from log index `fromIndex` on; `next` is the index at which the next
-   * page starts. The changes of one entry are never split across pages.
-   */
+  /** Returns a page of changes; `next` is the next page's first index. An entry's changes are never split. */
   read(fromIndex: LogIndex, selector: ChangeSelector): ChangePage {
     const { pageChangesMax, pageBytesMax } = this.#limits;
     const changes: Change[] = [];

@@ -239,7 +239,6 @@ export class KvMachine implements BuiltInMachine {
     return true;
   }
 
-  /** Subtracts an item from the store's total size and hash. */
   #subtractFromTotals({ bytes, hash }: StoredItem): void {
     this.#itemBytes -= bytes;
     this.#itemsHash = (this.#itemsHash - hash) >>> 0;
@@ -271,6 +270,7 @@ export class KvMachine implements BuiltInMachine {
     timeMs: number,
   ): KvResponse<'txn'> | KvErrorResponse {
     const putKeys = changes.filter(mayGrowState).map(({ key }) => key);
+    // `whyNotAttach` returns the reason, if any, why these keys cannot join the lease.
     const leaseProblem = lease === undefined ? undefined : this.#leaseTable.whyNotAttach(putKeys, lease);
     if (leaseProblem !== undefined) return toRejectionResponse(leaseProblem);
     const failedPositions = conditions.flatMap((condition, position) =>
@@ -386,8 +386,7 @@ function applyLockCommand(
   entry: AppliedEntry,
 ): KvResponse<'lock'> | KvErrorResponse {
   const existingLock = table.lock(lock);
-  // Reject a different number of slots (concurrent holders), because the current holders rely on the limit that they
-  // asked for.
+  // The current holders rely on the number of slots (concurrent holders) that they asked for.
   if (existingLock !== undefined && existingLock.slots !== slots) {
     const message = `the lock ${JSON.stringify(lock)} is held with ${pluralize(existingLock.slots, 'slot')}, not ${slots}`;
     return toRejectionResponse({ code: 'other-slots', message });

@@ -25,13 +25,11 @@ export function createKvService(machine: LeaseStore & Pick<StateMachine, 'query'
       lockWaits.wakeDequeued();
       leaseExpiry.syncWithLeadership();
     },
-    // A snapshot has replaced the leases, so drop their timers. On a leader, the next call of `progressed` starts new
-    // ones.
+    // A snapshot has replaced the leases, so drop their timers. On a leader, `progressed` starts new ones.
     replaced: () => leaseExpiry.stop(),
     maintain: () => reservations.releaseFulfilled(),
     query: (query, consistency, options) => executeQuery(queryDeps, query, consistency, options),
-    // `screen` keeps clients without the `admin` role from changing reservations. A put cannot change one, so it
-    // needs no check.
+    // `screen` keeps clients without the `admin` role from changing reservations, which a put cannot do.
     needsScreening: (command) => !startsLikePut(command),
     screen: (command, options) => reservationGuard.screen(command, options),
     reserveStop: (request, options) => reservations.reserve(request, options),

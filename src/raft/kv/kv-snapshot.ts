@@ -5,18 +5,12 @@ import { type LogIndex, logIndex } from '../model/brands.ts';
 import type { Change } from '../state-machine.ts';
 import type { SavedLease } from './lease-table.ts';
 
-/**
- * An item of the store: the last put of its key. The store and the history share this object, which saves memory and
- * garbage collection work.
- */
+/** The last put of a key. The store and the history share this object, to save memory and garbage collection. */
 export type KvItem = Extract<Change, { readonly type: 'put' }>;
 
 const FORMAT_NAME = 'raft-kv';
 const VERSION_WITHOUT_LEASES = 1;
-/**
- * Written only if the store has leases, so that older releases can still read all other snapshots. They cannot join a
- * cluster with leases anyway.
- */
+/** Written only if the store has leases, so that older releases can still read all other snapshots. */
 const VERSION_WITH_LEASES = 2;
 const LINE_FEED = 0x0a;
 
@@ -50,10 +44,7 @@ function* generateRows(items: readonly KvItem[], leases: readonly SavedLease[]):
   for (const { key, value, index } of items) yield [key, value, index];
 }
 
-/**
- * Decodes a snapshot. Throws `damaged` if it is invalid or incomplete, or `unsupported` for an unknown version. Items
- * are decoded lazily, so iterating over them can throw too.
- */
+/** Throws `damaged` or `unsupported`. Items are decoded lazily, so iterating over them can throw too. */
 export function decodeKvSnapshot(snapshot: Uint8Array): {
   readonly leases: readonly SavedLease[];
   readonly items: Iterable<KvItem>;
@@ -86,8 +77,7 @@ export function buildRestoredState(snapshot: Uint8Array, restoredIndex: LogIndex
   const emptySessions = encodeSessions({ evictedThroughIndex: restoredIndex, sessions: [] });
   if (!isSnapshotWithLeases(machineSnapshot)) return concatBytes([emptySessions, machineSnapshot]);
   const { leases, items } = decodeKvSnapshot(machineSnapshot);
-  // Leased keys must not become permanent. Restart their TTL under new lease ids, just below `restoredIndex`, which
-  // no client knows.
+  // Leased keys must not become permanent. Restart their TTL under new lease ids that no client knows.
   const keyLeases = leases
     .filter(({ keys }) => keys.length > 0)
     .map(
@@ -101,7 +91,6 @@ export function buildRestoredState(snapshot: Uint8Array, restoredIndex: LogIndex
   return concatBytes([emptySessions, ...encodeKvSnapshot([...items], keyLeases)]);
 }
 
-/** Whether a snapshot is of a key-value store with leases. False for other state machines. */
 function isSnapshotWithLeases(snapshot: Uint8Array): boolean {
   return startsWith(snapshot, encodeUtf8(`["${FORMAT_NAME}",${VERSION_WITH_LEASES},`));
 }

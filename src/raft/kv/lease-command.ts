@@ -15,21 +15,20 @@ import {
 } from './command-fields.ts';
 import type { LeaseCommand, LeaseQuery, LockCommand } from './protocol.ts';
 
-/** The valid range of a TTL, as a phrase for error messages. */
-export const TTL_DESCRIPTION = `"ttlMs" from ${LEASE_TTL_MS_MIN} to ${LEASE_TTL_MS_MAX}`;
+export const TTL_RANGE_TEXT = `"ttlMs" from ${LEASE_TTL_MS_MIN} to ${LEASE_TTL_MS_MAX}`;
 
 export function isValidTtl(value: unknown): value is number {
   return isIntegerInRange(value, LEASE_TTL_MS_MIN, LEASE_TTL_MS_MAX);
 }
 
-/** Parses a lease command. Returns undefined if `op` is not a lease operation. */
+/** Returns undefined if `op` is not a lease operation. */
 export function parseLeaseCommand(fields: CommandFields): ParseResult<LeaseCommand> | undefined {
   const { op, ttlMs, lease, lock } = fields;
   switch (op) {
     case 'grant':
       return hasOnlyFields(fields, ['op', 'ttlMs']) && isValidTtl(ttlMs)
         ? { ok: true, command: { op, ttlMs } }
-        : rejectCommand(`grant takes ${TTL_DESCRIPTION}, and nothing else`);
+        : rejectCommand(`grant takes ${TTL_RANGE_TEXT}, and nothing else`);
     case 'lock':
       return parseLockCommand(fields);
     case 'release':
@@ -44,7 +43,7 @@ export function parseLeaseCommand(fields: CommandFields): ParseResult<LeaseComma
   }
 }
 
-/** Parses a lease query. Returns undefined if `op` is not a lease query. */
+/** Returns undefined if `op` is not a lease query. */
 export function parseLeaseQuery(fields: CommandFields): ParseResult<LeaseQuery> | undefined {
   const { op, leases, lease, waitMs = 0, prefix = '', after = '' } = fields;
   switch (op) {
@@ -75,7 +74,7 @@ function parseLockCommand(fields: CommandFields): ParseResult<LockCommand> {
     return rejectCommand('lock takes "lock", "owner" and "ttlMs", and optionally "slots" and "wait" (true or false)');
   if (!isValidLockName(lock) || !isValidLockName(owner))
     return rejectCommand(`the names of a "lock" and of its "owner" must have 1 to ${LOCK_NAME_BYTES_MAX} bytes`);
-  if (!isValidTtl(ttlMs)) return rejectCommand(`lock takes ${TTL_DESCRIPTION}`);
+  if (!isValidTtl(ttlMs)) return rejectCommand(`lock takes ${TTL_RANGE_TEXT}`);
   if (!isIntegerInRange(slots, 1, LOCK_SLOTS_MAX)) return rejectCommand(`a lock has 1 to ${LOCK_SLOTS_MAX} "slots"`);
   return { ok: true, command: { op: 'lock', lock, owner, ttlMs, slots, wait } };
 }

@@ -14,13 +14,13 @@ const TICK_MS = 50;
  */
 const TICK_GAP_MS_MAX = 500;
 
-/** Each lease is checked at least once a minute, so that a released lease is dropped from memory however long its TTL was. */
+/** Each lease is checked at least once a minute, so that a released one is forgotten however long its TTL was. */
 const CHECK_DELAY_TICKS_MAX = 60_000 / TICK_MS;
 
 /** Ended leases are dropped from memory when they outnumber the live leases by more than this. */
 const SWEEP_THRESHOLD = 1_000;
 
-/** The limit of uncommitted expiry commands. Client commands must still get through if thousands of leases expire at once. */
+/** Limits uncommitted expiry commands, so that clients get through if thousands of leases expire at once. */
 const PENDING_EXPIRIES_MAX = 1_000;
 
 export interface LeaseExpiryDeps extends Pick<MachineHost, 'clock' | 'propose'> {
@@ -80,15 +80,9 @@ class LeaseTimerWheel {
   readonly term: Term;
   readonly #deps: LeaseExpiryDeps;
   readonly #expiryTickByLease = new Map<number, number>();
-  /**
-   * The ids of the leases to check at each tick. A renewal does not move a lease: it is rescheduled when its check
-   * finds that it is not due.
-   */
+  /** The leases to check at each tick. A renewal does not move a lease; its next check reschedules it. */
   readonly #leaseIdsByTick = new Map<number, number[]>();
-  /**
-   * The last attempt to expire each lease, by lease id. A failed attempt is retained, because its entry may be
-   * committed later.
-   */
+  /** The last expiry proposal of each lease. A failed one is retained, because its entry may commit later. */
   readonly #expiryAttempts = new Map<number, Promise<unknown>>();
   #pendingExpiryCount = 0;
   #nextTick = 0;
@@ -104,7 +98,6 @@ class LeaseTimerWheel {
     for (const id of deps.machine.leaseTable.leases.keys()) this.track(id);
   }
 
-  /** Whether the wheel is running and this node still leads in its term. */
   get isActive(): boolean {
     const { role, currentTerm } = this.#deps.core;
     return role === 'leader' && currentTerm === this.term && !this.#isStopped;
@@ -138,10 +131,7 @@ class LeaseTimerWheel {
     return expiryTick;
   }
 
-  /**
-   * Updates and returns the wheel's elapsed time, which excludes long pauses. It never runs faster than the clock, so
-   * no lease expires early.
-   */
+  /** The elapsed time excludes long pauses. It never runs faster than the clock, so no lease expires early. */
   #updateElapsedMs(): number {
     const nowMs = this.#deps.clock.nowMs();
     this.#elapsedMs += Math.min(nowMs - this.#lastClockReadAtMs, TICK_GAP_MS_MAX);

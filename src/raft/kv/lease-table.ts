@@ -6,10 +6,7 @@ import { SortedKeys } from '../../lib/sorted-keys.ts';
 import type { LeaseTimes, LockHolder, LockState } from '../model/lock.ts';
 import type { KvProblem } from './protocol.ts';
 
-/**
- * The estimated memory for a lease, an attached key and a lock, excluding their names. The figure for a lease
- * includes its deadline on the leader, and its copy while a snapshot is saved.
- */
+/** Estimated memory, excluding names. A lease includes its deadline on the leader and its copy for a snapshot. */
 const LEASE_OVERHEAD_BYTES = 500;
 const KEY_OVERHEAD_BYTES = 100;
 const LOCK_OVERHEAD_BYTES = 700;
@@ -89,10 +86,7 @@ export class LeaseTable {
     return this.#leases;
   }
 
-  /**
-   * The sum of the hashes of all leases and attached keys. It is 0 without leases, so that the state hash matches
-   * that of older releases.
-   */
+  /** The sum of the hashes of all leases and their keys. 0 without leases, to match older releases' state hash. */
   get hash(): number {
     return this.#hash;
   }
@@ -130,8 +124,7 @@ export class LeaseTable {
   /** Returns why a client cannot attach these keys to a lease, or undefined if it can. */
   whyNotAttach(keys: readonly string[], id: number): KvProblem | undefined {
     const lease = this.#leases.get(id);
-    // Reject a lease with `isForKeys`: it is removed with its last key, which could happen in the middle of a
-    // transaction.
+    // An `isForKeys` lease is removed with its last key, which could happen in the middle of a transaction.
     if (lease === undefined || lease.isForKeys)
       return { code: 'no-lease', message: `lease ${id} has ended, or was not granted to a client` };
     const keyCount = (this.#keysByLease.get(id)?.size ?? 0) + keys.filter((key) => this.leaseOf(key) !== id).length;
@@ -170,7 +163,7 @@ export class LeaseTable {
     return claim && grant && { owner: claim.owner, lease: id, ...grant };
   }
 
-  /** Returns when a lease was created (`beganMs`) and when it acquired its lock (`sinceMs`), as far as they are known. */
+  /** Returns when a lease was created (`beganMs`) and when it acquired its lock (`sinceMs`), if known. */
   times(id: number): LeaseTimes {
     const grant = this.#leases.get(id)?.grant;
     // If the lock was free, the entry that created the lease also granted the lock, so the two times are equal.

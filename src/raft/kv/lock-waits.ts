@@ -7,10 +7,7 @@ export interface LockWaitersDeps extends Pick<MachineHost, 'clock' | 'getLastApp
   readonly machine: LeaseStore;
 }
 
-/**
- * Delays the responses to clients that wait on this node for a lock (long polling). Every node applies the grants, so
- * waiting needs no connection to the leader.
- */
+/** Serves long polls for locks. Every node applies the grants, so waiting needs no connection to the leader. */
 export class LockWaiters {
   readonly #deps: LockWaitersDeps;
   readonly #waits = new Set<{ readonly lease: number; end(): void }>();
@@ -19,10 +16,7 @@ export class LockWaiters {
     this.#deps = deps;
   }
 
-  /**
-   * Resolves when the lease has left the queue of its lock, or after `waitMs`. Throws `too-many` if too many requests
-   * are waiting.
-   */
+  /** Resolves when the lease has left the queue of its lock, or after `waitMs`. Throws `too-many`. */
   async waitWhileQueued(leaseId: number, waitMs: number): Promise<void> {
     if (waitMs === 0 || !this.#isQueued(leaseId)) return;
     if (this.#waits.size >= LOCK_WAITS_MAX)

@@ -31,10 +31,7 @@ const SUGGESTED_COMMAND_LENGTH_MAX = 200;
 /** Matches a text-form put whose key is not quoted. */
 const PLAIN_PUT_PATTERN = /^put (?!["'`])[!-~]+ /;
 const EXAMINED_PREFIX_BYTES = 128;
-/**
- * Matches a quoted key without spaces. `normalizeCommand` accepts it unchanged: a program that writes such keys also
- * reads them with the quotes.
- */
+/** A quoted key without spaces is accepted as is: a program that writes such keys also reads them with quotes. */
 const QUOTED_WORD_KEY_PATTERN = /^(put|get|delete) (["'`])\S*\2(?:\s|$)/;
 const OPENING_BRACE = 0x7b;
 const CARRIAGE_RETURN = 0x0d;
@@ -54,7 +51,7 @@ export function normalizeCommand(bytes: Uint8Array, isLine: boolean): Uint8Array
   return input.type === 'problem' && parseKvCommand(bytes).ok ? input : bytes;
 }
 
-/** Fast path: whether a command is in a common form that needs no correction. */
+/** A fast path for the common forms. */
 function needsNoCorrection(bytes: Uint8Array): boolean {
   if (bytes[0] === OPENING_BRACE) return true;
   const prefix = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, EXAMINED_PREFIX_BYTES));

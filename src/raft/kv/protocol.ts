@@ -7,7 +7,6 @@ import { encodeUtf8 } from '../../lib/bytes.ts';
 import type { LeaseTimes, LockHolder, LockState } from '../model/lock.ts';
 import type { Condition, Transaction } from '../model/transaction.ts';
 
-/** A command or query of the key-value store. */
 export type KvCommand =
   | { readonly op: 'put'; readonly key: string; readonly value: string }
   | { readonly op: 'get'; readonly key: string }
@@ -55,9 +54,9 @@ export interface LockCommand {
 export type LeaseQuery =
   /** Reports which of the leases no longer exist. The leader resets the TTL of the others: see `LeaseExpiry`. */
   | { readonly op: 'renew'; readonly leases: readonly number[] }
-  /** Reports whether a lease holds its lock. While the lease is queued, the node delays the response for up to `waitMs`. */
+  /** Reports whether a lease holds its lock. While it is queued, the response waits for up to `waitMs`. */
   | { readonly op: 'lease'; readonly lease: number; readonly waitMs: number }
-  /** Lists the locks whose names begin with `prefix`. For the next page, `after` is the last name of the previous one. */
+  /** Lists the locks whose names begin with `prefix`. `after` is the last name of the previous page. */
   | { readonly op: 'locks'; readonly prefix: string; readonly after: string };
 
 /** A command or query as its sender writes it. A lock has one slot unless the sender says otherwise. */
@@ -89,17 +88,11 @@ interface ResponseFields {
     | { readonly applied: true; readonly index: number }
     | { readonly applied: false; readonly failed: readonly number[] };
   readonly grant: { readonly lease: number };
-  /**
-   * `holder` is set if the lock was acquired. Otherwise `taken` shows who holds it, and `lease` is set only if the
-   * command joined the queue.
-   */
+  /** `holder`: the lock was acquired. Otherwise `taken` shows who holds it, and `lease` is set only if queued. */
   readonly lock: { readonly lease?: number; readonly holder?: LockHolder | undefined; readonly taken?: LockState };
   readonly release: { readonly found: boolean };
   readonly expire: { readonly found: boolean };
-  /**
-   * `ended` lists the leases that no longer exist. `times` is in the order of the request; it is optional because a
-   * leader that runs release 0.2.0 does not send it.
-   */
+  /** `ended` lists the leases that no longer exist. `times` is in request order; release 0.2.0 omits it. */
   readonly renew: { readonly ended: readonly number[]; readonly times?: readonly LeaseTimes[] };
   readonly lease: {
     readonly found: boolean;

@@ -14,10 +14,7 @@ export interface QueryDeps extends Pick<MachineHost, 'read'> {
   readonly reservationGuard: Pick<ReservationGuard, 'checkLeaseAccess'>;
 }
 
-/**
- * Implements `RaftService.query`. Two queries of the key-value store, renewing a lease and waiting for a lock, need
- * extra work here because they depend on a clock, which a state machine must not use.
- */
+/** Implements `RaftService.query`. Renewals and lock waits need a clock, which a state machine must not use. */
 export async function executeQuery(
   { machine, read, leaseExpiry, lockWaits, reservationGuard }: QueryDeps,
   query: Uint8Array,

@@ -23,10 +23,7 @@ import { parseKvCommand } from './kv-command.ts';
 import type { LeaseStore } from './lease-table.ts';
 import { encodeKvRequest } from './protocol.ts';
 
-/**
- * A lock name that no reservation has. A release that names a lock affects only a lease of that lock, so a release
- * with this name cannot end a reservation.
- */
+/** A release that names a lock affects only that lock's leases, so one with this name cannot end a reservation. */
 const NON_RESERVATION_LOCK_NAME = 'raft/none';
 
 export interface ReservationsDeps extends MachineHost {
@@ -35,27 +32,20 @@ export interface ReservationsDeps extends MachineHost {
 
 type Reservation = ReservedNode & LockHolder;
 
-/** When this node first saw a reservation, on its monotonic clock, and the reserved node's start count as known at that time. */
+/** When this node first saw a reservation (monotonic clock), and the reserved node's start count at that time. */
 interface ReservationSighting {
   readonly seenAtMs: number;
   readonly startCount: number;
 }
 
-/**
- * Grants stop reservations on the leader. It decides one request at a time, so that two concurrent requests cannot
- * together cost the quorum.
- */
+/** Runs on the leader. Decides one request at a time, so that two requests cannot together cost the quorum. */
 export class StopReservations {
   readonly #deps: ReservationsDeps;
   #decisionQueue: Promise<unknown> = Promise.resolve();
-  /**
-   * The commit index at the previous call of `releaseFulfilled`. Nodes are compared with this older index, because
-   * under load no follower has the very last entry.
-   */
+  /** Nodes are compared with the previous check's commit index: under load, no follower has the very last entry. */
   #previousCommitIndex = Number.POSITIVE_INFINITY;
   /** The node whose reservation is proposed, but not yet applied. */
   #proposedNodeId: NodeId | undefined;
-  /** When this node first saw each reservation, by lease id. */
   readonly #firstSightingByLease = new Map<number, ReservationSighting>();
 
   constructor(deps: ReservationsDeps) {
@@ -69,8 +59,7 @@ export class StopReservations {
     if (!containsId(listAllMembers(core.configuration), request.id))
       throw new RaftError('usage', `Node ${request.id} is not a member.`);
     await requireLevel(this.#buildLockCommand(request, UNKNOWN_START_COUNT), options);
-    // A node that has just crashed still counts as recently heard from, so wait for each node to respond to a new
-    // request.
+    // A node that has just crashed still counts as recently heard from, so require responses to new requests.
     const { commitIndex, nextRequestId } = core;
     const isReady = (id: NodeId) => this.#isCaughtUp(id, commitIndex, nextRequestId);
     await pollUntil(
@@ -90,7 +79,7 @@ export class StopReservations {
       .concat(this.#proposedNodeId ?? []);
   }
 
-  /** Releases the reservations of nodes that have restarted and caught up, or are no longer members. Called periodically. */
+  /** Periodically releases the reservations of nodes that have restarted and caught up, or left the cluster. */
   async releaseFulfilled(): Promise<void> {
     const { core, propose } = this.#deps;
     const catchUpIndex = this.#previousCommitIndex;
@@ -116,22 +105,19 @@ export class StopReservations {
     const { core, getStartCount, propose, waitUntilApplied } = this.#deps;
     const term = core.currentTerm;
     if (core.role !== 'leader') throw createRejectionError('not-leader');
-    // Wait until the entire log is applied, to see reservations that earlier leaders granted, or whose requests have
-    // timed out.
+    // Apply the entire log first, to see reservations from earlier leaders and from requests that timed out.
     await waitUntilApplied(core.log.lastIndex, options);
     if (core.role !== 'leader' || core.currentTerm !== term) throw createRejectionError('not-leader');
     const reservations = this.#listReservations();
     const reserved = reservations.map(({ id }) => id);
     const isRemainingVoter = (id: NodeId) => id !== request.id && !reserved.includes(id) && isReady(id);
     const isReservedAlready = reserved.includes(request.id) && request.isShared !== true;
-    // A membership change in progress only knows the reservations that existed when it started, so check its target
-    // configuration too.
+    // A membership change in progress knows only the reservations from its start, so check its target too.
     const keepsQuorum = () =>
       isQuorum(core.configuration, isRemainingVoter) &&
       (core.change === null || isQuorum(core.change.target, isRemainingVoter));
     const sameOwnerReservation = reservations.find(({ id, owner }) => id === request.id && owner === request.owner);
-    // A repeated request reuses its owner's reservation, unless the node may have restarted since: that reservation
-    // is about to be released.
+    // A retry reuses its owner's reservation, unless the node may have restarted, which will soon release it.
     const isReusable = (reservation: Reservation) =>
       (isReady(request.id) || reservation.startCount === UNKNOWN_START_COUNT) &&
       !this.#hasHigherStartCount(request.id, reservation);
@@ -154,8 +140,7 @@ export class StopReservations {
 
   #buildLockCommand({ id, ttlMs, owner }: ReservationRequest, startCount: number): Uint8Array {
     const lock = formatReservationName({ id, startCount });
-    // With `wait`, a shared reservation joins the lock's queue, and takes over without a gap if the first one expires
-    // during the stop.
+    // With `wait`, a shared reservation queues, and takes over without a gap if the first one expires.
     const command = encodeKvRequest({ op: 'lock', lock, owner, ttlMs, wait: true });
     const parsed = parseKvCommand(command);
     if (parsed.ok) return command;
@@ -186,8 +171,7 @@ export class StopReservations {
     const { clock, fetchUptimeMs } = this.#deps;
     if (!this.#hasHigherStartCount(id, reservation)) return false;
     if (reservation.startCount !== UNKNOWN_START_COUNT) return true;
-    // Compare two durations, the node's uptime and the reservation's age, so that the clocks of the two nodes need
-    // not agree.
+    // Compare two durations, uptime and the reservation's age, so that the two nodes' clocks need not agree.
     const reservedForMs =
       clock.nowMs() - (this.#firstSightingByLease.get(reservation.lease)?.seenAtMs ?? Number.POSITIVE_INFINITY);
     const uptimeMs = await fetchUptimeMs(id);
@@ -205,10 +189,7 @@ export class StopReservations {
     return listAllMembers(this.#deps.core.configuration).find((member) => member.id === id)?.id;
   }
 
-  /**
-   * Whether a node has the log up to `index`, has spare disk space, and has responded to the leader's request
-   * `requestId` or a later one.
-   */
+  /** Whether a node has the log up to `index`, and has responded to request `requestId` or a later one. */
   #isCaughtUp(id: NodeId, index: number, requestId = 0): boolean {
     const { core } = this.#deps;
     if (id === core.options.id) return core.durableIndex >= index;

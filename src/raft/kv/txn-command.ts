@@ -8,7 +8,7 @@ import {
   type ParseResult,
   rejectCommand,
 } from './command-fields.ts';
-import { isValidTtl, TTL_DESCRIPTION } from './lease-command.ts';
+import { isValidTtl, TTL_RANGE_TEXT } from './lease-command.ts';
 import type { TxnCommand } from './protocol.ts';
 
 export function parseTxn(fields: CommandFields): ParseResult<TxnCommand> {
@@ -26,13 +26,12 @@ export function parseTxn(fields: CommandFields): ParseResult<TxnCommand> {
     );
   if (!changes.every(isWrite))
     return rejectCommand('a change is {"op":"put","key","value"} or {"op":"delete","key"}, with texts');
-  if (ttlMs !== undefined && !isValidTtl(ttlMs)) return rejectCommand(`txn takes ${TTL_DESCRIPTION}`);
+  if (ttlMs !== undefined && !isValidTtl(ttlMs)) return rejectCommand(`txn takes ${TTL_RANGE_TEXT}`);
   if (lease !== undefined && (!isIntegerInRange(lease) || ttlMs !== undefined))
     return rejectCommand('txn takes either the id of a "lease" or "ttlMs"');
   return rejectInvalidChanges(changes) ?? { ok: true, command: { op: 'txn', conditions, changes, ttlMs, lease } };
 }
 
-/** Returns a rejection if a key is invalid or is changed twice; undefined if the changes are valid. */
 function rejectInvalidChanges(changes: readonly Write[]): ParseResult<never> | undefined {
   const seenKeys = new Set<string>();
   for (const { key } of changes) {

@@ -1,7 +1,6 @@
 import { RaftError } from '../../lib/errors.ts';
 import type { LogIndex } from '../model/brands.ts';
 
-/** Why a state machine's `apply` failed, and how to fix it. */
 interface ApplyFault {
   /** What `apply` did, such as "returned a string". */
   readonly behavior: string;
@@ -35,7 +34,6 @@ export class ApplyError extends RaftError {
   }
 }
 
-/** Describes an exception that `apply` threw. */
 export function diagnoseApplyException(cause: unknown): ApplyFault {
   const text = cause instanceof Error ? cause.message : String(cause);
   return {

@@ -7,31 +7,22 @@ import type { LogIndex, SessionId } from '../model/brands.ts';
 import type { Format1Place } from '../model/format-1.ts';
 import type { SessionDecision, SessionLimits, SessionTable, SessionTableState } from './session-table.ts';
 
-/**
- * To open a session, a client reads the log time. Its first command must follow within this window, or the session is
- * rejected.
- */
+/** A session's first command must follow within this window after the client read the log time to open it. */
 const OPEN_WINDOW_MS = 2 * 60_000;
 
 /** A session expires if it is unused for longer than this. */
 const EXPIRY_MS = 60 * 60_000;
 
-/**
- * Opens and expires sessions by log time, as data format 1 requires. Duplicate detection is left to a `SessionTable`,
- * which must start empty.
- */
+/** Opens and expires sessions by log time. The `SessionTable`, which must start empty, detects duplicates. */
 export class Format1Sessions {
   readonly #table: SessionTable;
   readonly #sessionsMax: number;
   #logTimeMs = 0;
   /** The log time at which each session was last used, least recently used first, as in the table. */
   readonly #lastUsedAtMs = new Map<SessionId, number>();
-  /**
-   * A lower bound of the times in `#lastUsedAtMs`. Cached, because finding the first item of a `Map` is slow after
-   * many deletions.
-   */
+  /** A lower bound of `#lastUsedAtMs`. Cached, because a `Map`'s first item is slow to find after many deletions. */
   #oldestUsedAtMs = 0;
-  /** Sessions that expired, were evicted or failed to open, oldest first. `toTableState` uses them to reject late retries. */
+  /** Sessions that expired, were evicted or failed to open, oldest first. Kept to reject late retries. */
   readonly #closedSessions = new Set<SessionId>();
 
   constructor(table: SessionTable, { sessionsMax }: Pick<SessionLimits, 'sessionsMax'>) {
@@ -39,7 +30,7 @@ export class Format1Sessions {
     this.#sessionsMax = sessionsMax;
   }
 
-  /** Decides whether to apply the command at `index`. Checks the time limits, then calls `SessionTable.decide`. */
+  /** Decides whether to apply the command at `index`. */
   decide(place: Format1Place, index: LogIndex): SessionDecision {
     const { session, logTimeMs } = place;
     this.#logTimeMs = Math.max(this.#logTimeMs, logTimeMs);

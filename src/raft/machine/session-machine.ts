@@ -19,10 +19,7 @@ import {
 /** Larger snapshots are not hashed. Hashing one of this size takes a few milliseconds. */
 const HASHED_BYTES_MAX = 1024 * 1024;
 
-/**
- * The result of a committed command: the state machine's response and the entry that produced it, or why the command
- * was not applied.
- */
+/** The state machine's response and the entry that produced it, or why a committed command was not applied. */
 export type ApplyResult = Exclude<SessionDecision, { readonly type: 'apply' }>;
 
 export interface EntryPosition {
@@ -40,12 +37,8 @@ export class SessionMachine {
   readonly #machine: BuiltInMachine;
   readonly #limits: SessionLimits;
   #table: SessionTable;
-  /**
-   * Set while the last applied entry is from the first release (data format 1). Snapshots cannot store this state, so
-   * none is taken meanwhile.
-   */
+  /** Set while entries of data format 1 are replayed. Snapshots cannot store this state, so none is taken. */
   #format1Sessions: Format1Sessions | undefined;
-  /** Set once a snapshot has exceeded `HASHED_BYTES_MAX`. */
   #isTooLargeToHash = false;
 
   constructor(machine: BuiltInMachine, limits: SessionLimits = SESSION_LIMITS) {
@@ -133,10 +126,7 @@ export class SessionMachine {
     return this.#machine.query(query);
   }
 
-  /**
-   * Returns a hash of the state machine's state. Without a `hash` method, its snapshot is hashed instead; undefined
-   * if it cannot take snapshots or they are too large.
-   */
+  /** Hashes the snapshot if the state machine has no `hash` method. Undefined if there is none, or it is too large. */
   hash(): number | undefined {
     if (this.#machine.hash !== undefined) return this.#machine.hash();
     if (this.#isTooLargeToHash || !this.#supportsSnapshots) return undefined;

@@ -17,10 +17,7 @@ const MAGIC = encodeUtf8('raft-sessions\n');
 const VERSION = 2;
 const SESSION_ID_BYTES = 16;
 
-/**
- * Encodes the session table as the first part of a snapshot; the state machine's own snapshot follows. The result is
- * the same on every node.
- */
+/** Encodes the first part of a snapshot, identically on every node. The state machine's own snapshot follows. */
 export function encodeSessions(state: SessionTableState): Uint8Array {
   const chunks = [
     MAGIC,
@@ -49,10 +46,7 @@ export function encodeSessions(state: SessionTableState): Uint8Array {
   return concatBytes(chunks);
 }
 
-/**
- * Splits a snapshot into the session table and the state machine's own snapshot. Throws `damaged` if it is invalid or
- * incomplete, or `unsupported` for an unknown version.
- */
+/** Throws `damaged` if the snapshot is invalid or incomplete, or `unsupported` for an unknown version. */
 export function decodeSessionSnapshot(bytes: Uint8Array): {
   readonly tableState: SessionTableState;
   readonly machineSnapshot: Uint8Array;

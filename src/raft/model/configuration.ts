@@ -30,7 +30,7 @@ export interface Member {
 export interface Configuration {
   readonly voters: readonly Member[];
   readonly oldVoters: readonly Member[] | null;
-  /** Members that receive the log but do not vote (dissertation 4.2.1). In a joint configuration, the learners of C_new. */
+  /** Members that receive the log but do not vote (dissertation 4.2.1). If joint, the learners of C_new. */
   readonly learners: readonly Member[];
 }
 
@@ -65,7 +65,7 @@ export function createConfiguration(members: {
   };
 }
 
-/** Lists all voters and learners once each, sorted by id. If a member is in both C_old and C_new, the record from C_new wins. */
+/** Lists all voters and learners once each, sorted by id. For a member of both, C_new's record wins over C_old's. */
 export function listAllMembers(configuration: Configuration): readonly Member[] {
   const { voters, oldVoters, learners } = configuration;
   const members = new Map<NodeId, Member>();
@@ -103,7 +103,7 @@ function sortById(members: readonly Member[]): readonly Member[] {
   return members.toSorted((a, b) => compareNodeIds(a.id, b.id));
 }
 
-/** Parses a list of members. It must be sorted by id and free of duplicates, so that each configuration has a single encoding. */
+/** The list must be sorted by id and free of duplicates, so that each configuration has a single encoding. */
 function parseMembers(json: unknown): readonly Member[] | undefined {
   if (!Array.isArray(json) || json.length > MEMBERS_MAX) return undefined;
   const members: Member[] = [];
@@ -129,7 +129,6 @@ function isNonEmptyOrNull(value: unknown): value is string | null {
   return value === null || (typeof value === 'string' && value.length > 0);
 }
 
-/** Returns the size of a majority. */
 export function getQuorumSize(voterCount: number): number {
   return Math.floor(voterCount / 2) + 1;
 }

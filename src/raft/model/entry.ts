@@ -24,10 +24,7 @@ import { decodeSessionBody, encodeSessionBody, type SessionPlace } from './sessi
 export interface Entry {
   readonly index: LogIndex;
   readonly term: Term;
-  /**
-   * The encoded payload, which is the COMMAND field of the record in the log file: at least one byte. `decodePayload`
-   * decodes it.
-   */
+  /** The encoded payload (see `decodePayload`), at least one byte. It is the COMMAND field in the log file. */
   readonly command: Uint8Array;
 }
 
@@ -68,32 +65,24 @@ const KIND_NOOP = 1;
 const KIND_CONFIGURATION = 2;
 const KIND_SESSION = 3;
 
-/**
- * An entry that records its caller, the client that sent it. Body: the length of the client's name (1 byte), the
- * name, and then the wrapped entry.
- */
+/** Records which client sent an entry. Body: the name's length (1 byte), the name, then the wrapped entry. */
 const KIND_WITH_CALLER = 4;
 
 /** A level change. Body: the time and the level (uint64 each). */
 const KIND_LEVEL = 5;
 const LEVEL_BYTES = 8;
 
-/** The length of the header of a marked entry: `ENTRY_MARK` and the kind byte. */
 const MARK_AND_KIND_BYTES: number = ENTRY_MARK.length + 1;
 
 /** The offset of the content in an entry that has a time. */
 const TIMED_CONTENT_OFFSET: number = MARK_AND_KIND_BYTES + TIMESTAMP_BYTES;
 
-/** The offset of the client's name, after its length byte. */
 const CALLER_NAME_OFFSET: number = MARK_AND_KIND_BYTES + 1;
 
 /** The payloads that this version writes. */
 export type WritablePayload = Exclude<Payload, Format1Session>;
 
-/**
- * Encodes a payload as the `command` of an entry. `caller` is the name of the client that sent it, if its certificate
- * or token has one.
- */
+/** Encodes an entry's `command`. `caller` is the client's name from its certificate or token, if it has one. */
 export function encodePayload(payload: WritablePayload, caller?: string): Uint8Array {
   const innerPayload = encodeWithoutCaller(payload);
   if (caller === undefined) return innerPayload;
@@ -132,10 +121,7 @@ function encodeWithoutCaller(payload: WritablePayload): Uint8Array {
   }
 }
 
-/**
- * Decodes the `command` of an entry. Never throws: marked bytes with an unknown kind or an invalid body decode as
- * `unknown`, and all nodes stop at that entry.
- */
+/** Never throws: an unknown kind or an invalid body decodes as `unknown`, and all nodes stop at that entry. */
 export function decodePayload(encoded: Uint8Array): Payload {
   const nameEnd = findCallerNameEnd(encoded);
   if (nameEnd === 0) return decodeWithoutCaller(encoded);
@@ -195,7 +181,7 @@ function decodeWithoutCaller(encoded: Uint8Array): Payload {
   return { kind: 'unknown', kindByte, body };
 }
 
-/** Returns the kind byte of an entry that decodes as `unknown`; undefined for all others. Has a fast path for client commands. */
+/** Returns the kind byte of an entry that decodes as `unknown`. Has a fast path for client commands. */
 export function findUnknownKind(command: Uint8Array): number | undefined {
   const isTimedCommand =
     command[ENTRY_MARK.length] === KIND_WRAPPED_COMMAND && command.length > TIMED_CONTENT_OFFSET && isMarked(command);
@@ -204,16 +190,12 @@ export function findUnknownKind(command: Uint8Array): number | undefined {
   return payload.kind === 'unknown' ? payload.kindByte : undefined;
 }
 
-/** Returns the time of an entry; undefined if it has none. */
 export function getPayloadTime(payload: Payload): number | undefined {
   return 'timeMs' in payload ? payload.timeMs : undefined;
 }
 
-/**
- * Returns the feature level whose rules apply to an entry: `FORMAT_1_LEVEL` if it has no time, as in data format 1;
- * otherwise `clusterLevel`, which earlier entries have set.
- */
-export function getPayloadLevel(payload: Payload, clusterLevel = 0): number {
+/** Returns the level whose rules apply to an entry. An entry without a time is from data format 1. */
+export function getEntryFeatureLevel(payload: Payload, clusterLevel = 0): number {
   return getPayloadTime(payload) === undefined ? FORMAT_1_LEVEL : clusterLevel;
 }
 
@@ -231,10 +213,7 @@ export function decodeLevelEntry(command: Uint8Array): number | undefined {
   return payload.kind === 'level' ? payload.level : undefined;
 }
 
-/**
- * Whether this version supports an entry's kind and, for a level change, its level. `levelMax` is the highest
- * supported level.
- */
+/** Whether this version knows an entry's kind and, for a level change, supports the new feature level. */
 export function isSupportedEntry(command: Uint8Array, levelMax: number): boolean {
   const kindByte = command[ENTRY_MARK.length] ?? 0;
   // All kinds up to `KIND_WITH_CALLER` are supported. A damaged body is detected when the entry is applied.
@@ -252,7 +231,7 @@ function encodeMarked(kindByte: number, ...body: readonly Uint8Array[]): Uint8Ar
   return concatBytes([ENTRY_MARK, Uint8Array.of(kindByte), ...body]);
 }
 
-/** Like `encodeMarked`, with a time before the content. Commands outside a session are encoded here, so it must be fast. */
+/** Like `encodeMarked`, with a time before the content. On the hot path of commands outside a session. */
 function encodeTimed(kindByte: number, timeMs: number, content: Uint8Array): Uint8Array {
   const bytes = allocateUnsafe(TIMED_CONTENT_OFFSET + content.length);
   bytes.set(ENTRY_MARK);

@@ -22,10 +22,7 @@ export interface Format1Session {
   readonly command: Uint8Array;
 }
 
-/**
- * The version of the body layout, stored in its first byte. The layout is the one described in `session-command.ts`,
- * but with two log times in place of `openedAt` and the wall-clock time.
- */
+/** The first byte. The layout is as in `session-command.ts`, with two log times for `openedAt` and the time. */
 const VERSION = 1;
 const SESSION_ID_OFFSET = 1;
 const SEQUENCE_OFFSET = 17;

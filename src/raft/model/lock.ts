@@ -39,7 +39,6 @@ export interface LockSummary {
   readonly first: readonly LockState[];
 }
 
-/** `formatLockHolders` lists this many holders, and only counts the rest. */
 const LISTED_HOLDERS_MAX = 3;
 
 /**
@@ -50,9 +49,8 @@ const LISTED_HOLDERS_MAX = 3;
 export const RESERVATION_PREFIX = 'raft/stop/';
 
 /**
- * The start count in the reservation of a node that did not respond to the leader. A leader that runs release 0.2.0
- * releases a reservation once the node's start count exceeds the recorded one. This value is so high that it never
- * does.
+ * The start count recorded for an unresponsive node. It is huge because a leader that runs release 0.2.0 releases a
+ * reservation once the node's start count exceeds the recorded one.
  */
 export const UNKNOWN_START_COUNT = 999_999_999;
 

@@ -1,5 +1,4 @@
-// Encodes commands that belong to a client session. Sessions let the state machine apply a retried command exactly
-// once.
+// Encodes the commands of a client session, which lets the state machine apply a retried command exactly once.
 
 import { assert } from '../../lib/assert.ts';
 import { concatBytes, getUint64, setUint64 } from '../../lib/bytes.ts';
@@ -10,11 +9,11 @@ import { parseSessionId, type SessionId } from './brands.ts';
 /** A command's position in its client's session (§8; dissertation 6.3). */
 export interface SessionPlace {
   readonly session: SessionId;
-  /** The command's sequence number in the session, from 1. Each number is applied once, however often the command is sent. */
+  /** The command's number in the session, from 1. Each number is applied once, however often it is sent. */
   readonly sequence: number;
   /** The client no longer needs the responses to commands below this sequence number. At most `sequence`. */
   readonly acknowledgedBelow: number;
-  /** When the client opened the session, as a log index: the highest applied index that the client had seen from any node. */
+  /** The highest applied log index that the client had seen from any node when it opened the session. */
   readonly openedAt: number;
 }
 
@@ -62,7 +61,7 @@ export function encodeSessionBody({ place, timeMs, command }: SessionBody): Uint
   return concatBytes([header, command]);
 }
 
-/** Decodes the body of a `session` entry; undefined if it is invalid. Leaders of this version never write an invalid one. */
+/** Decodes the body of a `session` entry; undefined if it is invalid, which this version never writes. */
 export function decodeSessionBody(body: Uint8Array): SessionBody | undefined {
   if (body.length <= COMMAND_OFFSET || body[0] !== VERSION) return undefined;
   const place = {

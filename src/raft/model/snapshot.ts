@@ -7,10 +7,7 @@ export interface SnapshotInfo {
   /** The index of the last entry that the snapshot includes. */
   readonly index: LogIndex;
   readonly term: Term;
-  /**
-   * The highest timestamp of the entries up to `index`; null if none has one. Clocks can go backwards, so it need not
-   * be that of the last entry.
-   */
+  /** The highest entry timestamp up to `index` (not always the last: clocks go backwards); null if there is none. */
   readonly timeMs: number | null;
   /** The cluster's feature level at `index` (see `LEVEL_MAX`). Absent means 0. */
   readonly level?: number;

@@ -6,7 +6,7 @@ import type { CommittedRange } from '../core/effects.ts';
 import type { ApplyResult, SessionMachine } from '../machine/session-machine.ts';
 import { INDEX_ZERO, type LogIndex, logIndex, TERM_ZERO } from '../model/brands.ts';
 import type { Configuration } from '../model/configuration.ts';
-import { decodePayload, type Entry, getPayloadLevel, getPayloadTime } from '../model/entry.ts';
+import { decodePayload, type Entry, getEntryFeatureLevel, getPayloadTime } from '../model/entry.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
 import type { Clock, LogStore, SnapshotStore } from '../ports.ts';
 import type { StateHashes } from './telemetry/state-hashes.ts';
@@ -35,29 +35,21 @@ export interface ApplierHandlers {
    * that raises the cluster's feature level, but not for other internal entries.
    */
   onEntryApplied(entry: Entry, result: ApplyResult): void;
-  /** Called after each batch of entries is applied. */
   onBatchApplied(): void;
   /** Called after a leader's snapshot has replaced the state. `bytes` is the size of the snapshot. */
   onSnapshotRestored(bytes: number): void;
   onFailure(reason: RaftError): void;
 }
 
-/**
- * How far the log is applied: the index and term of the last applied entry, and the latest timestamp, feature level
- * and configuration up to that entry.
- */
+/** The last applied entry's index and term, and the latest timestamp, feature level and configuration. */
 export type AppliedPosition = Omit<SnapshotInfo, 'clusterId'>;
 
-/** Returns the position of a state machine that has applied nothing. */
 export function createInitialPosition(configuration: Configuration): AppliedPosition {
   const initial = { index: INDEX_ZERO, configuration };
   return { index: INDEX_ZERO, term: TERM_ZERO, timeMs: null, configuration: initial };
 }
 
-/**
- * Applies committed entries to the state machine, in order and exactly once (figure 2: lastApplied). The state
- * machine begins with the state at `startPosition`: empty, or restored from a snapshot.
- */
+/** Applies committed entries to the state machine, in order and exactly once (figure 2: lastApplied). */
 export class Applier {
   readonly #store: LogStore;
   readonly #snapshots: SnapshotStore;
@@ -107,15 +99,11 @@ export class Applier {
     return this.#appliedBytes;
   }
 
-  /** The number of committed entries that have not been applied. */
   get unappliedCount(): number {
     return this.#commitIndex - this.lastApplied;
   }
 
-  /**
-   * Advances the commit index and applies the newly committed entries. If the applier is still busy, it drops
-   * `entries` to save memory and reads them from the log store later.
-   */
+  /** Applies newly committed entries. If still busy, drops `entries` to save memory and rereads them later. */
   advance({ through, entries }: CommittedRange): void {
     assert(through >= this.#commitIndex, 'The commit index went back');
     this.#commitIndex = through;
@@ -131,16 +119,12 @@ export class Applier {
     await this.#waitingReads.wait(limits, createTimeoutError, (readId) => this.#awaitedIndexes.set(readId, index));
   }
 
-  /** Rejects the waiting reads and stops applying entries. */
   stop(): void {
     this.#isStopped = true;
     this.#waitingReads.stop(new RaftError('stopping', 'The node stopped before the read was answered.'));
   }
 
-  /**
-   * Applies all committed entries: first `inMemoryEntries`, which follow the last applied entry, then the rest from
-   * the log store.
-   */
+  /** Applies `inMemoryEntries`, which follow the last applied entry, and then the rest from the log store. */
   async #applyCommitted(inMemoryEntries: readonly Entry[]): Promise<void> {
     this.#isApplying = true;
     let remaining = inMemoryEntries;
@@ -196,7 +180,7 @@ export class Applier {
       entry.index,
     );
     const payload = decodePayload(entry.command);
-    const level = getPayloadLevel(payload, this.level);
+    const level = getEntryFeatureLevel(payload, this.level);
     const entryTimeMs = getPayloadTime(payload);
     let { configuration, level: nextLevel } = this.#position;
     switch (payload.kind) {
@@ -248,7 +232,6 @@ export class Applier {
     return { type: 'answered', index, term, response: this.#machine.apply(index, command, level, timeMs) };
   }
 
-  /** Resolves the reads whose index has been applied, and calls `onBatchApplied`. */
   #finishBatch(): void {
     for (const [readId, index] of this.#awaitedIndexes) {
       if (index > this.lastApplied) continue;

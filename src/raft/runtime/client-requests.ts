@@ -59,10 +59,7 @@ const LEADER_WAIT_ELECTION_TIMEOUTS = 2;
 interface RetryState {
   /** Whether a leader change may be in progress, so that waiting for the next leader is worthwhile. */
   readonly expectsLeaderChange?: boolean;
-  /**
-   * The error of an earlier attempt that may have been applied. It is thrown in place of later errors, which would
-   * wrongly suggest that nothing was applied.
-   */
+  /** The error of an attempt that may have been applied. It replaces later errors, which would suggest otherwise. */
   outcomeUnknownError?: RaftError;
 }
 
@@ -129,18 +126,12 @@ export class ClientRequests {
     if (refusal !== undefined) throw refusal;
   }
 
-  /**
-   * Proposes a command that the leader itself issues. Unlike a client's command, it is never forwarded and may use
-   * the disk space that is held in reserve.
-   */
+  /** Proposes the leader's own command, which is never forwarded and may use the reserved disk space. */
   async submitInternalCommand(command: Uint8Array): Promise<CommandResult> {
     return await this.#propose({ command, place: undefined, isInternal: true }, toWaitLimits({}));
   }
 
-  /**
-   * Runs a linearizable query. Before the leader queries the state machine, it calls `onConfirmed` with the term in
-   * which it received the query.
-   */
+  /** The leader calls `onConfirmed`, with the term in which the query arrived, before it queries the machine. */
   async readLinearizable(
     query: Uint8Array,
     options: RequestOptions,
@@ -165,10 +156,7 @@ export class ClientRequests {
     );
   }
 
-  /**
-   * Implements `RaftService.ready`. Throws if no leader is known, then waits until all committed entries are applied.
-   * A follower waits too, because it may become the leader at any time.
-   */
+  /** Implements `RaftService.ready`. A follower also waits to apply its backlog: it may become the leader any time. */
   async waitUntilReady(options: RequestOptions): Promise<void> {
     const { core, applier } = this.#deps;
     const limits = toWaitLimits(options);
@@ -205,7 +193,7 @@ export class ClientRequests {
     return { info: { clusterId: self.clusterId, ...position }, state };
   }
 
-  /** Changes the members. It is not retried after a leader change, because the next leader may be completing the same change. */
+  /** Not retried after a leader change, because the next leader may be completing the same change. */
   async changeConfiguration(request: MembershipRequest, options: RequestOptions): Promise<MembershipResult> {
     validateMembershipRequest(request);
     const limits = toWaitLimits(options, MEMBERSHIP_CHANGE_WAIT_MS_MAX);
@@ -231,7 +219,7 @@ export class ClientRequests {
     );
   }
 
-  /** Wakes the requests that wait for a leader change. Called when this node learns of a new leader. */
+  /** Wakes the requests that wait for a new leader. */
   onLeaderChange(): void {
     for (const wakeUp of [...this.#leaderChangeListeners]) wakeUp();
   }
@@ -311,10 +299,7 @@ export class ClientRequests {
     );
   }
 
-  /**
-   * Sends commands to the leader, and retries with the next leader if they were not accepted: see
-   * `#retryAcrossLeaderChange`. Rejects if the first command fails.
-   */
+  /** Retries with the next leader if the commands were not accepted. Rejects if the first command fails. */
   #sendToLeader(
     commands: readonly ClientCommand[],
     options: RequestOptions,
@@ -409,10 +394,7 @@ export class ClientRequests {
     }
   }
 
-  /**
-   * Resolves when this node learns of a new leader, or else after `waitMs`. The timeout covers a change that happened
-   * before this call.
-   */
+  /** Resolves on a new leader, or after `waitMs`, which covers a change that happened before this call. */
   #waitForLeaderChange(waitMs: number): Promise<void> {
     return new Promise((resolve) => {
       const wakeUp = (): void => {
@@ -430,7 +412,7 @@ function getFirstResult({ results }: SeriesResult): CommandResult {
   return requirePresent(results[0], 'result');
 }
 
-/** Whether the request was definitely not accepted for lack of a leader, so that it can be retried with the next leader. */
+/** Whether the request was certainly not accepted for lack of a leader, so that a retry is safe. */
 function isLeaderChangeError({ code }: RaftError): boolean {
   return code === 'not-leader' || code === 'no-leader';
 }

@@ -18,10 +18,7 @@ import { pollUntil, toWaitLimits, type WaitLimits } from './waiting.ts';
 /** How long a command that needs a higher feature level waits for a new cluster to raise its level. */
 const NEW_CLUSTER_WAIT_MS = 1_000;
 
-/**
- * Members exchange a `Hello` (their handshake header) every second. A member that has sent none for this long counts
- * as stopped.
- */
+/** Members send a `Hello` (handshake header) every second. One that is silent for this long counts as stopped. */
 const HELLO_TIMEOUT_MS = 3_000;
 
 /** The index of the first entry of a new cluster's first leader. */
@@ -84,10 +81,7 @@ export class ClusterLevel {
     return this.#deps.machine.neededLevel(command) <= this.current;
   }
 
-  /**
-   * Resolves if the cluster has the feature level that `command` needs. Otherwise throws `unsupported`, naming the
-   * nodes to upgrade or start, or explaining how to finish the upgrade.
-   */
+  /** Throws `unsupported`, with upgrade advice, unless the cluster has the feature level that `command` needs. */
   async requireSupport(command: Uint8Array, options: RequestOptions): Promise<void> {
     const { applier, machine, readIndex, clock } = this.#deps;
     const level = machine.neededLevel(command);
@@ -128,7 +122,7 @@ export class ClusterLevel {
     return { level: this.current, isRaised: true };
   }
 
-  /** On the first leader of a new cluster, raises the feature level once all members are running. Called periodically. */
+  /** On a new cluster's first leader, raises the feature level once all members are running. */
   async raiseIfNewCluster(): Promise<void> {
     const { core } = this.#deps;
     const level = this.#levelMax;
@@ -156,10 +150,7 @@ export class ClusterLevel {
     await pending.trackCommand(limits, (proposalId) => driver.propose({ proposalId, command }));
   }
 
-  /**
-   * Returns an error that names the members that block raising to `level`, or undefined if none does. A member not
-   * heard from since the time `heardSinceMs` counts as stopped.
-   */
+  /** Returns an error that names the members that are too old for `level`, or not heard from since `heardSinceMs`. */
   #findUpgradeBlocker(
     level: number,
     heardSinceMs = this.#deps.clock.nowMs() - HELLO_TIMEOUT_MS,

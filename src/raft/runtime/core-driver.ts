@@ -14,7 +14,7 @@ export interface DriverHandlers {
   /** Receives newly committed entries, to be applied. Within a pass, it is called after all calls of `onOutcome`. */
   onCommitted(committed: CommittedRange): void;
   onOutcome(outcome: Outcome): void;
-  /** Returns the apply backlog and the free disk space, which the core receives with each tick: see `Input`. */
+  /** Returns the number of committed but unapplied entries, and the free disk space, for each tick of the core. */
   getBackpressure(): { readonly unapplied: number; readonly spareBytes: number };
   onEvent(event: CoreEvent): void;
   /** Reports that the node must stop: its disk failed, or it cannot safely continue. Called at most once. */
@@ -30,7 +30,7 @@ export interface DriverDeps {
   readonly tickMs: number;
 }
 
-/** The data for the next disk write, and the messages that wait for it. Both accumulate while a write is in progress. */
+/** The data for the next disk write, and the messages that wait for it. Both grow during the current write. */
 interface NextWrite {
   persist: Persist | null;
   readonly sendAfterPersist: OutgoingMessage[];
@@ -137,10 +137,7 @@ export class CoreDriver {
     }
   }
 
-  /**
-   * Steps the core through all queued inputs. Every pass begins with a `tick`, even if the timer did not trigger it:
-   * after a pause, the core must know how much time has passed before it handles messages.
-   */
+  /** Every pass begins with a `tick`: after a pause, the core must know the time before it handles messages. */
   #stepAll(isTimerPass: boolean): void {
     const batch = createEffectsBatch();
     const nowMs = this.#clock.nowMs();

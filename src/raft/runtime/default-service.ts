@@ -2,10 +2,7 @@ import { RaftError } from '../../lib/errors.ts';
 import type { MachineHost, MachineService } from '../built-in-machine.ts';
 import type { StateMachine } from '../state-machine.ts';
 
-/**
- * Creates the `MachineService` (the node-local, unreplicated part of a state machine) for a state machine that has
- * none. It serves queries, rejects stop reservations, and otherwise does nothing.
- */
+/** Creates the unreplicated part of a state machine that has none of its own. It only serves queries. */
 export function createDefaultService(
   machine: Pick<StateMachine, 'query'>,
   host: Pick<MachineHost, 'read'>,

@@ -16,7 +16,7 @@ export interface TargetMembers {
   readonly learners: readonly Member[];
 }
 
-/** Validates a requested membership. Throws a `RaftError` (`usage`). */
+/** Throws `usage` if the requested membership is invalid. */
 export function validateMembershipRequest({ voters, learners }: MembershipRequest): void {
   const allMembers = [...voters, ...learners];
   if (voters.length === 0) {
@@ -36,11 +36,7 @@ export function validateMembershipRequest({ voters, learners }: MembershipReques
   }
 }
 
-/**
- * Queries every new node, and every node at a new address, for its identity before anything is written. Errors:
- * `unreachable`, `configuration`, `unsupported` (also if a node's version is too old). After an error, nothing has
- * changed.
- */
+/** Queries new and moved nodes before anything is written. Throws `unreachable`, `configuration`, `unsupported`. */
 export async function identifyMembers(
   request: MembershipRequest,
   context: {
@@ -102,10 +98,7 @@ function createVersionTooOldError({ id, url }: PeerAddress): RaftError {
   );
 }
 
-/**
- * Returns the incarnation (id) of a member's data directory, from the configuration or as the member reported it.
- * Returns null if this node has never been in contact with the member.
- */
+/** Returns the id of a member's data directory; null if it is not configured and the member never reported it. */
 export function findKnownIncarnation(
   { id, incarnation }: Member,
   { self, peerMemory }: { readonly self: LocalIdentity; readonly peerMemory: PeerMemory },
@@ -114,10 +107,7 @@ export function findKnownIncarnation(
   return incarnation ?? peerMemory.recall(id)?.incarnation ?? null;
 }
 
-/**
- * Verifies that the node at an address has the expected id, belongs to this cluster and still has its data. Throws a
- * `RaftError` (`configuration`). `expectedIncarnation` is null if it is unknown.
- */
+/** Throws `configuration` unless the node has the expected id, belongs to this cluster and still has its data. */
 function verifyIdentity(
   expected: PeerAddress,
   reportedIdentity: LocalIdentity,

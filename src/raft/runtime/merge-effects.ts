@@ -13,7 +13,6 @@ import type {
 import type { LogRead } from '../core/inputs.ts';
 import type { LogIndex } from '../model/brands.ts';
 
-/** The merged `Effects` of the core steps that the driver runs together. */
 export interface EffectsBatch {
   readonly sendBeforePersist: OutgoingMessage[];
   persist: Persist | null;

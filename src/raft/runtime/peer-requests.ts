@@ -13,7 +13,6 @@ import type { SnapshotTransfer } from './maintenance/snapshot-transfer.ts';
 import type { StateHashes } from './telemetry/state-hashes.ts';
 import type { StatsRecorder } from './telemetry/stats-recorder.ts';
 
-/** The maximum number of peer requests that wait for the core's response. */
 const PENDING_REPLIES_MAX = 1_024;
 
 export interface PeerRequestsDeps {
@@ -30,8 +29,8 @@ export interface PeerRequestsDeps {
 }
 
 /**
- * Passes messages between the core and the transport. An incoming request waits here for the core's response. It gets
- * an id that is unique on this server, because the senders' ids may collide.
+ * Passes messages between the core and the transport. Each incoming request gets a local id while it waits for the
+ * core's response, because the senders' ids may collide.
  */
 export class PeerRequests implements TransportHandlers {
   readonly #deps: PeerRequestsDeps;
@@ -66,13 +65,12 @@ export class PeerRequests implements TransportHandlers {
     this.#deps.driver.enqueue({ type: 'receive', from, requestId, message });
   }
 
-  /** Tells the core that a request was not delivered or got no response. */
   lost(to: NodeId, requestId: number): void {
     this.#deps.recorder.recordRequestLost(requestId);
     this.#deps.driver.enqueue({ type: 'lost', to, requestId });
   }
 
-  /** Handles the `Hello` header of a peer's message, which reports its identity and progress. */
+  /** Handles the header of a peer's message (`Hello`), which reports the peer's identity and progress. */
   progressed(hello: Hello): void {
     this.#deps.recorder.recordHello(hello);
     this.#deps.clusterLevel.onHello(hello);
@@ -80,8 +78,8 @@ export class PeerRequests implements TransportHandlers {
   }
 
   /** Passes the core a peer's verdict on whether this node has lost data. */
-  compared(judgingPeer: NodeId, finding: Finding, basis?: FindingBasis): void {
-    this.#deps.driver.enqueue({ type: 'compared', by: judgingPeer, finding, ...basis });
+  compared(judgingPeer: NodeId, verdict: Finding, basis?: FindingBasis): void {
+    this.#deps.driver.enqueue({ type: 'compared', by: judgingPeer, finding: verdict, ...basis });
   }
 
   /**
@@ -93,7 +91,6 @@ export class PeerRequests implements TransportHandlers {
     else this.#handleOtherCluster(peer, reason, kind === 'outnumbered');
   }
 
-  /** Sends a message from the core: a request to a peer, or the response to a peer's request. */
   send({ to, requestId, message, dataBytesMax }: OutgoingMessage): void {
     if (isRequest(message)) {
       const { transport, recorder, snapshotTransfer } = this.#deps;

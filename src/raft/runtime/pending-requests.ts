@@ -27,7 +27,7 @@ export class PendingRequests {
   readonly #reads: Waiters<LogIndex>;
   readonly #membershipChanges: Waiters<MembershipResult>;
   readonly #transfers: Waiters<TransferResult>;
-  /** Commands that are committed but not yet applied, in log order. */
+  /** In log order. */
   readonly #awaitingApply: CommittedCommand[] = [];
 
   constructor(clock: Clock, recorder: StatsRecorder) {
@@ -44,10 +44,7 @@ export class PendingRequests {
     return this.#commands.wait(limits, createCommitTimeoutError, propose);
   }
 
-  /**
-   * Calls `submit` with a new read id. Resolves with the read index once a majority has confirmed this node's
-   * leadership. That index must be applied before the state machine is queried.
-   */
+  /** Resolves with the read index once a majority has confirmed this leader. Apply that index before reading. */
   trackRead(limits: WaitLimits, submit: (readId: number) => void): Promise<LogIndex> {
     const createTimeoutError = (timeoutPhrase: string): RaftError =>
       new RaftError('no-leader', `No majority confirmed the read ${timeoutPhrase}.`, { suggestions: ['raft status'] });
@@ -72,7 +69,7 @@ export class PendingRequests {
     return this.#transfers.wait(limits, createTimeoutError, submit);
   }
 
-  /** Settles the request for which the core has reported an outcome. A committed command still waits until it is applied. */
+  /** Settles a request with the outcome that the core reports. A committed command waits until it is applied. */
   settle(outcome: Outcome): void {
     if ('reason' in outcome && outcome.reason === 'too-many') this.#recorder.recordOverloadRejection();
     switch (outcome.type) {
@@ -80,7 +77,6 @@ export class PendingRequests {
         return this.#onCommitted(outcome.proposalId, outcome.index);
       case 'rejected':
         return this.#commands.reject(outcome.proposalId, createRejectionError(outcome.reason));
-      // The command may or may not be committed.
       case 'unknown':
         return this.#commands.reject(
           outcome.proposalId,

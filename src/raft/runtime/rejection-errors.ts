@@ -34,7 +34,6 @@ export function createRejectionError(reason: RejectReason): RaftError {
   }
 }
 
-/** Creates the error for a membership change that was not made. */
 export function createChangeRejectionError(refusal: ChangeRefusal): RaftError {
   switch (refusal.reason) {
     case 'not-leader':
@@ -60,6 +59,7 @@ export function createChangeRejectionError(refusal: ChangeRefusal): RaftError {
           ],
         },
       );
+    // An operator has announced that these nodes will be stopped (`raft node may-stop`).
     case 'stop-reserved':
       return createStopReservedError(refusal.reserved);
     case 'catch-up-failed':
@@ -79,7 +79,6 @@ function createStaleConfigurationError(index: LogIndex): RaftError {
   );
 }
 
-/** Creates the error for a leadership transfer that did not happen. */
 export function createTransferRejectionError(reason: TransferRejectReason): RaftError {
   switch (reason) {
     case 'not-leader':
@@ -101,11 +100,11 @@ export function createTransferRejectionError(reason: TransferRejectReason): Raft
   }
 }
 
-function createStopReservedError(ids: readonly string[]): RaftError {
-  const reasons = ids.map((id) => `node ${id} is reserved to stop`).join(', ');
+function createStopReservedError(reservedIds: readonly string[]): RaftError {
+  const reasons = reservedIds.map((id) => `node ${id} is reserved to stop`).join(', ');
   return new RaftError('quorum-at-risk', `The new voters could lose their majority: ${reasons}. Nothing was changed.`, {
     suggestions: [
-      ...ids.map((id) => `raft node may-stop ${id} --release   # if that is no longer needed`),
+      ...reservedIds.map((id) => `raft node may-stop ${id} --release   # if that is no longer needed`),
       'To change the members anyway, add --force. The cluster may then stop serving.',
     ],
   });

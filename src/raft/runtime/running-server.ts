@@ -38,10 +38,8 @@ import { createNodeRemovedError } from './validation.ts';
 import { toWaitLimits } from './waiting.ts';
 import { Watches } from './watches.ts';
 
-/** How long `stop` waits for a disk write in progress. */
 const STOP_WRITE_TIMEOUT_MS = 2_000;
 
-/** How often the node runs its periodic checks of the disk, the cluster's feature level and the state machine's service. */
 const CHECK_INTERVAL_MS = 1_000;
 
 export interface RunningServerDeps {
@@ -63,10 +61,7 @@ interface LogPageDeps {
   readonly store: Pick<LogStore, 'read' | 'firstIndex'>;
 }
 
-/**
- * Creates the components of a running server and wires them together. It receives the callbacks of the driver and the
- * applier (`DriverHandlers`, `ApplierHandlers`) and passes them on to the other components.
- */
+/** Creates the components of a running server, and routes the callbacks of the driver and the applier to them. */
 export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly core: CoreState;
   readonly requests: ClientRequests;
@@ -139,7 +134,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.#scrubber = new Scrubber({ ...sharedDeps, snapshotter: this.#snapshotter, onFailure });
   }
 
-  /** The cluster's feature level, as far as this node has applied the log. */
+  /** The cluster's feature level (the version of its rules for applying entries), as applied on this node. */
   get level(): number {
     return this.#applier.level;
   }
@@ -162,7 +157,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   /** Rejects the waiting requests and closes the store. `reason` is null if the stop was requested. */
   async stop(reason: RaftError | null): Promise<void> {
     const { connection, options } = this.#deps;
-    for (const stop of this.#cancelPeriodicTasks) stop();
+    for (const cancel of this.#cancelPeriodicTasks) cancel();
     this.#scrubber.stop();
     this.#pending.stop();
     this.#applier.stop();
@@ -170,8 +165,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.machineService.stop();
     const writeOutcome = await this.#driver.stop(STOP_WRITE_TIMEOUT_MS);
     await connection.transport.stop();
-    // If a write hangs, the files and the lock stay open until the process exits.
-    // `ended` means that no disk write is in progress anymore.
+    // If a write hangs (it has not `ended`), the files and the lock stay open until the process exits.
     if (writeOutcome === 'ended') await this.#closeStore(reason);
     else options.logger.warn('A disk write did not finish. The log was not closed cleanly.');
   }
@@ -231,7 +225,6 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     return { unapplied: this.#applier.unappliedCount, spareBytes: this.#snapshotter.spareBytes };
   }
 
-  /** Logs and records an event of the core, and acts on it. */
   onEvent(event: CoreEvent): void {
     const { options, recorder, connection, requestStop } = this.#deps;
     options.logger.info(describeCoreEvent(event));
@@ -275,7 +268,6 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.machineService.replaced();
   }
 
-  /** Stops the server because the disk or the state machine has failed, or the core cannot continue safely. */
   onFailure(reason: RaftError): void {
     if (reason instanceof ApplyError) {
       this.#deps.options.logger.warn(reason.formatForLog());
@@ -285,8 +277,9 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   }
 
   /**
-   * Creates the interface through which the `MachineService` (the state machine's node-local part) uses this node.
-   * Its methods look up `this.requests` lazily, because `ClientRequests` is created later and needs the service.
+   * Creates the interface through which the `MachineService` (the state machine's non-replicated part) uses this
+   * node. Its methods look up `this.requests` lazily, because `ClientRequests` is created later and needs the
+   * service.
    */
   #createMachineHost({ core, options, storage, connection }: RunningServerDeps, applier: Applier): MachineHost {
     return {
@@ -304,7 +297,10 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     };
   }
 
-  /** Closes the store. Saves the commit hint only after a clean stop, because nothing more may be written after a failure. */
+  /**
+   * Saves the commit hint (a lower bound on the commit index) only after a clean stop: after a failure, nothing more
+   * may be written.
+   */
   async #closeStore(reason: RaftError | null): Promise<void> {
     const { storage, options } = this.#deps;
     if (reason === null) await this.#logMaintenance.saveCommitHint();

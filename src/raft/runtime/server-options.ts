@@ -19,7 +19,7 @@ export interface ServerOptions {
   readonly usage?: () => ProcessUsage | null;
   /** The seed for all random choices of this start of the server. */
   readonly seed: number;
-  /** The highest cluster feature level (version of the replicated rules) that the server supports. Default: `LEVEL_MAX`. */
+  /** The highest feature level (version of the rules for applying entries) to support. Default: `LEVEL_MAX`. */
   readonly levelMax?: number;
   /** The minimum bytes of log between two snapshots, unless disk space is low. Default: `SNAPSHOT_LOG_BYTES_MIN`. */
   readonly snapshotLogBytesMin?: number;

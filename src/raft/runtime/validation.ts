@@ -1,5 +1,4 @@
-// Validation of a server's initial members and of client commands, and the errors that several parts of the runtime
-// share.
+// Validates initial members and client commands, and creates errors that several parts of the runtime share.
 
 import { type LeaderHint, RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, MEMBERS_MAX } from '../../lib/limits.ts';
@@ -9,7 +8,7 @@ import type { LogIndex, NodeId } from '../model/brands.ts';
 import type { PeerAddress } from '../model/configuration.ts';
 import { type SessionPlace, validateSessionPlace } from '../model/session-command.ts';
 
-/** Validates the initial members of a cluster, which must include node `id`. Throws a `RaftError` (`usage`). */
+/** Throws `usage` unless `members` are a valid cluster that includes node `id`. */
 export function validateInitialMembers(id: NodeId, members: readonly PeerAddress[]): void {
   if (members.length > MEMBERS_MAX) {
     throw new RaftError('usage', `A cluster has at most ${MEMBERS_MAX} members, not ${members.length}.`);
@@ -25,23 +24,19 @@ export function validateInitialMembers(id: NodeId, members: readonly PeerAddress
   }
 }
 
-/**
- * Validates a command and, if it has a session, its session id and sequence numbers (`place`). Throws a `RaftError`:
- * `bad-request`, `too-large`.
- */
-export function validateClientCommand(command: Uint8Array, place: SessionPlace | undefined): void {
+/** Throws `bad-request` or `too-large` if a command, or its session id and sequence numbers, are invalid. */
+export function validateClientCommand(command: Uint8Array, session: SessionPlace | undefined): void {
   if (command.length === 0) {
     throw new RaftError('bad-request', 'A command must have at least one byte.');
   }
   if (command.length > COMMAND_BYTES_MAX) {
     throw new RaftError('too-large', `A command has at most ${COMMAND_BYTES_MAX} bytes, not ${command.length}.`);
   }
-  const problem = place === undefined ? undefined : validateSessionPlace(place);
+  const problem = session === undefined ? undefined : validateSessionPlace(session);
   if (problem !== undefined)
     throw new RaftError('bad-request', `The session headers of the command are invalid: ${problem}.`);
 }
 
-/** Creates the error for a command that would grow a state that has reached its size limit. */
 export function createStateFullError(stateBytesMax: number): RaftError {
   const limit = `${Math.round(stateBytesMax / 2 ** 20)} MiB`;
   const heapFlag = suggestLargerHeap(stateBytesMax);
@@ -53,11 +48,10 @@ export function createStateFullError(stateBytesMax: number): RaftError {
   });
 }
 
-/** Creates the error for a request that has no leader to go to. `hint` names the last known leader. */
-export function createNoKnownLeaderError(hint: LeaderHint | undefined): RaftError {
+export function createNoKnownLeaderError(lastKnownLeader: LeaderHint | undefined): RaftError {
   return new RaftError('no-leader', 'There is no leader. The request was not processed.', {
     suggestions: ['raft status   # shows which nodes are down'],
-    ...(hint === undefined ? {} : { leader: hint }),
+    ...(lastKnownLeader === undefined ? {} : { leader: lastKnownLeader }),
   });
 }
 
@@ -71,7 +65,7 @@ export function createServerNotRunningError(): RaftError {
   return new RaftError('stopping', 'This node is not running.');
 }
 
-/** Creates the stop reason of a node that was removed from the cluster. The removal was requested, so this is not a failure. */
+/** Creates the stop reason of a node that was removed from the cluster. This is not a failure. */
 export function createNodeRemovedError(index: LogIndex): RaftError {
   return new RaftError('removed', `This node was removed from the cluster by the configuration at index ${index}.`, {
     suggestions: [

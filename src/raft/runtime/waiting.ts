@@ -6,7 +6,6 @@ import { sleepOnClock } from '../../lib/time.ts';
 import type { Clock } from '../ports.ts';
 import type { RequestOptions } from '../service.ts';
 
-/** How long a request may wait, and a signal that cancels it. */
 export interface WaitLimits {
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
@@ -35,7 +34,6 @@ export async function pollUntil(clock: Clock, isDone: () => boolean, timeoutMs: 
   while (!isDone() && clock.nowMs() < deadlineMs) await sleepOnClock(clock, POLL_INTERVAL_MS);
 }
 
-/** Returns the limits of a client's request, with a default for its timeout. */
 export function toWaitLimits(options: RequestOptions, defaultTimeoutMs: number = REQUEST_TIMEOUT_MS): WaitLimits {
   return { timeoutMs: options.timeoutMs ?? defaultTimeoutMs, signal: options.signal };
 }
@@ -49,7 +47,6 @@ interface Waiter<T> {
   readonly createError: (timeoutPhrase: string) => RaftError;
   readonly resolve: (value: T) => void;
   readonly reject: (error: RaftError) => void;
-  /** Undefined if the request has no abort signal. */
   readonly removeAbortListener: (() => void) | undefined;
 }
 
@@ -99,7 +96,6 @@ export class Waiters<T> {
     });
   }
 
-  /** Returns when the wait with this id started, or undefined if it is settled. */
   getStartedAtMs(id: number): number | undefined {
     return this.#waiters.get(id)?.startedAtMs;
   }
@@ -119,7 +115,7 @@ export class Waiters<T> {
     return waiter;
   }
 
-  /** Rejects a wait when `signal` aborts. Returns a function that removes the listener. */
+  /** Returns a function that removes the listener. */
   #rejectOnAbort(signal: AbortSignal, id: number, createError: Waiter<T>['createError']): () => void {
     const cancel = (): void => this.reject(id, createError('before it was cancelled'));
     signal.addEventListener('abort', cancel);

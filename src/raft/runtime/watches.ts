@@ -12,16 +12,14 @@ export interface WatchesDeps {
   readonly clock: Clock;
   readonly core: Pick<CoreState, 'role'>;
   readonly applier: Pick<Applier, 'lastApplied'>;
-  /** Returns the leader, if this server knows it. */
   getLeader(): LeaderHint | undefined;
   /** Returns a log index at or above that of every command acknowledged before the call (dissertation 6.4). */
   readIndex(options: OpenWatchOptions): Promise<LogIndex>;
 }
 
 /**
- * The open watches of one server. Each is a cursor into the state machine's change history and reads changes on
- * demand, so nothing is buffered for a slow reader. A reader that falls behind the retained history gets the error
- * `compacted`.
+ * The open watches of one server. Each is a cursor into the state machine's change history, so nothing is buffered
+ * for a slow reader. A reader that falls behind the retained history gets the error `compacted`.
  */
 export class Watches {
   readonly #deps: WatchesDeps;
@@ -38,7 +36,7 @@ export class Watches {
     return this.#openWatches.size;
   }
 
-  /** Opens a watch. Errors: see `RaftService.watch`. */
+  /** For the errors, see `RaftService.watch`. */
   async open(selector: ChangeSelector, options: OpenWatchOptions): Promise<Watch> {
     const { machine, applier } = this.#deps;
     const history = machine.changes;
@@ -53,7 +51,6 @@ export class Watches {
         throw createCompactedError(from, history.oldestIndex);
       const watch: OpenWatch = new OpenWatch(this.#deps, history, selector, {
         from,
-        // Whether the reader can handle several changes with the same index.
         allowsMultiKeyEntries: options.together === true,
         onClose: () => this.#openWatches.delete(watch),
       });
@@ -74,10 +71,7 @@ export class Watches {
     for (const watch of this.#openWatches) watch.stop();
   }
 
-  /**
-   * Returns the default start of a watch: the index after the last acknowledged command. Throws unless this node is
-   * the leader, because a follower may be behind.
-   */
+  /** Returns the index after the last acknowledged command. Throws on a follower, which may be behind. */
   async #fetchStartIndex(options: OpenWatchOptions): Promise<LogIndex> {
     if (this.#deps.core.role !== 'leader') throw createWatchNeedsLeaderError(this.#deps.getLeader());
     return logIndex((await this.#deps.readIndex(options)) + 1);
@@ -114,10 +108,7 @@ class OpenWatch implements Watch {
     this.#onClose = onClose;
   }
 
-  /**
-   * Returns the next changes, or an empty update as a heartbeat; the first call does not wait. Undefined once the
-   * watch is closed.
-   */
+  /** Returns the next changes, or none as a heartbeat; undefined once closed. The first call does not wait. */
   async next(): Promise<WatchNews | undefined> {
     const { clock } = this.#deps;
     const isFirstCall = this.#phase === 'new';
@@ -149,7 +140,6 @@ class OpenWatch implements Watch {
     this.#resolveWait();
   }
 
-  /** Reads the next page of applied changes. */
   #readPage(): { readonly changes: readonly Change[]; readonly hasMore: boolean } {
     const { lastApplied } = this.#deps.applier;
     if (this.#nextIndex > lastApplied) return { changes: [], hasMore: false };
@@ -185,10 +175,7 @@ class OpenWatch implements Watch {
   }
 }
 
-/**
- * Truncates a page before the first entry that changes several keys. Throws `unsupported` if the page starts with
- * such an entry.
- */
+/** Truncates a page before the first entry that changes several keys. Throws if nothing would be left. */
 function truncateAtMultiKeyEntry(page: ChangePage): ChangePage {
   const { changes } = page;
   const multiKeyPosition = changes.findIndex(({ index }, position) => index === changes[position + 1]?.index);

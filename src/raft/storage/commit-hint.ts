@@ -24,7 +24,6 @@ export class CommitHint {
     this.#targetIndex = index;
   }
 
-  /** Reads the hint, without changing the disk. */
   static async load(disk: Disk): Promise<CommitHint> {
     const bytes = await readSmallFile(disk, COMMIT_FILE, SMALL_BODY_BYTES_MAX);
     const decoded = bytes === undefined ? undefined : decodeCommitHint(bytes);
@@ -43,10 +42,7 @@ export class CommitHint {
     this.#file = requirePresent(await this.#disk.open(COMMIT_FILE, { create: true }), COMMIT_FILE);
   }
 
-  /**
-   * Makes the hint durable if it has increased. Calls made during a write share the next write. After a failure, the
-   * next call retries.
-   */
+  /** Makes the hint durable if it has increased. Concurrent calls share a write; the next call retries a failure. */
   async save(index: LogIndex): Promise<void> {
     assert(this.#file !== undefined, 'The commit hint is not open');
     if (index > this.#targetIndex) this.#targetIndex = index;
@@ -62,7 +58,6 @@ export class CommitHint {
     await this.#pendingWrite;
   }
 
-  /** Waits for the current write, then closes the file. */
   async close(): Promise<void> {
     await Promise.allSettled([this.#pendingWrite]);
     await this.#file?.close();
@@ -77,8 +72,7 @@ export class CommitHint {
         this.#durableIndex = index;
       } while (this.#durableIndex < this.#targetIndex);
     } finally {
-      // Reset this synchronously after the loop's last check, so that no `save` waits on a loop that has already
-      // exited.
+      // Reset synchronously after the loop's last check, so that no `save` waits on a loop that has exited.
       this.#pendingWrite = undefined;
     }
   }

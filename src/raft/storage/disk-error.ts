@@ -2,14 +2,11 @@ import { dirname } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
 import { classifyDiskError, describeSystemError, getSystemErrorCode, isPermissionError } from '../../lib/fs-errors.ts';
 
-/**
- * Wraps an operating system error from a file operation. `verb` names the operation in the message, such as `read`.
- * The code is `disk-full`, `not-permitted`, `damaged` or `disk-failed`.
- */
-export function createDiskError(verb: string, path: string, cause: unknown): RaftError {
+/** Wraps a file system error as `disk-full`, `not-permitted`, `damaged` or `disk-failed`. */
+export function createDiskError(operation: string, path: string, cause: unknown): RaftError {
   const reason = describeSystemError(cause);
   if (classifyDiskError(cause) === 'disk-full') {
-    return new RaftError('disk-full', `Cannot ${verb} ${path}: no space left (${reason}).`, {
+    return new RaftError('disk-full', `Cannot ${operation} ${path}: no space left (${reason}).`, {
       cause,
       suggestions: [
         `Free space on the file system (df -h '${dirname(path)}'), or raise the quota or file size limit (ulimit -f).`,
@@ -18,7 +15,7 @@ export function createDiskError(verb: string, path: string, cause: unknown): Raf
     });
   }
   if (isPermissionError(cause)) {
-    return new RaftError('not-permitted', `Cannot ${verb} ${path}: ${reason}.`, {
+    return new RaftError('not-permitted', `Cannot ${operation} ${path}: ${reason}.`, {
       cause,
       suggestions: [
         `ls -ld '${dirname(path)}' '${path}'   # shows the user to run this command as`,
@@ -27,8 +24,8 @@ export function createDiskError(verb: string, path: string, cause: unknown): Raf
     });
   }
   // An unreadable sector is data loss, just like a checksum mismatch.
-  const isUnreadable = verb === 'read' && getSystemErrorCode(cause) === 'EIO';
-  return new RaftError(isUnreadable ? 'damaged' : 'disk-failed', `Cannot ${verb} ${path}: ${reason}.`, {
+  const isUnreadable = operation === 'read' && getSystemErrorCode(cause) === 'EIO';
+  return new RaftError(isUnreadable ? 'damaged' : 'disk-failed', `Cannot ${operation} ${path}: ${reason}.`, {
     cause,
     suggestions: [suggestDiskFix(getSystemErrorCode(cause), path), 'Then start the node again.'],
   });

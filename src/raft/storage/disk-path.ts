@@ -3,10 +3,7 @@ import { assert } from '../../lib/assert.ts';
 /** The path of the data directory itself. All paths on a `Disk` are relative to it. */
 export const ROOT_DIRECTORY = '.';
 
-/**
- * Splits `path` into its components; empty for the root. Storage builds all paths from constants and numbers, so a
- * path that could escape the root is a bug.
- */
+/** Returns no names for the root. Paths are built from constants and numbers, so one that escapes is a bug. */
 export function splitDiskPath(path: string): readonly string[] {
   if (path === ROOT_DIRECTORY) return [];
   const names = path.split('/');
@@ -22,10 +19,7 @@ export function getParentDirectory(path: string): string {
   return names.length === 1 ? ROOT_DIRECTORY : names.slice(0, -1).join('/');
 }
 
-/**
- * Asserts that a rename stays in one directory. Otherwise no single sync would make it durable, and a power loss could
- * leave both names or neither.
- */
+/** No single sync makes a rename across directories durable: a power loss could leave both names or neither. */
 export function assertSameDirectory(from: string, to: string): void {
   assert(getParentDirectory(from) === getParentDirectory(to), `A rename from ${from} to ${to} leaves its directory`);
 }

@@ -16,7 +16,6 @@ export interface Disk {
   mkdir(directory: string): Promise<void>;
   /** Makes the names in a directory durable. */
   fsyncDir(directory: string): Promise<void>;
-  /** Returns the free space of the file system, in bytes. */
   freeBytes(): Promise<number>;
 }
 

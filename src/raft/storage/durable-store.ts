@@ -15,7 +15,6 @@ import type { SegmentedLog } from './segmented-log.ts';
 import { replaceFile } from './small-file.ts';
 import type { SnapshotFiles } from './snapshots.ts';
 
-/** The changes that one `persist` call makes durable: hard state, snapshot, truncation, entries and compaction. */
 type PersistBatch = Parameters<LogStore['persist']>[0];
 
 export interface DurableStoreDeps {
@@ -27,14 +26,10 @@ export interface DurableStoreDeps {
   /** Records that this node was found running on an older copy of its data. */
   readonly outdatedMark: OutdatedMark;
   readonly snapshots: SnapshotFiles;
-  /** The lock on the data directory, which `close` releases. */
   readonly lock: HeldLock | undefined;
 }
 
-/**
- * A `LogStore` on a `Disk`. After the first failure of the log or the hard state, it rejects all operations, because
- * the content of the disk is no longer known.
- */
+/** A `LogStore` on a `Disk`. After a failed operation it rejects all others: the disk's content is unknown. */
 export class DurableStore implements LogStore {
   readonly #deps: DurableStoreDeps;
   #hardState: HardStateRecord & HardState;
@@ -81,7 +76,7 @@ export class DurableStore implements LogStore {
     if (durableIndex > INDEX_ZERO) await this.#deps.commitHint.save(durableIndex);
   }
 
-  /** Rewrites the commit hint unchanged, to test whether the disk accepts writes. */
+  /** Tests whether the disk accepts writes, by rewriting the commit hint (a lower bound on the commit index). */
   async writeAgain(): Promise<void> {
     this.#throwIfUnusable();
     await this.#deps.commitHint.rewrite();
@@ -110,15 +105,14 @@ export class DurableStore implements LogStore {
     }
   }
 
-  /** Writes the parts of a batch in order, each durable before the next starts. See `Effects` for why this order is safe. */
+  /** Each part of the batch is durable before the next starts. See `Effects` for why this order is safe. */
   async #persistInOrder(batch: PersistBatch): Promise<void> {
-    // Skip the lock check if the lock was verified recently. Even an `await` that resolves at once would delay the
-    // start of the write until the caller's synchronous code has finished.
+    // Avoid `await` if the lock was verified recently: it would delay the write until the caller yields.
     if (this.#deps.lock?.isRecentlyVerified === false) await this.#deps.lock.requireHeld();
     if (batch.hardState !== undefined) {
       assertValidTransition(this.#hardState, batch.hardState);
       const nextHardState = { ...this.#hardState, ...batch.hardState };
-      // This node has just been found to run on an older copy of its data.
+      // A peer (`outdatedBy`) has just found that this node runs on an older copy of its data.
       if (nextHardState.outdatedBy !== undefined && this.#hardState.outdatedBy === undefined)
         await this.#deps.outdatedMark.save(nextHardState.outdatedBy);
       await replaceFile(this.#deps.disk, STATE_FILE, encodeHardState(nextHardState));

@@ -22,9 +22,9 @@ interface ExpectedIdentity {
   readonly name?: string;
   /** Required if the directory is empty. */
   readonly clusterId?: string | undefined;
-  /** The initial members, including this node. Required if the directory is empty, unless the node joins an existing cluster. */
+  /** The initial members, including this node. Required if the directory is empty, unless `isJoining`. */
   readonly peers?: readonly IdentityPeer[] | undefined;
-  /** Whether to initialize an empty directory without any members, for a node that joins an existing cluster. */
+  /** Whether the node joins an existing cluster, and so initializes an empty directory without members. */
   readonly isJoining?: boolean;
   /** A random id for the data directory. Used only to initialize an empty directory. */
   readonly incarnation: string;
@@ -41,10 +41,7 @@ const INITIAL_STATE: HardStateRecord = {
 export interface DirectoryOptions {
   readonly directory: string;
   readonly identity: ExpectedIdentity;
-  /**
-   * What to do with an empty directory. Use `refuse` if this node is known to have been a member of its cluster: it
-   * has then lost its votes and entries, and could vote twice in one term.
-   */
+  /** Use `refuse` for a known member: if its directory is empty, it has lost its data and could vote twice. */
   readonly blankDirectory: 'initialize' | 'refuse';
 }
 
@@ -71,10 +68,7 @@ export async function loadOrCreateIdentity(disk: Disk, options: DirectoryOptions
   return decoded.value;
 }
 
-/**
- * Initializes an empty directory. `node.json` is written last: after a power loss in between, the directory still
- * counts as empty.
- */
+/** Writes `node.json` last, so that the directory still counts as empty after a power loss in between. */
 async function initializeDirectory(disk: Disk, options: DirectoryOptions): Promise<NodeIdentity> {
   const { directory, identity: expected } = options;
   await requireInitializable(disk, options);
@@ -102,9 +96,9 @@ async function initializeDirectory(disk: Disk, options: DirectoryOptions): Promi
 }
 
 /**
- * Completes the conversion from data format 1 (the first release) by rewriting `node.json`. Call it when everything
- * else in the directory is durable: after a crash before this point, the next start repeats the conversion. Returns a
- * message for the operator; undefined if the data was already in the current format.
+ * Completes the conversion from data format 1. Call it when everything else in the directory is durable: after a
+ * crash before this point, the next start repeats the conversion. Returns a message for the operator, if it
+ * converted.
  */
 export async function finishFormatConversion(
   disk: Disk,
@@ -119,7 +113,7 @@ export async function finishFormatConversion(
   );
 }
 
-/** Throws `damaged` if a directory without `node.json` must not be initialized: it has a log, or `blankDirectory` is `refuse`. */
+/** Throws `damaged` if a directory without `node.json` has a log, or is not allowed to be empty. */
 async function requireInitializable(disk: Disk, options: DirectoryOptions): Promise<void> {
   const { directory, identity } = options;
   if ((await disk.list(LOG_DIRECTORY)).some((name) => parseSegmentName(name) !== undefined)) {
@@ -167,28 +161,23 @@ async function requireMatchingIdentity(disk: Disk, stored: NodeIdentity, options
   }
 }
 
-/** Whether the node may have voted or written an entry: its term is above 0, or cannot be read. */
+/** Whether the node may have voted or written an entry. */
 async function mayHaveParticipated(disk: Disk): Promise<boolean> {
   const bytes = await readSmallFile(disk, STATE_FILE, SMALL_BODY_BYTES_MAX);
   const state = bytes && decodeHardState(bytes);
   return state?.type !== 'value' || state.value.currentTerm !== TERM_ZERO;
 }
 
-/** Returns the suggestion for a node that has lost its data. */
 export function suggestRejoin(directory: string): string {
   return `Or copy everything from the other nodes: raft node rejoin --data-dir ${quoteShellArg(directory)}`;
 }
 
-/**
- * Whether two peer lists have the same ids, hosts and ports. The scheme is ignored, because the cluster may have
- * moved to TLS since its first start.
- */
+/** Ignores the URL scheme, because the cluster may have moved to TLS since its first start. */
 function haveSameAddresses(left: readonly IdentityPeer[], right: readonly IdentityPeer[]): boolean {
   const formatAddresses = (peers: readonly IdentityPeer[]) => formatPeers(peers).replaceAll('=https://', '=http://');
   return formatAddresses(left) === formatAddresses(right);
 }
 
-/** Formats peers like the value of `--peers`, sorted by id. */
 function formatPeers(peers: readonly IdentityPeer[]): string {
   return sortById(peers)
     .map((peer) => `${peer.id}=${peer.url}`)

@@ -18,8 +18,8 @@ import { OpenSegment, type SegmentLimits } from './open-segment.ts';
 const UNFINISHED_NAME_PATTERN = /\.(new|incoming|received)$/;
 
 /**
- * Replaces the log with a completely received snapshot. The rename to `.installing` is the point of no return: if the
- * node crashes after it, the next start finishes the installation. Returns the open segment of the new, empty log.
+ * Replaces the log with a received snapshot, and returns the segment of the new, empty log. The rename to
+ * `.installing` is the point of no return: after a crash, the next start finishes the installation.
  */
 export async function installReceivedSnapshot(
   disk: Disk,
@@ -34,8 +34,7 @@ export async function installReceivedSnapshot(
 /** Makes the names of all snapshots durable, and completes an installation that a crash interrupted. */
 export async function resumeSnapshotInstall(disk: Disk, limits: SegmentLimits): Promise<void> {
   const names = await disk.list(SNAPSHOT_DIRECTORY);
-  // A killed process may have renamed a snapshot without a sync. A power loss would undo that rename, and the log
-  // would be replaced a second time.
+  // A killed process may have left a rename unsynced. If a power loss undid it, the log would be replaced twice.
   if (names.length > 0) await disk.fsyncDir(SNAPSHOT_DIRECTORY);
   for (const name of names) {
     const installingIndex = parseInstallingName(name);
@@ -43,7 +42,6 @@ export async function resumeSnapshotInstall(disk: Disk, limits: SegmentLimits): 
   }
 }
 
-/** Deletes the snapshot files that were still being written or received, or whose installation had not started. */
 export async function deleteUnfinishedSnapshots(disk: Disk): Promise<void> {
   for (const name of await disk.list(SNAPSHOT_DIRECTORY))
     if (UNFINISHED_NAME_PATTERN.test(name)) await disk.unlink(`${SNAPSHOT_DIRECTORY}/${name}`);

@@ -21,12 +21,11 @@ const SEGMENT_NAME_PATTERN = /^([0-9]{20})\.log$/;
 const SNAPSHOT_NAME_PATTERN = /^([0-9]{20})\.snapshot$/;
 const INSTALLING_NAME_PATTERN = /^([0-9]{20})\.installing$/;
 
-/** Returns the path of the segment that starts with entry `firstIndex`. */
 export function getSegmentPath(firstIndex: LogIndex): string {
   return `${LOG_DIRECTORY}/${padIndex(firstIndex)}.log`;
 }
 
-/** Returns the path of the snapshot whose last entry is `index`. */
+/** `index` is that of the snapshot's last entry. */
 export function getSnapshotPath(index: LogIndex): string {
   return `${SNAPSHOT_DIRECTORY}/${padIndex(index)}.snapshot`;
 }
@@ -45,25 +44,22 @@ export function getReceivedSnapshotPath(index: LogIndex): string {
   return `${SNAPSHOT_DIRECTORY}/${padIndex(index)}.received`;
 }
 
-/**
- * Returns the path of a leader's snapshot that is being installed. If this file exists at startup, the node finishes
- * the installation first.
- */
+/** If this file exists at startup, the node first finishes installing the snapshot. */
 export function getInstallingSnapshotPath(index: LogIndex): string {
   return `${SNAPSHOT_DIRECTORY}/${padIndex(index)}.installing`;
 }
 
-/** Parses the index from the file name of a snapshot that is being installed; undefined for other files. */
+/** Returns the snapshot's index; undefined for other files. */
 export function parseInstallingName(name: string): LogIndex | undefined {
   return parseMatchedIndex(INSTALLING_NAME_PATTERN.exec(name));
 }
 
-/** Parses the first index from the file name of a segment; undefined for other files. */
+/** Returns the segment's first index; undefined for other files. */
 export function parseSegmentName(name: string): LogIndex | undefined {
   return parseMatchedIndex(SEGMENT_NAME_PATTERN.exec(name));
 }
 
-/** Parses the index from the file name of a snapshot; undefined for other files. */
+/** Returns the snapshot's index; undefined for other files. */
 export function parseSnapshotName(name: string): LogIndex | undefined {
   return parseMatchedIndex(SNAPSHOT_NAME_PATTERN.exec(name));
 }

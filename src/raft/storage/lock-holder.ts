@@ -16,11 +16,9 @@ const POLL_MS = 100;
 /** The length limit for socket paths. Some systems silently truncate longer ones. */
 const SOCKET_PATH_BYTES_MAX = 100;
 
-/** The device and inode of a directory. A lock records them, so that a lock file in a copy of the directory is ignored. */
+/** Device and inode numbers, in decimal. A lock records them, so that it is ignored in a copy of the directory. */
 export interface DirectoryInode {
-  /** The device number, in decimal. */
   readonly dev: string;
-  /** The inode number, in decimal. */
   readonly ino: string;
 }
 
@@ -29,16 +27,12 @@ export interface LockHolder extends ProcessIdentity, DirectoryInode {
   readonly token: string;
 }
 
-/**
- * Whether the holder of a lock is alive, according to this host's kernel. `unknown` if the holder is on another host,
- * predates a reboot, or has no socket to probe. In those cases, only its heartbeat can tell.
- */
+/** `unknown` if the holder is on another host, predates a reboot, or has no socket: only its heartbeat can tell. */
 type Liveness = 'alive' | 'dead' | 'unknown';
 
 /**
  * Listens on a Unix socket, so that other processes can see that the holder of `token` is alive, even from another
- * pid or network namespace. Returns a function that stops listening. On a file system without sockets, others rely on
- * the heartbeat.
+ * pid or network namespace. Returns a function that stops listening.
  */
 export async function listenAsHolder(directory: string, token: string): Promise<() => Promise<void>> {
   const directoryHandle = await open(directory);
@@ -48,13 +42,12 @@ export async function listenAsHolder(directory: string, token: string): Promise<
     server.listen({ path: getSocketPath(directory, directoryHandle, token), exclusive: true, writableAll: true });
     await once(server, 'listening');
   } catch {
-    // Without a socket, other processes fall back to the heartbeat.
+    // On a file system without sockets, other processes fall back to the heartbeat.
   }
   // Ignore accept errors: the connecting process already knows that this one is alive.
   server.on('error', () => {});
   return async () => {
-    // Close the directory last: the server deletes its socket by a path that, on Linux, uses the directory's
-    // descriptor.
+    // Close the directory last: on Linux, the server deletes its socket through the directory's descriptor.
     server.close();
     await directoryHandle.close();
   };
@@ -76,10 +69,7 @@ export function isRunning({ pid, startTime, bootId }: ProcessIdentity, processes
   return foundProcess !== undefined && foundProcess.startTime === startTime && foundProcess.bootId === bootId;
 }
 
-/**
- * Waits for the holder to touch the lock file. Returns false if that does not happen within `DATA_LOCK_STALE_MS`, or
- * if the file is deleted or no longer contains `expectedContent`.
- */
+/** Whether the holder touches the lock file within `DATA_LOCK_STALE_MS`. False if the file is replaced or deleted. */
 export async function waitForHeartbeat(path: string, expectedContent: Buffer): Promise<boolean> {
   const deadlineMs = performance.now() + DATA_LOCK_STALE_MS;
   try {
@@ -113,10 +103,7 @@ async function probeSocket(directory: string, token: string): Promise<Liveness> 
   }
 }
 
-/**
- * Returns the path of a holder's socket. Throws if it is too long, which cannot happen on Linux, where the path goes
- * through the directory's file descriptor.
- */
+/** Throws if the path is too long. On Linux it never is, because it goes through the directory's descriptor. */
 function getSocketPath(directory: string, directoryHandle: FileHandle, token: string): string {
   const base = process.platform === 'linux' ? `/proc/self/fd/${directoryHandle.fd}` : directory;
   const path = join(base, `${LOCK_FILE}.${token}.socket`);

@@ -27,7 +27,6 @@ const CLAIM_DIGEST_LENGTH = 16;
 
 /** The node's details in a lock file, besides its process identity. */
 export interface LockDetails {
-  /** The id of the node. */
   readonly id: string;
   /** The node's base URL, once it is listening. */
   readonly url?: string;
@@ -66,10 +65,7 @@ export async function acquireLock(directory: string, processes: ProcessTable, de
   );
 }
 
-/**
- * Reads a directory's lock, whether or not its holder is alive. Undefined if the lock is missing or invalid, or was
- * copied from another directory.
- */
+/** Reads a directory's lock, even of a dead holder. Undefined if missing, invalid, or copied from elsewhere. */
 export async function readLock(directory: string): Promise<LockContent | undefined> {
   const content = parseLock(await readIfExists(join(directory, LOCK_FILE)));
   if (content === undefined) return undefined;
@@ -91,7 +87,6 @@ export async function readLiveLock(directory: string, processes: ProcessTable): 
   return Date.now() - mtimeMs < DATA_LOCK_STALE_MS ? content : undefined;
 }
 
-/** A lock that this process holds. */
 export class HeldLock {
   /** Resolves if the lock is lost because its file was deleted or replaced. */
   readonly lost: Promise<RaftError>;
@@ -99,7 +94,7 @@ export class HeldLock {
   readonly #stopListening: () => Promise<void>;
   readonly #heartbeatTimer: NodeJS.Timeout;
   #content: LockContent;
-  /** When the lock was last verified. Uses the wall clock, which keeps running while the host is suspended. */
+  /** Uses the wall clock, which keeps running while the host is suspended. */
   #verifiedAtMs = Date.now();
   #isLost = false;
   #resolveLost: (reason: RaftError) => void = () => {};
@@ -118,12 +113,10 @@ export class HeldLock {
     return this.#content;
   }
 
-  /** Whether the lock was verified within the last `DATA_LOCK_RECHECK_MS`, and has not been lost since. */
   get isRecentlyVerified(): boolean {
     return !this.#isLost && Math.abs(Date.now() - this.#verifiedAtMs) < DATA_LOCK_RECHECK_MS;
   }
 
-  /** Whether this process still holds the lock. Reads the lock file unless `isRecentlyVerified` is true. */
   async isHeld(): Promise<boolean> {
     return this.isRecentlyVerified || (await this.#verifyAndTouch());
   }
@@ -133,10 +126,7 @@ export class HeldLock {
     if (!(await this.isHeld())) throw await this.lost;
   }
 
-  /**
-   * Adds details to the lock, such as the node's URL when it is listening. Errors: `already-running`, `disk-full`,
-   * `disk-failed`.
-   */
+  /** Adds details to the lock file, such as the node's URL. Errors: `already-running`, `disk-full`, `disk-failed`. */
   async update(details: Partial<LockDetails>): Promise<void> {
     await this.requireHeld();
     this.#content = { ...this.#content, ...details };
@@ -157,7 +147,7 @@ export class HeldLock {
     await this.#stopListening();
   }
 
-  /** Verifies the lock and touches its file. Returns false if the lock is lost. */
+  /** Returns false if the lock is lost. Touching the file is the heartbeat that other hosts look for. */
   async #verifyAndTouch(): Promise<boolean> {
     try {
       if (!(await this.#hasOwnToken())) {
@@ -204,18 +194,14 @@ async function tryAcquire(context: LockContext, content: LockContent): Promise<H
   return new HeldLock(directory, content, stopListening);
 }
 
-/**
- * Replaces a stale lock with the file at `newLockPath`. Returns false if another process changed the lock in the
- * meantime; the caller then retries.
- */
+/** Replaces a stale lock with the file at `newLockPath`. Returns false if another process changed it first. */
 async function takeOverStaleLock(context: LockContext, newLockPath: string): Promise<boolean> {
   const lockPath = join(context.directory, LOCK_FILE);
   const staleLock = await readIfExists(lockPath);
   if (staleLock === undefined) return false;
   await throwIfHolderAlive(lockPath, staleLock, context);
   if (!(await claimStaleLock(staleLock, context, newLockPath))) return false;
-  // The claim may also succeed because another process has already taken over and deleted its own claim. The lock
-  // file is then different or missing.
+  // The claim also succeeds if another process has already taken over and deleted its own claim.
   if ((await readIfExists(lockPath))?.equals(staleLock) !== true) return false;
   await rename(newLockPath, lockPath);
   return true;
@@ -301,7 +287,6 @@ async function touch(path: string): Promise<void> {
   }
 }
 
-/** Parses a lock file; undefined if it is missing or invalid. */
 function parseLock(bytes: Buffer | undefined): LockContent | undefined {
   const value = tryParseJson(bytes?.toString('utf8'));
   return isLockContent(value) ? value : undefined;
@@ -313,10 +298,7 @@ function isLockContent(value: unknown): value is LockContent {
   return Number.isSafeInteger(pid) && requiredKeys.every((name) => typeof stringFields[name] === 'string');
 }
 
-/**
- * Creates a hard link. Returns false if `linkPath` exists, or if `existingPath` is gone because a process that won
- * the lock has cleaned it up.
- */
+/** Returns false if `linkPath` exists, or if the process that won the lock has deleted `existingPath`. */
 async function tryLink(existingPath: string, linkPath: string): Promise<boolean> {
   try {
     await link(existingPath, linkPath);
@@ -336,7 +318,7 @@ async function readIfExists(path: string): Promise<Buffer | undefined> {
   }
 }
 
-/** Deletes a file, ignoring errors. A file that remains does no harm, and is deleted when the lock is next acquired. */
+/** A file that remains does no harm, and is deleted when the lock is next acquired. */
 async function tryUnlink(path: string): Promise<void> {
   await unlink(path).catch(() => {});
 }

@@ -14,10 +14,7 @@ import { assertSameDirectory, splitDiskPath } from './disk-path.ts';
  */
 export class NodeDisk implements Disk {
   readonly #root: string;
-  /**
-   * Whether this process runs as root in another user's directory. If so, new files are given to that user, who must
-   * be able to read them later.
-   */
+  /** Whether this process runs as root in another user's directory. If so, new files are given to that user. */
   readonly #hasOtherOwner: boolean;
 
   private constructor(root: string, hasOtherOwner: boolean) {
@@ -118,10 +115,7 @@ class NodeDiskFile implements DiskFile {
     await this.#write(this.#fd, position, bytes);
   }
 
-  /**
-   * Uses one `O_DSYNC` write instead of a write and a sync, because each call costs a thread-pool job and a turn of
-   * the event loop.
-   */
+  /** Uses one `O_DSYNC` write: a separate sync would cost another thread-pool job and turn of the event loop. */
   async pwriteDurably(position: number, bytes: Uint8Array): Promise<void> {
     const flags = fs.constants.O_WRONLY | fs.constants.O_DSYNC;
     this.#durableFd ??= await this.#callFsTracked<number>('open', (done) => fs.open(this.#path, flags, done));
@@ -131,7 +125,6 @@ class NodeDiskFile implements DiskFile {
   async #write(fd: number, position: number, bytes: Uint8Array): Promise<void> {
     let bytesWritten = 0;
     while (bytesWritten < bytes.length) {
-      // The kernel may write only part of the data, so continue with the rest. No progress at all is a failure.
       const count = await this.#callFsTracked<number>('write', (done) =>
         fs.write(fd, bytes, bytesWritten, bytes.length - bytesWritten, position + bytesWritten, done),
       );
@@ -161,8 +154,7 @@ class NodeDiskFile implements DiskFile {
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    // Wait for running operations: the kernel may reuse the descriptor for another file, and a pending read would then
-    // read that file.
+    // Wait for running operations: if the kernel reused the descriptor, they would access another file.
     if (this.#pendingOperations > 0) {
       await new Promise<void>((onIdle) => {
         this.#onIdle = onIdle;
@@ -172,8 +164,8 @@ class NodeDiskFile implements DiskFile {
       if (fd !== undefined) await callFsVoid('close', this.#path, (done) => fs.close(fd, done));
   }
 
-  #callFsTracked<T>(verb: string, start: (done: Callback<T>) => void): Promise<T> {
-    return this.#trackOperation(() => callFs(verb, this.#path, start));
+  #callFsTracked<T>(verb: string, invoke: (done: Callback<T>) => void): Promise<T> {
+    return this.#trackOperation(() => callFs(verb, this.#path, invoke));
   }
 
   async #trackOperation<T>(action: () => Promise<T>): Promise<T> {
@@ -190,25 +182,20 @@ class NodeDiskFile implements DiskFile {
 
 type Callback<T> = (error: NodeJS.ErrnoException | null, value: T) => void;
 
-/**
- * Calls a `node:fs` function that has a result, and converts its error to a `RaftError`. `verb` and `path` form the
- * message, as in "Cannot read /data/state".
- */
-function callFs<T>(verb: string, path: string, start: (done: Callback<T>) => void): Promise<T> {
+/** Promisifies a `node:fs` call. `verb` and `path` form the error message, as in "Cannot read /data/state". */
+function callFs<T>(verb: string, path: string, invoke: (done: Callback<T>) => void): Promise<T> {
   return new Promise<T>((done, fail) => {
-    start((error, value) => {
+    invoke((error, value) => {
       if (error) fail(createDiskError(verb, path, error));
       else done(value);
     });
   });
 }
 
-/** Like `callFs`, for a `node:fs` function without a result. */
-function callFsVoid(verb: string, path: string, start: (done: fs.NoParamCallback) => void): Promise<void> {
-  return callFs<void>(verb, path, (done) => start((error) => done(error)));
+function callFsVoid(verb: string, path: string, invoke: (done: fs.NoParamCallback) => void): Promise<void> {
+  return callFs<void>(verb, path, (done) => invoke((error) => done(error)));
 }
 
-/** Runs `action`, and returns undefined if it fails because a file does not exist. */
 async function ignoreMissing<T>(action: () => Promise<T>): Promise<T | undefined> {
   try {
     return await action();
@@ -218,7 +205,7 @@ async function ignoreMissing<T>(action: () => Promise<T>): Promise<T | undefined
   }
 }
 
-/** Calls `makeDirectories`, converting its error to a `RaftError`. Returns the topmost directory that it created, if any. */
+/** Returns the topmost directory that was created, if any. */
 async function createDirectories(absolutePath: string): Promise<string | undefined> {
   try {
     return await makeDirectories(absolutePath);

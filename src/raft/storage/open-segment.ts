@@ -13,10 +13,7 @@ export interface SegmentLimits {
   readonly segmentFillBytes: number;
 }
 
-/**
- * The last segment of the log, which is open for writing. It is preallocated with zeros, because overwriting
- * allocated space is almost twice as fast as growing a file.
- */
+/** The last segment of the log. It is preallocated with zeros: overwriting is almost twice as fast as growing. */
 export class OpenSegment {
   readonly segment: Segment;
   readonly #file: DiskFile;
@@ -37,18 +34,17 @@ export class OpenSegment {
     return created;
   }
 
-  /** Opens the file of `segment`, which must already hold the offsets of the file's entries. */
+  /** Opens the file of `segment`, whose entry offsets must already have been scanned. */
   static async open(disk: Disk, segment: Segment, limits: SegmentLimits): Promise<OpenSegment> {
     const file = requirePresent(await disk.open(segment.path, { create: true }), segment.path);
     return new OpenSegment(segment, file, await file.size(), limits);
   }
 
-  /** Whether the segment's file is still at its path, where the next start looks for it. */
   isStillAtPath(): Promise<boolean> {
     return this.#file.isStillAtPath();
   }
 
-  /** Counts how many of `entries`, from array position `start` on, fit into both this segment and one write of `bytesMax`. */
+  /** Counts how many of `entries`, from position `start` on, fit into this segment and one write of `bytesMax`. */
   countFittingEntries(entries: readonly Entry[], start: number, bytesMax: number): number {
     const freeBytes = this.#limits.segmentBytesMax - this.segment.endOffset;
     let bytes = 0;
@@ -82,7 +78,7 @@ export class OpenSegment {
    */
   async truncateFrom(index: LogIndex, bytesMax: number): Promise<void> {
     while (this.segment.lastIndex >= index) {
-      const tailStartIndex = this.segment.findTailStart(bytesMax);
+      const tailStartIndex = this.segment.findTailStartIndex(bytesMax);
       this.segment.truncateFrom(tailStartIndex > index ? tailStartIndex : index);
       await this.trimDurably();
     }
@@ -106,7 +102,7 @@ export class OpenSegment {
     await this.#file.fdatasync();
   }
 
-  /** Reads bytes of the file. The read starts synchronously, so a later `close` waits for it. */
+  /** The read starts synchronously, so a later `close` waits for it. */
   pread(position: number, length: number): Promise<Uint8Array> {
     return this.#file.pread(position, length);
   }
@@ -116,10 +112,7 @@ export class OpenSegment {
     await this.#file.close();
   }
 
-  /**
-   * Trims preallocated space and closes the file after a clean stop. The trim is not synced: zeros that reappear
-   * after a power loss do no harm.
-   */
+  /** Trims preallocated space and closes the file. No sync: zeros that reappear after a power loss do no harm. */
   async closeCleanly(): Promise<void> {
     await this.#trim();
     await this.#file.close();

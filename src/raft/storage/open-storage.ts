@@ -20,7 +20,7 @@ import { SnapshotFiles } from './snapshots.ts';
 export interface StorageOptions extends DirectoryOptions {
   /** Overrides the limits of `lib/limits.ts` in tests and simulations. */
   readonly limits?: Partial<LogLimits>;
-  /** The highest cluster feature level that this node supports; `LEVEL_MAX` by default. */
+  /** The highest feature level (version of the rules for applying entries) to support. Default: `LEVEL_MAX`. */
   readonly levelMax?: number;
   /** The lock on the data directory, which the store releases when it is closed. Simulated disks need none. */
   readonly lock?: HeldLock | undefined;
@@ -30,10 +30,7 @@ export interface OpenedStorage extends Omit<OpenedStore, 'self' | 'members'> {
   readonly identity: NodeIdentity;
 }
 
-/**
- * Segments are sized so that at least this many fit into the free space. Compaction deletes only entire segments, so
- * a small disk needs short ones.
- */
+/** Compaction deletes only entire segments, so they are sized such that this many fit into the free space. */
 const SEGMENTS_ON_DISK_MIN = 16;
 
 /**

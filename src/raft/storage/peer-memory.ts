@@ -7,7 +7,6 @@ import type { Disk } from './disk.ts';
 import { PEERS_FILE } from './layout.ts';
 import { readSmallFile, replaceFile } from './small-file.ts';
 
-/** How many former members are remembered in addition to the current ones. */
 const FORMER_MEMBERS_MAX = 32;
 
 /**

@@ -70,7 +70,7 @@ export async function recoverLog(
   };
 }
 
-/** Returns the configurations in the log, preceded by the snapshot's configuration if its entry is no longer in the log. */
+/** Returns the log's configurations, preceded by the snapshot's if its entry is no longer in the log. */
 function collectConfigurations(
   { configurations, firstIndex }: ScannedLog,
   snapshot: SnapshotInfo | undefined,
@@ -153,17 +153,13 @@ function getLastTruncatedIndex(scanned: ScannedLog): LogIndex {
 
 const COPY_CHUNK_BYTES = 1024 * 1024;
 
-/** The file to which a torn tail was moved. */
 export interface SavedTail {
   readonly path: string;
   /** The size of the saved tail, without trailing zeros. */
   readonly bytes: number;
 }
 
-/**
- * Moves everything after the last valid frame to a file next to the log, so that nothing is lost. The copy is durable
- * before the log is truncated.
- */
+/** Moves everything after the last valid frame to a separate file, which is durable before the log is truncated. */
 async function quarantineTail(disk: Disk, openSegment: OpenSegment): Promise<SavedTail> {
   const savedTail = await copyTail(disk, openSegment);
   await openSegment.trimDurably();
@@ -198,7 +194,6 @@ async function copyTailBytes(openSegment: OpenSegment, copy: DiskFile): Promise<
   }
 }
 
-/** Returns `<segment>.cut-<n>`, with the first unused n. */
 async function findUnusedTailPath(disk: Disk, segmentPath: string): Promise<string> {
   const names = new Set(await disk.list(LOG_DIRECTORY));
   for (let suffix = 1; ; suffix++) {

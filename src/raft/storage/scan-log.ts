@@ -23,19 +23,17 @@ export interface ScannedLog {
   readonly segments: readonly Segment[];
   /** The index of the first entry, or of the next one if the log is empty. */
   readonly firstIndex: LogIndex;
-  /** The terms of all valid entries. */
   readonly terms: TermRuns;
-  /** The configurations among the valid entries, in log order. */
+  /** In log order. */
   readonly configurations: readonly LoggedConfiguration[];
-  /** The result of scanning the last segment; undefined without segments. */
+  /** Undefined if the log has no segments. */
   readonly lastSegmentScan: ScanResult | undefined;
 }
 
 /**
  * Scans all segments and records the offsets of their entries. The log may overlap `snapshot`, but must not leave a
- * gap after it. Throws `damaged` for any damage except a torn or zero-filled tail of the last segment; the error
- * names the file, the offset, the kind of damage and the commands to run next. Throws `unsupported` for an entry that
- * this version does not support: a node must not vote with a log that it cannot apply.
+ * gap after it. Throws `damaged` for any damage except a torn or zero-filled tail of the last segment. Throws
+ * `unsupported` for an entry from a later version: a node must not vote with a log that it cannot apply.
  */
 export async function scanSegments(
   disk: Disk,
@@ -70,7 +68,7 @@ export async function scanSegments(
   return { segments, firstIndex, terms, configurations, lastSegmentScan };
 }
 
-/** Returns a `TermRun` that starts at `index`, the last index before the log; undefined if that entry's term is not known. */
+/** Returns the term of `index`, the entry just before the log, as a `TermRun`; undefined if it is unknown. */
 function findPrecedingTermRun(index: LogIndex, snapshot: SnapshotInfo | undefined): TermRun | undefined {
   if (index === INDEX_ZERO) return { firstIndex: INDEX_ZERO, term: TERM_ZERO };
   return snapshot?.index === index ? { firstIndex: index, term: snapshot.term } : undefined;
@@ -80,7 +78,6 @@ function describeMissingPrefix(directory: string, firstIndex: LogIndex): string 
   return `The log in ${directory} begins with entry ${firstIndex}, and no intact snapshot has the entries before it.`;
 }
 
-/** Creates the error for a log that is too damaged to start a node with. */
 export function createDamagedLogError(directory: string, message: string): RaftError {
   return new RaftError('damaged', message, {
     suggestions: [
@@ -95,7 +92,7 @@ export function createDamagedLogError(directory: string, message: string): RaftE
 export interface ScanOptions {
   /** The maximum size of one write, and so of a torn tail. */
   readonly batchBytesMax: number;
-  /** The highest cluster feature level that this version supports: see `LEVEL_MAX`. */
+  /** The highest feature level (version of the rules for applying entries) that this node supports. */
   readonly levelMax: number;
 }
 
@@ -103,7 +100,7 @@ interface SegmentScanContext extends ScanOptions {
   readonly segment: Segment;
   readonly terms: TermRuns;
   readonly configurations: LoggedConfiguration[];
-  /** Whether this is the log's last segment, the only one that may end in a torn write. */
+  /** Only the last segment may end in a torn write. */
   readonly segmentPosition: 'last' | 'earlier';
   readonly directory: string;
 }
@@ -121,8 +118,7 @@ async function scanSegment(disk: Disk, context: SegmentScanContext): Promise<Sca
     };
     const visitor: ScanVisitor = {
       frame: (offset, index, frameTerm, commandBytes, bytes, frameStart) => {
-        // Skip valid frames that follow a damaged one: either they are truncated with it as a torn tail, or the start
-        // fails.
+        // Skip valid frames after a damaged one: either they are truncated as a torn tail, or startup fails.
         if (offset !== segment.endOffset || index !== segment.lastIndex + 1 || frameTerm < terms.lastTerm) return;
         if (index > INDEX_MAX || !Number.isSafeInteger(frameTerm)) return;
         segment.append(FRAME_HEADER_BYTES + commandBytes);
@@ -173,7 +169,6 @@ export async function readLastMembers(disk: Disk): Promise<readonly Member[]> {
   return members;
 }
 
-/** Returns the first index of each segment, in order. */
 async function listSegmentFirstIndexes(disk: Disk): Promise<readonly LogIndex[]> {
   return (await disk.list(LOG_DIRECTORY)).map(parseSegmentName).filter((index) => index !== undefined);
 }
@@ -192,8 +187,8 @@ function throwIfDamaged(result: ScanResult, context: SegmentScanContext): void {
     const where = `${directory}/${segment.path} is damaged at offset ${fatalProblem.offset}`;
     throw createDamagedLogError(directory, `${where} (${fatalProblem.kind}): ${fatalProblem.detail}.`);
   }
-  // The scanner accepts terms and indexes that are too large for this node, and the visitor skips such frames. So
-  // also check that the segment ends where the scanner's valid frames end (`keptBytes`).
+  // The scanner accepts frames whose term or index is too large, but `scanSegment` skips them. So also check that the
+  // segment ends where the scanner's valid frames end (`keptBytes`).
   if (!result.fatal && segment.endOffset === result.keptBytes) return;
   const message = `${directory}/${segment.path} is damaged at offset ${segment.endOffset}: the next entry has an invalid index or term.`;
   throw createDamagedLogError(directory, message);

@@ -4,10 +4,7 @@ import { getSegmentPath } from './layout.ts';
 
 const INITIAL_CAPACITY = 64;
 
-/**
- * The in-memory offset table of one log file (segment): where each entry starts. Offsets take 4 bytes each, which
- * suffices because a segment's size limit is far below 4 GiB.
- */
+/** The in-memory offsets of the entries in one log file. 32 bits suffice: a segment stays far below 4 GiB. */
 export class Segment {
   readonly firstIndex: LogIndex;
   readonly path: string;
@@ -30,7 +27,6 @@ export class Segment {
     return this.#endOffset;
   }
 
-  /** Records the frame of the next entry. */
   append(frameBytes: number): void {
     assert(this.#endOffset + frameBytes <= 0xffff_ffff, 'A file of the log would grow beyond 4 GiB');
     if (this.#entryCount === this.#offsets.length) {
@@ -48,11 +44,8 @@ export class Segment {
     this.#entryCount = index - this.firstIndex;
   }
 
-  /**
-   * Returns the log index at which the last `bytesMax` bytes of the segment begin, counting only complete entries.
-   * The last entry is included even if it is larger.
-   */
-  findTailStart(bytesMax: number): LogIndex {
+  /** Returns the first entry that lies within the last `bytesMax` bytes; the last entry if that alone is larger. */
+  findTailStartIndex(bytesMax: number): LogIndex {
     let index = this.lastIndex;
     while (index > this.firstIndex && this.#endOffset - this.getOffset(logIndex(index - 1)) <= bytesMax) {
       index = logIndex(index - 1);

@@ -18,7 +18,6 @@ export interface LogLimits extends SegmentLimits {
   readonly batchBytesMax: number;
 }
 
-/** The initial content of a `SegmentedLog`: its segments (files) in order, the last one open for writing. */
 export interface SegmentedLogInit {
   /** The data directory, as shown in messages. */
   readonly directory: string;
@@ -28,9 +27,8 @@ export interface SegmentedLogInit {
 }
 
 /**
- * The replicated log on disk, in segments. Only the last segment is written, so only it can be torn: earlier ones were
- * trimmed and synced before the next one received an entry. Every method that changes the log resolves when the change
- * is durable.
+ * The replicated log on disk, split into files (segments). Only the last segment is written, so only it can be torn:
+ * earlier ones were trimmed and synced first. Every method that changes the log resolves when the change is durable.
  */
 export class SegmentedLog {
   readonly #disk: Disk;
@@ -70,7 +68,6 @@ export class SegmentedLog {
     return this.#closedSegments.reduce((sum, { endOffset }) => sum + endOffset, this.#openSegment.segment.endOffset);
   }
 
-  /** The term of `lastIndex`. */
   get lastTerm(): Term {
     return this.#terms.lastTerm;
   }
@@ -172,8 +169,7 @@ export class SegmentedLog {
         (await this.#openSegment.isStillAtPath())
       )
         return true;
-      // A file is missing. That is a loss unless this log rolled or removed segments during the check; then check
-      // again.
+      // A file is missing. Check again if this log itself changed its segments during the check.
       if (openSegment === this.#openSegment && removalCountBefore === this.#removalCount) return false;
     }
   }
@@ -184,7 +180,6 @@ export class SegmentedLog {
     else await this.#openSegment.close();
   }
 
-  /** Finishes the open segment and creates the next one, which starts at `firstIndex`. */
   async #rollSegment(firstIndex: LogIndex): Promise<void> {
     const previous = this.#openSegment;
     await previous.trimDurably();
@@ -194,7 +189,6 @@ export class SegmentedLog {
     await previous.close();
   }
 
-  /** Deletes the open segment durably, and opens the one before it. */
   async #dropOpenSegment(): Promise<void> {
     const dropped = this.#openSegment;
     this.#openSegment = await OpenSegment.open(
@@ -208,7 +202,7 @@ export class SegmentedLog {
     await this.#disk.fsyncDir(LOG_DIRECTORY);
   }
 
-  /** Reads and verifies entries from the segment that contains `from`. Empty if entries were removed during the read. */
+  /** Reads and verifies entries of one segment. Returns none if entries were removed during the read. */
   async #readSegment(from: LogIndex, bytesMax: number, entriesMax: number): Promise<readonly Entry[]> {
     const segment = this.#findSegment(from);
     const startOffset = segment.getOffset(from);

@@ -3,10 +3,7 @@ import { RaftError } from '../../lib/errors.ts';
 import type { Disk } from './disk.ts';
 import { getParentDirectory } from './disk-path.ts';
 
-/**
- * Replaces a file durably and atomically: after a power loss, the file has either the old or the new content. Syncs
- * the new content before the rename, and syncs the rename before it resolves.
- */
+/** Replaces a file durably and atomically: after a power loss, it has either the old or the new content. */
 export async function replaceFile(disk: Disk, path: string, bytes: Uint8Array): Promise<void> {
   const temporaryPath = `${path}.new`;
   const file = requirePresent(await disk.open(temporaryPath, { create: true }), temporaryPath);

@@ -18,10 +18,7 @@ import {
 } from './layout.ts';
 import type { HeldLock } from './lock.ts';
 
-/**
- * A snapshot file is synced each time this many bytes have been written, so that a sync of the log never waits behind
- * more snapshot data than that.
- */
+/** Snapshot files are synced this often, so that a sync of the log never waits behind much snapshot data. */
 const SYNC_INTERVAL_BYTES = 4 * 1024 * 1024;
 
 /** How much `scrub` reads between two pauses. */
@@ -50,7 +47,6 @@ export class SnapshotFiles implements SnapshotStore {
     return undefined;
   }
 
-  /** Returns the metadata of a leader's snapshot whose installation was interrupted by a crash, if there is one. */
   async findInterruptedInstall(): Promise<SnapshotInfo | undefined> {
     const names = await this.#disk.list(SNAPSHOT_DIRECTORY);
     const index = names.map(parseInstallingName).find((parsedIndex) => parsedIndex !== undefined);
@@ -100,6 +96,7 @@ export class SnapshotFiles implements SnapshotStore {
       const indexes = await this.#listIndexes();
       const retainCount = options.kept();
       for (const oldIndex of indexes.slice(0, -retainCount)) await this.#disk.unlink(getSnapshotPath(oldIndex));
+      // `coveredThrough` is the index of the oldest retained snapshot.
       return { bytes: fileBytes, coveredThrough: indexes.at(-retainCount) ?? INDEX_ZERO };
     });
   }
@@ -116,7 +113,7 @@ export class SnapshotFiles implements SnapshotStore {
     });
   }
 
-  /** Finishes a transfer from the leader: syncs and verifies the file. Deletes it and returns undefined if it is damaged. */
+  /** Finishes a transfer from the leader. Deletes the file and returns undefined if it is damaged. */
   async received(index: LogIndex): Promise<SnapshotInfo | undefined> {
     return await this.#trackWrite(async () => {
       const path = getIncomingSnapshotPath(index);
@@ -128,8 +125,7 @@ export class SnapshotFiles implements SnapshotStore {
       }
       const info = await this.#readFile(path, checkSnapshot);
       if (info?.index === index) {
-        // Rename the file, so that a transfer from the next leader cannot overwrite or delete it before it is
-        // installed.
+        // Rename it, so that a transfer from the next leader cannot overwrite or delete it before it is installed.
         await this.#disk.rename(path, getReceivedSnapshotPath(index));
         return info;
       }
@@ -144,7 +140,7 @@ export class SnapshotFiles implements SnapshotStore {
     await Promise.allSettled(this.#pendingWrites);
   }
 
-  /** Writes and syncs a snapshot file, then reads it back to verify it. Returns its size. */
+  /** Returns the size of the file. */
   async #writeAndVerify(path: string, chunks: Iterable<Uint8Array>, pause: SaveOptions['pause']): Promise<number> {
     await this.#createDirectory();
     const file = await this.#openOrCreate(path);
@@ -180,10 +176,7 @@ export class SnapshotFiles implements SnapshotStore {
     }
   }
 
-  /**
-   * Calls `action` with a function that reads the file. Returns undefined if the file is missing or `action` throws
-   * `damaged`, as for an unreadable sector.
-   */
+  /** Returns undefined if the file is missing, or if `action` throws `damaged`, as for an unreadable sector. */
   async #readFile<T>(
     path: string,
     action: (read: (position: number, length: number) => Promise<Uint8Array>) => Promise<T>,
@@ -200,7 +193,7 @@ export class SnapshotFiles implements SnapshotStore {
     }
   }
 
-  /** Creates the directory if needed, and deletes partial snapshots from earlier transfers, which may have filled the disk. */
+  /** Deletes the partial snapshots of earlier transfers, which may have filled the disk. */
   async #deleteIncomingFiles(): Promise<void> {
     await this.#createDirectory();
     for (const name of await this.#disk.list(SNAPSHOT_DIRECTORY))
@@ -226,7 +219,6 @@ export class SnapshotFiles implements SnapshotStore {
   }
 }
 
-/** Writes a chunk, and syncs the file if the chunk crosses a multiple of `SYNC_INTERVAL_BYTES`. */
 async function writeChunk(file: DiskFile, offset: number, bytes: Uint8Array): Promise<void> {
   await file.pwrite(offset, bytes);
   const end = offset + bytes.length;

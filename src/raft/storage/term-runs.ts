@@ -2,7 +2,7 @@ import { assert, requirePresent } from '../../lib/assert.ts';
 import type { TermRun } from '../core/log.ts';
 import { type LogIndex, TERM_ZERO, type Term } from '../model/brands.ts';
 
-/** The terms of all entries in a log, run-length encoded: one `TermRun` for each range of entries with the same term. */
+/** The terms of all entries in a log, run-length encoded. */
 export class TermRuns {
   readonly #runs: TermRun[];
 
@@ -38,7 +38,6 @@ export class TermRuns {
     return requirePresent(this.#runs[low - 1], `term of entry ${index}`).term;
   }
 
-  /** Returns a copy of the runs, in log order. */
   list(): readonly TermRun[] {
     return [...this.#runs];
   }

@@ -4,13 +4,9 @@
 import type { Member } from '../model/configuration.ts';
 import type { Hello, RememberedPeer } from '../ports.ts';
 
-/** The decision whether to accept messages from another node. */
 export type Admission =
   | { readonly type: 'admitted' }
-  /**
-   * No decision yet: this node must first probe the sender's address, or catch up with the configuration. The sender
-   * must retry.
-   */
+  /** No decision yet: this node must first probe the sender's address, or update its configuration. */
   | { readonly type: 'unclear'; readonly reason: string }
   | { readonly type: 'refused'; readonly problem: AdmissionProblem; readonly reason: string };
 
@@ -32,25 +28,23 @@ export function isDataLoss(problem: unknown): problem is 'replaced' | 'outdated'
   return problem === 'replaced' || problem === 'outdated';
 }
 
-/** What this node knows about itself, the sender and the message when it decides on admission. */
 export interface AdmissionContext {
-  /** This node's hello. */
   readonly selfHello: Hello;
-  /** The cluster's feature level as of this node's last applied entry. The sender's version must support it. */
+  /** The version of the rules by which the cluster applies entries. The sender must support it. */
   readonly clusterLevel: number;
   /** The member that has the sender's id in the current configuration; undefined if there is none. */
   readonly member: Member | undefined;
   /** What this node has recorded from the sender's earlier hellos. */
   readonly remembered: RememberedPeer | undefined;
   /**
-   * Which process responded when this node probed the sender's address: `it` (the sender itself) or `another process`
-   * with the same node id. Undefined if none has. No response proves nothing: the real member may be behind a
-   * partition, while the sender runs on a copy of its data.
+   * Who responded when this node probed the sender's address: the sender (`it`), or `another process` with the same
+   * node id. Undefined if nobody has, which proves nothing: the real member may be behind a partition, while the
+   * sender runs on a copy of its data.
    */
   readonly processAtAddress: 'it' | 'another process' | undefined;
   /** Whether only a leader sends this type of message. */
   readonly isFromLeader: boolean;
-  /** Whether the message is a response to this node's request, and so would count as the vote or acknowledgement of `member`. */
+  /** Whether the message is a response, and so would count as the vote or acknowledgement of `member`. */
   readonly isResponse: boolean;
 }
 
@@ -114,10 +108,7 @@ export function hasOtherIncarnation(
   return (member?.incarnation ?? remembered?.incarnation ?? hello.incarnation) !== hello.incarnation;
 }
 
-/**
- * Whether the sender has rejoined under its old id with a new data directory, in a membership change that this node
- * has not committed yet.
- */
+/** Whether the sender rejoined with a new data directory, in a change that this node has not committed yet. */
 export function hasRejoined(
   hello: Hello,
   context: Pick<AdmissionContext, 'selfHello' | 'member' | 'remembered'>,

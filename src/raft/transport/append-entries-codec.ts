@@ -10,7 +10,7 @@ import type { Entry } from '../model/entry.ts';
 
 const UINT64_BYTES = 8;
 
-/** Encodes the numeric fields of an AppendEntries. The entries are sent separately, and the leader is implied by the sender. */
+/** Encodes the numeric fields. The entries are sent separately, and the leader is implied by the sender. */
 export function encodeAppendHeader(message: AppendEntries): Uint8Array {
   const bytes = allocateUnsafe(4 * UINT64_BYTES);
   setUint64(bytes, 0, message.term);
@@ -20,7 +20,7 @@ export function encodeAppendHeader(message: AppendEntries): Uint8Array {
   return bytes;
 }
 
-/** Rebuilds an AppendEntries from its encoded header and its entries. Returns undefined if the bytes are malformed. */
+/** Returns undefined if the bytes are malformed. */
 export function decodeAppendHeader(
   bytes: Uint8Array,
   leaderId: NodeId,
@@ -46,10 +46,7 @@ export function decodeAppendHeader(
   };
 }
 
-/**
- * Whether a response is a successful AppendEntries response without the optional fields that report the follower's
- * load, so that only its term must be sent.
- */
+/** Whether a response is an AppendEntries success with no apply backlog or disk space to report, only a term. */
 export function isPlainSuccess(response: Response | null): response is AppendEntriesResponse {
   return (
     response?.type === 'appendEntriesResponse' &&
@@ -65,7 +62,7 @@ export function encodeAppendSuccess(response: AppendEntriesResponse): Uint8Array
   return bytes;
 }
 
-/** Decodes a successful AppendEntries response. Returns undefined if the bytes are malformed. */
+/** Returns undefined if the bytes are malformed. */
 export function decodeAppendSuccess(bytes: Uint8Array): AppendEntriesResponse | undefined {
   const responseTerm = getUint64(bytes, 0);
   if (bytes.length !== UINT64_BYTES || responseTerm > Number.MAX_SAFE_INTEGER) return undefined;

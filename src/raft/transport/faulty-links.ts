@@ -4,10 +4,7 @@ import type { Dial } from './wire.ts';
 
 type TimerClock = Pick<Clock, 'nowMs' | 'after'>;
 
-/**
- * Injects partitions and delays into the connections that a node opens, for tests. Faults on incoming connections are
- * injected by the peers that opened them.
- */
+/** Injects partitions and delays into a node's outgoing connections, for tests. Its peers do so for incoming ones. */
 export class FaultyLinks {
   readonly #clock: TimerClock;
   readonly #oneWayLinks = new Set<OneWayLink>();
@@ -19,7 +16,7 @@ export class FaultyLinks {
 
   setFaults(faults: LinkFaults): void {
     this.#faults = faults;
-    for (const direction of this.#oneWayLinks) direction.deliverDue();
+    for (const link of this.#oneWayLinks) link.deliverDue();
   }
 
   isBlocked(from: string, to: string): boolean {
@@ -34,9 +31,9 @@ export class FaultyLinks {
       const stream = dial(url, {
         onData: (bytes) => inbound.send(bytes.length, () => events.onData(bytes)),
         onClose: () => {
-          for (const direction of [outbound, inbound]) {
-            this.#oneWayLinks.delete(direction);
-            direction.close();
+          for (const link of [outbound, inbound]) {
+            this.#oneWayLinks.delete(link);
+            link.close();
           }
           events.onClose();
         },
@@ -55,9 +52,9 @@ export class FaultyLinks {
   }
 
   #createOneWayLink(isBlockedNow: () => boolean): OneWayLink {
-    const direction = new OneWayLink(this.#clock, { isBlocked: isBlockedNow, delayMs: () => this.#faults.delayMs });
-    this.#oneWayLinks.add(direction);
-    return direction;
+    const link = new OneWayLink(this.#clock, { isBlocked: isBlockedNow, delayMs: () => this.#faults.delayMs });
+    this.#oneWayLinks.add(link);
+    return link;
   }
 }
 
@@ -88,7 +85,6 @@ class OneWayLink {
     this.deliverDue();
   }
 
-  /** Delivers the packets whose delay has passed, unless the link is blocked. */
   deliverDue(): void {
     this.#stopTimer();
     for (;;) {

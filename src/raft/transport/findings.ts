@@ -10,16 +10,15 @@ import type { Comparison, Hello, TransportHandlers } from '../ports.ts';
 import { type Admission, isDataLoss } from './admission.ts';
 
 /**
- * Returns the finding to send to a peer with the next greeting (the periodic probe); undefined if there is nothing to
- * report. `complete` is sent only to a peer that still waits for confirmation that it has lost no data
- * (`isUnproven`).
+ * Returns the finding to send to a peer, if any. `complete` goes only to a peer that still waits for confirmation
+ * that it has lost no data (`isUnproven`).
  */
 export function toDataFinding(hello: Hello, admission: Admission): Finding | undefined {
   if (admission.type === 'admitted') return hello.isUnproven === true ? 'complete' : undefined;
   return admission.type === 'refused' && isDataLoss(admission.problem) ? admission.problem : undefined;
 }
 
-/** Returns the finding that a peer's hello carries, if it is about this process and not an earlier process of this node. */
+/** Returns the finding in a peer's hello, unless it is about an earlier process (`run`) of this node. */
 export function findComparisonAboutSelf({ comparison }: Hello, selfHello: Hello): Comparison | undefined {
   return comparison?.run === selfHello.run ? comparison : undefined;
 }
@@ -57,16 +56,13 @@ export class DataFindings {
    */
   reportComplete(peerHello: Hello, voters?: VoterGroups): void {
     this.#deferred.delete(peerHello.id);
-    // If `voters` includes a node with a deferred `replaced` finding, they may be the voters of another cluster, in
-    // which this node's vote must not count. So do not pass them on.
+    // If a voter's `replaced` finding is deferred, `voters` may be those of another cluster, in which this node's
+    // vote must not count.
     const isDisputed = voters?.flat().some((id) => this.#deferred.has(id)) === true;
     this.#options.report(peerHello.id, 'complete', isDisputed ? {} : { voters });
   }
 
-  /**
-   * Reports, or defers, a peer's finding that this node has lost data. `asOf` is the peer's commit index when it made
-   * the finding.
-   */
+  /** Reports, or defers, a peer's finding that this node has lost data. `asOf` is the peer's commit index. */
   reportLoss(peerHello: Hello, finding: Exclude<Finding, 'complete'>, asOf: LogIndex | undefined): void {
     const { report, isMember, isSoleQuorum, onDeferred } = this.#options;
     if (finding === 'outdated' || isMember(peerHello) || isSoleQuorum()) return report(peerHello.id, finding, { asOf });

@@ -4,7 +4,7 @@ import { buildErrorResponse, type RouteRequest, type RouteResponse } from '../..
 import { type NodeId, parseNodeId } from '../model/brands.ts';
 import type { LocalIdentity } from '../ports.ts';
 
-/** Returns a rejection if a request comes from a member that runs the first release (data format 1), otherwise undefined. */
+/** Returns a rejection if a request comes from a member that runs the first release (data format 1). */
 export type Format1PeerGuard = (request: RouteRequest) => RouteResponse | undefined;
 
 /**

@@ -1,5 +1,4 @@
-// Encodes and validates the hello: the handshake header, sent with each message, that identifies a node and the state
-// of its data.
+// Encodes and validates the hello: the header of each message that identifies a node and the state of its data.
 
 import type { IncomingHttpHeaders } from 'node:http';
 import { INDEX_MAX, MEMBERS_MAX } from '../../lib/limits.ts';
@@ -10,7 +9,7 @@ import { parseNodeId } from '../model/brands.ts';
 import type { Hello } from '../ports.ts';
 import { isDataLoss } from './admission.ts';
 
-/** The maximum length of each string in a hello. It is limited because rejection messages quote these strings. */
+/** The strings in a hello are limited because rejection messages quote them. */
 export const HELLO_TEXT_LENGTH_MAX = 256;
 
 /** The maximum length of the member list in `Hello.group`, the summary of the sender's cluster. */
@@ -24,13 +23,13 @@ export function encodeHello(hello: Hello): string {
   );
 }
 
-/** Parses the hello in a message's headers. Returns undefined if it is missing or malformed. */
+/** Returns undefined if the header is missing or malformed. */
 export function parseHelloHeader(headers: IncomingHttpHeaders): Hello | undefined {
   const text = headers[HEADERS.hello];
   return typeof text === 'string' ? parseHello(text) : undefined;
 }
 
-/** Parses a hello from JSON. Returns undefined if it is malformed. */
+/** Returns undefined if the JSON is malformed. */
 export function parseHello(text: string): Hello | undefined {
   try {
     const hello: Hello = JSON.parse(text);

@@ -38,16 +38,11 @@ import type { Wire, WireMessage, WireReply } from './wire.ts';
 
 const LOST_REPLY: WireReply = { type: 'lost', hello: undefined };
 
-/** The start of the error message for a refused request. */
 const REFUSAL_PREFIX = 'This node refuses messages from the sender: ';
 
-/**
- * The maximum number of connection pools. Non-members name their own addresses, so the number would otherwise be
- * unbounded. At the limit, all pools are closed.
- */
+/** Non-members name their own addresses, so the number of connection pools must be bounded. */
 const POOLS_MAX = 2 * MEMBERS_MAX;
 
-/** The connection pool for one address, and its number of requests in flight. */
 interface PeerPool {
   readonly pool: Pool;
   inFlightCount: number;
@@ -108,7 +103,7 @@ export class HttpWire implements Wire {
     return peerPool;
   }
 
-  /** Encodes a hello, with a cache: the hello is sent with every message, but changes only about once a second. */
+  /** The hello is sent with every message, but changes only about once a second. */
   #encodeHelloCached(hello: Hello): string {
     if (this.#cachedHello?.hello !== hello) this.#cachedHello = { hello, text: encodeHello(hello) };
     return this.#cachedHello.text;
@@ -131,10 +126,8 @@ function parseReply(outcome: ExchangeResult, message: Request | null): WireReply
   return response === undefined ? { type: 'lost', hello } : { type: 'answered', hello, response };
 }
 
-/** Handles a message from another node. */
 export type WireMessageHandler = (wireMessage: WireMessage, reply: (reply: WireReply) => void) => void;
 
-/** Creates the routes that other nodes call. */
 export function createPeerRoutes(
   id: NodeId,
   receive: WireMessageHandler,
@@ -177,7 +170,7 @@ export function createIdRoute(id: NodeId): Route {
   };
 }
 
-/** Builds the response with the node's id. It must not be cached: another process may take over the address at any time. */
+/** The response must not be cached: another process may take over the address at any time. */
 function buildIdResponse(id: NodeId): RouteResponse {
   return { status: 200, contentType: TEXT_CONTENT_TYPE, body: id, headers: { 'cache-control': 'no-store' } };
 }

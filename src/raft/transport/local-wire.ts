@@ -5,10 +5,7 @@ import type { Wire, WireMessage, WireReply } from './wire.ts';
 
 const LOST_REPLY: WireReply = { type: 'lost', hello: undefined };
 
-/**
- * Carries one message between two addresses by calling `arrive` asynchronously. A simulated network may delay, repeat
- * or drop the call.
- */
+/** Delivers one message by calling `arrive` later. A simulated network may delay, repeat or drop the call. */
 export type DeliverMessage = (from: string, to: string, arrive: () => void) => void;
 
 type WireMessageHandler = (wireMessage: WireMessage, reply: (reply: WireReply) => void) => void;
@@ -28,7 +25,6 @@ export class LocalNetwork {
     this.#deliver = deliver;
   }
 
-  /** Delivers the messages for this address to `receive`, until `disconnect`. */
   connect(address: string, receive: WireMessageHandler): void {
     this.#receivers.set(address, receive);
   }

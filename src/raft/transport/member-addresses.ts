@@ -13,13 +13,9 @@ import type { AdmissionContext } from './admission.ts';
 /** Who responded at a sender's address: the sender (`it`), or another process of the same node. */
 type ProcessAtAddress = NonNullable<AdmissionContext['processAtAddress']>;
 
-/**
- * Sends a greeting (a message with only a hello) to an address. The callback gets the responder's hello, or undefined
- * if no Raft node responds there.
- */
+/** Sends a greeting (only a hello) to an address. `onResult` gets the responder's hello, or undefined if none. */
 export type Greet = (to: PeerAddress, onResult: (hello: Hello | undefined) => void) => void;
 
-/** A member's move from its configured address to a new one. */
 export interface AddressMove {
   readonly from: string | null;
   readonly to: string;
@@ -27,10 +23,7 @@ export interface AddressMove {
 
 /** How to treat a process that does not respond at its address in the configuration. */
 export interface AddressProbeOptions {
-  /**
-   * Whether the operator or an election confirms that the node has moved. Otherwise, the process may be running on a
-   * copy of the data.
-   */
+  /** Whether the operator or an election confirms the move. If not, the process may run on a copy of the data. */
   readonly isMoveConfirmed: boolean;
   /** Called if the process responds at another address, but nothing confirms the move. */
   onUnconfirmedMove(move: AddressMove): void;
@@ -56,7 +49,7 @@ export class MemberAddresses {
     return { id: member.id, url: this.getUrl(member) ?? undefined };
   }
 
-  /** Returns which process responded when the address of the sender `runId` was probed; undefined if that is not known yet. */
+  /** Returns who responded at the address of the sender `runId`; undefined if that is not known yet. */
   getProbeResult(runId: string): ProcessAtAddress | undefined {
     const result = this.#probeResults.get(runId);
     return result === 'asked' ? undefined : result;
@@ -71,10 +64,7 @@ export class MemberAddresses {
     this.#probeResults.delete(runId);
   }
 
-  /**
-   * Discards all probe results, and the moves of members whose configured address has changed: the configuration
-   * takes precedence.
-   */
+  /** Discards all probe results, and the moves that a new address in the configuration has superseded. */
   setMembers(members: ReadonlyMap<NodeId, Member>): void {
     this.#probeResults.clear();
     for (const [id, { from }] of this.#moves) if (members.get(id)?.url !== from) this.#moves.delete(id);
@@ -114,7 +104,7 @@ export class MemberAddresses {
     });
   }
 
-  /** Stores a probe result. If the node did not respond, stores nothing, so that its next message starts another probe. */
+  /** Stores nothing if the node did not respond, so that its next message starts another probe. */
   #recordResult(runId: string, result: ProcessAtAddress | undefined): void {
     if (result === undefined) this.#probeResults.delete(runId);
     else this.#probeResults.set(runId, result);
@@ -133,8 +123,7 @@ export function collectOperatorMoves(
   return new Map(moves);
 }
 
-/** This node's details, for the warning that others cannot reach it at its address. */
-export interface UnreachableNode {
+export interface UnreachableSelf {
   readonly id: NodeId;
   readonly url: string;
   /** The base URL on which the node listens; undefined if it does not listen. */
@@ -143,11 +132,11 @@ export interface UnreachableNode {
   readonly dataDir?: string | undefined;
   /** This node's certificate files, to name in the suggested command. Undefined without TLS. */
   readonly certificate?: readonly string[] | undefined;
-  /** Whether the other nodes are a majority without this one, so that a leader can change its address. */
+  /** With a majority, the other nodes can elect a leader and change this node's address. */
   readonly haveOthersMajority: boolean;
 }
 
-/** Returns the warning that other nodes cannot reach this node at its address, with the command that corrects it. */
+/** Returns the warning that peers cannot reach this node at its address, with the command that corrects it. */
 export function describeUnreachableSelf({
   id,
   url,
@@ -155,7 +144,7 @@ export function describeUnreachableSelf({
   dataDir,
   certificate,
   haveOthersMajority,
-}: UnreachableNode): string {
+}: UnreachableSelf): string {
   const listenUrl = listensAt ?? url;
   const port = listenUrl.slice(listenUrl.lastIndexOf(':') + 1);
   const scheme = listenUrl.slice(0, listenUrl.indexOf(':'));
@@ -169,7 +158,7 @@ export function describeUnreachableSelf({
   return `${problem}. If it has moved, and this is no copy of it, correct its address: raft config add ${id}=${suggestedUrl} --server ${serverFlagUrl}${formatTlsFlag(certificate)}`;
 }
 
-/** Returns the warning about a member that sends from a new address although nothing confirms that it has moved. */
+/** Returns the warning about a member that sends from a new address without a confirmed move. */
 export function describeUnconfirmedMove(id: NodeId, { from, to }: AddressMove, dataDir: string | undefined): string {
   const problem = `Node ${id} sends messages from ${to}, but its known address is ${from}, where nothing answers. Its messages are ignored.`;
   return dataDir === undefined ? problem : `${problem} If it has moved, ${suggestRestartWithMove(dataDir, id, to)}`;

@@ -1,4 +1,6 @@
-// Encodes and decodes Raft RPCs in the JSON format of peterbourgon/raft.
+// Encodes and decodes Raft RPCs in the JSON format of peterbourgon/raft, a Go library. `conflict_index`,
+// `conflict_term`, `leadership_transfer`, `removed_at`, `unapplied` and `spare_bytes` are additions, which it
+// ignores.
 
 import { assertNever } from '../../lib/assert.ts';
 import { isObjectOrArray } from '../../lib/json.ts';
@@ -9,12 +11,7 @@ import type { Entry } from '../model/entry.ts';
 
 export type RequestType = Request['type'];
 
-/**
- * Encodes the body of a request in the JSON format of peterbourgon/raft: the field order, the number format and the
- * final line feed are those of Go's `json.Encoder`. `conflict_index`, `conflict_term`, `leadership_transfer`,
- * `removed_at`, `unapplied` and `spare_bytes` are this project's additions to requests and responses, which
- * peterbourgon/raft ignores.
- */
+/** The field order, the number format and the final line feed are those of Go's `json.Encoder`. */
 export function encodeRequest(request: Request): Buffer {
   switch (request.type) {
     case 'requestVote':
@@ -52,7 +49,7 @@ export function encodeRequest(request: Request): Buffer {
   }
 }
 
-/** Encodes an entry as JSON. An empty command is omitted, as in peterbourgon/raft, whose field is marked `omitempty`. */
+/** An empty command is omitted, as by Go's `omitempty`. */
 function encodeEntry({ index, term: entryTerm, command }: Entry): string {
   const head = `{"index":${index},"term":${entryTerm}`;
   return command.length === 0 ? `${head}}` : `${head},"command":"${toBase64(command)}"}`;
@@ -116,31 +113,27 @@ export function createEmptyResponse(type: RequestType): Response {
   }
 }
 
-/** The fields of a JSON object. */
-type Fields = Readonly<Record<string, unknown>>;
+type JsonObject = Readonly<Record<string, unknown>>;
 
 /** Thrown for an invalid body. It is always caught in this file. */
 class MalformedMessage extends Error {
   override readonly name = 'MalformedMessage';
 }
 
-/**
- * Matches the sender's id in a request, so that it can be quoted before parsing. Go writes ids as JSON numbers up to
- * 2^64-1, which `JSON.parse` would round.
- */
+/** Finds the sender's id, to quote it: Go writes ids as numbers up to 2^64-1, which `JSON.parse` would round. */
 const SENDER_ID_PATTERN = /"(candidate_id|leader_id)"\s*:\s*([0-9]+)/;
 
-/** Decodes the body of a request. Returns undefined if it is malformed. */
+/** Returns undefined if the body is malformed. */
 export function decodeRequest(type: RequestType, body: Uint8Array): Request | undefined {
   return decodeJsonBody(body, (fields) => parseRequest(type, fields));
 }
 
-/** Decodes the body of the response to a request of the given type. Returns undefined if it is malformed. */
+/** `type` is that of the request. Returns undefined if the body is malformed. */
 export function decodeResponse(type: RequestType, body: Uint8Array): Response | undefined {
   return decodeJsonBody(body, (fields) => parseResponse(type, fields));
 }
 
-function decodeJsonBody<T>(body: Uint8Array, parse: (fields: Fields) => T): T | undefined {
+function decodeJsonBody<T>(body: Uint8Array, parse: (fields: JsonObject) => T): T | undefined {
   // `latin1` is enough, because all names and values of the protocol are ASCII.
   const text = Buffer.from(body.buffer, body.byteOffset, body.length).toString('latin1');
   try {
@@ -151,7 +144,7 @@ function decodeJsonBody<T>(body: Uint8Array, parse: (fields: Fields) => T): T | 
   }
 }
 
-function parseRequest(type: RequestType, fields: Fields): Request {
+function parseRequest(type: RequestType, fields: JsonObject): Request {
   switch (type) {
     case 'requestVote': {
       const isTransfer = fields.leadership_transfer === true;
@@ -186,7 +179,7 @@ function parseRequest(type: RequestType, fields: Fields): Request {
   }
 }
 
-function parseCandidateFields(fields: Fields) {
+function parseCandidateFields(fields: JsonObject) {
   return {
     candidateId: requireNodeId(fields, 'candidate_id'),
     lastLogIndex: requireIndex(fields, 'last_log_index'),
@@ -194,7 +187,7 @@ function parseCandidateFields(fields: Fields) {
   };
 }
 
-/** Parses the entries of an AppendEntries. Accepts `null`, which is how Go writes a nil slice. */
+/** Accepts `null`, which is how Go writes a nil slice. */
 function parseEntries(value: unknown): readonly Entry[] {
   if (value === null) return [];
   if (!Array.isArray(value)) throw new MalformedMessage('entries is not a list');
@@ -224,7 +217,7 @@ function decodeBase64(value: unknown): Uint8Array {
   return new Uint8Array(buffer, byteOffset, length);
 }
 
-function parseResponse(type: RequestType, fields: Fields): Response {
+function parseResponse(type: RequestType, fields: JsonObject): Response {
   const termField = { term: requireTerm(fields, 'term') };
   switch (type) {
     case 'requestVote':
@@ -252,7 +245,7 @@ function parseResponse(type: RequestType, fields: Fields): Response {
   }
 }
 
-function parseAppendResult(fields: Fields): Omit<AppendEntriesResponse, 'type' | 'term'> {
+function parseAppendResult(fields: JsonObject): Omit<AppendEntriesResponse, 'type' | 'term'> {
   const success = requireBoolean(fields, 'success');
   // For flow control: the follower's count of unapplied entries, and its free disk space for entries.
   const followerLoad = {
@@ -264,38 +257,37 @@ function parseAppendResult(fields: Fields): Omit<AppendEntriesResponse, 'type' |
   return { success, ...followerLoad, conflict: { index: requireIndex(fields, 'conflict_index'), ...conflictTerm } };
 }
 
-function requireObject(value: unknown): Fields {
+function requireObject(value: unknown): JsonObject {
   if (isObjectOrArray(value)) return value;
   throw new MalformedMessage('not an object');
 }
 
-function requireTerm(fields: Fields, name: string): Term {
+function requireTerm(fields: JsonObject, name: string): Term {
   return term(requireInteger(fields, name, Number.MAX_SAFE_INTEGER));
 }
 
-function requireIndex(fields: Fields, name: string): LogIndex {
+function requireIndex(fields: JsonObject, name: string): LogIndex {
   return logIndex(requireInteger(fields, name, INDEX_MAX));
 }
 
-function requireInteger(fields: Fields, name: string, max: number): number {
+function requireInteger(fields: JsonObject, name: string, max: number): number {
   const value = fields[name];
   if (typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= max) return value;
   throw new MalformedMessage(`${name} is not an integer from 0 to ${max}`);
 }
 
-function requireBoolean(fields: Fields, name: string): boolean {
+function requireBoolean(fields: JsonObject, name: string): boolean {
   const value = fields[name];
   if (typeof value === 'boolean') return value;
   throw new MalformedMessage(`${name} is not a boolean`);
 }
 
-function requireNodeId(fields: Fields, name: string): NodeId {
+function requireNodeId(fields: JsonObject, name: string): NodeId {
   const id = parseNodeId(String(fields[name]));
   if (id === undefined) throw new MalformedMessage(`${name} is not an integer from 1 to 2^64-1`);
   return id;
 }
 
-/** Returns the id of the leader or candidate that a request names as its sender. */
 export function getSenderId(message: Request): NodeId {
   switch (message.type) {
     case 'appendEntries':

@@ -41,14 +41,13 @@ import { ReachabilityTracker } from './reachability.ts';
 import { SelfAddressChecker, SelfHelloCache } from './self-identity.ts';
 import type { Wire, WireMessage, WireReply } from './wire.ts';
 
-/** How often nodes exchange greetings. */
 const GREETING_INTERVAL_MS = 1_000;
 
 /** The greeting interval during `STARTUP_PERIOD_MS`, as long as some peer has not admitted this node. */
 const STARTUP_GREETING_INTERVAL_MS = 100;
 const STARTUP_PERIOD_MS = 5_000;
 
-/** The time after startup during which unconfirmed moves are not logged, because a leader may still send the new addresses. */
+/** Unconfirmed moves are not logged this soon after startup, because a leader may still send the new addresses. */
 const NEW_ADDRESSES_GRACE_MS = 10_000;
 
 export interface PeerTransportOptions extends NetworkNode {
@@ -73,7 +72,6 @@ export interface PeerTransportOptions extends NetworkNode {
   isRefused?(url: string): boolean;
 }
 
-/** What this node knows about another member. */
 interface Peer {
   readonly member: Member;
   /** Whether the peer has accepted a message from this node. */
@@ -84,7 +82,6 @@ interface Peer {
   otherClusterSize: number;
 }
 
-/** The fields of a `Peer` that are needed to compare this cluster with another one. */
 interface PeerSummary {
   readonly member: Member;
   readonly admitsThisNode: boolean;
@@ -121,7 +118,7 @@ export class PeerTransport implements Transport {
     this.#findings = new DataFindings({
       report: (...finding) => this.#handlers?.compared(...finding),
       isMember: (hello) => this.#peers.has(hello.id) && !hasOtherIncarnation(hello, this.#getPeerContext(hello)),
-      isSoleQuorum: () => options.isQuorum((each) => each === self.id),
+      isSoleQuorum: () => options.isQuorum((voterId) => voterId === self.id),
       // Warn only if this node is an initial member, which its null `incarnation` in the configuration shows.
       onDeferred: (reporterId) =>
         this.#selfMember?.incarnation === null && this.#warnOnce(describeDeferredFinding(reporterId)),
@@ -188,7 +185,7 @@ export class PeerTransport implements Transport {
     return member && this.#addresses.getUrl(member);
   }
 
-  /** Checks whether `node` has claimed that this node's data directory was replaced, in a finding that is still deferred. */
+  /** Finds a deferred claim by `node` that this node's data directory was replaced. */
   readonly findDispute: DataFindings['findDeferred'] = (node) => this.#findings.findDeferred(node);
 
   links(): readonly LinkStats[] {
@@ -218,7 +215,7 @@ export class PeerTransport implements Transport {
       this.#warnOnce(`Refused a message: ${reason}.`);
       return reply({ type: 'refused', hello: selfHello, problem: 'foreign', reason });
     }
-    // This is the greeting that `SelfAddressChecker` sent to this node's address.
+    // This node has greeted itself, to check its own address (`SelfAddressChecker`).
     if (hello.run === selfHello.run && message === null)
       return reply({ type: 'answered', hello: selfHello, response: null });
     const isFromLeader = message === null ? wireMessage.isFromLeader === true : 'leaderId' in message;
@@ -269,7 +266,7 @@ export class PeerTransport implements Transport {
     hello: Hello,
     { isFromLeader, isResponse, clusterLevel }: Pick<AdmissionContext, 'isFromLeader' | 'isResponse' | 'clusterLevel'>,
   ): Admission {
-    const atItsAddress = this.#addresses.getProbeResult(hello.run);
+    const processAtAddress = this.#addresses.getProbeResult(hello.run);
     const { selfHello, member, remembered } = this.#getPeerContext(hello);
     const context = {
       isFromLeader,
@@ -278,11 +275,11 @@ export class PeerTransport implements Transport {
       selfHello,
       member,
       remembered,
-      processAtAddress: atItsAddress,
+      processAtAddress,
     };
     const admission = decideAdmission(hello, context);
     // Record the sender only if its address was verified or its data directory is known: a request may claim any id.
-    const isIdentified = atItsAddress === 'it' || remembered?.incarnation === hello.incarnation;
+    const isIdentified = processAtAddress === 'it' || remembered?.incarnation === hello.incarnation;
     if (admission.type === 'admitted' && member !== undefined && !hasOtherIncarnation(hello, context) && isIdentified) {
       this.#rememberPeer(hello);
       this.#handlers?.progressed(hello);
@@ -295,8 +292,7 @@ export class PeerTransport implements Transport {
     const remembered = memory.recall(hello.id);
     const isNewProcess = remembered?.run !== hello.run;
     const isSameDataDirectory = remembered?.incarnation === hello.incarnation;
-    // Keep the highest values: messages may be reordered, and a node that has just started does not know its commit
-    // index yet.
+    // Keep the highest values: messages may be reordered, and a restarted node does not know its commit index yet.
     const commitIndex = logIndex(Math.max(hello.commitIndex, isSameDataDirectory ? remembered.commitIndex : 0));
     const highestTerm = term(Math.max(hello.term, isSameDataDirectory ? remembered.term : 0));
     memory.remember(hello.id, { ...hello, commitIndex, term: highestTerm });
@@ -353,7 +349,7 @@ export class PeerTransport implements Transport {
     this.#sendOnWire(this.#addresses.getAddress(peer.member), greeting, (reply) => this.#handleReply(peer, reply));
   }
 
-  /** Handles a reply from a peer's address. Returns whether the peer is admitted, so that its vote or acknowledgement counts. */
+  /** Handles a reply from a peer's address. Returns whether its vote or acknowledgement may count. */
   #handleReply(peer: Peer, reply: WireReply): boolean {
     const { id } = peer.member;
     const { hello } = reply;
@@ -364,8 +360,8 @@ export class PeerTransport implements Transport {
     }
     // A new process has replied at the member's address, so it needs no separate probe.
     if (this.#options.memory.recall(id)?.run !== hello.run) this.#addresses.markVerified(hello.run);
-    // `clusterLevel: 0` skips the version check. Responses from a version that is too old must be accepted, so that
-    // the leader learns where that node's log ends and can send it the level entry that makes it stop.
+    // `clusterLevel: 0` skips the version check. The leader must accept responses from a node whose version is too
+    // old, in order to send it the entry that upgraded the cluster, at which that node stops.
     const admission = this.#admitAndRecord(hello, { isFromLeader: false, isResponse: true, clusterLevel: 0 });
     this.#recordFinding(peer, hello, admission);
     if (admission.type === 'refused' && admission.problem === 'foreign')
@@ -374,14 +370,11 @@ export class PeerTransport implements Transport {
     if (admission.type !== 'admitted') return false;
     this.#reachability.recordReached(id);
     peer.otherClusterSize = 0;
-    this.#recordPeerVerdict(peer, reply);
+    this.#recordAcceptance(peer, reply);
     return true;
   }
 
-  /**
-   * Stores this node's finding about a peer's data for the next greeting. A newly found data loss is reported at
-   * once, because the peer might otherwise vote.
-   */
+  /** Stores a finding for the next greeting. A new data loss is sent at once, because the peer might vote. */
   #recordFinding(peer: Peer, hello: Hello, admission: Admission): void {
     const finding = toDataFinding(hello, admission);
     const isNewLoss = isDataLoss(finding) && peer.findingToSend?.run !== hello.run;
@@ -400,11 +393,8 @@ export class PeerTransport implements Transport {
     return group && describeMemberDifference(summarizeLocalCluster(this.#selfMember, this.#peers), id, group);
   }
 
-  /**
-   * Records whether the peer has accepted this node's message. The first acceptance also confirms that this node's
-   * data is complete.
-   */
-  #recordPeerVerdict(peer: Peer, reply: WireReply): void {
+  /** Records whether the peer accepted this node's message, which also confirms that this node lost no data. */
+  #recordAcceptance(peer: Peer, reply: WireReply): void {
     const { id } = peer.member;
     if (reply.type === 'answered') {
       this.#reachability.recordAccepted(id);
@@ -415,7 +405,7 @@ export class PeerTransport implements Transport {
       this.#reportOtherCluster(peer, reply.hello, reply.reason);
   }
 
-  /** Checks this node's address. After a move it also checks the old address, where the original process may still be running. */
+  /** Checks this node's address and, after a move, its old one, where the original process may still be running. */
   #checkSelfAddresses(): void {
     const isStarted = this.#handlers !== undefined;
     this.#selfAddressChecker.setUrls(
@@ -457,10 +447,7 @@ export class PeerTransport implements Transport {
   }
 }
 
-/**
- * Returns what this node reports to a node of another cluster: its member list, and how many members accept this
- * node, including itself.
- */
+/** Returns the member list, and the number of members that accept this node, including itself. */
 function summarizeLocalCluster(selfMember: Member | undefined, peers: PeerSummaries): ClusterDescription {
   const others = [...peers.values()];
   const members = [...(selfMember === undefined ? [] : [selfMember]), ...others.map(({ member }) => member)]
@@ -483,10 +470,7 @@ function isOutnumbered(peers: PeerSummaries, isQuorum: (includes: (id: NodeId) =
   return !isQuorum((id) => !peers.get(id)?.otherClusterSize) || Math.max(...otherClusterSizes) >= remainingMemberCount;
 }
 
-/**
- * Describes how the member lists of two clusters differ, as a clause; undefined if they are equal or one is
- * unavailable. Neither list is known to be the right one.
- */
+/** Describes how the member lists of two clusters differ; undefined if they are equal or one is unavailable. */
 function describeMemberDifference(
   localCluster: ClusterDescription,
   otherNodeId: NodeId,

@@ -4,8 +4,8 @@ import type { Clock } from '../ports.ts';
 import type { LinkStats } from '../stats.ts';
 
 /**
- * Greetings (probes) are sent every second. If none was sent for this long, this process was paused, and missing
- * replies say nothing about the peers.
+ * Greetings (probes) are sent every second. A gap this long means that this process was paused, so missing replies
+ * say nothing about the peers.
  */
 const PAUSE_THRESHOLD_MS = 2_000;
 
@@ -21,11 +21,10 @@ interface Link {
   acceptedAtMs: number | null;
 }
 
-/** Tracks which members this node can reach at their addresses, based on the replies to its messages and periodic greetings. */
+/** Tracks which members this node can reach, from the replies to its messages and greetings. */
 export class ReachabilityTracker {
   readonly #clock: Clock;
   readonly #links = new Map<NodeId, Link>();
-  /** When this node last greeted all members. */
   #lastGreetedAtMs: number;
   /** When this node first greeted the members after its start or its last pause. */
   #uninterruptedSinceMs: number;
@@ -44,7 +43,6 @@ export class ReachabilityTracker {
         this.#links.set(id, { url, trackedSinceMs: this.#clock.nowMs(), reachedAtMs: null, acceptedAtMs: null });
   }
 
-  /** Records that this node is greeting all members now. */
   recordGreetings(): void {
     this.#uninterruptedSinceMs = this.#getUninterruptedSinceMs();
     this.#lastGreetedAtMs = this.#clock.nowMs();

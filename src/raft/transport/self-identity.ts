@@ -1,12 +1,11 @@
-// A node's identity towards its peers: the hello that it sends with each message, and the check that no other process
-// runs under that identity.
+// Builds the hello (the header that identifies this node in each message), and checks that no other process runs
+// under the same identity.
 
 import { isWildcardUrl } from '../../lib/node-url.ts';
 import type { Clock, Hello, NetworkNode } from '../ports.ts';
 import { HELLO_TEXT_LENGTH_MAX } from './hello-header.ts';
 import type { Greet } from './member-addresses.ts';
 
-/** How long a hello is reused, in milliseconds. */
 const HELLO_REUSE_MS = 1_000;
 
 interface SelfHelloOptions
@@ -16,8 +15,8 @@ interface SelfHelloOptions
 }
 
 /**
- * Builds and caches the hello of this process. Peers save what it reports to disk, so it is rebuilt only once a
- * second, or at once after a new term, a new address or a data loss.
+ * Caches this process's hello. Peers save what it reports to disk, so it is rebuilt only once a second, or at once
+ * after a new term, a new address or a data loss.
  */
 export class SelfHelloCache {
   readonly #options: SelfHelloOptions;
@@ -48,7 +47,6 @@ export class SelfHelloCache {
   }
 }
 
-/** The delay between a node's attempts to reach itself at its own address. */
 const SELF_ADDRESS_RETRY_MS = 1_000;
 
 /** A node that cannot reach itself at its own address after this many attempts has the wrong address. */
@@ -58,13 +56,12 @@ interface SelfAddressCheckerOptions {
   readonly greet: Greet;
   readonly clock: Clock;
   readonly self: Pick<Hello, 'id' | 'clusterId' | 'run'>;
-  /** Called if another process responds as this node. One of the two runs on a copy of the data, and this one must stop. */
+  /** Called if another process responds as this node. One of them runs on a copy of the data; this one must stop. */
   onDuplicateProcess(reason: string): void;
-  /** Called if this node cannot be reached at its current address. */
   onUnreachable(url: string): void;
 }
 
-/** Greets this node's own address, to check that this process is the one that responds there. */
+/** Probes this node's own address, to check that this process is the one that responds there. */
 export class SelfAddressChecker {
   readonly #options: SelfAddressCheckerOptions;
   #urls: ReadonlySet<string | null> = new Set();
@@ -73,10 +70,7 @@ export class SelfAddressChecker {
     this.#options = options;
   }
 
-  /**
-   * Starts checking these addresses and stops checking all others. The first is the node's current address. An empty
-   * list stops all checks.
-   */
+  /** Replaces the addresses to check. The first is the node's current address. */
   setUrls(urls: readonly (string | null)[]): void {
     const urlSet = new Set(urls);
     this.#urls = urlSet;

@@ -9,7 +9,7 @@ import { classifyTlsError, describeTlsError, type TlsFailureCause } from '../../
 import { parseCertificateSubject } from '../../net/tls/roles.ts';
 import type { Accept, Dial, Stream, StreamEvents } from './wire.ts';
 
-/** The TCP keep-alive delay. Keep-alive is needed because a peer whose host has lost power never closes its connections. */
+/** TCP keep-alive is needed because a peer whose host has lost power never closes its connections. */
 const KEEP_ALIVE_MS = 10_000;
 
 /**
@@ -64,7 +64,6 @@ export function createSocketDialer(
   };
 }
 
-/** Stands in for a connection that could not be established. */
 const CLOSED_STREAM: Stream = { waitingBytes: 0, certifiedId: undefined, write: () => {}, close: () => {} };
 
 /** Returns the node id in the server's certificate; undefined without TLS, and null if it is not a node certificate. */
@@ -74,10 +73,7 @@ function getCertifiedNodeId(socket: Socket): string | null | undefined {
   return subject?.role === 'peer' ? subject.name : null;
 }
 
-/**
- * Returns a function that attaches event handlers to a connected socket and adapts it to a `Stream`. `head` contains
- * the bytes that were already read from the socket.
- */
+/** Adapts a connected socket to a `Stream`. `head` contains the bytes that were already read from it. */
 export function wrapSocket(socket: Socket, head: Uint8Array, certifiedId: string | undefined): Accept {
   return (events: StreamEvents) => {
     socket.setTimeout(0).setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS);

@@ -9,7 +9,7 @@ export interface StreamFrame {
   readonly kind: number;
   /** Matches a response to its request. */
   readonly requestId: number;
-  /** The encoded fields of the message: binary for AppendEntries and its plain success response, otherwise JSON or text. */
+  /** The message's fields: binary for AppendEntries and its plain success response, otherwise JSON or text. */
   readonly fields: Uint8Array;
   /** The bulk payload: log entries or a snapshot chunk. */
   readonly data: Uint8Array;
@@ -32,7 +32,6 @@ export function encodeStreamFrame({ kind, requestId, fields, data }: StreamFrame
   return bytes;
 }
 
-/** Splits the bytes of a stream into frames. */
 export class StreamFrameReader {
   #frameBytesMax: number;
   readonly #chunks: Uint8Array[] = [];
@@ -40,19 +39,15 @@ export class StreamFrameReader {
   /** How many bytes must be buffered before the next length or frame can be read. */
   #neededBytes = LENGTH_BYTES;
 
-  /** `bytesMax` is the limit for one frame. */
-  constructor(bytesMax: number) {
-    this.#frameBytesMax = bytesMax;
+  constructor(frameBytesMax: number) {
+    this.#frameBytesMax = frameBytesMax;
   }
 
   setFrameLimit(bytesMax: number): void {
     this.#frameBytesMax = bytesMax;
   }
 
-  /**
-   * Adds bytes and calls `onFrame` for each complete frame. Stops and returns false if `onFrame` does, or if a frame
-   * is malformed or too long.
-   */
+  /** Calls `onFrame` for each complete frame. Returns false if `onFrame` does, or a frame is malformed or too long. */
   push(chunk: Uint8Array, onFrame: (frame: StreamFrame) => boolean): boolean {
     this.#chunks.push(chunk);
     this.#bufferedBytes += chunk.length;

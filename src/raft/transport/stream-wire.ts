@@ -38,16 +38,13 @@ const FRAME_KINDS = [
 ] as const;
 type FrameKind = (typeof FRAME_KINDS)[number];
 
-/** How often to look for requests that timed out, in milliseconds. */
+/** How often to look for requests that timed out. */
 const SWEEP_INTERVAL_MS = PEER_TIMEOUT_MS / 4;
 
 /** No more requests are sent to a peer while more than this many bytes are queued for it. */
 const WAITING_BYTES_MAX = 2 * STREAM_FRAME_BYTES_MAX;
 
-/**
- * The maximum number of streams: two for each member, and as many again for nodes that are not members yet. At the
- * limit, all streams are closed.
- */
+/** Two streams for each member, and as many again for nodes that are not members yet. */
 const STREAMS_MAX = 4 * MEMBERS_MAX;
 
 const LOST_REPLY: WireReply = { type: 'lost', hello: undefined };
@@ -109,7 +106,7 @@ export class StreamWire implements Wire {
   /** Closes the connections whose requests have timed out. One shared timer is cheaper than one per request. */
   #sweep(): void {
     const nowMs = this.#clock.nowMs();
-    const hasPendingRequests = [...this.#streams.values()].filter((stream) => stream.closeIfTimedOut(nowMs)).length > 0;
+    const hasPendingRequests = [...this.#streams.values()].filter((stream) => stream.sweepPending(nowMs)).length > 0;
     this.#cancelSweepTimer = hasPendingRequests ? this.#clock.after(SWEEP_INTERVAL_MS, () => this.#sweep()) : undefined;
   }
 }
@@ -150,8 +147,8 @@ class PeerStream {
   }
 
   send({ hello, message }: WireMessage, { onReply, sentMs }: SendContext): void {
-    // Open the connection with a greeting, because a peer accepts long frames only after it has admitted the sender.
-    // Only leaders send bulk data, so in that case the greeting says that it is from a leader.
+    // Open the connection with a greeting, because a peer accepts long frames only from an admitted sender. Only
+    // leaders send bulk data.
     const greetingKind = isBulk(message) ? 'leaderGreeting' : 'greeting';
     if (this.#nextRequestId === 1 && message !== null) this.#writer.write(hello, createFrame(greetingKind, 0));
     const id = this.#nextRequestId;
@@ -167,9 +164,9 @@ class PeerStream {
 
   /**
    * Closes the connection if its oldest request has timed out, because TCP could take minutes to recover from a long
-   * partition. Returns whether any requests are pending, not whether it closed.
+   * partition. Returns whether any requests are pending.
    */
-  closeIfTimedOut(nowMs: number): boolean {
+  sweepPending(nowMs: number): boolean {
     for (const { deadlineMs } of this.#pending.values()) {
       if (deadlineMs <= nowMs) this.close();
       return true;
@@ -185,10 +182,7 @@ class PeerStream {
     if (!this.#reader.push(bytes, (frame) => this.#handleFrame(frame))) this.close();
   }
 
-  /**
-   * Handles a frame from the peer. Returns false if the connection must be closed: its hello is invalid or does not
-   * match the certificate.
-   */
+  /** Returns false if the connection must be closed: the peer's hello is invalid or contradicts its certificate. */
   #handleFrame(frame: StreamFrame): boolean {
     const kind = FRAME_KINDS[frame.kind];
     if (kind === 'hello') {
@@ -237,7 +231,7 @@ export function serveStream(
     reader.setFrameLimit(STREAM_FRAME_BYTES_MAX);
     events.onAdmitted?.();
   };
-  /** Handles one frame. Returns false if it is malformed: nothing after it can be trusted. */
+  /** Returns false if the frame is malformed: nothing after it can be trusted. */
   const handleFrame = (frame: StreamFrame): boolean => {
     const kind = FRAME_KINDS[frame.kind];
     if (kind === 'hello') {
@@ -300,10 +294,7 @@ function createFrame(kind: FrameKind, requestId: number, fields = EMPTY_BYTES, d
   return { kind: FRAME_KINDS.indexOf(kind), requestId, fields, data };
 }
 
-/**
- * Builds the frame for a request. Entries are encoded as in the log file, and snapshot data is sent raw. Apart from
- * the binary AppendEntries header, the rest is JSON, as over HTTP.
- */
+/** Entries are encoded as in the log file, and snapshot data is sent raw. */
 function toRequestFrame(id: number, message: Request): StreamFrame {
   switch (message.type) {
     case 'appendEntries':
@@ -315,7 +306,7 @@ function toRequestFrame(id: number, message: Request): StreamFrame {
   }
 }
 
-/** Decodes the request in a frame. Returns null for a greeting, and undefined if the frame is malformed. */
+/** Returns null for a greeting, and undefined if the frame is malformed. */
 function decodeRequestFrame(
   kind: FrameKind | undefined,
   { fields, data }: StreamFrame,
@@ -374,10 +365,7 @@ function decodeReplyFrame(
   return response === undefined ? { type: 'lost', hello } : { type: 'answered', hello, response };
 }
 
-/**
- * Decodes the response to a request of this type. Returns null for the response to a greeting, and undefined if it is
- * malformed.
- */
+/** Returns null for the response to a greeting, and undefined if the response is malformed. */
 function decodeResponseFields(
   kind: FrameKind | undefined,
   fields: Uint8Array,

@@ -1,15 +1,11 @@
-// The interfaces below the peer transport. A `Wire` delivers messages and their replies; a `Stream` is a byte
-// connection on which a wire can be built.
+// Under the peer transport, a `Wire` delivers messages and their replies, and a `Stream` carries bytes.
 
 import type { Request, Response } from '../core/messages.ts';
 import type { PeerAddress } from '../model/configuration.ts';
 import type { Hello } from '../ports.ts';
 import type { AdmissionProblem } from './admission.ts';
 
-/**
- * What one node sends to another: its hello (the handshake header) with a Raft request, or with a null `message` as a
- * greeting.
- */
+/** A hello (the sender's identity) with a Raft request. Without a request, it is called a greeting. */
 export interface WireMessage {
   readonly hello: Hello;
   readonly message: Request | null;
@@ -31,10 +27,7 @@ export type WireReply =
 
 /** Delivers messages to peers: over HTTP, over streams or within a process. */
 export interface Wire {
-  /**
-   * Sends a message. Calls `onReply` exactly once, asynchronously. Gives up after `PEER_TIMEOUT_MS`, or later for a
-   * large transfer.
-   */
+  /** Calls `onReply` exactly once, asynchronously. Times out after `PEER_TIMEOUT_MS`, or later for large data. */
   send(to: PeerAddress, wireMessage: WireMessage, onReply: (reply: WireReply) => void): void;
   /** Closes the connections to all addresses except these. */
   retain(addresses: readonly PeerAddress[]): void;
@@ -54,10 +47,7 @@ export interface Stream {
 
 export interface StreamEvents {
   onData(bytes: Uint8Array): void;
-  /**
-   * Called once, when the connection has closed or could not be established. Never called from within a `Stream`
-   * method or `Dial`.
-   */
+  /** Called once, when the connection has closed or failed. Never from within a `Stream` method or `Dial`. */
   onClose(): void;
 }
 

@@ -38,7 +38,7 @@ export interface BenchmarkResult {
   readonly errors: Readonly<Record<string, number>>;
   readonly seconds: number;
   readonly latency: LatencySummary;
-  /** The non-empty latency buckets. Counts are not cumulative: each covers the range from the previous bound to `upToMs`. */
+  /** The non-empty latency buckets. Counts are not cumulative. */
   readonly histogram: readonly { readonly upToMs: number; readonly count: number }[];
 }
 
@@ -54,10 +54,7 @@ export interface SingleConnectionLimit {
   /** The rate if each write takes `roundTripMs` (client to leader and back) plus `majorityMs`. */
   readonly writesPerSecond: number;
   readonly roundTripMs: number;
-  /**
-   * The time until the fastest majority of nodes has an entry on disk. A follower's time includes the round trip from
-   * the leader.
-   */
+  /** The time until a majority has an entry on disk, including the round trip from the leader to a follower. */
   readonly majorityMs: number;
 }
 
@@ -179,12 +176,11 @@ function createAllFailedError(errors: BenchmarkResult['errors']): RaftError {
   });
 }
 
-/** Formats an HTTP status for display. Status 0 means that the connection closed. */
 export function formatHttpStatus(status: string): string {
   return status === '0' ? 'a broken connection' : `status ${status} (${STATUS_CODES[status] ?? 'unknown'})`;
 }
 
-/** Whether the request with this sequence number is a read. Reads are spread evenly among the writes. */
+/** Spreads the reads evenly among the writes. */
 function isReadRequest(sequence: number, readShare: number): boolean {
   return Math.floor((sequence + 1) * readShare) > Math.floor(sequence * readShare);
 }
@@ -205,10 +201,7 @@ function summarizeLatencies(latencies: RecordableHistogram): LatencySummary {
   };
 }
 
-/**
- * One HTTP connection for a benchmark, with one request in flight at a time. It writes HTTP to a raw socket, because
- * an HTTP client would use as much CPU time as the cluster under test.
- */
+/** Writes HTTP to a raw socket, because an HTTP client would use as much CPU time as the cluster under test. */
 class LoadConnection {
   readonly #socket: Socket;
   readonly #host: string;
@@ -248,7 +241,6 @@ class LoadConnection {
     });
   }
 
-  /** The error in the body of the last response, if any. */
   get lastError(): RaftError | undefined {
     return parseErrorBody(Buffer.from(this.#responseText.replace(/^.*?\r\n\r\n/s, ''), 'latin1'));
   }

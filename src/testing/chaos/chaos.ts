@@ -64,10 +64,7 @@ export interface ChaosViolation {
 
 const CLIENT_COUNT = 8;
 
-/**
- * The client number under which the final read of all keys appears in the history. The ordinary clients have the
- * numbers below it.
- */
+/** The client number of the final read of all keys. The ordinary clients have the numbers below it. */
 export const FINAL_CHECK_CLIENT = CLIENT_COUNT;
 
 /** Chosen so that some faults outlast a lock's lease and others do not. */
@@ -80,7 +77,7 @@ const PAUSE_RANGE_MS = [100, 1_500] as const;
 /** After the last fault, all nodes must agree on a leader within this time. */
 const RECOVERY_MS_MAX = 60_000;
 
-/** Injects random faults into a cluster of real processes while clients read and write, then checks the clients' history. */
+/** Injects random faults into a real cluster while clients read and write, then checks the clients' history. */
 export class ChaosRun {
   readonly history = new History();
   readonly #options: ChaosOptions;
@@ -92,7 +89,6 @@ export class ChaosRun {
   #lastFault = 'the start';
   #lastWriteAtMs = performance.now();
   #longestGap: ChaosReport['longestGap'] = { ms: 0, after: this.#lastFault };
-  /** The description of the last fault before the current gap between writes began. */
   #faultBeforeGap = this.#lastFault;
   #answeredCount = 0;
 
@@ -147,7 +143,7 @@ export class ChaosRun {
       return new ChaosClient({
         clientNumber,
         credentials,
-        prefix: this.#prefix,
+        keyPrefix: this.#prefix,
         history: this.history,
         prng: createPrng(randomUUID()),
         // Rotate the list so that every node receives requests, as in production.
@@ -157,7 +153,6 @@ export class ChaosRun {
     });
   }
 
-  /** Injects one fault at a time until `stopFaults` is aborted. */
   async #injectFaults(stopFaults: AbortSignal): Promise<void> {
     const { cluster, actions, log } = this.#options;
     const wait = ([min, max]: readonly [number, number]) => sleep(nextInteger(this.#prng, min, max), stopFaults);
@@ -179,7 +174,7 @@ export class ChaosRun {
     if (action.type !== 'get') this.#closeWriteGap();
   }
 
-  /** Ends the current period without a response to a write, records it if it is the longest, and starts the next. */
+  /** Ends the current period without a response to a write, and records it if it is the longest. */
   #closeWriteGap(): void {
     const nowMs = performance.now();
     const gapMs = Math.round(nowMs - this.#lastWriteAtMs);
@@ -252,10 +247,7 @@ export class ChaosRun {
     };
   }
 
-  /**
-   * Reads back all of the clients' keys and records the reads in the history. Returns the keys of
-   * `acknowledgedWrites` that are missing.
-   */
+  /** Reads back all keys, recording the reads in the history. Returns the acknowledged keys that are missing. */
   async #findLostWrites(acknowledgedWrites: readonly Operation[]): Promise<readonly string[]> {
     const keys = [...new Set(this.history.operations.map(({ key }) => key))];
     const client = this.#connect();
@@ -269,7 +261,6 @@ export class ChaosRun {
   async #deleteKeys(): Promise<void> {
     const client = this.#connect();
     const keys = [...(await readKeysWithPrefix(client, this.#prefix)).keys()];
-    // Wait for all deletions and discard their responses.
     for await (const _ of client.commands(keys.map((key) => JSON.stringify({ op: 'delete', key }))));
     client.close();
   }
@@ -280,7 +271,7 @@ export class ChaosRun {
   }
 }
 
-/** Returns the violation to report, if any. Safety violations take precedence over `livenessError`. */
+/** Safety violations take precedence over `livenessError`. */
 function findViolation(
   verdict: LinearizabilityVerdict,
   livenessError: RaftError | undefined,

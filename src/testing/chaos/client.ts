@@ -7,14 +7,10 @@ import { sleep } from '../../lib/sys/sleep.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import type { Action, History, Outcome } from '../check/history.ts';
 
-/**
- * The number of keys that clients contend for. They switch to new keys every `KEY_ROTATION_MS`, because a long
- * history of one key is slow to check.
- */
+/** Clients contend for this many keys. The keys rotate, because a long history of one key is slow to check. */
 const SHARED_KEY_COUNT = 4;
 const KEY_ROTATION_MS = 3_000;
 
-/** How long a client waits for a response before it gives up. */
 const TIMEOUT_MS = 5_000;
 
 /** Errors of `RaftClient.command` that guarantee that the command was not applied. */
@@ -25,8 +21,7 @@ export interface ChaosClientOptions {
   /** The base URLs of the nodes, in the order in which the client tries them. */
   readonly servers: readonly string[];
   readonly credentials: Cluster['credentials'];
-  /** The prefix of all keys. */
-  readonly prefix: string;
+  readonly keyPrefix: string;
   readonly history: History;
   readonly prng: Prng;
   readonly onResponse: (action: Action) => void;
@@ -46,10 +41,10 @@ export class ChaosClient {
 
   /** Sends requests until `signal` is aborted. Resolves once the request in flight has finished. */
   async run(signal: AbortSignal): Promise<void> {
-    const { prng, clientNumber, prefix } = this.#options;
+    const { prng, clientNumber, keyPrefix } = this.#options;
     while (!signal.aborted) {
       const keyGeneration = Math.floor(performance.now() / KEY_ROTATION_MS);
-      const sharedKey = `${prefix}shared/${keyGeneration}-${nextInteger(prng, 1, SHARED_KEY_COUNT)}`;
+      const sharedKey = `${keyPrefix}shared/${keyGeneration}-${nextInteger(prng, 1, SHARED_KEY_COUNT)}`;
       const value = `${clientNumber}.${++this.#valueCount}`;
       // 40% reads, 20% puts and 10% compare-and-swaps on a shared key; 30% puts of a new key.
       const choice = nextInteger(prng, 0, 9);
@@ -62,7 +57,7 @@ export class ChaosClient {
           value,
         });
       // No other client writes this key, so it must still exist at the end.
-      else await this.#sendAndRecord(`${prefix}own/${value}`, { type: 'put', value });
+      else await this.#sendAndRecord(`${keyPrefix}own/${value}`, { type: 'put', value });
       await sleep(nextInteger(prng, 1, 20), signal);
     }
     this.#client.close();
@@ -95,7 +90,7 @@ export class ChaosClient {
   }
 }
 
-/** Parses a response of the key-value store. Which fields are present depends on the request. */
+/** Which fields are present depends on the request. */
 function parseStoreResponse(bytes: Uint8Array): {
   readonly found: boolean;
   readonly value: string;
@@ -104,7 +99,6 @@ function parseStoreResponse(bytes: Uint8Array): {
   return JSON.parse(Buffer.from(bytes).toString());
 }
 
-/** Returns the values of all keys that start with `prefix`, by key. */
 export async function readKeysWithPrefix(client: RaftClient, prefix: string): Promise<ReadonlyMap<string, string>> {
   const valuesByKey = new Map<string, string>();
   for await (const { key, value } of listKvItems(client, { prefix })) valuesByKey.set(key, value);

@@ -19,7 +19,6 @@ export interface ChaosActions {
   setNetwork(faults: LinkFaults): Promise<void>;
 }
 
-/** A temporary fault: `inject` starts it, and `heal` undoes it. */
 export interface ChaosFault {
   readonly description: string;
   inject(): Promise<void>;
@@ -37,7 +36,7 @@ export interface FaultContext {
 const MEMBERSHIP_CHANGE_TIMEOUT_MS = 5_000;
 const TRANSFER_TIMEOUT_MS = 2_000;
 
-/** Chooses a random fault. It usually hits no more nodes than the cluster can tolerate; rarely, it kills all nodes but one. */
+/** Chooses a random fault. It usually hits at most a minority; rarely, it kills all nodes but one. */
 export async function chooseFault(context: FaultContext): Promise<ChaosFault> {
   const { cluster, actions, prng } = context;
   const targets = await chooseTargets(context);
@@ -77,11 +76,11 @@ export async function chooseFault(context: FaultContext): Promise<ChaosFault> {
   return { description, inject: () => actions.setNetwork(faults), heal: () => actions.setNetwork(NO_LINK_FAULTS) };
 }
 
-/** Returns a random network fault and its description. `cutOffText` describes a partition of `targets` from the rest. */
+/** Returns a description and a random network fault. */
 function chooseNetworkFault(
   { cluster: { nodes }, prng }: FaultContext,
   targets: readonly ClusterNode[],
-  cutOffText: string,
+  partitionDescription: string,
 ): readonly [string, LinkFaults] {
   const blockLinks = (isBlocked: (from: ClusterNode, to: ClusterNode) => boolean): LinkFaults => ({
     cuts: selectBlockedLinks(nodes, isBlocked),
@@ -103,10 +102,10 @@ function chooseNetworkFault(
       const bridge = nodes.find((candidate) => !targets.includes(candidate));
       const isBlocked = (from: ClusterNode, to: ClusterNode) =>
         from !== bridge && to !== bridge && crossesPartition(from, to);
-      return [`${cutOffText}, but ${bridge?.name} reaches all nodes`, blockLinks(isBlocked)];
+      return [`${partitionDescription}, but ${bridge?.name} reaches all nodes`, blockLinks(isBlocked)];
     }
     default:
-      return [cutOffText, blockLinks(crossesPartition)];
+      return [partitionDescription, blockLinks(crossesPartition)];
   }
 }
 
@@ -134,7 +133,7 @@ async function setSuffrage(cluster: Cluster, node: ClusterNode, suffrage: 'voter
   await changeMembers({ ...request, timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS }, (_client, _view, change) => change());
 }
 
-/** Awaits `work` and ignores its error: the cluster may reject the request, or may have no leader right now. */
+/** The cluster may reject a request, or may have no leader right now. */
 async function ignoreFailure(work: Promise<unknown>): Promise<void> {
   await work.catch(() => {});
 }

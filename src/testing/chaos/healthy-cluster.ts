@@ -12,11 +12,7 @@ const VOTERS_MIN = 3;
 
 const TIMEOUT_MS = 5_000;
 
-/**
- * Checks that a cluster is fit for `raft chaos`, and returns it without the nodes that are not members. Throws
- * `no-leader` if it has no leader, and `configuration` if its state machine is not the key-value store, or if it has
- * too few voters or is already unhealthy.
- */
+/** Returns the cluster without its non-members. Throws `no-leader`, or `configuration` if it is unfit for chaos. */
 export async function requireHealthyCluster(cluster: Cluster): Promise<Cluster> {
   if (cluster.machine !== 'kv')
     throw new RaftError('configuration', `Chaos needs the key-value store, not "${cluster.machine}".`, {

@@ -16,10 +16,7 @@ export type Outcome =
   /** No response arrived. The write may have been applied, or may still be applied later. */
   | { readonly type: 'unknown' };
 
-/**
- * One client request and its outcome. Requests that failed without any effect, and reads without a response, are not
- * recorded.
- */
+/** One client request. Requests that failed without any effect, and unanswered reads, are not recorded. */
 export interface Operation {
   readonly client: number;
   readonly key: string;
@@ -36,10 +33,7 @@ export class History {
   readonly operations: Operation[] = [];
   #logicalTime = 0;
 
-  /**
-   * Records the start of an operation. Call the returned function with the outcome, or with undefined if the
-   * operation definitely had no effect.
-   */
+  /** Returns a function to call with the outcome, or with undefined if the operation definitely had no effect. */
   recordCall(client: number, key: string, action: Action): (outcome: Outcome | undefined) => void {
     const calledAt = this.#logicalTime++;
     return (outcome) => {

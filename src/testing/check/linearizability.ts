@@ -7,7 +7,7 @@ export type LinearizabilityVerdict =
   /** The search for this key exceeded its step limit. */
   | { readonly type: 'undecided'; readonly key: string };
 
-/** The maximum number of search steps for one key. */
+/** Per key. */
 const STEPS_MAX = 500_000;
 
 /**
@@ -58,10 +58,7 @@ function findShortestViolation(operations: readonly Operation[]): readonly Opera
   return buildPrefix(low);
 }
 
-/**
- * Removes operations that the search ignores: each `cas` that wrote nothing, which reveals little, and each write
- * without a response on whose value no other operation depends.
- */
+/** Removes each failed `cas`, which reveals little, and each unanswered write that no operation depends on. */
 function dropIrrelevant(operations: readonly Operation[]): readonly Operation[] {
   const answered = operations.filter(({ outcome }) => outcome.type === 'read' || outcome.type === 'done');
   const unanswered = operations.filter(({ outcome }) => outcome.type === 'unknown');
@@ -79,13 +76,12 @@ interface Choice {
  * with the same value and the same remaining operations (Lowe, 2017).
  */
 class OrderSearch {
-  /** The operations, sorted by call time. */
+  /** Sorted by call time. */
   readonly #operations: readonly Operation[];
   readonly #isPlaced: boolean[];
   readonly #visitedStates = new Set<string>();
-  /** The index of the first operation that is not yet placed in the order. */
   #firstUnplacedIndex = 0;
-  /** How many operations with a response are not yet placed. Those without a response need not be placed. */
+  /** Operations without a response need not be placed in the order. */
   #unplacedAnsweredCount: number;
   #currentValue: string | null = null;
 
@@ -117,10 +113,7 @@ class OrderSearch {
     return 'undecided';
   }
 
-  /**
-   * Returns the indexes of the operations that can take effect next. Only those that were called before the earliest
-   * response of any unplaced operation qualify.
-   */
+  /** Returns the indexes of the operations that can go next. Each was called before any unplaced one returned. */
   #listCandidates(): readonly number[] {
     let firstResponseTime = Number.POSITIVE_INFINITY;
     const calledIndexes: number[] = [];
@@ -190,8 +183,8 @@ class OrderSearch {
 }
 
 /**
- * Returns the unanswered writes that can produce one of `values`, directly or by enabling a `cas`. The search can
- * assume that the other unanswered writes never happened.
+ * Returns the unanswered writes that can produce one of `requiredValues`, directly or by enabling a `cas`. The search
+ * can assume that the others never happened.
  */
 function findUsefulWrites(
   requiredValues: readonly (string | null | undefined)[],
@@ -207,13 +200,13 @@ function findUsefulWrites(
   return unanswered.filter((operation) => neededValues.has(getWrittenValue(operation)));
 }
 
-/** Returns the value that the key must have had for the operation to get its outcome, or undefined if any value would do. */
+/** Returns the value that the key must have had for this outcome; undefined if any value would do. */
 function getRequiredValue({ action, outcome }: Operation): string | null | undefined {
   if (outcome.type === 'read') return outcome.value;
   return action.type === 'cas' ? action.expect : undefined;
 }
 
-/** Returns the value of the key after a write; null after a `delete`. */
+/** Null after a `delete`. */
 function getWrittenValue({ action }: Pick<Operation, 'action'>): string | null {
   return action.type === 'put' || action.type === 'cas' ? action.value : null;
 }

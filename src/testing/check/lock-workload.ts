@@ -40,11 +40,9 @@ export interface LockReport {
 /** Clients switch to a new pair of keys this often, because a long history of one key is slow to check. */
 const KEY_ROTATION_MS = 3_000;
 
-/**
- * The probabilities that a holder crashes with the lock, and that it holds the lock for so long that the lease needs
- * renewing.
- */
+/** The probability that a holder crashes without releasing the lock. */
 const ABANDON_PROBABILITY = 0.05;
+/** The probability that a holder keeps the lock for so long that its lease may need renewing. */
 const LONG_HOLD_PROBABILITY = 0.05;
 
 /**
@@ -113,10 +111,7 @@ export class LockWorkload {
     return undefined;
   }
 
-  /**
-   * Checks that the previous holder's lock has ended, that the fencing token has increased, and that the old token is
-   * rejected.
-   */
+  /** Checks that the previous lock has ended, that the fencing token grew, and that the old token is rejected. */
   async #checkFormerHolder(client: LockClient, previousLock: Lock, { name, token }: Lock): Promise<void> {
     if (previousLock.remainingMs() > 0)
       this.violation ??= `The lock was held with the tokens ${previousLock.token} and ${token} at once.`;
@@ -130,7 +125,7 @@ export class LockWorkload {
     else this.#counts.fenced++;
   }
 
-  /** Reads both keys of the current pair, then writes one new value to both in a transaction if neither has changed. */
+  /** Reads both keys of the current pair, then sets both to one new value, if neither has changed. */
   async #updateKeyPair(
     client: LockClient,
     clientNumber: number,

@@ -25,10 +25,7 @@ import { SimClock } from './world/clock.ts';
 import { FakeDisk } from './world/disk.ts';
 import { SimStreams } from './world/streams.ts';
 
-/**
- * The first `generation` (process number) of a copied node, high enough that its processes never share a number with
- * the original's.
- */
+/** A copied node numbers its processes (`generation`) from here, so that they differ from the original's. */
 const COPY_FIRST_GENERATION = 1_000_000;
 
 export interface SimClusterOptions {
@@ -37,14 +34,13 @@ export interface SimClusterOptions {
   /** The number of initial members; all nodes by default. The other nodes wait to be added. */
   readonly initialSize?: number;
   readonly network: SimNetworkOptions;
-  /** The maximum duration of a disk operation, in milliseconds. */
+  /** The maximum duration of a disk operation. */
   readonly diskMsMax: number;
   readonly limits: Partial<LogLimits>;
   /** The minimum bytes of log between two snapshots. Defaults to the production value. */
   readonly snapshotLogBytesMin?: number;
   /** The size limit of the state machine. Defaults to the production value. */
   readonly stateBytesMax?: number;
-  /** Receives the log lines of the nodes. */
   readonly log?: (node: SimNode, text: string) => void;
   readonly coreLimits?: Partial<CoreLimits>;
   /** Returns the taps: hooks that observe a process's disk writes and messages. Called at each start. */
@@ -58,11 +54,10 @@ export interface SimClusterOptions {
 
 type MessageHandler = (wireMessage: WireMessage, reply: (reply: WireReply) => void) => void;
 
-/** The behaviour of the simulated network. Times are in milliseconds. */
 export interface SimNetworkOptions {
   readonly delayMsMin: number;
   readonly delayMsMax: number;
-  /** The probability that a packet is lost, from 0 to 1. */
+  /** From 0 to 1. */
   readonly lossProbability: number;
   /** The outgoing bandwidth of each node; unlimited by default. */
   readonly bytesPerMs?: number;
@@ -73,7 +68,7 @@ export interface SimNetworkOptions {
  * network and disks. The seed determines everything that happens.
  */
 export class SimCluster {
-  /** The cluster id. Disaster recovery replaces it when it bootstraps a new cluster. */
+  /** Disaster recovery replaces the id when it bootstraps a new cluster. */
   id = 'simulated';
   readonly clock = new SimClock();
   readonly nodes: readonly SimNode[];
@@ -82,7 +77,7 @@ export class SimCluster {
   avoidedNodes: readonly SimNode[] = [];
   /** Every command that any node applied, in chronological order. */
   readonly applied: AppliedCommand[] = [];
-  /** The current network conditions. They may be changed at any time. */
+  /** May be changed at any time. */
   network: SimNetworkOptions;
   /** Whether the link from one node to another currently drops all packets. */
   isLinkBlocked: (from: SimNode, to: SimNode) => boolean = () => false;
@@ -136,8 +131,7 @@ export class SimCluster {
   start(node: SimNode): void {
     node.generation++;
     node.failure = undefined;
-    // A release is identified by its highest feature level, so `levelMax` tracks the newest release that the node has
-    // run.
+    // A `release` is a number: the highest feature level that this version of the program supports.
     node.highestReleaseRun = Math.max(node.highestReleaseRun, node.release);
     const { generation } = node;
     const filesBeforeDowngrade = node.release < node.highestReleaseRun ? node.disk.copyFiles() : undefined;
@@ -196,10 +190,7 @@ export class SimCluster {
     this.damageDisk(node, files);
   }
 
-  /**
-   * Replaces the files of a stopped node. Unlike `replaceDisk`, this is not recorded as a data loss: the node must
-   * detect the damage itself.
-   */
+  /** Replaces the files of a stopped node, without recording a data loss: the node must detect the damage. */
   damageDisk(node: SimNode, files: ReadonlyMap<string, Uint8Array>): void {
     node.disk = this.#createDisk(() => node, files);
   }
@@ -307,10 +298,7 @@ export class SimCluster {
     });
   }
 
-  /**
-   * Creates a clock for the node's current process. Its callbacks wait while the process is paused, and are dropped
-   * once it dies.
-   */
+  /** Creates a clock for the node's process. Callbacks wait while it is paused, and are dropped once it dies. */
   createNodeClock(node: SimNode): Clock {
     const { generation } = node;
     const wrapCallback = (callback: () => void) => {
@@ -425,10 +413,9 @@ function buildIdentity(node: SimNode, clusterId: string): LocalIdentity {
 }
 
 /**
- * Sits between a process's transport and the network, and inspects the hellos (the handshake header of each message).
- * It reports to the taps whenever a peer says that this process lost data. With `hasOldRules`, the process looks like
- * release 0.2.0 to its peers: its hellos lack `atStart` and `isOutdated`, and it ignores unsolicited reports of data
- * loss.
+ * Inspects the hellos (the header of each message) between a process and the network, and tells the taps when a peer
+ * reports that this process lost data. With `hasOldRules`, the process imitates release 0.2.0: its hellos lack
+ * `atStart` and `isOutdated`, and it ignores unsolicited reports of data loss.
  */
 class HelloFilter {
   readonly #runId: string;
@@ -478,7 +465,7 @@ class HelloFilter {
 
 /** Models limited bandwidth: each node transmits its packets one at a time. */
 class Uplinks {
-  /** For each address, the time when its queued packets will have been transmitted. */
+  /** By sender address. */
   readonly #busyUntilMs = new Map<string, number>();
 
   /** Queues a packet that takes `transmitMs` to transmit. Returns the delay until it has left the sender. */

@@ -9,7 +9,7 @@ export interface AppliedCommand {
   readonly node: NodeId;
   readonly index: LogIndex;
   readonly command: Uint8Array;
-  /** The cluster feature level at which the command was applied. */
+  /** The feature level (version of the rules for applying entries) at which the command was applied. */
   readonly level: number;
   readonly response: Uint8Array;
   /** The hash of the state after the command, if the state machine can provide one. */
@@ -25,10 +25,7 @@ export interface AppliedCommand {
 /** One node of a simulated cluster: its disk, its current process, and the faults that affect it. */
 export interface SimNode {
   readonly id: NodeId;
-  /**
-   * The release that the node runs from its next start, identified by the highest feature level (version of the rules
-   * for applying entries) that it supports.
-   */
+  /** The version of the program for the next start, given as the highest feature level that it supports. */
   release: number;
   /** The newest `release` that has ever run on this node. */
   highestReleaseRun: number;
@@ -51,10 +48,7 @@ export interface SimNode {
   timing: Timing;
   /** Whether the node is an initial member. Otherwise it waits to be added. */
   isInitialMember: boolean;
-  /**
-   * Identifies the node's current process. It increases at each start and crash, and events of earlier generations
-   * are dropped.
-   */
+  /** Identifies the node's process. It increases at each start and crash; events of earlier ones are dropped. */
   generation: number;
   /** If true, new disk operations never complete. */
   isDiskHung: boolean;
@@ -69,7 +63,6 @@ export interface SimNode {
   failure: RaftError | undefined;
 }
 
-/** Returns a node's status, or undefined if it is not running. */
 export function getNodeStatus(node: SimNode): ReturnType<Server['status']> | undefined {
   return node.server?.isRunning === true ? node.server.status() : undefined;
 }

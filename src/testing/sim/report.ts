@@ -1,7 +1,6 @@
 import type { DisasterOutcome } from './faults/disaster.ts';
 import type { PlannedFault } from './faults/fault-plan.ts';
 
-/** A violated safety or liveness property. */
 export interface Violation {
   /** `safety`: the cluster did something wrong. `liveness`: the cluster did not recover or make progress. */
   readonly kind: 'safety' | 'liveness';
@@ -16,14 +15,10 @@ export interface SimulationReport {
   readonly linearizable: boolean | null;
   /** The number of client requests that got a response. */
   readonly answered: number;
-  /**
-   * Whether the cluster got stuck because no node was eligible to lead, for a documented reason that requires `raft
-   * recover`. This is not a violation.
-   */
+  /** Whether no node was eligible to lead, for a documented reason that needs `raft recover`. Not a violation. */
   readonly needsRecovery: boolean;
   /** The outcome of the disaster recovery test on copies of some disks. Null if this run had no such test. */
   readonly disaster: DisasterOutcome | null;
-  /** The faults that the seed planned. */
   readonly plan: readonly PlannedFault[];
   /** The events of the run, one per line, with simulated timestamps. */
   readonly transcript: readonly string[];

@@ -13,13 +13,12 @@ export interface ClientLoad {
   readonly valueBytesMax: number;
   /** The maximum pause between two requests of a client. */
   readonly pauseMsMax: number;
-  /** How long a client waits for a response. */
   readonly timeoutMs: number;
 }
 
 export interface SimRunConfig {
   readonly cluster: Omit<SimClusterOptions, 'createMachine'>;
-  /** The heartbeat and election timing of each node. Nodes may differ. */
+  /** One for each node. */
   readonly timings: readonly Timing[];
   readonly load: ClientLoad;
   readonly watchHistoryLimits: Partial<HistoryLimits>;
@@ -27,7 +26,7 @@ export interface SimRunConfig {
   readonly hasUpgrades: boolean;
 }
 
-/** Derives all settings of a run, except its faults, from the seed. With fixed settings, all seeds would miss the same cases. */
+/** Derives all settings except the faults from the seed. With fixed settings, all seeds would miss the same cases. */
 export function generateRunConfig(seed: number, nodeCount: number): SimRunConfig {
   const prng = createPrng(`variety ${seed}`);
   const electionTimeoutMs = pickRandom(prng, [150, 250, 250, 400, 600]);
@@ -72,7 +71,7 @@ export function generateRunConfig(seed: number, nodeCount: number): SimRunConfig
   };
 }
 
-/** Chooses artificially small limits. The production limits are reached only under a load that is too slow to simulate. */
+/** The production limits are reached only under a load that is too slow to simulate. */
 function chooseSmallLimits(prng: Prng): Partial<CoreLimits> {
   return {
     ...(nextChance(prng, 0.5) ? { appendEntriesMax: pickRandom(prng, [1, 2, 8]) } : {}),

@@ -4,10 +4,7 @@ import { type SimulationOptions, simulate } from './simulation.ts';
 /** The maximum number of simulations that one search runs. */
 const RUNS_MAX = 60;
 
-/**
- * Searches for a smaller set of faults that still violates the same property. It omits half of the faults, then a
- * quarter, and so on (delta debugging, Zeller's ddmin).
- */
+/** Searches for a smaller set of faults that still violates the same property (delta debugging, Zeller's ddmin). */
 export async function shrinkFaults(
   options: SimulationOptions,
   failedReport: SimulationReport,

@@ -43,12 +43,9 @@ export interface SimulationOptions {
   readonly seed: number;
   /** The number of nodes. The seed decides how many of them are initial members. */
   readonly nodes: number;
-  /**
-   * Loads a user's state machine to test instead of the key-value store. Called for each run, so that no run inherits
-   * another's module-level variables.
-   */
+  /** Loads a user's state machine to test. Called for each run, so that no run inherits module-level state. */
   readonly loadMachine?: (() => Promise<UserMachineModule>) | undefined;
-  /** How long faults are injected, in simulated milliseconds. Afterwards a majority is healed, and then the other nodes. */
+  /** How long faults are injected, in simulated time. */
   readonly durationMs: number;
   /** The numbers of the planned faults to inject; all by default. */
   readonly faults?: readonly number[];
@@ -58,10 +55,9 @@ export interface SimulationOptions {
   readonly watch?: (view: SimView) => void;
 }
 
-/** A simulated cluster at one point in time. */
 export interface SimView {
   readonly cluster: SimCluster;
-  /** The members and joining nodes. Excludes the nodes that are not part of the cluster at this time. */
+  /** The members and the joining nodes. */
   readonly nodes: readonly SimNode[];
   /** The simulated wall-clock time, in milliseconds since 1970. */
   readonly atMs: number;
@@ -72,17 +68,14 @@ export interface SimView {
 /** The faults that keep the nodes outside the minimal majority out of service. */
 const MINORITY_FAULT_KINDS: readonly FaultKind[] = ['kill', 'pause', 'isolate', 'one-way', 'one-way', 'hung-disk'];
 
-/**
- * The probabilities that a seed tests a disaster (all nodes stop and only some disks are left), and that a given disk
- * is left.
- */
+/** The probability that a seed tests a disaster: all nodes stop, and only some disks survive. */
 const DISASTER_PROBABILITY = 0.25;
 const SURVIVOR_PROBABILITY = 0.6;
 
-/** The simulated wall-clock time at the start of a run: 2026-01-01. */
+/** 2026-01-01. */
 const WALL_START_MS = 1_767_225_600_000;
 
-/** How often the nodes are checked and the operator acts, in simulated time. It is short enough to observe every leader. */
+/** How often nodes are checked and the operator acts, in simulated time. Short enough to observe every leader. */
 export const SIM_POLL_INTERVAL_MS = 100;
 
 /** The deadline for each liveness requirement after the faults stop, in simulated time. */
@@ -132,8 +125,7 @@ class Simulation implements LivenessContext {
     this.#checks = new SafetyChecks(this.#failSafety, machine === undefined);
     const cluster: SimCluster = new SimCluster({
       ...config.cluster,
-      // A user's state machine is checked by comparing nodes, also after a restore, so use several members and
-      // frequent snapshots.
+      // A user's state machine is checked by comparing nodes, so use several members and frequent snapshots.
       ...(machine && { initialSize: Math.min(options.nodes, 3), snapshotLogBytesMin: 300, captureState }),
       createMachine: (release, node) =>
         machine === undefined
@@ -301,10 +293,7 @@ class Simulation implements LivenessContext {
     ALL_FAULTS[fault.kind].inject(this.#injector, node, fault);
   }
 
-  /**
-   * Captures the disks for a disaster test in some seeds. Called while the last faults are still active, when the
-   * logs differ most.
-   */
+  /** Call it while the last faults are still active, when the logs differ most. */
   #maybeCaptureDisaster(): void {
     const prng = this.#derivePrng('disaster');
     if (!nextChance(prng, DISASTER_PROBABILITY) && this.#options.hasDisaster !== true) return;
@@ -322,10 +311,7 @@ class Simulation implements LivenessContext {
     });
   }
 
-  /**
-   * Checks that a minimal majority alone accepts a write. Healing all nodes at once could hide that the cluster needs
-   * more than a majority.
-   */
+  /** Checks that a bare majority accepts a write. Healing all nodes at once could hide a need for more. */
   async #checkMinimalMajority(): Promise<void> {
     if (this.#violation !== undefined) return;
     const prng = this.#derivePrng('majority');
@@ -441,7 +427,7 @@ class Simulation implements LivenessContext {
 
   readonly #failSafety = (property: string, detail: string): void => this.#fail('safety', property, detail);
 
-  /** Records the first violation and closes the transcript, because everything later is a consequence of that violation. */
+  /** Records the first violation and closes the transcript, because everything later is a consequence. */
   #fail(kind: Violation['kind'], property: string, rawDetail: string): void {
     if (this.#violation !== undefined) return;
     // Shorten the padding of the clients' values.
@@ -465,14 +451,11 @@ class Simulation implements LivenessContext {
   }
 }
 
-/**
- * A simulated client that watches keys, moving from node to node. It must receive each change exactly once and in
- * order, or else the error `compacted`.
- */
+/** Watches keys, moving from node to node. It must get each change once and in order, or the error `compacted`. */
 class SimWatcher {
   readonly #options: SimWatcherOptions;
   readonly #prefix: string;
-  /** The index up to which the watcher has seen all changes. Undefined if the next watch starts at the current index. */
+  /** Undefined if the next watch starts at the current index. */
   #seenThroughIndex: number | undefined = 0;
 
   constructor(options: SimWatcherOptions) {
@@ -499,6 +482,7 @@ class SimWatcher {
     const from = this.#seenThroughIndex === undefined ? {} : { from: logIndex(this.#seenThroughIndex + 1) };
     const selector = { type: 'prefix', prefix: this.#prefix } as const;
     const watch = await sendToNode(cluster, node, WATCH_IDLE_TIMEOUT_MS, (server) =>
+      // `together` accepts several changes with the same index.
       server.watch(selector, { ...from, together: true }),
     );
     try {

@@ -11,17 +11,14 @@ export interface Tap {
   onWriteStarted?(batch: PersistBatch): void;
   onWriteDurable?(batch: PersistBatch): void;
   onRequestSent?(to: NodeId, envelope: Envelope<Request>): void;
-  /**
-   * Called when a request arrives. `redeliver` passes the request to the node again. The returned function is called
-   * with the node's response.
-   */
+  /** `redeliver` passes the request to the node again. The returned function is called with the node's response. */
   onRequestReceived?(request: Request, redeliver: () => void): ((response: Response) => void) | undefined;
   /** Called when a peer reports that this process has lost data. */
   onDataLossReported?(reporterId: NodeId, finding: Finding): void;
   onResponseReceived?(from: NodeId, requestId: number, response: Response): void;
 }
 
-/** Patches a store so that it reports its writes to the taps. `getTaps` returns an empty list once the process is dead. */
+/** Makes a store report its writes to the taps. `getTaps` returns an empty list once the process is dead. */
 export function tapStore(openedStore: OpenedStore, getTaps: () => readonly Tap[]): OpenedStore {
   const { store } = openedStore;
   const persist = store.persist.bind(store);
@@ -34,7 +31,6 @@ export function tapStore(openedStore: OpenedStore, getTaps: () => readonly Tap[]
   return openedStore;
 }
 
-/** Wraps a transport so that it reports requests and responses to the taps. */
 export function tapTransport(transport: Required<Transport>, getTaps: () => readonly Tap[]): Transport {
   return {
     links: () => transport.links(),

@@ -6,7 +6,7 @@ import type { StateMachine } from '../../raft/state-machine.ts';
 /** The maximum clock skew of a process. Real processes never start in the same millisecond or agree on the time. */
 const SKEW_MS_MAX = 1_000;
 
-/** The maximum size of a captured state. It is small, because a run keeps one state for each command. */
+/** Captured states must be small, because a run keeps one for each command. */
 const STATE_BYTES_MAX = 64 * 1_024;
 
 /** The exports that the module given to `raft simulate --machine` must have. */
@@ -40,10 +40,7 @@ export function createUserMachine(userModule: UserMachineModule, clock: Clock, s
   return machine;
 }
 
-/**
- * Returns the state machine's snapshot, to show how two nodes differ. Returns undefined if the state machine has its
- * own hash or no snapshots, or if the snapshot is too large.
- */
+/** Returns a snapshot, to show how nodes differ; undefined if it is too large, unsupported, or `hash` is defined. */
 export function captureState(machine: StateMachine): Uint8Array | undefined {
   const snapshot = machine.hash === undefined ? machine.snapshot?.() : undefined;
   if (snapshot === undefined) return undefined;

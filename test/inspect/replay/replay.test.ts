@@ -81,7 +81,7 @@ async function firstEntry(condition: string): Promise<string> {
   await using dir = await TempDir.make();
   const result = await bisectLog(createLogSource(await logIn(dir)), await compileBisectCondition(condition));
   if (result.type === 'found') return result.row.type === 'entry' ? result.row.index : 'damage';
-  return result.holdsThroughout ? 'throughout' : 'never';
+  return result.wasAlwaysTrue ? 'throughout' : 'never';
 }
 
 describe('the first entry that makes a condition true', () => {

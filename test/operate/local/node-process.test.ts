@@ -11,7 +11,7 @@ import type { Cluster, ClusterNode } from '../../../src/operate/local/cluster-fo
 import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
 import {
   findNodeProcess,
-  type ProcessSource,
+  type ProcessLookup,
   signalNode,
   waitForProcessState,
 } from '../../../src/operate/local/node-process.ts';
@@ -20,7 +20,7 @@ import { createSystemProcessTable } from '../../../src/raft/processes.ts';
 import { readLock } from '../../../src/raft/storage/lock.ts';
 
 const processes = createSystemProcessTable();
-const source: ProcessSource = { readLock, find: (pid) => processes.find(pid) };
+const source: ProcessLookup = { readLock, find: (pid) => processes.find(pid) };
 
 let directory: string;
 let cluster: Cluster;
@@ -116,8 +116,8 @@ describe('stopping nodes', () => {
   it('lets a process stop cleanly', async () => {
     await lockFor(requirePresent(child.pid, 'pid'));
 
-    expect(await stopNodes([node], { graceMs: 60_000, processSource: source })).toEqual(['stopped']);
-    expect(await stopNodes([node], { graceMs: 60_000, processSource: source })).toEqual(['was-stopped']);
+    expect(await stopNodes([node], { graceMs: 60_000, processLookup: source })).toEqual(['stopped']);
+    expect(await stopNodes([node], { graceMs: 60_000, processLookup: source })).toEqual(['was-stopped']);
   });
 
   it('resumes a paused process, so that it can stop cleanly', async () => {
@@ -125,14 +125,14 @@ describe('stopping nodes', () => {
     await signalNode(node, 'SIGSTOP', source);
     await waitForProcessState(node, 'paused', 5_000, source);
 
-    expect(await stopNodes([node], { graceMs: 60_000, processSource: source })).toEqual(['stopped']);
+    expect(await stopNodes([node], { graceMs: 60_000, processLookup: source })).toEqual(['stopped']);
   });
 
   it('kills a process that does not stop in time', async () => {
     const deaf = await startChild("process.on('SIGTERM', () => {})");
     await lockFor(requirePresent(deaf.pid, 'pid'));
 
-    expect(await stopNodes([node], { graceMs: 50, processSource: source })).toEqual(['killed']);
+    expect(await stopNodes([node], { graceMs: 50, processLookup: source })).toEqual(['killed']);
     expect(await findNodeProcess(node, source)).toEqual({ state: 'stopped' });
   });
 });

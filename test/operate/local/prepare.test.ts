@@ -7,10 +7,10 @@ import { findUnanimousLeader } from '../../../src/client/protocol/leadership.ts'
 import type { NodeStatus } from '../../../src/client/protocol/schema.ts';
 import { readCluster } from '../../../src/operate/local/cluster-file.ts';
 import { findFreePorts, isPortFree } from '../../../src/operate/local/free-ports.ts';
-import type { ProcessSource } from '../../../src/operate/local/node-process.ts';
+import type { ProcessLookup } from '../../../src/operate/local/node-process.ts';
 import { type ClusterUpOptions, prepareCluster } from '../../../src/operate/local/prepare.ts';
 
-const NOBODY: ProcessSource = { readLock: async () => undefined, find: () => undefined };
+const NOBODY: ProcessLookup = { readLock: async () => undefined, find: () => undefined };
 
 let parent: string;
 let request: ClusterUpOptions;
@@ -58,7 +58,7 @@ describe('preparing a cluster', () => {
   it('refuses a cluster that is running', async () => {
     const { nodes } = await prepareCluster(request, NOBODY);
     const self = { pid: process.pid, startTime: '1', bootId: 'boot' };
-    const running: ProcessSource = {
+    const running: ProcessLookup = {
       readLock: async (dataDir) => {
         const node = nodes.find((each) => each.dataDir === dataDir && each.name !== 'node1');
         return node === undefined ? undefined : { ...self, id: node.id };

@@ -5,7 +5,7 @@ import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
 import { type ApplyResult, SessionMachine } from '../../../src/raft/machine/session-machine.ts';
 import { SESSION_LIMITS, type SessionLimits } from '../../../src/raft/machine/session-table.ts';
 import { logIndex, type SessionId, term } from '../../../src/raft/model/brands.ts';
-import { decodePayload, ENTRY_MARK, encodePayload, getPayloadLevel } from '../../../src/raft/model/entry.ts';
+import { decodePayload, ENTRY_MARK, encodePayload, getEntryFeatureLevel } from '../../../src/raft/model/entry.ts';
 import { FORMAT_1_LEVEL } from '../../../src/raft/model/format-1.ts';
 import { format1Entry } from '../../support/format-1.ts';
 import { stateOf } from '../../support/state-of.ts';
@@ -43,10 +43,10 @@ class Log {
   apply(command: Uint8Array): string {
     const payload = decodePayload(command);
     const index = logIndex(++this.index);
-    if (payload.kind === 'noop') this.machine.switchSessionRules(index, getPayloadLevel(payload));
+    if (payload.kind === 'noop') this.machine.switchSessionRules(index, getEntryFeatureLevel(payload));
     if (payload.kind !== 'session') return payload.kind;
     const entry = { index, term: term(1 + Math.floor(index / 100)) };
-    return describeAnswer(this.machine.applyInSession(entry, payload, getPayloadLevel(payload)));
+    return describeAnswer(this.machine.applyInSession(entry, payload, getEntryFeatureLevel(payload)));
   }
 
   /** A leader of this version begins its term. */

@@ -17,10 +17,7 @@ export interface ClipboardText {
   readonly text: string;
 }
 
-/**
- * Reads the text to copy for a row: the full value that the entry writes, or else its command or configuration.
- * Returns undefined if there is nothing to copy. Errors: `not-permitted`, `disk-failed`.
- */
+/** Reads the value that a row's entry writes, or else its payload. Errors: `not-permitted`, `disk-failed`. */
 export async function readClipboardText(
   row: IndexedRow,
   { areSecretsMasked, storeKeyPosition }: Pick<InspectorState, 'areSecretsMasked' | 'storeKeyPosition'>,
@@ -48,10 +45,7 @@ export async function readClipboardText(
     : { label: 'the command in hexadecimal', text: Buffer.from(payload.command).toString('hex') };
 }
 
-/**
- * Describes what was copied, and the terminal setting that copying requires. OSC 52 is the escape sequence that sets
- * the clipboard.
- */
+/** Describes what was copied, and the setting that the terminal needs for OSC 52, which sets the clipboard. */
 export function describeCopyResult(copied: ClipboardText | undefined): string {
   if (copied === undefined) return 'Nothing to copy here.';
   const length = `${copied.text.length.toLocaleString('en')} ${pluralizeNoun(copied.text.length, 'character')}`;

@@ -88,7 +88,6 @@ function findJsonValueWrite(payload: AnyPayload): { readonly key: string; readon
   return parseJsonObjectOrArray(value) === undefined ? undefined : { key, value };
 }
 
-/** Renders the values written by an entry of a foreign log (etcd, Consul, Nomad, Vault). */
 function renderForeignValues(changes: readonly RequestedChange[]): readonly string[] {
   return changes
     .filter(({ value }) => value !== '')

@@ -17,7 +17,6 @@ import type { DetailFormat, InspectorState } from './inspector-state.ts';
 import { formatPaddedHex, isSameRow, renderDamage } from './list-view.ts';
 import type { InspectorData } from './screen-content.ts';
 
-/** The rendered detail pane for the selected row. */
 export interface DetailPane {
   readonly title: string;
   /** The visible lines. */
@@ -32,10 +31,7 @@ export interface PaneSize {
   readonly columns: number;
 }
 
-/**
- * Renders the detail pane for the selected row. The row's bytes, and the effect of its entry on a key, are undefined
- * until the row has been read.
- */
+/** Renders the pane for the selected row. `bytes` and `entryEffect` are undefined until the row has been read. */
 export function renderDetailPane(
   state: InspectorState,
   log: RowLookup,
@@ -65,13 +61,14 @@ export function renderDetailPane(
 
 const EMPTY_DETAIL = { lineCount: 0, format: 'hex' } as const;
 
-/** The content of the pane: header lines, then a hex dump or text. Only the visible lines of the body are rendered. */
+/** The content of the pane: header lines, then a hex dump or text. */
 interface DetailContent {
   readonly headerLines: readonly Line[];
   readonly body: LazyLines;
   readonly format?: DetailFormat;
 }
 
+/** Lines that are rendered only when they become visible. */
 interface LazyLines {
   readonly lineCount: number;
   readonly renderRange: (from: number, to: number) => readonly Line[];
@@ -158,7 +155,6 @@ function renderFrameFields(row: IndexedEntry, entry: RowEntry, columns: number):
   return wrapSpans(pieces, columns);
 }
 
-/** Renders the byte range, checksum and size of a record in a foreign log (etcd, Consul, Nomad, Vault). */
 function renderForeignFields(row: IndexedEntry, { size, crc, foreign }: RowEntry, columns: number): readonly Line[] {
   const end = row.offset + (foreign?.recordBytes ?? 0);
   const pieces = [
@@ -179,7 +175,6 @@ function createHexBody(bytes: Uint8Array, offset: number, columns: number, layou
   };
 }
 
-/** Creates a body that shows `text`, with search matches highlighted, followed by `footer`. */
 function createTextBody(text: readonly string[], footer: readonly Line[], pattern: string | undefined): LazyLines {
   const renderRange = (from: number, to: number) => [
     ...highlightMatches(
@@ -201,7 +196,6 @@ function createBlankLines(count: number): readonly Line[] {
   return Array.from({ length: Math.max(0, count) }, () => EMPTY_LINE);
 }
 
-/** Possible widths of the hex dump. The first that fits the screen is used. */
 const BYTES_PER_LINE_CHOICES = [32, 16, 8, 4] as const;
 
 /** The style of each frame field with its starting offset, last field first. */
@@ -279,10 +273,7 @@ function getFieldStyle(frameOffset: number): Style {
   return FIELD_STYLES.find(([from]) => frameOffset >= from)?.[1] ?? 'plain';
 }
 
-/**
- * Chooses the widest dump that fits. A line takes 10 columns for the offset, 4 for each byte (two hex digits, a space
- * and an ASCII character), and 2 for gaps.
- */
+/** Chooses the widest dump that fits. A line takes 10 columns for the offset, 4 per byte, and 2 for gaps. */
 function chooseBytesPerLine({ columns }: HexDumpOptions): number {
   return BYTES_PER_LINE_CHOICES.find((count) => 10 + 4 * count + 2 <= columns) ?? 4;
 }

@@ -1,5 +1,4 @@
-// Finds out for the log inspector how the selected entry changed its key, and which entries changed that key before
-// and after it.
+// Loads how the entry selected in the log inspector changed its key, and that key's previous and next change.
 
 import { decodeRowEntry, type RowBytes } from '../../../inspect/browse/row-content.ts';
 import type { RowIndex, RowLookup } from '../../../inspect/browse/row-index.ts';
@@ -21,7 +20,6 @@ export interface KeyOperation {
   readonly op: string;
 }
 
-/** The effect of the selected entry on one of its keys, with the previous and next change of that key. */
 export interface EntryEffect {
   /** The key and the operation; undefined if the entry changes no key. */
   readonly operation: KeyOperation | undefined;
@@ -30,7 +28,7 @@ export interface EntryEffect {
   readonly keyCount: number;
   /** Whether the entry belongs to a client session, and so may be a retry of an earlier command. */
   readonly mayBeRetry: boolean;
-  /** The key's changes around this entry. Its type is `reading` while they load, and `refused` if they are not available. */
+  /** The key's changes around this entry. The type is `reading` while they load, `refused` if unavailable. */
   readonly history: KeyHistoryResult;
 }
 
@@ -43,8 +41,8 @@ const NO_KEY_EFFECT: EntryEffect = {
 };
 
 /**
- * Resolves the user's pending jump to the key's next or previous change. Returns the log index of that change, or a
- * message if there is none. Returns undefined if no such jump is pending, or while the history is still loading.
+ * Resolves a pending jump to the key's next or previous change: its log index, or a message if there is none. Returns
+ * undefined if no such jump is pending, or while the history is loading.
  */
 export function findChangeJumpTarget(
   { pendingJump }: InspectorState,
@@ -62,11 +60,9 @@ export function findChangeJumpTarget(
 
 type TruncatableLog = RowLookup & Pick<RowIndex, 'truncateListeners'>;
 
-/** Provides the effect of the selected entry on its key, from the key's history in the log. */
 export class EntryEffectLoader {
   readonly #log: TruncatableLog;
   readonly #historyLoader: KeyHistoryLoader;
-  /** The cached payload of the selected row. */
   #payloadCache: { readonly bytes: RowBytes; readonly payload: AnyPayload | undefined } | undefined;
 
   /** Drops the cached history from row `rowCount` on. Called when a node is about to overwrite those rows. */
@@ -130,9 +126,10 @@ export class EntryEffectLoader {
   }
 }
 
-/** Lists the keys that an entry writes by name, once each. Range deletes are left out: their keys depend on the state. */
+/** Lists the keys that an entry writes, once each. Omits range deletes, whose keys depend on the state. */
 export function listKeyOperations(payload: AnyPayload): readonly KeyOperation[] {
   if (payload.kind === 'foreign') {
+    // Only a range delete has `includesKey`.
     const writes = payload.changes.filter(({ includesKey, isRead }) => includesKey === undefined && isRead !== true);
     return [...new Map(writes.map((write) => [write.key, write])).values()];
   }

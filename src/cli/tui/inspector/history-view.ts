@@ -18,10 +18,8 @@ const LOADING_TEXT = 'reading the log…';
 /** The maximum number of lines for the summary of an effect. The diff below it shows the full change. */
 const SUMMARY_LINES_MAX = 3;
 
-/** The number of unchanged lines shown around each change in a diff. */
-const CONTEXT_LINES = 2;
+const DIFF_CONTEXT_LINES = 2;
 
-/** The rendered effect of an entry on its key. */
 export interface EffectLines {
   /** The summary of the effect, followed by the key's previous and next change. */
   readonly summaryLines: readonly Line[];
@@ -58,7 +56,6 @@ export function renderEntryEffect(entryEffect: EntryEffect | undefined, columns:
   }
 }
 
-/** Wraps text to at most `SUMMARY_LINES_MAX` lines, ending with an ellipsis if it is longer. */
 function wrapAndTruncate(text: string, columns: number): readonly string[] {
   const lines = wrapParagraph(text, columns);
   if (lines.length <= SUMMARY_LINES_MAX) return lines;
@@ -67,7 +64,7 @@ function wrapAndTruncate(text: string, columns: number): readonly string[] {
 }
 
 function describeEffect(change: KeyChange): string {
-  // Prefer the ready-made description, if the change has one.
+  // `change.change` is a ready-made description, which some changes have.
   if (change.change !== undefined) return change.change;
   const { before, after } = change;
   if (after === null) return 'DELETED';
@@ -88,11 +85,13 @@ function describeNoChange({ operation, mayBeRetry }: EntryEffect): string {
 }
 
 function renderNeighbourChanges(
-  { change, previous, next, resumedAt, isReading }: KeyChangeContext,
+  { change, previous, next, resumedAt: resumedAtIndex, isReading }: KeyChangeContext,
   columns: number,
 ): readonly Line[] {
   const noEarlierText =
-    resumedAt === undefined ? 'no earlier change in the log' : `unknown before index ${resumedAt}: entries are missing`;
+    resumedAtIndex === undefined
+      ? 'no earlier change in the log'
+      : `unknown before index ${resumedAtIndex}: entries are missing`;
   const describeNeighbour = (
     name: string,
     other: KeyChange | undefined,
@@ -113,8 +112,8 @@ function renderNeighbourChanges(
 }
 
 /**
- * Formats the time between two changes, with `~` if either time is an estimate (`about`). Returns undefined if either
- * is unknown or only a lower bound (`after`).
+ * Formats the time between two changes, with `~` if either time is an estimate (`timeIs` is `about`). Returns
+ * undefined if either is unknown or only a lower bound (`after`).
  */
 function formatTimeBetween(one: KeyChange, other: KeyChange): string | undefined {
   const accuracies = [one, other].map(({ timeIs }) => timeIs);
@@ -127,10 +126,7 @@ function formatTimeBetween(one: KeyChange, other: KeyChange): string | undefined
 /** Diffs are cached, because long values are slow to compare and each keystroke redraws the pane. */
 const diffCache = new WeakMap<KeyChange, readonly DiffLine[]>();
 
-/**
- * Renders a line diff of the old and the new value. Returns no lines if the summary or the entry itself already shows
- * the change.
- */
+/** Renders a diff of the old and the new value, unless the summary or the entry already shows the change. */
 function renderValueDiff(change: KeyChange, fitsInSummary: boolean): readonly Line[] {
   const { op, before, after } = change;
   if (op === 'unknown' || before === null || before === after) return [];
@@ -152,7 +148,7 @@ function renderDiffHunks(lines: readonly DiffLine[]): readonly Line[] {
   const shown: Line[] = [];
   let isSkipping = false;
   lines.forEach(({ kind, text }, i) => {
-    const nearbyLines = lines.slice(Math.max(0, i - CONTEXT_LINES), i + CONTEXT_LINES + 1);
+    const nearbyLines = lines.slice(Math.max(0, i - DIFF_CONTEXT_LINES), i + DIFF_CONTEXT_LINES + 1);
     const isNearChange = nearbyLines.some((each) => each.kind !== 'same');
     const [sign, style] = DIFF_APPEARANCE[kind];
     if (isNearChange) shown.push(line(`${sign} ${text}`, style));

@@ -40,10 +40,8 @@ const INDEX_DIGITS_MAX = 19;
 
 const UINT64_MAX = 2n ** 64n - 1n;
 
-/** Matches a decimal number, or a hexadecimal one with the prefix `0x`. */
 const INTEGER_PATTERN = /^\s*(\d+|0x[0-9a-fA-F]+)\s*$/;
 
-/** Returns the inspector's state after an event. */
 export function reduceInspector(state: InspectorState, event: InspectorEvent, log: RowLookup): InspectorState {
   switch (event.type) {
     case 'key':
@@ -98,7 +96,7 @@ function handleFilterProgress(
   return handleRowsAdded({ ...state, cursor, listTop: top, filter: { ...filter, scannedFraction } }, log);
 }
 
-/** Completes a pending jump if its target has been loaded. When following the log, as `tail -f` does, moves to the last row. */
+/** Completes a pending jump if its target has loaded. When following the log (`tail -f`), moves to the last row. */
 function handleRowsAdded(state: InspectorState, log: RowLookup): InspectorState {
   const { pendingJump } = state;
   const afterJump = { ...state, pendingJump: undefined, message: undefined };
@@ -258,7 +256,7 @@ function handleCharacterKey(state: InspectorState, character: string, log: RowLo
     case '[':
     case 'C':
       return { ...state, pendingJump: 'previous change' };
-    // If the entry writes several keys of the store, explains the next one.
+    // If the entry writes several keys of the key-value store, selects the next one.
     case 'o':
       return { ...state, storeKeyPosition: state.storeKeyPosition + 1 };
     case 'x':
@@ -275,7 +273,7 @@ function handleCharacterKey(state: InspectorState, character: string, log: RowLo
   }
 }
 
-/** Shows or hides the key-value state. If showing it had to open the lower pane, hiding it restores the previous layout. */
+/** Shows or hides the key-value state. Hiding it restores the layout if showing it opened the lower pane. */
 function toggleKvView(state: InspectorState, log: RowLookup): InspectorState {
   const { pane, stateView } = state;
   const isLowerPaneVisible = computeInspectorLayout(state).detailRows > 0;
@@ -288,7 +286,7 @@ function toggleKvView(state: InspectorState, log: RowLookup): InspectorState {
   return scrollToCursor({ ...withKvState, pane: isLowerPaneVisible ? pane : paneWithDetail, detailTop: 0 }, log);
 }
 
-/** Returns the layout that Enter switches to: split, detail, list, and around again. Skips `split` if it does not fit. */
+/** Returns the layout that Enter cycles to: split (if it fits), detail, list. */
 function getNextPane(state: InspectorState): PaneMode {
   switch (computeInspectorLayout(state).pane) {
     case 'split':
@@ -308,10 +306,7 @@ function scrollHorizontally(state: InspectorState, direction: 1 | -1): Inspector
     : { ...state, commandScrollColumns: scrollColumns };
 }
 
-/**
- * Handles multi-key sequences as in `less`: `1000G`, `50%`, `ma`, `'a`, `''`. Returns undefined if the key is not
- * part of one.
- */
+/** Handles the key sequences of `less`: `1000G`, `50%`, `ma`, `'a`, `''`. Returns undefined for any other key. */
 function handleKeySequence(state: InspectorState, key: Key, log: RowLookup): InspectorState | undefined {
   if (key.type !== 'text') return undefined;
   const { character } = key;
@@ -340,7 +335,7 @@ function handleKeySequence(state: InspectorState, key: Key, log: RowLookup): Ins
   );
 }
 
-/** Marks the selected row. `m` sets the unnamed mark (`name` is empty) at once; if a letter follows, a named mark replaces it. */
+/** Marks the selected row. `m` sets the unnamed mark (`name` is empty); a following letter makes it a named one. */
 function setMark(state: InspectorState, name: string, log: RowLookup): InspectorState {
   const marks = new Map(state.marks).set(name, log.toUnfilteredRow(state.cursor));
   if (name === '') return { ...state, marks, message: "Row marked. '' returns to it. A letter now names the mark." };
@@ -397,7 +392,6 @@ function setFilter(state: InspectorState, pattern: string): InspectorState {
   return { ...state, filter, lastScanId: id };
 }
 
-/** Returns undefined if the text is not a number from 0 to 2^64-1. */
 function parseUint64(text: string): bigint | undefined {
   if (!INTEGER_PATTERN.test(text)) return undefined;
   const value = BigInt(text.trim());

@@ -35,7 +35,7 @@ export interface ListFilter {
   readonly id: number;
   /** The fraction of the log scanned so far, from 0 to 1; undefined once the scan is complete. */
   readonly scannedFraction: number | undefined;
-  /** Whether the user has cancelled the scan with Esc. */
+  /** Whether the user has cancelled the scan with Esc. The filter itself stays. */
   readonly isStopped: boolean;
 }
 
@@ -63,15 +63,13 @@ export interface InspectorState {
   /** The number of the first visible row. */
   readonly listTop: number;
   readonly pane: PaneMode;
-  /** The format that the user chose for the detail pane. If undefined, JSON is shown as text and anything else as hex. */
+  /** The user's choice for the detail pane. If undefined, JSON is shown as text and anything else as hex. */
   readonly chosenFormat: DetailFormat | undefined;
-  /** The first visible line of the detail pane. */
   readonly detailTop: number;
-  /** Measurements of the screen as it was last drawn. */
   readonly screenMetrics: ScreenMetrics;
   /** The horizontal scroll offset of the command column. */
   readonly commandScrollColumns: number;
-  /** Set while the key-value state is shown. `paneBefore` is the pane to restore, if showing the state switched panes. */
+  /** Set while the key-value state is shown. `paneBefore` is the pane to restore afterwards, if any. */
   readonly stateView: { readonly paneBefore: PaneMode | undefined } | undefined;
   /** Whether the cursor stays on the last row as the log grows. */
   readonly isFollowing: boolean;
@@ -79,9 +77,9 @@ export interface InspectorState {
   /** The first visible line of the help; undefined if the help is closed. */
   readonly helpTop: number | undefined;
   readonly prompt: Prompt | undefined;
-  /** The input history of the prompt, newest first. */
+  /** Newest first. */
   readonly promptHistory: readonly Pick<Prompt, 'type' | 'text'>[];
-  /** The last search pattern. */
+  /** The last search pattern, a regular expression. */
   readonly pattern: string | undefined;
   readonly search: RunningSearch | undefined;
   readonly filter: ListFilter | undefined;
@@ -93,15 +91,9 @@ export interface InspectorState {
   readonly pendingKeys: string;
   /** The row that was selected before the last jump, as a row number of the unfiltered log. */
   readonly rowBeforeJump: number | undefined;
-  /**
-   * Which of the store keys that the selected entry writes is explained in the detail pane: a position from 0, taken
-   * modulo their count.
-   */
+  /** If the selected entry writes several keys, which one the detail pane explains: from 0, modulo their count. */
   readonly storeKeyPosition: number;
-  /**
-   * A jump that waits for background work. A jump to a log index or to the end waits for indexing; a `KeyChangeJump`
-   * waits for the key's history.
-   */
+  /** A jump that waits for indexing (to a log index or the end), or for a key's history (`KeyChangeJump`). */
   readonly pendingJump: bigint | 'end' | KeyChangeJump | undefined;
   /** How many times the user has pressed `y`. An increase triggers a copy to the clipboard. */
   readonly copyRequestCount: number;
@@ -111,7 +103,6 @@ export interface InspectorState {
   readonly readError: string | undefined;
   /** The progress of indexing; undefined once the whole log is indexed. */
   readonly progress: IndexerProgress | undefined;
-  /** Set when the user quits, with q or Ctrl-C. */
   readonly exitReason: 'quit' | 'interrupted' | undefined;
 }
 
@@ -192,7 +183,6 @@ type LayoutState = Pick<InspectorState, 'size' | 'pane' | 'stateView'>;
 
 /** The sizes of the parts of the screen, in terminal rows and columns. */
 export interface InspectorLayout {
-  /** Whether the terminal is smaller than `TERMINAL_SIZE_MIN`. */
   readonly isTooSmall: boolean;
   readonly listRows: number;
   readonly detailRows: number;
@@ -212,7 +202,7 @@ const SPLIT_ROWS_MIN = 12;
 /** The minimum width for showing the detail pane and the key-value state side by side. */
 const SIDE_BY_SIDE_COLUMNS_MIN = 80;
 
-/** The fraction of the width for the key-value state. At the minimum width, the hex dump still fits eight bytes per line. */
+/** The key-value state's share of the width. It leaves room for a hex dump of eight bytes per line. */
 const KV_WIDTH_FRACTION = 0.42;
 
 export function computeInspectorLayout({ size, pane, stateView }: LayoutState): InspectorLayout {

@@ -1,4 +1,5 @@
-// Renders a complete inspector screen from its state: title, list with minimap, lower pane and status line.
+// Renders a complete inspector screen from its state: title, list, lower pane and status line. The minimap is a
+// vertical bar beside the list that stands for the whole log.
 
 import type { RowLookup } from '../../../inspect/browse/row-index.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
@@ -29,7 +30,7 @@ import { renderLowerPane } from './lower-view.ts';
 import { renderPrompt } from './prompt-line.ts';
 import type { InspectorData } from './screen-content.ts';
 
-/** The width of the minimap, including a gap that separates it from the list, whose rows it does not line up with. */
+/** The width of the minimap, including the gap between it and the list. */
 const MINIMAP_COLUMNS = 3;
 const BLANK_MINIMAP = span(' '.repeat(MINIMAP_COLUMNS));
 const NOTE_INDENT = '  ';
@@ -155,12 +156,11 @@ function formatEntryCount(
   return `${entryCount.toLocaleString('en')} of ${formatCountWithNoun(readCount, 'entry', 'entries')}${suffix}`;
 }
 
-/** Formats a count with thousands separators, followed by the singular or plural noun. */
 function formatCountWithNoun(count: number, singular: string, plural: string): string {
   return `${count.toLocaleString('en')} ${pluralizeNoun(count, singular, plural)}`;
 }
 
-/** Renders a note that no entry matches. Returns no lines if there is a match or no filter. */
+/** Returns no lines if an entry matches or there is no filter. */
 function renderNoMatchNote(
   state: InspectorState,
   { log, selectionLabel }: InspectorData,
@@ -168,10 +168,10 @@ function renderNoMatchNote(
 ): readonly Line[] {
   const filterLabels = listFilterLabels(state, selectionLabel);
   if (filterLabels.length === 0 || log.entryCount > 0 || !areRowsLoaded(state)) return [];
-  const hasTypedFilter = state.filter !== undefined;
-  const rangeSuffix = !hasTypedFilter && selectionLabel?.hasIndexRange === true ? ' that were read' : '';
+  const hasPromptFilter = state.filter !== undefined;
+  const rangeSuffix = !hasPromptFilter && selectionLabel?.hasIndexRange === true ? ' that were read' : '';
   const summary = `0 of ${formatCountWithNoun(log.readCount, 'entry', 'entries')}${rangeSuffix} match: ${filterLabels.join(' ')}`;
-  const advice = hasTypedFilter ? 'press & and Enter.' : 'quit (q) and start again without these flags.';
+  const advice = hasPromptFilter ? 'press & and Enter.' : 'quit (q) and start again without these flags.';
   return [summary, `To see all entries, ${advice}`].flatMap((text) =>
     wrapParagraph(text, columns).map((piece) => line(piece, 'note')),
   );
@@ -181,8 +181,8 @@ function renderNoMatchNote(
 const TERM_SHADES = ['░', '▒'] as const;
 
 /**
- * Renders the minimap: a vertical bar for the whole log that marks the selected row, the visible range, damage and
- * term changes. If the whole log is visible, each line stands for the row beside it.
+ * Renders the minimap, which marks the selected row, the visible range, damage and term changes. If the whole log is
+ * visible, each line stands for the row beside it.
  */
 function renderMinimap(state: InspectorState, log: RowLookup, height: number): readonly Line[] {
   const { rowCount } = log;

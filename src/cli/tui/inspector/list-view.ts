@@ -31,8 +31,8 @@ interface Column {
   readonly style: Style;
   readonly format: (row: IndexedRow, content: RowContent | undefined) => string;
   /**
-   * Returns the column's widest text in this log, so that columns do not shift while scrolling. `extent` holds the
-   * largest offset, and the index and term of the last entry.
+   * Returns the column's widest text, so that columns do not shift while scrolling. `extent` holds the largest
+   * offset, and the index and term of the last entry.
    */
   readonly formatWidest?: (extent: RowExtent) => string;
 }
@@ -82,17 +82,12 @@ const SIZE_COLUMN: Column = {
   align: 'right',
   style: 'plain',
   format: (_, content) => (content?.type === 'entry' ? String(content.size) : ''),
-  // An upper bound: a command is limited by the size of its segment, estimated by the largest offset, and by the
-  // frame format.
+  // A command is no larger than its log file (estimated by the largest offset) or than the format allows.
   formatWidest: ({ offset }) => String(Math.min(offset, FRAME_COMMAND_BYTES_MAX)),
 };
-/**
- * Chooses the columns that fit the terminal. The command preview takes the remaining width: over half on a terminal
- * of 120 columns or more.
- */
+/** Chooses the columns that fit the terminal. The command preview takes the remaining width. */
 function chooseColumns({ size, screenMetrics }: Pick<InspectorState, 'size' | 'screenMetrics'>): readonly Column[] {
-  // No checksum column is needed: an entry with a bad checksum is listed as damage, and the detail pane shows the
-  // checksum.
+  // There is no checksum column: a bad checksum is listed as damage, and the detail pane shows the value.
   const timeColumns = screenMetrics.hasTimestamps ? [TIME_COLUMN] : [];
   if (size.columns >= 120) return [OFFSET_COLUMN, INDEX_COLUMN, TERM_COLUMN, ...timeColumns, KIND_COLUMN, SIZE_COLUMN];
   if (size.columns >= 100) return [INDEX_COLUMN, TERM_COLUMN, ...timeColumns, KIND_COLUMN, SIZE_COLUMN];
@@ -120,8 +115,8 @@ export function renderEntryList(
   const { extent } = log;
   const widths = columns.map((column) => {
     const texts = visibleRows.map(({ row, content }) => (row.type === 'entry' ? column.format(row, content) : ''));
-    const longest = column.formatWidest?.(extent) ?? '';
-    return Math.max(column.widthMin, column.title.length, ...[longest, ...texts].map(({ length }) => length));
+    const widestText = column.formatWidest?.(extent) ?? '';
+    return Math.max(column.widthMin, column.title.length, ...[widestText, ...texts].map(({ length }) => length));
   });
   const heading = columns.map((column, i) =>
     span(padCell(column.title, column, widths[i] ?? 0) + COLUMN_GAP, 'heading'),
@@ -173,7 +168,6 @@ export function formatPaddedHex(value: number, digits = 8): string {
   return value.toString(16).padStart(digits, '0');
 }
 
-/** Whether two rows have the same type and position on disk and, for entries, the same index and term. */
 export function isSameRow(a: IndexedRow, b: IndexedRow): boolean {
   if (a.offset !== b.offset || a.segment.path !== b.segment.path || a.type !== b.type) return false;
   return a.type !== 'entry' || b.type !== 'entry' || (a.index === b.index && a.term === b.term);

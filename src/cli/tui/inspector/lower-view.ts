@@ -10,16 +10,12 @@ import { type DetailPane, type PaneSize, renderDetailPane } from './detail-view.
 import { computeInspectorLayout, type DetailFormat, type InspectorState } from './inspector-state.ts';
 import type { InspectorData } from './screen-content.ts';
 
-/**
- * The inspector's pane below the list: the detail of the selected row, the key-value state after applying that entry,
- * or both side by side.
- */
+/** The pane below the list: the selected row's detail, the key-value state after that entry, or both. */
 export interface LowerPane {
   readonly heading: Line;
   readonly lines: readonly Line[];
-  /** The total number of lines, including those scrolled out of view. If two panes are side by side, the longer one counts. */
+  /** The total number of lines, including those out of view. Of two panes side by side, the longer one counts. */
   readonly lineCount: number;
-  /** The format in which the detail is shown. */
   readonly format: DetailFormat;
 }
 
@@ -63,7 +59,6 @@ type KvPane = Omit<DetailPane, 'format'>;
 /** If not all keys fit, the number of keys shown above the changed one. */
 const CONTEXT_KEY_COUNT = 2;
 
-/** The maximum number of lines for the description of the change. */
 const CHANGE_LINES_MAX = 3;
 
 /** Renders the key-value state after an entry, scrolled down by `top` lines. */
@@ -82,7 +77,7 @@ function renderKvPane(kvState: StateLookupResult, { rows, columns, top }: PaneSi
   }
 }
 
-/** Renders what the entry changed, followed by the locks and keys. Before the user scrolls, the changed key is in view. */
+/** Renders what the entry changed, then the locks and keys. Until the user scrolls, the changed key is in view. */
 function renderKvContents(
   { index, keyCount, changes, items, locks }: Extract<StateLookupResult, { readonly type: 'state' }>,
   { rows, columns, top }: PaneSize & { readonly top: number },
@@ -94,6 +89,7 @@ function renderKvContents(
   ];
   const countPrefix = changes.length > 1 ? `${changes.length} keys: ` : '';
   const noChangeText =
+    // Locks are listed like keys, so `locks.keyCount` is 0 if no lock is held.
     locks.keyCount === 0 ? 'This entry changes nothing.' : 'This entry changes no key and no holder.';
   const summaryLines = wrapParagraph(
     changeDescriptions.length === 0 ? noChangeText : `${countPrefix}${changeDescriptions.join('; ')}`,

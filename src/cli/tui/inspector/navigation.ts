@@ -4,7 +4,7 @@
 import type { RowLookup } from '../../../inspect/browse/row-index.ts';
 import { areRowsLoaded, computeInspectorLayout, type InspectorState } from './inspector-state.ts';
 
-/** Handles the keys that jump to damage or to a new term, and the key that toggles following the end of a growing log. */
+/** Handles the keys that jump to damage or to a new term, and `f`, which follows a growing log like `tail -f`. */
 export function handleNavigationKey(state: InspectorState, character: string, log: RowLookup): InspectorState {
   const { cursor } = state;
   const yetSuffix = areRowsLoaded(state) ? '' : ' yet';
@@ -63,7 +63,7 @@ export function jumpToEnd(state: InspectorState, log: RowLookup): InspectorState
   return { ...atLastRow, pendingJump: 'end' };
 }
 
-/** Jumps to a row, and remembers the current one so that `''` can return to it. */
+/** Jumps to a row, and remembers the current one, to which the key sequence `''` returns. */
 export function jumpRememberingOrigin(state: InspectorState, row: number, log: RowLookup): InspectorState {
   return moveCursor({ ...state, rowBeforeJump: log.toUnfilteredRow(state.cursor) }, row, log);
 }
@@ -107,7 +107,6 @@ function computeListTop({ cursor, listTop }: InspectorState, listRows: number): 
   return cursor < listTop ? cursor : cursor - listRows + 1;
 }
 
-/** Scrolls the detail pane, but not past its first or last line. */
 export function scrollDetail(state: InspectorState, lineDelta: number): InspectorState {
   const topMax = Math.max(0, state.screenMetrics.detailLineCount - computeInspectorLayout(state).detailRows);
   return { ...state, detailTop: Math.max(0, Math.min(state.detailTop + lineDelta, topMax)) };

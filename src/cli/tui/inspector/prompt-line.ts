@@ -22,7 +22,6 @@ export function renderPrompt({ type, text, cursorOffset = text.length }: Prompt,
   ];
 }
 
-/** Applies an editing key to the prompt, with the key bindings of a shell. */
 export function editPrompt(prompt: Prompt, key: Key, history: InspectorState['promptHistory']): Prompt {
   const { text, cursorOffset = text.length } = prompt;
   const [before, after] = [text.slice(0, cursorOffset), text.slice(cursorOffset)];

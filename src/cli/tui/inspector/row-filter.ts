@@ -4,7 +4,6 @@ import { RaftError } from '../../../lib/errors.ts';
 import { sleep } from '../../../lib/sys/sleep.ts';
 import type { InspectorEvent, InspectorState } from './inspector-state.ts';
 
-/** Interval between progress events while the log is scanned for matches. */
 const PROGRESS_INTERVAL_MS = 50;
 
 export interface RowFilterOptions {
@@ -38,7 +37,7 @@ export class RowFilter {
 
   /**
    * Applies the filter in the inspector's state, and scans newly indexed rows. Returns an event if the filter was
-   * set, removed or rejected; the caller must apply it and call this method again.
+   * set, removed or rejected; the caller must apply that event and call this method again.
    */
   sync({ filter, cursor }: InspectorState): InspectorEvent | undefined {
     if (filter?.id === this.#activeFilter?.id) {

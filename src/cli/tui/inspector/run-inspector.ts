@@ -31,33 +31,27 @@ import { KvStateLoader } from './state-loader.ts';
 
 export interface InspectRequest extends IndexerOptions {
   readonly location: LogLocation;
-  /** The name of the log, shown in the title. */
   readonly name: string;
   /** Whether to start at the end of the log and stay there as it grows. */
   readonly isFollowing: boolean;
   readonly areSecretsMasked: boolean;
-  /**
-   * Parses a time that the user typed into milliseconds since 1970. A partial time such as `14:05` is resolved
-   * relative to the timestamp `nearMs`. Throws `usage` if the text is not a time.
-   */
+  /** Parses a typed time to Unix milliseconds. `14:05` means that time on the day of `nearMs`. Errors: `usage`. */
   readonly parseTimeInput: (text: string, nearMs?: number) => number;
   /** A description of the command-line flags that select entries, shown in the title. */
   readonly selectionLabel?: SelectionLabel;
 }
 
-/** How the user left the inspector. */
 export type InspectorExit = NonNullable<InspectorState['exitReason']>;
 
 /** If reading the visible rows takes longer than this, they are first drawn without their command previews. */
 const PARTIAL_DRAW_DELAY_MS = 15;
 
-/** Interval between progress reports of a search. */
 const SEARCH_PROGRESS_INTERVAL_MS = 100;
 
 /** Delay until the first progress event, so that the first rows of a long log appear quickly. */
 const FIRST_PROGRESS_DELAY_MS = 10;
 
-/** Shows a log on the full screen until the user quits. Standard input and output must be terminals; they are always restored. */
+/** Shows a log on the full screen until the user quits. Needs a terminal, whose settings it always restores. */
 export async function runInspector(request: InspectRequest): Promise<InspectorExit> {
   return new Inspector(request).run();
 }
@@ -71,7 +65,7 @@ class Inspector {
   readonly #abortController = new AbortController();
   readonly #screen = new ScreenSession<InspectorExit>();
   #state: InspectorState;
-  #content: ScreenContent = { rowContents: [], bytes: undefined };
+  #screenContent: ScreenContent = { rowContents: [], bytes: undefined };
   #isReading = false;
   #activeSearch: { readonly search: RunningSearch; readonly abortController: AbortController } | undefined;
 
@@ -134,12 +128,12 @@ class Inspector {
     // The loaders use row numbers of the unfiltered log.
     const unfilteredState = { ...this.#state, cursor: log.toUnfilteredRow(this.#state.cursor) };
     return {
-      ...this.#content,
+      ...this.#screenContent,
       log,
       name,
       selectionLabel,
       kvState: this.#kvStateLoader.getKvState(unfilteredState),
-      entryEffect: this.#effectLoader.getEffect(unfilteredState, this.#content.bytes),
+      entryEffect: this.#effectLoader.getEffect(unfilteredState, this.#screenContent.bytes),
     };
   }
 
@@ -190,7 +184,7 @@ class Inspector {
         lastReadState !== this.#state && !this.#abortController.signal.aborted;
       ) {
         lastReadState = this.#state;
-        this.#content = await readScreenContent(lastReadState, this.#filter.rows);
+        this.#screenContent = await readScreenContent(lastReadState, this.#filter.rows);
       }
     } catch (error) {
       this.#reduce({ type: 'failed', reason: toRaftError(error).message });
@@ -207,9 +201,8 @@ class Inspector {
     const data = this.#collectData();
     const indexOrMessage = findChangeJumpTarget(this.#state, data.entryEffect);
     if (indexOrMessage !== undefined) return this.#dispatch({ type: 'jump-target-found', indexOrMessage });
-    const frameMetrics = measureScreen(this.#state, data);
-    if (!isDeepStrictEqual(frameMetrics, this.#state.screenMetrics))
-      this.#reduce({ type: 'drawn', screenMetrics: frameMetrics });
+    const screenMetrics = measureScreen(this.#state, data);
+    if (!isDeepStrictEqual(screenMetrics, this.#state.screenMetrics)) this.#reduce({ type: 'drawn', screenMetrics });
     this.#screen.canvas.draw(renderInspectorScreen(this.#state, data));
   }
 

@@ -14,7 +14,6 @@ import { computeInspectorLayout, hasPendingKeyChangeJump, type InspectorState } 
 
 /** The data read from the log for one inspector screen. */
 export interface ScreenContent {
-  /** The contents of the visible rows. */
   readonly rowContents: readonly RowContent[];
   /** The raw bytes of the selected row; undefined if they were not read. */
   readonly bytes: RowBytes | undefined;
@@ -43,7 +42,7 @@ export interface InspectorData extends ScreenContent {
   readonly log: RowLookup;
   /** The key-value state after the selected row; undefined if it is not shown. */
   readonly kvState: StateLookupResult | undefined;
-  /** What the selected entry did to the store key that it writes; undefined if that is not shown or not loaded yet. */
+  /** What the selected entry did to the key that it writes; undefined if that is not shown or not loaded yet. */
   readonly entryEffect: EntryEffect | undefined;
   /** The name of the log, for the title. */
   readonly name: string;

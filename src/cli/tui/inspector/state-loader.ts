@@ -4,7 +4,7 @@ import { createLogSource } from '../../../inspect/source/create-source.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
 import { computeInspectorLayout, type InspectorState } from './inspector-state.ts';
 
-/** Provides the key-value state after the selected entry. The log is replayed only once the user opens the state view. */
+/** Provides the key-value state after the selected entry. Replays the log only once the user opens that view. */
 export class KvStateLoader {
   readonly #location: LogLocation;
   readonly #log: RowLookup;
@@ -18,10 +18,7 @@ export class KvStateLoader {
     this.#options = options;
   }
 
-  /**
-   * Returns the key-value state after the selected row, the progress of the replay, or the reason why there is no
-   * state. Returns undefined if the state view is hidden.
-   */
+  /** Returns the state after the selected row, the replay's progress, or a refusal. Undefined if it is hidden. */
   getKvState(inspectorState: InspectorState): StateLookupResult | undefined {
     const { kvColumns, detailRows } = computeInspectorLayout(inspectorState);
     if (kvColumns === 0 || detailRows === 0) return undefined;

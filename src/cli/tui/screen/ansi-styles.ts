@@ -39,7 +39,6 @@ export const STYLE_CODES: Readonly<Record<Style, readonly SgrCode[]>> = {
   added: [GREEN],
 };
 
-/** Converts a line to text with ANSI escape sequences for its styles. */
 export function toAnsiText(line: Line): string {
   return line.map(({ text, style }) => (text === '' ? '' : applyCodes(text, STYLE_CODES[style]))).join('');
 }

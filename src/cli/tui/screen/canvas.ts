@@ -3,23 +3,19 @@ import { FullScreen } from './full-screen.ts';
 import type { InkRenderer } from './ink-renderer.tsx';
 import { type Line, toPlainText } from './line.ts';
 
-/**
- * Draws the lines of a full-screen view with Ink, a terminal UI library. Ink is slow to load, so lines are written
- * directly to the terminal until it is ready.
- */
+/** Draws a full-screen view with Ink, a terminal UI library, or directly while Ink is still loading. */
 export class Canvas {
   readonly #screen = new FullScreen(() => this.#inkRenderer?.stop());
   readonly #hasColor = process.stdout.hasColors();
-  readonly #onError: (error: unknown) => void;
+  readonly #onInkError: (error: unknown) => void;
   #startInkRenderer: typeof import('./ink-renderer.tsx').startInkRenderer | undefined;
   #inkRenderer: InkRenderer | undefined;
   #isClosed = false;
   #frameLines: readonly string[] = [];
   #notifyInk: () => void = () => {};
 
-  /** `onError` receives errors from Ink. */
-  constructor(onError: (error: unknown) => void) {
-    this.#onError = onError;
+  constructor(onInkError: (error: unknown) => void) {
+    this.#onInkError = onInkError;
   }
 
   enter(): void {
@@ -54,10 +50,7 @@ export class Canvas {
     else this.#notifyInk();
   }
 
-  /**
-   * Loads Ink, which does all later drawing. If it cannot be loaded (it needs WebAssembly, which `--jitless`
-   * disables), direct writing continues and looks the same.
-   */
+  /** Loads Ink for all later drawing. If that fails (`--jitless` disables WebAssembly), direct drawing continues. */
   async loadInk(): Promise<void> {
     const ink = await import('./ink-renderer.tsx').catch(() => undefined);
     this.#startInkRenderer = ink?.startInkRenderer;
@@ -85,6 +78,6 @@ export class Canvas {
       getLines: () => this.#frameLines,
     };
     this.#inkRenderer = this.#startInkRenderer(source, this.#screen.inkOutput);
-    this.#inkRenderer.exited.catch(this.#onError);
+    this.#inkRenderer.exited.catch(this.#onInkError);
   }
 }

@@ -57,11 +57,9 @@ export class FullScreen {
 
   /**
    * The stream for Ink to write to. It works around three problems of Ink 6.8:
-   * - Ink moves the cursor up one line too few before a frame, so this stream moves it to the upper left corner
-   *   instead.
-   * - Ink erases after each line, which would remove the last character of a full line, so this stream erases before
-   *   it.
-   * - Ink would draw the old frame on a resized screen, so this stream hides resize events.
+   * - Before a frame, Ink moves the cursor up one line too few. This stream moves it to the upper left corner.
+   * - Ink erases after each line, which removes the last character of a full line. This stream erases before it.
+   * - Ink would draw the old frame on a resized screen. This stream hides resize events.
    */
   readonly inkOutput: NodeJS.WriteStream = Object.create(process.stdout, {
     write: {
@@ -116,10 +114,7 @@ export function getTerminalSize(): TerminalSize {
   return { columns: process.stdout.columns || 80, rows: process.stdout.rows || 24 };
 }
 
-/**
- * Copies text to the terminal's clipboard with OSC 52, which also works over SSH. The terminal does not report
- * whether it succeeded.
- */
+/** Sets the terminal's clipboard with OSC 52, which also works over SSH. The terminal reports no result. */
 export function copyToClipboard(text: string): void {
   process.stdout.write(`${ESCAPE}]52;c;${Buffer.from(text).toString('base64')}\u0007`);
 }

@@ -8,7 +8,6 @@ interface LineSource {
 }
 
 export interface InkRenderer {
-  /** Stops drawing. */
   readonly stop: () => void;
   /** Resolves when the renderer is stopped, and rejects if drawing fails. */
   readonly exited: Promise<unknown>;

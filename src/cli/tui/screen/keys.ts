@@ -1,14 +1,10 @@
-/** A key that the user pressed. */
 export type Key = { readonly type: 'text'; readonly character: string } | NamedKey;
 
-/**
- * A key that is not a printable character. The mapped type yields one union member for each name, so that checking
- * `type` narrows it.
- */
+/** A key that is not a printable character. It has one union member per name, so that `type` narrows it. */
 export type NamedKey = { readonly [Name in KeyName]: CtrlModifier & { readonly type: Name } }[KeyName];
 
 interface CtrlModifier {
-  /** The capital letter that was pressed with Ctrl, if any: `U` for Ctrl-U. The prompt uses it for shell-style line editing. */
+  /** The capital letter that was pressed with Ctrl, if any: `U` for Ctrl-U. */
   readonly ctrlLetter?: string;
 }
 

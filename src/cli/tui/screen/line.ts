@@ -32,20 +32,17 @@ export interface Span {
 /** One line of the screen. If it is wider than the screen, it is truncated when drawn. */
 export type Line = readonly Span[];
 
-/** The size of the terminal in characters. */
 export interface TerminalSize {
   readonly columns: number;
   readonly rows: number;
 }
 
-/** The smallest supported terminal. */
 export const TERMINAL_SIZE_MIN: TerminalSize = { columns: 40, rows: 10 };
 
 export function span(text: string, style: Style = 'plain'): Span {
   return { text, style };
 }
 
-/** Creates a line that consists of one span. */
 export function line(text: string, style: Style = 'plain'): Line {
   return [span(text, style)];
 }
@@ -72,7 +69,6 @@ export function justifyLine(left: Line, right: string, columns: number): Line {
   return right === '' ? truncated : [...truncated, span(gap + right, 'dim')];
 }
 
-/** Truncates a line to `columns`, ending it with an ellipsis. */
 export function truncateLine(spans: Line, columns: number): Line {
   if (measureLine(spans) <= columns) return spans;
   const fitting: Span[] = [];

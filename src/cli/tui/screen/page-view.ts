@@ -61,7 +61,6 @@ function countTextRows({ legend }: Page, { rows }: TerminalSize): number {
   return Math.max(1, rows - 2 - legend.length);
 }
 
-/** Builds a page that lists keys and their descriptions in two columns. */
 export function buildHelpPage(keys: readonly KeyHelp[], legend: readonly Line[], { columns }: TerminalSize): Page {
   const keysWidth = Math.max(...keys.map(([keyNames]) => keyNames.length)) + 2;
   const lines = keys.flatMap(([keyNames, description]) =>

@@ -4,13 +4,10 @@ type KeyName = NamedKey['type'];
 
 const ESCAPE = '\u001b';
 
-/** Matches one key: an escape sequence or a character. A terminal sends a sequence in one piece, so a lone ESC is the Esc key. */
+/** Matches one key. A terminal sends an escape sequence in one piece, so a lone ESC is the Esc key. */
 const KEY_PATTERN = new RegExp(String.raw`${ESCAPE}(?:\[\[?|O)[0-?]*[ -/]*[@-~]|[\s\S]`, 'gu');
 
-/**
- * Matches the rest of an escape sequence after ESC. Captures its first number and final character, and skips
- * modifiers such as Shift.
- */
+/** Matches an escape sequence after ESC. Captures its first number and last character, not modifiers like Shift. */
 const SEQUENCE_PATTERN = /^(?:\[|O)(\d*)(?:;\d+)*([A-Z~])$/;
 
 /** Key names by the final character of the sequence, or by its number if that character is `~`. */
@@ -37,7 +34,7 @@ const KEYS_BY_CHARACTER: ReadonlyMap<string, KeyName> = new Map([
   ['\u007f', 'backspace'],
 ]);
 
-/** Key names by the letter pressed with Ctrl, with the same bindings as `less`. An `edit` key has a meaning only in a prompt. */
+/** Key names by the letter pressed with Ctrl, as in `less`. An `edit` key has a meaning only in a prompt. */
 const KEYS_BY_CTRL_LETTER: ReadonlyMap<string, KeyName> = new Map([
   ['A', 'edit'],
   ['B', 'page-up'],
@@ -67,9 +64,9 @@ function parseKey(input: string): Key | undefined {
   const [, number = '', finalCharacter = ''] = SEQUENCE_PATTERN.exec(input.slice(ESCAPE.length)) ?? [];
   const type = KEYS_BY_CHARACTER.get(input) ?? KEYS_BY_SEQUENCE.get(finalCharacter === '~' ? number : finalCharacter);
   if (type !== undefined) return { type };
-  const control = toControlLetter(input);
-  const ctrlKeyName = KEYS_BY_CTRL_LETTER.get(control);
-  if (ctrlKeyName !== undefined) return { type: ctrlKeyName, ctrlLetter: control };
+  const ctrlLetter = toControlLetter(input);
+  const ctrlKeyName = KEYS_BY_CTRL_LETTER.get(ctrlLetter);
+  if (ctrlKeyName !== undefined) return { type: ctrlKeyName, ctrlLetter };
   return /\p{C}/u.test(input) ? undefined : { type: 'text', character: input };
 }
 

@@ -10,10 +10,7 @@ export interface ScreenHandlers {
   readonly onResize: () => void;
 }
 
-/**
- * Gives a view the full screen and the keyboard from `run` until `finish` or `fail`. Standard input and output must
- * be terminals; they are always restored.
- */
+/** Gives a view the screen and the keyboard until `finish` or `fail`. Needs a terminal, and always restores it. */
 export class ScreenSession<Result> {
   readonly canvas = new Canvas((error) => this.fail(error));
   readonly #result: Promise<Result>;
@@ -47,8 +44,7 @@ export class ScreenSession<Result> {
       this.canvas.resume();
       onResize();
     };
-    // Treat a closed terminal as Ctrl-C. The user can no longer quit, and SIGHUP may not stop the process, because a
-    // parent can set it to be ignored.
+    // Treat a closed terminal as Ctrl-C: the user can no longer quit, and a parent may have set SIGHUP to ignored.
     const onTerminalClosed = () => onKey({ type: 'interrupt' });
     // Catch errors so that they are reported after the terminal is restored. The full screen would hide them.
     process.on('uncaughtException', this.fail).on('unhandledRejection', this.fail);

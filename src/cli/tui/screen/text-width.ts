@@ -8,7 +8,6 @@ const SINGLE_WIDTH_TEXT = /^[\x20-\x7e\u2500-\u259f…]*$/;
 /** Combining characters take no column. */
 const COMBINING_MARK = /^\p{M}$/u;
 
-/** Returns the width of `text` in terminal columns. */
 export function measureText(text: string): number {
   if (SINGLE_WIDTH_TEXT.test(text)) return text.length;
   let width = 0;
@@ -56,8 +55,8 @@ export function wrapParagraph(text: string, columns: number): readonly string[] 
 }
 
 /**
- * Wraps a shell command between its words, with backslash continuations so that it still runs when pasted. A trailing
- * `#` comment is not wrapped, because the command works even if the screen truncates the comment.
+ * Wraps a shell command with backslash continuations, so that it still runs when pasted. A trailing `#` comment is
+ * not wrapped, because truncating it does no harm.
  */
 export function wrapShellCommand(text: string, columns: number): readonly string[] {
   const [command = '', ...comment] = text.split(/(?= {3}# )/);

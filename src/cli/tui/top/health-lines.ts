@@ -27,12 +27,11 @@ export interface HeaderLayout {
   readonly isShortScreen: boolean;
 }
 
-/** Renders the name of the monitored system, such as etcd. Returns no lines for a native cluster or on a short screen. */
+/** Renders the name of the monitored system, such as etcd. `system` is undefined for this program's clusters. */
 export function renderSystemTitle({ system }: ClusterOverview, { isShortScreen }: HeaderLayout): readonly Line[] {
   return system === undefined || isShortScreen ? [] : [line(system.title, 'bold')];
 }
 
-/** Renders whether the cluster accepts writes, how many nodes can fail, and which node has been leader since when. */
 export function renderHealthSummary(
   overview: ClusterOverview,
   { columns, isShortScreen }: HeaderLayout,
@@ -62,7 +61,6 @@ function describeLeader(overview: ClusterOverview, verbosity: 'short' | 'long' =
   return `Leader: ${name} for ${formatDuration(leaderForMs, 'compact')}, since ${formatRecentTime(atMs - leaderForMs, atMs)}`;
 }
 
-/** Describes how many voters respond, and whether they can elect a leader. */
 function describeQuorum({ nodes, configuration, canElect }: ClusterOverview): string {
   const voters = nodes.filter(isVoter);
   if (voters.length === 0) return 'No node answers.';
@@ -76,10 +74,7 @@ function describeQuorum({ nodes, configuration, canElect }: ClusterOverview): st
   return `${summary}, ${quorumSize} are needed to elect a leader.`;
 }
 
-/**
- * Renders the problems with their suggested commands. Shows only the first if all would take more than a quarter of
- * the screen.
- */
+/** Renders the problems and their suggestions, or only the first if all would fill over a quarter of the screen. */
 export function renderProblemSummary(
   { problems }: ClusterOverview,
   { columns, rows, isShortScreen }: HeaderLayout,
@@ -94,10 +89,7 @@ export function renderProblemSummary(
   return [...renderProblem(briefProblem, columns), ...(hiddenCount === 0 ? [] : [line(moreHint, 'dim')])];
 }
 
-/**
- * Returns undefined if all problems fit into a quarter of the screen. Otherwise only the first is shown, and the
- * result is the number of the others, which may be 0.
- */
+/** Returns how many problems are hidden if only the first is shown (possibly 0), or undefined if all fit. */
 export function countHiddenProblems(
   { problems }: Pick<ClusterOverview, 'problems'>,
   { columns, rows }: Pick<HeaderLayout, 'columns' | 'rows'>,
@@ -122,10 +114,7 @@ function renderProblem({ message, suggestions }: Problem, columns: number): read
   ];
 }
 
-/**
- * Renders a membership change in progress. On a short screen it is omitted if there are problems, since the node
- * table also shows it.
- */
+/** Renders a membership change in progress. On a short screen, problems take its place: the table shows it too. */
 export function renderMembershipChange(
   overview: ClusterOverview,
   { columns, isShortScreen }: Pick<HeaderLayout, 'columns' | 'isShortScreen'>,
@@ -134,6 +123,7 @@ export function renderMembershipChange(
   if (configuration === null || configuration.phase === 'stable') return [];
   if (isShortScreen && problems.length > 0) return [];
   const memberChanges = nodes.flatMap((node) => {
+    // `part` is the node's voting status: voter, learner, joining or leaving.
     if (node.part === 'joining') return [`${getNodeLabel(node)} joins`];
     return node.part === 'leaving' ? [`${getNodeLabel(node)} leaves`] : [];
   });
@@ -153,7 +143,6 @@ export function renderUpgradeStatus(
   return describeUpgrade(overview).flatMap((text) => wrapParagraph(text, columns).map((piece) => line(piece, 'note')));
 }
 
-/** Renders one line per event, newest first: time, node and message. */
 export function renderClusterEvents(
   events: readonly ClusterEvent[],
   { atMs }: Pick<ClusterOverview, 'atMs'>,

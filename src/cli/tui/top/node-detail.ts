@@ -27,7 +27,6 @@ interface NodeDetailOptions {
   readonly output?: readonly string[] | undefined;
 }
 
-/** Renders the problems, fields and events of a node. For an unresponsive node, also shows since when and why. */
 export function renderNodeDetail(
   node: NodeOverview,
   overview: ClusterOverview,
@@ -49,7 +48,7 @@ export function renderNodeDetail(
 /** How many lines of process output to show for a node that is down. The last ones usually explain why it exited. */
 const OUTPUT_LINES_MAX = 5;
 
-/** Renders since when a node has been unresponsive, and why. Returns no lines for a running node. */
+/** Renders since when a node has been unresponsive, and why. */
 function renderOutage(
   node: NodeOverview,
   overview: ClusterOverview,
@@ -113,7 +112,6 @@ function listMetrics(node: NodeOverview): readonly Field[] {
   ];
 }
 
-/** Lists the node's identity, role and log positions. */
 function listStatusFields(node: NodeOverview): readonly Field[] {
   const formatValue = (value: string | number | null) => (value === null ? UNKNOWN_VALUE : String(value));
   return [

@@ -3,7 +3,6 @@
 import { formatNodeRole, getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
 
-/** The columns by which the node table can be sorted. */
 export type SortKey = 'name' | 'lag' | 'disk' | 'rtt' | 'event loop' | 'cpu' | 'memory';
 
 const SORT_VALUE_GETTERS: Readonly<Record<SortKey, ((node: NodeOverview) => number | null) | undefined>> = {
@@ -31,9 +30,8 @@ interface NodeListOptions {
 }
 
 /**
- * Returns the nodes in table order: by name, or else highest value first and unknown values last. The filter is
- * ignored if it matches no node, because it may be meant for the events, and while the `output` page is open, because
- * it filters that page.
+ * Returns the nodes by name, or else by descending value with unknown values last. Ignores the filter if it matches
+ * no node (it may be meant for the events), or if the `output` page is open (it filters that page).
  */
 export function filterAndSortNodes(
   { nodes: allNodes, leader }: ClusterOverview,

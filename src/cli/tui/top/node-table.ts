@@ -75,7 +75,6 @@ export interface NodeTableOptions {
   readonly selectedUrl?: string | undefined;
 }
 
-/** Renders the heading and one line per node. */
 export function renderNodeTable(
   nodes: readonly NodeOverview[],
   { columns, overview, selectedUrl }: NodeTableOptions,
@@ -99,7 +98,6 @@ export function renderNodeTable(
   return [heading, ...rows];
 }
 
-/** Chooses as many columns as fit, the most important first. */
 function chooseColumns(availableWidth: number): readonly Column[] {
   const byPriority = COLUMNS.toSorted((a, b) => a.priority - b.priority);
   let width = 0;

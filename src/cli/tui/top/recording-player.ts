@@ -33,7 +33,6 @@ export async function playRecording(recording: Recording): Promise<TopExit> {
 class RecordingPlayer {
   readonly #overviews: readonly ClusterOverview[];
   readonly #timeline: Timeline;
-  /** The times of the recorded events, in milliseconds since 1970. */
   readonly #eventTimesMs: readonly number[];
   readonly #screen = new ScreenSession<TopExit>();
   #state: TopState = createTopState(getTerminalSize(), { canChangeCluster: false });
@@ -70,10 +69,7 @@ class RecordingPlayer {
     }
   }
 
-  /**
-   * Shows the overview at `position`. During playback, schedules the next one after the recorded interval, scaled by
-   * the speed.
-   */
+  /** Shows the overview at `position`. During playback, also schedules the next one. */
   #playFrom(position: number): void {
     clearTimeout(this.#advanceTimer);
     const lastPosition = this.#overviews.length - 1;

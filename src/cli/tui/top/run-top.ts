@@ -21,11 +21,10 @@ export interface TopRequest {
   readonly intervalMs: number;
   /** The actions that change the cluster. Without them, the view is read-only. */
   readonly actions?: TopNodeActions | undefined;
-  /** Access to the files of the nodes; only for a local cluster. */
+  /** Only for a local cluster. */
   readonly nodeFiles?: LocalNodeFiles | undefined;
 }
 
-/** How the user left `raft top`. */
 export type TopExit = Exclude<TopState['exitReason'], undefined | 'inspect'>;
 
 const DRAW_INTERVAL_MS_MIN = 100;
@@ -50,18 +49,14 @@ const EMPTY_OVERVIEW: ClusterOverview = {
   history: { writesPerSecond: [], commitP99Ms: [] },
 };
 
-/** Gives `raft top` access to the files of a node in a local cluster. */
 export interface LocalNodeFiles {
   /** Reads the last lines of the node's process output. */
   readOutput(name: string): Promise<readonly string[]>;
-  /** Locates the log of a node, for the inspector. */
+  /** Locates the node's Raft log, for the inspector. */
   locateLog(name: string): Promise<Pick<InspectRequest, 'location' | 'writer' | 'parseTimeInput'>>;
 }
 
-/**
- * Shows a cluster on the full screen until the user quits. Standard input and output must be terminals; they are
- * always restored.
- */
+/** Shows a cluster on the full screen until the user quits. Needs a terminal, and always restores it. */
 export async function runTop(request: TopRequest): Promise<TopExit> {
   return new TopScreen(request).run();
 }
@@ -95,7 +90,7 @@ class TopScreen {
           onResize: () => this.#handleResize(),
         });
         if (exitReason !== 'inspect') return exitReason;
-        if ((await this.#inspect()) === 'interrupted') return 'interrupted';
+        if ((await this.#openInspector()) === 'interrupted') return 'interrupted';
         this.#screen = new ScreenSession();
       }
     } finally {
@@ -105,7 +100,7 @@ class TopScreen {
   }
 
   /** Opens the selected node's log in the inspector until the user quits it. Sampling continues meanwhile. */
-  async #inspect(): Promise<InspectorExit | undefined> {
+  async #openInspector(): Promise<InspectorExit | undefined> {
     const nodeName = this.#getSelectedNodeName();
     let message: TopState['message'];
     try {
@@ -143,17 +138,17 @@ class TopScreen {
   }
 
   #dispatch(event: TopEvent): void {
-    const { pendingAction: previousRequest, page, message: previousMessage } = this.#state;
+    const { pendingAction: previousAction, page, message: previousMessage } = this.#state;
     this.#state = reduceTop(this.#state, event, this.#overview ?? EMPTY_OVERVIEW, this.#timeline);
     const { exitReason, pendingAction, message } = this.#state;
     if (message !== previousMessage) {
       clearTimeout(this.#messageTimer);
-      // A message that is not a failure expires: the `read` event removes it.
+      // Failure messages do not expire.
       if (message?.isFailure === false)
         this.#messageTimer = setTimeout(() => this.#dispatch({ type: 'message-expired', message }), MESSAGE_DISPLAY_MS);
     }
     if (exitReason !== undefined) this.#screen.finish(exitReason);
-    if (pendingAction?.phase === 'running' && previousRequest?.phase !== 'running') {
+    if (pendingAction?.phase === 'running' && previousAction?.phase !== 'running') {
       this.#runAction(pendingAction).catch(this.#screen.fail);
     }
     if (event.type === 'key' && this.#state.page !== page) this.#readOutput().catch(this.#screen.fail);

@@ -27,7 +27,7 @@ const PHASE_APPEARANCE: Readonly<Record<Phase, readonly [sign: string, words: st
 
 const PHASES = Object.keys(PHASE_APPEARANCE) as readonly Phase[];
 
-/** The possible time spans of one cell, which is one terminal column of a lane. A "scale" is a position in this list. */
+/** The possible time spans of one cell (one terminal column of a lane). A "scale" is a position in this list. */
 const SECONDS_PER_CELL = [1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1_200, 1_800, 3_600, 7_200];
 
 const MARKER_WIDTH = 2;
@@ -53,10 +53,7 @@ export interface TimelineInput {
 const BAR_GLYPHS = ' ▁▂▃▄▅▆▇█';
 const BAR_STEPS_PER_ROW = BAR_GLYPHS.length - 1;
 
-/**
- * Renders one lane per node, with the charts below. If `rows` is too small, omits in this order: the legend, the
- * latency chart, the write chart, some nodes.
- */
+/** Renders the lanes and charts. If rows are scarce, drops the legend, the two charts, then some nodes. */
 export function renderTimeline(input: TimelineInput, { columns, rows, chartRows }: TimelineSize): readonly Line[] {
   const { overview, timeline, nodes, zoom } = input;
   const labelWidth = computeLabelWidth(overview);
@@ -208,7 +205,6 @@ function renderTimeAxis(
   ];
 }
 
-/** Renders a legend of the phases that appear on the screen. */
 function renderLegend(visiblePhases: ReadonlySet<Phase | undefined>, columns: number): Line {
   const pieces = PHASES.filter((phase) => visiblePhases.has(phase)).flatMap((phase) => {
     const [symbol, label, style] = PHASE_APPEARANCE[phase];
@@ -239,12 +235,11 @@ export function renderSparkline(
   });
 }
 
-/** Returns the block character that fills `eighths` eighths of a cell. */
 function getBarCharacter(eighths: number): string {
   return BAR_GLYPHS[Math.max(0, Math.min(eighths, BAR_STEPS_PER_ROW))] ?? ' ';
 }
 
-/** Rounds up to 1, 2, 5, 10, 20, 50 and so on. An axis that tracked the exact maximum would rescale all bars every second. */
+/** Rounds up to 1, 2, 5, 10, 20, 50 and so on. The exact maximum would rescale all bars every second. */
 function roundUpAxisMax(value: number): number {
   if (value === 0) return 1;
   const power = 10 ** Math.floor(Math.log10(value));

@@ -71,7 +71,6 @@ export function buildCurrentPage(state: TopState, overview: ClusterOverview): Pa
   }
 }
 
-/** Returns the loaded process output of `node`; undefined if it has not been read. */
 function getNodeOutput(node: NodeOverview, { output }: TopState): readonly string[] | undefined {
   return output?.nodeName === getNodeLabel(node) ? output.lines : undefined;
 }
@@ -98,7 +97,6 @@ const ACTION_KEY_HELP: readonly KeyHelp[] = [
   ['T', 'transfer leadership to it'],
 ];
 
-/** Explanations of the table columns that are not obvious. */
 const COLUMN_HELP: readonly KeyHelp[] = [
   ['', ''],
   ['lag', 'the age of the first entry that the node lacks'],

@@ -16,10 +16,7 @@ const ACTIONS_BY_KEY: Readonly<Record<string, NodeActionRequest['action']>> = {
   T: 'transfer',
 };
 
-/**
- * Returns the state of `raft top` after an event. `overview` is the cluster status on the screen, and `timeline`
- * tells when its history starts.
- */
+/** Returns the state of `raft top` after an event. `overview` is the cluster status on the screen. */
 export function reduceTop(
   state: TopState,
   event: TopEvent,
@@ -35,7 +32,6 @@ export function reduceTop(
       const view = { overview, timeline, zoom: state.zoom };
       return { ...nextState, zoom: adjustZoom(zoomSteps, view, state.size.columns) };
     }
-    // A status message has expired. Remove it, unless a newer one has replaced it.
     case 'message-expired':
       return state.message === event.message ? { ...state, message: undefined } : state;
     case 'resized':
@@ -54,6 +50,7 @@ export function reduceTop(
 
 function handleKey(state: TopState, key: Key, overview: ClusterOverview): TopState {
   if (key.type === 'interrupt') return { ...state, exitReason: 'interrupted' };
+  // `asked` means that the user has yet to confirm the action.
   if (state.pendingAction?.phase === 'asked') return handleConfirmation(state, state.pendingAction, key);
   if (state.isTypingFilter) return clampPageScroll(handleFilterKey(state, key), overview);
   const { page } = state;
@@ -73,7 +70,6 @@ function handleKey(state: TopState, key: Key, overview: ClusterOverview): TopSta
   }
 }
 
-/** Handles the answer to a confirmation prompt. Only `y` confirms the action. */
 function handleConfirmation(state: TopState, request: NodeActionRequest, key: Key): TopState {
   const isConfirmed = key.type === 'text' && key.character.toLowerCase() === 'y';
   return { ...state, pendingAction: isConfirmed ? { ...request, phase: 'running' } : undefined };
@@ -83,7 +79,6 @@ function isBackKey({ type }: Key): boolean {
   return type === 'escape' || type === 'enter' || type === 'backspace';
 }
 
-/** Handles a key while the user types a filter. The filter takes effect with each character. */
 function handleFilterKey(state: TopState, key: Key): TopState {
   const { filter } = state;
   switch (key.type) {
@@ -150,10 +145,7 @@ function handleGeneralKey(state: TopState, key: Key, overview: ClusterOverview):
   }
 }
 
-/**
- * Opens the selected node's process output (`l`) or Raft log (`i`). Both are files on its host, so for a remote node
- * this shows the command to run there.
- */
+/** Opens the node's process output (`l`) or Raft log (`i`). For a remote node, shows the command to run there. */
 function openOutputOrLog(state: TopState, key: Key, overview: ClusterOverview): TopState {
   const node = findSelectedNode(state, overview);
   const wantsOutput = key.type === 'text' && key.character === 'l';
@@ -196,7 +188,6 @@ function getSelectionStep(key: Key): -1 | 0 | 1 {
   return name === 'k' || name === 'up' ? -1 : 0;
 }
 
-/** Moves the selection down by `rowDelta` rows, or up if negative. */
 function moveSelection(state: TopState, rowDelta: number, overview: ClusterOverview): TopState {
   const nodes = filterAndSortNodes(overview, state);
   const currentRow = nodes.findIndex(({ url }) => url === findSelectedNode(state, overview)?.url);

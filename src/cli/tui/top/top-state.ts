@@ -3,7 +3,6 @@ import type { Key } from '../screen/keys.ts';
 import type { TerminalSize } from '../screen/line.ts';
 import type { SortKey } from './node-order.ts';
 
-/** An action that the user requested for a node. */
 export interface NodeActionRequest {
   readonly action: keyof TopNodeActions;
   readonly nodeName: string;
@@ -22,40 +21,31 @@ export interface TopState {
   readonly canChangeCluster: boolean;
   /** Whether the files of the nodes are on this host. */
   readonly isLocal: boolean;
-  /** The address of the selected node. If it is undefined or no longer listed, the first node in the table is selected. */
+  /** The address of the selected node. If it is undefined or no longer listed, the first node is selected. */
   readonly selectedUrl: string | undefined;
   readonly sort: SortKey;
   /** Whether the user has frozen the screen. Sampling continues. */
   readonly isPaused: boolean;
-  /**
-   * The number of scale steps to zoom the timeline out from the scale that just fits the whole history. Negative
-   * values zoom in.
-   */
+  /** Zoom steps of the timeline: 0 just fits the whole history, positive values zoom out, negative ones in. */
   readonly zoom: number;
   /** The page that is shown instead of the cluster view, if any. `top` is its first visible line. */
   readonly page: { readonly type: 'help' | 'problems' | 'node' | 'output'; readonly top: number } | undefined;
-  /** The most recently read process output, and the name of its node. */
   readonly output: NodeOutput | undefined;
   /** Only nodes, events and output lines that contain this text are shown. Empty means no filter. */
   readonly filter: string;
   readonly isTypingFilter: boolean;
   /** An action that is waiting for confirmation (`asked`) or for its result (`running`). */
   readonly pendingAction: (NodeActionRequest & { readonly phase: 'asked' | 'running' }) | undefined;
-  /** A status message, shown until the next key press. Unless it reports a failure, it also expires after a few seconds. */
+  /** A status message, shown until the next key press. Unless it reports a failure, it also expires. */
   readonly message: { readonly text: string; readonly isFailure: boolean } | undefined;
-  /**
-   * Set when the view closes: `quit` by `q`, `interrupted` by Ctrl-C, or `inspect` by `i`, which closes it only while
-   * the inspector is open.
-   */
+  /** Set when the view closes. With `inspect`, it reopens when the user leaves the log inspector. */
   readonly exitReason: 'quit' | 'interrupted' | 'inspect' | undefined;
 }
 
-/** The events that `reduceTop` handles. */
 export type TopEvent =
   | { readonly type: 'key'; readonly key: Key }
   | { readonly type: 'resized'; readonly size: TerminalSize }
   | { readonly type: 'output'; readonly output: NodeOutput }
-  /** `message` has been on the screen long enough, and expires. */
   | { readonly type: 'message-expired'; readonly message: TopState['message'] }
   /** The running action has finished. */
   | { readonly type: 'acted'; readonly text: string; readonly isFailure: boolean };

@@ -130,7 +130,7 @@ function buildSections(
   ];
 }
 
-/** Stacks the sections with `gap` blank lines between them. Each may use the rows that the earlier ones have not used. */
+/** Stacks the sections with `gap` blank lines between them. Each may use all the rows that are left. */
 function stackSections(sections: readonly SectionRenderer[], rows: number, gap: number): readonly Line[] {
   const lines: Line[] = [];
   for (const section of sections) {
@@ -194,7 +194,7 @@ const ACTION_MESSAGES: Readonly<
   transfer: (node) => [`Transfer leadership to ${node}?`, `Transferring leadership to ${node}...`],
 };
 
-/** Renders the two alternatives for the status line. The screen shows `notice` if there is one, and otherwise `keyHints`. */
+/** Renders both candidates for the status line: `notice` is shown if there is one, and otherwise `keyHints`. */
 function renderStatusChoices(
   state: TopState,
   overview: ClusterOverview,
@@ -236,7 +236,6 @@ function renderNotice(state: TopState, atMs: number): Line | undefined {
   return text === '' ? undefined : line(text, 'note');
 }
 
-/** Renders each lock with its holder and the time it was acquired, in at most `rows` lines. */
 function renderLocks({ locks, atMs, nodes }: ClusterOverview, rows: number): readonly Line[] {
   if (locks === undefined || rows < 1) return [];
   const describeHolder = ({ owner, sinceMs, token }: LockHolder) =>

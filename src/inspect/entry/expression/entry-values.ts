@@ -4,7 +4,7 @@
 import { formatUtcTime } from '../../../lib/sys/format-time.ts';
 import { parseKvCommandAtLevel } from '../../../raft/kv/format-1-command.ts';
 import type { KvCommand } from '../../../raft/kv/protocol.ts';
-import { getPayloadLevel } from '../../../raft/model/entry.ts';
+import { getEntryFeatureLevel } from '../../../raft/model/entry.ts';
 import { LEVEL_MAX } from '../../../raft/model/level.ts';
 import type { LogEntry, RequestedChange } from '../../systems/foreign-entry.ts';
 import {
@@ -39,10 +39,7 @@ export const WHERE_CONTEXT: ExpressionContext = {
   example: 'op == "put" && key.startsWith("user/")',
 };
 
-/**
- * The values of the `WHERE_CONTEXT` variables for one entry. Fields that the entry lacks are empty or 0. The command
- * is decoded only if a condition needs it.
- */
+/** The variables of one entry; empty or 0 if it lacks them. The command is decoded only if a condition needs it. */
 export class EntryValues {
   readonly #entry: LogEntry;
   readonly #change: RequestedChange | undefined;
@@ -95,7 +92,6 @@ export class EntryValues {
     return getLossyPayloadText(this.payload);
   }
 
-  /** The operation of a key-value command. */
   get op(): string {
     return this.#change?.op ?? this.#getKvCommand()?.op ?? '';
   }
@@ -108,10 +104,7 @@ export class EntryValues {
     return command !== null && 'key' in command ? command.key : '';
   }
 
-  /**
-   * The prefix under which the key is grouped, such as `/registry/pods/`, if the log format defines one. Not a
-   * `--where` variable.
-   */
+  /** The key's group, such as `/registry/pods/`, if the log format defines one. Not a `--where` variable. */
   get keyGroup(): string | undefined {
     return this.#change?.group;
   }
@@ -129,13 +122,13 @@ export class EntryValues {
     return command !== null && 'value' in command ? command.value : null;
   }
 
-  /** The value that a `cas` compares with; null if the key must not exist, and for other commands. Not a `--where` variable. */
+  /** The value that a `cas` expects; null for "must not exist" and for other commands. Not a `--where` variable. */
   get expectedValue(): string | null {
     const command = this.#getKvCommand();
     return command?.op === 'cas' ? command.expect : null;
   }
 
-  /** The id of the client session that sent the command. */
+  /** The id of the client session. `place` holds a command's session id and sequence number. */
   get session(): string {
     return this.payload.kind === 'session' ? this.payload.place.session : '';
   }
@@ -160,7 +153,6 @@ export class EntryValues {
     return this.#payload;
   }
 
-  /** Returns the key-value command or, for a transaction, its first change. */
   #getFirstOperation(): KvCommand | null {
     const command = this.#getKvCommand();
     return command?.op === 'txn' ? (command.changes[0] ?? null) : command;
@@ -172,9 +164,9 @@ export class EntryValues {
   }
 }
 
-/** Parses the key-value command in a payload. Returns null if there is none. */
 export function parseKvPayload(payload: AnyPayload): KvCommand | null {
   if (!('command' in payload)) return null;
-  const parsed = parseKvCommandAtLevel(payload.command, getPayloadLevel(payload, LEVEL_MAX));
+  // Parse by the rules of the newest feature level, unless the entry is in data format 1.
+  const parsed = parseKvCommandAtLevel(payload.command, getEntryFeatureLevel(payload, LEVEL_MAX));
   return parsed.ok ? parsed.command : null;
 }

@@ -5,7 +5,6 @@ import { EXPRESSION_DEPTH_MAX, EXPRESSION_NODES_MAX } from '../../../lib/limits.
 /** The types of variables, as CEL names them. */
 export type VariableType = 'int' | 'string' | 'map<string, string>';
 
-/** The context of an expression: the variables that it can use, and the flag that it came from. */
 export interface ExpressionContext {
   /** The command-line flag, for error messages. */
   readonly flag: string;
@@ -20,10 +19,7 @@ interface TextRange {
   readonly end: number;
 }
 
-/**
- * A condition in the Common Expression Language (CEL, https://cel.dev). It cannot loop or have side effects, and its
- * types are checked before it is evaluated.
- */
+/** A type-checked condition in the Common Expression Language (https://cel.dev): no loops, no side effects. */
 export class Expression<Values extends object> {
   readonly #text: string;
   readonly #context: ExpressionContext;
@@ -61,14 +57,13 @@ export class Expression<Values extends object> {
     return new Expression(text, context, parsed);
   }
 
-  /** The string literals in the condition. */
   get stringLiterals(): readonly string[] {
     return [...this.#text.matchAll(/"([^"\\]*)"|'([^'\\]*)'/g)].map(
       ([, doubleQuoted, singleQuoted]) => doubleQuoted ?? singleQuoted ?? '',
     );
   }
 
-  /** Evaluates the condition. A missing map key makes it false. Throws `usage` for other failures, such as a division by zero. */
+  /** A missing map key makes the condition false. Throws `usage` for other failures, such as a division by zero. */
   evaluate(values: Values): boolean {
     try {
       return this.#evaluateParsed(values) === true;
@@ -79,7 +74,6 @@ export class Expression<Values extends object> {
   }
 }
 
-/** Converts an error of the CEL library to a `usage` error. */
 function toUsageError(text: string, context: ExpressionContext, error: unknown): RaftError {
   const summary =
     error instanceof Error && 'summary' in error ? String(error.summary) : error instanceof Error ? error.message : '';

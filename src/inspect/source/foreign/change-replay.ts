@@ -9,10 +9,7 @@ import { ForeignRecorder } from './key-history.ts';
 import { readForeignBatches } from './read.ts';
 import { createServerFiles } from './server-files.ts';
 
-/**
- * Replays the log of etcd, Consul, Nomad or Vault to list how keys changed. It starts at the first available entry
- * and continues across gaps.
- */
+/** Lists the key changes in a log of etcd, Consul, Nomad or Vault, from its first entry and across gaps. */
 export class ForeignChangeReplay implements LogReplay<ForeignEffect> {
   readonly startPosition: Position;
   readonly gaps = { startIndex: 0n, isInitialStateUnknown: false, indexesAfterGaps: [] as bigint[] };
@@ -46,7 +43,6 @@ export class ForeignChangeReplay implements LogReplay<ForeignEffect> {
       await savedStates.find((savedState) => savedState.index === index)?.read(isRequested);
     let replay: ForeignReplay | undefined;
     let expectedIndex: bigint | undefined;
-    /** Whether the replay started from a complete state, and so knows all keys. */
     let knowsAllKeys = false;
     let startsFromNonEmptyState = false;
     const onInitialStateChecked = (reader: ForeignReader) => {

@@ -9,10 +9,7 @@ import { type OnProgress, readLogSize } from '../progress.ts';
 import { runFileParser } from './server-files.ts';
 import { detectStateFormat } from './state-file.ts';
 
-/**
- * Breaks down the disk usage of a log and of the state database next to it. Returns undefined if there is no such
- * database, or if it is unreadable.
- */
+/** Breaks down the disk usage of a log and the database next to it. Undefined without a readable database. */
 export async function measureLogAndDatabase(
   location: LogLocation,
   onProgress?: OnProgress,
@@ -25,10 +22,7 @@ export async function measureLogAndDatabase(
   return usage && { ...usage, parts: [{ name: 'log', bytes: await readLogSize(location) }, ...usage.parts] };
 }
 
-/**
- * Breaks down the disk usage of a database or backup of a foreign system, such as etcd. Returns undefined for other
- * files. Errors: `damaged`.
- */
+/** Measures a database or backup of a system such as etcd. Undefined for other files. Errors: `damaged`. */
 export async function measureStateFile(path: string, onProgress?: OnProgress): Promise<DiskUsageReport | undefined> {
   const format = await detectStateFormat(path);
   if (format === undefined) return undefined;
@@ -46,10 +40,7 @@ async function measureFile(
   return usage && { file, ...usage };
 }
 
-/**
- * Wraps a parser, and reports the total length of the byte ranges that it requests as progress. Some ranges are read
- * twice, so progress can reach 100% before the parser finishes.
- */
+/** Reports the bytes that a parser requests as progress. Some are read twice, so it can reach 100% early. */
 function* withProgress<T>(steps: ReadSteps<T>, totalBytes: number, onProgress: OnProgress): ReadSteps<T> {
   let doneBytes = 0;
   let step = steps.next();

@@ -7,19 +7,13 @@ import type { SegmentItem } from '../log-file.ts';
 import { readFileSize } from '../progress.ts';
 import { ForeignTailReader, type TailItem } from './tail.ts';
 
-/**
- * Builds the table of rows (each entry's or damaged range's location in a file) for the log of etcd, Consul, Nomad or
- * Vault, and updates it as the log grows.
- */
+/** Records where each entry and damaged range is in a growing log of etcd, Consul, Nomad or Vault. */
 export class ForeignIndexer implements Indexer {
   readonly rows = new RowIndex();
   readonly #location: LogLocation;
   readonly #tailReader: ForeignTailReader;
   readonly #selector: Selector | undefined;
-  /**
-   * The row counts before any damage at the tail. Such damage may be a write in progress, so the next update rolls
-   * back to these counts.
-   */
+  /** The counts before any damage at the tail, which may be a write in progress. The next update rolls back to them. */
   #confirmedCounts = { rowCount: 0, skippedCount: 0 };
   /** The locations of the parts seen so far, for each multi-entry command whose last part has not arrived. */
   readonly #pendingParts = new Map<bigint, readonly RecordLocation[]>();
@@ -55,17 +49,14 @@ export class ForeignIndexer implements Indexer {
     if (!isProvisional) this.#confirmedCounts = { rowCount: this.rows.rowCount, skippedCount: this.rows.skippedCount };
   }
 
-  /**
-   * Tracks the parts of a multi-entry command. For the last part, returns the locations of the earlier ones, which
-   * are needed to display the complete command.
-   */
+  /** For the last part of a multi-entry command, returns the locations of the earlier parts. */
   #trackSplitCommand(
     segment: SegmentItem['segment'],
     { frame: { offset, foreign } }: Extract<SegmentItem['item'], { readonly type: 'entry' }>,
   ): { readonly earlierParts?: readonly RecordLocation[] } {
     if (foreign?.splitCommandId === undefined) return {};
     const earlierParts = this.#pendingParts.get(foreign.splitCommandId) ?? [];
-    // `whole` is the reassembled command, which only the last part has.
+    // Only the last part has `completeCommand`.
     if (foreign.payload.completeCommand === null) {
       this.#pendingParts.set(foreign.splitCommandId, [...earlierParts, { segment, offset }]);
       return {};

@@ -16,10 +16,7 @@ import { LogTimes } from './log-times.ts';
 export interface ForeignKeyChange extends KeyChange {
   /** The revision that the change created. Null if the system has no revisions, or if the entry changed nothing. */
   readonly revision: string | null;
-  /**
-   * The precision of `time`: the entry was written at exactly that time, about then, or at some point after it. Null
-   * if `time` is null.
-   */
+  /** `exact`, `about`, or `after` (`time` is a lower bound). Null if `time` is null. */
   readonly timeIs: TimeHint['precision'] | null;
   /** The member that received the request, and the client program that sent it. Null if unknown. */
   readonly member: string | null;
@@ -30,10 +27,7 @@ export interface ForeignKeyChange extends KeyChange {
   readonly refusal: string | null;
 }
 
-/**
- * A change that an entry made to a key, or tried to make. `change` is undefined if it was rejected, and `effect` is
- * the outcome of the whole entry.
- */
+/** An entry's attempt to change a key. `change` is undefined if it was rejected; `effect` covers the whole entry. */
 interface ChangeAttempt {
   readonly index: bigint;
   readonly term: bigint;
@@ -114,7 +108,6 @@ function collectIndividualKeys(frame: LogEntry, { changes, refusal }: ForeignEff
   return keys;
 }
 
-/** Returns the change that an entry made to `key` or tried to make; undefined if the entry does not write that key. */
 function findAttempt(frame: LogEntry, effect: ForeignEffect, key: string): ChangeAttempt | undefined {
   const { index, term } = frame;
   // Take the last match: a transaction can change a key twice only by deleting it and then putting it.

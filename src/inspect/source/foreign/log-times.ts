@@ -30,7 +30,6 @@ export interface LastEntryEstimate {
   readonly latestPossibleIndex?: bigint;
 }
 
-/** Collects the hints of one log, and maps between indexes and times. */
 export class LogTimes {
   readonly #hints: IndexedHint[] = [];
   /** For each file, its last index and its modification time. None of its entries was written after that time. */
@@ -40,10 +39,7 @@ export class LogTimes {
     return this.#hints.length > 0;
   }
 
-  /**
-   * Records an entry's time hint. Entries must arrive in log order. Inexact hints are thinned out, and ignored if
-   * they are older than the previous hint, because some client requests arrive late.
-   */
+  /** Call this in log order. An inexact hint older than the previous one is ignored: some requests arrive late. */
   addHint(index: bigint, hint: TimeHint): void {
     // A repeated index means that a new leader has overwritten the tail of the log.
     while ((this.#hints.at(-1)?.index ?? -1n) >= index) this.#hints.pop();
@@ -107,7 +103,6 @@ export class LogTimes {
     return previousHint && { timeMs: previousHint.timeMs, precision: 'after' };
   }
 
-  /** Returns the position of the last hint at or before `index`, or -1 if there is none. */
   #findLastHintPosition(index: bigint): number {
     let [low, high] = [0, this.#hints.length];
     while (low < high) {

@@ -6,10 +6,7 @@ import type { LogProgress } from '../progress.ts';
 import { LogTimes } from './log-times.ts';
 import { ForeignScan } from './scan.ts';
 
-/**
- * Scans the log of etcd, Consul, Nomad or Vault for evidence of when its entries were written: the timestamps in some
- * entries (hints) and the modification times of the files.
- */
+/** Collects evidence of when the entries of a log such as etcd's were written: timestamps, and file mtimes. */
 export async function readLogTimes(
   location: LogLocation,
   progress?: LogProgress,

@@ -20,28 +20,25 @@ export async function* readForeignLog(
 /**
  * Reads a foreign log in batches, because awaiting each item takes longer than reading it. Throws if `signal` aborts.
  *
- * In an append-only log, a new leader overwrites entries by appending others with the same indexes. Overwritten
- * entries are marked, unless `marksOverwritten` is false. If the log records its commit index, one pass is enough,
- * because committed entries are never overwritten. Otherwise a first pass finds them.
- *
- * In both cases, `onInitialStateChecked` is called once the reader knows whether the log starts from a non-empty
- * state.
+ * In an append-only log, a new leader overwrites entries by appending the same indexes again. Unless
+ * `marksOverwritten` is false, such entries are marked: in one pass if the log records its commit index, or else in
+ * two. Only then is `onInitialStateChecked` called, once the reader knows whether the initial state is empty.
  */
 export async function* readForeignBatches(
   location: LogLocation,
-  onStartKnown: (reader: ForeignReader) => void = () => {},
+  onInitialStateChecked: (reader: ForeignReader) => void = () => {},
   { marksOverwritten = true, signal }: ForeignReadOptions = {},
 ): AsyncGenerator<readonly SegmentItem[], void> {
   const [{ format }] = location.segments;
   const needsOverwriteCheck = marksOverwritten && format?.isAppendOnly === true;
   // The formats that record their cluster id also record their commit index.
-  if (needsOverwriteCheck && format.recordsClusterId) yield* readInOnePass(location, onStartKnown, signal);
-  else yield* readWithPrescan(location, { needsOverwriteCheck, onInitialStateChecked: onStartKnown, signal });
+  if (needsOverwriteCheck && format.recordsClusterId) yield* readInOnePass(location, onInitialStateChecked, signal);
+  else yield* readWithPrescan(location, { needsOverwriteCheck, onInitialStateChecked, signal });
 }
 
 async function* readInOnePass(
   location: LogLocation,
-  onStartKnown: (reader: ForeignReader) => void,
+  onInitialStateChecked: (reader: ForeignReader) => void,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<readonly SegmentItem[], void> {
   const buffer = new UncommittedBuffer();
@@ -55,12 +52,12 @@ async function* readInOnePass(
     for await (const _ of scan.readSegment(segment, location)) {
       signal?.throwIfAborted();
       if (scan.reader.isInitialStateKnown !== true) continue;
-      if (!hasCalledBack) onStartKnown(scan.reader);
+      if (!hasCalledBack) onInitialStateChecked(scan.reader);
       hasCalledBack = true;
       yield buffer.takeCommitted(scan.reader.committedThrough);
     }
   }
-  if (!hasCalledBack) onStartKnown(scan.reader);
+  if (!hasCalledBack) onInitialStateChecked(scan.reader);
   yield buffer.takeAll();
 }
 
@@ -101,10 +98,7 @@ async function* readWithPrescan(
   }
 }
 
-/**
- * Buffers the items of an append-only log until it is known whether they were overwritten. A new leader overwrites
- * only uncommitted entries.
- */
+/** Buffers the items of an append-only log until they are committed, and so can no longer be overwritten. */
 class UncommittedBuffer {
   #items: SegmentItem[] = [];
 
@@ -121,7 +115,6 @@ class UncommittedBuffer {
     return firstUncommitted === -1 ? this.takeAll() : this.#items.splice(0, firstUncommitted);
   }
 
-  /** Removes and returns all items. Call it at the end of the log. */
   takeAll(): readonly SegmentItem[] {
     const items = this.#items;
     this.#items = [];

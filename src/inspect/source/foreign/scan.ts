@@ -5,7 +5,7 @@ import type { LogLocation, SegmentFile } from '../locate.ts';
 import { LogFile } from '../log-file.ts';
 import { runFileParser } from './server-files.ts';
 
-/** The maximum number of times that a file's tail is read again because of concurrent writes. */
+/** How often a file's tail is read again because of concurrent writes. */
 const REREADS_MAX = 10;
 
 /**
@@ -51,7 +51,6 @@ export class ForeignScan {
     }
   }
 
-  /** Reads all files of a log. Throws if `signal` aborts. */
   async readAll(location: LogLocation, signal?: AbortSignal): Promise<void> {
     for (const segment of location.segments)
       for await (const _ of this.readSegment(segment, location)) signal?.throwIfAborted();

@@ -118,10 +118,7 @@ export class ForeignSource implements LogSource {
     return findFact(scan.reader.facts, 'program');
   }
 
-  /**
-   * Scans the last file for the cluster id and the commit index, and returns the reader that holds them. Returns
-   * undefined if the format does not record them.
-   */
+  /** Scans the last file for the cluster id and the commit index. Undefined if the format does not record them. */
   async #scanLastSegment(): Promise<ForeignReader | undefined> {
     const lastSegment = this.#location.segments.at(-1);
     if (!this.#format.recordsClusterId || lastSegment === undefined) return undefined;
@@ -203,7 +200,7 @@ export async function* verifyForeignLog(
     reportBuilder = new SegmentReportBuilder();
     const bytes = await readFileSize(segment.path);
     for await (const _ of scan.readSegment(segment, location))
-      onProgress?.(earlierSegmentsBytes + reportBuilder.offset, totalBytes);
+      onProgress?.(earlierSegmentsBytes + reportBuilder.lastEntryOffset, totalBytes);
     earlierSegmentsBytes += bytes;
     const report = reportBuilder.toReport(segment, bytes);
     yield report;
@@ -211,14 +208,13 @@ export async function* verifyForeignLog(
     first ??= reportBuilder.first;
     last = reportBuilder.last ?? last;
   }
+  // `facts` are name-value pairs about the log, such as its cluster id.
   const { facts, committedThrough } = scan.reader;
   return { ok, facts, committedThrough, first, last };
 }
 
-/** Accumulates the verification report of one file. */
 class SegmentReportBuilder {
-  // The offset of the last entry read, for progress reports.
-  offset = 0;
+  lastEntryOffset = 0;
   #entryCount = 0;
   first: Position | undefined;
   last: Position | undefined;
@@ -227,7 +223,7 @@ class SegmentReportBuilder {
   #omittedProblemCount = 0;
 
   addEntry({ offset, index, term }: Position & { readonly offset: number }): void {
-    this.offset = offset;
+    this.lastEntryOffset = offset;
     this.#entryCount++;
     this.last = { index, term };
     this.first ??= this.last;

@@ -1,5 +1,4 @@
-// Recognizes, checks and reads the state files of the "foreign" systems etcd, Consul, Nomad and Vault: databases,
-// snapshots and backups.
+// Reads the state files (databases, snapshots, backups) of the "foreign" systems etcd, Consul, Nomad and Vault.
 
 import { createReadStream } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
@@ -30,18 +29,12 @@ import { runFileParser } from './server-files.ts';
 const HASHICORP_LOG_FILE = 'raft.db';
 const HASHICORP_LOG_BUCKET = 'logs';
 
-/**
- * The names of log files, which may legitimately be empty or only preallocated. Any other file is expected to be a
- * backup or a database.
- */
+/** Log files may legitimately be empty or all zeros. Any other file is expected to be a backup or a database. */
 const LOG_NAME_PATTERN = /\.(log|wal)$|^raft\.db$/;
 
 const GZIP_MAGIC = [0x1f, 0x8b] as const;
 
-/**
- * Checks a foreign database or backup. Returns undefined for other files. `quotedPath` is used in suggested commands.
- * Errors: `not-permitted`, `disk-failed`.
- */
+/** Returns undefined for files that are not state files. Errors: `not-permitted`, `disk-failed`. */
 export async function checkStateFile(
   path: string,
   quotedPath: string,
@@ -80,7 +73,6 @@ async function readBucketNames(path: string): Promise<readonly string[]> {
   return [...((await runFileParser(path, () => readBuckets(() => {})))?.buckets.keys() ?? [])];
 }
 
-/** Detects the format of a foreign database or backup. Returns undefined for other files. */
 export async function detectStateFormat(path: string): Promise<StateFormat | undefined> {
   const head = await readBytes(path, 0, BOLT_HEAD_BYTES).catch(() => new Uint8Array());
   const bucketNames = isBoltFile(head) ? await readBucketNames(path) : [];
@@ -106,10 +98,7 @@ export async function readStateFileKeys(
   });
 }
 
-/**
- * Reports a file that is empty or all zeros, such as a backup that was never written or that the file system lost.
- * Returns undefined if the file contains data.
- */
+/** Reports a file that is empty or all zeros, such as a backup that the file system lost. */
 async function checkEmptyFile(path: string, head: Uint8Array): Promise<StateFileCheck | undefined> {
   if (LOG_NAME_PATTERN.test(basename(path)) || head.some((byte) => byte !== 0)) return undefined;
   const stats = await stat(path).catch(() => undefined);
@@ -140,10 +129,7 @@ async function checkBackup(
   return { report: { file: path, ...report }, system: checker.program ?? 'hashicorp/raft', advice };
 }
 
-/**
- * Reads the keys in a compressed backup of Consul, Nomad or Vault. Returns undefined if the file is damaged or is not
- * such a backup. Errors: `not-permitted`, `disk-failed`.
- */
+/** Undefined if the file is damaged or is not a compressed backup. Errors: `not-permitted`, `disk-failed`. */
 async function readBackupKeys(path: string, isRequested: (key: string) => boolean): Promise<SavedReplay | undefined> {
   const loader = new SnapshotLoader(isRequested);
   const checker = new BackupChecker((bytes) => loader.feed(bytes));
@@ -154,10 +140,7 @@ async function readBackupKeys(path: string, isRequested: (key: string) => boolea
   return { replay, index: index ?? 0n, term: term ?? 0n };
 }
 
-/**
- * Decompresses a file and feeds it to `checker`. Returns a description of the damage if decompression fails. Errors:
- * `not-permitted`, `disk-failed`.
- */
+/** Returns a description of the damage if decompression fails. Errors: `not-permitted`, `disk-failed`. */
 async function decompressIntoChecker(
   path: string,
   checker: BackupChecker,

@@ -65,10 +65,7 @@ function describeTimeUncertainty({ index, latestPossibleIndex = index }: LastEnt
     : `Entries of this log have no times. Those up to index ${latestPossibleIndex} may be from before that time, too.`;
 }
 
-/**
- * Finds the newest readable saved state at or before `targetIndex`, if any. `skippedIndexes` lists the saved states
- * that were too new or unreadable, newest first.
- */
+/** Finds the newest readable saved state up to `targetIndex`. `skippedIndexes` lists newer ones, newest first. */
 async function findSavedState(
   { segments: [{ path, format }] }: LogLocation,
   targetIndex: bigint | undefined,

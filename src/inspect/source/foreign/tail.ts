@@ -4,7 +4,7 @@ import { LogFile, type LogItem, type SegmentItem } from '../log-file.ts';
 import { ForeignScan } from './scan.ts';
 
 export interface TailItem extends SegmentItem {
-  /** Whether the item is damage at the tail of the log. It may be a write in progress, so the next poll reads it again. */
+  /** Whether the item is damage at the tail, which may be a write in progress. The next poll reads it again. */
   readonly isProvisional: boolean;
 }
 
@@ -14,7 +14,7 @@ export class ForeignTailReader {
   readonly #scan: ForeignScan;
   #pendingItems: LogItem[] = [];
   #currentSegment: SegmentFile;
-  /** The path, size and modification time of the last file read, to detect whether it has changed. */
+  /** Identifies the state of the last file read, to detect a change. */
   #lastFileFingerprint = '';
 
   constructor(location: LogLocation) {
@@ -29,8 +29,7 @@ export class ForeignTailReader {
   /** Yields the new items in batches, or nothing if the files have not changed. */
   async *poll(): AsyncGenerator<readonly TailItem[], void> {
     if (this.#location.kind === 'directory') this.#location = await locateAnyLog(this.#location.path);
-    // The current file may be gone: servers delete old files, and HashiCorp's raft-wal also deletes the newest one if
-    // a new leader overwrites all its entries.
+    // The current file may be gone: servers delete old files, and raft-wal also the newest one after a truncation.
     const { segments } = this.#location;
     const currentSegmentNumber = segments.findIndex(({ name }) => name >= this.#currentSegment.name);
     const remainingSegments = segments.slice(currentSegmentNumber);

@@ -1,5 +1,4 @@
-// Builds the `etcdctl` and `etcdutl` commands that are suggested for replacing or restoring a broken etcd member. A
-// member's database is `member/snap/db`.
+// Builds the `etcdctl` and `etcdutl` commands to suggest for replacing or restoring a broken etcd member.
 
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { ForeignMember } from '../foreign-entry.ts';
@@ -36,10 +35,7 @@ export interface MemberCommandArgs {
   readonly restoreDirectory: string;
 }
 
-/**
- * Collects the command arguments from the log and the database. Without a log, `files` is relative to the directory
- * of the database.
- */
+/** Without a log, `files` is relative to the directory of the database (`member/snap`). */
 export async function collectMemberCommandArgs(
   log: CheckedLog | undefined,
   files: ServerFiles,
@@ -120,10 +116,7 @@ export function suggestDatabaseRestore(
   ];
 }
 
-/**
- * Returns the commands that restore an intact database, without heading or indentation. Returns undefined if it is
- * damaged or has no consistent index (etcd's name for the last applied index).
- */
+/** Returns the bare restore commands. Undefined if the database is damaged or has no consistent (applied) index. */
 export function buildRestorableState(
   args: MemberCommandArgs,
   database: EtcdDatabaseReport | undefined,
@@ -133,10 +126,7 @@ export function buildRestorableState(
   return { through: BigInt(database.consistentIndex), commands: commands.map((line) => line.slice(2)) };
 }
 
-/**
- * Returns the steps that restore an intact database file that lacks the trailing SHA-256 of a backup. Empty if it has
- * the hash.
- */
+/** Returns the steps that restore an intact database file, if it lacks the trailing SHA-256 of a backup. */
 export function suggestRestoreWithoutHash(quotedPath: string, { facts }: StateReport): readonly string[] {
   if (findFact(facts, 'hash') !== undefined) return [];
   return [

@@ -99,10 +99,7 @@ export function parseMemberAttributes(json: string): Omit<ForeignMember, 'id'> {
 /** Matches `/0/members/ID/attributes` and `/0/members/ID/raftAttributes`. */
 const MEMBER_PATH_PATTERN = /^\/0\/members\/([0-9a-f]+)\/(?:raftA|a)ttributes$/;
 
-/**
- * Summarizes a v2 API request (etcdserverpb.Request: method = 2, path = 3, value = 4). etcd 3.4 still uses these for
- * its own records.
- */
+/** etcdserverpb.Request (method = 2, path = 3, value = 4): the v2 API, which etcd 3.4 uses for its own records. */
 function summarizeV2Request(request: ProtoMessage): RequestSummary {
   const path = request.getString(3);
   const value = request.getString(4);
@@ -112,7 +109,7 @@ function summarizeV2Request(request: ProtoMessage): RequestSummary {
   return { describe: () => `${request.getString(2)} ${path}${value === '' ? '' : ` = ${value}`}` };
 }
 
-/** Describes the requests other than puts, deletes and transactions, by field number in etcdserverpb.InternalRaftRequest. */
+/** Keyed by field number in etcdserverpb.InternalRaftRequest. Excludes puts, deletes and transactions. */
 const DESCRIBERS_BY_FIELD: Readonly<Record<number, (request: ProtoMessage) => string>> = {
   3: (range) => describeRead(range),
   7: (compaction) => `compact through revision ${compaction.getUint64(1)}`,
@@ -186,10 +183,7 @@ function summarizePut(put: ProtoMessage): RequestSummary {
   };
 }
 
-/**
- * Matches the key prefix of a Kubernetes resource type, such as `/registry/pods/`. Custom resources are nested under
- * their API group.
- */
+/** Matches a Kubernetes resource prefix such as `/registry/pods/`. Custom resources are nested in an API group. */
 const RESOURCE_PREFIX_PATTERN = /^\/registry\/(?:[^/]*\.[^/]*\/)?[^/]+\//;
 
 export function findResourcePrefix(key: string): string | undefined {
@@ -208,7 +202,7 @@ function summarizeDelete(deleteRange: ProtoMessage): RequestSummary {
   const isRange = rangeEnd.length > 0;
   // In etcd, a range end of one zero byte means "to the last key".
   const isUnbounded = rangeEnd.length === 1 && rangeEnd[0] === 0;
-  const covers = (candidateKey: string) => {
+  const isInRange = (candidateKey: string) => {
     const bytes = encodeUtf8(candidateKey);
     return compareBytes(bytes, deleteRange.getBytes(1)) >= 0 && (isUnbounded || compareBytes(bytes, rangeEnd) < 0);
   };
@@ -216,7 +210,7 @@ function summarizeDelete(deleteRange: ProtoMessage): RequestSummary {
     describe: () => `delete ${describeKeyRange(deleteRange)}`,
     changes: [
       isRange
-        ? { op: 'delete-range', key, value: '', includesKey: covers }
+        ? { op: 'delete-range', key, value: '', includesKey: isInRange }
         : { op: 'delete', key, value: '', ...buildGroupField(key) },
     ],
   };
@@ -242,7 +236,7 @@ function describeKeyRange(range: ProtoMessage): string {
     : `all keys from ${quotedKey} to before ${quote(decodeUtf8(rangeEnd))}`;
 }
 
-/** Summarizes an etcdserverpb.TxnRequest (compare = 1, success = 2, failure = 3): first its operations, then its conditions. */
+/** Summarizes an etcdserverpb.TxnRequest (compare = 1, success = 2, failure = 3). */
 function summarizeTransaction(txn: ProtoMessage): RequestSummary {
   const successOps = txn.getMessages(2).map(summarizeRequestOp);
   const failureOps = txn.getMessages(3).map(summarizeRequestOp);

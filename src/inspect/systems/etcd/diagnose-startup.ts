@@ -22,7 +22,7 @@ const MEMBER_WAL_PATTERN = /^(.*)\/member\/wal$/;
 
 /** Predicts whether an etcd member would start on its files, and suggests repair steps if not. */
 export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): Promise<StartupDiagnosis> {
-  // The member's other files matter only if the entire log was checked, not just one of its files.
+  // `isComplete`: the entire log was checked. For a single WAL file, the member's other files do not matter.
   const memberFiles = log.isComplete ? await readMemberFiles(files) : undefined;
   const database = memberFiles?.database;
   const reportsByPath = new Map<string, StateReport>(database === undefined ? [] : [[ETCD_DATABASE_PATH, database]]);
@@ -38,23 +38,22 @@ export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): 
       ],
     };
   }
-  const args = await collectMemberCommandArgs(log, files, database);
+  const commandArgs = await collectMemberCommandArgs(log, files, database);
   const remedySteps = {
-    replace: suggestMemberReplacement(args, database),
-    'add again': ['To bring it back, on one of the others:', ...suggestMemberRejoin(args, true)],
+    replace: suggestMemberReplacement(commandArgs, database),
+    'add again': ['To bring it back, on one of the others:', ...suggestMemberRejoin(commandArgs, true)],
     none: [],
   }[failure?.remedy ?? 'replace'];
   return {
     stateReports: reportsByPath,
     failure: failure?.text,
     advice: [...(failure?.notes ?? []), ...remedySteps],
-    // The remedy `add again` means that the member was removed. Its database no longer lists it, so do not offer to
-    // restore that database.
-    restorable: failure?.remedy === 'add again' ? undefined : buildRestorableState(args, database),
+    // `add again` means that the member was removed. Its database no longer lists it, so do not offer a restore.
+    restorable: failure?.remedy === 'add again' ? undefined : buildRestorableState(commandArgs, database),
   };
 }
 
-/** Returns advice for a member that has its database but no WAL. `files` is relative to the directory of the database. */
+/** Returns advice for a member that has a database but no WAL. Paths in `files` start at the database's directory. */
 export async function suggestRecoveryWithoutWal(files: ServerFiles): Promise<readonly string[]> {
   const database = await readMemberDatabase(files);
   return [

@@ -6,10 +6,7 @@ import type { DatabaseDiskUsage } from '../log-format.ts';
 import { decodeUint64BE, isTombstone } from './replay/revisions.ts';
 import { type BinaryKey, toBinaryKey } from './request.ts';
 
-/**
- * Breaks down the space used by an etcd database or a backup. Returns undefined if both meta pages of the bbolt file
- * are damaged.
- */
+/** Breaks down the space that an etcd database or backup uses; undefined if both bbolt meta pages are damaged. */
 export function* readEtcdDiskUsage(fileBytes: number): ReadSteps<DatabaseDiskUsage | undefined> {
   const counter = new KeyBytesCounter();
   const pageUsage = yield* readPageUsage(fileBytes, (bucket, items) => {
@@ -40,7 +37,7 @@ class KeyBytesCounter {
   addRecord({ key: recordKey, value }: BoltItem): void {
     const record = new FieldReader(value);
     // Field 1 of mvccpb.KeyValue is the client's key.
-    if (record.readTag() !== 1) return;
+    if (record.readFieldNumber() !== 1) return;
     const key = toBinaryKey(record.readBytes());
     const bytes = recordKey.length + value.length;
     this.lastRevision = decodeUint64BE(recordKey);

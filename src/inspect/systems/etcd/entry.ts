@@ -16,7 +16,7 @@ export function decodeWalEntry(
   let term = 0n;
   let index = 0n;
   let command = EMPTY_BYTES;
-  for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+  for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
     if (field === 1) entryType = reader.readNumber();
     else if (field === 2) term = reader.readUint64();
     else if (field === 3) index = reader.readUint64();

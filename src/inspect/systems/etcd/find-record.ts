@@ -27,10 +27,7 @@ export function* readWalRecord(window: FileWindow, offset: number): ReadSteps<Wa
     : undefined;
 }
 
-/**
- * The fast path of `readWalRecord`, for a record that is already in the window. Nearly all are, and creating a
- * generator costs more than the rest of the work.
- */
+/** The fast path of `readWalRecord`: nearly all records are already buffered, and creating a generator is slow. */
 export function getBufferedRecord(window: FileWindow, offset: number): WalRecord | undefined {
   if (!window.contains(offset, RECORD_HEAD_BYTES) && !window.contains(offset, window.fileBytes - offset))
     return undefined;
@@ -50,8 +47,8 @@ export interface RecordSearch {
 
 /**
  * Finds the next record after damage, and the checksum that its CRC continues from, if known. A stored value can look
- * like a record, so a candidate counts only if its CRC continues one of `previousCrcs`, if the following record's CRC
- * continues its own, or if it ends the data. `budget` limits the bytes to checksum.
+ * like a record, so a candidate counts only if its CRC chains to one of `previousCrcs` or to the following record, or
+ * if no data follows it. `budget` limits the bytes to checksum.
  */
 export function* findNextRecord(
   window: FileWindow,
@@ -79,10 +76,7 @@ export function* findNextRecord(
   return undefined;
 }
 
-/**
- * Whether the record at `offset` looks like a torn write, by etcd's rule (isTornEntry): it extends past the end of
- * the file, or one of its sectors is all zeros.
- */
+/** Whether a record is torn, by etcd's isTornEntry: it extends past the end of the file, or a sector is all zeros. */
 export function* isTornRecord(window: FileWindow, offset: number): ReadSteps<boolean> {
   if (!(yield* window.load(offset, LENGTH_FIELD_BYTES))) return true;
   const windowOffset = offset - window.chunkOffset;

@@ -17,7 +17,7 @@ import { decodeSnapshotMembers, decodeSnapshotPosition } from './snap-file.ts';
 import { WalReader } from './wal-reader.ts';
 import { decodeRecordHead, isWalFile } from './wal-record.ts';
 
-/** Matches `SEQ-INDEX.wal`, both in hex. INDEX is the first entry that the file was created for. */
+/** Matches `SEQ-INDEX.wal`, both in hex. INDEX is the log index that was next when the file was created. */
 const WAL_NAME_PATTERN = /^[0-9a-f]{16}-([0-9a-f]{16})\.wal$/;
 
 /** Matches `TERM-INDEX.snap`, a snapshot of the state after the entry at INDEX. */
@@ -65,6 +65,7 @@ export const ETCD_LOG_FORMAT: ForeignFormat = {
   isAppendOnly: true,
   createClock: () => new EtcdClock(),
   recordsClusterId: true,
+  // All members have the same first entry.
   hasPerServerFirstEntry: false,
   createReader: (visitor) => new WalReader(visitor),
   measureRecord: (bytes) => decodeRecordHead(bytes, 0)?.recordBytes ?? 0,

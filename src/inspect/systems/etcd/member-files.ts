@@ -62,7 +62,7 @@ export async function readMemberFiles(files: ServerFiles): Promise<MemberFiles> 
         ? undefined
         : findLastEntryIndex(wal.entryRuns, snapshotIndex, firstNeededWalName),
     commitIndex: wal.commitIndex,
-    selfRemovalIndex: wal.removalIndex,
+    selfRemovalIndex: wal.selfRemovalIndex,
   };
 }
 
@@ -73,10 +73,7 @@ export async function readMemberDatabase(files: ServerFiles): Promise<EtcdDataba
   });
 }
 
-/**
- * Reads the WAL until there is no error or the error stays at the same offset. An error that moves means that etcd is
- * writing.
- */
+/** Rereads the WAL until it has no error, or the same error offset twice. An error that moves means etcd is writing. */
 async function readWalUntilStable(files: ServerFiles, walNames: readonly string[]): Promise<StartupWalReader> {
   let previousRead: StartupWalReader | undefined;
   for (let rereads = 0; ; rereads++) {
@@ -91,10 +88,7 @@ async function readWalUntilStable(files: ServerFiles, walNames: readonly string[
   }
 }
 
-/**
- * Returns the index of the snapshot that etcd would choose: the newest intact one that the WAL refers to, or 0 if
- * there is none.
- */
+/** Returns the index of the snapshot that etcd would load (the newest intact one that the WAL records), or 0. */
 async function findNewestSnapshotIndex(
   files: ServerFiles,
   snapshotNames: readonly string[],

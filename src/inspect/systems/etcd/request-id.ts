@@ -35,8 +35,8 @@ export class EtcdClock {
   }
 
   /**
-   * Returns the time in a request ID as a lower bound, if this is the first request seen from that process. The ID
-   * holds the process start time, so it is too far off for later requests.
+   * Detects the first request of a process, and returns the process start time from its ID as a lower bound. For
+   * later requests, that bound would be too far in the past.
    */
   #detectProcessStart(id: bigint): TimeHint | undefined {
     if (id === 0n) return undefined;
@@ -49,7 +49,6 @@ export class EtcdClock {
   }
 }
 
-/** Returns the write time recorded in the Kubernetes object that an operation puts, if there is one. */
 function findKubernetesTimeHint(operation: EtcdRequest['operation']): TimeHint | undefined {
   const [firstOperation] = operation.type === 'transaction' ? operation.success : [operation];
   const timeMs = firstOperation?.type === 'put' ? findKubernetesWriteTimeMs(firstOperation.value) : undefined;

@@ -7,10 +7,7 @@ import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
 /** A key as a Latin-1 string, one character per byte, so that string order equals byte order. */
 export type BinaryKey = string & { readonly _binaryKey: never };
 
-/**
- * The keys from `key` to `end` (exclusive). An empty `end` selects only `key`, and an `end` of one zero byte means no
- * upper bound.
- */
+/** The keys from `key` to `end` (exclusive). See `EMPTY_KEY` and `OPEN_END` for the special values of `end`. */
 export interface KeyRange {
   readonly key: BinaryKey;
   readonly end: BinaryKey;
@@ -80,14 +77,13 @@ export interface EtcdRequest {
 const NO_HEADER: RequestHeader = { id: 0n, user: '', authRevision: 0 };
 const HEADER_FIELD = 100;
 
-/** Decodes an InternalRaftRequest, or returns undefined if the bytes are not one. */
 export function decodeEtcdRequest(bytes: Uint8Array): EtcdRequest | undefined {
   const reader = new FieldReader(bytes);
   let header = NO_HEADER;
   let operation: EtcdRequest['operation'] | undefined;
-  for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+  for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
     if (field === HEADER_FIELD) header = decodeHeader(reader.readBytes());
-    // An integer in any other field means that this is a membership change (raftpb.ConfChange).
+    // Only a membership change (raftpb.ConfChange) has an integer in a field other than 1.
     else if (reader.isVarint && field !== 1) return undefined;
     // Skip field 1 (the ID in old releases) and field 2 (a v2 API request).
     else if (field <= 2) reader.skip();
@@ -96,13 +92,10 @@ export function decodeEtcdRequest(bytes: Uint8Array): EtcdRequest | undefined {
   return reader.isValid && operation !== undefined ? { header, operation } : undefined;
 }
 
-/**
- * Returns the request ID of a membership change or a v2 API request, or 0n if there is none. A member publishes its
- * name with a v2 request when it starts.
- */
+/** Returns the request ID of a membership change or a v2 API request (a member sends one at startup), or 0n. */
 export function decodeNonV3RequestId(bytes: Uint8Array): bigint {
   const reader = new FieldReader(bytes);
-  return reader.readTag() === 1 && reader.isVarint ? reader.readUint64() : 0n;
+  return reader.readFieldNumber() === 1 && reader.isVarint ? reader.readUint64() : 0n;
 }
 
 function decodeOperation(field: number, data: Uint8Array): Operation | OtherRequest | undefined {
@@ -123,7 +116,7 @@ function decodeOperation(field: number, data: Uint8Array): Operation | OtherRequ
 function decodeHeader(bytes: Uint8Array): RequestHeader {
   const reader = new FieldReader(bytes);
   let [id, user, authRevision] = [0n, '', 0];
-  for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+  for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
     if (field === 1) id = reader.readUint64();
     else if (field === 2) user = Buffer.from(reader.readBytes()).toString();
     else if (field === 3) authRevision = reader.readNumber();
@@ -135,35 +128,35 @@ function decodeHeader(bytes: Uint8Array): RequestHeader {
 function decodePut(bytes: Uint8Array): Put {
   const reader = new FieldReader(bytes);
   let [key, value, lease] = [EMPTY_KEY, EMPTY_BYTES, 0n];
-  let [readsPrevious, keepsValue, keepsLease] = [false, false, false];
-  for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+  let [returnsPreviousValue, keepsValue, keepsLease] = [false, false, false];
+  for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
     if (field === 1) key = toBinaryKey(reader.readBytes());
     else if (field === 2) value = reader.readBytes();
     else if (field === 3) lease = reader.readUint64();
-    else if (field === 4) readsPrevious = reader.readNumber() !== 0;
+    else if (field === 4) returnsPreviousValue = reader.readNumber() !== 0;
     else if (field === 5) keepsValue = reader.readNumber() !== 0;
     else if (field === 6) keepsLease = reader.readNumber() !== 0;
     else reader.skip();
   }
-  return { type: 'put', key, value, lease, returnsPreviousValue: readsPrevious, keepsValue, keepsLease };
+  return { type: 'put', key, value, lease, returnsPreviousValue, keepsValue, keepsLease };
 }
 
 function decodeDeleteRange(bytes: Uint8Array): DeleteRange {
   const reader = new FieldReader(bytes);
-  let [key, end, readsPrevious] = [EMPTY_KEY, EMPTY_KEY, false];
-  for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+  let [key, end, returnsPreviousValue] = [EMPTY_KEY, EMPTY_KEY, false];
+  for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
     if (field === 1) key = toBinaryKey(reader.readBytes());
     else if (field === 2) end = toBinaryKey(reader.readBytes());
-    else if (field === 3) readsPrevious = reader.readNumber() !== 0;
+    else if (field === 3) returnsPreviousValue = reader.readNumber() !== 0;
     else reader.skip();
   }
-  return { type: 'delete', key, end, returnsPreviousValue: readsPrevious };
+  return { type: 'delete', key, end, returnsPreviousValue };
 }
 
 function decodeRange(bytes: Uint8Array): Range {
   const reader = new FieldReader(bytes);
   let [key, end, revision] = [EMPTY_KEY, EMPTY_KEY, 0n];
-  for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+  for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
     if (field === 1) key = toBinaryKey(reader.readBytes());
     else if (field === 2) end = toBinaryKey(reader.readBytes());
     else if (field === 4) revision = BigInt.asIntN(64, reader.readUint64());
@@ -177,7 +170,7 @@ function decodeTransaction(bytes: Uint8Array): Transaction {
   const compare: Compare[] = [];
   const success: Operation[] = [];
   const failure: Operation[] = [];
-  for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+  for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
     if (field === 1) compare.push(decodeCompare(reader.readBytes()));
     else if (field === 2) success.push(...decodeRequestOp(reader.readBytes()));
     else if (field === 3) failure.push(...decodeRequestOp(reader.readBytes()));
@@ -189,7 +182,7 @@ function decodeTransaction(bytes: Uint8Array): Transaction {
 /** Decodes an etcdserverpb.RequestOp. Returns an empty list for an unknown kind of operation. */
 function decodeRequestOp(bytes: Uint8Array): readonly Operation[] {
   const reader = new FieldReader(bytes);
-  const field = reader.readTag();
+  const field = reader.readFieldNumber();
   if (field === 1) return [decodeRange(reader.readBytes())];
   if (field === 2) return [decodePut(reader.readBytes())];
   if (field === 3) return [decodeDeleteRange(reader.readBytes())];
@@ -213,7 +206,7 @@ function decodeCompare(bytes: Uint8Array): Compare {
   let integerValue = 0n;
   let bytesValue: Uint8Array = EMPTY_BYTES;
   let operandField = 0;
-  for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+  for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
     if (field === 1) operatorCode = reader.readNumber();
     else if (field === 2) targetCode = reader.readNumber();
     else if (field === 3) key = toBinaryKey(reader.readBytes());

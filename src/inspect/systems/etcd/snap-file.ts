@@ -6,12 +6,9 @@ import { crc32c } from '../../../logfmt/crc.ts';
 import type { ForeignMember } from '../foreign-entry.ts';
 import { parseMemberAttributes } from './describe-entry.ts';
 
-/**
- * Returns the members listed in a snapshot file, or none if it is damaged. The file is two nested protobuf messages
- * around a JSON dump of etcd's legacy (v2) store, which has the members under `/0/members`.
- */
+/** Returns the members listed in a snapshot file, or none if it is damaged. */
 export function decodeSnapshotMembers(bytes: Uint8Array): readonly ForeignMember[] {
-  // snappb.Snapshot: data = 2; raftpb.Snapshot: data = 1.
+  // Two nested messages (snappb.Snapshot: data = 2; raftpb.Snapshot: data = 1) wrap a JSON dump of the v2 store.
   const json = ProtoMessage.decode(bytes)?.getMessage(2)?.getString(1);
   try {
     const store: { readonly Root?: V2StoreNode } = JSON.parse(json ?? '{}');
@@ -39,7 +36,7 @@ export function decodeSnapshotPosition(
   return { index: Number(metadata.getUint64(2)), term: Number(metadata.getUint64(3)) };
 }
 
-/** A node in the tree of etcd's v2 store. */
+/** A node in the tree of etcd's legacy (v2) store, which has the members under `/0/members`. */
 interface V2StoreNode {
   readonly Value?: string;
   readonly Children?: Readonly<Record<string, V2StoreNode>>;

@@ -4,19 +4,13 @@ import type { MemberFiles } from './member-files.ts';
 /** The reason why an etcd member would not start, would lose data, or would start despite damage. */
 export interface StartupFailure {
   readonly text: string;
-  /** Additional lines with caveats that affect what to do. */
+  /** Caveats, printed before the repair steps. */
   readonly notes?: readonly string[];
-  /**
-   * Which repair steps to suggest: `replace` the member (the default), `add again` a member that its cluster has
-   * removed, or `none`.
-   */
+  /** The steps to suggest: `replace` the member (the default), `add again` one that was removed, or `none`. */
   readonly remedy?: 'replace' | 'add again' | 'none';
 }
 
-/**
- * Predicts why etcd would fail on a member's files. The checks run in the order in which etcd would hit them. Returns
- * undefined if etcd would start and nothing is damaged.
- */
+/** Predicts why etcd would fail on a member's files, checking in etcd's own order. Undefined if nothing is wrong. */
 export function findStartupFailure(memberFiles: MemberFiles, log: CheckedLog): StartupFailure | undefined {
   const { database, stopPoint, sequenceGap, snapshotIndex, lastIndex, commitIndex, selfRemovalIndex } = memberFiles;
   const appliedIndex = database?.consistentIndex ?? 0;
@@ -75,24 +69,20 @@ export function findStartupFailure(memberFiles: MemberFiles, log: CheckedLog): S
   return findSilentTruncation(memberFiles, lastIndex, log) ?? findUnnoticedDamage(memberFiles, log);
 }
 
-/** Creates a failure that gives the reason and quotes the error that etcd would print. */
 function createWontStartFailure(reason: string, etcdError: string): StartupFailure {
   return { text: `etcd would not start, because ${reason}: "${etcdError}"` };
 }
 
-/**
- * Detects damage that etcd would mistake for a torn tail and truncate: a zeroed sector, or a record that seems to
- * extend past the end of the file.
- */
+/** Detects damage that etcd would truncate as a torn tail: a zeroed sector, or a record that overruns the file. */
 function findSilentTruncation(
   { stopPoint, database }: MemberFiles,
   lastIndex: number,
-  { ok: isLogIntact, last: lastReadableEntry, committedThrough }: CheckedLog,
+  { ok: isLogIntact, last: lastReadableEntry, committedThrough: commitIndex }: CheckedLog,
 ): StartupFailure | undefined {
   if (isLogIntact || stopPoint?.hasTrailingData !== true) return undefined;
   // A sole member commits only what is already on its disk, so a commit index beyond the damage proves a loss. In a
   // larger cluster, an entry and the commit index that covers it can be in the same torn write.
-  const isLossCertain = database?.members.length === 1 && committedThrough > lastIndex;
+  const isLossCertain = database?.members.length === 1 && commitIndex > lastIndex;
   const lastReadableIndex = Number(lastReadableEntry?.index ?? 0n);
   const deletedEntriesText =
     lastReadableIndex > lastIndex + 1 ? `entries ${lastIndex + 1} to ${lastReadableIndex}` : `entry ${lastIndex + 1}`;
@@ -107,7 +97,6 @@ function findSilentTruncation(
   };
 }
 
-/** Detects damage that etcd would not notice at startup. */
 function findUnnoticedDamage({ database }: MemberFiles, { ok: isLogIntact }: CheckedLog): StartupFailure | undefined {
   if (database?.ok === false)
     return { text: 'etcd would start, but the end of its state is missing, and maybe values with it.' };

@@ -42,17 +42,14 @@ export interface StopPoint {
   readonly hasTrailingData?: boolean;
 }
 
-/**
- * Reads a WAL as etcd does at startup (wal/decoder.go and wal.go of version 3.5): it stops at the first record that
- * etcd rejects. In contrast, `WalReader` continues after damage.
- */
+/** Reads a WAL like etcd 3.5 at startup (wal/decoder.go, wal.go). Unlike `WalReader`, it stops at the first error. */
 export class StartupWalReader {
   readonly entryRuns: EntryRun[] = [];
   readonly snapshots: { readonly index: number; readonly term: number }[] = [];
   commitIndex = 0;
   stopPoint: StopPoint | undefined;
   /** The index of the entry that removes this member from its cluster; 0 if there is none. */
-  removalIndex = 0;
+  selfRemovalIndex = 0;
   #metadata = EMPTY_BYTES;
   #previousCrc = 0;
 
@@ -92,7 +89,7 @@ export class StartupWalReader {
     let type = 0;
     let crc = 0;
     let data = EMPTY_BYTES;
-    for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+    for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
       if (field === 1) type = reader.readNumber();
       else if (field === 2) crc = reader.readNumber();
       else if (field === 3) data = reader.readBytes();
@@ -128,7 +125,7 @@ export class StartupWalReader {
     let type = 0;
     let index = 0;
     let content = EMPTY_BYTES;
-    for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+    for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
       if (field === 1) type = reader.readNumber();
       else if (field === 3) index = reader.readNumber();
       else if (field === 4) content = reader.readBytes();
@@ -138,9 +135,9 @@ export class StartupWalReader {
     const run = this.entryRuns.at(-1);
     if (run?.file === file && run.lastIndex + 1 === index) run.lastIndex = index;
     else this.entryRuns.push({ file, firstIndex: index, lastIndex: index });
-    // An entry at or below `removalIndex` means that a new leader has overwritten the removal.
-    if (index <= this.removalIndex) this.removalIndex = 0;
-    if (type === ENTRY_CONF_CHANGE && this.#isSelfRemoval(content)) this.removalIndex = index;
+    // An entry at or below `selfRemovalIndex` means that a new leader has overwritten the removal.
+    if (index <= this.selfRemovalIndex) this.selfRemovalIndex = 0;
+    if (type === ENTRY_CONF_CHANGE && this.#isSelfRemoval(content)) this.selfRemovalIndex = index;
     return undefined;
   }
 
@@ -152,10 +149,7 @@ export class StartupWalReader {
   }
 }
 
-/**
- * Returns the last index that etcd would have after loading the snapshot and reading the WAL from `startFile` on.
- * Returns undefined if there is a gap after the snapshot.
- */
+/** Returns the last index after the snapshot and the WAL from `startFile` on; undefined if there is a gap. */
 export function findLastEntryIndex(
   runs: readonly EntryRun[],
   snapshotIndex: number,

@@ -51,10 +51,7 @@ export class WalReader implements ForeignReader {
   #resumePoint = { name: '', offset: 0, progress: INITIAL_PROGRESS };
   #hardState = { term: 0n, vote: 0n, commit: 0n };
   #hasSeenClientRequest = false;
-  /**
-   * Whether the member was restored from a backup, so that it had data before its first entry. Such a log has a
-   * snapshot record before its first client request.
-   */
+  /** Whether the member was restored from a backup. Its log then has a snapshot record before any client request. */
   startsFromNonEmptyState = false;
   #member: { readonly id: bigint; readonly cluster: bigint } | undefined;
 
@@ -126,8 +123,7 @@ export class WalReader implements ForeignReader {
         this.#buildRecordSearch(record, { offset, dataEnd }),
         searchBudget,
       );
-      // etcd may have been writing this record during the first read, so read it again. If other records follow, it
-      // is complete by now.
+      // etcd may have been writing this record during the first read, so read it again.
       const reread = yield* readWalRecord(new FileWindow(file.fileBytes, RECORD_HEAD_BYTES), offset);
       const wasInvalid = record === undefined || !this.#hasValidCrc(record);
       if (wasInvalid && reread !== undefined && this.#hasValidCrc(reread)) {
@@ -137,7 +133,7 @@ export class WalReader implements ForeignReader {
       const isTorn = file.isLast && (yield* isTornRecord(window, offset));
       this.#reportDamage(record, {
         offset,
-        end: nextRecord?.offset ?? window.fileBytes,
+        endOffset: nextRecord?.offset ?? window.fileBytes,
         isTorn,
         isTail: nextRecord === undefined,
       });
@@ -162,7 +158,6 @@ export class WalReader implements ForeignReader {
     this.#report({ kind: 'index-gap', offset, end: offset, detail, fatal: true });
   }
 
-  /** Whether the record's CRC continues the checksum chain of the previous records. */
   #hasValidCrc({ head: { type, crc }, data }: WalRecord): boolean {
     const previousCrc = this.#progress.runningCrc;
     return previousCrc === undefined || (type === 'crc' ? previousCrc : crc32c(data, previousCrc)) === crc;
@@ -197,8 +192,7 @@ export class WalReader implements ForeignReader {
   #acceptEntry(record: WalRecord): boolean {
     const entry = decodeWalEntry(record.data, record.offset, record.head);
     const { lastEntry, snapshotIndex, isGapAllowed } = this.#progress;
-    // A `state` record with a damaged type field decodes as an entry, with the vote (a member ID) as its term. So
-    // reject huge terms.
+    // Reject a huge term: a `state` record with a damaged type decodes as an entry whose term is a member ID.
     if (entry === undefined || entry.term > (lastEntry?.term ?? 0n) + BigInt(TERM_JUMP_MAX)) return false;
     const lastIndex = lastEntry === undefined || lastEntry.index < snapshotIndex ? snapshotIndex : lastEntry.index;
     if (!isGapAllowed && entry.index > lastIndex + 1n) {
@@ -218,14 +212,12 @@ export class WalReader implements ForeignReader {
     return true;
   }
 
-  /** Builds the parameters of the search for the next record after damage. */
   #buildRecordSearch(
     record: WalRecord | undefined,
     { offset, dataEnd }: { readonly offset: number; readonly dataEnd: number },
   ): RecordSearch {
     const { runningCrc } = this.#progress;
-    // Either the stored checksum or the data is damaged. Whichever is intact still gives the checksum that the next
-    // record continues from, so try both.
+    // Either the stored checksum or the data is damaged. The intact one gives the running CRC, so try both.
     const previousCrcs =
       record === undefined
         ? []
@@ -244,21 +236,18 @@ export class WalReader implements ForeignReader {
       : `the record after entry ${lastIndex}`;
   }
 
-  /**
-   * Reports a damaged record. etcd treats any record that looks like a torn write as the end of the log, even if
-   * valid records follow, and deletes everything from there on.
-   */
-  #reportDamage(record: WalRecord | undefined, { offset, end, isTorn, isTail }: DamagedRegion): void {
+  /** Reports a damaged record. If it looks torn, etcd truncates the log there, even if valid records follow. */
+  #reportDamage(record: WalRecord | undefined, { offset, endOffset, isTorn, isTail }: DamagedRegion): void {
     const recordText = this.#describeRecord(record);
     if (isTail && isTorn) {
       const detail = `${recordText} was not written to its end. etcd removes it when it starts`;
-      this.#report({ kind: 'torn-tail', offset, end, detail, fatal: false });
+      this.#report({ kind: 'torn-tail', offset, end: endOffset, detail, fatal: false });
       return;
     }
     const tailNote = isTail ? ', and no valid record follows' : '';
     const warning = isTorn ? '. When etcd starts, it deletes this record and all after it' : '';
     const detail = `${recordText} is damaged${tailNote}${warning}`;
-    this.#report({ kind: 'checksum-mismatch', offset, end, detail, fatal: true });
+    this.#report({ kind: 'checksum-mismatch', offset, end: endOffset, detail, fatal: true });
   }
 
   #report({ offset, end, ...rest }: Omit<Problem, 'length' | 'index'> & { readonly end: number }): void {
@@ -270,21 +259,18 @@ export class WalReader implements ForeignReader {
 
 interface DamagedRegion {
   readonly offset: number;
-  readonly end: number;
+  readonly endOffset: number;
   /** Whether etcd would treat the record as a torn write. See `isTornRecord`. */
   readonly isTorn: boolean;
   /** Whether no valid record follows. */
   readonly isTail: boolean;
 }
 
-/**
- * Decodes a message whose fields are all integers. Returns an empty list if it has other fields, except in a snapshot
- * record, where those fields are skipped.
- */
+/** Decodes a message of integer fields. Other fields make the result empty, but are skipped in a snapshot record. */
 function decodeIntegerFields(type: RecordType, data: Uint8Array): readonly bigint[] {
   const values: bigint[] = [];
   const reader = new FieldReader(data);
-  for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+  for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
     if (reader.isVarint) values.push(reader.readUint64());
     else if (type === 'snapshot') reader.skip();
     else return [];

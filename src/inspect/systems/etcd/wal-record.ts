@@ -18,10 +18,7 @@ const LENGTH_FIELD_BYTES = 8;
 /** The number of bytes needed to decode a `RecordHead`. */
 export const RECORD_HEAD_BYTES = 24;
 
-/**
- * The size limit of a record's data: members do not send each other longer messages. Below this limit, etcd 3.5.5 and
- * later reads any record that fits in its file.
- */
+/** The largest message between members. Up to this size, etcd 3.5.5+ reads any record that fits in its file. */
 const DATA_BYTES_MAX = 512 * 1024 * 1024;
 
 const RECORD_TYPES = ['metadata', 'entry', 'state', 'crc', 'snapshot'] as const;
@@ -36,14 +33,11 @@ export interface RecordHead {
   readonly dataBytes: number;
   /** The size of the entire record, including its length field and padding. */
   readonly recordBytes: number;
-  /** Whether LENGTH and PADDING match the actual size of RECORD. */
+  /** Whether the length field matches the actual size of the protobuf message. */
   readonly hasValidLength: boolean;
 }
 
-/**
- * Decodes the start of the record at `offset`, or returns undefined if RECORD is invalid. Verifies neither the
- * checksum nor the data.
- */
+/** Decodes the start of the record at `offset`; undefined if it is malformed. Does not verify the checksum. */
 export function decodeRecordHead(bytes: Uint8Array, offset: number): RecordHead | undefined {
   // Check the tags of `type` and `crc` first, which rejects nearly every offset without a record.
   if (bytes[offset + LENGTH_FIELD_BYTES] !== 0x08 || bytes[offset + LENGTH_FIELD_BYTES + 2] !== 0x10) return undefined;
@@ -52,12 +46,12 @@ export function decodeRecordHead(bytes: Uint8Array, offset: number): RecordHead 
     offset + LENGTH_FIELD_BYTES,
     Math.min(bytes.length, offset + RECORD_HEAD_BYTES),
   );
-  reader.readTag();
+  reader.readFieldNumber();
   const type = RECORD_TYPES[reader.readNumber() - 1];
-  reader.readTag();
+  reader.readFieldNumber();
   const crc = reader.readNumber();
   const shouldHaveData = type !== 'crc';
-  const dataBytes = shouldHaveData && reader.readTag() === 3 ? reader.readLength() : 0;
+  const dataBytes = shouldHaveData && reader.readFieldNumber() === 3 ? reader.readLength() : 0;
   const isInvalid = type === undefined || !reader.isValid || crc > 0xffff_ffff || (dataBytes === 0) === shouldHaveData;
   if (isInvalid || dataBytes > DATA_BYTES_MAX) return undefined;
   const dataOffset = reader.offset - offset;

@@ -23,17 +23,11 @@ export interface ServerDetails {
   readonly dataDirectory: string | undefined;
   /** The names of the files and folders in the data directory. */
   readonly existingFileNames: readonly string[];
-  /**
-   * The path of the server's intact state (`vault.db` or the newest snapshot), relative to the data directory;
-   * undefined if it has none.
-   */
+  /** The path of an intact `vault.db` or of the newest snapshot, relative to the data directory. */
   readonly localStatePath: string | undefined;
 }
 
-/**
- * Recovery from a loss of quorum: on startup, Consul, Nomad and Vault take their members from `peers.json`, and then
- * delete the file.
- */
+/** On startup, Consul, Nomad and Vault take their members from `peers.json`, and then delete the file. */
 export const PEERS_JSON_RECOVERY: QuorumLossRecovery = {
   discardsUncommitted: false,
   suggestCommand: (file) => {
@@ -76,10 +70,7 @@ export function suggestServerReplacement(program: Program, server: ServerDetails
   ];
 }
 
-/**
- * Summarizes the steps of `suggestLocalStateRecovery` as a clause. For Consul and Nomad it also mentions a backup,
- * which may be newer than the last snapshot.
- */
+/** Summarizes `suggestLocalStateRecovery`. For Consul and Nomad, a backup may be newer than the last snapshot. */
 export function describeLocalStateRecovery(program: Program): string {
   return program === 'Vault'
     ? 'go on with vault.db, which has its data'
@@ -124,7 +115,7 @@ function suggestPeersFile(directory: string, port: number): string {
   return `echo '[{"id":"ITS-ID","address":"ITS-ADDRESS:${port}"}]' > ${directory}/raft/peers.json`;
 }
 
-/** Returns the commands (`lines`) that move the state files into a new subdirectory of the data directory (`asideDirectory`). */
+/** Returns the commands that move the state files into a new subdirectory, and the path of that subdirectory. */
 function suggestMoveAside(
   statePaths: readonly string[],
   { dataDirectory: directory = 'DATA-DIRECTORY', existingFileNames }: ServerDetails,
@@ -144,7 +135,6 @@ function indent(lines: readonly string[]): readonly string[] {
   return lines.map((line) => `  ${line}`);
 }
 
-/** Returns instructions for restoring an intact backup. */
 export function suggestBackupRestore(program: Program | undefined, quotedPath: string): readonly string[] {
   const commandSets = program === undefined ? Object.values(COMMANDS_BY_PROGRAM) : [COMMANDS_BY_PROGRAM[program]];
   return [

@@ -12,10 +12,7 @@ const CHECKSUMS_FILE = 'SHA256SUMS';
 /** The checksums encrypted with Vault's key. Only Vault writes this file. */
 const SEALED_CHECKSUMS_FILE = 'SHA256SUMS.sealed';
 
-/**
- * How many leading bytes of each file are retained. That is enough to identify the program from `state.bin`, and
- * holds the other files entirely.
- */
+/** The bytes retained of each file: enough to identify the program from `state.bin`, and all of the other files. */
 const RETAINED_PREFIX_BYTES_MAX = 64 * 1024;
 
 /** A tar archive ends with this many blocks of zeros. */
@@ -35,7 +32,6 @@ export class BackupChecker {
   readonly #files = new Map<string, ArchivedFile>();
   readonly #onStateChunk: (bytes: Uint8Array) => void;
 
-  /** `onStateChunk` is called for each chunk of `state.bin`. */
   constructor(onStateChunk: (bytes: Uint8Array) => void = () => {}) {
     this.#onStateChunk = onStateChunk;
   }
@@ -53,25 +49,19 @@ export class BackupChecker {
     }
   }
 
-  /** Whether the bytes fed so far can be a backup. */
   get mayBeBackup(): boolean {
     return this.#files.size === 0 ? !this.#archive.isDamaged : this.#files.has(META_FILE);
   }
 
-  /** The program that wrote the backup; undefined if the backup does not show it. */
   get program(): Program | undefined {
     if (this.#files.has(SEALED_CHECKSUMS_FILE)) return 'Vault';
     const state = this.#getFilePrefix(STATE_FILE);
-    // The states of Consul and Nomad both start with a MessagePack map. Consul's has the key `LastIndex`; Nomad's is
-    // empty (0x80).
+    // Both states start with a MessagePack map. Consul's has the key `LastIndex`; Nomad's is empty (0x80).
     if (decodeUtf8(state.subarray(2, 11)) === 'LastIndex') return 'Consul';
     return state[0] === 0x80 ? 'Nomad' : undefined;
   }
 
-  /**
-   * Returns the result of the check. Call it once, at the end. `readFailure` is the reason why the rest of the file
-   * could not be read, if any.
-   */
+  /** Call once, at the end. `readFailure` is the reason why the rest of the file could not be read, if any. */
   finish(readFailure: string | undefined): StateReport {
     const { program } = this;
     const problems = readFailure === undefined ? [...this.#checkFiles(), ...this.#checkPadding()] : [readFailure];

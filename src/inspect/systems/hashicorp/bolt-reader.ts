@@ -20,7 +20,6 @@ const REREADS_MAX = 200;
 /** The depth beyond which a page tree counts as damaged. */
 const TREE_DEPTH_MAX = 32;
 
-/** The parameters of a walk through a page tree. */
 interface TreeWalk {
   readonly meta: BoltMeta;
   /** The key at which the walk starts. Smaller keys are skipped. */
@@ -66,7 +65,7 @@ export class BoltReader implements ForeignReader {
     for (let rereads = 0; rereads < REREADS_MAX; rereads++) {
       meta = yield* readBoltMeta();
       const lastEntryBefore = this.#lastEntry;
-      if (meta !== undefined && (yield* this.#readBuckets(meta))) return yield* this.#checkMetaCopies();
+      if (meta !== undefined && (yield* this.#readBuckets(meta))) return yield* this.#checkMetaPages();
       if (this.#lastEntry !== lastEntryBefore) rereads = 0;
     }
     const detail =
@@ -74,7 +73,7 @@ export class BoltReader implements ForeignReader {
     this.#visitor.onProblem({ kind: 'not-a-log', offset: 0, length: fileBytes, detail, fatal: meta === undefined });
   }
 
-  *#checkMetaCopies(): ReadSteps<void> {
+  *#checkMetaPages(): ReadSteps<void> {
     if ((yield* readBoltMeta())?.areBothCopiesIntact !== false) return;
     const detail = 'one of the two copies of the metadata is damaged, so the last entries may be missing';
     this.#visitor.onProblem({ kind: 'damaged-page', offset: 0, length: 0, detail, fatal: false });
@@ -195,7 +194,6 @@ export class BoltReader implements ForeignReader {
   }
 }
 
-/** Whether no later transaction has been committed. */
 function* isLatestTransaction({ transactionId }: BoltMeta): ReadSteps<boolean> {
   return (yield* readBoltMeta())?.transactionId === transactionId;
 }
@@ -232,7 +230,6 @@ function toUint64(value: unknown): bigint | undefined {
   return (typeof value === 'number' && value >= 0) || typeof value === 'bigint' ? BigInt(value) : undefined;
 }
 
-/** Decodes a big-endian uint64, as bbolt keys store it. */
 function decodeUint64BE(bytes: Uint8Array | undefined): bigint | undefined {
   return bytes?.length === 8 ? new DataView(bytes.buffer, bytes.byteOffset, 8).getBigUint64(0) : undefined;
 }

@@ -8,17 +8,13 @@ import type { HashicorpEntry } from './raft-log.ts';
 /** The limit on the buffered chunks of incomplete commands. Consul and Vault reject commands far below this size. */
 const BUFFERED_BYTES_MAX = 64 * 1024 * 1024;
 
-/** The offset, size and checksum of an entry's record in its file. */
 export interface RecordInfo {
   readonly offset: number;
   readonly recordBytes: number;
   readonly crc?: number;
 }
 
-/**
- * Says which chunk of which command an entry contains; `chunkNumber` starts at 0. This is ChunkInfo of
- * hashicorp/go-raftchunking, stored in the entry's extensions.
- */
+/** ChunkInfo of hashicorp/go-raftchunking, from an entry's extensions. `chunkNumber` starts at 0. */
 interface ChunkInfo {
   readonly commandId: bigint;
   readonly chunkNumber: number;
@@ -34,11 +30,8 @@ export class ChunkAssembler {
   #term = 0n;
   #bufferedBytes = 0;
 
-  /**
-   * Converts a stored entry to a `LogEntry`. Entries must be passed in log order. The payload of a command's last
-   * chunk describes the complete command.
-   */
-  toEntry(storedEntry: HashicorpEntry, { offset, recordBytes, crc }: RecordInfo): LogEntry {
+  /** Converts entries, which must come in log order. The payload of a last chunk describes the complete command. */
+  toLogEntry(storedEntry: HashicorpEntry, { offset, recordBytes, crc }: RecordInfo): LogEntry {
     const { index, term, data } = storedEntry;
     const chunk = decodeChunkInfo(storedEntry);
     const completeCommand = chunk === undefined ? data : this.#addChunk(chunk, storedEntry);

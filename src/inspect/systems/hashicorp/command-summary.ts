@@ -6,7 +6,6 @@ import { quoteValue } from '../../../lib/text/quote.ts';
 import { isMsgpackMap, type MsgpackValue } from '../../../logfmt/containers/msgpack.ts';
 import type { ForeignPayload, RequestedChange } from '../foreign-entry.ts';
 
-/** A command's one-line description, the keys that it changes, and its client. */
 export interface CommandSummary extends Pick<ForeignPayload, 'description' | 'changes' | 'client'> {
   /** The program that wrote the command; undefined if its encoding does not identify one. */
   readonly program?: Program;

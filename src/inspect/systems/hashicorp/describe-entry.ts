@@ -29,12 +29,11 @@ export function decodeHashicorpPayload({
     const { description, changes, client } = summarizeCommand(data);
     return { ...commonFields, description, changes, ...(client === undefined ? {} : { client }) };
   }
-  const words =
+  const entryDescription =
     type === CONFIGURATION_LOG_TYPE ? describeConfiguration(data) : type === BARRIER_LOG_TYPE ? 'barrier' : '';
-  return { ...commonFields, description: words, changes: [] };
+  return { ...commonFields, description: entryDescription, changes: [] };
 }
 
-/** Summarizes a command by trying each program's format in turn. */
 export function summarizeCommand(data: Uint8Array): CommandSummary {
   return (
     summarizeNomadCommand(data) ??

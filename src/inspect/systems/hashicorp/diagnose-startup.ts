@@ -15,7 +15,7 @@ import { readVaultState, VAULT_DATABASE_FILE } from './vault/database.ts';
 export interface LogStoreDetails {
   /** The path of the server's directory `raft`, relative to the log directory. */
   readonly raftDirectory: string;
-  /** What happens if a server starts on a damaged log, as a predicate such as `may not start on this log`. */
+  /** The effect of a damaged log, as the text after the program's name, such as `may not start on this log`. */
   readonly damageConsequence: string;
   /** Why the server would not start, according to the store's other files. */
   readonly failure?: string | undefined;
@@ -26,12 +26,12 @@ export interface LogStoreDetails {
 /** Matches a path that ends in `raft` or `raft/wal`. */
 const RAFT_DIRECTORY_PATTERN = /(^|\/)raft(\/wal)?\/?$/;
 
-/** Diagnoses a server's files, and advises its operator if it would not start. */
 export async function diagnoseHashicorpStartup(
   log: CheckedLog,
   files: ServerFiles,
   store: LogStoreDetails,
 ): Promise<StartupDiagnosis> {
+  // `isComplete` is false if only one file of the log was checked.
   if (!log.isComplete && log.ok) return { stateReports: new Map(), advice: [] };
   const { raftDirectory } = store;
   const existingFileNames = await files.list(`${raftDirectory}/..`);
@@ -40,7 +40,7 @@ export async function diagnoseHashicorpStartup(
     program === 'Vault'
       ? await readVaultState(`${raftDirectory}/..`, files)
       : await checkSnapshots(raftDirectory, files);
-  // A real data directory contains `serf` or `node-id`. Without them, the log was probably copied without its state.
+  // A real data directory contains `serf` or `node-id`. Without them, the log was probably copied on its own.
   const isOutsideDataDirectory = !existingFileNames.includes('serf') && !existingFileNames.includes('node-id');
   const failureBesidesDamage = log.isComplete
     ? (store.failure ??
@@ -56,11 +56,14 @@ export async function diagnoseHashicorpStartup(
       [...state.reports].filter(([, each]) => each.ok === ok),
     );
     const fallbackText = state.index === undefined ? 'from its log' : 'with the one before';
-    const notes = (damagedReports ?? []).map(
+    const damageWarnings = (damagedReports ?? []).map(
       ([path, { problems }]) =>
         `${path.replace(raftDirectory, 'raft')} is damaged: ${problems.join(', ')}. The server starts ${fallbackText}.`,
     );
-    return { stateReports: new Map(intactReports), advice: [...notes, ...describeMissingFiles(log, state, program)] };
+    return {
+      stateReports: new Map(intactReports),
+      advice: [...damageWarnings, ...describeMissingFiles(log, state, program)],
+    };
   }
   const server = {
     ...(await collectServerDetails(log, files, { state, store, program })),
@@ -91,9 +94,8 @@ function findStateFailure(
 }
 
 /**
- * Reports a log that ends before the state. The server would append its next entry after the state's index, leaving a
- * gap in the log, unless a leader sends the missing entries. `raft.db` allows that gap, but `raft/wal` rejects the
- * entry with "non-monotonic log entries".
+ * Detects a log that ends before the state. Unless a leader sends the missing entries, the next entry leaves a gap,
+ * which `raft.db` allows but `raft/wal` rejects with "non-monotonic log entries".
  */
 async function findLogBehindState(
   { last: lastEntry }: CheckedLog,
@@ -160,8 +162,7 @@ async function collectServerDetails(
 ): Promise<Omit<ServerDetails, 'existingFileNames'>> {
   const { state, store, program } = context;
   const id = (await files.read(`${store.raftDirectory}/../node-id`, readText))?.trim();
-  // A log that is damaged or ends before the state may miss servers that joined later. Vault also lists them in its
-  // state.
+  // A damaged or outdated log may lack servers that joined later. Vault also lists the servers in its state.
   const isLogUpToDate = isLogIntact && (last?.index ?? 0n) >= (state.index ?? 0n);
   const stateServers = isLogUpToDate || (program === 'Vault' && state.path !== undefined) ? state.servers : undefined;
   const servers = ((isLogUpToDate ? findFact(facts, 'servers') : undefined) ?? stateServers)?.split(', ') ?? [];

@@ -13,10 +13,7 @@ import type { HashicorpEntry } from './raft-log.ts';
 /** How many commands are examined to identify the program (Consul, Nomad or Vault) before giving up. */
 const EXAMINED_COMMANDS_MAX = 100;
 
-/**
- * Decodes the entries of a hashicorp/raft log in order, and collects what they show about the cluster: its program
- * and its servers.
- */
+/** Decodes the entries of a hashicorp/raft log in order, and notes which program and servers they name. */
 export class EntryDecoder {
   readonly #assembler = new ChunkAssembler();
   #program: Program | undefined;
@@ -38,7 +35,7 @@ export class EntryDecoder {
       this.#examinedCommandCount++;
       this.#program = summarizeCommand(storedEntry.data).program;
     }
-    return this.#assembler.toEntry(storedEntry, location);
+    return this.#assembler.toLogEntry(storedEntry, location);
   }
 }
 

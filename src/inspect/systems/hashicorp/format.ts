@@ -32,7 +32,7 @@ export const RAFT_BOLTDB: ForeignFormat = {
     const decodeRecord = (record: Uint8Array) => {
       const recordBytes = measureMsgpack(record);
       const storedEntry = decodeBoltEntry(record.subarray(0, recordBytes));
-      return storedEntry && assembler.toEntry(storedEntry, { offset, recordBytes });
+      return storedEntry && assembler.toLogEntry(storedEntry, { offset, recordBytes });
     };
     return [...earlierChunks, bytes].map(decodeRecord).at(-1);
   },

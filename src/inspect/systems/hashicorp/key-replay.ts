@@ -15,10 +15,7 @@ interface StoredItem {
   readonly value: Uint8Array;
   /** The index of the entry that wrote the value; 0 if unknown. */
   readonly modifyIndex: bigint;
-  /**
-   * Set if the write depended on a check-and-set whose success the log cannot confirm: the index that it expected the
-   * key to have, or -1 if it had no condition of its own.
-   */
+  /** Set if the log cannot confirm the write's check-and-set: the index it expected, or -1 if it expected none. */
   readonly assumedPreviousIndex?: bigint | undefined;
 }
 
@@ -28,7 +25,7 @@ const CONDITION_ASSUMPTION = 'its condition held';
 export class KeyReplay implements ForeignReplay {
   readonly #items = new Map<string, StoredItem>();
   readonly #isRequested: (key: string) => boolean;
-  /** The keys whose value or absence the log has shown. Undefined if the replay has the complete state, and so knows all keys. */
+  /** The keys whose value or absence the log has shown; undefined if the replay knows all keys. */
   readonly #seenKeys: Set<string> | undefined;
 
   constructor({ isComplete, isRequested }: ForeignReplayOptions) {
@@ -36,8 +33,8 @@ export class KeyReplay implements ForeignReplay {
     this.#isRequested = isRequested;
   }
 
-  apply({ index, foreign }: LogEntry): ForeignEffect {
-    const payload = foreign?.payload;
+  apply({ index, foreign: foreignDetails }: LogEntry): ForeignEffect {
+    const payload = foreignDetails?.payload;
     const requestedChanges = payload?.changes ?? [];
     const timeField =
       payload?.timeMs === undefined ? {} : { time: { timeMs: payload.timeMs, precision: 'exact' as const } };
@@ -45,8 +42,7 @@ export class KeyReplay implements ForeignReplay {
     const isAssumed = conditionalChanges.some((condition) => !this.#isKeyStateKnown(condition));
     const hasFailedCondition = conditionalChanges.some(({ key, ifIndex }) => {
       const item = this.#items.get(key);
-      // Two check-and-set writes cannot both replace the same version, so this one fails if it expects the same index
-      // as the assumed write before it.
+      // Two check-and-set writes cannot replace the same version: fail if the assumed write expected this index too.
       if (item?.assumedPreviousIndex !== undefined && ifIndex !== item.modifyIndex)
         return ifIndex === item.assumedPreviousIndex;
       return this.#isSeen(key) && ifIndex !== (item?.modifyIndex ?? 0n);
@@ -68,6 +64,7 @@ export class KeyReplay implements ForeignReplay {
     for (const key of [...this.#items.keys()].sort()) {
       const item = this.#items.get(key);
       if (item === undefined) continue;
+      // `words` is the description that is shown in place of a binary value.
       const descriptionField = tryDecodeUtf8(item.value) === undefined ? { words: formatStoredValue(item.value) } : {};
       yield { key, value: item.value, revision: Number(item.modifyIndex) || undefined, ...descriptionField };
     }

@@ -9,7 +9,6 @@ export interface MsgpackCommand {
 /** Clears the highest bit of the type byte. That bit is a flag that lets older versions ignore the message. */
 const TYPE_MASK = 0x7f;
 
-/** Decodes a type byte and its fields. Returns undefined if the command has another form. */
 export function decodeMsgpackCommand(data: Uint8Array): MsgpackCommand | undefined {
   const body = extractBody(data);
   const fields = decodeMsgpack(body);
@@ -22,10 +21,7 @@ export function getMessageType(data: Uint8Array): number {
   return (data[0] ?? 0) & TYPE_MASK;
 }
 
-/**
- * Returns the encoded fields that follow the type byte. For a Consul config entry, that is one byte string containing
- * the config's kind and then the fields, so it is unwrapped.
- */
+/** Returns the bytes after the type byte. Unwraps a Consul config entry: a byte string of its kind and its fields. */
 function extractBody(data: Uint8Array): Uint8Array {
   const body = data.subarray(1);
   const wrapper = decodeMsgpack(body);

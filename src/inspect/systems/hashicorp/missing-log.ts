@@ -3,10 +3,7 @@ import { describeLocalStateRecovery, suggestLocalStateRecovery, suggestServerRep
 import { findQuotedDataDirectory } from './diagnose-startup.ts';
 import { checkSnapshots } from './snapshots.ts';
 
-/**
- * The files that identify a Consul or Nomad server: both write `peers.info` into `raft` on their first start. Consul
- * has `raft` in its data directory, Nomad in the subdirectory `server`.
- */
+/** Consul and Nomad write `peers.info` into `raft` on their first start. Nomad keeps `raft` under `server`. */
 const PEERS_INFO_PATHS = ['raft/peers.info', 'server/raft/peers.info', 'peers.info'] as const;
 
 /** How to recognize and recover a Consul or Nomad server whose `raft.db` is missing or empty. */
@@ -31,8 +28,8 @@ async function suggestRecoveryWithoutLog(files: ServerFiles): Promise<readonly s
     'raft.db is missing or empty. If the other servers run, start this one: they send it everything.';
   if (localStatePath === undefined)
     return [restartAdvice, 'If it is the only one, start it and restore the last backup.'];
-  // The only server must not start with its snapshots in place: it would restart from term 1, and later delete its
-  // new snapshots because the old ones have a higher term. That loses the entries in between.
+  // A sole server must not start with its snapshots in place: it would restart from term 1, and later delete its new
+  // snapshots because the old ones have a higher term. That loses the entries in between.
   return [
     restartAdvice,
     `If it is the only one, do not start it yet, but ${describeLocalStateRecovery(program)}. With ${program} stopped:`,

@@ -10,10 +10,7 @@ interface RestoredReplays {
   readonly keyReplay: KeyReplay;
 }
 
-/**
- * Replays the log of any program built on hashicorp/raft. Consul's requests go to `ConsulReplay`, and all other
- * entries to `KeyReplay`.
- */
+/** Replays any hashicorp/raft log. Consul's requests go to `ConsulReplay`, and all other entries to `KeyReplay`. */
 export class HashicorpReplay implements ForeignReplay {
   readonly #options: ForeignReplayOptions;
   readonly #keyReplay: KeyReplay;
@@ -27,8 +24,7 @@ export class HashicorpReplay implements ForeignReplay {
 
   apply(entry: LogEntry): ForeignEffect {
     const payload = entry.foreign?.payload;
-    // For a command that is split across entries, `completeCommand` is set in the last one, and null in the earlier
-    // ones.
+    // If a command is split across entries, `completeCommand` is set in the last one and null in the others.
     const data = payload?.completeCommand === undefined ? entry.command : payload.completeCommand;
     const request = payload?.shownKind === 'command' && data !== null ? decodeConsulRequest(data) : undefined;
     if (request === undefined) return this.#keyReplay.apply(entry);

@@ -1,5 +1,4 @@
-// The data that every log store of hashicorp/raft keeps, in raft-boltdb and raft-wal alike: entries with their
-// timestamps, and the term and vote.
+// What every log store of hashicorp/raft (raft-boltdb, raft-wal) holds: entries, and the term and vote.
 
 import { decodeUtf8 } from '../../../lib/bytes.ts';
 import type { Position } from '../../../logfmt/frame.ts';

@@ -6,10 +6,7 @@ import { SnapshotLoader } from './snapshot-loader.ts';
 import { findSnapshotProblem, listHashicorpSnapshots } from './snapshots.ts';
 import { readVaultKeys, VAULT_DATABASE_FILE } from './vault/database.ts';
 
-/**
- * Lists the states from which a replay can start: the snapshots of Consul or Nomad, and Vault's database.
- * `raftDirectory` is the path of `raft`, relative to the log directory.
- */
+/** Lists the snapshots and `vault.db`, from which a replay can start. `raftDirectory` is relative to the log. */
 export async function listSavedStates(raftDirectory: string, files: ServerFiles): Promise<readonly SavedStateSource[]> {
   const snapshots = await listHashicorpSnapshots(raftDirectory, files);
   const vaultDatabasePath = `${raftDirectory}/../${VAULT_DATABASE_FILE}`;

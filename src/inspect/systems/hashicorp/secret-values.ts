@@ -2,10 +2,7 @@
 
 import { decodeUtf8 } from '../../../lib/bytes.ts';
 
-/**
- * Patterns for the dotted paths of the Consul and Nomad fields that contain secrets. An ACL token has a public
- * `AccessorID` and a secret `SecretID`. Before Consul 1.4, the `ID` of an ACL was the secret.
- */
+/** The dotted paths of fields that contain secrets. Before Consul 1.4, an ACL's `ID` was its secret. */
 const SECRET_PATH_PATTERNS = [
   /(?:Token|Secret(?:ID)?|\.ACL\.ID|PrivateKey|SigningKey|KeyEncryptionKey|JWT|JWKS|Password|Authorization)$/,
   /\.(?:SignedIdentities|Header|Secrets|AuthMethod\.Params)\./,

@@ -8,14 +8,12 @@ import { isSecretValue } from './secret-values.ts';
 /** The `LogType` of a command in hashicorp/raft. */
 const COMMAND_LOG_TYPE = 0;
 
-/**
- * Returns the entry with the secrets in Consul's and Nomad's messages masked. Vault's values are already encrypted. A
- * command that is split across entries shows no bytes at all, because a secret can be in any of them.
- */
+/** Masks the secrets in Consul's and Nomad's messages. Vault's values are already encrypted. */
 export function maskHashicorpSecrets<Entry extends EntryContent>(entry: Entry): Entry {
   const payload = entry.foreign?.payload;
   if (payload?.shownKind !== 'command') return entry;
-  // For a split command, `completeCommand` is set in the last entry, and null in the earlier ones.
+  // A split command is masked entirely, because a secret can be in any of its entries. `completeCommand` is set in
+  // the last entry, and null in the others.
   const { completeCommand, timeMs } = payload;
   if (completeCommand === null) return createMaskedEntry(entry, SECRET_MASK, () => payload);
   const data = completeCommand ?? entry.command;
@@ -79,10 +77,7 @@ function hasSecretsInside(value: Uint8Array, path: string): boolean {
   return isMsgpackMap(fields) && measureMsgpack(value) === value.length && findSecrets(fields, path).length > 0;
 }
 
-/**
- * Returns the size of the MessagePack header (type and length) before the string at `offset`: 1 byte for a fixstr, 2
- * for bin8 or str8, 3 for bin16 or str16, and otherwise 5.
- */
+/** Returns the header size of the string at `offset`: fixstr 1 byte, bin8 or str8 2, bin16 or str16 3, else 5. */
 function measureStringHeader(bytes: Uint8Array, offset: number, length: number): number {
   if (length < 32 && bytes[offset - 1] === 0xa0 + length) return 1;
   const isHeaderType = (type: number | undefined, ...types: readonly number[]) => types.includes(type ?? 0);

@@ -13,10 +13,7 @@ import { getMessageType } from './message.ts';
 import { decodeNomadVariable } from './nomad/describe-command.ts';
 import { HashicorpReplay } from './program-replay.ts';
 
-/**
- * Either a decoded row, with its size in bytes and a function that applies it, or the number of bytes needed to
- * decode it. A number that does not exceed the available bytes means that the row is damaged.
- */
+/** A decoded row, or the number of bytes needed to decode it. If that many are present, the row is damaged. */
 type RowOrNeededBytes = { readonly length: number; readonly apply: () => void } | number;
 
 /** The Protocol Buffers tag of a length-delimited field 1, which is the key in a Vault row. */
@@ -56,7 +53,6 @@ export class SnapshotLoader {
       const row = this.#decodeRow?.(unparsed) ?? this.#detectFormat(unparsed);
       if (typeof row === 'number') {
         this.#neededBytes = row;
-        // A row that cannot be decoded although enough bytes are present is damaged.
         this.#isDamaged = row <= unparsed.length;
       } else {
         row.apply();

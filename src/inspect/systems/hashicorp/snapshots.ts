@@ -9,10 +9,7 @@ import type { ReadSteps } from '../../../logfmt/window.ts';
 import type { ServerFiles, StateReport } from '../log-format.ts';
 import { formatServerList } from './entry-decoder.ts';
 
-/**
- * Matches a snapshot directory, `TERM-INDEX-MILLISECONDS`, which holds the state after the entry at INDEX.
- * Directories with other names are unfinished snapshots.
- */
+/** Matches `TERM-INDEX-MILLISECONDS`. A directory with another name is an unfinished snapshot. */
 const SNAPSHOT_NAME_PATTERN = /^(\d+)-(\d+)-\d+$/;
 
 /** The snapshot or database that a server loads on startup, before it replays the later entries. */
@@ -60,10 +57,7 @@ export async function listHashicorpSnapshots(raftDirectory: string, files: Serve
     .sort((a, b) => (a.index < b.index ? 1 : -1));
 }
 
-/**
- * Checks the snapshots as a starting server does, which loads the newest intact one. The server ignores snapshots
- * without a readable `meta.json`.
- */
+/** Checks the snapshots like a starting server: it loads the newest intact one, and ignores any without metadata. */
 export async function checkSnapshots(raftDirectory: string, files: ServerFiles): Promise<StartupState> {
   const directory = `${raftDirectory}/snapshots`;
   const reports = new Map<string, StateReport>();
@@ -100,15 +94,15 @@ function* readSnapshotMeta(fileBytes: number): ReadSteps<SnapshotMeta | undefine
   const text = tryDecodeUtf8(yield { position: 0, length: fileBytes });
   try {
     const {
-      Size: bytes,
+      Size: stateBytes,
       CRC: crc,
       Configuration: configuration,
     }: Partial<Record<string, unknown>> = JSON.parse(text ?? '');
-    if (typeof bytes !== 'number' || typeof crc !== 'string') return undefined;
+    if (typeof stateBytes !== 'number' || typeof crc !== 'string') return undefined;
     const { Servers: servers }: { Servers?: unknown } = configuration ?? {};
     const serverList = Array.isArray(servers) ? servers : [];
     return {
-      stateBytes: bytes,
+      stateBytes,
       crc,
       servers: formatServerList(serverList.map(({ ID: id, Address: address }) => ({ id, address }))),
     };
@@ -120,14 +114,14 @@ function* readSnapshotMeta(fileBytes: number): ReadSteps<SnapshotMeta | undefine
 
 function* computeStateChecksum(): ReadSteps<Pick<SnapshotMeta, 'stateBytes' | 'crc'>> {
   const crc64 = new Crc64();
-  let bytes = 0;
+  let stateBytes = 0;
   for (;;) {
-    const chunk = yield { position: bytes, length: SCAN_CHUNK_BYTES };
+    const chunk = yield { position: stateBytes, length: SCAN_CHUNK_BYTES };
     crc64.update(chunk);
-    bytes += chunk.length;
+    stateBytes += chunk.length;
     if (chunk.length < SCAN_CHUNK_BYTES) break;
   }
   const crcBytes = new DataView(new ArrayBuffer(8));
   crcBytes.setBigUint64(0, crc64.value);
-  return { stateBytes: bytes, crc: btoa(String.fromCharCode(...new Uint8Array(crcBytes.buffer))) };
+  return { stateBytes, crc: btoa(String.fromCharCode(...new Uint8Array(crcBytes.buffer))) };
 }

@@ -1,6 +1,5 @@
 import type { EntryWrites, LogEntry, RequestedChange } from '../foreign-entry.ts';
 
-/** The operations that write a value. */
 const OPERATIONS_WITH_VALUE: ReadonlySet<string> = new Set(['put', 'set', 'cas', 'lock', 'unlock']);
 
 /** Returns the keys that a Consul, Nomad or Vault entry writes, and its client, for statistics. */

@@ -16,7 +16,7 @@ const TOKEN_DESCRIPTION =
 
 const NOT_MODIFIED = '304';
 
-/** Returns `routes` plus `GET /openapi.json`, which describes them all. The document is built on the first request. */
+/** Returns `routes` plus `GET /openapi.json`, which describes them all. */
 export function addOpenApiRoute(routes: readonly AnyRoute[], version: string): readonly AnyRoute[] {
   let cachedDocument: string | undefined;
   const allRoutes: readonly AnyRoute[] = [
@@ -35,11 +35,7 @@ export function addOpenApiRoute(routes: readonly AnyRoute[], version: string): r
   return allRoutes;
 }
 
-/**
- * Renders the OpenAPI document for these routes as JSON. It uses OpenAPI 3.0, because many client generators do not
- * read 3.1 yet. The patch number of `version` is replaced with 0: it does not affect the API, and unauthenticated
- * callers must not see it.
- */
+/** Uses OpenAPI 3.0, because many client generators do not read 3.1 yet. */
 export function renderOpenApiDocument(routes: readonly AnyRoute[], version: string): string {
   const paths: Record<string, Record<string, unknown>> = {};
   for (const [methodAndPath, operation] of Object.entries(OPERATIONS)) {
@@ -54,6 +50,7 @@ export function renderOpenApiDocument(routes: readonly AnyRoute[], version: stri
       title: 'raft',
       description: API_DESCRIPTION,
       license: { name: 'MIT' },
+      // Hide the patch number: it does not affect the API, and unauthenticated callers must not see it.
       version: version.replace(/^(\d+\.\d+)\..*/, '$1.0'),
     },
     servers: [{ url: '/' }],
@@ -95,12 +92,12 @@ function buildResponsesObject({
 }: Operation): unknown {
   const errorContentByType = { ...toJsonContent(errorBody), ...errorContent };
   const codes: readonly RaftErrorCode[] = ['not-permitted', ...errors];
-  const codeListsByStatus = codes.map((code) => {
+  const statusDescriptions = codes.map((code) => {
     const codesWithSameStatus = codes.filter((each) => getHttpStatus(each) === getHttpStatus(code));
     return [getHttpStatus(code), codesWithSameStatus.map((each) => `\`${each}\``).join(', ')] as const;
   });
   const descriptionsByStatus = {
-    ...Object.fromEntries(codeListsByStatus),
+    ...Object.fromEntries(statusDescriptions),
     ...extraStatuses,
     default: 'Any other failure.',
   };

@@ -45,10 +45,7 @@ export function toJsonContent(schema: Schema<never>): BodySchemas {
   return { 'application/json': { schema } };
 }
 
-/**
- * Describes a body with one JSON document per line. OpenAPI 3.0 cannot express this, so the line's schema goes in the
- * extension `x-line`.
- */
+/** One JSON document per line. OpenAPI 3.0 cannot express this, hence the extension `x-line`. */
 export function toNdjsonContent(lineSchema: Schema<never>): BodySchemas {
   return { [NDJSON_CONTENT_TYPE]: { schema: { ...string, 'x-line': lineSchema } } };
 }

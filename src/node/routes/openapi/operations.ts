@@ -81,10 +81,7 @@ const COMMON_COMMAND_FIELDS = {
 
 const BAD_WRITE_DESCRIPTION = '`bad-request`, also for a condition or an expiry in the query, such as `cas` or `ttl`.';
 
-/**
- * Every operation of the client API, by method and path; messages between nodes are left out. A parameter at the end
- * of a path matches the entire rest of the path.
- */
+/** The client API by method and path. A parameter at the end of a path matches the entire rest of the path. */
 export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'GET /kv': {
     id: 'listItems',

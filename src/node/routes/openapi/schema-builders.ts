@@ -1,5 +1,4 @@
-// Type-checked builders for OpenAPI schemas. They are named after the schema that they build, so that a definition
-// reads like a type.
+// Type-checked builders for OpenAPI schemas, named so that a definition reads like a type.
 
 /**
  * An OpenAPI 3.0 schema that accepts every value of type `T`. The compiler checks this, so an API type cannot change
@@ -11,7 +10,6 @@ export interface Schema<in T> {
   readonly accepts?: (value: T) => void;
 }
 
-/** A property that may be missing. */
 interface Optional<in T> {
   readonly optional: Schema<T>;
 }
@@ -32,9 +30,7 @@ export const string: Schema<string> = { type: 'string' };
 export const boolean: Schema<boolean> = { type: 'boolean' };
 /** A count, an index or a term. */
 export const integer: Schema<number> = { type: 'integer', format: 'int64' };
-/** A measurement. */
 export const number: Schema<number> = { type: 'number' };
-/** Arbitrary binary data. */
 export const bytes: Schema<string> = { type: 'string', format: 'binary' };
 
 export function enumeration<const V extends string>(...values: readonly V[]): Schema<V> {
@@ -54,7 +50,6 @@ export function optional<T>(schema: Schema<T>): Optional<T> {
   return { optional: schema };
 }
 
-/** Returns the schema with a description added. */
 export function annotate<T>(description: string, schema: Schema<T>): Schema<T> {
   return { ...schema, description };
 }

@@ -27,7 +27,7 @@ import {
   string,
 } from './schema-builders.ts';
 
-/** A node id. It is a string, because many ids exceed 2^53. */
+/** A node id is a string, because many ids exceed 2^53. */
 const id = annotate('An integer up to 2^64-1 in decimal.', string);
 
 const lockState = object<LockState>({
@@ -196,7 +196,6 @@ export const probeResult = object<RelayedProbeResult>({
   denial: optional(denial),
 });
 
-/** A line of the response to `POST /raft/commands`. */
 export const commandResultLine = object<CommandResultLine | ErrorBody>({
   index: optional(integer),
   term: optional(integer),
@@ -205,7 +204,6 @@ export const commandResultLine = object<CommandResultLine | ErrorBody>({
   error: optional(error),
 });
 
-/** A line of `GET /raft/watch`. */
 export const watchLine = object<WatchLine>({
   type: annotate('`put`, `delete`, `heartbeat` or `error`. Ignore lines with another type.', string),
   index: optional(integer),
@@ -226,7 +224,6 @@ export const writeResult = object({ index: annotate('The index of the command in
 
 const peerAddress = object({ id, url: string });
 
-/** The body of `POST /raft/configuration`. */
 export const membershipRequest = object({
   voters: array(peerAddress),
   learners: optional(array(peerAddress)),
@@ -235,7 +232,6 @@ export const membershipRequest = object({
   dryRun: optional(boolean),
 });
 
-/** The body of `POST /raft/setconfiguration`. */
 export const setConfigurationRequest = object({ peers: array(peerAddress) });
 
 export const transferRequest = object({ target: annotate('Null for the best candidate.', nullable(id)) });

@@ -1,5 +1,4 @@
-// Health rules for the availability of etcd: lost quorum, split brain, members that are down or partitioned, and
-// stale addresses.
+// Health rules for etcd's availability: lost quorum, split brain, down or partitioned members, stale addresses.
 
 import {
   describeMissingNodes,
@@ -26,7 +25,7 @@ const STARTUP_WAIT_SUGGESTION: Suggestion = {
   text: 'After a start, etcd answers only once it reaches a majority. Its log shows what prevents that, such as an expired peer certificate.',
 };
 
-/** Reports addresses that the user gave, but that belong to another cluster. All other rules look at one cluster only. */
+/** Reports given addresses that belong to another cluster. All other rules look at one cluster only. */
 export const findOtherEtcdClusters: EtcdRule = ({ otherClusterResults, clusterId }) => {
   if (otherClusterResults.length === 0) return [];
   const urls = otherClusterResults.map(({ url }) => url).join(', ');
@@ -53,7 +52,6 @@ export const findSplitBrain: EtcdRule = ({ splitBrainResults, members }) => {
   return [{ code: 'other-cluster', nodes, message, suggestions: suggestions.map((text) => ({ text })) }];
 };
 
-/** Reports that too few voters take part in writes. */
 export const findLostEtcdQuorum: EtcdRule = (observation) => {
   const { members, alarms } = observation;
   const { voterCount, quorum, servingVoters } = computeAvailability(observation);
@@ -95,22 +93,19 @@ export const findLostEtcdQuorum: EtcdRule = (observation) => {
   return [{ code: isOutageCertain ? 'no-quorum' : 'out-of-reach', nodes: missing, message, suggestions }];
 };
 
-/** Returns a sentence if none of the responding members has a leader. Members that this host cannot reach may still have one. */
+/** Returns a sentence if no responding voter has a leader. Unreachable members may still have one. */
 function describeLeaderless(runningVoters: readonly EtcdMember[]): string {
-  if (runningVoters.length === 0 || runningVoters.some(({ facts }) => facts?.hasLeader === true)) return '';
+  if (runningVoters.length === 0 || runningVoters.some(({ reported }) => reported?.hasLeader === true)) return '';
   return ` ${formatNodeNames(runningVoters)} ${runningVoters.length === 1 ? 'has' : 'have'} no leader.`;
 }
 
-/**
- * Suggests a fix if an upgrade from 3.4 was in progress: a request that only the new version supports crashes the 3.4
- * members.
- */
+/** During an upgrade from 3.4, a request that only the new version supports crashes the 3.4 members. */
 function suggestUpgradeCrashFix({ members }: EtcdObservation): readonly Suggestion[] {
-  const upgradedMember = members.filter(isMemberRunning).find(({ facts: { version, clusterVersion } }) => {
+  const upgradedMember = members.filter(isMemberRunning).find(({ reported: { version, clusterVersion } }) => {
     return clusterVersion === '3.4' && version !== null && !version.startsWith('3.4.');
   });
   if (upgradedMember === undefined) return [];
-  const { version } = upgradedMember.facts;
+  const { version } = upgradedMember.reported;
   const text = `The cluster was being upgraded from 3.4. If the others end with "panic: not implemented", start them with ${version}.`;
   return [{ text }];
 }
@@ -148,7 +143,7 @@ function buildOutOfReachFinding(member: EtcdMember, isLeader: boolean): Finding 
   return { code: 'out-of-reach', nodes: [member], message, suggestions };
 }
 
-/** Suggests how to bring back unresponsive members. Gives no start command, because how etcd is started is unknown here. */
+/** Suggests no start command, because this program does not know how etcd is started. */
 function suggestMemberRestarts(missing: readonly EtcdMember[]): readonly Suggestion[] {
   const suggestionsByFailure: readonly (readonly [EtcdMember[], (memberNames: string) => readonly string[]])[] = [
     [
@@ -221,8 +216,7 @@ export const findDisconnectedFollowers: EtcdRule = (observation, { explainedMemb
   const { disconnectedFollowers } = computeAvailability(observation);
   const [first, second] = disconnectedFollowers;
   if (first === undefined || disconnectedFollowers.some((member) => explainedMembers.has(member))) return [];
-  // A single disconnected follower probably gets nothing from a running member that an earlier rule has already
-  // reported.
+  // A single disconnected follower is probably cut off from a member that an earlier rule has reported.
   if (second === undefined && [...explainedMembers].some(isMemberRunning)) return [];
   const closedMember = findMemberClosedToPeers(observation);
   if (
@@ -247,10 +241,7 @@ export const findDisconnectedFollowers: EtcdRule = (observation, { explainedMemb
   ];
 };
 
-/**
- * Returns a member that two or more peers try to connect to, all without success. It can still take part over its
- * outgoing connections.
- */
+/** Finds a member to which several peers all fail to connect. Its own outgoing connections may still work. */
 function findMemberClosedToPeers({ members }: EtcdObservation): EtcdMember | undefined {
   const running = members.filter(isMemberRunning);
   const links = running.flatMap(
@@ -277,7 +268,7 @@ export const findMissingEtcdLeader: EtcdRule = (observation) => {
     return [{ code: 'partition', nodes: runningVoters, message, suggestions: peerTests }];
   }
   // A member that is blocked on its disk does not notice that its leader has stepped down.
-  const withStaleLeader = runningVoters.filter(({ facts }) => facts.hasLeader);
+  const withStaleLeader = runningVoters.filter(({ reported }) => reported.hasLeader);
   const message = 'No leader, although enough members run. Their answers do not show why.';
   const suggestions = [
     { text: 'Look again in a few seconds: an election may be in progress. If there is still no leader:' },
@@ -299,8 +290,7 @@ function suggestTwoWayPeerTest(one: EtcdMember | undefined, other: EtcdMember | 
 function suggestPeerTest(from: EtcdMember | undefined, to: EtcdMember | undefined): readonly Suggestion[] {
   const [url] = to?.peerUrls ?? [];
   if (from === undefined || to === undefined || url === undefined) return [];
-  // Without these flags, a healthy peer would close the connection (no certificate, or HTTP/2), which looks like a
-  // network fault.
+  // Without these flags (certificate, HTTP/1.1), even a healthy peer would close the connection.
   const [tlsFlags, filesNote] = url.startsWith('https:')
     ? ['--http1.1 --cacert CA --cert CERT --key KEY ', ', with the files in its --peer-* flags']
     : ['', ''];
@@ -314,7 +304,7 @@ function suggestPeerTest(from: EtcdMember | undefined, to: EtcdMember | undefine
   ];
 }
 
-/** Reports removed members that are still running, because they were partitioned when they were removed. */
+/** Reports removed members that still run, as happens if they were partitioned during the removal. */
 export const findRemovedMembers: EtcdRule = ({ removedResults }) =>
   removedResults.map(({ url }) => ({
     code: 'not-added',
@@ -323,10 +313,7 @@ export const findRemovedMembers: EtcdRule = ({ removedResults }) =>
     suggestions: [{ text: 'Stop it, and move its data directory away.' }],
   }));
 
-/**
- * Reports unresponsive addresses that are not in the member list, but that clients may still use. Reports nothing
- * while a member is missing, because the addresses may be that member's.
- */
+/** Reports unresponsive addresses that are not in the member list, unless they may belong to a missing member. */
 export const findUnlistedAddresses: EtcdRule = ({ unlistedResults, members }) =>
   (members.every(isMemberRunning) ? unlistedResults : []).map(({ url, failure }) => ({
     code: 'out-of-reach',

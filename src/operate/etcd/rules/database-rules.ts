@@ -31,7 +31,7 @@ export const findFullDatabases: EtcdRule = (observation, context) => {
     const message = `Writes are still refused, although ${formatNodeNames(alarmedMembers)} ${alarmedMembers.length === 1 ? 'has' : 'have'} space again.`;
     return [{ code: 'state-full', nodes: alarmedMembers, message, suggestions: [disarmSuggestion] }];
   }
-  const quotaBytes = alarmedMembers.find(isMemberRunning)?.facts.quotaBytes;
+  const quotaBytes = alarmedMembers.find(isMemberRunning)?.reported.quotaBytes;
   const quotaText = typeof quotaBytes === 'number' && quotaBytes > 0 ? ` of ${toMegabytes(quotaBytes)} MB` : '';
   // An alarm can outlive the member that raised it.
   const affectedNames = alarmedMembers.length === 0 ? 'a member' : formatNodeNames(alarmedMembers);
@@ -58,10 +58,9 @@ export const findNearlyFullDatabases: EtcdRule = (observation, context) => {
     .toSorted((a, b) => getQuotaUsageRatio(b) - getQuotaUsageRatio(a));
   const [fullest] = nearlyFull;
   if (fullest === undefined || observation.alarms.length > 0) return [];
-  const { dbBytes, quotaBytes } = fullest.facts;
+  const { dbBytes, quotaBytes } = fullest.reported;
   const quotaMegabytes = toMegabytes(quotaBytes ?? 0);
-  // A full database without an alarm means that the alarm was disarmed without freeing space. The next write raises
-  // it again.
+  // A full database has no alarm if it was disarmed without freeing space. The next write raises it again.
   const message = isAtQuota(fullest)
     ? `Writes are refused: the database of ${fullest.name} has reached its quota of ${quotaMegabytes} MB.`
     : `Writes will soon be refused: the database of ${fullest.name} has ${toMegabytes(dbBytes ?? 0)} of ${quotaMegabytes} MB.`;
@@ -83,7 +82,7 @@ function suggestCompactAndDefrag(
 ): Finding['suggestions'] {
   const members = listRunningLeaderLast(observation);
   const running = members.filter(isMemberRunning);
-  const revision = Math.max(0, ...running.map(({ facts }) => facts.revision ?? 0));
+  const revision = Math.max(0, ...running.map(({ reported }) => reported.revision ?? 0));
   const compactedRevision = Math.max(
     0,
     ...running.map(
@@ -104,7 +103,7 @@ function suggestCompactAndDefrag(
 export const findFragmentedDatabases: EtcdRule = (observation, { explainedMembers, etcdctl }) => {
   const members = listRunningLeaderLast(observation).filter(isMemberRunning);
   const fragmented = members.filter((member) => {
-    const { dbBytesInUse } = member.facts;
+    const { dbBytesInUse } = member.reported;
     const reclaimableBytes = getReclaimableBytes(member);
     return (
       reclaimableBytes >= DEFRAG_BYTES_MIN &&
@@ -116,7 +115,7 @@ export const findFragmentedDatabases: EtcdRule = (observation, { explainedMember
   const [mostFragmented] = fragmented.toSorted((a, b) => getReclaimableBytes(b) - getReclaimableBytes(a));
   if (mostFragmented === undefined) return [];
   const upTo = fragmented.length === 1 ? '' : 'up to ';
-  const message = `${formatNodeNames(observation.members.filter((member) => fragmented.some(({ id }) => id === member.id)))} could free ${upTo}${toMegabytes(getReclaimableBytes(mostFragmented))} of ${toMegabytes(mostFragmented.facts.dbBytes ?? 0)} MB.`;
+  const message = `${formatNodeNames(observation.members.filter((member) => fragmented.some(({ id }) => id === member.id)))} could free ${upTo}${toMegabytes(getReclaimableBytes(mostFragmented))} of ${toMegabytes(mostFragmented.reported.dbBytes ?? 0)} MB.`;
   const text = `${etcdctl(fragmented, 'defrag')}   # one after the other: each stops for a moment`;
   return [{ code: 'unused-space', nodes: fragmented, message, suggestions: [{ text }] }];
 };
@@ -154,10 +153,7 @@ export const findDivergedData: EtcdRule = (observation, { etcdctl }) => {
   return [{ code: 'states-differ', nodes: diverged, message, suggestions }];
 };
 
-/**
- * Returns the members whose data hash differs from the majority's. Compares only hashes that were fetched for the
- * same state of the data, that is, with the same generation and revision.
- */
+/** Returns the members whose data hash differs from the majority's at the same generation and revision. */
 function findHashOutliers(members: readonly RunningMember[]): readonly EtcdMember[] {
   const hashed = members.flatMap((member) => {
     const { hash } = member.pollResult;
@@ -174,12 +170,12 @@ function findHashOutliers(members: readonly RunningMember[]): readonly EtcdMembe
   return outliers.map(({ member }) => member);
 }
 
-/** Returns the fraction of its quota that a database uses, or 0 if that is unknown. */
-function getQuotaUsageRatio({ facts: { dbBytes, quotaBytes } }: RunningMember): number {
+/** Returns 0 if the size or the quota is unknown. */
+function getQuotaUsageRatio({ reported: { dbBytes, quotaBytes } }: RunningMember): number {
   return dbBytes === null || !quotaBytes ? 0 : dbBytes / quotaBytes;
 }
 
-function getReclaimableBytes({ facts: { dbBytes, dbBytesInUse } }: RunningMember): number {
+function getReclaimableBytes({ reported: { dbBytes, dbBytesInUse } }: RunningMember): number {
   return (dbBytes ?? 0) - (dbBytesInUse ?? dbBytes ?? 0);
 }
 

@@ -1,6 +1,5 @@
-// Health rules for the performance of etcd: slow disks and links, lagging members and frequent elections. Also
-// reports learners that are ready for promotion, and mixed versions. A reading is one scrape of a member's
-// `/metrics`.
+// Health rules for etcd: slow disks and links, lagging members, frequent elections, promotable learners and mixed
+// versions. A reading is one scrape of a member's `/metrics`.
 
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { type Finding, formatNodeNames } from '../../health/finding.ts';
@@ -14,28 +13,19 @@ import {
 import { type EtcdMember, type EtcdObservation, isMemberRunning, type RunningMember } from '../observation.ts';
 import { type EtcdRule, pickCommandTarget } from '../rule.ts';
 
-/**
- * Median fsync duration at which a disk starts to cause elections and timeouts. Our own nodes use 40 ms, but etcd's
- * histogram has no bucket boundary there.
- */
+/** Median fsync time that risks elections and timeouts. Our nodes use 40 ms, but etcd has no such bucket. */
 const SLOW_DISK_MS = 32;
 
 /** Fewest writes needed to judge a disk. With fewer, one slow write would decide. */
 const FSYNC_SAMPLES_MIN = 3;
 
-/**
- * Round-trip time at which a link counts as slow. Elections are at risk only from 500 ms (half the default election
- * timeout), but every write waits for a round trip.
- */
+/** A slow round trip. Elections are at risk only from 500 ms, but every write waits for a round trip. */
 const SLOW_LINK_MS = 50;
 
 /** A member is behind if it lacks this many entries. etcd compacts its log, so such a member may need a snapshot. */
 const LAG_WARNING_ENTRIES = 1_000;
 
-/**
- * A learner within this many entries of the leader can be promoted. Some lag is allowed, because in a busy cluster a
- * learner never has the latest writes.
- */
+/** The lag at which a learner can still be promoted. In a busy cluster it never has the latest writes. */
 const LEARNER_LAG_ENTRIES_MAX = 100;
 
 /** Returns the durations of a member's WAL fsyncs between its last two readings. */
@@ -82,10 +72,7 @@ export const findSlowEtcdDisks: EtcdRule = ({ members, leader }, { etcdctl }) =>
   });
 };
 
-/**
- * Returns the histogram bucket, in milliseconds, of the median round trip between two members. etcd records one
- * smoothed sample every 30 s.
- */
+/** Returns the bucket's bounds in milliseconds. etcd records one smoothed sample every 30 s. */
 export function findMedianRoundTripBucket(
   from: EtcdMember | null,
   to: EtcdMember,
@@ -99,10 +86,7 @@ export function findMedianRoundTripBucket(
   return (hasRecentSamples ? recent : computeHistogram(undefined, readings.at(-1), selector)).findQuantileBucket(0.5);
 }
 
-/**
- * Reports slow links between the leader and a member. Both directions must be slow, because a process pause inflates
- * only one.
- */
+/** Reports slow links to the leader. Both directions must be slow, because a process pause inflates only one. */
 export const findSlowEtcdNetwork: EtcdRule = ({ members, leader }, { explainedMembers }) => {
   if (leader === null) return [];
   return members.filter(isMemberRunning).flatMap((member): readonly Finding[] => {
@@ -118,9 +102,9 @@ export const findSlowEtcdNetwork: EtcdRule = ({ members, leader }, { explainedMe
 };
 
 export const findLaggingMembers: EtcdRule = ({ members, leader }, { explainedMembers }) => {
-  const leaderCommitIndex = leader?.facts?.commitIndex ?? 0;
+  const leaderCommitIndex = leader?.reported?.commitIndex ?? 0;
   return members.filter(isMemberRunning).flatMap((member): readonly Finding[] => {
-    const missingEntries = leaderCommitIndex - (member.facts.commitIndex ?? leaderCommitIndex);
+    const missingEntries = leaderCommitIndex - (member.reported.commitIndex ?? leaderCommitIndex);
     if (missingEntries < LAG_WARNING_ENTRIES || explainedMembers.has(member)) return [];
     const message = `${member.name} lacks ${missingEntries} entries and is catching up.`;
     const suggestion = { text: 'Check again: if the gap has grown, its network or disk is too slow for the load.' };
@@ -130,12 +114,13 @@ export const findLaggingMembers: EtcdRule = ({ members, leader }, { explainedMem
 
 export const findPromotableLearners: EtcdRule = (observation, { explainedMembers, etcdctl }) => {
   const { members, leader } = observation;
-  const leaderCommitIndex = leader?.facts?.commitIndex;
+  const leaderCommitIndex = leader?.reported?.commitIndex;
   if (typeof leaderCommitIndex !== 'number') return [];
   return members
     .filter(isMemberRunning)
     .filter(
-      ({ isLearner, facts }) => isLearner && leaderCommitIndex - (facts.commitIndex ?? 0) <= LEARNER_LAG_ENTRIES_MAX,
+      ({ isLearner, reported }) =>
+        isLearner && leaderCommitIndex - (reported.commitIndex ?? 0) <= LEARNER_LAG_ENTRIES_MAX,
     )
     .filter((member) => !explainedMembers.has(member))
     .map((member) => ({
@@ -146,7 +131,6 @@ export const findPromotableLearners: EtcdRule = (observation, { explainedMembers
     }));
 };
 
-/** Number of elections in one minute at which they are reported as a problem. */
 const FREQUENT_ELECTIONS_PER_MINUTE = 5;
 
 /** Readings that span this long count as a full minute, because they are five seconds apart. */
@@ -173,13 +157,13 @@ export const findFrequentEtcdElections: EtcdRule = (observation, { explainedMemb
  * count, because a member also counts reconnecting to the same leader.
  */
 function describeElectionsSinceStart({ members, atMs }: EtcdObservation): string | undefined {
-  const memberCounts = members.filter(isMemberRunning).map(({ name, facts, pollResult: { readings } }) => {
+  const memberCounts = members.filter(isMemberRunning).map(({ name, reported, pollResult: { readings } }) => {
     const getValue = (metric: string) => getGauge(readings.at(-1)?.metrics, metric) ?? 0;
     const leaderChangesSeen = getValue('etcd_server_leader_changes_seen_total');
     return {
       name,
       // There is at most one leader per term, and the first leader is not a change.
-      changes: Math.min(leaderChangesSeen, facts.term ?? leaderChangesSeen) - 1,
+      changes: Math.min(leaderChangesSeen, reported.term ?? leaderChangesSeen) - 1,
       minutes: Math.max(1, Math.ceil((atMs / 1000 - getValue('process_start_time_seconds')) / 60)),
       hasFullWindow: (readings.at(-1)?.atMs ?? 0) - (readings[0]?.atMs ?? 0) >= FULL_WINDOW_MS,
     };
@@ -191,10 +175,7 @@ function describeElectionsSinceStart({ members, atMs }: EtcdObservation): string
   return `The leader changed ${changes} times in the ${pluralize(minutes, 'minute')} since ${name} started.`;
 }
 
-/**
- * Counts the new leaders within the last minute of readings. Takes the lower of the increase in the term and in the
- * member's counter of leader changes, because failed elections also raise the term.
- */
+/** Counts new leaders in the last minute. The term is only an upper bound: failed elections raise it too. */
 function countLeaderChanges({ members }: EtcdObservation): number {
   const changesPerMember = members.filter(isMemberRunning).map(({ pollResult: { readings } }) => {
     const [first, last] = [readings[0], readings.at(-1)];
@@ -204,17 +185,16 @@ function countLeaderChanges({ members }: EtcdObservation): number {
   return Math.max(0, ...changesPerMember);
 }
 
-/** Reports members that run different versions, such as during an upgrade. */
 export const findMixedVersions: EtcdRule = ({ members }) => {
-  const running = members.filter(isMemberRunning).filter(({ facts }) => facts.version !== null);
-  const versions = [...new Set(running.map(({ facts }) => facts.version ?? ''))].sort(compareVersions);
+  const running = members.filter(isMemberRunning).filter(({ reported }) => reported.version !== null);
+  const versions = [...new Set(running.map(({ reported }) => reported.version ?? ''))].sort(compareVersions);
   const [oldest = '', newest = ''] = [versions[0], versions.at(-1)];
   if (versions.length < 2) return [];
   const versionTexts = versions.map((version) => {
-    const withVersion = running.filter(({ facts }) => facts.version === version);
+    const withVersion = running.filter(({ reported }) => reported.version === version);
     return `${formatNodeNames(withVersion)} ${version}`;
   });
-  const notUpgraded = running.filter(({ facts }) => facts.version !== newest);
+  const notUpgraded = running.filter(({ reported }) => reported.version !== newest);
   const canCrashOldMembers = oldest.startsWith('3.4.') && !newest.startsWith('3.4.');
   const suggestions = [
     { text: `Upgrade ${formatNodeNames(notUpgraded)} to ${newest}.` },

@@ -1,7 +1,5 @@
-// Health rules for addresses and certificates: another cluster or program at a node's address, nodes that moved or
-// were copied, rejected or expiring certificates, and nodes that only this host cannot reach. A probe (a request for
-// a node's report) fails as `foreign` if a node of another cluster responds, and as `stranger` if any other
-// unexpected node or program does.
+// Health rules for addresses and certificates. A probe (a request for a node's report) fails as `foreign` if a node
+// of another cluster responds, and as `stranger` if any other unexpected node or program does.
 
 import type { NodeReport } from '../../../client/protocol/schema.ts';
 import type { DenialCause } from '../../../lib/denial.ts';
@@ -13,16 +11,14 @@ import { type Finding, findDenial, formatNodeNames, type Suggestion } from '../f
 import { isRunning, type Observation, type ObservedNode } from '../observation.ts';
 import { isCutOffFromLeader } from './availability-rules.ts';
 
-/**
- * Reports that another cluster uses this cluster's addresses, or that some nodes belong to another cluster and reject
- * the rest.
- */
+/** Reports nodes of another cluster at this cluster's addresses. */
 export function findOtherClusters({ nodes, leader }: Observation): readonly Finding[] {
   const [first, ...others] = nodes.filter(({ probeFailure }) => probeFailure?.type === 'foreign');
   if (first === undefined) return [];
   const respondingNodes = nodes.filter(({ report }) => report !== null);
   if (respondingNodes.length === 0) {
     const message = `No node of this cluster answers, and another cluster uses its addresses: ${first.probeFailure?.reason}.`;
+    // A `raft` suggestion holds the arguments of a `raft` command.
     return [{ code: 'other-cluster', nodes: [first, ...others], message, suggestions: [{ raft: 'cluster status' }] }];
   }
   // If no node has ever committed an entry, they probably never formed a cluster.
@@ -36,8 +32,7 @@ export function findOtherClusters({ nodes, leader }: Observation): readonly Find
     const advice = { text: 'Start all nodes with the same --peers, and with new data directories.' };
     return [{ code: 'other-cluster', nodes, message, suggestions: [advice] }];
   }
-  // Keep only nodes that respond with the expected node id. If a node with another id uses the address,
-  // `findOtherPrograms` reports it.
+  // If the responder has another node id, `findOtherPrograms` reports it instead.
   const otherClusterNodes = [first, ...others].filter(({ id, probeFailure }) => probeFailure?.responderId === id);
   if (otherClusterNodes.length === 0) return [];
   const message = `${formatNodeNames(otherClusterNodes)} ${otherClusterNodes.length === 1 ? 'belongs' : 'belong'} to a different cluster than ${formatNodeNames(respondingNodes)}, so they refuse each other.`;
@@ -110,7 +105,7 @@ function areCertainlyDifferent(configuredUrl: string, url: string): boolean {
   return a.port !== b.port || (a.hostname !== b.hostname && isIpAddress(a) === isIpAddress(b));
 }
 
-/** Reports a second process that runs as a member, such as on an old host that came back after the node moved. */
+/** Reports a second process with a member's id, such as on an old host that came back after the node moved. */
 export function findCopiedNodes({ duplicateProcesses }: Observation): readonly Finding[] {
   return duplicateProcesses.map(({ node, url }) => ({
     code: 'node-copied',
@@ -138,7 +133,7 @@ export function findOtherPrograms({ nodes }: Observation, explained: ReadonlySet
     }));
 }
 
-/** Suggests what to do if another known node answers at the address of `node`. It may have replaced `node` for good. */
+/** Another member responds at the address of `node`, and may have replaced it permanently. */
 function suggestIfReplaced(node: ObservedNode, nodes: readonly ObservedNode[]): readonly Suggestion[] {
   const responder = nodes.find(({ id }) => id !== null && id === node.probeFailure?.responderId);
   if (responder === undefined || node.id === null) return [];
@@ -214,15 +209,13 @@ export function findRejectedCertificates(
     });
 }
 
-/**
- * Suggests a fix for a TLS failure. `suspectRejecterName` names the side that rejected the node, if that side may be
- * the one with the wrong certificate.
- */
+/** `suspectRejecterName` is set if the side that rejected the node may itself have the wrong certificate. */
 function suggestCertificateFix(
   node: ObservedNode,
   cause: DenialCause | undefined,
   suspectRejecterName: string | undefined,
 ): Suggestion {
+  // An `authority` suggestion (below) is a `raft` command that needs the directory of the CA.
   if (cause === 'server-without-tls') return { text: `Restart it with --tls FILE, on the machine of ${node.name}.` };
   if (cause === 'client-without-tls')
     return { text: `Restart ${node.name} with --accept-plain, until all nodes and clients use TLS.` };

@@ -29,7 +29,6 @@ import { canVote, findLargestVoterGroup, isMajority } from '../voter-groups.ts';
 import { isNewlyElected } from '../write-quorum.ts';
 import { findOutdatedMajority } from './data-integrity-rules.ts';
 
-/** Number of elections in one minute at which they are reported as a problem. */
 const FREQUENT_ELECTIONS_PER_MINUTE = 5;
 
 /** A node that receives entries from the leader acknowledges them within this time. */
@@ -40,7 +39,7 @@ const RECOVER_IF_LOST_SUGGESTION: Suggestion = {
   fallbackText: 'raft recover plan DIR   # if their data is permanently lost',
 };
 
-/** For when nodes have lost data. `raft recover plan` compares all logs, because each may have entries that the others lack. */
+/** For nodes that have lost data. Compares all logs, because each may have entries that the others lack. */
 const REPAIR_SUGGESTION: Suggestion = {
   localClusterArgs: 'recover plan   # compares the data of all nodes, and shows what brings back a majority',
   fallbackText: 'raft recover plan DIR DIR   # with copies of all data directories: shows what brings back a majority',
@@ -59,7 +58,7 @@ const INCONCLUSIVE_FAILURES: readonly ProbeFailure['type'][] = ['unreachable', '
 /** A new node that asks to join becomes a member within this time after it starts. */
 const JOIN_GRACE_MS = 10_000;
 
-/** Reports nodes of the first release (data format 1). They work with each other, but this program cannot query them. */
+/** Reports nodes of the first release (data format 1), which this program cannot query. */
 export function findIncompatibleNodes({ nodes }: Observation): readonly Finding[] {
   const incompatible = nodes.filter(({ state }) => state === 'incompatible');
   if (incompatible.length === 0) return [];
@@ -111,7 +110,7 @@ export function findLostQuorum(observation: Observation, explained: ReadonlySet<
   const isSplitIntoManyGroups = partitioned.length >= getQuorumSize(voters.length);
   const partitionText =
     largestGroup.length === 1 ? 'cannot reach each other' : `are cut into groups of at most ${largestGroup.length}`;
-  // An earlier rule may explain them all, such as the one for nodes that have moved.
+  // An earlier rule, such as the one for moved nodes, may have reported all of these voters.
   const areAllExplained = [...absentVoters, ...partitioned].every((node) => explained.has(node));
   if (areAllExplained && outdated.length === 0) return [];
   const reasons = [
@@ -240,15 +239,13 @@ export function findPartitionedFollowers(
   return [{ code: 'partition', nodes: cutOff, message, suggestions: [suggestion] }];
 }
 
-/**
- * Whether a member is running but the leader does not hear from it. If the member still follows that leader, this is
- * true only after `CONTACT_TIMEOUT_MS`.
- */
+/** Whether a member runs, but the leader does not hear from it. */
 export function isCutOffFromLeader(node: ObservedNode, leader: NodeReport): boolean {
   const { id, report } = node;
   const member = leader.status.members.find((each) => each.id === id);
   if (report === null || id === leader.status.id || member?.isHeard !== false || isNewlyElected(leader)) return false;
   const lastContactMs = leader.stats.peers.find((peer) => peer.id === id)?.lastContactMs;
+  // If the member still follows this leader, allow it `CONTACT_TIMEOUT_MS` to respond.
   const hasLostContact = report.status.leaderId !== leader.status.id || (lastContactMs ?? 0) > CONTACT_TIMEOUT_MS;
   return hasLostContact && hasRunLongEnough(node);
 }
@@ -263,7 +260,7 @@ export function findMissingLeader(
   return [{ code: 'no-leader', nodes: [], message, suggestions: [{ raft: 'top' }] }];
 }
 
-/** Returns the number of leaders elected in the last minute, or 0 if it is below `FREQUENT_ELECTIONS_PER_MINUTE`. */
+/** Returns the number of leaders elected in the last minute, or 0 if that is too few to be a problem. */
 export function countFrequentElections({ nodes }: Observation): number {
   const terms = new Set(
     nodes.flatMap(({ report }) =>
@@ -302,10 +299,7 @@ function findFormerLeaderId({ leader, nodes }: Observation): string | undefined 
   return typeof lastContactMs === 'number' && lastContactMs < leaderForMs ? undefined : formerLeaderId;
 }
 
-/**
- * Whether the leader hears from a node: a busy node may respond to the leader but not to this command. False for a
- * stopped or paused node, which the leader may not have noticed yet.
- */
+/** A busy node may respond only to the leader. False if stopped or paused, which the leader may not know yet. */
 function isHeardByLeader({ id, probeFailure }: ObservedNode, leader: NodeReport | null): boolean {
   if (probeFailure?.type === 'stopped' || probeFailure?.type === 'paused') return false;
   return leader?.status.members.find((member) => member.id === id)?.isHeard === true;
@@ -315,10 +309,7 @@ function isMember({ id }: ObservedNode, members: readonly MemberStatus[]): boole
   return members.some((member) => member.id === id);
 }
 
-/**
- * Reports a leader that accepts no new connections, or none from this host. It still leads, because its followers
- * hear from it over existing connections.
- */
+/** Reports a leader that does not respond to this host, but still leads over its existing connections. */
 export function findUnresponsiveLeader(
   { unresponsiveLeader: node, nodes, membershipSource }: Observation,
   explained: ReadonlySet<ObservedNode>,
@@ -349,10 +340,7 @@ export function findUnresponsiveLeader(
   ];
 }
 
-/**
- * Returns the nodes that neither this host nor any responding node can reach, if they form a majority and so may have
- * their own leader. Otherwise returns an empty list.
- */
+/** Returns the nodes that no probe reaches, if they are a majority and so may have a leader; otherwise none. */
 export function listUnreachableMajority({
   leader,
   unresponsiveLeader,

@@ -1,5 +1,3 @@
-// Health rules for clock skew between hosts.
-
 import { formatDuration } from '../../../lib/text/format.ts';
 import { DAY_MS, MINUTE_MS } from '../../../lib/time.ts';
 import { type Finding, findDenial, formatNodeNames, type Suggestion } from '../finding.ts';
@@ -11,10 +9,7 @@ const CLOCK_SKEW_MS_MAX = 1_000;
 
 type NodeWithClock = ObservedNode & { readonly clock: ClockOffset };
 
-/**
- * Reports nodes whose clock differs from the majority's. If no majority agrees, reports all nodes, since any clock
- * may be wrong.
- */
+/** Reports nodes whose clock differs from the majority's, or all nodes if no majority agrees. */
 export function findClockSkew({ nodes }: Pick<Observation, 'nodes'>): readonly Finding[] {
   const nodesWithClock = nodes.filter((node): node is NodeWithClock => node.clock !== undefined);
   const groups = nodesWithClock.map((one) => nodesWithClock.filter((other) => areInSync(one, other)));
@@ -27,16 +22,16 @@ export function findClockSkew({ nodes }: Pick<Observation, 'nodes'>): readonly F
   return [{ code: 'clock-differs', nodes: affected, message, suggestions: [suggestClockCheck(affected)] }];
 }
 
-/** Reports nodes that reject a certificate as expired or not yet valid, although it is valid by this host's clock. */
+/** Reports nodes that reject a certificate as expired or not yet valid, though this host's clock disagrees. */
 export function findClocksRejectingCertificates({ atMs, nodes }: Observation): readonly Finding[] {
   return nodes.flatMap((node): readonly Finding[] => {
     // `limitMs` is the end of the validity period if the certificate was rejected as expired, otherwise its start.
     const { cause, limitMs } = findDenial(node.probeFailure) ?? {};
     const isClockAhead = cause === 'client-expired';
     if (limitMs === undefined || (!isClockAhead && cause !== 'client-not-yet-valid')) return [];
-    // Older releases report an expiry only to the day and a start only to the minute, so round down for all nodes. Do
-    // not blame the node's clock if, by this host's clock, the certificate is invalid too or expires within a day.
+    // Round down, because older releases report an expiry only to the day, and a start only to the minute.
     const roundedLimitMs = limitMs - (limitMs % (isClockAhead ? DAY_MS : MINUTE_MS));
+    // The node may be right if, by this host's clock, the certificate is invalid too or expires within a day.
     if (isClockAhead ? atMs > roundedLimitMs - DAY_MS : atMs < roundedLimitMs) return [];
     const day = new Date(limitMs).toISOString().slice(0, 10);
     const [direction, preposition] = isClockAhead ? ['ahead', 'until'] : ['behind', 'since'];

@@ -12,7 +12,7 @@ const SAVE_AND_RESTORE_SUGGESTIONS: readonly Suggestion[] = [
   { text: 'Then start a new cluster from the backup: raft snapshot restore --help' },
 ];
 
-/** Reports that so many voters are outdated that the rest can never elect a leader, as after a rollback of all nodes. */
+/** Reports that too many voters are outdated to ever elect a leader, as after a rollback of all nodes. */
 export function findOutdatedMajority({ leader, nodes, membershipSource }: Observation): readonly Finding[] {
   const outdated = nodes.filter(({ report }) => report?.status.isOutdated === true);
   const otherNodes = nodes.filter((node) => !outdated.includes(node));
@@ -72,10 +72,7 @@ export function findOutdatedNodes(
     });
 }
 
-/**
- * Returns the names of the peers that detected the data loss. A peer that joined after the restored copy was made is
- * not a member according to that copy, so it is shown by its id.
- */
+/** Names the peers that detected the data loss. One that joined after the copy was made is shown by its id. */
 function formatWitnessNames(outdated: readonly ObservedNode[], nodes: readonly ObservedNode[]): string {
   const ids = new Set(outdated.flatMap(({ report }) => report?.status.outdatedBy ?? []));
   return [...ids].map((id) => nodes.find((node) => node.id === id)?.name ?? `node ${id} (not a member)`).join(', ');
@@ -86,10 +83,7 @@ function hasLostLog({ report }: ObservedNode): boolean {
   return report?.stats.disk.isLogLost === true;
 }
 
-/**
- * Returns the observation with the nodes that lost their log marked as stopped, because the entries that they
- * acknowledge are lost when they exit.
- */
+/** Marks the nodes that lost their log as stopped, because what they acknowledge is lost when they exit. */
 export function markLostLogsAsDown(observation: Observation): Observation {
   const nodes = observation.nodes.map(
     (node): ObservedNode => (hasLostLog(node) ? { ...node, report: null, state: 'stopped' } : node),
@@ -116,10 +110,7 @@ export function findLostLogs({ nodes, membershipSource }: Observation): readonly
   return [{ code: 'log-lost', nodes: nodesWithoutLog, message, suggestions }];
 }
 
-/**
- * Suggests a restart, after which a node without a log copies it from the others. That needs a quorum, for which the
- * nodes in `absent` must return first.
- */
+/** After a restart, a node copies the log from the others. That needs a quorum, so `absent` must return first. */
 function suggestRestartToCopyLog(
   nodesWithoutLog: readonly ObservedNode[],
   absent: readonly ObservedNode[] = [],
@@ -148,11 +139,10 @@ export function findDivergedStates({ nodes }: Observation): readonly Finding[] {
   if (differences.length === 0) return [];
   const countDisagreements = ({ id }: ObservedNode): number =>
     new Set(differences.filter(({ ids }) => ids.includes(id)).flatMap(({ ids }) => ids)).size;
-  // An outlier differs from all other nodes, so it has the most disagreements.
+  // The node that differs from all others has the most disagreements.
   const maxDisagreements = Math.max(...nodes.map(countDisagreements));
   const outliers = nodes.filter((node) => countDisagreements(node) === maxDisagreements);
-  // In each difference, the two states were equal at index `after` and differed at index `through`. Intersect these
-  // ranges.
+  // Each pair of states was equal at index `after` and differed at index `through`. Intersect these ranges.
   const firstSuspectIndex = Math.max(...differences.map(({ after }) => after)) + 1;
   const lastSuspectIndex = Math.min(...differences.map(({ through }) => through));
   const [outlier] = outliers;

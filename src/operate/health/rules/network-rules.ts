@@ -1,5 +1,4 @@
-// Health rules for the network between members: broken links, and round trips that are too slow for the election
-// timeout.
+// Health rules for the network between members: broken links, and round trips that are too slow.
 
 import { stripScheme } from '../../../lib/node-url.ts';
 import { DEFAULT_TIMING } from '../../../raft/timing.ts';
@@ -15,7 +14,6 @@ import { HEAL_SUGGESTION, isCutOffFromLeader, suggestConnectionTest } from './av
 /** Only the first few broken links are listed, because they are repaired one at a time. */
 const LISTED_LINKS_MAX = 3;
 
-/** A pair of nodes in which `from` cannot reach `to`. */
 interface BrokenLink {
   readonly from: ObservedNode;
   readonly to: ObservedNode;
@@ -36,7 +34,7 @@ const BLOCKED_LINK_SILENCE_MS = 500;
  */
 const LATENCY_WINDOW_MS = 5_000;
 
-/** Reports members that follow the leader but cannot reach each other. Such a broken link does no harm until a node fails. */
+/** Reports members that follow the leader but cannot reach each other, which is harmless until a node fails. */
 export function findBrokenLinks(observation: Observation): readonly Finding[] {
   const { leader, nodes, isCutByUser } = observation;
   if (leader === null) return [];
@@ -94,13 +92,7 @@ function suggestFirewallCheck({ from, to, worksInReverse }: BrokenLink): Suggest
   };
 }
 
-/**
- * Reports latency so high that a few late messages cause an election. `explained` holds the nodes that earlier rules
- * have reported.
- *
- * Without a leader, all pairs of nodes are checked, and the finding lists no nodes: listing one would suppress the
- * finding of `findMissingLeader`.
- */
+/** Reports latency so high that a few late messages cause an election. Skips nodes that are already `explained`. */
 export function findSlowNetwork(
   { leader, nodes }: Observation,
   explained: ReadonlySet<ObservedNode>,
@@ -119,6 +111,7 @@ export function findSlowNetwork(
       text: `If they are that far apart, start all nodes with --election-timeout-ms ${recommendedTimeoutMs}, one after the other.`,
     },
   ];
+  // Without a leader, list no node: that would suppress the finding of `findMissingLeader`.
   return [{ code: 'slow-network', nodes: leader === null ? [] : [to], message, suggestions }];
 }
 
@@ -138,10 +131,7 @@ export function findSlowLink(
   return { ...slowest, timeoutMs };
 }
 
-/**
- * Returns the link with its median round trip, as a list of one. The list is empty if the link is blocked, or if the
- * receiver's disk or event loop explains the delay.
- */
+/** Measures the median round trip. Returns `[]` if the link is blocked, or the receiver itself causes the delay. */
 function measureLink(from: NodeWithReport, to: NodeWithReport) {
   const { roundTrip, lastContactMs = 0 } = from.report.stats.peers.find(({ id }) => id === to.id) ?? {};
   const roundTripMs = roundTrip?.p50Ms ?? 0;

@@ -1,6 +1,4 @@
-// Health rules for performance and capacity: slow, full or failing disks, the state size limit, large writes, too
-// many watches, overload, CPU starvation, and lagging followers. `explained` holds the nodes that an earlier rule has
-// reported.
+// Health rules for performance and capacity. `explained` holds the nodes that an earlier rule has reported.
 
 import type { NodeReport } from '../../../client/protocol/schema.ts';
 import { suggestLargerHeap } from '../../../lib/state-limit.ts';
@@ -50,10 +48,7 @@ export function findFailingDisks({ nodes }: Observation): readonly Finding[] {
   });
 }
 
-/**
- * Reports nodes with a slow or hung disk, as judged by `detectSlowWrites`. Writes that are slow because of their size
- * are left to `findLargeWrites`.
- */
+/** Reports slow or hung disks. Writes that are slow because of their size are left to `findLargeWrites`. */
 export function findSlowDisks(observation: Observation): readonly Finding[] {
   const { nodes } = observation;
   // Suggest a leadership transfer only if some node has a faster disk and another node can lead.
@@ -118,7 +113,7 @@ export function findCpuStarvation(
   });
 }
 
-/** Reports nodes that are receiving a snapshot, receive no entries, lag in replication, or have a long apply backlog. */
+/** Reports nodes that are receiving a snapshot, or are behind in replicating or applying the log. */
 export function findLaggingNodes(observation: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
   const { leader, nodes } = observation;
   return nodes.filter(isRunning).flatMap((node): readonly Finding[] => {
@@ -153,10 +148,7 @@ export function findLaggingNodes(observation: Observation, explained: ReadonlySe
   });
 }
 
-/**
- * Whether the state machine's data is over its size limit, so that a leader rejects commands that add data. False for
- * earlier releases, which do not report the size.
- */
+/** Whether the state is over its limit, so that a leader rejects additions. Earlier releases report no size. */
 export function isStateFull({ stats: { state } }: NodeReport): boolean {
   return state !== undefined && state.bytes > state.bytesMax;
 }
@@ -185,10 +177,7 @@ function suggestMoreMemory(bytesMax: number): readonly Suggestion[] {
   ];
 }
 
-/**
- * Reports nodes whose disk writes are slow because the commands are large. They share one finding, because all nodes
- * write the same commands.
- */
+/** Reports writes that are slow because the commands are large, as one finding: all nodes write the same ones. */
 export function findLargeWrites({ nodes }: Observation): readonly Finding[] {
   const affected = nodes.filter(isRunning).flatMap((node) => {
     const { tookMs = 0, largeWriteSizes } = detectSlowWrites(node.report) ?? {};

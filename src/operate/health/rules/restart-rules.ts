@@ -1,5 +1,3 @@
-// Health rules for nodes in a restart loop.
-
 import { formatDuration } from '../../../lib/text/format.ts';
 import type { Restarts } from '../../../raft/stats.ts';
 import { describeProbeFailure, type Finding, type Suggestion, suggestRestarts } from '../finding.ts';
@@ -11,10 +9,7 @@ const RESTARTS_MIN = 3;
 /** A restart loop is over once the node has not restarted for this long. */
 const STABLE_AFTER_MS = 60_000;
 
-/**
- * A restart loop is also over once the node has not restarted for this many times its average interval between
- * restarts. The restarts were then probably manual.
- */
+/** A loop is also over after this many average intervals without a restart: the restarts were probably manual. */
 const STABLE_AFTER_INTERVALS = 2;
 
 /** A node that has restarted `count` times in the last `withinMs`. */
@@ -27,8 +22,7 @@ interface RestartingNode {
 /** Lists the nodes that their peers have seen restart repeatedly, and that are running, starting or have just exited. */
 export function listRestartingNodes({ nodes }: Observation): readonly RestartingNode[] {
   return nodes.filter(mayBeRestarting).flatMap((node) => {
-    // Take the highest count: each peer counts only the restarts since its own start. `lastMs` is the time since the
-    // last restart.
+    // Take the highest count: a peer sees only restarts since its own start. `lastMs` is the latest one's age.
     const { count, withinMs, lastMs } =
       collectRestartsSeenByPeers(node, nodes).toSorted((a, b) => b.count - a.count)[0] ?? {};
     if (count === undefined || withinMs == null || lastMs == null) return [];
@@ -37,7 +31,7 @@ export function listRestartingNodes({ nodes }: Observation): readonly Restarting
   });
 }
 
-/** Whether a node is running or starting, or its process is known to have exited, as opposed to being unresponsive. */
+/** False for a node that is merely unresponsive, and so not known to have exited. */
 function mayBeRestarting({ state, probeFailure }: ObservedNode): boolean {
   return (
     state === 'running' || state === 'starting' || probeFailure?.type === 'refused' || probeFailure?.type === 'stopped'
@@ -49,12 +43,10 @@ function collectRestartsSeenByPeers({ id }: ObservedNode, nodes: readonly Observ
   return peers.flatMap((peer) => (peer.id === id ? (peer.restarts ?? []) : []));
 }
 
-/** Reports nodes in a restart loop that are currently down. */
 export function findRestartLoopsWhileDown(observation: Observation): readonly Finding[] {
   return findRestartLoops(observation, ({ report }) => report === null);
 }
 
-/** Reports nodes in a restart loop that are currently up. */
 export function findRestartLoopsWhileUp(observation: Observation): readonly Finding[] {
   return findRestartLoops(observation, ({ report }) => report !== null);
 }

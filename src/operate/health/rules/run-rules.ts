@@ -11,9 +11,8 @@ export interface SuggestionContext {
 }
 
 /**
- * Runs health rules in order, for native clusters or for etcd, and returns their findings as problems. `applyRule`
- * calls one rule. Its `explained` argument holds the nodes that earlier rules have reported, so that the rule can
- * skip the symptoms of a known cause.
+ * Runs health rules in order, and returns their findings as problems. `explained` holds the nodes that earlier rules
+ * have reported, so that a rule can skip the symptoms of a known cause.
  */
 export function runRules<Rule, Node extends ObservedNode>(
   rules: readonly Rule[],
@@ -36,10 +35,7 @@ export function runRules<Rule, Node extends ObservedNode>(
   }));
 }
 
-/**
- * Formats a suggestion as one line. `raft` is a subcommand that always works, `local` one that needs a local cluster,
- * and `authority` one that needs the certificate directory. `else` is the fallback text for the last two.
- */
+/** `raft`, `authority` and `localClusterArgs` each hold the arguments of a `raft` command. */
 function formatSuggestion(suggestion: Suggestion, { isLocal, tlsDirectory }: SuggestionContext): string {
   if ('text' in suggestion) return suggestion.text;
   if ('raft' in suggestion) return `raft ${suggestion.raft}`;

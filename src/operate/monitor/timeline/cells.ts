@@ -12,7 +12,7 @@ export interface TimeGrid {
   readonly count: number;
 }
 
-/** The write rate and commit latency in one cell. Each is null if unknown. */
+/** Each value is null if unknown. */
 export type ThroughputCell = Pick<ThroughputStep, 'writesPerSecond' | 'commitP99Ms'>;
 
 /** Returns the average write rate and the highest latency in each cell. */
@@ -35,7 +35,7 @@ export function computeThroughputCells(steps: readonly ThroughputStep[], grid: T
   }));
 }
 
-/** The phases (a node's state as seen from outside), most severe first. A lower rank is more severe. */
+/** A phase is a node's state as seen from outside. Most severe first. */
 const PHASES_BY_SEVERITY: readonly Phase[] = [
   'down',
   'paused',
@@ -69,7 +69,6 @@ export function computePhaseCells(periods: readonly Period[], grid: TimeGrid): r
 
 const HISTORY_SECONDS = 60;
 
-/** Returns the write rate and latency for each of the last 60 seconds. */
 export function computeLastMinuteHistory(
   { steps }: Timeline,
   { atMs }: Pick<ClusterOverview, 'atMs'>,
@@ -94,7 +93,6 @@ function dropBeforeGrid<S extends Span>(spans: readonly S[], { toMs, cellMs, cou
   return spans.slice(spans.findLastIndex((span) => span.toMs <= gridStartMs) + 1);
 }
 
-/** Yields each cell that a span overlaps, with the length of the overlap. */
 function* splitAcrossCells(
   { fromMs, toMs }: Span,
   { toMs: gridEndMs, cellMs, count }: TimeGrid,

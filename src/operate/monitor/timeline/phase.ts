@@ -39,15 +39,11 @@ function isFollowing({ role, lastContactMs }: NodeOverview): boolean {
   return role === 'follower' && (lastContactMs ?? 0) < CONTACT_TIMEOUT_MS;
 }
 
-/** Whether a node in this phase responds to requests. */
 export function isResponsivePhase(phase: Phase): boolean {
   return phase === 'leader' || phase === 'follower' || phase === 'no-contact';
 }
 
-/**
- * Returns the Unix time at which a node entered its current phase, according to the nodes' reports. Null if they do
- * not show it.
- */
+/** Returns the Unix time at which a node entered its current phase, or null if the reports do not show it. */
 export function findPhaseStart(node: NodeOverview, overview: ClusterOverview): number | null {
   const { atMs, leaderForMs } = overview;
   const phase = classifyPhase(node, overview);
@@ -62,8 +58,7 @@ export function findPhaseStart(node: NodeOverview, overview: ClusterOverview): n
   if (phase === 'no-contact') return hasLostContact ? lastPhaseEvent.atMs : lastHeardAtMs;
   if (lastPhaseEvent === undefined) return leaderElectedAtMs;
   if (lastPhaseEvent.type !== 'role') return lastPhaseEvent.atMs;
-  // The node lost contact or stepped down, so it has been following since the next election (the next event with a
-  // term; events are newest first). Without such an election, the time is unknown.
+  // After losing contact or stepping down, the node follows from the next election on (events are newest first).
   return (
     overview.events.findLast(({ term, atMs: eventAtMs }) => term !== undefined && eventAtMs > lastPhaseEvent.atMs)
       ?.atMs ?? null

@@ -27,19 +27,15 @@ const PERIODS_MAX = 5_000;
 /** If a node is found down after being unresponsive for less than this, it counts as down for that entire time. */
 export const SILENCE_BEFORE_DOWN_MS = 3_000;
 
-/** How long a commit index must stay below the highest one seen before it is accepted. */
+/** How long the commit index must stay below the highest one seen before the lower value is believed. */
 const COMMIT_REGRESSION_MS_MAX = 10_000;
 
-/** A commit index, and the time at which a node reported it. */
 interface CommitSample {
   readonly index: number;
   readonly atMs: number;
 }
 
-/**
- * Of overlapping candidate periods, the phase listed first wins. For example, a leader whose process was paused was
- * not leading.
- */
+/** If candidate periods overlap, the phase listed first wins: a paused leader was not leading. */
 const PHASES_BY_PRECEDENCE: readonly Phase[] = [
   'down',
   'starting',
@@ -59,10 +55,7 @@ export interface ThroughputStep {
   readonly commitP99Ms: number | null;
 }
 
-/**
- * The history of a cluster: a lane of phases for each node, and the write throughput. It is built from successive
- * overviews. Times that were not observed are reconstructed from the nodes' own events.
- */
+/** A cluster's phases per node and write throughput. Unobserved times are reconstructed from the nodes' events. */
 export class Timeline {
   readonly #intervalMs: number;
   #lanes: readonly (Lane & { readonly periods: PhasePeriod[] })[] = [];
@@ -111,10 +104,7 @@ export class Timeline {
     this.#lastOverviewAtMs = atMs;
   }
 
-  /**
-   * Records a commit index. A lower one is ignored at first, because a new leader may learn of a commit a little
-   * late. If it stays lower, a backup was restored.
-   */
+  /** Ignores a lower index at first: a new leader may learn of a commit late. If it lasts, a backup was restored. */
   #recordCommit(commit: CommitSample): void {
     const highest = this.#highestCommit?.index ?? 0;
     const isAccepted =
@@ -205,10 +195,7 @@ function findHighestCommitSample({ nodes, atMs }: ClusterOverview): CommitSample
   return samples.toSorted((a, b) => b.index - a.index || b.atMs - a.atMs)[0];
 }
 
-/**
- * Reconstructs a node's periods after `afterMs` from the events in one overview, oldest first. Times without any
- * evidence are left out.
- */
+/** Reconstructs a node's periods after `afterMs` from one overview's events, oldest first, possibly with gaps. */
 export function reconstructPeriods(node: NodeOverview, overview: ClusterOverview, afterMs = 0): readonly PhasePeriod[] {
   const { atMs } = overview;
   const phase = classifyPhase(node, overview);
@@ -260,10 +247,7 @@ function* listCandidatePeriods(node: NodeOverview, overview: ClusterOverview): G
   }
 }
 
-/**
- * Yields the periods in which a node was out of service, according to one of its events: the downtime before a
- * restart (`awayMs`), a pause, or the time it spent without a leader.
- */
+/** Yields the outages that an event implies: downtime before a restart (`awayMs`), a pause, or no leader. */
 function* inferOutages(event: ClusterEvent): Generator<PhasePeriod> {
   const { atMs, type, term, awayMs = 0, pausedMs = 0, leaderlessMs = 0 } = event;
   if (awayMs > 0) yield { fromMs: atMs - awayMs, toMs: atMs, phase: 'silent', term: null };

@@ -7,7 +7,7 @@ import { findWriteInterruptions, type TimeSpan } from '../interruptions.ts';
 import { buildRecordedTimeline } from '../lanes.ts';
 import { buildHeadline, buildNarrative, type NarrativeEvent } from '../narrative.ts';
 
-/** The data embedded in the recording page for its script. All times except `fromMs` are milliseconds since `fromMs`. */
+/** The data embedded in the recording page. All times except `fromMs` are milliseconds since `fromMs`. */
 export interface PageData {
   /** Start of the recording, as a Unix time. */
   readonly fromMs: number;
@@ -56,7 +56,7 @@ export type PageFrame = readonly [
   nodes: readonly (readonly [term: number, lastIndex: number, commitIndex: number] | null)[],
 ];
 
-/** Builds the data for the recording page. `overviews` must not be empty. */
+/** `overviews` must not be empty. */
 export function buildPageData(header: RecordingHeader, overviews: readonly ClusterOverview[]): PageData {
   const { lanes, steps } = buildRecordedTimeline(header.intervalMs, overviews);
   const fromMs = overviews[0]?.atMs ?? 0;
@@ -105,16 +105,12 @@ export function buildPageData(header: RecordingHeader, overviews: readonly Clust
 
 const PROBLEMS_SHOWN_MAX = 3;
 
-/** Joins the messages of the first few problems. */
 function summarizeProblems({ problems }: ClusterOverview): string {
   const messages = problems.slice(0, PROBLEMS_SHOWN_MAX).map(({ message }) => message);
   return messages.join(' ');
 }
 
-/**
- * Returns the write rate of each interval. An interval without a rate takes the next known one, which was measured
- * across the gap.
- */
+/** An interval without a write rate takes the next known rate, which was measured across the gap. */
 function collectWriteRates(steps: readonly ThroughputStep[]): PageData['writes'] {
   let rate: number | null = null;
   return steps

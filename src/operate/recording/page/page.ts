@@ -41,10 +41,7 @@ export function renderRecordingPage(data: PageData): string {
 `;
 }
 
-/**
- * Returns the Content Security Policy hash of an inline script or style. The browser blocks any other that gets into
- * the page.
- */
+/** Hashes an inline script or style for the Content Security Policy, so that the browser blocks any other. */
 function computeCspHash(text: string): string {
   return `'sha256-${createHash('sha256').update(text).digest('base64')}'`;
 }

@@ -7,10 +7,7 @@ const RECENT_WRITE_MS = 3_000;
 /** How long `run` waits for a test write. It exceeds the threshold at which the health rules report a stuck disk. */
 const TEST_WAIT_MS = 1_100;
 
-/**
- * Tests the disk of an idle node with a write. Without the test, a hung or failing disk would go unnoticed until the
- * next real write.
- */
+/** Tests an idle node's disk with a write, so that a failure is noticed before the next real write. */
 export class DiskCheck {
   readonly #store: Pick<LogStore, 'writeAgain'>;
   readonly #clock: Clock;
@@ -33,10 +30,7 @@ export class DiskCheck {
     return this.#failure;
   }
 
-  /**
-   * Tests the disk unless it has completed a write or a test recently. Resolves when the test finishes, or after
-   * `TEST_WAIT_MS`.
-   */
+  /** Skips the test after a recent write or test. Resolves when the test finishes, or after `TEST_WAIT_MS`. */
   async run(lastWriteAgeMs: number): Promise<void> {
     const nowMs = this.#clock.nowMs();
     // A successful write since the last test clears that test's failure.

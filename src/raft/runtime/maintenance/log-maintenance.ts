@@ -34,7 +34,7 @@ export class LogMaintenance {
     if (this.#core.reportedCommitIndex !== this.#savedCommitIndex) await this.saveCommitHint();
   }
 
-  /** Saves the commit index as a hint. Losing it is safe: the next start just waits for a leader to report the commit index. */
+  /** Losing the hint is safe: the next start just waits for a leader to report the commit index. */
   async saveCommitHint(): Promise<void> {
     this.#savedCommitIndex = this.#core.reportedCommitIndex;
     try {
@@ -44,10 +44,7 @@ export class LogMaintenance {
     }
   }
 
-  /**
-   * Warns if the log files were deleted or replaced. The node does not stop: it has the files open, and may hold the
-   * last copy of the state.
-   */
+  /** Only warns of deleted or replaced log files: this node has them open, and may hold the last copy of the state. */
   async checkFiles(): Promise<void> {
     const wasLogMissing = this.#isLogMissing;
     try {

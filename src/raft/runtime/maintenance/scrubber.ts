@@ -22,10 +22,7 @@ export interface ScrubberDeps {
   onFailure(reason: RaftError): void;
 }
 
-/**
- * Continuously rereads the log and the newest snapshot, so that corruption is found while the other nodes' copies are
- * still intact. Disks can lose data that is not read for years.
- */
+/** Keeps rereading the log and the newest snapshot, to find corruption while other nodes' copies are intact. */
 export class Scrubber {
   readonly #deps: ScrubberDeps;
   #isStopped = false;

@@ -20,10 +20,7 @@ export interface SnapshotTransferDeps {
 /** Reads snapshot chunks on the leader and writes them on the follower. The core decides which chunk is next. */
 export class SnapshotTransfer {
   readonly #deps: SnapshotTransferDeps;
-  /**
-   * The leader, term and index of the snapshot being received. If they change, the transfer restarts, because another
-   * leader's file may differ.
-   */
+  /** The sender, term and index of the incoming snapshot. A change restarts the transfer: the file may differ. */
   #transferKey = '';
   #receivedBytes = 0;
   #isWriting = false;
@@ -69,10 +66,7 @@ export class SnapshotTransfer {
     return { ...message, offset: this.#receivedBytes, data: NO_DATA };
   }
 
-  /**
-   * Writes a chunk, or completes the file if the chunk is empty. Returns the number of bytes received so far, or 0 to
-   * restart the transfer of a damaged file.
-   */
+  /** An empty chunk completes the file. Returns the bytes received so far, or 0 to restart after damage. */
   async #writeChunk({ lastIncludedIndex: index, offset, data }: InstallSnapshot): Promise<number> {
     const { core, snapshots, clusterId, logger, driver } = this.#deps;
     if (data.length > 0) {

@@ -28,10 +28,7 @@ export interface SnapshotterDeps {
   readonly clusterId: string;
   readonly clock: Clock;
   readonly logger: Logger;
-  /**
-   * The usual minimum of log bytes between two snapshots. A large state raises it (see
-   * `computeSnapshotIntervalBytes`), and low disk space lowers it.
-   */
+  /** The usual minimum of log bytes between two snapshots. A large state raises it, and low disk space lowers it. */
   readonly logBytesMin: number;
   readonly lastSnapshotBytes: number;
 }
@@ -71,7 +68,6 @@ export class Snapshotter {
     return freeSpace.bytes - nextSnapshotBytes - DISK_RESERVE_BYTES;
   }
 
-  /** The free space, as reported in the node's statistics. */
   get diskStats(): Omit<DiskStats, 'logBytes'> {
     const { bytes } = this.#deps.freeSpace;
     return { freeBytes: Number.isFinite(bytes) ? bytes : null, isAlmostFull: this.spareBytes < 0 };
@@ -105,7 +101,6 @@ export class Snapshotter {
     void this.#takeSnapshot(halfSpareBytes < intervalBytes);
   }
 
-  /** Takes a new snapshot to replace a damaged one. */
   replaceDamaged(): void {
     if (!this.#isSaving && !isSendingSnapshot(this.#deps.core)) void this.#takeSnapshot(false);
   }
@@ -124,8 +119,7 @@ export class Snapshotter {
       if (chunks === undefined) return;
       const snapshot = { clusterId, ...position };
       const { bytes, coveredThrough } = await snapshots.save(snapshot, chunks, {
-        // The number of snapshots to retain. It is a callback, because a transfer of the previous one may start
-        // during the save.
+        // How many snapshots to retain. A callback, because a transfer of the previous one may start during the save.
         kept: () => (isLowOnSpace && !isSendingSnapshot(core) ? 1 : RETAINED_SNAPSHOTS),
         pause: createPacer(clock),
       });

@@ -1,22 +1,20 @@
 import { sum } from '../../../lib/math.ts';
 import { LATENCY_BOUNDS_MS, type Latency, type RecentLatency } from '../../stats.ts';
 
-/** The time windows that the recent statistics and the per-second history cover. */
+/** The time window of the `recent` statistics. */
 export const RECENT_SECONDS = 5;
 export const HISTORY_SECONDS = 60;
 
-/** The cumulative count of each bucket, captured at the end of one second. */
 interface BucketTotals {
   readonly counts: Float64Array;
   /** The longest duration recorded in that second. */
   readonly maxMs: number;
 }
 
-/** A latency histogram. It also retains its totals for each second of the last minute, to compute recent percentiles. */
+/** A latency histogram. Retains its totals for each second of the last minute, to compute recent percentiles. */
 export class Histogram {
   /** One bucket for each of `LATENCY_BOUNDS_MS`, and one for longer durations. */
   readonly #counts = new Float64Array(LATENCY_BOUNDS_MS.length + 1);
-  /** The totals at the end of each recent second, oldest first. */
   readonly #totalsBySecond: BucketTotals[] = [];
   #sumMs = 0;
   #currentSecondMaxMs = 0;
@@ -47,7 +45,7 @@ export class Histogram {
     });
   }
 
-  /** Returns the 99th percentile of each recent second in milliseconds, or null for a second without samples. */
+  /** Returns the 99th percentile of each recent second in milliseconds; null for a second without samples. */
   listP99PerSecond(): readonly (number | null)[] {
     return this.#totalsBySecond.slice(1).map((totals, i) => summarizeInterval(this.#totalsBySecond[i], totals).p99Ms);
   }

@@ -1,17 +1,15 @@
 import type { Hello } from '../../ports.ts';
 import type { Restarts } from '../../stats.ts';
 
-/** Only restarts within this window are reported. */
-const RESTART_WINDOW_MS = 300_000;
+const REPORT_WINDOW_MS = 300_000;
 
-/** The maximum number of restarts retained for one peer. */
 const RESTARTS_MAX = 256;
 
 /** A restart of the peer: the gap between the last message of its old process and the first of its new one. */
 interface ObservedRestart {
   readonly heardAgainAtMs: number;
   readonly lastHeardAtMs: number;
-  /** The number of restarts. Above 1 if this node missed some: a process that exits immediately sends no `Hello`. */
+  /** Above 1 if this node missed some restarts: a process that exits immediately sends no message. */
   readonly count: number;
 }
 
@@ -41,7 +39,7 @@ export class PeerRestarts {
   }
 
   report(nowMs: number): Restarts {
-    const recent = this.#restarts.filter(({ lastHeardAtMs }) => nowMs - lastHeardAtMs <= RESTART_WINDOW_MS);
+    const recent = this.#restarts.filter(({ lastHeardAtMs }) => nowMs - lastHeardAtMs <= REPORT_WINDOW_MS);
     const [first, last] = [recent[0], recent.at(-1)];
     return {
       count: recent.reduce((sum, { count }) => sum + count, 0),

@@ -1,5 +1,4 @@
-// Turns the state of the Raft core into reports: the status for clients, the progress for peers, and log lines for
-// events.
+// Turns the state of the Raft core into the status for clients, the progress for peers, and log lines.
 
 import type { LeaderHint } from '../../../lib/errors.ts';
 import { findMembershipIndex, isDataConfirmed } from '../../core/abstention.ts';
@@ -47,7 +46,7 @@ export function buildServerStatus(server: {
     lastIndex: core.log.lastIndex,
     commitIndex: core.commitIndex,
     lastApplied: applier.lastApplied,
-    // A log index, despite its name: clients of the first release only pass the value back to open a session.
+    // A log index, despite its name. Clients of the first release only pass it back to open a session.
     logTimeMs: applier.lastApplied,
     isOutdated: outdatedBy !== undefined,
     // `outdatedBy` is the node that detected this node's data loss. It is reported only if it is a peer.
@@ -61,7 +60,6 @@ export function buildServerStatus(server: {
   };
 }
 
-/** Returns the leader's id and URL, if this server knows them. */
 export function getLeaderHint(core: CoreState): LeaderHint | undefined {
   if (core.leaderId === null) return undefined;
   const url = listAllMembers(core.configuration).find(({ id }) => id === core.leaderId)?.url ?? null;
@@ -76,13 +74,13 @@ function buildMemberStatus(core: CoreState, { id, url }: Member, incarnation: st
     isHeard: core.role === 'leader' ? hasRecentContact(core, id) : null,
     matchIndex: getMatchIndex(core, id),
     incarnation,
-    // Two constants that exist only because the first release reads them.
+    // Two constants that exist only because clients of the first release read them.
     dialect: 'extended',
     mayBeOriginal: false,
   };
 }
 
-/** Returns whether a member is a voter or a learner, or is gaining or losing its vote in a joint configuration. */
+/** In a joint configuration, a `joining` member is gaining its vote, and a `leaving` member is losing it. */
 function classifyMember({ voters, oldVoters, learners }: Configuration, id: NodeId): MemberPart {
   if (oldVoters === null) return containsId(learners, id) ? 'learner' : 'voter';
   if (containsId(voters, id)) return containsId(oldVoters, id) ? 'voter' : 'joining';
@@ -115,8 +113,8 @@ function getConfigurationPhase(core: CoreState): ConfigurationPhase {
 }
 
 /**
- * Builds the progress that the node reports to its peers; `Hello` documents the fields. Entries that the node has
- * lost (through `abstainThrough`) count as present, because it votes as if it had them.
+ * Builds the progress that the node reports to its peers. Entries that it has lost (up to index `abstainThrough`)
+ * count as present, because it votes as if it had them.
  */
 export function buildNodeProgress(core: CoreState, stateHashes: NodeProgress['stateHashes']): NodeProgress {
   const { durableTerm, durableIndex, abstainThrough, snapshot } = core;
@@ -133,12 +131,11 @@ export function buildNodeProgress(core: CoreState, stateHashes: NodeProgress['st
   };
 }
 
-/** Returns the members of the current configuration, and all members that this node must exchange messages with. */
+/** Returns the current members (`inForce`), and all nodes that this node exchanges messages with (`all`). */
 export function getKnownMembers(core: CoreState): KnownMembers {
   return { inForce: listAllMembers(core.configuration), all: listKnownMembers(core) };
 }
 
-/** Describes an event of the core as a log line. */
 export function describeCoreEvent(event: CoreEvent): string {
   switch (event.type) {
     case 'role':

@@ -4,7 +4,6 @@ import { INDEX_ZERO, type LogIndex, type NodeId } from '../../model/brands.ts';
 import type { Hello, StateHash } from '../../ports.ts';
 import type { StateDifference } from '../../stats.ts';
 
-/** The state is hashed after every entry whose index is a multiple of this. */
 const HASH_INTERVAL_ENTRIES = 1_024;
 
 const RETAINED_HASHES_MAX = 1_024;
@@ -21,7 +20,6 @@ export class StateHashes {
   readonly #logger: Logger;
   readonly #localHashes = new Map<LogIndex, number>();
   readonly #lastHellos = new Map<NodeId, Hello>();
-  /** The last index at which each peer's hash matched. */
   readonly #lastMatchingIndexes = new Map<NodeId, LogIndex>();
   readonly #differences = new Map<NodeId, StateDifference>();
   #recentHashes: readonly StateHash[] = [];
@@ -31,7 +29,6 @@ export class StateHashes {
     this.#logger = logger;
   }
 
-  /** The most recent hashes, to send to the peers. */
   get recentHashes(): readonly StateHash[] {
     return this.#recentHashes;
   }
@@ -40,7 +37,6 @@ export class StateHashes {
     return [...this.#differences.values()];
   }
 
-  /** Hashes the state if `index`, which was just applied, is a multiple of `HASH_INTERVAL_ENTRIES`. */
   onEntryApplied(index: LogIndex): void {
     if (index % HASH_INTERVAL_ENTRIES !== 0) return;
     const hash = this.#machine.hash();
@@ -54,8 +50,8 @@ export class StateHashes {
   }
 
   /**
-   * Compares the hashes in a peer's `Hello` header with this node's. The first difference is retained until a later
-   * hash matches or the peer restarts (its `run` id changes).
+   * Compares the hashes in a peer's message header (`Hello`) with this node's. The first difference is retained until
+   * a later hash matches or the peer restarts (its `run` id changes).
    */
   compare(hello: Hello): void {
     const { id, run, stateHashes } = hello;
@@ -75,7 +71,6 @@ export class StateHashes {
     else if (firstMismatch !== undefined && !this.#differences.has(id)) this.#reportDifference(id, firstMismatch[0]);
   }
 
-  /** Records and logs that a peer's state has diverged between the last matching hash and `firstMismatchIndex`. */
   #reportDifference(peerId: NodeId, firstMismatchIndex: LogIndex): void {
     const lastMatchIndex = this.#lastMatchingIndexes.get(peerId) ?? INDEX_ZERO;
     this.#differences.set(peerId, { id: peerId, after: lastMatchIndex, through: firstMismatchIndex });

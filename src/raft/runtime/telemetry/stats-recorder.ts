@@ -16,18 +16,14 @@ import type {
 import { HISTORY_SECONDS, Histogram, RECENT_SECONDS } from './histogram.ts';
 import { PeerRestarts } from './peer-restarts.ts';
 
-/**
- * How many samples of the last log index are retained, one for each second with writes. They give the age of the
- * entries that a lagging peer lacks.
- */
-const LOG_SAMPLES_MAX = 3_600;
+/** The last log index is sampled once a second, to estimate the age of the entries that a peer lacks. */
+const INDEX_SAMPLES_MAX = 3_600;
 
-/** The maximum number of pending requests whose round trip is measured. */
 const TIMED_REQUESTS_MAX = 1_024;
 
 /**
- * Writing the hard state takes three fsyncs, so a third of its duration is recorded as the disk latency. Such writes
- * are not skipped, because they are the only samples on a node without a leader.
+ * A hard state write takes three fsyncs, so a third of its duration counts as the disk latency. Such writes are the
+ * only samples on a node without a leader.
  */
 const HARD_STATE_SYNCS = 3;
 
@@ -46,19 +42,13 @@ interface PeerContact {
 
 const EVENTS_MAX = 300;
 
-/**
- * A disk write or a process pause that takes this long is recorded as an event, at most once per
- * `SLOW_EVENT_INTERVAL_MS` for each kind.
- */
+/** A disk write or a process pause that takes this long is recorded as an event. */
 const SLOW_EVENT_MS = 500;
 const SLOW_EVENT_INTERVAL_MS = 10_000;
 
 type WithoutTimestamp<E> = E extends unknown ? Omit<E, 'atMs'> : never;
 
-/**
- * Collects the statistics of one node, which the other parts of the server report to it. It has no timer of its own,
- * and its memory is bounded.
- */
+/** Collects the statistics of one node. It has no timer of its own, and its memory is bounded. */
 export class StatsRecorder {
   readonly #clock: Clock;
   readonly #readUsage: () => ProcessUsage | null;
@@ -71,16 +61,13 @@ export class StatsRecorder {
     loopDelay: new Histogram(),
   };
   readonly #totals = { commands: 0, refused: 0, applied: 0, appliedBytes: 0, elections: 0, leaderChanges: 0 };
-  /** The totals of all log writes since the process started. */
   readonly #writeTotals = { count: 0, entries: 0, bytes: 0 };
   readonly #contacts = new Map<NodeId, PeerContact>();
   readonly #peerRestarts = new Map<NodeId, PeerRestarts>();
-  /** The send time of each request that awaits its response, by request id. */
+  /** By request id. */
   readonly #requestSendTimes = new Map<number, number>();
-  /** The counters at the end of each recent second, oldest first. */
   readonly #totalsBySecond: CounterSample[] = [];
-  /** The last index of the log, for each second in which it changed. */
-  readonly #logSamples: { readonly atMs: number; readonly lastIndex: LogIndex }[] = [];
+  readonly #lastIndexSamples: { readonly atMs: number; readonly lastIndex: LogIndex }[] = [];
   #secondStartedAtMs: number;
   #leaderSinceMs: number | null = null;
   #writingSinceMs: number | null = null;
@@ -94,18 +81,18 @@ export class StatsRecorder {
     this.#events = new EventHistory(clock);
   }
 
-  /** Records a tick of the driver that fired `lateMs` late, and closes the current second if it is over. */
+  /** Records a timer tick that fired `lateMs` late, and takes the per-second samples if a second has passed. */
   recordTick(lateMs: number, lastIndex: LogIndex): void {
     this.#latencies.loopDelay.record(Math.max(0, lateMs));
     this.#events.recordIfSlow('process', lateMs);
     const elapsedSeconds = Math.floor((this.#clock.nowMs() - this.#secondStartedAtMs) / SECOND_MS);
     if (elapsedSeconds === 0) return;
     this.#secondStartedAtMs += elapsedSeconds * SECOND_MS;
-    // Close every elapsed second: there are several if the process was paused.
+    // Several seconds have passed if the process was paused.
     for (let i = Math.min(elapsedSeconds, HISTORY_SECONDS + 1); i > 0; i--) this.#finishSecond();
-    if (this.#logSamples.at(-1)?.lastIndex === lastIndex) return;
-    this.#logSamples.push({ atMs: this.#clock.nowMs(), lastIndex });
-    if (this.#logSamples.length > LOG_SAMPLES_MAX) this.#logSamples.shift();
+    if (this.#lastIndexSamples.at(-1)?.lastIndex === lastIndex) return;
+    this.#lastIndexSamples.push({ atMs: this.#clock.nowMs(), lastIndex });
+    if (this.#lastIndexSamples.length > INDEX_SAMPLES_MAX) this.#lastIndexSamples.shift();
   }
 
   /** The time since the last disk write finished; 0 while a write is in progress. */
@@ -130,18 +117,16 @@ export class StatsRecorder {
     this.#events.recordIfSlow('disk', tookMs);
   }
 
-  /** Records that a client's command was committed `tookMs` after it was received. */
   recordCommitLatency(tookMs: number): void {
     this.#latencies.commit.record(tookMs);
   }
 
-  /** Records that a client's command was applied `tookMs` after it was committed, and counts the command. */
+  /** Records the time from commit to apply, and counts the command. */
   recordApplyLatency(tookMs: number): void {
     this.#latencies.apply.record(tookMs);
     this.#totals.commands++;
   }
 
-  /** Records that a request was rejected because too many were waiting. */
   recordOverloadRejection(): void {
     this.#totals.refused++;
   }
@@ -173,7 +158,7 @@ export class StatsRecorder {
     contact.roundTrips.record(nowMs - sentAtMs);
   }
 
-  /** Records the `Hello` header that a peer sends with each message, to count the peer's restarts. */
+  /** Counts a peer's restarts from the header of its messages (`Hello`). */
   recordHello(hello: Hello): void {
     const restarts = this.#peerRestarts.get(hello.id);
     const nowMs = this.#clock.nowMs();
@@ -267,15 +252,12 @@ export class StatsRecorder {
     });
   }
 
-  /**
-   * Returns the approximate age of the first entry that a peer lacks: 0 if that entry is less than a second old or
-   * the peer lacks none, and null if the age is unknown.
-   */
+  /** Estimates the age of the first entry that a peer lacks: 0 if none or under a second old; null if unknown. */
   #computeLagMs(matchIndex: LogIndex | undefined, lastIndex: LogIndex): number | null {
     // A new leader does not know yet which entries its peers have.
     if (matchIndex === undefined || matchIndex === 0) return null;
     const firstSampleAfterMatch =
-      matchIndex === lastIndex ? undefined : this.#logSamples.find((sample) => sample.lastIndex > matchIndex);
+      matchIndex === lastIndex ? undefined : this.#lastIndexSamples.find((sample) => sample.lastIndex > matchIndex);
     return firstSampleAfterMatch === undefined ? 0 : this.#clock.nowMs() - firstSampleAfterMatch.atMs;
   }
 
@@ -285,7 +267,7 @@ export class StatsRecorder {
     return { count: count - baseline.count, entries: entries - baseline.entries, bytes: bytes - baseline.bytes };
   }
 
-  /** Returns the totals at the start of the recent window (`RECENT_SECONDS`), or the oldest ones if it is not full yet. */
+  /** Returns the totals of `RECENT_SECONDS` ago, or the oldest ones if the process is younger. */
   #getRecentBaseline(): CounterSample | undefined {
     return this.#totalsBySecond.slice(-RECENT_SECONDS - 1)[0];
   }
@@ -307,7 +289,6 @@ function getReceivedSnapshotBytes(progress: PeerProgress | undefined): number | 
   return snapshot === null || (progress?.matchIndex ?? 0) >= snapshot.index ? null : snapshot.receivedBytes;
 }
 
-/** The most recent events of a node, for display. */
 class EventHistory {
   readonly #clock: Clock;
   readonly #events: ServiceEvent[] = [];
@@ -318,7 +299,6 @@ class EventHistory {
     this.#add({ type: 'started' });
   }
 
-  /** Returns the events, oldest first. */
   list(): readonly ServiceEvent[] {
     return [...this.#events];
   }

@@ -2,10 +2,9 @@ import { areBytesEqual } from '../../../lib/bytes.ts';
 import { getSimCommandLevel, NEXT_RELEASE } from '../faults/releases.ts';
 import type { AppliedCommand } from '../node.ts';
 
-/** How many bytes of each state machine snapshot a report shows on either side of the first difference. */
+/** How much of each state a report shows on either side of the first difference. */
 const CONTEXT_BYTES = 40;
 
-/** The name of a violated property, and a description of the violation. */
 export interface PropertyViolation {
   readonly property: string;
   readonly detail: string;
@@ -19,7 +18,6 @@ export interface PropertyViolation {
  */
 export class AppliedCheck {
   readonly #firstAppliedByIndex = new Map<number, AppliedCommand>();
-  /** The first and last index applied at each feature level. */
   readonly #indexRangesByLevel = new Map<number, { readonly first: number; readonly last: number }>();
 
   /** For each index, the record of the first node that applied it. */
@@ -39,7 +37,7 @@ export class AppliedCheck {
     return detail === undefined ? undefined : { property: 'upgrades', detail };
   }
 
-  /** Returns a description of a violated upgrade rule, if any. `NEXT_RELEASE` is the highest feature level. */
+  /** Describes a violated upgrade rule, if any. `NEXT_RELEASE` is the highest feature level. */
   #checkLevel({ index, command, level, response }: AppliedCommand): string | undefined {
     if (level < NEXT_RELEASE && getSimCommandLevel(command) > level && escapeBytes(response).startsWith('{"ok":true'))
       return `${escapeBytes(command)} has an effect at index ${index}, where the level is ${level}`;

@@ -13,18 +13,14 @@ export interface LogPosition {
   readonly term: number;
 }
 
-/**
- * A model of what a node's store has reported as durable. This file avoids the Raft core's logic, so that it can
- * expose the core's bugs.
- */
+/** A model of what a node has made durable. It avoids the logic of the Raft core, to expose bugs in that logic. */
 export class DurableState {
   hardState: HardState;
   lastIndex: number;
-  /** The cluster configurations, in log order. */
+  /** In log order. */
   configurations: readonly LoggedConfiguration[];
   /** The batch that is being written and is not yet durable. */
   pendingWrite: PersistBatch | undefined;
-  /** The node's term when its process started. */
   readonly startTerm: number;
   #termRuns: TermRun[];
 
@@ -52,7 +48,7 @@ export class DurableState {
     return { index, term: this.#termRuns.findLast(({ firstIndex }) => firstIndex <= index)?.term ?? 0 };
   }
 
-  /** Whether the log contains this entry. Entries that a snapshot has replaced, whose term reads as 0, count as present. */
+  /** Whether the log contains this entry. Entries that a snapshot has replaced (term 0 here) count as present. */
   hasEntry({ index, term }: LogPosition): boolean {
     return index <= this.lastIndex && [0, term].includes(this.getPosition(index).term);
   }
@@ -92,10 +88,7 @@ export function isLogBehind(position: LogPosition, other: LogPosition): boolean 
   return (position.term - other.term || position.index - other.index) < 0;
 }
 
-/**
- * Whether the nodes that `isCounted` selects are a majority of the voters and, during joint consensus, also of the
- * old voters (§6).
- */
+/** Whether the selected nodes are a majority of the voters and, in joint consensus, of the old voters (§6). */
 export function hasJointMajority({ voters, oldVoters }: Configuration, isCounted: (id: NodeId) => boolean): boolean {
   return [voters, oldVoters ?? voters].every(
     (group) => 2 * group.filter(({ id }) => isCounted(id)).length > group.length,

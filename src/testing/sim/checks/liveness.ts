@@ -8,17 +8,13 @@ import type { SimCluster } from '../cluster.ts';
 import { getNodeStatus, type SimNode } from '../node.ts';
 import { type DurableState, hasJointMajority, isLogBehind } from './durable-state.ts';
 
-/** The state that the liveness checks read: the cluster, its intended members, and what each node has on disk. */
 export interface LivenessContext {
   readonly cluster: SimCluster;
   readonly operator: SimOperator;
   getDurableState(node: SimNode): DurableState | undefined;
 }
 
-/**
- * Chooses a random minimal set of nodes that must be able to serve: a majority of every configuration that any node
- * may be using.
- */
+/** Chooses a random minimal set of nodes that is a majority of every configuration that any node may be using. */
 export function chooseMinimalMajority({ operator, getDurableState }: LivenessContext, prng: Prng): readonly SimNode[] {
   const { activeNodes, members, targetMemberships, damagedNode } = operator;
   const configurations = [

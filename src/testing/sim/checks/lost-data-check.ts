@@ -44,8 +44,7 @@ export class LostDataCheck implements Tap {
   onDataLossReported(reporterId: NodeId, finding: Finding): void {
     const { hasLostData, isInitialMember, dataLosses } = this.#node;
     if (this.knowsOfDataLoss || !hasLostData) return;
-    // A report of a replaced disk counts only if a member sent it: a non-member may be left over from a deleted
-    // cluster.
+    // A report of a replaced disk counts only from a member: a non-member may be left from a deleted cluster.
     const { configuration } = this.#nodeCheck.durable?.latestConfiguration ?? {};
     const isMember = configuration !== undefined && listAllMembers(configuration).some(({ id }) => id === reporterId);
     if (finding === 'outdated' || (finding === 'replaced' && isInitialMember && isMember))
@@ -62,7 +61,7 @@ export class LostDataCheck implements Tap {
     };
   }
 
-  /** Checks the node's status. Called periodically while the node is running and not paused. */
+  /** Call it periodically while the node is running and not paused. */
   checkStatus({ role, isOutdated }: ServiceStatus): void {
     if (isOutdated && !this.#node.hasLostData) this.#fail('counts as outdated, but has lost no data');
     if (this.#knewOfLossAtLastPoll && role !== 'follower')

@@ -15,24 +15,20 @@ import type { PersistBatch, Tap } from '../taps.ts';
 import { DurableState, isLogBehind, type LogPosition } from './durable-state.ts';
 import type { ReportViolation, TermCheck } from './term-check.ts';
 
-/**
- * Checks that what a node tells its peers matches what is on its disk. This catches a violation immediately, whereas
- * clients would see it only if several other things went wrong at the same time.
- */
+/** Checks that what a node tells its peers matches its disk. Clients would notice only after further faults. */
 export class NodeCheck implements Tap {
   readonly #node: SimNode;
   readonly #termCheck: TermCheck;
   readonly #fail: ReportViolation;
   /** What the node has on disk. Undefined before its first start. */
   durable: DurableState | undefined;
-  /** The number of requests that the node has received from leaders. */
   leaderRequestCount = 0;
   #dataLossCountAtStart = 0;
   /** Where the node's log ended before it truncated durable entries at startup. */
   #lastPositionBeforeTruncation: LogPosition | undefined;
   /** The last entry that the node acknowledged, and the term of the leader that received the acknowledgement. */
   #lastAcknowledged: { readonly leaderTerm: number; readonly entry: LogPosition } | undefined;
-  /** The highest term in any response that the node has received, so far and at the previous `checkStatus`. */
+  /** The highest term in any response that the node has received. */
   #highestResponseTerm = { current: 0, atLastCheck: 0 };
 
   constructor(node: SimNode, termCheck: TermCheck, fail: ReportViolation) {
@@ -124,7 +120,7 @@ export class NodeCheck implements Tap {
     this.#highestResponseTerm.current = Math.max(this.#highestResponseTerm.current, term);
   }
 
-  /** Checks the node's status. Called periodically while the node is running and not paused. */
+  /** Call it periodically while the node is running and not paused. */
   checkStatus({ term, role, isOutdated, configuration }: ServiceStatus): void {
     const { current: highestTerm, atLastCheck: highestTermAtLastCheck } = this.#highestResponseTerm;
     this.#highestResponseTerm.atLastCheck = highestTerm;
@@ -176,10 +172,7 @@ export class NodeCheck implements Tap {
     this.#termCheck.onAcknowledged(this.#node.id, term, entry.index);
   }
 
-  /**
-   * Whether the last acknowledged entry is still on disk, or the term has advanced: only a later leader may remove
-   * that entry.
-   */
+  /** Whether the last acknowledged entry is still on disk, or the term has advanced: a later leader may remove it. */
   #honorsLastAcknowledgement(): boolean {
     const acknowledged = this.#lastAcknowledged;
     return (
@@ -189,7 +182,7 @@ export class NodeCheck implements Tap {
     );
   }
 
-  /** Whether the hard state on disk has `term` and a vote for `candidate` (any vote, or none, if it is null), or a later term. */
+  /** Whether the disk has a later term, or has `term` with a vote for `candidate`. Null checks only the term. */
   #isVoteDurable(term: number, candidate: NodeId | null): boolean {
     const { currentTerm, votedFor } = this.#requiredDurable.hardState;
     return currentTerm > term || (currentTerm === term && (candidate === null || votedFor === candidate));

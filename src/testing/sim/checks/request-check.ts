@@ -3,17 +3,11 @@ import type { CommandResult } from '../../../raft/service.ts';
 import type { AppliedCommand } from '../node.ts';
 import type { ReportViolation } from './term-check.ts';
 
-/**
- * Checks that the responses to clients match what the nodes apply. Unlike the linearizability check, it also covers
- * writes that no client reads.
- */
+/** Checks that responses to clients match what the nodes apply, even for writes that no client reads. */
 export class RequestCheck {
   readonly #fail: ReportViolation;
   readonly #appliedByIndex = new Map<number, AppliedCommand>();
-  /**
-   * The status of each unique command, keyed by its text: `sent`, `not-done` if the client was told that it had no
-   * effect, or the index at which it was applied.
-   */
+  /** By command text: the index at which it was applied, `sent`, or `not-done` if the client got a rejection. */
   readonly #statusByCommand = new Map<string, number | 'sent' | 'not-done'>();
 
   constructor(fail: ReportViolation) {
@@ -25,7 +19,7 @@ export class RequestCheck {
     this.#statusByCommand.set(decodeUtf8(command), 'sent');
   }
 
-  /** Records an applied command. Call it once for each index. */
+  /** Call it once for each index. */
   onApplied(applied: AppliedCommand): void {
     const { index, command } = applied;
     const text = decodeUtf8(command);

@@ -94,10 +94,7 @@ export class SafetyChecks {
     };
   }
 
-  /**
-   * Checks the status of all nodes. Call it periodically. `stableMembers` are the members that are neither joining
-   * nor leaving.
-   */
+  /** Call it periodically. `stableMembers` are the members that are neither joining nor leaving. */
   checkNodes(nodes: readonly SimNode[], stableMembers: readonly SimNode[]): void {
     for (const node of nodes) {
       const { failure, id } = node;
@@ -107,7 +104,8 @@ export class SafetyChecks {
       if (status === undefined) continue;
       this.getNodeCheck(node).checkStatus(status);
       this.getLostDataCheck(node).checkStatus(status);
-      // The cluster's feature level may rise only when every stable member's release supports the new level.
+      // The feature level (the version of the rules for applying entries) may rise only if all stable members support
+      // it.
       const { level = 0 } = status;
       const tooOldNode =
         level > this.#highestLevel

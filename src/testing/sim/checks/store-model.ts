@@ -11,18 +11,14 @@ export interface ModelChange {
   readonly value: string | null;
 }
 
-/**
- * A minimal reference implementation of the key-value store. It catches bugs that all nodes share, which comparing
- * the nodes with each other cannot.
- */
+/** A minimal reference implementation of the key-value store, to catch bugs that all nodes share. */
 export class StoreModel {
   /** All changes to keys, in log order. Watches must report exactly these. */
   readonly changes: ModelChange[] = [];
   readonly #fail: ReportViolation;
   readonly #items = new Map<string, { readonly value: string; readonly lease: number | undefined }>();
-  /** For each lease id, the time before which the lease must not expire. */
+  /** By lease id: the lease must not expire earlier. */
   readonly #leaseValidUntilMs = new Map<number, number>();
-  /** For each id of an expired lease, the time when it expired. */
   readonly #leaseExpiredAtMs = new Map<number, number>();
   /** The leases that are queued for the workload's single lock. The first one holds the lock. */
   #lockQueue: number[] = [];
@@ -35,7 +31,7 @@ export class StoreModel {
   /** Applies a command to the model and checks the node's response. Call it once for each index, in order. */
   apply({ index, command: bytes, response, level }: AppliedCommand, nowMs: number): void {
     const result = JSON.parse(decodeUtf8(response));
-    // A command has no effect until the cluster's feature level supports it.
+    // A command has no effect until the cluster has been upgraded to a feature level that supports it.
     if (level < getSimCommandLevel(bytes)) return;
     if (result.error?.code === 'bad-command')
       return this.#fail('store', `at index ${index}, ${decodeUtf8(bytes)} is refused`);
@@ -57,7 +53,7 @@ export class StoreModel {
       this.#fail('locks', `lease ${lease} expires early`);
   }
 
-  /** Executes a command on the model, and returns whether it took effect. */
+  /** Returns whether the command took effect. */
   #execute(index: number, command: KvCommand, nowMs: number): boolean {
     // A command with a TTL creates a lease, whose id is the command's log index.
     if ('ttlMs' in command && command.ttlMs !== undefined) this.#leaseValidUntilMs.set(index, nowMs + command.ttlMs);

@@ -4,7 +4,6 @@ import type { NodeId } from '../../../raft/model/brands.ts';
 import type { Entry } from '../../../raft/model/entry.ts';
 import { collectLoggedConfigurations, type DurableState, hasJointMajority } from './durable-state.ts';
 
-/** Reports a violated safety property, with a description of the violation. */
 export type ReportViolation = (property: string, detail: string) => void;
 
 interface TermRecord {
@@ -40,10 +39,7 @@ export class TermCheck {
     votes.set(voter, candidate);
   }
 
-  /**
-   * Forgets the votes that a node cast for itself, because its candidacy is lost with its data. No other node counts
-   * those votes, so the node may vote again in the same term when it returns with a new disk.
-   */
+  /** Forgets a node's votes for itself. No other node counts them, so it may vote again in those terms. */
   onDataLoss(id: NodeId): void {
     for (const { votes } of this.#terms.values()) if (votes.get(id) === id) votes.delete(id);
   }
@@ -53,7 +49,7 @@ export class TermCheck {
     matchIndexes.set(follower, Math.max(index, matchIndexes.get(follower) ?? 0));
   }
 
-  /** Records that a node writes or sends entries. The first node seen with an entry of a term is the leader of that term. */
+  /** Records that a node writes or sends entries. The first node seen with an entry of a term is its leader. */
   onEntries(id: NodeId, durable: DurableState, entries: readonly Entry[]): void {
     const term = entries.at(-1)?.term;
     if (term === undefined) return;
@@ -113,10 +109,7 @@ export class TermCheck {
         this.#fail('Leader Completeness', `node${id} leads term ${term} without the committed entry ${index}`);
   }
 
-  /**
-   * Whether the nodes that `isCounted` selects are a quorum. The leader may have used the configuration in effect at
-   * `index`, or any later one.
-   */
+  /** Whether the selected nodes are a quorum of the configuration in effect at `index`, or of any later one. */
   #isQuorum({ configurations }: TermRecord, index: number, isCounted: (id: NodeId) => boolean): boolean {
     const oldestConfigurationIndex = Math.max(
       ...[...configurations.keys()].filter((configurationIndex) => configurationIndex <= index),

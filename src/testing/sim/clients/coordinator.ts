@@ -8,13 +8,9 @@ import type { SimCluster } from '../cluster.ts';
 import type { SimNode } from '../node.ts';
 import { sendToNode } from '../world/client-requests.ts';
 
-/** The request timeout, in simulated time. */
 const TIMEOUT_MS = 1_000;
 
-/**
- * Runs the production client's lease and lock code against a simulated cluster. Each request is sent once, to the
- * node that `chooseNode` returns.
- */
+/** Runs the production client's lease and lock code against a simulated cluster, without retries. */
 export class SimCoordinator extends Coordinator {
   readonly #cluster: SimCluster;
   readonly #chooseNode: () => SimNode | undefined;

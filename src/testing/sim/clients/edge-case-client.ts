@@ -17,10 +17,7 @@ export interface EdgeCaseClientOptions extends Omit<SimClientOptions, 'history'>
   readonly onUnexpectedError: (error: unknown) => void;
 }
 
-/**
- * A simulated client for the cases that the regular clients never produce, because they wait for each response and
- * renew their leases on time.
- */
+/** A simulated client that, unlike the regular ones, does not wait for responses and renews leases late. */
 export class EdgeCaseClient {
   readonly #options: EdgeCaseClientOptions;
   #commandCount = 0;
@@ -57,10 +54,7 @@ export class EdgeCaseClient {
     this.#sendWithoutWaiting(node, command);
   }
 
-  /**
-   * Creates a lease and renews it just as it expires. The renewal may fail, but if it succeeds, the lease must last
-   * for another TTL.
-   */
+  /** Creates a lease and renews it just as it expires. If that succeeds, the lease must last for another TTL. */
   renewLeaseLate(node: SimNode): void {
     this.#createAndRenewLease(node).catch(classifyFailure).catch(this.#options.onUnexpectedError);
   }

@@ -30,10 +30,7 @@ const NEVER_ABORTED = new AbortController().signal;
 
 const routesByServer = new WeakMap<Server, readonly AnyRoute[]>();
 
-/**
- * Creates the `Forwarder` that passes client requests to the leader. It runs the production forwarding code and routes;
- * only the HTTP encoding is skipped.
- */
+/** Forwards client requests to the leader with the production code; only the HTTP encoding is skipped. */
 export function createSimForwarder(options: SimForwardOptions): Forwarder {
   return new HttpForwarder({
     ...options,

@@ -7,10 +7,6 @@ import type { SimCluster } from '../cluster.ts';
 import { NEXT_RELEASE } from '../faults/releases.ts';
 import { formatIncarnation, getNodeStatus, type SimNode } from '../node.ts';
 
-/**
- * The operator's delays, in simulated milliseconds: before it restarts a stopped node, before it replaces a node that
- * lost data, and before it repeats a membership change that got no response.
- */
 const RESTART_DELAY_MS = 500;
 const REPLACE_DELAY_MS = 3_000;
 const CHANGE_RETRY_DELAY_MS = 2_000;
@@ -47,10 +43,7 @@ export class SimOperator {
   #joiningNodes: SimNode[] = [];
   readonly #stoppedSinceMs = new Map<SimNode, number>();
   #nextRequestAtMs = 0;
-  /**
-   * The log index of `members`. It is needed because a deposed leader may still have an earlier configuration that
-   * looks like the target.
-   */
+  /** The log index of `members`. A deposed leader may have an earlier configuration that looks like the target. */
   #configurationIndex = 0;
 
   constructor(cluster: SimCluster, log: (text: string) => void) {
@@ -59,10 +52,7 @@ export class SimOperator {
     this.members = { voters: cluster.nodes.filter(({ isInitialMember }) => isInitialMember), learners: [] };
   }
 
-  /**
-   * The members and the nodes that are about to join. Removed nodes are excluded, although they run until they notice
-   * their removal.
-   */
+  /** The members and the nodes that are about to join, but not removed nodes that are still running. */
   get activeNodes(): readonly SimNode[] {
     return [...listSimMembers(this.members), ...this.#joiningNodes];
   }
@@ -148,7 +138,7 @@ export class SimOperator {
     for (const node of nodes) if (node.release < level) this.#upgrade(node);
   }
 
-  /** Starts a new member with an empty disk, or upgrades an existing one that is too old for the cluster's feature level. */
+  /** Starts a new member with an empty disk, or upgrades an existing one that is too old for the cluster. */
   #prepareMember(node: SimNode, { level = 0 }: ServiceStatus): void {
     if (!this.activeNodes.includes(node)) {
       this.#joiningNodes.push(node);
@@ -179,11 +169,10 @@ function listSimMembers({ voters, learners }: SimMembers): readonly SimNode[] {
 }
 
 function hasReachedMembership({ members, configuration }: ServiceStatus, target: SimMembers): boolean {
-  const hasTargetSuffrage = ({ id, part }: (typeof members)[number]) =>
+  // `part` is the member's role: voter or learner.
+  const hasTargetRole = ({ id, part }: (typeof members)[number]) =>
     (part === 'learner' ? target.learners : target.voters).some((node) => node.id === id);
   return (
-    configuration.phase === 'stable' &&
-    members.length === listSimMembers(target).length &&
-    members.every(hasTargetSuffrage)
+    configuration.phase === 'stable' && members.length === listSimMembers(target).length && members.every(hasTargetRole)
   );
 }

@@ -12,7 +12,6 @@ import type { SimNode } from '../node.ts';
 import type { ClientLoad } from '../run-config.ts';
 import { classifyFailure, createNodeChooser, sendToNode } from '../world/client-requests.ts';
 
-/** The maximum number of times that a client with a session sends one command. */
 const ATTEMPTS_MAX = 10;
 
 export interface SimClientOptions {
@@ -27,7 +26,7 @@ export interface SimClientOptions {
 
 interface SentCommand {
   readonly command: Uint8Array;
-  /** The command's position in the client's session; undefined without a session. */
+  /** The session id and sequence number; undefined without a session. */
   readonly place: SessionPlace | undefined;
 }
 
@@ -62,7 +61,6 @@ export class SimClient {
     }
   }
 
-  /** Reads every key, retrying each read until it succeeds. */
   async readAllKeys(): Promise<void> {
     for (let key = 0; key < this.#options.load.keyCount; key++)
       while (!(await this.#read(`key/${key}`))) await this.#sleepUpTo(100);
@@ -92,7 +90,7 @@ export class SimClient {
     );
   }
 
-  /** Reads a key and records the result in the history. Returns whether the read succeeded. */
+  /** Returns whether the read succeeded. */
   async #read(key: string): Promise<boolean> {
     const recordOutcome = this.#options.history.recordCall(this.#clientNumber, key, { type: 'get' });
     const checkRead = this.#options.checks.beginRead();
@@ -148,8 +146,7 @@ export class SimClient {
       const result = await server.command(command, { place });
       this.#options.checks.requests.onResponse(command, result);
       // Until the upgrade is finished, a node of the next release must reject `set` before it reaches the log.
-      // Sessions are exempt: the response may be the cached one of an earlier attempt, which the old release
-      // accepted.
+      // Sessions are exempt: the response may be cached from an attempt that the old release accepted.
       const isRejectedOnApply =
         this.#options.command === undefined &&
         place === undefined &&
@@ -189,7 +186,7 @@ export class SimClient {
     if (sendResult === 'not-done') for (const command of pending) checks.requests.onRejected(command);
   }
 
-  /** Returns the next position in the session. Odd-numbered clients have no session. */
+  /** Returns the session id and the next sequence number. Odd-numbered clients have no session. */
   #takeSessionPlace(acknowledgedBelow = this.#sequence + 1): SessionPlace | undefined {
     if (this.#clientNumber % 2 === 1) return undefined;
     return {
@@ -200,7 +197,7 @@ export class SimClient {
     };
   }
 
-  /** Encodes a command and, unless it is a `delete`, registers it with the exactly-once check. Its value makes it unique. */
+  /** Registers the command with the exactly-once check, except a `delete`, which has no value to make it unique. */
   #encodeAndTrack(fields: { readonly op: string; readonly [name: string]: unknown }): Uint8Array {
     const command = encodeUtf8(JSON.stringify(fields));
     if (fields.op !== 'delete') this.#options.checks.requests.trackUnique(command);
@@ -224,7 +221,7 @@ export class SimClient {
   }
 }
 
-/** Converts a send result to an outcome for the history. Returns undefined if the command definitely had no effect. */
+/** Returns undefined if the command definitely had no effect. */
 function toOutcome(sendResult: SendResult): Outcome | undefined {
   if (typeof sendResult === 'string') return sendResult === 'unknown' ? { type: 'unknown' } : undefined;
   const { ok, swapped } = JSON.parse(decodeUtf8(sendResult.response));

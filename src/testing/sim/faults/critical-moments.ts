@@ -2,10 +2,7 @@ import { collectLoggedConfigurations } from '../checks/durable-state.ts';
 import type { SimNode } from '../node.ts';
 import type { PersistBatch, Tap } from '../taps.ts';
 
-/**
- * The points in a node's work at which a fault does the most harm, with their descriptions. Each lasts only
- * milliseconds, so a randomly timed fault almost never hits one.
- */
+/** Points in a node's work at which a fault does the most harm. They are too brief to be hit at random. */
 export const CRITICAL_MOMENTS = {
   heartbeat: 'while it leads',
   vote: 'between a vote and its disk',
@@ -29,7 +26,7 @@ export type CriticalMoment = keyof typeof CRITICAL_MOMENTS;
 export class MomentDetector {
   readonly #waitingActions = new Map<CriticalMoment, ((node: SimNode) => void)[]>();
 
-  /** Calls `action` once, with the next node that reaches `moment`. The call interrupts the node's work synchronously. */
+  /** Calls `action` once, synchronously, with the next node that reaches `moment`. */
   onNext(moment: CriticalMoment, action: (node: SimNode) => void): void {
     this.#waitingActions.set(moment, [...(this.#waitingActions.get(moment) ?? []), action]);
   }

@@ -7,16 +7,13 @@ import { getNodeStatus, type SimNode } from '../node.ts';
 import type { DiskFiles } from '../world/data-directories.ts';
 import type { FaultDefinition, FaultInjector } from './fault-injector.ts';
 
-/**
- * The maximum age of a restored disk copy, in simulated time: long enough for peers to remember what the node wrote
- * after the copy.
- */
+/** The maximum age of a restored disk copy: long enough for peers to remember what the node wrote after it. */
 const COPY_AGE_MS = 3_000;
 
 /** The size of the region at the end of a log in which corruption can be mistaken for a torn write. */
 const TAIL_BYTES = 1_500;
 
-/** Whether a fault may destroy this node's data now. A majority must keep all data, so only one node at a time may lose any. */
+/** Whether a fault may destroy this node's data now. Only one node at a time may lose any. */
 export function mayLoseData({ operator }: FaultInjector, node: SimNode): boolean {
   const { isIdle, members, activeNodes } = operator;
   return isIdle && members.voters.length >= 3 && activeNodes.includes(node) && getNodeStatus(node) !== undefined;
@@ -115,8 +112,7 @@ function restoreOldCopyAfter(
   injector.after(delayMs, () => {
     const others = injector.operator.activeNodes.filter((each) => each !== node);
     const witnesses = others.filter((each) => readRememberedCommitIndex(each, node) > lastIndex);
-    // A node that acts as release 0.2.0 can still vote with unaware peers after it was told of its rollback, so all
-    // peers must be witnesses.
+    // A node that imitates release 0.2.0 keeps voting after it is told of its rollback, so all peers must know of it.
     const witnessesNeeded = node.hasOldDataLossRules ? others.length : 1;
     if (witnesses.length < witnessesNeeded || !mayLoseData(injector, node) || node.diskWipeCount !== diskWipeCount)
       return;
@@ -128,7 +124,7 @@ function restoreOldCopyAfter(
   });
 }
 
-/** Restarts a node with one bit flipped, `before` bytes before the last non-zero byte of its log. */
+/** Restarts a node with one bit flipped. `before` is the distance in bytes from the log's last non-zero byte. */
 function corruptLogTail(
   injector: FaultInjector,
   node: SimNode,

@@ -21,13 +21,12 @@ import { classifyFailure, sendToNode } from '../world/client-requests.ts';
 import { DataDirectories, type DiskFiles } from '../world/data-directories.ts';
 import { createReleaseMachine } from './releases.ts';
 
-/** The deadline for recovery, and the polling interval, in simulated milliseconds. */
+/** In simulated time. */
 const RECOVERY_TIMEOUT_MS = 30_000;
 const POLL_INTERVAL_MS = 250;
 
 const PROBE_COMMAND = encodeUtf8('put disaster over');
 const NEW_CLUSTER_ID = 'recovered';
-/** The name under which this file reports violations. */
 const CHECKED_PROPERTY = 'recover';
 
 interface CapturedDisk extends Pick<SimNode, 'isInitialMember' | 'diskWipeCount'> {
@@ -207,10 +206,7 @@ class RecoveryTrial {
     });
   }
 
-  /**
-   * Checks that the nodes have every command that the old cluster applied up to `throughIndex`, from the log or from
-   * a snapshot.
-   */
+  /** Checks that every command that the old cluster applied up to `throughIndex` is in the log or a snapshot. */
   #checkEntriesKept(throughIndex: number): void {
     const { fail } = this.#context;
     const { applied } = this.#cluster;

@@ -10,7 +10,6 @@ import type { CriticalMoment } from './critical-moments.ts';
 type LinkBlocker = (from: SimNode, to: SimNode) => boolean;
 
 interface FaultParameters {
-  /** How long the fault lasts. */
   readonly durationMs: number;
   /** A random 32-bit integer from which the fault derives its remaining choices. */
   readonly random: number;
@@ -100,7 +99,7 @@ export class FaultInjector {
     });
   }
 
-  /** Kills a node, and starts it with `release` after `delayMs`. */
+  /** `release` is the version of the program that the node starts with. */
   restartWithRelease(node: SimNode, release: number, delayMs: number): void {
     this.cluster.kill(node);
     node.release = release;
@@ -124,10 +123,7 @@ export class FaultInjector {
     return ((random >> this.cluster.nodes.indexOf(node)) & 1) === 1;
   }
 
-  /**
-   * Cuts a node's power, calls `damage` to damage its data, and restarts it. The operator replaces the node shortly
-   * afterwards.
-   */
+  /** Cuts a node's power, calls `damage`, and restarts it. The simulated operator replaces it shortly afterwards. */
   damageAndRestart(node: SimNode, damage: () => void): void {
     this.operator.scheduleReplacement(node);
     this.cluster.powerLoss(node);

@@ -176,7 +176,7 @@ export const BASIC_FAULTS = {
   ...DATA_FAULTS,
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
-/** The faults of runs that simulate an upgrade. To finish an upgrade is to raise the cluster's feature level. */
+/** The faults of runs that simulate an upgrade, which is finished when the cluster switches to the new rules. */
 export const UPGRADE_FAULTS = {
   'other-release': {
     description: 'restarts with the other release',
@@ -222,8 +222,7 @@ export const SEQUENCE_FAULTS = {
       const count = 20 + (random % 200);
       injector.blockLinksFor(2_500 + durationMs, (from, to) => from === node || to === node);
       edgeCaseClient.flood(node, count);
-      // Send fewer commands to the next leader, so that its snapshots end within the isolated node's uncommitted
-      // entries.
+      // Send fewer commands to the next leader, so that its snapshots end within the isolated node's uncommitted tail.
       for (let step = 0; step < 6; step++)
         injector.after(1_200 + 200 * step, () =>
           edgeCaseClient.flood(cluster.findLeader() ?? node, Math.ceil(count / 10)),
@@ -271,16 +270,13 @@ export const ALL_FAULTS: Readonly<Record<FaultKind, FaultDefinition>> = {
   ...SEQUENCE_FAULTS,
 };
 
-/**
- * Asks the leader to transfer leadership to `node`, or to any other node if `node` is the leader. Ignores a
- * rejection, because the node may be down.
- */
+/** Transfers leadership to `node`, or away from it if it leads. Ignores a rejection: the node may be down. */
 function tryTransferLeadership({ cluster }: FaultInjector, node: SimNode): void {
   const leader = cluster.findLeader();
   leader?.server?.transferLeadership(leader === node ? null : node.id).catch(() => {});
 }
 
-/** Asks the leader to finish the upgrade. Ignores a rejection, because a node may be down or may run the old release. */
+/** Ignores a rejection, because a node may be down or may run the old release. */
 function tryFinishUpgrade({ cluster }: FaultInjector): void {
   cluster
     .findLeader()

@@ -10,10 +10,7 @@ export interface PlannedFault {
   /** The simulated time, since the start of the run, at which the fault is due. */
   readonly atMs: number;
   readonly durationMs: number;
-  /**
-   * If set, the fault waits from `atMs` on, and hits the first node that reaches this point in its work, such as just
-   * after a vote.
-   */
+  /** If set, the fault hits the first node that reaches this point after `atMs`, such as just after a vote. */
   readonly moment: CriticalMoment | undefined;
   /** A random number that selects the target member or, with a `moment`, a short delay after that moment. */
   readonly targetRandom: number;
@@ -26,10 +23,7 @@ type UnnumberedFault = Omit<PlannedFault, 'number'>;
 /** The kinds that most plans include: almost every protocol bug needs a leader change to appear. */
 const COMMON_FAULT_KINDS: readonly FaultKind[] = ['power-loss', 'isolate'];
 
-/**
- * Creates the random fault plan of a seed. Each plan has its own mix, in which some kinds and moments are frequent
- * and others never occur.
- */
+/** Creates the fault plan of a seed. In each plan, some kinds of faults are frequent and others never occur. */
 export function planFaults(seed: number, durationMs: number, hasUpgrades: boolean): readonly PlannedFault[] {
   const prng = createPrng(`faults ${seed}`);
   const sample = <T>(items: readonly T[], probability: number) => items.filter(() => nextChance(prng, probability));
@@ -62,16 +56,16 @@ function drawFaults(
   prng: Prng,
   kinds: readonly FaultKind[],
   gapMsMax: number,
-  durationMs: number,
+  runDurationMs: number,
 ): readonly UnnumberedFault[] {
   const faults: UnnumberedFault[] = [];
-  for (let atMs = nextInteger(prng, 0, gapMsMax); atMs <= durationMs; atMs += nextInteger(prng, 20, gapMsMax)) {
-    const forMs = nextInteger(prng, 20, pickRandom(prng, [200, 1_000, 2_000, 2_000, 6_000]));
+  for (let atMs = nextInteger(prng, 0, gapMsMax); atMs <= runDurationMs; atMs += nextInteger(prng, 20, gapMsMax)) {
+    const faultDurationMs = nextInteger(prng, 20, pickRandom(prng, [200, 1_000, 2_000, 2_000, 6_000]));
     const kind = pickRandom(prng, kinds);
     faults.push({
       kind,
       atMs,
-      durationMs: forMs,
+      durationMs: faultDurationMs,
       moment: ALL_FAULTS[kind].moment,
       targetRandom: nextUint32(prng),
       random: nextUint32(prng),

@@ -58,10 +58,7 @@ export function createReleaseMachine(release: number, historyLimits?: Partial<Hi
     : new NextKvMachine(new KvHistory(historyLimits));
 }
 
-/**
- * Returns a function that chooses the initial release of each node. In half of the runs all nodes start with the old
- * release; in the rest, with the next release or a mix.
- */
+/** Returns a function that chooses each node's initial release. In half of the runs, all get the old one. */
 export function createReleaseChooser(prng: Prng): () => number {
   const nextReleaseProbability = nextChance(prng, 0.5) ? 0 : nextInteger(prng, 1, 4) / 4;
   return () => (nextChance(prng, nextReleaseProbability) ? NEXT_RELEASE : OLD_RELEASE);

@@ -22,10 +22,7 @@ const NOT_APPLIED_CODES = new Set<RaftErrorCode>([
 const NODE_DOWN_ERROR = new RaftError('unreachable', 'The node does not run.');
 const NO_RESPONSE_ERROR = new RaftError('outcome-unknown', 'The node did not respond.');
 
-/**
- * Returns `not-done` if the failed command definitely had no effect, and `unknown` if it may have been applied.
- * Rethrows an error that no injected fault explains.
- */
+/** `not-done`: the command had no effect. `unknown`: it may have. Rethrows errors that no fault explains. */
 export function classifyFailure(error: unknown): 'not-done' | 'unknown' {
   if (!(error instanceof RaftError) || error.code === 'unexpected') throw error;
   return NOT_APPLIED_CODES.has(error.code) ? 'not-done' : 'unknown';
@@ -46,10 +43,7 @@ export function sendToNode<T>(
   });
 }
 
-/**
- * Returns a function that chooses the node for a client's next request. It sticks with one node for a while, even if
- * that node is deposed or partitioned.
- */
+/** Returns a function that picks a client's next node. It sticks with one for a while, even a deposed leader. */
 export function createNodeChooser(cluster: SimCluster, prng: Prng): () => SimNode | undefined {
   const leaderProbability = pickRandom(prng, [0.3, 0.9, 1]);
   const switchProbability = pickRandom(prng, [0.1, 0.3, 0.6]);

@@ -103,10 +103,7 @@ function isBefore(a: ScheduledEvent, b: ScheduledEvent): boolean {
   return a.atMs !== b.atMs ? a.atMs < b.atMs : a.sequence < b.sequence;
 }
 
-/**
- * Resolves after all pending promise callbacks have run. A `nextTick` callback queued from a microtask runs only once
- * the microtask queue is empty.
- */
+/** A `nextTick` callback that is queued from a microtask runs only once the microtask queue is empty. */
 function flushMicrotasks(): Promise<void> {
   return new Promise((resolve) => process.nextTick(resolve));
 }

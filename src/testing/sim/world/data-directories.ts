@@ -5,7 +5,7 @@ import { dirname, join, sep } from 'node:path';
 /** The files of a simulated disk, by path. */
 export type DiskFiles = ReadonlyMap<string, Uint8Array>;
 
-/** Copies of simulated disks in a real temporary directory, for the offline tools that read the data of stopped nodes. */
+/** Copies of simulated disks in a real temporary directory, for the tools that read the data of stopped nodes. */
 export class DataDirectories implements Disposable {
   readonly #root: string;
 
@@ -13,7 +13,7 @@ export class DataDirectories implements Disposable {
     this.#root = root;
   }
 
-  /** Creates the temporary directory. Returns undefined if that fails. */
+  /** Returns undefined if the temporary directory cannot be created. */
   static create(): DataDirectories | undefined {
     try {
       return new DataDirectories(mkdtempSync(join(tmpdir(), 'raft-simulate-')));

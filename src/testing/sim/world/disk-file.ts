@@ -74,7 +74,7 @@ export class FakeFileContent {
     applyFileChange(change, this.#pageCache);
   }
 
-  /** Returns what a crash leaves on disk: each sector, and the file size, reflects a random prefix of the unsynced changes. */
+  /** After a crash, each sector and the file size reflect a random prefix of the unsynced changes. */
   #buildSurvivingContent(prng: Prng): GrowableBytes {
     const changeCount = this.#unsyncedChanges.length;
     const chooseSurvivingCount = createSurvivalChooser(prng, changeCount);
@@ -131,15 +131,15 @@ function applyFileChange(change: FileChange, content: GrowableBytes): void {
   else content.write(change.position, change.bytes);
 }
 
-/** Applies the part of a change that falls into the sector at byte offset `start`. */
-function applyToSector(change: FileChange, sector: Uint8Array, start: number): void {
+/** Applies the part of a change that falls into one sector. */
+function applyToSector(change: FileChange, sector: Uint8Array, sectorOffset: number): void {
   if (change.type === 'truncate') {
-    if (change.size < start + SECTOR_BYTES) sector.fill(0, Math.max(0, change.size - start));
+    if (change.size < sectorOffset + SECTOR_BYTES) sector.fill(0, Math.max(0, change.size - sectorOffset));
     return;
   }
-  const from = Math.max(change.position, start);
-  const to = Math.min(change.position + change.bytes.length, start + SECTOR_BYTES);
-  if (from < to) sector.set(change.bytes.subarray(from - change.position, to - change.position), from - start);
+  const from = Math.max(change.position, sectorOffset);
+  const to = Math.min(change.position + change.bytes.length, sectorOffset + SECTOR_BYTES);
+  if (from < to) sector.set(change.bytes.subarray(from - change.position, to - change.position), from - sectorOffset);
 }
 
 /** A growable byte array. Bytes that were never written are zero. */

@@ -1,7 +1,6 @@
 import type { Prng } from '../../../lib/prng.ts';
 import type { FakeInode } from './disk-directory.ts';
 
-/** The operations of a `Disk` and of its files. */
 export type DiskOperationKind =
   | 'open'
   | 'create'
@@ -31,18 +30,13 @@ export interface OperationSteps<T> {
   readonly finish?: () => void;
   /** Applies the partial effect of a failed operation. */
   readonly fail?: (prng: Prng) => void;
-  /** Returns by how many bytes the operation grows the file. */
   readonly getGrowthBytes?: () => number;
 }
 
 /** The interface through which a `MountedDisk` uses the simulated disk. */
 export interface DiskDevice {
-  /**
-   * Runs one operation for the mount `mountId`: first `effect` on the page cache, then the simulated delay, then
-   * `finish` on the durable state.
-   */
+  /** Runs `steps.effect`, waits for the simulated delay, then runs `steps.finish`. */
   runOperation<T>(mountId: number, operation: DiskOperation, steps: OperationSteps<T>): Promise<T>;
-  /** Returns the file or directory at `path`, if there is one. */
   find(path: string): FakeInode | undefined;
   getFreeBytes(): number;
 }

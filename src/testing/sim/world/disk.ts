@@ -8,7 +8,6 @@ import { FakeFileContent } from './disk-file.ts';
 import type { DiskDevice, DiskOperation, DiskOperationKind, OperationSteps } from './disk-operation.ts';
 import { MountedDisk } from './mounted-disk.ts';
 
-/** A scheduled failure of one disk operation. */
 export interface DiskFault {
   readonly kind: DiskOperationKind;
   /** Which operation of this kind fails, counting from now. The next one is 1. */
@@ -24,12 +23,8 @@ export interface DiskInterruption {
 }
 
 export interface FakeDiskOptions {
-  /** The seed for all random choices of the disk. */
   readonly seed: number | string;
-  /**
-   * Simulates latency: an operation completes when the returned promise resolves. The page cache is updated when the
-   * operation starts. By default there is no delay.
-   */
+  /** Simulates latency: an operation completes when the returned promise resolves. Default: no delay. */
   readonly complete?: (operation: DiskOperation) => Promise<void> | undefined;
   /** The maximum total size of all files; unlimited by default. */
   readonly spaceBytesMax?: number;
@@ -90,10 +85,7 @@ export class FakeDisk implements DiskDevice {
     this.#root.losePower(this.#prng);
   }
 
-  /**
-   * Simulates the death of the process (kill -9). Existing mounts and open files fail from now on, but the page cache
-   * survives.
-   */
+  /** Simulates kill -9. Existing mounts and open files fail from now on, but the page cache survives. */
   processDeath(): void {
     this.#invalidateMounts();
   }
@@ -104,7 +96,6 @@ export class FakeDisk implements DiskDevice {
     this.#faults.push({ kind: fault.kind, error: fault.error, operationsLeft: fault.nth });
   }
 
-  /** Schedules a power loss or process death in the middle of a future operation. */
   scheduleInterruption(interruption: DiskInterruption): void {
     assert(interruption.nth >= 1, 'The first operation is number 1');
     this.#interruption = { by: interruption.by, atMutationCount: this.#mutationCount + interruption.nth };
@@ -138,7 +129,6 @@ export class FakeDisk implements DiskDevice {
     return inode;
   }
 
-  /** Returns the total size of all files. */
   getUsedBytes(): number {
     return computeTotalSize(this.#root);
   }

@@ -4,11 +4,9 @@ import type { Accept, Dial, Stream, StreamEvents } from '../../../raft/transport
 /** Sends a packet from one address to another. Calls `onArrival` later, or never if the packet is lost. */
 export type SendPacket = (from: string, to: string, bytes: number, onArrival: () => void) => void;
 
-/** One direction of a connection. */
 interface ConnectionDirection {
   readonly to: string;
   readonly undeliveredPackets: Uint8Array[];
-  /** The number of packets delivered to the receiver. */
   deliveredCount: number;
   /** The highest sequence number that has crossed the network. All packets up to it can be delivered, in order. */
   deliverableThrough: number;
@@ -19,7 +17,7 @@ interface ConnectionDirection {
 interface Connection {
   readonly toListener: ConnectionDirection;
   readonly toDialer: ConnectionDirection;
-  /** `broken` means that one of the nodes has died. The other node finds out with its next packet, unless that packet is lost. */
+  /** `broken`: one of the nodes has died. The other finds out with its next packet, unless that is lost. */
   state: 'open' | 'broken' | 'closed';
 }
 
@@ -41,7 +39,6 @@ export class SimStreams {
     this.#sendPacket = sendPacket;
   }
 
-  /** Calls `onConnection` for each connection to `address`, until `disconnect` is called. */
   listen(address: string, onConnection: (accept: Accept) => void): void {
     this.#listeners.set(address, onConnection);
   }
@@ -55,7 +52,6 @@ export class SimStreams {
     }
   }
 
-  /** Returns a function that opens connections from the address `from`. */
   createDialer(from: string): Dial {
     return (to, events) => {
       const outbound: ConnectionDirection = {

@@ -8,7 +8,9 @@ it('the messages of Consul for peerings, which are in Protocol Buffers, are mask
   // PeeringWriteRequest: secrets = 2, generate_token = 2, establishment_secret = 1.
   const data = Buffer.concat([Buffer.of(35, 0x12, 10, 0x12, 8, 0x0a, 6), encodeUtf8('hidden')]);
   const log = { index: 1n, term: 1n, type: 0, data, extensions: EMPTY_BYTES, timeMs: undefined };
-  const { command, foreign } = maskHashicorpSecrets(new ChunkAssembler().toEntry(log, { offset: 0, recordBytes: 1 }));
+  const { command, foreign } = maskHashicorpSecrets(
+    new ChunkAssembler().toLogEntry(log, { offset: 0, recordBytes: 1 }),
+  );
   expect(decodeUtf8(command)).toBe('#(masked)');
   expect(foreign?.payload.description).toBe('set peering: 12 bytes');
 });

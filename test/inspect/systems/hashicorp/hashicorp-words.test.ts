@@ -54,7 +54,7 @@ describe('a command in several entries', () => {
   const place = { offset: 0, recordBytes: 1 };
   const payloadsOf = (logs: readonly HashicorpEntry[]) => {
     const parts = new ChunkAssembler();
-    return logs.map((log) => parts.toEntry(log, place).foreign?.payload);
+    return logs.map((log) => parts.toLogEntry(log, place).foreign?.payload);
   };
 
   it('is described by the last of them', () => {

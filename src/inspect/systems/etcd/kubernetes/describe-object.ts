@@ -5,16 +5,12 @@ import { decodeUtf8, encodeUtf8, startsWith, tryDecodeUtf8 } from '../../../../l
 import { FieldReader, ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import { decodeKubernetesTimeMs, flattenKubernetesObject } from './kubernetes-fields.ts';
 
-/**
- * The prefix of a protobuf-encoded object. A runtime.Unknown envelope follows (type = 1, object = 2). Custom
- * resources are JSON instead.
- */
+/** The prefix of a protobuf-encoded object. A runtime.Unknown envelope follows (type = 1, object = 2). */
 const PROTOBUF_PREFIX = encodeUtf8('k8s\0');
 
 /** The prefix of a value that Kubernetes has encrypted: `k8s:enc:PROVIDER:VERSION:KEY:`, then the ciphertext. */
 const ENCRYPTED_PREFIX = encodeUtf8('k8s:enc:');
 
-/** A Kubernetes object as stored in etcd. */
 export interface KubernetesObject {
   readonly kind: string;
   /** The fields that people look for first, such as image, phase and replicas. For JSON, all fields outside the metadata. */
@@ -23,7 +19,7 @@ export interface KubernetesObject {
   readonly valuesByPath: ReadonlyMap<string, string>;
 }
 
-/** Decodes an etcd value as a Kubernetes object, or returns undefined if it is not one. */
+/** Decodes an etcd value as a Kubernetes object, or returns undefined if it is not one. Custom resources are JSON. */
 export function decodeKubernetesObject(value: Uint8Array): KubernetesObject | undefined {
   if (startsWith(value, PROTOBUF_PREFIX)) return decodeProtobufObject(value.subarray(PROTOBUF_PREFIX.length));
   if (startsWith(value, ENCRYPTED_PREFIX)) return decodeEncryptedHeader(value);
@@ -37,10 +33,7 @@ function decodeEncryptedHeader(value: Uint8Array): KubernetesObject {
   return { kind: 'encrypted by Kubernetes', summaryFields, valuesByPath: summaryFields };
 }
 
-/**
- * Formats a binary Kubernetes object with one `path: value` line per field. Returns undefined for JSON and for values
- * that are not objects.
- */
+/** Formats a binary Kubernetes object as `path: value` lines. Returns undefined for JSON and for other values. */
 export function formatKubernetesValue(value: Uint8Array): string | undefined {
   const object = value[0] === OPEN_BRACE ? undefined : decodeKubernetesObject(value);
   if (object === undefined) return undefined;
@@ -90,15 +83,14 @@ export function findKubernetesWriteTimeMs(value: Uint8Array): number | undefined
   if (!startsWith(value, PROTOBUF_PREFIX)) return undefined;
   // Decode only the type, which comes first, because most values are of other kinds.
   const envelope = new FieldReader(value, PROTOBUF_PREFIX.length);
-  const typeMeta = envelope.readTag() === 1 ? envelope.readMessage() : undefined;
+  const typeMeta = envelope.readFieldNumber() === 1 ? envelope.readMessage() : undefined;
   // Skip `apiVersion` (field 1) to reach `kind`.
-  while (typeMeta !== undefined && typeMeta.readTag() === 1) typeMeta.skip();
+  while (typeMeta !== undefined && typeMeta.readFieldNumber() === 1) typeMeta.skip();
   const extractTime = TIME_EXTRACTORS[typeMeta === undefined ? '' : decodeUtf8(typeMeta.readBytes())];
   const object = extractTime && ProtoMessage.decode(value.subarray(PROTOBUF_PREFIX.length))?.getMessage(2);
   return object && extractTime(object);
 }
 
-/** Returns the kind of a Kubernetes object, or undefined if the value is not one. */
 export function findKubernetesKind(value: Uint8Array): string | undefined {
   if (startsWith(value, PROTOBUF_PREFIX))
     return ProtoMessage.decode(value.subarray(PROTOBUF_PREFIX.length))?.getMessage(1)?.getString(2);
@@ -123,7 +115,6 @@ interface JsonResource {
   readonly [field: string]: unknown;
 }
 
-/** Parses a JSON value. Returns undefined unless it is an object with a `kind`. */
 function parseJsonResource(value: Uint8Array): JsonResource | undefined {
   const text = tryDecodeUtf8(value);
   // This cheap test rejects most other JSON without parsing it.
@@ -136,7 +127,6 @@ function parseJsonResource(value: Uint8Array): JsonResource | undefined {
   }
 }
 
-/** Decodes a custom resource, which is JSON with an unknown schema. */
 function decodeCustomResource(value: Uint8Array): KubernetesObject | undefined {
   const json = parseJsonResource(value);
   if (json === undefined) return undefined;
@@ -178,10 +168,7 @@ function createKubernetesObject(
   };
 }
 
-/**
- * Reads the write time of the kinds that record one: a Lease's `renewTime` and an Event's `lastTimestamp`. Each
- * Kubernetes node renews its Lease every 10 s.
- */
+/** Reads the write time, by kind: a Lease's `renewTime` (nodes renew every 10 s) or an Event's `lastTimestamp`. */
 const TIME_EXTRACTORS: Readonly<Record<string, (object: ProtoMessage) => number | undefined>> = {
   Lease: (lease) => decodeKubernetesTimeMs(lease.getMessage(2)?.getMessage(4)),
   Event: (event) => decodeKubernetesTimeMs(event.getMessage(7)),

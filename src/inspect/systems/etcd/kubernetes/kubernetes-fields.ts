@@ -1,5 +1,4 @@
-// Flattens a protobuf-encoded Kubernetes object into paths and values, using a small built-in schema of the common
-// types.
+// Flattens a protobuf-encoded Kubernetes object into paths and values, using a small built-in schema.
 
 import { tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { pluralize } from '../../../../lib/text/pluralize.ts';
@@ -202,16 +201,12 @@ function toPrintableText(bytes: Uint8Array): string | undefined {
   return text === undefined || /[^\P{Cc}\n\r\t]/u.test(text) ? undefined : text;
 }
 
-/**
- * Decodes a meta/v1.Time (seconds = 1, nanoseconds = 2) to epoch milliseconds. Returns undefined if it is unset or
- * out of range.
- */
+/** Decodes a meta/v1.Time (seconds = 1, nanoseconds = 2) to epoch milliseconds; undefined if unset or too large. */
 export function decodeKubernetesTimeMs(time: ProtoMessage | undefined): number | undefined {
   const seconds = Number(time?.getUint64(1) ?? 0n);
-  // A value beyond the year 9999 is not a real timestamp.
   if (time === undefined || seconds === 0 || seconds > EPOCH_SECONDS_MAX) return undefined;
   return seconds * 1000 + Math.floor(Number(time.getUint64(2)) / 1_000_000);
 }
 
-/** The end of the year 9999, in epoch seconds. */
+/** The end of the year 9999. A larger value is not a real timestamp. */
 const EPOCH_SECONDS_MAX = 253_402_300_799;

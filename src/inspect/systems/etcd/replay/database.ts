@@ -18,20 +18,16 @@ const SHA256_BYTES = 32;
 /** A backup is recognized by its size: a multiple of the sector size, plus a 32-byte hash (etcdutl: hasChecksum). */
 const SECTOR_BYTES = 512;
 
-/**
- * The maximum number of times that the file is read again because etcd wrote to it. Files above
- * `REREAD_FILE_BYTES_MAX` are read only once.
- */
+/** How often the file is read again if etcd wrote to it during the read. Only small files are read again. */
 const REREADS_MAX = 3;
 const REREAD_FILE_BYTES_MAX = 64 * 1024 * 1024;
 
-/** The maximum number of page problems to report. */
 const PAGE_PROBLEMS_MAX = 5;
 
 /** The buckets other than `key` whose values are protobuf messages. etcd decodes them at startup. */
 const PROTOBUF_BUCKETS: ReadonlySet<string> = new Set(['lease', 'authUsers', 'authRoles']);
 
-/** The result of checking a member's database, `member/snap/db`, or a backup, which is the database followed by its SHA-256. */
+/** The result of checking `member/snap/db` or a backup, which is that database followed by its SHA-256. */
 export interface EtcdDatabaseReport extends StateReport {
   /** Whether etcd can open the database. */
   readonly isReadable: boolean;
@@ -53,6 +49,7 @@ interface DatabaseContents {
 export function* checkEtcdDatabase(fileBytes: number): ReadSteps<EtcdDatabaseReport> {
   const isBackup = fileBytes % SECTOR_BYTES === SHA256_BYTES;
   const databaseBytes = fileBytes - (isBackup ? SHA256_BYTES : 0);
+  // etcd maps the file into memory, where a truncated last page is padded with zeros.
   let contents = yield* readAhead(padLikeMmap(readDatabaseContents()));
   let isBeingWritten = yield* wasModifiedDuringRead(contents);
   for (let rereads = 0; isBeingWritten && rereads < REREADS_MAX && fileBytes <= REREAD_FILE_BYTES_MAX; rereads++) {
@@ -72,9 +69,10 @@ export function* checkEtcdDatabase(fileBytes: number): ReadSteps<EtcdDatabaseRep
   const hashMatches = isBackup ? yield* hasValidHash(databaseBytes) : undefined;
   if (hashMatches === false)
     problems.push('its SHA-256 is wrong, so bytes have changed since it was saved: "expected sha256"');
-  const checkScopeText = isBeingWritten ? 'little, because etcd is writing to it' : 'structure, not values';
+  const checkedAspects = isBeingWritten ? 'little, because etcd is writing to it' : 'structure, not values';
   return {
     ok: problems.length === 0,
+    // Name-value pairs for the report.
     facts: [
       // Omit these numbers for a damaged or changing file, because they would be wrong.
       ...(problemsInPages.length === 0 && !isBeingWritten
@@ -83,7 +81,7 @@ export function* checkEtcdDatabase(fileBytes: number): ReadSteps<EtcdDatabaseRep
       ...(consistentIndex === 0 ? [] : [createFact('consistentIndex', consistentIndex)]),
       createFact('bytes', fileBytes),
       hashMatches === undefined
-        ? createFact('checked', checkScopeText)
+        ? createFact('checked', checkedAspects)
         : createFact('hash', hashMatches ? 'right' : 'wrong'),
     ],
     problems,
@@ -136,10 +134,7 @@ function* readDatabaseContents(): ReadSteps<DatabaseContents> {
   return { boltMeta: database?.meta, problems, revisions, consistentIndex, members };
 }
 
-/**
- * Whether etcd committed a transaction since `boltMeta` was read. etcd reuses freed pages, so the pages read may
- * belong to different transactions.
- */
+/** Whether etcd committed a transaction since `boltMeta` was read, and so may have reused pages that were read. */
 function* wasModifiedDuringRead({ boltMeta }: DatabaseContents): ReadSteps<boolean> {
   return (yield* readBoltMeta())?.transactionId !== boltMeta?.transactionId;
 }

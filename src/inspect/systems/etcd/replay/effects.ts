@@ -33,7 +33,7 @@ export class EtcdEffectReplay implements ForeignReplay {
   readonly #clock = new EtcdClock();
   readonly #isRequested: (key: BinaryKey) => boolean;
 
-  /** Without the start of the log, the revision of a change is known only from the key's next change. */
+  /** If the start of the log is missing, the replay cannot count revisions. */
   get #isLogStartMissing(): boolean {
     return this.#replay.keys instanceof PartialKeyStore;
   }
@@ -53,10 +53,10 @@ export class EtcdEffectReplay implements ForeignReplay {
     );
   }
 
-  apply({ command, foreign }: LogEntry): ForeignEffect {
+  apply({ command, foreign: etcdDetails }: LogEntry): ForeignEffect {
     const request = decodeEtcdRequest(command);
     const changedMember =
-      request === undefined || request.operation.type === 'other' ? foreign?.payload.member : undefined;
+      request === undefined || request.operation.type === 'other' ? etcdDetails?.payload.member : undefined;
     if (changedMember !== undefined) this.#origins.addMember(changedMember);
     const time = this.#clock.inferTime(request, command);
     if (request === undefined) return { changes: [], time };
@@ -66,7 +66,7 @@ export class EtcdEffectReplay implements ForeignReplay {
     const receivingMemberName = this.#origins.findMemberName(header);
     return {
       changes: changes
-        .filter(({ key, covers }) => covers !== undefined || this.#isRequested(key))
+        .filter(({ key, coversKey }) => coversKey !== undefined || this.#isRequested(key))
         .map((change) => toForeignChange(change, reasonSuffix)),
       revision: changes.length === 0 || this.#isLogStartMissing ? undefined : this.#replay.keys.revision,
       refusal,
@@ -86,6 +86,7 @@ export class EtcdEffectReplay implements ForeignReplay {
         key: decodeKeyText(key),
         value,
         revision: modRevision,
+        // A one-line summary of the value.
         words: object && summarizeKubernetesObject(object),
         isSecret: isKubernetesSecret(decodeKeyText(key), value),
       };
@@ -101,7 +102,7 @@ function decodeKeyText(key: BinaryKey): string {
 }
 
 function toForeignChange(change: StoreChange, reasonSuffix: string): ForeignChange {
-  const { key, before, after, revisionBefore, isUnknown = false, assumption, covers } = change;
+  const { key, before, after, revisionBefore, isUnknown = false, assumption, coversKey } = change;
   const [oldValue, newValue] = [before?.value ?? null, after?.value ?? null];
   return {
     key: decodeKeyText(key),
@@ -110,7 +111,7 @@ function toForeignChange(change: StoreChange, reasonSuffix: string): ForeignChan
     revisionBefore,
     assumption,
     ...(isUnknown || newValue === UNKNOWN_VALUE ? { isOutcomeUnknown: true } : {}),
-    ...(covers === undefined ? {} : { includesKey: (keyText) => covers(toBinaryKey(encodeUtf8(keyText))) }),
+    ...(coversKey === undefined ? {} : { includesKey: (keyText) => coversKey(toBinaryKey(encodeUtf8(keyText))) }),
     get isSecret() {
       return [oldValue, newValue].some((value) => value !== null && isKubernetesSecret(decodeKeyText(key), value));
     },
@@ -143,7 +144,6 @@ function describeChange(
   return areBytesEqual(before, after) ? 'written again, unchanged' : `${newObject.kind} changed`;
 }
 
-/** Formats a text value in quotes, and a binary value as its length. */
 function formatValue(value: Uint8Array): string {
   const text = tryDecodeUtf8(value);
   return text === undefined ? pluralize(value.length, 'byte') : quoteValue(text);

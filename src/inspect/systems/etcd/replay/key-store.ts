@@ -6,9 +6,7 @@ import { type BinaryKey, type Compare, EMPTY_KEY, isKeyInRange, type KeyRange } 
 
 export interface StoredKey {
   readonly value: Uint8Array;
-  /** The revision at which the key was most recently created. */
   readonly createRevision: number;
-  /** The revision of the key's last change. */
   readonly modRevision: number;
   /** The number of puts since the key was created, including the first. */
   readonly version: number;
@@ -33,8 +31,8 @@ export interface StoreChange {
   readonly assumption?: string | undefined;
   /** Set if the log does not show whether the change took place. `after` is then meaningless. */
   readonly isUnknown?: boolean;
-  /** Set only for a range delete that may remove keys which appear nowhere in the log. Tests whether a key is one of them. */
-  readonly covers?: (key: BinaryKey) => boolean;
+  /** Whether a range delete may remove `key`, which no entry has named. Set only if the log's start is missing. */
+  readonly coversKey?: (key: BinaryKey) => boolean;
 }
 
 /** A sentinel for a value that does not appear in the available entries. Compare it by identity. */
@@ -43,10 +41,7 @@ export const UNKNOWN_VALUE: Uint8Array = new Uint8Array(0);
 /** The values that transaction conditions compare against for a key that does not exist. */
 const NONEXISTENT_KEY_FIELDS = { createRevision: 0, modRevision: 0, version: 0, lease: 0n };
 
-/**
- * An in-memory model of etcd's key space at one revision, with the leases that keys are attached to. A range whose
- * `end` is `EMPTY_KEY` is a single key. `PartialKeyStore` extends it for logs whose start is missing.
- */
+/** An in-memory model of etcd's keys and leases. `PartialKeyStore` extends it for logs whose start is missing. */
 export class KeyStore {
   revision = 1;
   /** The revision of the last compaction. Older revisions cannot be read. */
@@ -76,8 +71,8 @@ export class KeyStore {
     return this.#items.get(key);
   }
 
-  /** Yields the keys in a range, in sorted order. */
   *listKeysInRange(range: KeyRange): Generator<BinaryKey> {
+    // An empty `end` selects a single key.
     if (range.end === EMPTY_KEY) {
       if (this.#items.has(range.key)) yield range.key;
       return;
@@ -175,7 +170,6 @@ export class KeyStore {
     if (!this.#keysByLease.has(id)) this.#keysByLease.set(id, new Set());
   }
 
-  /** Returns the keys attached to a lease, sorted. */
   listLeaseKeys(lease: bigint): readonly BinaryKey[] {
     return [...(this.#keysByLease.get(lease) ?? [])].sort();
   }

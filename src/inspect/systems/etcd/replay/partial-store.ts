@@ -13,8 +13,8 @@ const DELETED_RANGES_MAX = 1_000;
  * Nothing is known about a key until an entry names it. However, if a condition expects a key to have some revision,
  * the client must have read that revision. The condition can therefore fail only if the key has changed since.
  *
- * The revision that a change creates is unknown. A key's `modRevision` therefore holds the revision from before its
- * last change, which is a lower bound.
+ * The revision that a change creates is unknown, so a key's `modRevision` holds a lower bound: the revision that the
+ * key had before its last change.
  */
 export class PartialKeyStore extends KeyStore {
   /** For each key, the revision that the current request's conditions expect it to have. */
@@ -115,22 +115,19 @@ export class PartialKeyStore extends KeyStore {
   override markAssumed(change: StoreChange, assumption: string): StoreChange {
     if (change.after !== undefined) this.#assumedKeys.add(change.key);
     // After an assumed delete, the key may still exist, so its state is unknown.
-    else if (change.covers === undefined) this.markUnknown(change.key);
+    else if (change.coversKey === undefined) this.markUnknown(change.key);
     return super.markAssumed(change, assumption);
   }
 
   /** Creates one change that stands for all keys in `range` that no entry has named. */
   #createUnseenKeysChange(range: KeyRange): StoreChange {
     const deletedRanges = this.#deletedRanges;
-    const covers = (key: BinaryKey) =>
+    const coversKey = (key: BinaryKey) =>
       isKeyInRange(key, range) && this.get(key) === undefined && !this.#isKnownDeleted(key, deletedRanges);
-    return { key: range.key, before: UNKNOWN_KEY_STATE, after: undefined, covers };
+    return { key: range.key, before: UNKNOWN_KEY_STATE, after: undefined, coversKey };
   }
 
-  /**
-   * Returns a key's state before a change, and the revision that the request's condition expects it to have. Also
-   * removes the key from the sets of deleted, unknown and assumed keys.
-   */
+  /** Returns a key's state and expected revision before a change, and clears its deleted, unknown and assumed marks. */
   #takePreviousState(key: BinaryKey): Pick<StoreChange, 'before'> & { readonly revisionBefore: number | undefined } {
     const exists = this.has(key);
     const item = this.get(key);

@@ -21,7 +21,6 @@ interface Permission extends KeyRange {
   readonly access: readonly Access[];
 }
 
-/** A kind of access that a request needs on a key range. */
 type RequiredAccess = readonly [Access, KeyRange];
 
 type LeaseLookup = Pick<KeyStore, 'listLeaseKeys'>;
@@ -39,10 +38,7 @@ export class AuthStore {
   readonly #permissionsByRole = new Map<string, readonly Permission[]>();
   readonly #rolesByUser = new Map<string, ReadonlySet<string>>();
 
-  /**
-   * Applies a request that changes users or roles. `field` is its field number in InternalRaftRequest; 1000 enables
-   * authentication.
-   */
+  /** Applies a user or role request. `field` is its number in InternalRaftRequest; 1000 enables authentication. */
   applyAuthRequest(field: number, data: Uint8Array, header: RequestHeader): void {
     const request = ProtoMessage.decode(data);
     if (request === undefined || !this.#isAdministrator(header)) return;
@@ -68,7 +64,7 @@ export class AuthStore {
     if (role !== undefined) this.#permissionsByRole.set(role.getString(1), role.getMessages(2).map(decodePermission));
   }
 
-  /** Returns the reason why an operation is refused, as a clause, or undefined if it is permitted. */
+  /** Returns why an operation is refused, such as `the client did not log in`, or undefined if it is permitted. */
   findRefusal(operation: Operation, header: RequestHeader, leases: LeaseLookup): string | undefined {
     return this.#findAccessRefusal(() => listRequiredAccesses(operation, leases), header);
   }
@@ -152,11 +148,10 @@ export class AuthStore {
         const permission = decodePermission(granted);
         const { key, end } = permission;
         if (key === EMPTY_KEY || (end !== EMPTY_KEY && end !== OPEN_END && end <= key)) return false;
-        // etcd replaces only the first permission with this key, and only if its range is the same, so duplicates can
-        // remain.
+        // etcd replaces only the first permission with this key, and only if the range matches, so duplicates remain.
         const firstAtOrAfterKey = permissions.find((each) => each.key >= key);
         const otherPermissions = permissions.filter(
-          (each) => each !== firstAtOrAfterKey || createOtherRangeFilter(permission)(each),
+          (each) => each !== firstAtOrAfterKey || excludeRange(permission)(each),
         );
         this.#permissionsByRole.set(
           userOrRoleName,
@@ -166,7 +161,7 @@ export class AuthStore {
       }
       case 1204: {
         const revoked = { key: toBinaryKey(request.getBytes(2)), end: toBinaryKey(request.getBytes(3)) };
-        const otherPermissions = permissions?.filter(createOtherRangeFilter(revoked)) ?? [];
+        const otherPermissions = permissions?.filter(excludeRange(revoked)) ?? [];
         if (permissions === undefined || otherPermissions.length === permissions.length) return false;
         this.#permissionsByRole.set(userOrRoleName, otherPermissions);
         return true;
@@ -183,8 +178,8 @@ function decodePermission(message: ProtoMessage): Permission {
   return { key: toBinaryKey(message.getBytes(2)), end: toBinaryKey(message.getBytes(3)), access };
 }
 
-/** Returns a filter that keeps the permissions whose range differs from the given one. */
-function createOtherRangeFilter({ key, end }: KeyRange): (permission: Permission) => boolean {
+/** Returns a filter that drops the permissions with exactly this range. */
+function excludeRange({ key, end }: KeyRange): (permission: Permission) => boolean {
   return (permission) => permission.key !== key || permission.end !== end;
 }
 

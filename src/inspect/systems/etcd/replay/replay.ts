@@ -3,9 +3,7 @@ import type { BinaryKey, EtcdRequest, Operation, OtherRequest, Put, RequestHeade
 import { type Certainty, type KeyStore, type StoreChange, UNKNOWN_VALUE } from './key-store.ts';
 import type { AuthStore } from './permissions.ts';
 
-/** The effect of applying one request. */
 export interface EtcdApplyResult {
-  /** The key changes in order; empty if no key changed. */
   readonly changes: readonly StoreChange[];
   /** Why the request did not make its intended change, as a clause such as `its lease had ended`. */
   readonly refusal?: string;
@@ -16,10 +14,7 @@ export interface EtcdApplyResult {
 /** The operations that a request executes, with nested transactions flattened. */
 interface ChosenBranch {
   readonly operations: readonly Operation[];
-  /**
-   * Whether the conditions held. `assumed` or `unknown` if the start of the log is missing and this or a nested
-   * transaction is uncertain.
-   */
+  /** `assumed` or `unknown` if this or a nested transaction depends on missing entries. */
   readonly conditionsHold: Certainty;
   /** The operations that ran instead if an assumed condition was in fact false. */
   readonly fallbackOperations?: readonly Operation[];
@@ -34,7 +29,7 @@ interface Precondition {
   readonly assumption: string;
 }
 
-/** The AND of several conditions is the first of these values that any of them has, or true if all are true. */
+/** To AND several conditions, take the first value of this list that occurs among them, or else true. */
 const CONJUNCTION_PRECEDENCE: readonly Certainty[] = [false, 'unknown', 'assumed'];
 
 const CONDITION_ASSUMPTION = 'its condition held';
@@ -61,7 +56,7 @@ export class EtcdReplay {
       !(operation.type === 'other' && !COMPACTION_AND_LEASE_FIELDS.has(operation.field))
     )
       return createRefusedResult('a member had raised a CORRUPT alarm');
-    if (operation.type === 'other') return this.#applyOther(operation, header);
+    if (operation.type === 'other') return this.#applyNonKeyRequest(operation, header);
     if (this.#hasAlarm(NO_SPACE_ALARM) && hasPut(operation)) return createRefusedResult('no space (NOSPACE alarm)');
     const refusal = this.#permissions?.findRefusal(operation, header, this.keys);
     return refusal === undefined ? this.#applyOperation(operation) : createRefusedResult(refusal);
@@ -102,10 +97,7 @@ export class EtcdReplay {
     return conditionsHold === false ? { changes, refusal: 'its condition was false' } : { changes };
   }
 
-  /**
-   * Evaluates a transaction's conditions and selects its branch, including nested transactions. Selects both branches
-   * if the outcome is unknown.
-   */
+  /** Selects the branch of a transaction and of its nested ones. Selects both branches if the outcome is unknown. */
   #chooseBranch({ compare, success, failure }: Transaction): ChosenBranch {
     const conditionResults = compare.map((condition) => this.keys.evaluateCondition(condition));
     const conditionsHold = CONJUNCTION_PRECEDENCE.find((certainty) => conditionResults.includes(certainty)) ?? true;
@@ -178,11 +170,8 @@ export class EtcdReplay {
     );
   }
 
-  /**
-   * Applies a compaction (field 7 of InternalRaftRequest), a lease grant (8), a lease revocation (9), an alarm (10)
-   * or an auth request.
-   */
-  #applyOther({ field, data }: OtherRequest, header: RequestHeader): EtcdApplyResult {
+  /** Applies a request by its field: compaction (7), lease grant (8), lease revocation (9), alarm (10), or auth. */
+  #applyNonKeyRequest({ field, data }: OtherRequest, header: RequestHeader): EtcdApplyResult {
     const request = ProtoMessage.decode(data);
     if (request === undefined) return NO_CHANGES;
     if (field === 7) this.keys.compact(Number(BigInt.asIntN(64, request.getUint64(1))));
@@ -217,7 +206,7 @@ export class EtcdReplay {
   }
 }
 
-/** The InternalRaftRequest fields for compaction, lease grant and lease revocation. A CORRUPT alarm blocks these too. */
+/** The InternalRaftRequest fields for compaction, lease grant and lease revocation. */
 const COMPACTION_AND_LEASE_FIELDS: ReadonlySet<number> = new Set([7, 8, 9]);
 
 /** The longest TTL that etcd grants (lease.MaxLeaseTTL). */

@@ -11,17 +11,14 @@ const UNDERSCORE = 0x5f;
 /** The byte `t`, which is appended to the record key of a delete. */
 const TOMBSTONE_MARKER = 0x74;
 
-/**
- * Validates the records of the `key` bucket, and tracks the latest revision and the number of live keys. The
- * constructor takes the revisions of the last finished (`compacted`) and the last requested (`scheduled`) compaction.
- */
+/** Validates the records of the `key` bucket, and tracks the latest revision and the number of live keys. */
 export class RevisionCounter {
   /** The revision of the last change or compaction. */
   lastRevision: number;
-  /** The number of keys that currently exist. */
   liveKeyCount = 0;
   readonly #compactedRevision: number;
 
+  // Takes the revisions of the last finished and the last scheduled compaction.
   constructor({ compacted, scheduled }: { readonly compacted: number; readonly scheduled: number }) {
     this.#compactedRevision = compacted;
     this.lastRevision = Math.max(1, compacted, scheduled);
@@ -34,8 +31,7 @@ export class RevisionCounter {
     this.lastRevision = Math.max(this.lastRevision, revision);
     const version = decodeKeyVersion(value);
     if (version === undefined) return `revision ${revision} cannot be decoded`;
-    // A compaction leaves one record for each key that existed at that time. Among the later records, version 1 marks
-    // the creation of a key.
+    // A compaction leaves one record for each key that existed. In later records, version 1 creates a key.
     const isDelete = isTombstone(key);
     if (revision <= this.#compactedRevision) this.liveKeyCount += isDelete || version === 0 ? 0 : 1;
     else if (isDelete) this.liveKeyCount--;
@@ -44,7 +40,6 @@ export class RevisionCounter {
   }
 }
 
-/** Whether a record key marks a delete. */
 export function isTombstone(recordKey: Uint8Array): boolean {
   return recordKey[REVISION_KEY_BYTES] === TOMBSTONE_MARKER;
 }
@@ -53,7 +48,7 @@ export function isTombstone(recordKey: Uint8Array): boolean {
 function decodeKeyVersion(value: Uint8Array): number | undefined {
   const reader = new FieldReader(value);
   let version = 0;
-  for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+  for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
     if (field === 4) version = reader.readNumber();
     else if (field === 1 || field === 5) reader.readBytes();
     else if (field === 2 || field === 3 || field === 6) reader.readNumber();
@@ -62,10 +57,7 @@ function decodeKeyVersion(value: Uint8Array): number | undefined {
   return reader.isValid ? version : undefined;
 }
 
-/**
- * Decodes the big-endian uint64 at the start of `bytes`, as stored in etcd's database. Returns 0 if `bytes` is
- * missing or too short.
- */
+/** Decodes the big-endian uint64 at the start of `bytes`. Returns 0 if `bytes` is missing or too short. */
 export function decodeUint64BE(bytes: Uint8Array | undefined): number {
   if (bytes === undefined || bytes.length < 8) return 0;
   const view = new DataView(bytes.buffer, bytes.byteOffset, 8);

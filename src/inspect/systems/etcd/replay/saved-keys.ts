@@ -90,7 +90,7 @@ function decodeLeaseId(key: Uint8Array): bigint {
 function decodeKeyValue(bytes: Uint8Array): readonly [BinaryKey, StoredKey] {
   const reader = new FieldReader(bytes);
   let [key, createRevision, modRevision, version, value, lease] = [EMPTY_KEY, 0, 0, 0, bytes.subarray(0, 0), 0n];
-  for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+  for (let field = reader.readFieldNumber(); field !== 0; field = reader.readFieldNumber()) {
     if (field === 1) key = toBinaryKey(reader.readBytes());
     else if (field === 2) createRevision = reader.readNumber();
     else if (field === 3) modRevision = reader.readNumber();

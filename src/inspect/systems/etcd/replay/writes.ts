@@ -26,10 +26,10 @@ export function createEtcdWritesExtractor(members: readonly ForeignMember[]): Wr
   };
 }
 
-/** Returns the kind, client and changes of an entry that is not a put, a delete or a transaction. */
-function extractFromOtherEntry({ command, foreign }: LogEntry, origins: RequestOrigins): EntryWrites {
-  const { shownKind: kind = 'unknown', member, changes = [] } = foreign?.payload ?? {};
-  if (member !== undefined) origins.addMember(member);
+/** Handles an entry that is not a put, a delete or a transaction. */
+function extractFromOtherEntry({ command, foreign: etcdDetails }: LogEntry, origins: RequestOrigins): EntryWrites {
+  const { shownKind: kind = 'unknown', member: changedMember, changes = [] } = etcdDetails?.payload ?? {};
+  if (changedMember !== undefined) origins.addMember(changedMember);
   const header = decodeEtcdRequest(command)?.header;
   return {
     kind,
@@ -43,7 +43,7 @@ function describeReceivingMember(origins: RequestOrigins, id: bigint): string | 
   return member && `via ${member}`;
 }
 
-/** The field numbers of the operations in etcdserverpb.RequestOp. In etcdserverpb.InternalRaftRequest, each is higher by 2. */
+/** The field numbers of operations in etcdserverpb.RequestOp. Add 2 for their numbers in InternalRaftRequest. */
 const PUT_FIELD = 2;
 const DELETE_FIELD = 3;
 const TRANSACTION_FIELD = 4;
@@ -53,7 +53,6 @@ const HEADER_FIELD = 100;
 /** A minimal decoding of a request: only its writes and its sender. `decodeEtcdRequest` is the full decoder. */
 class PartialRequest {
   readonly changes: KeyWrite[] = [];
-  /** The value of the first put in the request. */
   firstPutValue: Uint8Array | undefined;
   user = '';
   id = 0n;
@@ -62,7 +61,7 @@ class PartialRequest {
   constructor(bytes: Uint8Array) {
     const request = new FieldReader(bytes);
     let hasOperation = false;
-    for (let field = request.readTag(); field !== 0; field = request.readTag()) {
+    for (let field = request.readFieldNumber(); field !== 0; field = request.readFieldNumber()) {
       const opField = field - 2;
       if (field === HEADER_FIELD) this.#readHeader(request.readMessage());
       else if (!request.isVarint && opField >= PUT_FIELD && opField <= TRANSACTION_FIELD) {
@@ -76,7 +75,7 @@ class PartialRequest {
   }
 
   #readHeader(header: FieldReader): void {
-    for (let field = header.readTag(); field !== 0; field = header.readTag()) {
+    for (let field = header.readFieldNumber(); field !== 0; field = header.readFieldNumber()) {
       if (field === 1) this.id = header.readUint64();
       else if (field === 2) this.user = decodeUtf8(header.readBytes());
       else header.skip();
@@ -87,12 +86,12 @@ class PartialRequest {
     if (opField === PUT_FIELD) this.#readPut(operation);
     if (opField === DELETE_FIELD) this.#readDelete(operation);
     if (opField !== TRANSACTION_FIELD) return;
-    for (let field = operation.readTag(); field !== 0; field = operation.readTag()) {
+    for (let field = operation.readFieldNumber(); field !== 0; field = operation.readFieldNumber()) {
       // etcdserverpb.TxnRequest: compare = 1, success = 2, failure = 3.
       if (field === 1) operation.skip();
       else {
         const step = operation.readMessage();
-        this.#readOperation(step.readTag(), step.readMessage());
+        this.#readOperation(step.readFieldNumber(), step.readMessage());
       }
     }
   }
@@ -101,7 +100,7 @@ class PartialRequest {
     let key = '';
     let value: Uint8Array | undefined;
     let keepsValue = false;
-    for (let field = put.readTag(); field !== 0; field = put.readTag()) {
+    for (let field = put.readFieldNumber(); field !== 0; field = put.readFieldNumber()) {
       if (field === 1) key = readKey(put);
       else if (field === 2) value = put.readBytes();
       // Field 5 is `ignore_value`: the put keeps the old value and changes only the lease.
@@ -116,7 +115,7 @@ class PartialRequest {
   #readDelete(range: FieldReader): void {
     let key = '';
     let isRange = false;
-    for (let field = range.readTag(); field !== 0; field = range.readTag()) {
+    for (let field = range.readFieldNumber(); field !== 0; field = range.readFieldNumber()) {
       if (field === 1) key = readKey(range);
       else {
         // Field 2 is `range_end`.

@@ -31,8 +31,7 @@ const NODE_HEALTH_CHECK = 'serfhealth';
 /**
  * A model of Consul's sessions and of the nodes, services and checks that they depend on
  * (agent/consul/state/catalog.go, session.go). A method that can fail returns the reason, or undefined on success. A
- * table lookup gives null if the row does not exist, and undefined if that is unknown because the log's start is
- * missing.
+ * table lookup returns null for no row, and undefined for unknown (the log's start is missing).
  */
 export class ConsulCatalog {
   readonly #nodes: Table<CatalogNode>;
@@ -54,7 +53,6 @@ export class ConsulCatalog {
     return this.#sessions.get(id);
   }
 
-  /** Registers a node, and the service and checks in the request if it has any. */
   register(request: MsgpackMap): string | undefined {
     const name = getTextField(request, 'Node');
     const service = getMapField(request, 'Service');
@@ -69,7 +67,7 @@ export class ConsulCatalog {
     const nodeWithSameName = this.#nodes.get(toTableKey(name));
     if (id !== '' && nodeWithSameName?.id !== id) {
       const healthCheck = this.#checks.get(toTableKey(name, NODE_HEALTH_CHECK));
-      // A healthy node keeps its name against a node with another ID.
+      // Reject a node with another ID if a healthy node has this name.
       if (nodeWithSameName && nodeWithSameName.id !== '' && healthCheck?.isCritical === false)
         return 'another node has this name';
       const nodeWithSameId = this.#nodes.listByPrefix('').find(([, each]) => each.id === id);
@@ -86,22 +84,22 @@ export class ConsulCatalog {
   setCheck(check: MsgpackMap): string | undefined {
     const node = getTextField(check, 'Node');
     const id = getTextField(check, 'CheckID');
-    const service = getTextField(check, 'ServiceID');
+    const serviceId = getTextField(check, 'ServiceID');
     if (this.#nodes.get(toTableKey(node)) === null) return 'its node was not registered';
-    if (service !== '' && this.#services.get(toTableKey(node, service)) === null)
+    if (serviceId !== '' && this.#services.get(toTableKey(node, serviceId)) === null)
       return 'its service was not registered';
     const status = getTextField(check, 'Status') || CRITICAL;
     if (status === CRITICAL) this.#invalidateSessionsForCheck(node, id, `check "${id}" was critical`);
-    this.#checks.set(toTableKey(node, id), { serviceId: service, isCritical: status === CRITICAL });
+    this.#checks.set(toTableKey(node, id), { serviceId, isCritical: status === CRITICAL });
     return undefined;
   }
 
   deregister(request: MsgpackMap): void {
     const node = getTextField(request, 'Node');
-    const service = getTextField(request, 'ServiceID');
-    const check = getTextField(request, 'CheckID');
-    if (service !== '') this.removeService(node, service);
-    else if (check !== '') this.removeCheck(node, check);
+    const serviceId = getTextField(request, 'ServiceID');
+    const checkId = getTextField(request, 'CheckID');
+    if (serviceId !== '') this.removeService(node, serviceId);
+    else if (checkId !== '') this.removeCheck(node, checkId);
     else this.removeNode(node);
   }
 

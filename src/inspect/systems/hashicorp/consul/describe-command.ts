@@ -35,7 +35,7 @@ const PROTOBUF_MESSAGE_TYPES = [35, 36, 37, 38, 39, 40, 42] as const;
 /** The type of the log verification checkpoint, which has no fields. */
 const CHECKPOINT_TYPE = 41;
 
-/** Summarizes a Consul command. Returns undefined if the data does not have the form of one. */
+/** Returns undefined if the data is not a type byte followed by MessagePack, nor one of Consul's protobuf commands. */
 export function summarizeConsulCommand(data: Uint8Array): CommandSummary | undefined {
   const type = getMessageType(data);
   const name = MESSAGE_NAMES[type] ?? `message ${type}`;
@@ -60,7 +60,7 @@ export function summarizeConsulCommand(data: Uint8Array): CommandSummary | undef
 export function decodeConsulRequest(data: Uint8Array): MsgpackCommand | undefined {
   const message = decodeMsgpackCommand(data);
   if (message === undefined || !isConsulMessage(message.fields)) return undefined;
-  // Nomad's messages can have a `Datacenter` too, but only they have a `Region`.
+  // Nomad's messages can have a `Datacenter` too, but they also have a `Region`, which Consul's lack.
   return isMsgpackMap(message.fields) && message.fields.has('Region') ? undefined : message;
 }
 
@@ -100,7 +100,7 @@ function listKeyChanges(fields: MsgpackValue): readonly RequestedChange[] {
     if (!isMsgpackMap(kvEntry)) return [];
     const op = formatMsgpackValue(operation.get('Op') ?? operation.get('Verb') ?? null);
     const key = formatMsgpackValue(kvEntry.get('Key'));
-    const covers = (candidateKey: string) => candidateKey.startsWith(key);
+    const hasPrefix = (candidateKey: string) => candidateKey.startsWith(key);
     const rawValue = kvEntry.get('Value');
     const value = formatMsgpackValue(rawValue);
     return [
@@ -109,7 +109,7 @@ function listKeyChanges(fields: MsgpackValue): readonly RequestedChange[] {
         key,
         value,
         ...buildBytesField(rawValue),
-        ...(op === 'delete-tree' ? { includesKey: covers } : {}),
+        ...(op === 'delete-tree' ? { includesKey: hasPrefix } : {}),
         ...(READ_VERB_PATTERN.test(op) ? { isRead: true } : {}),
       },
     ];

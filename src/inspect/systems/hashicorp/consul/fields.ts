@@ -13,7 +13,6 @@ export function getUint64Field(fields: MsgpackMap, name: string): bigint {
   return typeof value === 'number' || typeof value === 'bigint' ? BigInt(value) : 0n;
 }
 
-/** Returns a nested map, or undefined if the field is missing or is not a map. */
 export function getMapField(fields: MsgpackMap, name: string): MsgpackMap | undefined {
   const value = fields.get(name);
   return isMsgpackMap(value) ? value : undefined;

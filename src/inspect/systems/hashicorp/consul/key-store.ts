@@ -18,20 +18,19 @@ export interface ConsulItem {
   readonly isAssumed?: boolean;
 }
 
-/** What an entry did to a key. */
 export interface KeyEvent {
   readonly key: string;
   /** The previous item; null if the key did not exist, undefined if that is unknown because the log's start is missing. */
   readonly before: RowLookup<ConsulItem>;
   /** The new item; null if it was deleted, undefined if the outcome depends on a session that is unknown. */
   readonly after: RowLookup<ConsulItem>;
-  /** The reason for an indirect change, such as the end of a session, as a clause. */
+  /** The reason for an indirect change, such as the end of a session. */
   readonly cause?: string | undefined;
   /** Set for a lock or unlock if the log does not show who held the lock, and so whether the operation succeeded. */
   readonly isLockUncertain?: boolean;
-  /** Set only for a `delete-tree` that may include keys which appear nowhere in the log: tests whether a key is one of them. */
+  /** Set only for a `delete-tree`: tests whether it may remove a key that no entry has named. */
   readonly includesKey?: (key: string) => boolean;
-  /** An assumption that the change depends on and the log cannot confirm, as a clause such as `its condition held`. */
+  /** An assumption behind the change that the log cannot confirm, such as `its condition held`. */
   readonly assumption?: string;
 }
 
@@ -102,10 +101,7 @@ export class ConsulKeyStore {
     });
   }
 
-  /**
-   * Applies an operation to a key. `kvEntry` is Consul's `DirEnt`: the key with its value and metadata. Returns the
-   * reason if the operation fails.
-   */
+  /** Applies an operation to `kvEntry` (Consul's `DirEnt`: key, value, metadata). Returns the reason if it fails. */
   apply(
     op: string,
     kvEntry: MsgpackMap,
@@ -199,10 +195,7 @@ export class ConsulKeyStore {
     };
   }
 
-  /**
-   * Returns a key's item. If its last change is only assumed, the key becomes unknown, unless `expectedIndex` is the
-   * index of that change, which proves that a client has seen it.
-   */
+  /** Returns a key's item. An assumed item becomes unknown, unless the client's `expectedIndex` confirms it. */
   #confirmOrForget(key: string, expectedIndex: bigint): RowLookup<ConsulItem> {
     const item = this.#items.get(key);
     if (item?.isAssumed === true && item.modifyIndex !== expectedIndex) this.#store(key, undefined);
@@ -223,8 +216,8 @@ export class ConsulKeyStore {
   #deleteTree(prefix: string): void {
     for (const [key] of this.#items.listByPrefix(prefix)) this.#delete(key);
     if (this.#isComplete) return;
-    const covers = this.#items.markPrefixDeleted(prefix);
-    this.#eventsByKey.set(`${prefix}*`, { key: prefix, before: undefined, after: null, includesKey: covers });
+    const includesKey = this.#items.markPrefixDeleted(prefix);
+    this.#eventsByKey.set(`${prefix}*`, { key: prefix, before: undefined, after: null, includesKey });
   }
 
   #recordChange(event: KeyEvent): void {

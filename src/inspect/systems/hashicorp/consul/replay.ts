@@ -15,10 +15,7 @@ import { getListField, getMapField, getTextField } from './fields.ts';
 import { type ConsulItem, ConsulKeyStore, type KeyEvent } from './key-store.ts';
 import { type RowLookup, UndoJournal } from './tables.ts';
 
-/**
- * The message types that change keys, or the catalog (nodes, services and checks) that sessions depend on. A snapshot
- * uses the same types for its rows.
- */
+/** The message types that change keys, sessions or the catalog. A snapshot uses the same types for its rows. */
 const REGISTER_TYPE = 0;
 const DEREGISTER_TYPE = 1;
 const KV_TYPE = 2;
@@ -54,7 +51,6 @@ export class ConsulReplay {
     this.#currentIndex = index;
     this.#hasCatalogCondition = false;
     const failure = isMsgpackMap(fields) ? this.#applyRequest(type, fields) : undefined;
-    // A failed request is rolled back completely.
     if (failure !== undefined) this.#journal.rollBack();
     const events = failure === undefined ? this.#keys.takeEvents() : this.#keys.dropEvents();
     this.#journal.commit();
@@ -89,7 +85,7 @@ export class ConsulReplay {
       };
   }
 
-  /** Returns the reason if the request fails, otherwise undefined. So do the other `#apply` methods. */
+  /** Like all `#apply…` methods, returns the reason if the request fails, otherwise undefined. */
   #applyRequest(type: number, fields: MsgpackMap): string | undefined {
     if (type === REGISTER_TYPE) return this.#catalog.register(fields);
     if (type === DEREGISTER_TYPE) this.#catalog.deregister(fields);
@@ -178,11 +174,8 @@ function isSecretKeyValue(key: string, value: Uint8Array): boolean {
   return isSecretValue(value, '.DirEnt.Value', key);
 }
 
-/**
- * Describes what an entry did to a key. `describeHolder` names the session that acquired its lock. The event's
- * `before` and `after` are null if the key does not exist, and undefined if its state is unknown.
- */
-function describeKeyEvent(event: KeyEvent, describeHolder: () => string): Omit<ChangeDescription, 'program'> {
+/** In `event`, `before` and `after` are null if the key does not exist, and undefined if its state is unknown. */
+function describeKeyEvent(event: KeyEvent, describeLockHolder: () => string): Omit<ChangeDescription, 'program'> {
   const { before, after, cause, assumption } = event;
   const causeClauses = cause === undefined ? [] : [`because ${cause}`];
   if (after === undefined)
@@ -193,7 +186,7 @@ function describeKeyEvent(event: KeyEvent, describeHolder: () => string): Omit<C
       suffix: before === undefined && assumption === undefined ? 'if it existed' : causeClauses.join(),
     };
   const valueText = describeValueChange(before, after);
-  const lockText = describeLockChange(event, after, describeHolder);
+  const lockText = describeLockChange(event, after, describeLockHolder);
   return {
     text: valueText || (lockText === '' ? 'written again' : ''),
     isCreation: before === null,
@@ -201,7 +194,6 @@ function describeKeyEvent(event: KeyEvent, describeHolder: () => string): Omit<C
   };
 }
 
-/** Names a session by its ID prefix, its name and its node. */
 function describeSession(id: string, session: RowLookup<ConsulSession>): string {
   const name = session?.name ? ` ${quote(session.name)}` : '';
   return `session ${id.slice(0, 8)}${name}${session?.node ? ` of node ${session.node}` : ''}`;
@@ -219,11 +211,11 @@ function describeValueChange(before: RowLookup<ConsulItem>, { value, flags }: Co
 function describeLockChange(
   { before, isLockUncertain }: KeyEvent,
   after: ConsulItem,
-  describeHolder: () => string,
+  describeLockHolder: () => string,
 ): string {
   const previousHolder = before?.session ?? '';
   if (previousHolder === (after.session ?? '') && !isLockUncertain) return '';
-  const lockText = after.session ? `locked by ${describeHolder()}` : 'released';
+  const lockText = after.session ? `locked by ${describeLockHolder()}` : 'released';
   if (!isLockUncertain) return lockText;
   return after.session ? `${lockText}, if it was free` : `${lockText}, if its session held the lock`;
 }

@@ -1,5 +1,4 @@
-// In-memory tables for replaying Consul's log. They support rollback, and distinguish absent rows from rows that are
-// unknown because the start of the log is missing.
+// In-memory tables for replaying Consul's log. They support rollback, and tell absent rows from unknown ones.
 
 import { SortedKeys } from '../../../../lib/sorted-keys.ts';
 
@@ -66,8 +65,8 @@ export class Table<Row extends object> {
   }
 
   /**
-   * Records that the rows under a prefix were deleted, including unknown ones; the caller must delete the known rows
-   * itself. Returns a function, valid until the next change, that tests whether a key is one of those unknown rows.
+   * Marks the unknown rows under a prefix as deleted; the caller must delete the known ones. Returns a test for the
+   * keys of those unknown rows, which is valid until the next change.
    */
   markPrefixDeleted(prefix: string): (key: string) => boolean {
     const earlierPrefixCount = this.#deletedPrefixes.length;

@@ -28,7 +28,6 @@ const VAULT_BUCKET_NAMES = ['config', 'data'] as const;
 /** How many times reading may restart because Vault wrote to the file. */
 const REREADS_MAX = 5;
 
-/** The maximum number of problems in a report. */
 const PROBLEMS_MAX = 5;
 
 interface VaultDatabaseReport extends StateReport {
@@ -113,10 +112,7 @@ export async function readVaultState(dataDirectory: string, files: ServerFiles):
   };
 }
 
-/**
- * Loads the keys in `vault.db`, as the starting point for a replay. Returns undefined if the file is damaged or Vault
- * keeps writing to it.
- */
+/** Loads the keys in `vault.db` to start a replay. Returns undefined if it is damaged or Vault keeps writing to it. */
 export function* readVaultKeys(isRequested: (key: string) => boolean): ReadSteps<SavedReplay | undefined> {
   for (let rereads = 0; rereads <= REREADS_MAX; rereads++) {
     const replay = new KeyReplay({ isComplete: true, isRequested });
@@ -132,8 +128,7 @@ function* checkVaultDatabase(): ReadSteps<VaultDatabaseReport> {
     const report = yield* readDatabase();
     const wasModifiedDuringRead = !report.ok && (yield* readBoltMeta())?.transactionId !== report.transactionId;
     if (!wasModifiedDuringRead) return report;
-    // A running Vault reuses freed pages, which can make them look damaged. If it never pauses, assume that the file
-    // is intact.
+    // A running Vault reuses freed pages, which then look damaged. If it never pauses, assume the file is intact.
     if (rereads === REREADS_MAX) return { ...report, ok: true, problems: [] };
   }
 }
@@ -181,10 +176,7 @@ function* readDatabase(
   };
 }
 
-/**
- * Breaks down the space used by `vault.db`. The file has no old versions of keys, because the secrets engines store
- * those as separate keys.
- */
+/** There is no part for old revisions, because Vault's secrets engines store old versions as separate keys. */
 function* readVaultDiskUsage(fileBytes: number): ReadSteps<DatabaseDiskUsage | undefined> {
   let keyBytes = 0;
   const pageUsage = yield* readPageUsage(fileBytes, (_, items) => {

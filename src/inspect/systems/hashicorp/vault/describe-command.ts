@@ -14,14 +14,12 @@ const CHECKPOINT_BYTE = 16;
 /** Matches the key prefix of a mount. Each mount of a secrets engine or auth method has its own UUID. */
 const MOUNT_PREFIX_PATTERN = /^(?:logical|auth)\/[^/]+\//;
 
-/**
- * Summarizes a Vault command, or returns undefined if the data is not one. The command is a Protocol Buffers list of
- * operations (`LogData`), each with op_type = 1, key = 3 and value = 4.
- */
+/** Returns undefined unless `data` is a Vault command: a protobuf list of operations (`LogData`). */
 export function summarizeVaultCommand(data: Uint8Array): CommandSummary | undefined {
   if (data.length === 1 && data[0] === CHECKPOINT_BYTE)
     return { program: 'Vault', description: 'checkpoint to verify the log', changes: [] };
   const operations = (ProtoMessage.decode(data)?.getMessages(1) ?? []).map((operation) => ({
+    // Fields: op_type = 1, key = 3, value = 4.
     type: Number(operation.getUint64(1)),
     key: operation.getString(3),
     value: operation.getBytes(4),

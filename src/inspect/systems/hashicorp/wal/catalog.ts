@@ -1,5 +1,4 @@
-// Reads the catalog of HashiCorp's raft-wal, `wal-meta.db`, which lists the log's segment files and stores the term
-// and the vote.
+// Reads the catalog of HashiCorp's raft-wal, which lists the log's segment files and stores the term and vote.
 
 import { decodeUtf8, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buckets.ts';
@@ -17,10 +16,7 @@ const REREADS_MAX = 20;
 export interface CatalogSegment {
   readonly id: number;
   readonly firstIndex: number;
-  /**
-   * Whether the segment is full, or was closed because a new leader replaced its last entries. All but the last
-   * segment are sealed.
-   */
+  /** True for all but the last segment. A segment is sealed when it is full, or when a leader replaces its tail. */
   readonly isSealed: boolean;
 }
 
@@ -80,10 +76,7 @@ function toCatalogSegment(segment: { ID?: unknown; BaseIndex?: unknown; SealTime
   };
 }
 
-/**
- * Returns why a server would not open its log although its segment files are intact: the catalog is missing or
- * damaged, or a sealed segment is missing. Otherwise returns undefined.
- */
+/** Returns why a server would not open its log: the catalog is missing or damaged, or a sealed segment is missing. */
 export async function findWalOpenFailure(files: ServerFiles): Promise<string | undefined> {
   // List the files first, because the server adds a segment to the catalog before it creates the file.
   const names = await files.list('.');

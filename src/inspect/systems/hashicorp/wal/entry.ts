@@ -1,9 +1,6 @@
 import { decodeGoTimeMs, type HashicorpEntry } from '../raft-log.ts';
 
-/**
- * Decodes a raft-wal entry: index, term and type as varints, length-prefixed data and extensions, and a time in Go's
- * binary form. Returns undefined if the bytes are not an entry.
- */
+/** Decodes a raft-wal entry, which ends with a time in Go's binary form. Returns undefined if it is malformed. */
 export function decodeRaftWalEntry(bytes: Uint8Array): HashicorpEntry | undefined {
   let offset = 0;
   let isValid = true;

@@ -36,7 +36,7 @@ export const RAFT_WAL: ForeignFormat = {
     const decodeRecord = (record: Uint8Array) => {
       const frame = decodeWalFrame(record, offset);
       const storedEntry = frame && decodeRaftWalEntry(frame.data);
-      return storedEntry && assembler.toEntry(storedEntry, { offset, recordBytes: frame.frameBytes });
+      return storedEntry && assembler.toLogEntry(storedEntry, { offset, recordBytes: frame.frameBytes });
     };
     return [...earlierChunks, bytes].map(decodeRecord).at(-1);
   },

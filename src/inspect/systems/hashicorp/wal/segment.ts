@@ -49,16 +49,13 @@ export interface WalBatch {
   readonly isIntact: boolean;
 }
 
-/**
- * Reads the batch at an offset, and charges the bytes read to `budget`. Returns undefined if the frames do not end in
- * a commit frame.
- */
+/** Reads a batch and charges its bytes to `budget`. Returns undefined if the frames do not end in a commit frame. */
 export function* readWalBatch(
   window: FileWindow,
   startOffset: number,
   budget: { bytesLeft: number },
 ): ReadSteps<WalBatch | undefined> {
-  const entries: WalFrame[] = [];
+  const entryFrames: WalFrame[] = [];
   let offset = startOffset;
   let computedCrc = 0;
   if (startOffset === 0) {
@@ -72,7 +69,7 @@ export function* readWalBatch(
     const lengthOrCrc = getUint32(window.bytes, windowOffset + 4);
     if (type === COMMIT_FRAME)
       return {
-        entryFrames: entries,
+        entryFrames,
         endOffset: offset + FRAME_HEADER_BYTES,
         crc: lengthOrCrc,
         isIntact: lengthOrCrc === computedCrc,
@@ -83,16 +80,13 @@ export function* readWalBatch(
     budget.bytesLeft -= frameBytes;
     const frame = window.bytes.subarray(offset - window.chunkOffset, offset - window.chunkOffset + frameBytes);
     computedCrc = crc32c(frame, computedCrc);
-    if (type === ENTRY_FRAME) entries.push({ offset, frameBytes, data: getFrameData(frame) });
+    if (type === ENTRY_FRAME) entryFrames.push({ offset, frameBytes, data: getFrameData(frame) });
     offset += frameBytes;
   }
   return undefined;
 }
 
-/**
- * Decodes the entry frame at the start of `bytes`, which is at `offset` in its file. Returns undefined if there is
- * none or it is incomplete.
- */
+/** Decodes the entry frame that starts `bytes`, if there is a complete one. `offset` is its position in the file. */
 export function decodeWalFrame(bytes: Uint8Array, offset: number): WalFrame | undefined {
   const length = measureWalFrame(bytes);
   if (getUint32(bytes, 0) !== ENTRY_FRAME || length > bytes.length) return undefined;

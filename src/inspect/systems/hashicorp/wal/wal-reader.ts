@@ -19,10 +19,7 @@ interface ReadProgress {
   readonly isGapAllowed: boolean;
 }
 
-/**
- * Reads the segments of HashiCorp's raft-wal, reports damage and continues after it. A batch is a group of entries
- * that were written together and share one checksum.
- */
+/** Reads raft-wal segments batch by batch (entries that share one checksum). Reports damage and continues after it. */
 export class RaftWalReader implements ForeignReader {
   // hashicorp/raft does not store its commit index.
   readonly committedThrough = 0n;
@@ -64,9 +61,8 @@ export class RaftWalReader implements ForeignReader {
     let window = new FileWindow(file.fileBytes, SCAN_CHUNK_BYTES);
     // Limits the work on files crafted to look like many long batches.
     const budget = { bytesLeft: 16 * file.fileBytes + 64 * SCAN_CHUNK_BYTES };
-    // The offset at which the file's trailing zeros begin. It is computed only once: scanning the rest of the file is
-    // slow, and a busy server would have written more every time.
-    let dataEnd: number | undefined;
+    // Where the file's trailing zeros begin. Computed only once: the scan is slow, and a busy server keeps writing.
+    let dataEndOffset: number | undefined;
     for (let offset = this.#resumePoint.offset; offset < window.fileBytes; ) {
       const batch = yield* readWalBatch(window, offset, budget);
       if (batch?.isIntact === true) {
@@ -75,19 +71,18 @@ export class RaftWalReader implements ForeignReader {
         this.#resumePoint = { name: file.name, offset, progress: this.#progress };
         continue;
       }
-      dataEnd ??= yield* findDataEnd(window, offset);
-      if (offset >= dataEnd) {
+      dataEndOffset ??= yield* findDataEnd(window, offset);
+      if (offset >= dataEndOffset) {
         const detail = 'space for later records';
         this.#report({ kind: 'zero-tail', offset, end: window.fileBytes, detail, fatal: false });
         return;
       }
       const nextOffset = yield* findNextBatch(window, {
         fromOffset: batch?.endOffset ?? offset + FRAME_ALIGNMENT_BYTES,
-        dataEnd,
+        dataEndOffset,
         budget,
       });
-      // The server may have been writing this batch during the read. If another batch follows, this one is complete
-      // by now, so read it again.
+      // The server may have been writing this batch. If another one follows, it is complete by now, so read it again.
       window = new FileWindow(file.fileBytes, SCAN_CHUNK_BYTES);
       if (nextOffset !== undefined && (yield* readWalBatch(window, offset, budget))?.isIntact === true) continue;
       this.#reportDamage(file, { offset, end: nextOffset ?? window.fileBytes, isTail: nextOffset === undefined });
@@ -113,10 +108,7 @@ export class RaftWalReader implements ForeignReader {
     }
   }
 
-  /**
-   * Reports a damaged batch. raft-wal drops an incomplete last write, and does not notice earlier damage until it
-   * needs the entries.
-   */
+  /** raft-wal drops an incomplete last write, and does not notice earlier damage until it needs the entries. */
   #reportDamage(
     { isLast }: ForeignFile,
     damage: Pick<ProblemRange, 'offset' | 'end'> & { readonly isTail: boolean },
@@ -142,19 +134,16 @@ type ProblemRange = Omit<Problem, 'length'> & { readonly end: number };
 
 interface BatchSearch {
   readonly fromOffset: number;
-  readonly dataEnd: number;
+  readonly dataEndOffset: number;
   readonly budget: { bytesLeft: number };
 }
 
-/**
- * Finds the offset of the next intact batch by trying each aligned offset. Only the real start of a batch gives a
- * matching checksum.
- */
+/** Finds the next intact batch by trying each aligned offset. Only a batch's real start gives a valid checksum. */
 function* findNextBatch(
   window: FileWindow,
-  { fromOffset, dataEnd, budget }: BatchSearch,
+  { fromOffset, dataEndOffset, budget }: BatchSearch,
 ): ReadSteps<number | undefined> {
-  for (let offset = fromOffset; offset < dataEnd && budget.bytesLeft > 0; offset += FRAME_ALIGNMENT_BYTES) {
+  for (let offset = fromOffset; offset < dataEndOffset && budget.bytesLeft > 0; offset += FRAME_ALIGNMENT_BYTES) {
     budget.bytesLeft -= FRAME_ALIGNMENT_BYTES;
     const batch = yield* readWalBatch(window, offset, budget);
     if (batch?.isIntact === true) return offset;
@@ -162,7 +151,6 @@ function* findNextBatch(
   return undefined;
 }
 
-/** Reads the index of the log's current last entry. */
 export async function readLastWalIndex(files: ServerFiles): Promise<bigint | undefined> {
   const names = (await files.list('.')).filter((name) => parseWalSegmentName(name) !== undefined).sort();
   for (const name of names.reverse()) {

@@ -9,9 +9,8 @@ const HEIGHT = 300;
 const NAME_LENGTH_MAX = 12;
 
 /**
- * Draws the nodes in a circle, with a line from the leader to each follower and a cross on each blocked link.
- * `periods` holds each node's current `[fromMs, toMs, phase, term]`, and `blockedLinks` holds pairs of positions in
- * `lanes`.
+ * Draws the nodes in a circle. `periods` holds each node's current `[fromMs, toMs, phase, term]`, and `blockedLinks`
+ * holds pairs of positions in `lanes`.
  */
 export function renderNodeCircle(
   { lanes }: PageData,

@@ -5,12 +5,10 @@ import type { PageData, PagePeriod } from '../page-data.ts';
 import { createHtmlElement, createSvgElement } from './elements.ts';
 import { formatPageTime, PHASE_LABELS, WRITES_REFUSED_LABEL, WRITES_UNKNOWN_LABEL } from './labels.ts';
 
-/** Returns the position of a time on the timeline, as a CSS percentage. */
 export function toTimelinePercent({ spanMs }: PageData, offsetMs: number): string {
   return `${(100 * offsetMs) / spanMs}%`;
 }
 
-/** Renders one row for each node, with a box for each period. */
 export function renderLaneRows(data: PageData): readonly HTMLElement[] {
   return data.lanes.map(({ periods }) => {
     const boxes = periods.map((period) => renderPeriodBox(data, period));
@@ -45,10 +43,7 @@ export function renderWriteChart({ writes, spanMs }: PageData): { readonly chart
   return { chart: createSvgElement('svg', svgAttributes, createSvgElement('path', { d: barPaths.join('') })), max };
 }
 
-/**
- * Marks the intervals in which writes were refused, or may have been. Where the chart is empty but unmarked, writes
- * were possible and no client sent any.
- */
+/** Marks when writes were or may have been refused, to distinguish those times from idle ones. */
 export function renderInterruptions(data: PageData): readonly HTMLElement[] {
   const renderBoxes = (spans: PageData['refused'], className: string, text: string) =>
     spans.map(([fromMs, toMs]) => {

@@ -9,10 +9,7 @@ import { findLastLogStates } from './time-lookup.ts';
 /** The bars show this many of the latest entries, or more if a node is further behind. */
 const ENTRIES_SHOWN_MIN = 20;
 
-/**
- * Renders the end of each node's log, and whether the node is up to date. A node is compared with the previous
- * frame's highest commit index, because under load the newest entries have not reached every node yet.
- */
+/** Compares each log with the previous frame's commit index: under load, the newest entries are in flight. */
 export function renderLogBars(
   data: PageData,
   framePosition: number,
@@ -29,8 +26,7 @@ export function renderLogBars(
   );
   return data.lanes.map(({ name }, i) => {
     const [logState, phase] = [logStates[i] ?? null, periods[i]?.[2]];
-    // Use the last index (element 1) of a leader or follower. For any other node use the commit index (element 2),
-    // because its uncommitted entries may be overwritten.
+    // For a node out of service, use the commit index ([2]): its uncommitted entries may be overwritten.
     const lastIndex = logState?.[phase === 'leader' || phase === 'follower' ? 1 : 2] ?? 0;
     const missingCount = Math.max(0, previousCommitIndex - lastIndex);
     const label =

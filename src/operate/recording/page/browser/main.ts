@@ -78,7 +78,6 @@ function renderStaticContent(): void {
   speedSelect.value = String(speeds.find((times) => spanMs / times <= 60_000) ?? speeds.at(-1));
 }
 
-/** Renders the legend, leaving out the phases that do not occur in this recording. */
 function renderLegend(): readonly HTMLElement[] {
   const occurringPhases = new Set(lanes.flatMap(({ periods }) => periods.map(([, , phase]) => phase)));
   const legendItems: readonly (readonly [className: string, text: string])[] = [
@@ -104,6 +103,7 @@ function showTime(atMs: number): void {
   const renderKey = `${framePosition} ${writesText} ${periods.map((period) => period?.[0]).join()}`;
   if (renderKey === renderedKey) return;
   renderedKey = renderKey;
+  // A frame refers by position to the tables `remarks` (problem texts) and `cuts` (blocked links).
   const [, problemTextId = 0, blockedLinksId = 0] = data.frames[framePosition] ?? [];
   const text = `${writesText} ${data.remarks[problemTextId] ?? ''}`.trim();
   requireElement('#remark').textContent = text;
@@ -141,10 +141,7 @@ function seekToPointer({ clientX }: PointerEvent): void {
   showTime(((clientX - left) / width) * spanMs);
 }
 
-/**
- * Returns the time that a key press on the slider seeks to: the arrow keys move by one frame, Page Up and Page Down
- * by a tenth of the recording, Home and End to its ends. Undefined for other keys.
- */
+/** Returns the time that a key press on the slider seeks to. The arrow keys move by one frame. */
 function getSeekTarget(keyName: string): number | undefined {
   const framePosition = findFramePosition(data, positionMs);
   switch (keyName) {

@@ -10,7 +10,6 @@ export function findPeriodsAt({ lanes }: PageData, offsetMs: number): readonly (
   );
 }
 
-/** Returns a sentence that states whether writes are accepted at `offsetMs`. */
 export function describeWritesAt({ refused, unknown, spanMs }: PageData, offsetMs: number): string {
   const containsTime = ([fromMs, toMs]: PageData['refused'][number]) =>
     fromMs <= offsetMs && (offsetMs < toMs || toMs === spanMs);
@@ -26,10 +25,7 @@ export function findFramePosition({ frames }: PageData, offsetMs: number): numbe
   );
 }
 
-/**
- * Returns the last `[term, lastIndex, commitIndex]` that each node reported up to `framePosition`, or null if it
- * reported none.
- */
+/** Returns each node's last reported `[term, lastIndex, commitIndex]` up to `framePosition`, or null. */
 export function findLastLogStates({ frames, lanes }: PageData, framePosition: number): PageFrame[3] {
   return lanes.map((_, lanePosition) => {
     for (let i = framePosition; i >= 0; i--) {
