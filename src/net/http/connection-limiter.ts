@@ -86,8 +86,16 @@ export class ConnectionLimiter {
  * Returns how many connections a server in this process may accept. Clients must not use up the file descriptors that
  * the log needs. If the OS reports no limit (`unlimited`, or on Windows), only `CONNECTIONS_MAX` applies.
  */
-export function computeConnectionLimit(processReport: object = process.report.getReport()): number {
+export function computeConnectionLimit(processReport: object = getProcessReport()): number {
   const openFilesMax = Number(getField(getField(getField(processReport, 'userLimits'), 'open_files'), 'soft'));
   if (Number.isNaN(openFilesMax)) return CONNECTIONS_MAX;
   return Math.max(1, Math.min(CONNECTIONS_MAX, openFilesMax - DESCRIPTORS_RESERVED));
+}
+
+let cachedProcessReport: object | undefined;
+
+/** Creating a report blocks the event loop while Node lists every handle and resolves its address, so do it once. */
+function getProcessReport(): object {
+  cachedProcessReport ??= process.report.getReport();
+  return cachedProcessReport;
 }
