@@ -77,7 +77,7 @@ async function bufferBody(response: IncomingMessage, idleTimeoutMs: number): Pro
   let length = 0;
   for await (const chunk of streamChunks(response, idleTimeoutMs)) {
     length += chunk.length;
-    if (length > RESPONSE_BYTES_MAX) throw createResponseTooLongError();
+    if (length > RESPONSE_BYTES_MAX) throw createTooLongError('the response');
     chunks.push(chunk);
   }
   return concatBytes(chunks);
@@ -96,7 +96,7 @@ async function* streamLines(response: IncomingMessage, idleTimeoutMs: number): A
       lineFragments = [nextLineStart];
       lineLength = nextLineStart.length;
     }
-    if (lineLength > RESPONSE_BYTES_MAX) throw createResponseTooLongError();
+    if (lineLength > RESPONSE_BYTES_MAX) throw createTooLongError('a line of the response');
   }
 }
 
@@ -119,6 +119,6 @@ function createIdleTimeoutError(timeoutMs: number): Error {
   return new Error(`nothing arrived for ${timeoutMs} ms`);
 }
 
-function createResponseTooLongError(): Error {
-  return new Error(`a line of the response is longer than ${RESPONSE_BYTES_MAX} bytes`);
+function createTooLongError(subject: string): Error {
+  return new Error(`${subject} is longer than ${RESPONSE_BYTES_MAX} bytes`);
 }
