@@ -192,10 +192,11 @@ export class StopReservations {
   /** Whether a node has the log up to `index`, and has responded to request `requestId` or a later one. */
   #isCaughtUp(id: NodeId, index: number, requestId = 0): boolean {
     const { core } = this.#deps;
-    if (id === core.options.id) return core.durableIndex >= index;
+    // A disk that accepts no more writes shows as -Infinity on this node, and as 0 in a peer's response.
+    if (id === core.options.id) return core.durableIndex >= index && core.spareBytes > Number.NEGATIVE_INFINITY;
     const peer = core.peers.get(id);
     if (peer === undefined || !hasRecentContact(core, id)) return false;
-    return peer.matchIndex >= index && peer.confirmedRequestId >= requestId && peer.spareBytes >= 0;
+    return peer.matchIndex >= index && peer.confirmedRequestId >= requestId && peer.spareBytes > 0;
   }
 }
 

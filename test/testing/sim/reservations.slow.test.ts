@@ -1,5 +1,6 @@
 import { beforeEach, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
+import { DISK_RESERVE_BYTES } from '../../../src/lib/limits.ts';
 import type { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import type { SimNode } from '../../../src/testing/sim/node.ts';
 import { calmCluster, nextLeader, outcomeOf, serverOf } from '../../support/sim-scenario.ts';
@@ -138,4 +139,15 @@ it('a change of members counts reserved nodes as down, unless it is forced', asy
   expect(await outcomeOf(cluster, remove(follower(2)))).toHaveProperty('index');
   expect(await outcomeOf(cluster, remove(follower(3)))).toBe('quorum-at-risk');
   expect(await outcomeOf(cluster, remove(follower(3), true))).toHaveProperty('index');
+});
+
+it.each(['follower', 'leader'])('a %s whose disk takes no writes does not count', async (role) => {
+  const full = role === 'leader' ? leader : follower(0);
+  // Twice, because the node first makes room by compacting its log.
+  for (let i = 0; i < 2; i++) {
+    full.disk.limitSpace(full.disk.getUsedBytes() + DISK_RESERVE_BYTES / 8);
+    await run(3_000);
+  }
+  cluster.kill(follower(1));
+  expect(await granted([follower(2)])).toBe(0);
 });
