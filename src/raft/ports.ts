@@ -103,6 +103,8 @@ export interface PeerMemory {
   remember(peer: NodeId, remembered: RememberedPeer): void;
   /** Writes changes to disk. */
   save(): void;
+  /** Receives a message for the operator when `save` fails: once, until it has succeeded again. */
+  onSaveFailure?: (warning: string) => void;
   /**
    * Keeps the records of `peers` and the most recent ones of other nodes, and drops the rest. Records of former
    * members are useful, because a removed node that is restored from a copy still acts as a member.

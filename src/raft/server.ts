@@ -235,7 +235,7 @@ export class Server implements RaftService {
     // A node that joins an existing cluster has no initial members.
     if (members.length > 0) validateInitialMembers(this.id, members);
     for (const warning of recovered.warnings) this.#options.logger.warn(warning);
-    // A level is a version of the rules by which a cluster applies entries.
+    peerMemory.onSaveFailure = (warning) => this.#options.logger.warn(warning);
     const { levelMax = LEVEL_MAX } = this.#options;
     const core = restoreCore({ ...this.#options, levelMax }, recovered, self, members);
     // `outdatedBy` is set if this node was found to run on an older copy of its data.

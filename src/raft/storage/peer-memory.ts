@@ -20,8 +20,10 @@ export class DiskPeerMemory implements PeerMemory {
   #pendingSave: Promise<void> | undefined;
   #isDirty = false;
   #isClosed = false;
-  /** The latest problem with reading or writing the file, as a message for the operator. */
+  #hasReportedFailure = false;
+  /** The problem with reading the file, as a message for the operator. */
   warning: string | undefined;
+  onSaveFailure?: (warning: string) => void;
 
   private constructor(disk: Disk, stored: ReadonlyMap<NodeId, RememberedPeer>) {
     this.#disk = disk;
@@ -74,10 +76,13 @@ export class DiskPeerMemory implements PeerMemory {
       while (this.#isDirty) {
         this.#isDirty = false;
         await replaceFile(this.#disk, PEERS_FILE, encodePeers(this.#records));
+        this.#hasReportedFailure = false;
       }
     } catch (error) {
       this.#isDirty = true;
-      this.warning = `Could not write the file ${PEERS_FILE}: ${toRaftError(error).message}`;
+      if (this.#hasReportedFailure || this.onSaveFailure === undefined) return;
+      this.#hasReportedFailure = true;
+      this.onSaveFailure(`Could not write the file ${PEERS_FILE}: ${toRaftError(error).message}`);
     } finally {
       this.#pendingSave = undefined;
     }

@@ -1,9 +1,13 @@
 import { describe, expect, it } from 'vitest';
+import { requirePresent } from '../../../src/lib/assert.ts';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { decodePeers, encodePeers } from '../../../src/logfmt/peers-record.ts';
+import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
 import { logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
 import { DiskPeerMemory } from '../../../src/raft/storage/peer-memory.ts';
+import { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import { FakeDisk } from '../../../src/testing/sim/world/disk.ts';
+import { nextLeader } from '../../support/sim-scenario.ts';
 
 const ONE = nodeId('1');
 const TWO = nodeId('18446744073709551615');
@@ -54,6 +58,41 @@ describe('what a node remembers of its peers', () => {
     const memory = await DiskPeerMemory.load(mounted);
     expect(memory.recall(ONE)).toBeUndefined();
     expect(memory.warning).toContain('its checksum does not match');
+  });
+
+  it('is reported once if it cannot be written, and again after a write has succeeded', async () => {
+    const warnings: string[] = [];
+    const cluster = new SimCluster({
+      seed: 1,
+      size: 3,
+      network: { delayMsMin: 0, delayMsMax: 2, lossProbability: 0 },
+      diskMsMax: 1,
+      limits: {},
+      createMachine: () => new KvMachine(),
+      log: (_node, text) => text.includes('Could not write the file peers') && warnings.push(text),
+    });
+    for (const node of cluster.nodes) cluster.start(node);
+    const leader = await nextLeader(cluster);
+    const follower = requirePresent(
+      cluster.nodes.find((node) => node !== leader),
+      'a follower',
+    );
+    const settle = () => cluster.clock.run(cluster.clock.nowMs() + 3_000);
+    /** Restarts the follower, so that the leader has a new start count to save. */
+    const restart = async () => {
+      cluster.kill(follower);
+      cluster.start(follower);
+      await settle();
+    };
+    await settle();
+
+    for (const nth of [1, 2]) leader.disk.scheduleFault({ kind: 'rename', nth, error: 'EIO' });
+    for (let i = 0; i < 3; i++) await restart();
+    expect(warnings).toHaveLength(1);
+
+    leader.disk.scheduleFault({ kind: 'rename', nth: 1, error: 'EIO' });
+    await restart();
+    expect(warnings).toHaveLength(2);
   });
 });
 
