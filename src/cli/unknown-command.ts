@@ -103,8 +103,11 @@ function guessBySynonym(
 
 function guessBySpelling(words: readonly string[], commands: readonly string[]): CommandGuess | undefined {
   const topics = commands.map((name) => name.split(' ')[0] ?? '');
-  const twoWordMatch = findSimilarName(words.slice(0, 2).join(' '), commands);
-  if (twoWordMatch !== undefined) return { name: twoWordMatch, replacedWordCount: 2 };
+  const twoWords = words.slice(0, 2).join(' ');
+  const twoWordMatch = findSimilarName(twoWords, commands);
+  // A second word is part of the name only if it makes the match closer. Otherwise it is an argument.
+  if (twoWordMatch !== undefined && editDistance(twoWords, twoWordMatch) < editDistance(words[0] ?? '', twoWordMatch))
+    return { name: twoWordMatch, replacedWordCount: 2 };
   const name = findSimilarName(words[0] ?? '', [...commands, ...topics]);
   if (name === undefined) return undefined;
   // For a topic, drop the remaining words: a topic alone lists its commands.
