@@ -8,6 +8,11 @@ export function isRecord(value: unknown): value is JsonObject {
   return isObjectOrArray(value) && !Array.isArray(value);
 }
 
+/** Looks up text from a file or the network in a table. Unlike `table[key]`, it does not find `constructor`. */
+export function findOwnValue<T>(table: Readonly<Record<string, T>>, key: string): T | undefined {
+  return Object.hasOwn(table, key) ? table[key] : undefined;
+}
+
 /** Parses JSON. Returns undefined if the text is missing or is not JSON. */
 export function tryParseJson(text: string | undefined): unknown {
   if (text === undefined) return undefined;

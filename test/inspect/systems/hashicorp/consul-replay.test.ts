@@ -9,6 +9,7 @@ import { createLogSource } from '../../../../src/inspect/source/create-source.ts
 import type { ForeignKeyChange } from '../../../../src/inspect/source/foreign/key-history.ts';
 import { readStateFileKeys } from '../../../../src/inspect/source/foreign/state-file.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
+import { ConsulReplay } from '../../../../src/inspect/systems/hashicorp/consul/replay.ts';
 import { HashicorpReplay } from '../../../../src/inspect/systems/hashicorp/program-replay.ts';
 import { toBytes } from '../../../../src/lib/bytes.ts';
 import { collect, TempDir } from '../../temp-dir.ts';
@@ -144,4 +145,10 @@ describe('the history of a key in Consul', () => {
         'released or DELETED, if it held the lock, because session 9226ce3b ended: it expired or was destroyed',
     });
   });
+});
+
+it('an unknown operation has no effect, even if it is named like a property of every object', () => {
+  const replay = new ConsulReplay({ isComplete: true, isRequested: all });
+  const fields = new Map([['Op', toBytes('constructor')]]);
+  expect(replay.apply({ type: 2, fields }, 1n)).toEqual({ changes: [] });
 });

@@ -2,6 +2,7 @@
 // `getString` are protobuf field numbers.
 
 import { decodeUtf8, encodeUtf8, startsWith, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
+import { findOwnValue } from '../../../../lib/json.ts';
 import { FieldReader, ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import { decodeKubernetesTimeMs, flattenKubernetesObject } from './kubernetes-fields.ts';
 
@@ -86,7 +87,7 @@ export function findKubernetesWriteTimeMs(value: Uint8Array): number | undefined
   const typeMeta = envelope.readFieldNumber() === 1 ? envelope.readMessage() : undefined;
   // Skip `apiVersion` (field 1) to reach `kind`.
   while (typeMeta !== undefined && typeMeta.readFieldNumber() === 1) typeMeta.skip();
-  const extractTime = TIME_EXTRACTORS[typeMeta === undefined ? '' : decodeUtf8(typeMeta.readBytes())];
+  const extractTime = findOwnValue(TIME_EXTRACTORS, typeMeta === undefined ? '' : decodeUtf8(typeMeta.readBytes()));
   const object = extractTime && ProtoMessage.decode(value.subarray(PROTOBUF_PREFIX.length))?.getMessage(2);
   return object && extractTime(object);
 }
@@ -104,7 +105,7 @@ function decodeProtobufObject(bytes: Uint8Array): KubernetesObject | undefined {
   const kind = envelope?.getMessage(1)?.getString(2);
   const object = envelope?.getMessage(2);
   if (kind === undefined || object === undefined) return undefined;
-  return createKubernetesObject(kind, SUMMARY_EXTRACTORS[kind]?.(object) ?? {}, () =>
+  return createKubernetesObject(kind, findOwnValue(SUMMARY_EXTRACTORS, kind)?.(object) ?? {}, () =>
     flattenKubernetesObject(kind, object),
   );
 }

@@ -125,7 +125,7 @@ function getFieldSchemas(type: string): ReadonlyMap<number, FieldSchema> {
 /** Returns the values of an object by path, such as `spec.containers.web.image`. */
 export function flattenKubernetesObject(kind: string, object: ProtoMessage): ReadonlyMap<string, string> {
   const valuesByPath = new Map<string, string>();
-  flattenMessage(valuesByPath, object, { type: kind in SCHEMAS ? kind : 'Object', path: '', depth: 0 });
+  flattenMessage(valuesByPath, object, { type: Object.hasOwn(SCHEMAS, kind) ? kind : 'Object', path: '', depth: 0 });
   return valuesByPath;
 }
 

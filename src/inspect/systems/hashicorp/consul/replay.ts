@@ -1,3 +1,4 @@
+import { findOwnValue } from '../../../../lib/json.ts';
 import { isMsgpackMap, type MsgpackMap } from '../../../../logfmt/containers/msgpack.ts';
 import type {
   ChangeDescription,
@@ -57,7 +58,9 @@ export class ConsulReplay {
     if (failure !== undefined) return { changes: [], refusal: failure };
     if (events.length > 0) return { changes: events.map((event) => this.#toForeignChange(event)) };
     const refusal =
-      type === KV_TYPE && isMsgpackMap(fields) ? NO_EFFECT_REASONS[getTextField(fields, 'Op')] : undefined;
+      type === KV_TYPE && isMsgpackMap(fields)
+        ? findOwnValue(NO_EFFECT_REASONS, getTextField(fields, 'Op'))
+        : undefined;
     return { changes: [], ...(refusal === undefined ? {} : { refusal }) };
   }
 

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import {
   decodeKubernetesObject,
   describeObjectDiff,
+  findKubernetesWriteTimeMs,
   formatKubernetesValue,
   summarizeKubernetesValue,
 } from '../../../../../src/inspect/systems/etcd/kubernetes/describe-object.ts';
@@ -266,4 +267,13 @@ describe('an object of Kubernetes', () => {
     ]);
     expect(formatKubernetesValue(object)).toMatch(/bytes$/);
   });
+});
+
+it.each(['constructor', '__proto__', 'valueOf', 'toString'])('the kind %s is like any other unknown kind', (kind) => {
+  const value = stored(kind, [[1, META]]);
+  expect(summarizeKubernetesValue(value)).toBe(kind);
+  expect(findKubernetesWriteTimeMs(value)).toBeUndefined();
+  expect(decodeKubernetesObject(value)?.valuesByPath).toEqual(
+    decodeKubernetesObject(stored('Widget', [[1, META]]))?.valuesByPath,
+  );
 });
