@@ -6,6 +6,7 @@ import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect as connectSecurely } from 'node:tls';
 import { NodeProbe } from '../../client/node-probe.ts';
+import { getVoterSets } from '../../client/protocol/leadership.ts';
 import { getHttpStatus, RaftError, toRaftError } from '../../lib/errors.ts';
 import { REQUEST_TIMEOUT_MS } from '../../lib/limits.ts';
 import { parseErrorBody } from '../../net/http/error-body.ts';
@@ -54,7 +55,10 @@ export interface SingleConnectionLimit {
   /** The rate if each write takes `roundTripMs` (client to leader and back) plus `majorityMs`. */
   readonly writesPerSecond: number;
   readonly roundTripMs: number;
-  /** The time until a majority has an entry on disk, including the round trip from the leader to a follower. */
+  /**
+   * The time until the fastest majority of voters has an entry on disk. A follower's time includes the round trip from
+   * the leader.
+   */
   readonly majorityMs: number;
 }
 
@@ -141,11 +145,16 @@ export async function measureSingleConnectionLimit(
   const response = await nodeProbe.fetchReport(url, { timeoutMs: REPORT_TIMEOUT_MS });
   nodeProbe.close();
   if (response.type !== 'report') return null;
-  const { latencies, peers } = response.report.stats;
-  const persistTimesMs = [latencies.disk.recent.p50Ms, ...peers.map(({ roundTrip }) => roundTrip.p50Ms)]
-    .map((durationMs) => durationMs ?? Number.POSITIVE_INFINITY)
-    .sort((a, b) => a - b);
-  const majorityMs = persistTimesMs[getQuorumSize(persistTimesMs.length) - 1] ?? Number.POSITIVE_INFINITY;
+  const { status, stats } = response.report;
+  const getPersistTimeMs = (id: string) =>
+    (id === status.id ? stats.latencies.disk.recent : stats.peers.find((peer) => peer.id === id)?.roundTrip)?.p50Ms ??
+    Number.POSITIVE_INFINITY;
+  // Learners do not count. During a membership change, a write needs a majority of both sets of voters.
+  const majorityTimesMs = getVoterSets(status.members).map((voters) => {
+    const persistTimesMs = voters.map(({ id }) => getPersistTimeMs(id)).sort((a, b) => a - b);
+    return persistTimesMs[getQuorumSize(voters.length) - 1] ?? Number.POSITIVE_INFINITY;
+  });
+  const majorityMs = Math.max(...majorityTimesMs);
   if (!Number.isFinite(majorityMs)) return null;
   return { writesPerSecond: 1000 / (roundTripMs + majorityMs), roundTripMs, majorityMs };
 }
