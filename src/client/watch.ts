@@ -57,7 +57,7 @@ export interface WatchClientContext {
 const RECONNECT_BACKOFF_MS: readonly number[] = [20, 50, 100, 200, 500];
 
 /** Error codes that every server would return, so trying another one is pointless. */
-const FATAL_ERROR_CODES: ReadonlySet<RaftErrorCode> = new Set(['usage', 'bad-request', 'not-permitted', 'unsupported']);
+const FATAL_ERROR_CODES: ReadonlySet<RaftErrorCode> = new Set(['usage', 'bad-request', 'unsupported']);
 
 /** Why a server could not serve the watch. */
 interface ServerFailure {
@@ -272,7 +272,10 @@ class ResumableWatch {
     return this.#passFailures.some(({ server }) => server === url) ? undefined : url;
   }
 
-  /** After a failed pass, throws if the changes were compacted, the cluster was replaced, or the watch cannot start. */
+  /**
+   * Called after every server has failed once. Throws if the changes were compacted, if another cluster has replaced
+   * this one, if most servers reject this client, or if the watch could not start in time.
+   */
   #throwIfFatal(pauseMs: number): void {
     const compactedFailure = this.#passFailures.find(({ error }) => error.code === 'compacted');
     if (compactedFailure !== undefined) throw compactedFailure.error;
@@ -280,10 +283,17 @@ class ResumableWatch {
     const otherClusterFailures = this.#passFailures.filter(({ error }) => error instanceof OtherClusterError);
     if (otherClusterFailures[0] !== undefined && otherClusterFailures.length * 2 > this.#passFailures.length)
       throw otherClusterFailures[0].error;
+    // A rejection can be the fault of one server, for example if its certificate has expired.
+    const rejections = this.#passFailures.filter(({ error }) => error.code === 'not-permitted');
+    const rejectingServerCount = new Set(rejections.map(({ server }) => server)).size;
+    if (rejections[0] !== undefined && rejectingServerCount * 2 > this.#listCandidateServers().length)
+      throw rejections[0].error;
     if (this.#phase !== 'starting') return;
     // A node's own error explains more than a connection that timed out.
     const { error } = requirePresent(
-      this.#passFailures.findLast(({ reportedBy }) => reportedBy === 'node') ?? this.#passFailures.at(-1),
+      rejections[0] ??
+        this.#passFailures.findLast(({ reportedBy }) => reportedBy === 'node') ??
+        this.#passFailures.at(-1),
       'a server',
     );
     const { length: failureCount } = this.#passFailures;

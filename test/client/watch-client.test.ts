@@ -268,6 +268,21 @@ describe.concurrent('a client that watches', () => {
     expect(await one.ended).toMatchObject({ code: 'compacted' });
   });
 
+  it('leaves a server that rejects it, and ends with an error where most do', async () => {
+    const [node] = await twoNodes();
+    node.machine.apply('put a 1');
+    const reject = (response: ServerResponse) =>
+      response.writeHead(403).end('{"error":{"code":"not-permitted","message":"No.","suggestions":[]}}');
+    const [first, second] = await Promise.all([fakeServer(reject), fakeServer(reject)]);
+    const served = new Listener([first, node.url], { prefix: '', from: 1 });
+    expect(await Promise.race([served.ended, served.indexes(1)])).toEqual([1]);
+
+    await node.kill();
+    for (const servers of [[first], [first, second, node.url]])
+      expect(await new Listener(servers, { prefix: '' }, 2 ** 30).ended).toMatchObject({ code: 'not-permitted' });
+    expect(await new Listener([first, node.url], { prefix: '' }, 2_000).ended).toMatchObject({ code: 'not-permitted' });
+  });
+
   it('ends with an error where it cannot be', async () => {
     const echo = await new Node('1', new WatchedMachine({ machine: new EchoMachine() })).start();
     expect(await new Listener([echo.url], { prefix: '' }).ended).toMatchObject({ code: 'unsupported' });
