@@ -5,8 +5,14 @@
  * sector) and are never retried here.
  */
 export interface Disk {
-  /** Opens a file for reading and writing. If it is missing, `create` creates it; otherwise the result is undefined. */
-  open(path: string, options: { readonly create: boolean }): Promise<DiskFile | undefined>;
+  /**
+   * Opens a file for reading and writing, or with `isReadOnly` only for reading. If it is missing, `create` creates it;
+   * otherwise the result is undefined.
+   */
+  open(
+    path: string,
+    options: { readonly create: boolean; readonly isReadOnly?: boolean },
+  ): Promise<DiskFile | undefined>;
   /** Renames `from` to `to` atomically, replacing `to`. */
   rename(from: string, to: string): Promise<void>;
   unlink(path: string): Promise<void>;

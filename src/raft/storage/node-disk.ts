@@ -30,9 +30,10 @@ export class NodeDisk implements Disk {
     return new NodeDisk(absolutePath, await needsOwnerChange(absolutePath));
   }
 
-  async open(path: string, options: { readonly create: boolean }): Promise<DiskFile | undefined> {
+  async open(path: string, options: Parameters<Disk['open']>[1]): Promise<DiskFile | undefined> {
     const absolutePath = this.#resolvePath(path);
-    const flags = fs.constants.O_RDWR | (options.create ? fs.constants.O_CREAT : 0);
+    const access = options.isReadOnly === true ? fs.constants.O_RDONLY : fs.constants.O_RDWR;
+    const flags = access | (options.create ? fs.constants.O_CREAT : 0);
     if (options.create && this.#hasOtherOwner) await precreateFileIfRoot(absolutePath);
     const open = (): Promise<number> =>
       callFs<number>('open', absolutePath, (done) => fs.open(absolutePath, flags, 0o644, done));

@@ -154,7 +154,10 @@ export async function readLastMembers(disk: Disk): Promise<readonly Member[]> {
   try {
     const firstIndexes = await listSegmentFirstIndexes(disk);
     for (const index of firstIndexes) {
-      const file = requirePresent(await disk.open(getSegmentPath(index), { create: false }), 'the segment');
+      const file = requirePresent(
+        await disk.open(getSegmentPath(index), { create: false, isReadOnly: true }),
+        'the segment',
+      );
       try {
         const segmentPosition = index === firstIndexes.at(-1) ? 'last' : 'earlier';
         const options = { fileBytes: await file.size(), segmentPosition, firstIndex: BigInt(index) } as const;

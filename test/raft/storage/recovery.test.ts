@@ -1,11 +1,17 @@
-import { describe, expect, it } from 'vitest';
+import fs from 'node:fs';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { areBytesEqual, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { encodeFrames, encodeRawFrame } from '../../../src/logfmt/frame.ts';
 import { encodeHardState } from '../../../src/logfmt/records.ts';
-import { logIndex } from '../../../src/raft/model/brands.ts';
+import { logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
+import { createConfiguration } from '../../../src/raft/model/configuration.ts';
+import { encodePayload } from '../../../src/raft/model/entry.ts';
 import type { Disk } from '../../../src/raft/storage/disk.ts';
+import { NodeDisk } from '../../../src/raft/storage/node-disk.ts';
 import { openStorage } from '../../../src/raft/storage/open-storage.ts';
+import { readLastMembers } from '../../../src/raft/storage/scan-log.ts';
 import { FakeDisk } from '../../../src/testing/sim/world/disk.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { contentOf, DISKS, flipBit, open, tamper, withTenEntries } from './directories.ts';
 import { entriesOf, hardStateOf, readAll, STORAGE_OPTIONS } from './workload.ts';
 
@@ -305,3 +311,22 @@ function holds(content: Uint8Array, tail: Uint8Array): boolean {
   const wanted = tail.subarray(0, tail.findLastIndex((byte) => byte !== 0) + 1);
   return end >= wanted.length && areBytesEqual(content.subarray(end - wanted.length, end), wanted);
 }
+
+it('the last members are read from a log that may not be written', async () => {
+  const disk = await NodeDisk.create(temporaryDirectory());
+  const voters = [{ id: nodeId('7'), url: 'http://127.0.0.1:7', incarnation: null }];
+  const command = encodePayload({ kind: 'configuration', configuration: createConfiguration({ voters }) });
+  const { store } = await open(disk);
+  await store.persist({ hardState: hardStateOf(2), entries: [{ index: logIndex(1), term: term(2), command }] });
+  await store.close();
+  // File modes do not stop root, so simulate them.
+  const realOpen = fs.open;
+  const openReadOnly = (path: string, flags: number, mode: number, done: (error: Error | null) => void) =>
+    flags === fs.constants.O_RDONLY
+      ? realOpen(path, flags, mode, done)
+      : done(Object.assign(new Error('permission denied'), { code: 'EACCES' }));
+  const spy = vi.spyOn(fs, 'open').mockImplementation(openReadOnly as typeof fs.open);
+  onTestFinished(() => spy.mockRestore());
+
+  expect(await readLastMembers(disk)).toEqual(voters);
+});
