@@ -10,6 +10,7 @@ import type { ForeignKeyChange } from '../../../../src/inspect/source/foreign/ke
 import { readStateFileKeys } from '../../../../src/inspect/source/foreign/state-file.ts';
 import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
 import { ConsulReplay } from '../../../../src/inspect/systems/hashicorp/consul/replay.ts';
+import { Table, UndoJournal } from '../../../../src/inspect/systems/hashicorp/consul/tables.ts';
 import { HashicorpReplay } from '../../../../src/inspect/systems/hashicorp/program-replay.ts';
 import { toBytes } from '../../../../src/lib/bytes.ts';
 import { collect, TempDir } from '../../temp-dir.ts';
@@ -151,4 +152,17 @@ it('an unknown operation has no effect, even if it is named like a property of e
   const replay = new ConsulReplay({ isComplete: true, isRequested: all });
   const fields = new Map([['Op', toBytes('constructor')]]);
   expect(replay.apply({ type: 2, fields }, 1n)).toEqual({ changes: [] });
+});
+
+it('a failed transaction changes neither which rows are unknown nor which are known to be deleted', () => {
+  const journal = new UndoJournal();
+  const table = new Table(journal, false);
+  table.markPrefixDeleted('app/');
+  table.set('app/unknown', undefined);
+  journal.commit();
+
+  table.markPrefixDeleted('app/');
+  table.set('app/deleted', {});
+  journal.rollBack();
+  expect([table.get('app/unknown'), table.get('app/deleted')]).toEqual([undefined, null]);
 });

@@ -48,7 +48,12 @@ export class Table<Row extends object> {
   /** Sets a row. Null deletes it, and undefined marks it as unknown. */
   set(key: string, row: RowLookup<Row>): void {
     const before = this.#rows.get(key);
-    this.#journal.record(() => this.#put(key, before));
+    const wasMarkedUnknown = this.#unknownKeys.has(key);
+    this.#journal.record(() => {
+      this.#put(key, before);
+      // A key without a row may have been known to be absent, because it is under a deleted prefix.
+      if (!wasMarkedUnknown) this.#unknownKeys.delete(key);
+    });
     // A complete table needs no null rows, because a key without a row does not exist.
     this.#put(key, this.#isComplete ? (row ?? undefined) : row);
   }
@@ -73,7 +78,10 @@ export class Table<Row extends object> {
     const unknownKeys = [...this.#unknownKeys].filter((key) => key.startsWith(prefix));
     for (const key of unknownKeys) this.#unknownKeys.delete(key);
     this.#deletedPrefixes.push(prefix);
-    this.#journal.record(() => this.#deletedPrefixes.pop());
+    this.#journal.record(() => {
+      this.#deletedPrefixes.pop();
+      for (const key of unknownKeys) this.#unknownKeys.add(key);
+    });
     const wasDeletedEarlier = (key: string) =>
       this.#deletedPrefixes.slice(0, earlierPrefixCount).some((each) => key.startsWith(each));
     return (key) =>
