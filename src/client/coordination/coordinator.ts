@@ -6,11 +6,12 @@ import { LEASE_TTL_MS } from '../../lib/limits.ts';
 import { isUnknownOperationMessage } from '../../lib/text/legacy-messages.ts';
 import { sleepOnClock } from '../../lib/time.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
+import type { KvRequest, KvResponse } from '../../raft/kv/protocol.ts';
 import type { LockState } from '../../raft/model/lock.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
 import type { Clock } from '../../raft/ports.ts';
 import { findKvErrorMessage, parseKvResponse } from '../kv-response.ts';
-import { isOutage, type KvCallOptions, type KvConnection, type KvResponses, OUTAGE_RETRY_MS } from './kv-connection.ts';
+import { isOutage, type KvCallOptions, type KvConnection, OUTAGE_RETRY_MS } from './kv-connection.ts';
 import { LeaseKeeper, startStopwatch } from './lease-keeper.ts';
 import { LockRequest } from './lock-request.ts';
 import type {
@@ -26,7 +27,7 @@ import type {
 } from './types.ts';
 
 /** The operations that are sent as queries. All others are commands, which go through the log. */
-const QUERY_OPERATIONS: ReadonlySet<keyof KvResponses> = new Set(['get', 'renew', 'lease', 'locks']);
+const QUERY_OPERATIONS: ReadonlySet<KvRequest['op']> = new Set(['get', 'renew', 'lease', 'locks']);
 
 /** A fencing token that never matches: tokens are log indexes, and no log grows this long. */
 const INVALID_TOKEN = Number.MAX_SAFE_INTEGER;
@@ -145,7 +146,7 @@ export abstract class Coordinator implements Coordination {
     }
   }
 
-  async #send<Op extends keyof KvResponses>(op: Op, fields: object, options?: KvCallOptions): Promise<KvResponses[Op]> {
+  async #send<Op extends KvRequest['op']>(op: Op, fields: object, options?: KvCallOptions): Promise<KvResponse<Op>> {
     const request = encodeUtf8(JSON.stringify({ op, ...fields }));
     try {
       const response = QUERY_OPERATIONS.has(op)
@@ -153,7 +154,7 @@ export abstract class Coordinator implements Coordination {
         : (await this.command(request, options)).response;
       if (getField(getField(tryParseJsonBytes(response), 'error'), 'code') === 'no-lease')
         throw new RaftError('lease-lost', `Nothing was written: ${findKvErrorMessage(response)}.`);
-      return parseKvResponse(response) as KvResponses[Op];
+      return parseKvResponse(response) as KvResponse<Op>;
     } catch (error) {
       throw isUnknownOperationMessage(toRaftError(error).message) ? await this.createUpgradeNeededError() : error;
     }
