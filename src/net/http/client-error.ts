@@ -3,6 +3,7 @@
 import { STATUS_CODES } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { RaftError } from '../../lib/errors.ts';
+import { getSystemErrorCode } from '../../lib/fs-errors.ts';
 import { closeWithLinger } from './lingering-close.ts';
 import { buildErrorResponse, type RouteResponse } from './route.ts';
 
@@ -12,7 +13,7 @@ export function respondToClientError(error: Error, socket: Duplex): void {
     socket.destroy();
     return;
   }
-  const { status, message } = describeClientError(getErrorCode(error));
+  const { status, message } = describeClientError(getSystemErrorCode(error));
   respondAndClose(socket, buildErrorResponse(new RaftError('bad-request', message), status));
 }
 
@@ -44,7 +45,7 @@ function respondAndClose(socket: Duplex, { status, contentType, body: text }: Ro
   closeWithLinger(socket);
 }
 
-function describeClientError(code: string): { readonly status: number; readonly message: string } {
+function describeClientError(code: string | undefined): { readonly status: number; readonly message: string } {
   switch (code) {
     case 'ERR_HTTP_REQUEST_TIMEOUT':
       return { status: 408, message: 'The request did not arrive in time.' };
@@ -53,8 +54,4 @@ function describeClientError(code: string): { readonly status: number; readonly 
     default:
       return { status: 400, message: 'This is not an HTTP request.' };
   }
-}
-
-function getErrorCode(error: Error): string {
-  return 'code' in error && typeof error.code === 'string' ? error.code : '';
 }

@@ -1,5 +1,6 @@
 import type { ParseResult } from '@marcbachmann/cel-js';
 import { RaftError } from '../../../lib/errors.ts';
+import { getSystemErrorCode } from '../../../lib/fs-errors.ts';
 import { EXPRESSION_DEPTH_MAX, EXPRESSION_NODES_MAX } from '../../../lib/limits.ts';
 
 /** The types of variables, as CEL names them. */
@@ -68,7 +69,7 @@ export class Expression<Values extends object> {
     try {
       return this.#evaluateParsed(values) === true;
     } catch (error) {
-      if (getErrorCode(error) === 'no_such_key') return false;
+      if (getSystemErrorCode(error) === 'no_such_key') return false;
       throw toUsageError(this.#text, this.#context, error);
     }
   }
@@ -122,10 +123,6 @@ function isTextRange(value: unknown): value is TextRange {
     Number.isInteger(value.start) &&
     Number.isInteger(value.end)
   );
-}
-
-function getErrorCode(error: unknown): unknown {
-  return typeof error === 'object' && error !== null && 'code' in error ? error.code : undefined;
 }
 
 /** Shortens an error message of the CEL library so that it can follow a colon in a sentence. */
