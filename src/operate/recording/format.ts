@@ -151,7 +151,7 @@ function parseOverview(value: unknown): ClusterOverview | undefined {
 
 /** Drops `events` and `history`, which are encoded incrementally instead of as part of the delta. */
 function omitEventsAndHistory({ events: _events, history: _history, ...rest }: ClusterOverview): Json {
-  return rest as unknown as Json;
+  return rest;
 }
 
 /** Returns how many per-second history slots have passed between two overviews, at most `HISTORY_SECONDS`. */

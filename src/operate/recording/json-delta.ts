@@ -1,4 +1,5 @@
-export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
+/** A parsed JSON value. Arrays and objects are `object`, because an interface does not match an index signature. */
+export type Json = null | boolean | number | string | object;
 
 /**
  * Computes the delta that turns `before` into `after`. The delta of two objects holds the keys that differ; that of
@@ -34,7 +35,7 @@ export function applyJsonDelta(before: Json, delta: Json): Json {
   return Array.isArray(before) ? [...result.values()] : Object.fromEntries(result);
 }
 
-function isContainer(value: Json): value is Exclude<Json, null | boolean | number | string> {
+function isContainer(value: Json): value is object {
   return typeof value === 'object' && value !== null;
 }
 
