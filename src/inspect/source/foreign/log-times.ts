@@ -1,6 +1,7 @@
 // Estimates when the entries of a foreign log (etcd, Consul, Nomad, Vault) were written. Only some entries contain a
 // timestamp, called a hint: the entry was written at that time (`exact`), near it (`about`), or later (`after`).
 
+import { findPartitionPoint } from '../../browse/columns.ts';
 import type { TimeHint } from '../../systems/foreign-replay.ts';
 
 /** Hints less than this far apart count as approximately the same time. */
@@ -90,7 +91,7 @@ export class LogTimes {
 
   /** Estimates when an entry was written. Returns undefined if no hint applies to it. */
   estimateTime(index: bigint): TimeHint | undefined {
-    const position = this.#findLastHintPosition(index);
+    const position = findPartitionPoint(this.#hints.length, (i) => (this.#hints[i]?.index ?? 0n) <= index) - 1;
     const [previousHint, nextHint] = [this.#hints[position], this.#hints[position + 1]];
     if (previousHint?.index === index && previousHint.precision !== 'after')
       return { timeMs: previousHint.timeMs, precision: previousHint.precision };
@@ -101,15 +102,5 @@ export class LogTimes {
       return { timeMs: nearest.timeMs, precision: 'about' };
     // The previous hint is only a lower bound: much time may have passed since.
     return previousHint && { timeMs: previousHint.timeMs, precision: 'after' };
-  }
-
-  #findLastHintPosition(index: bigint): number {
-    let [low, high] = [0, this.#hints.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((this.#hints[middle]?.index ?? 0n) <= index) low = middle + 1;
-      else high = middle;
-    }
-    return low - 1;
   }
 }
