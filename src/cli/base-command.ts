@@ -6,7 +6,7 @@ import { OtherClusterError } from '../client/other-cluster-error.ts';
 import { getExitCode } from '../lib/errors.ts';
 import { classifyDiskError } from '../lib/fs-errors.ts';
 import { formatJsonLine } from '../lib/text/json-line.ts';
-import { DEFAULT_CLUSTER_DIR, substituteProgramName } from '../operate/local/names.ts';
+import { DEFAULT_CLUSTER_DIR, prefixWithNpxIfNeeded } from '../operate/local/names.ts';
 import {
   appendClusterFlags,
   getServerEnvVar,
@@ -201,7 +201,7 @@ export abstract class BaseCommand extends Command {
 
   /** Gives the `raft` commands in `text` the running command's program name and cluster flags, for pasting. */
   protected rewriteSuggestedCommands(text: string): string {
-    return substituteProgramName(appendClusterFlags(text, this.#clusterFlags));
+    return prefixWithNpxIfNeeded(appendClusterFlags(text, this.#clusterFlags));
   }
 
   async #explainOtherCluster(error: unknown): Promise<unknown> {

@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { getExitCode, type LeaderHint, RaftError, type RaftErrorCode } from '../lib/errors.ts';
-import { substituteProgramName } from '../operate/local/names.ts';
+import { prefixWithNpxIfNeeded } from '../operate/local/names.ts';
 import { escapeMultilineIfTty } from './io/terminal.ts';
 
 /** The error of a failed command, as it is reported to the user. */
@@ -51,7 +51,7 @@ export function toFailureJson(failure: Failure): unknown {
 
 /** Renders the failure for standard error. On a terminal, control characters from keys and values are escaped. */
 export function renderFailure(failure: Failure): string {
-  const suggestions = failure.suggestions.map((suggestion) => `  ${substituteProgramName(suggestion)}\n`);
+  const suggestions = failure.suggestions.map((suggestion) => `  ${prefixWithNpxIfNeeded(suggestion)}\n`);
   return escapeMultilineIfTty(`Error: ${failure.message}\n${suggestions.join('')}`, process.stderr);
 }
 

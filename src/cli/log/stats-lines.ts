@@ -9,7 +9,7 @@ import { formatBytes } from '../../lib/text/format.ts';
 import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
-import { substituteProgramName } from '../../operate/local/names.ts';
+import { prefixWithNpxIfNeeded } from '../../operate/local/names.ts';
 import { formatFactName } from './log-lines.ts';
 
 const BAR_WIDTH = 30;
@@ -31,12 +31,13 @@ interface Bar extends Tally {
 /** `terminalWidth` is undefined without a terminal. */
 export function renderLogStats(stats: LogStats, terminalWidth?: number): string {
   const { log, segments, entries, bytes, problems, first, last } = stats;
+  const areClientCountsExact = stats.prefixClientBytesMissedMax === 0;
   const files = segments === 1 ? 'one file' : `${segments} files`;
   const range = first === null || last === null ? '' : `, index ${first.index} to ${last.index}`;
   const damage =
     problems === 0
       ? ''
-      : `\n${pluralize(problems, 'damaged range')}: ${substituteProgramName(`raft log verify ${quoteShellArg(log)}`)}`;
+      : `\n${pluralize(problems, 'damaged range')}: ${prefixWithNpxIfNeeded(`raft log verify ${quoteShellArg(log)}`)}`;
   return [
     `${log}: ${pluralize(entries, 'entry', 'entries')}, ${formatBytes(bytes, 'binary')} in ${files}${range}${damage}`,
     renderChart(
@@ -45,7 +46,7 @@ export function renderLogStats(stats: LogStats, terminalWidth?: number): string 
     ),
     renderChart('by operation', stats.operations.map(toGroupBar)),
     renderChart(
-      `by key prefix${stats.prefixClientBytesMissedMax === 0 ? '' : ' (clients have written at least so many entries)'}`,
+      `by key prefix${areClientCountsExact ? '' : ' (clients have written at least so many entries)'}`,
       stats.prefixes.map(toPrefixBar),
     ),
     // If no client has a name, this chart would only repeat the total.

@@ -92,13 +92,19 @@ export abstract class Coordinator implements Coordination {
       ...options,
       name,
       owner: options.owner ?? this.#defaultOwner,
-      waitsForCluster: (options.waitMs ?? 0) > 0,
+      retriesDuringOutage: (options.waitMs ?? 0) > 0,
     };
     return await new LockRequest(this.#connection, this.#leaseKeeper, request).acquire();
   }
 
   async elect(name: string, options: ElectOptions = {}): Promise<Lock> {
-    const request = { ...options, name, owner: options.owner ?? this.#defaultOwner, slots: 1, waitsForCluster: true };
+    const request = {
+      ...options,
+      name,
+      owner: options.owner ?? this.#defaultOwner,
+      slots: 1,
+      retriesDuringOutage: true,
+    };
     return await new LockRequest(this.#connection, this.#leaseKeeper, request).acquire();
   }
 

@@ -13,7 +13,7 @@ export interface LockRequestOptions extends LockOptions {
   readonly name: string;
   readonly owner: string;
   /** Whether to keep retrying if the cluster is unavailable before this request has joined the queue. */
-  readonly waitsForCluster: boolean;
+  readonly retriesDuringOutage: boolean;
 }
 
 /** One call of `lock` or `elect`. If its lease is lost while it waits, it joins the queue again. */
@@ -92,7 +92,7 @@ export class LockRequest {
   /** Pauses before the next attempt if `error` is transient and this request may keep waiting. Rethrows it otherwise. */
   async #pauseOrRethrow(error: unknown): Promise<undefined> {
     this.#throwIfCancelled();
-    const waitsThroughOutage = this.#options.waitsForCluster || this.#contendedLock !== undefined;
+    const waitsThroughOutage = this.#options.retriesDuringOutage || this.#contendedLock !== undefined;
     if (!waitsThroughOutage || !isOutage(error) || this.#getRemainingMs() === 0) throw error;
     await sleepOnClock(this.#connection.clock, OUTAGE_RETRY_MS, this.#cancelSignal);
     if (this.#getRemainingMs() === 0) throw error;

@@ -22,7 +22,7 @@ import {
   stopChildren,
 } from '../../operate/local/launch.ts';
 import { clearLinkFaults } from '../../operate/local/link-faults.ts';
-import { DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded, substituteProgramName } from '../../operate/local/names.ts';
+import { DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded, prefixWithNpxIfNeeded } from '../../operate/local/names.ts';
 import { NodeNameResolver } from '../../operate/local/node-names.ts';
 import { CLUSTER_DEFAULTS, prepareCluster } from '../../operate/local/prepare.ts';
 import { type ReadyCluster, waitForLeader } from '../../operate/local/readiness.ts';
@@ -219,7 +219,7 @@ function formatNextSteps({ dir, nodes, machine }: Cluster, launchMode: LaunchMod
   ];
   return [
     isDetached ? 'The nodes run in the background. Next:' : 'Next, in another terminal:',
-    ...commands.map((command) => `  ${substituteProgramName(command)}`),
+    ...commands.map((command) => `  ${prefixWithNpxIfNeeded(command)}`),
     ...(isDetached ? [] : ['Ctrl-C stops all nodes and keeps their data.', '']),
   ].join('\n');
 }

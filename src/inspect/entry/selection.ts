@@ -7,7 +7,7 @@ import type { LogItem } from '../source/log-file.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { TimeHint } from '../systems/foreign-replay.ts';
 import { listSearchableTexts } from './entry-summary.ts';
-import { EntryValues, WHERE_CONTEXT } from './expression/entry-values.ts';
+import { WHERE_CONTEXT, WhereVariables } from './expression/entry-values.ts';
 import { Expression } from './expression/expression.ts';
 import { decodeEntryPayload, getPayloadTimeMs } from './payload.ts';
 
@@ -64,7 +64,7 @@ export class Selection {
   readonly #untilMs: number;
   readonly #kinds: readonly string[] | undefined;
   readonly #grepPattern: RegExp | undefined;
-  readonly #whereCondition: Expression<EntryValues> | undefined;
+  readonly #whereCondition: Expression<WhereVariables> | undefined;
   /** The estimated times, for a log whose entries have no timestamps. */
   readonly #estimatedTimes: LogTimes | undefined;
   /** The indexes that may fall in the time range, for a log whose entries have no timestamps. */
@@ -72,7 +72,7 @@ export class Selection {
 
   private constructor(
     { from = 0n, to = UINT64_MAX, term, since, until, kind, grep }: SelectionRequest,
-    where: Expression<EntryValues> | undefined,
+    where: Expression<WhereVariables> | undefined,
     estimatedTimes: LogTimes | undefined,
   ) {
     if (from > to) throw new RaftError('usage', `The range from index ${from} to ${to} is empty.`);
@@ -95,7 +95,7 @@ export class Selection {
     const { where } = request;
     return new Selection(
       request,
-      where === undefined ? undefined : await Expression.compile<EntryValues>(where, WHERE_CONTEXT),
+      where === undefined ? undefined : await Expression.compile<WhereVariables>(where, WHERE_CONTEXT),
       estimatedTimes,
     );
   }
@@ -114,13 +114,14 @@ export class Selection {
     if (this.#term !== undefined && entry.term !== this.#term) return false;
     // Decoding is the expensive part, so skip it if no filter needs the payload.
     if (this.#kinds === undefined && this.#grepPattern === undefined && this.#whereCondition === undefined) return true;
-    const [firstValues, ...otherValues] = EntryValues.listPerChangedKey(entry, this.#whereCondition?.stringLiterals);
-    if (firstValues === undefined) return false;
-    if (this.#kinds?.includes(firstValues.kind) === false) return false;
+    // `--where` is evaluated once for each key that the entry changes. All sets have the same kind and payload.
+    const [firstSet, ...otherSets] = WhereVariables.listPerChangedKey(entry, this.#whereCondition?.stringLiterals);
+    if (firstSet === undefined) return false;
+    if (this.#kinds?.includes(firstSet.kind) === false) return false;
     const grep = this.#grepPattern;
-    if (grep !== undefined && !listSearchableTexts(firstValues.payload).some((text) => grep.test(text))) return false;
+    if (grep !== undefined && !listSearchableTexts(firstSet.payload).some((text) => grep.test(text))) return false;
     const where = this.#whereCondition;
-    return where === undefined || [firstValues, ...otherValues].some((each) => where.evaluate(each));
+    return where === undefined || [firstSet, ...otherSets].some((each) => where.evaluate(each));
   }
 
   #isInTimeRange({ index }: LogEntry, timeMs: number | undefined): boolean {
@@ -133,8 +134,8 @@ export class Selection {
   /** Returns the location without the segments that end before the index range. */
   skipEarlierSegments(location: LogLocation): LogLocation {
     const { format } = location.segments[0];
-    // An entry can inherit its time from an earlier segment. In an append-only log, such as etcd's, indexes repeat.
-    if (this.hasTimeRange || format?.isAppendOnly === true) return location;
+    // An entry can inherit its time from an earlier segment. In etcd's log, a new leader repeats indexes.
+    if (this.hasTimeRange || format?.canIndexesRepeat === true) return location;
     const { segments } = location;
     const firstNeededSegment = segments.findLastIndex(
       ({ firstIndex }, position) => position > 0 && firstIndex !== undefined && firstIndex <= this.fromIndex,
@@ -154,7 +155,7 @@ export class Selection {
 export class Selector {
   readonly #selection: Selection;
   readonly #isTailing: boolean;
-  /** True for an append-only log, in which a new leader replaces entries by appending the same indexes again. */
+  /** True for etcd's log, which is never truncated: a new leader appends the same indexes again. */
   readonly #canIndexesRepeat: boolean;
   readonly #timeTracker = new EntryTimeTracker();
   #currentIndex = 0n;
@@ -165,7 +166,7 @@ export class Selector {
     { isFollowing = false }: { readonly isFollowing?: boolean } = {},
   ) {
     this.#selection = selection;
-    this.#canIndexesRepeat = segments[0].format?.isAppendOnly === true;
+    this.#canIndexesRepeat = segments[0].format?.canIndexesRepeat === true;
     this.#isTailing = isFollowing;
   }
 

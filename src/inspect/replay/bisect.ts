@@ -1,5 +1,5 @@
 import { decodeUtf8 } from '../../lib/bytes.ts';
-import { EntryValues } from '../entry/expression/entry-values.ts';
+import { WhereVariables } from '../entry/expression/entry-values.ts';
 import { Expression, type ExpressionContext } from '../entry/expression/expression.ts';
 import { type InspectRow, maskItemSecrets, toInspectRow } from '../entry/output-rows.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
@@ -24,7 +24,7 @@ const WHEN_CONTEXT: ExpressionContext = {
 };
 
 /** The variables that a `--when` condition can use: an entry, and the key-value state after it. */
-interface ConditionVariables extends Pick<EntryValues, 'index' | 'term' | 'kind' | 'op' | 'key' | 'value'> {
+interface ConditionVariables extends Pick<WhereVariables, 'index' | 'term' | 'kind' | 'op' | 'key' | 'value'> {
   readonly state: ReadonlyMap<string, string>;
 }
 
@@ -76,7 +76,7 @@ export async function bisectLog(
   const state = new Map(replay.startValues);
   const evaluateWithoutEntry = (index: bigint) =>
     condition.evaluate({ state, index, term: 0n, kind: '', op: '', key: '', value: '' });
-  const evaluateAfter = ({ index, term, kind, op, key, value }: EntryValues) =>
+  const evaluateAfter = ({ index, term, kind, op, key, value }: WhereVariables) =>
     condition.evaluate({ state, index, term, kind, op, key, value });
   let lastIndex = 0n;
   let wasTrue = evaluateWithoutEntry(replay.startPosition.index);
@@ -98,7 +98,7 @@ export async function bisectLog(
         else if (isOutcomeUnknown !== true) state.delete(key);
       }
       lastIndex = frame.index;
-      const isTrue = EntryValues.listPerChangedKey(frame).some(evaluateAfter);
+      const isTrue = WhereVariables.listPerChangedKey(frame).some(evaluateAfter);
       if (isTrue && !wasTrue) {
         const row = toInspectRow(secrets === undefined ? segmentItem : maskItemSecrets(segmentItem, secrets));
         const changes = toBisectChanges(entry, secrets);

@@ -1,5 +1,5 @@
 import type { PayloadKind } from '../../raft/model/entry.ts';
-import { EntryValues } from '../entry/expression/entry-values.ts';
+import { WhereVariables } from '../entry/expression/entry-values.ts';
 import { findEntryCaller, getCommandSize, getPayloadKind, getPayloadTimeMs } from '../entry/payload.ts';
 import { findPayloadText } from '../entry/payload-text.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
@@ -39,7 +39,7 @@ export const EXPORT_COLUMNS = [
 ] as const satisfies readonly (keyof ExportRow)[];
 
 export function toExportRow(frame: LogEntry, segmentName: string): ExportRow {
-  const values = new EntryValues(frame);
+  const values = new WhereVariables(frame);
   const { payload } = values;
   const timeMs = getPayloadTimeMs(payload);
   const isKvCommand = values.op !== '';

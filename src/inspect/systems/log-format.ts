@@ -187,7 +187,7 @@ export interface ForeignFormat {
   /** The layout of a log with several files; undefined if the log is a single file. */
   readonly layout?: LogFileLayout;
   /** Whether the files only grow, so that overwritten entries remain in them. */
-  readonly isAppendOnly: boolean;
+  readonly canIndexesRepeat: boolean;
   /** Creates a clock that estimates the times of entries. Not defined if entries have their own timestamps. */
   createClock?(): ForeignClock;
   /** Whether the log records its cluster ID and its commit index. If so, its last file contains both. */

@@ -25,7 +25,7 @@ export interface KeyDifference {
 export interface KeyComparison {
   /** The keys to restore, sorted. */
   readonly changes: readonly KeyDifference[];
-  /** Keys that differ, but are not restored: their lease signals a live owner, which a backup cannot know. */
+  /** Keys that differ but are skipped, because they have a lease: such a key must exist only while its owner runs. */
   readonly leasedKeys: readonly string[];
   /** Whether any key in the snapshot or the cluster has the prefix. */
   readonly hasMatchingKeys: boolean;

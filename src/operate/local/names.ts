@@ -33,7 +33,7 @@ export const COMMAND_START_PATTERN = '(?<=^ *|: |\\| |&& (?:[A-Z_]+=\\S+ )?)';
 const PROGRAM_NAME_PATTERN = new RegExp(`${COMMAND_START_PATTERN}raft (?=[a-z-])`, 'gm');
 
 /** Replaces `raft` with `npx raft` in the commands in `text`, if this program was started through npx. */
-export function substituteProgramName(text: string): string {
+export function prefixWithNpxIfNeeded(text: string): string {
   const name = getProgramName();
   return name === 'raft' ? text : text.replaceAll(PROGRAM_NAME_PATTERN, `${name} `);
 }

@@ -15,8 +15,8 @@ interface SelfHelloOptions
 }
 
 /**
- * Caches this process's hello. Peers save what it reports to disk, so it is rebuilt only once a second, or at once
- * after a new term, a new address or a data loss.
+ * Caches this process's hello. Each changed hello makes the peers write to disk, so it is rebuilt only once a second,
+ * or at once after a new term, a new address or a data loss.
  */
 export class SelfHelloCache {
   readonly #options: SelfHelloOptions;

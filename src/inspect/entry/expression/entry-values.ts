@@ -40,7 +40,7 @@ export const WHERE_CONTEXT: ExpressionContext = {
 };
 
 /** The variables of one entry; empty or 0 if it lacks them. The command is decoded only if a condition needs it. */
-export class EntryValues {
+export class WhereVariables {
   readonly #entry: LogEntry;
   readonly #change: RequestedChange | undefined;
   #payload: AnyPayload | undefined;
@@ -56,15 +56,15 @@ export class EntryValues {
    * Returns one set of values for each key that an entry changes. A range delete yields its first key and any of
    * `candidateKeys` that it covers. For a native transaction, the values of the entry as a whole come first.
    */
-  static listPerChangedKey(entry: LogEntry, candidateKeys: readonly string[] = []): readonly EntryValues[] {
-    const wholeEntryValues = new EntryValues(entry);
+  static listPerChangedKey(entry: LogEntry, candidateKeys: readonly string[] = []): readonly WhereVariables[] {
+    const wholeEntryValues = new WhereVariables(entry);
     const changes = (
       entry.foreign?.payload.changes ?? listTransactionChanges(wholeEntryValues.#getKvCommand())
     ).flatMap((change) => [
       change,
       ...candidateKeys.filter((key) => change.includesKey?.(key)).map((key) => ({ ...change, key })),
     ]);
-    const changeValues = changes.map((change) => new EntryValues(entry, change));
+    const changeValues = changes.map((change) => new WhereVariables(entry, change));
     return entry.foreign !== undefined && changeValues.length > 0 ? changeValues : [wholeEntryValues, ...changeValues];
   }
 

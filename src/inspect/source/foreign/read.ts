@@ -30,7 +30,7 @@ export async function* readForeignBatches(
   { marksOverwritten = true, signal }: ForeignReadOptions = {},
 ): AsyncGenerator<readonly SegmentItem[], void> {
   const [{ format }] = location.segments;
-  const needsOverwriteCheck = marksOverwritten && format?.isAppendOnly === true;
+  const needsOverwriteCheck = marksOverwritten && format?.canIndexesRepeat === true;
   // The formats that record their cluster id also record their commit index.
   if (needsOverwriteCheck && format.recordsClusterId) yield* readInOnePass(location, onInitialStateChecked, signal);
   else yield* readWithPrescan(location, { needsOverwriteCheck, onInitialStateChecked, signal });

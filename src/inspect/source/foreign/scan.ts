@@ -15,7 +15,7 @@ const REREADS_MAX = 10;
 export class ForeignScan {
   readonly reader: ForeignReader;
   readonly #visitor: ForeignLogVisitor;
-  readonly #isAppendOnly: boolean;
+  readonly #canIndexesRepeat: boolean;
   #fileBytes = 0;
   #deferredTailProblem: Problem | undefined;
 
@@ -23,7 +23,7 @@ export class ForeignScan {
   constructor({ segments: [first] }: LogLocation, visitor: ForeignLogVisitor) {
     this.#visitor = visitor;
     if (first.format === undefined) throw new Error(`${first.path} has no format`);
-    this.#isAppendOnly = first.format.isAppendOnly;
+    this.#canIndexesRepeat = first.format.canIndexesRepeat;
     const onProblem = (problem: Problem) => this.#handleProblem(problem);
     this.reader = first.format.createReader({ ...visitor, onProblem });
   }
@@ -75,7 +75,7 @@ export class ForeignScan {
 
   #handleProblem(problem: Problem): void {
     const isAtEnd = problem.offset + problem.length >= this.#fileBytes;
-    if (!this.#isAppendOnly || !isAtEnd) this.#visitor.onProblem(problem);
+    if (!this.#canIndexesRepeat || !isAtEnd) this.#visitor.onProblem(problem);
     else this.#deferredTailProblem = problem;
   }
 }

@@ -49,7 +49,7 @@ export class ForeignTailReader {
   #takeItems(segment: SegmentFile, logEndOffset: number): readonly TailItem[] {
     const items = this.#pendingItems.map((item) => {
       const isAtEnd = item.type === 'problem' && item.problem.offset + item.problem.length >= logEndOffset;
-      const isProvisional = isAtEnd && segment.format?.isAppendOnly === true;
+      const isProvisional = isAtEnd && segment.format?.canIndexesRepeat === true;
       return { segment, item, isProvisional };
     });
     this.#pendingItems = [];

@@ -35,7 +35,7 @@ export interface MemberCommandArgs {
   readonly restoreDirectory: string;
 }
 
-/** Without a log, `files` is relative to the directory of the database (`member/snap`). */
+/** Collects what the suggested commands need. `files` are paths from `member/wal`, or `member/snap` without a log. */
 export async function collectMemberCommandArgs(
   log: CheckedLog | undefined,
   files: ServerFiles,

@@ -62,7 +62,7 @@ export const ETCD_LOG_FORMAT: ForeignFormat = {
     decodeMembers: decodeSnapshotMembers,
     isSnapshot: (bytes) => decodeSnapshotPosition(bytes) !== undefined,
   },
-  isAppendOnly: true,
+  canIndexesRepeat: true,
   createClock: () => new EtcdClock(),
   recordsClusterId: true,
   // All members have the same first entry.

@@ -22,7 +22,7 @@ export const RAFT_BOLTDB: ForeignFormat = {
   logDirectories: ['.', 'raft.db', 'raft/raft.db', 'server/raft/raft.db'],
   file: 'raft.db',
   matchesFileHeader: isBoltFile,
-  isAppendOnly: false,
+  canIndexesRepeat: false,
   recordsClusterId: false,
   hasPerServerFirstEntry: true,
   createReader: (visitor) => new BoltReader(visitor),

@@ -7,7 +7,7 @@ const RECENT_WRITE_MS = 3_000;
 /** How long `run` waits for a test write. It exceeds the threshold at which the health rules report a stuck disk. */
 const TEST_WAIT_MS = 1_100;
 
-/** Tests an idle node's disk with a write, so that a failure is noticed before the next real write. */
+/** Tests an idle node's disk by rewriting data unchanged, so that a failure is noticed before the next real write. */
 export class DiskCheck {
   readonly #store: Pick<LogStore, 'writeAgain'>;
   readonly #clock: Clock;

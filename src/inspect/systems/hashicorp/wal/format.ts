@@ -26,7 +26,7 @@ export const RAFT_WAL: ForeignFormat = {
     parseSnapshotIndex,
     decodeMembers: () => [],
   },
-  isAppendOnly: true,
+  canIndexesRepeat: true,
   recordsClusterId: false,
   hasPerServerFirstEntry: true,
   createReader: (visitor) => new RaftWalReader(visitor),
