@@ -26,6 +26,8 @@ export default defineConfig({
     },
     // Files share their modules: none of them keeps state there, and loading them anew takes a second for each file.
     isolate: false,
+    // A larger young generation: the simulator and the decoders allocate many short-lived objects.
+    execArgv: ['--max-semi-space-size=64'],
     // On a busy machine a second of work takes ten. This only ends what hangs.
     testTimeout: 120_000,
     hookTimeout: 120_000,

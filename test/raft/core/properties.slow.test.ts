@@ -12,7 +12,7 @@ function walkOrExplain(seed: number): ReturnType<typeof walk> {
   try {
     return walk(seed, STEPS);
   } catch (error) {
-    const again = `SEED=${seed} npx vitest run --project unit test/raft/core/properties.test.ts`;
+    const again = `SEED=${seed} npx vitest run --project unit test/raft/core/properties.slow.test.ts`;
     throw new Error(`Seed ${seed}: ${error instanceof Error ? error.message : error}\nAgain: ${again}`, {
       cause: error,
     });
