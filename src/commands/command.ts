@@ -2,7 +2,7 @@ import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../cli/base-command.ts';
 import { withClient } from '../cli/cluster/find-cluster.ts';
-import { onceFlag } from '../cli/flags/deprecated-flags.ts';
+import { ignoredOnceFlag } from '../cli/flags/deprecated-flags.ts';
 import { serverFlags, timeoutFlags } from '../cli/flags/flags.ts';
 import { createUsageError, STDIO_PATH } from '../cli/flags/parse-values.ts';
 import { withPollingProgressBar } from '../cli/io/progress-bar.ts';
@@ -43,7 +43,7 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
       description: 'Read the command from this file, or with - from all of standard input.',
       helpValue: 'FILE',
     }),
-    ...onceFlag,
+    ...ignoredOnceFlag,
     ...serverFlags,
     ...timeoutFlags,
   };

@@ -5,7 +5,7 @@ import { integerFlag } from './flags.ts';
 // Hidden flags that have no effect. They are accepted because older scripts may pass them.
 
 /** Ignored by `raft command` and `raft kv`: every write is applied at most once. */
-export const onceFlag = { once: Flags.boolean({ hidden: true }) };
+export const ignoredOnceFlag = { once: Flags.boolean({ hidden: true }) };
 
 /** Ignored by `raft log repair`: printing the plan is the default. */
 export const planFlag = { plan: Flags.boolean({ hidden: true, exclusive: ['apply'] }) };

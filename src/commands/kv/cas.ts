@@ -3,7 +3,7 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { HELP_SUGGESTION } from '../../cli/failure.ts';
-import { onceFlag } from '../../cli/flags/deprecated-flags.ts';
+import { ignoredOnceFlag } from '../../cli/flags/deprecated-flags.ts';
 import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { createUsageError } from '../../cli/flags/parse-values.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
@@ -35,7 +35,7 @@ and the key must not exist.`;
 
   static override flags = {
     absent: Flags.boolean({ description: 'Set the key only if it does not exist.' }),
-    ...onceFlag,
+    ...ignoredOnceFlag,
     ...serverFlags,
     ...timeoutFlags,
   };

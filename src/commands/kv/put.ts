@@ -2,7 +2,7 @@ import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
-import { onceFlag } from '../../cli/flags/deprecated-flags.ts';
+import { ignoredOnceFlag } from '../../cli/flags/deprecated-flags.ts';
 import { leaseTtlFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { applyTransaction, keyArgument, readValueArgument, sendKvCommand } from '../../cli/kv/kv.ts';
@@ -36,7 +36,7 @@ export class KvPut extends BaseCommand {
     'keep-alive': Flags.boolean({
       description: `Keep running, and keep the key as long. If this process dies, the key is deleted after --ttl, by default ${LEASE_TTL_MS / 1_000}s.`,
     }),
-    ...onceFlag,
+    ...ignoredOnceFlag,
     ...serverFlags,
     ...timeoutFlags,
   };

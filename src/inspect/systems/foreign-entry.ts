@@ -9,7 +9,7 @@ export interface RequestedChange {
   readonly op: string;
   readonly key: string;
   /** Set only for a range delete, which starts at `key`: tests whether a given key is in the range. */
-  readonly includesKey?: (key: string) => boolean;
+  readonly isInDeletedRange?: (key: string) => boolean;
   /** The value as text; empty for a delete. */
   readonly value: string;
   /** The raw value, if it is not text. */

@@ -12,7 +12,7 @@ export interface ForeignChange {
   /** The new value; null if the key was deleted. Unreliable if `isOutcomeUnknown`. */
   readonly after: Uint8Array | null;
   /** Set only for a range delete, which starts at `key`: tests whether it may remove a key that no entry has named. */
-  readonly includesKey?: (key: string) => boolean;
+  readonly isInDeletedRange?: (key: string) => boolean;
   /** The revision of the key's previous change; undefined if unknown. */
   readonly revisionBefore?: number | undefined;
   /** Whether the old or the new value is a secret. */

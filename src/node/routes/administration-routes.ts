@@ -48,7 +48,7 @@ export function createAdministrationRoutes(
 }
 
 /**
- * Handles `POST /raft/setconfiguration`. peterbourgon/raft expects a gob body here, which never worked; ours is
+ * Handles `POST /raft/setconfiguration`. In peterbourgon/raft, this route took gob and never worked. Ours takes
  * `{"peers":[{"id","url"}]}` with all voters of the new configuration. The response matches peterbourgon/raft:
  * `{"success":true}` or `{"error"}`.
  */

@@ -1,7 +1,7 @@
 import { OVERVIEW_EVENTS_MAX } from '../health/cluster-events.ts';
 import { getNodeLabel } from '../health/describe-overview.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/overview.ts';
-import { findPhaseStart } from './timeline/phase.ts';
+import { findNodeStateSinceMs } from './timeline/phase.ts';
 import { SILENCE_BEFORE_DOWN_MS } from './timeline/timeline.ts';
 
 /** More events are retained than shown, to recognize an old event that a node reports again. */
@@ -48,7 +48,7 @@ export class ClusterEventHistory {
     // A node that was unresponsive just before it went down gets one event, dated at the start of the silence.
     if (unresponsiveEvent !== undefined && node.state === 'stopped')
       this.#eventsByKey.delete(getEventKey(unresponsiveEvent));
-    const changedAtMs = wasRunning ? (findPhaseStart(node, overview) ?? atMs) : (unresponsiveEvent?.atMs ?? atMs);
+    const changedAtMs = wasRunning ? (findNodeStateSinceMs(node, overview) ?? atMs) : (unresponsiveEvent?.atMs ?? atMs);
     // The type `answers` marks a change in whether a node responds.
     const event: ClusterEvent = { atMs: Math.min(changedAtMs, atMs), node: name, type: 'answers', message };
     this.#eventsByKey.set(getEventKey(event), event);

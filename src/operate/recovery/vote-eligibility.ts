@@ -111,13 +111,13 @@ function getSurvivorVoterGroups({ configuration, identity }: Survivor): VoterGro
 
 /**
  * Whether a node may start an election. A voter may, until it knows that its removal is committed. A learner may only
- * if it is blocking a candidate (see `blocksCandidate`). Mirrors `mayCampaign` in the core.
+ * if it is blocking a candidate (see `mayBeBlockingElection`). Mirrors `mayCampaign` in the core.
  */
 function mayCampaign(survivor: Survivor, allSurvivors: readonly Survivor[]): boolean {
   const { identity, configurations, committedThrough } = survivor;
   const committedPosition = configurations.findLastIndex(({ index }) => index <= committedThrough);
   const listEligibleIds = (configuration: Configuration) =>
-    blocksCandidate(survivor, allSurvivors)
+    mayBeBlockingElection(survivor, allSurvivors)
       ? listAllMembers(configuration).map(({ id }) => id)
       : getVoterGroups(configuration).flat();
   const eligibleIds = configurations
@@ -128,7 +128,7 @@ function mayCampaign(survivor: Survivor, allSurvivors: readonly Survivor[]): boo
 }
 
 /** Whether another usable node counts this survivor as a voter, but would be denied its vote for having an older log. */
-function blocksCandidate(survivor: Survivor, allSurvivors: readonly Survivor[]): boolean {
+function mayBeBlockingElection(survivor: Survivor, allSurvivors: readonly Survivor[]): boolean {
   return allSurvivors.some(
     (other) =>
       other.damage === undefined &&

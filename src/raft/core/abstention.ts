@@ -1,6 +1,6 @@
 // Keeps a node that may have lost data from voting. Raft assumes that votes and acknowledged entries survive, which
 // is false after a disk is replaced or an old copy is restored. So peers compare a starting node's data with what
-// they remember of it, and the node abstains until a majority has confirmed that nothing is missing (`provenBy` holds
+// they remember of it, and the node abstains until a majority has confirmed that nothing is missing (`dataConfirmations` holds
 // those peers). A node that turns out to have lost data is "outdated".
 
 import { INDEX_ZERO, type LogIndex, type NodeId } from '../model/brands.ts';
@@ -23,7 +23,7 @@ export function receiveDataVerdict(
 ): void {
   const { state } = draft;
   if (finding === 'complete') {
-    state.provenBy?.set(by, voters ?? state.provenBy.get(by));
+    state.dataConfirmations?.set(by, voters ?? state.dataConfirmations.get(by));
     return;
   }
   // A node on its first start that is not a member yet cannot be running on an old copy of its data.
@@ -66,20 +66,20 @@ export function hasCompleteData(state: CoreState): boolean {
 }
 
 /** Whether a majority of this node's own configuration has found its data complete, or no confirmation is needed. */
-export function isDataConfirmed({ provenBy, configuration, options }: CoreState): boolean {
-  return provenBy === null || isQuorum(configuration, (id) => id === options.id || provenBy.has(id));
+export function isDataConfirmed({ dataConfirmations, configuration, options }: CoreState): boolean {
+  return dataConfirmations === null || isQuorum(configuration, (id) => id === options.id || dataConfirmations.has(id));
 }
 
 /**
  * Whether a majority of the candidate's configuration has found this node's data complete. This matters if this node
  * has missed a membership change, because most of the members that it knows may be gone.
  */
-function isDataConfirmedFor({ provenBy, options, log }: CoreState, candidate: NodeId): boolean {
+function isDataConfirmedFor({ dataConfirmations, options, log }: CoreState, candidate: NodeId): boolean {
   // An empty log may mean a new disk, and members that joined later may never have seen the lost data.
   if (log.lastIndex === 0) return false;
-  const candidateVoters = provenBy?.get(candidate);
+  const candidateVoters = dataConfirmations?.get(candidate);
   return (
     candidateVoters !== undefined &&
-    hasMajorities(candidateVoters, (id) => id === options.id || provenBy?.has(id) === true)
+    hasMajorities(candidateVoters, (id) => id === options.id || dataConfirmations?.has(id) === true)
   );
 }

@@ -74,7 +74,7 @@ export function onConfigurationChanged(draft: Draft): void {
 
 /** Returns the sequence number that the disk write ("persist") of the current step will get. */
 export function getNextPersistSequence(state: CoreState): number {
-  return state.lastSequence + 1;
+  return state.lastPersistSequence + 1;
 }
 
 export function buildEffects(draft: Draft): Effects {
@@ -98,15 +98,15 @@ function buildPersist(draft: Draft): Effects['persist'] {
     (change) => change !== undefined,
   );
   if (!changesLog && !draft.hardStateChanged) return null;
-  state.lastSequence = getNextPersistSequence(state);
+  state.lastPersistSequence = getNextPersistSequence(state);
   state.pendingPersists.push({
-    sequence: state.lastSequence,
+    sequence: state.lastPersistSequence,
     sinceMs: state.nowMs,
     lastIndex: state.log.lastIndex,
     term: state.currentTerm,
   });
   return {
-    sequence: state.lastSequence,
+    sequence: state.lastPersistSequence,
     entries: draft.appendedEntries,
     ...(draft.hardStateChanged ? { hardState: copyHardState(state) } : {}),
     ...(snapshot === undefined ? {} : { snapshot }),

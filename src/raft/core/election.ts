@@ -100,7 +100,7 @@ export function receivePreVote(
     !isLeaderWithQuorum(state) &&
     (isCandidateReachable || isLeaderlessTooLong(state)) &&
     isCandidateLogUpToDate(state, request);
-  state.blocksCandidate ||= isBlockingCandidate(state, request);
+  state.mayBeBlockingElection ||= isBlockingCandidate(state, request);
   const removalIndex = voteGranted ? undefined : findCandidateRemovalIndex(state, request);
   reply(draft, from, requestId, {
     type: 'preVoteResponse',
@@ -265,7 +265,7 @@ function isLeaderWithQuorum(state: CoreState): boolean {
 }
 
 function isLeaderlessTooLong(state: CoreState): boolean {
-  return state.nowMs - state.lastLeaderMs >= LEADERLESS_TIMEOUTS_MAX * state.options.electionTimeoutMsMax;
+  return state.nowMs - state.leaderlessSinceMs >= LEADERLESS_TIMEOUTS_MAX * state.options.electionTimeoutMsMax;
 }
 
 function getNextTerm(state: CoreState): Term {

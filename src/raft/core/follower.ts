@@ -51,9 +51,9 @@ function acceptLeader(draft: Draft, { term, leaderId }: AppendEntries | InstallS
   becomeFollower(draft, term, leaderId, term > state.currentTerm ? 'newer-term' : 'leader-found');
   resetElectionTimer(state);
   state.leaderContactMs = state.nowMs;
-  state.lastLeaderMs = state.nowMs;
+  state.leaderlessSinceMs = state.nowMs;
   state.removalReportedMs = null;
-  state.blocksCandidate = false;
+  state.mayBeBlockingElection = false;
   return true;
 }
 

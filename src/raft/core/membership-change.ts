@@ -240,7 +240,7 @@ function appendConfiguration(draft: Draft, configuration: Configuration): void {
  * counting itself (§6). A learner that was elected steps down after its no-op entry is committed.
  */
 function stepDownAsNonVoter(draft: Draft): void {
-  draft.state.lastLeaderMs = draft.state.nowMs;
+  draft.state.leaderlessSinceMs = draft.state.nowMs;
   handOverLeadership(draft);
   becomeFollower(draft, draft.state.currentTerm, null, 'removed');
 }

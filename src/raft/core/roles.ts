@@ -107,7 +107,7 @@ export function becomeLeader(draft: Draft): void {
   draft.events.push({ type: 'leader', leaderId: state.options.id, term: state.currentTerm });
   state.ballot = null;
   state.removalReportedMs = null;
-  state.blocksCandidate = false;
+  state.mayBeBlockingElection = false;
   abortTransfer(draft);
   resetPeers(state);
   state.quorumGraceUntilMs = state.nowMs + state.options.electionTimeoutMsMax;

@@ -186,7 +186,7 @@ export interface CoreState {
    * Whether this learner may be blocking an election: after a long time without a leader, it denied a candidate whose
    * log is older. If so, it may campaign itself: see `mayCampaign`. Reset once there is a leader.
    */
-  blocksCandidate: boolean;
+  mayBeBlockingElection: boolean;
 
   // Persistent state. Changes are written with the next persist.
   currentTerm: Term;
@@ -200,8 +200,8 @@ export interface CoreState {
   /** The term at process start: an upper bound for the terms of the entries truncated then (`abstainThrough`). */
   readonly startTerm: Term;
 
-  // The progress of writes to disk. `lastSequence` is the number of the latest write.
-  lastSequence: number;
+  // The progress of writes to disk. `lastPersistSequence` is the number of the latest write.
+  lastPersistSequence: number;
   readonly pendingPersists: PendingPersist[];
   /** Entries up to this index are on this node's disk. */
   durableIndex: LogIndex;
@@ -213,7 +213,7 @@ export interface CoreState {
    * The peers that have confirmed since startup that this node's data is complete, each with the voters of its
    * configuration if it sent them. Null if no confirmation is needed.
    */
-  readonly provenBy: Map<NodeId, VoterGroups | undefined> | null;
+  readonly dataConfirmations: Map<NodeId, VoterGroups | undefined> | null;
 
   // Volatile state.
   role: Role;
@@ -240,7 +240,7 @@ export interface CoreState {
    * The start of the current time without a leader: when this node last heard from any leader, stepped down as a
    * non-voter, started, or resumed after a pause.
    */
-  lastLeaderMs: number;
+  leaderlessSinceMs: number;
   nextRequestId: number;
 
   // Candidate state.
@@ -295,7 +295,7 @@ export function isSelfCurrentVoter(state: CoreState): boolean {
  * learner may campaign if it blocks a candidate that still counts it as a voter (docs/decisions/0012-membership.md).
  */
 export function mayCampaign(state: CoreState): boolean {
-  const isEligible = state.blocksCandidate ? isSelfMember : isSelfVoter;
+  const isEligible = state.mayBeBlockingElection ? isSelfMember : isSelfVoter;
   return state.configurations.some(({ configuration }) => isEligible(state, configuration));
 }
 

@@ -31,7 +31,7 @@ function resumeAfterPause(state: CoreState): void {
   for (const pendingPersist of state.pendingPersists) pendingPersist.sinceMs = state.nowMs;
   for (const catchUp of state.change?.catchUps.values() ?? []) catchUp.progressMs = state.nowMs;
   state.removalReportedMs = null;
-  state.lastLeaderMs = state.nowMs;
+  state.leaderlessSinceMs = state.nowMs;
   state.quorumGraceUntilMs = state.nowMs + state.options.electionTimeoutMsMin;
 }
 

@@ -4,7 +4,7 @@ import type { Dial } from './wire.ts';
 
 type TimerClock = Pick<Clock, 'nowMs' | 'after'>;
 
-/** Injects partitions and delays into a node's outgoing connections, for tests. Its peers do so for incoming ones. */
+/** Injects partitions and delays into both directions of the connections that this node dials, for tests. */
 export class FaultyLinks {
   readonly #clock: TimerClock;
   readonly #oneWayLinks = new Set<OneWayLink>();

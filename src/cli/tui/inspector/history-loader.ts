@@ -129,8 +129,10 @@ export class EntryEffectLoader {
 /** Lists the keys that an entry writes, once each. Omits range deletes, whose keys depend on the state. */
 export function listKeyOperations(payload: AnyPayload): readonly KeyOperation[] {
   if (payload.kind === 'foreign') {
-    // Only a range delete has `includesKey`.
-    const writes = payload.changes.filter(({ includesKey, isRead }) => includesKey === undefined && isRead !== true);
+    // Only a range delete has `isInDeletedRange`.
+    const writes = payload.changes.filter(
+      ({ isInDeletedRange, isRead }) => isInDeletedRange === undefined && isRead !== true,
+    );
     return [...new Map(writes.map((write) => [write.key, write])).values()];
   }
   const command = parseKvPayload(payload);

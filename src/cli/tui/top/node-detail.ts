@@ -6,7 +6,7 @@ import { formatBytes, formatCount, formatDuration, formatPercent, UNKNOWN_VALUE 
 import { parseStopReason } from '../../../lib/text/legacy-messages.ts';
 import { formatNodeRole, getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
-import { findPhaseStart } from '../../../operate/monitor/timeline/phase.ts';
+import { findNodeStateSinceMs } from '../../../operate/monitor/timeline/phase.ts';
 import { EMPTY_LINE, fitLine, type Line, line, span } from '../screen/line.ts';
 import { wrapParagraph } from '../screen/text-width.ts';
 import { renderAllProblems, renderClusterEvents } from './health-lines.ts';
@@ -56,7 +56,7 @@ function renderOutage(
 ): readonly Line[] {
   if (node.state === 'running') return [];
   const { atMs } = overview;
-  const downSinceMs = findPhaseStart(node, overview);
+  const downSinceMs = findNodeStateSinceMs(node, overview);
   const lastSeenText =
     downSinceMs === null
       ? 'It has not answered since this command began.'

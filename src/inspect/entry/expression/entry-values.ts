@@ -62,7 +62,7 @@ export class WhereVariables {
       entry.foreign?.payload.changes ?? listTransactionChanges(wholeEntryValues.#getKvCommand())
     ).flatMap((change) => [
       change,
-      ...candidateKeys.filter((key) => change.includesKey?.(key)).map((key) => ({ ...change, key })),
+      ...candidateKeys.filter((key) => change.isInDeletedRange?.(key)).map((key) => ({ ...change, key })),
     ]);
     const changeValues = changes.map((change) => new WhereVariables(entry, change));
     return entry.foreign !== undefined && changeValues.length > 0 ? changeValues : [wholeEntryValues, ...changeValues];

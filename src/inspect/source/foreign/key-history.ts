@@ -87,12 +87,12 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
 /** Records the range deletes of an entry. They can also remove keys that appear nowhere in the log. */
 function recordRangeDeletes(frame: LogEntry, effect: ForeignEffect, sink: ChangeSink<ChangeAttempt>): void {
   for (const change of effect.changes) {
-    const { key, includesKey } = change;
-    if (includesKey !== undefined)
+    const { key, isInDeletedRange } = change;
+    if (isInDeletedRange !== undefined)
       sink.add({
         key,
         index: frame.index,
-        coversKey: includesKey,
+        coversKey: isInDeletedRange,
         item: toAttempt(frame, effect, change),
         valueBytes: 0,
       });
@@ -102,7 +102,7 @@ function recordRangeDeletes(frame: LogEntry, effect: ForeignEffect, sink: Change
 /** Collects the individual keys that an entry changed or, if it was rejected, tried to change. */
 function collectIndividualKeys(frame: LogEntry, { changes, refusal }: ForeignEffect): ReadonlySet<string> {
   const keys = new Set<string>();
-  for (const { key, includesKey } of changes) if (includesKey === undefined) keys.add(key);
+  for (const { key, isInDeletedRange } of changes) if (isInDeletedRange === undefined) keys.add(key);
   if (refusal !== undefined)
     for (const { key, isRead } of frame.foreign?.payload.changes ?? []) if (isRead !== true) keys.add(key);
   return keys;
@@ -111,7 +111,7 @@ function collectIndividualKeys(frame: LogEntry, { changes, refusal }: ForeignEff
 function findAttempt(frame: LogEntry, effect: ForeignEffect, key: string): ChangeAttempt | undefined {
   const { index, term } = frame;
   // Take the last match: a transaction can change a key twice only by deleting it and then putting it.
-  const change = effect.changes.findLast((each) => each.includesKey?.(key) ?? each.key === key);
+  const change = effect.changes.findLast((each) => each.isInDeletedRange?.(key) ?? each.key === key);
   if (change !== undefined) return toAttempt(frame, effect, change);
   if (effect.refusal === undefined) return undefined;
   const requestedChange = frame.foreign?.payload.changes.find((each) => each.key === key && !each.isRead);

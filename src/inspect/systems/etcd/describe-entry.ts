@@ -210,7 +210,7 @@ function summarizeDelete(deleteRange: ProtoMessage): RequestSummary {
     describe: () => `delete ${describeKeyRange(deleteRange)}`,
     changes: [
       isRange
-        ? { op: 'delete-range', key, value: '', includesKey: isInRange }
+        ? { op: 'delete-range', key, value: '', isInDeletedRange: isInRange }
         : { op: 'delete', key, value: '', ...buildGroupField(key) },
     ],
   };

@@ -81,10 +81,10 @@ export class KeyReplay implements ForeignReplay {
   }
 
   #applyChange(change: RequestedChange, index: bigint, isAssumed: boolean): readonly ForeignChange[] {
-    const { op, key, includesKey, isRead } = change;
+    const { op, key, isInDeletedRange, isRead } = change;
     if (isRead === true) return [];
     if (!op.startsWith('delete')) return [this.#put(change, index, isAssumed)];
-    const keys = includesKey === undefined ? [key] : [...this.#items.keys()].filter(includesKey);
+    const keys = isInDeletedRange === undefined ? [key] : [...this.#items.keys()].filter(isInDeletedRange);
     return keys.flatMap((deletedKey) => {
       const isKnown = this.#isKeyStateKnown({ ...change, key: deletedKey });
       const before = this.#items.get(deletedKey);

@@ -44,7 +44,7 @@ export function isResponsivePhase(phase: Phase): boolean {
 }
 
 /** Returns the Unix time at which a node entered its current phase, or null if the reports do not show it. */
-export function findPhaseStart(node: NodeOverview, overview: ClusterOverview): number | null {
+export function findNodeStateSinceMs(node: NodeOverview, overview: ClusterOverview): number | null {
   const { atMs, leaderForMs } = overview;
   const phase = classifyPhase(node, overview);
   const lastHeardAtMs = node.lastContactMs === null ? null : atMs - node.lastContactMs;

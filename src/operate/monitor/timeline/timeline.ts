@@ -5,7 +5,7 @@ import { SECOND_MS } from '../../../lib/time.ts';
 import { getNodeLabel } from '../../health/describe-overview.ts';
 import { listLeaderships } from '../../health/leaderships.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../../health/overview.ts';
-import { classifyPhase, findPhaseStart, isResponsivePhase, type Phase, type PhasePeriod } from './phase.ts';
+import { classifyPhase, findNodeStateSinceMs, isResponsivePhase, type Phase, type PhasePeriod } from './phase.ts';
 
 export type { PhasePeriod as Period } from './phase.ts';
 
@@ -158,7 +158,7 @@ function extendPeriods(
     periods[periods.length - 1] = { ...last, term: term ?? last.term, toMs: atMs };
     return;
   }
-  const phaseStartMs = Math.min(findPhaseStart(node, overview) ?? previousAtMs, atMs);
+  const phaseStartMs = Math.min(findNodeStateSinceMs(node, overview) ?? previousAtMs, atMs);
   // An outage is detected late, so its period may be backdated as far as the end of the previous outage. Other phases
   // start no earlier than the previous overview.
   const earliestStartMs = isResponsivePhase(phase)
@@ -232,7 +232,7 @@ function* listCandidatePeriods(node: NodeOverview, overview: ClusterOverview): G
   for (const { node: leader, ...leaderPeriod } of leaderPeriods)
     if (leader === name) yield { ...leaderPeriod, phase: 'leader' };
   if (phase !== 'follower')
-    yield { fromMs: findPhaseStart(node, overview) ?? atMs, toMs: atMs, phase, term: node.term };
+    yield { fromMs: findNodeStateSinceMs(node, overview) ?? atMs, toMs: atMs, phase, term: node.term };
   // A node's own events are available only while it responds.
   if (!isResponsivePhase(phase)) return;
   const nodeEvents = events.filter((event) => event.node === name);

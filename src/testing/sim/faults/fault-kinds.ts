@@ -213,7 +213,7 @@ export const UPGRADE_FAULTS = {
  * Rare faults, and sequences that single faults almost never produce by chance. If a run includes one of these kinds,
  * it injects that kind repeatedly. They are drawn last, so adding a kind here leaves most seeds unchanged.
  */
-export const SEQUENCE_FAULTS = {
+export const SCENARIO_FAULTS = {
   flood: {
     description: 'is cut off, and gets many commands that it cannot commit',
     moment: 'heartbeat',
@@ -262,12 +262,12 @@ export const SEQUENCE_FAULTS = {
   },
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
-export type FaultKind = keyof typeof BASIC_FAULTS | keyof typeof UPGRADE_FAULTS | keyof typeof SEQUENCE_FAULTS;
+export type FaultKind = keyof typeof BASIC_FAULTS | keyof typeof UPGRADE_FAULTS | keyof typeof SCENARIO_FAULTS;
 
 export const ALL_FAULTS: Readonly<Record<FaultKind, FaultDefinition>> = {
   ...BASIC_FAULTS,
   ...UPGRADE_FAULTS,
-  ...SEQUENCE_FAULTS,
+  ...SCENARIO_FAULTS,
 };
 
 /** Transfers leadership to `node`, or away from it if it leads. Ignores a rejection: the node may be down. */

@@ -1,6 +1,6 @@
 import { createPrng, nextChance, nextInteger, nextUint32, type Prng, pickRandom } from '../../../lib/prng.ts';
 import { CRITICAL_MOMENTS, type CriticalMoment } from './critical-moments.ts';
-import { ALL_FAULTS, BASIC_FAULTS, type FaultKind, SEQUENCE_FAULTS, UPGRADE_FAULTS } from './fault-kinds.ts';
+import { ALL_FAULTS, BASIC_FAULTS, type FaultKind, SCENARIO_FAULTS, UPGRADE_FAULTS } from './fault-kinds.ts';
 
 /** One fault in a run's plan. The same plan always has the same effect. */
 export interface PlannedFault {
@@ -45,13 +45,13 @@ export function planFaults(seed: number, durationMs: number, hasUpgrades: boolea
     ...draw(kinds.length === 0 ? COMMON_FAULT_KINDS : kinds, nextInteger(prng, 400, 3_000)).map(maybeAddMoment),
     ...(hasMembershipChanges ? draw(['other-members'], nextInteger(prng, 1_000, 6_000)) : []),
     ...(hasUpgrades ? draw(Object.keys(UPGRADE_FAULTS) as FaultKind[], nextInteger(prng, 1_000, 10_000)) : []),
-    ...sample(Object.keys(SEQUENCE_FAULTS) as FaultKind[], 0.1).flatMap((kind) => draw([kind], 5_000)),
+    ...sample(Object.keys(SCENARIO_FAULTS) as FaultKind[], 0.1).flatMap((kind) => draw([kind], 5_000)),
   ]
     .sort((a, b) => a.atMs - b.atMs)
     .map((fault, i) => ({ ...fault, number: i + 1 }));
 }
 
-/** Draws random faults for a run of `durationMs`, at most `gapMsMax` apart. */
+/** Draws random faults for a run of `runDurationMs`, at most `gapMsMax` apart. */
 function drawFaults(
   prng: Prng,
   kinds: readonly FaultKind[],

@@ -20,17 +20,17 @@ async function entriesIn(name: string): Promise<readonly LogEntry[]> {
 function mistakesIn(told: ForeignEffect, truth: ForeignEffect): readonly string[] {
   const wrong = told.changes.filter((change) => isWrong(change, truth)).map(({ key }) => `${key} is wrong`);
   const missing = truth.changes
-    .filter(({ key }) => !told.changes.some((change) => change.includesKey?.(key) ?? change.key === key))
+    .filter(({ key }) => !told.changes.some((change) => change.isInDeletedRange?.(key) ?? change.key === key))
     .map(({ key }) => `${key} is missing`);
   const isRefused = told.refusal !== undefined && truth.refusal === undefined;
   return [...wrong, ...missing, ...(isRefused ? ['it was not refused'] : [])];
 }
 
 function isWrong(
-  { key, before, after, isOutcomeUnknown, assumption, includesKey }: ForeignChange,
+  { key, before, after, isOutcomeUnknown, assumption, isInDeletedRange }: ForeignChange,
   { changes }: ForeignEffect,
 ): boolean {
-  if (isOutcomeUnknown === true || includesKey !== undefined) return false;
+  if (isOutcomeUnknown === true || isInDeletedRange !== undefined) return false;
   const real = changes.find((change) => change.key === key);
   if (real === undefined) return assumption === undefined;
   return (before !== null && !isSame(before, real.before)) || !isSame(after, real.after);

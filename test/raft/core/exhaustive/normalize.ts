@@ -27,8 +27,8 @@ export function normalize(core: CoreState): void {
   if (core.role !== 'leader') reset(core, { termStartIndex: INDEX_ZERO, leaderId: null });
   if (core.abstainThrough === 0) reset(core, { startTerm: TERM_ZERO });
   // The oldest unfinished write becomes number 1.
-  const finished = core.lastSequence - core.pendingPersists.length;
-  core.lastSequence -= finished;
+  const finished = core.lastPersistSequence - core.pendingPersists.length;
+  core.lastPersistSequence -= finished;
   for (const write of core.pendingPersists) reset(write, { sequence: write.sequence - finished });
   if (core.ballot?.ownVoteSequence)
     reset(core.ballot, { ownVoteSequence: Math.max(0, core.ballot.ownVoteSequence - finished) });

@@ -111,7 +111,7 @@ function toForeignChange(change: StoreChange, reasonSuffix: string): ForeignChan
     revisionBefore,
     assumption,
     ...(isUnknown || newValue === UNKNOWN_VALUE ? { isOutcomeUnknown: true } : {}),
-    ...(coversKey === undefined ? {} : { includesKey: (keyText) => coversKey(toBinaryKey(encodeUtf8(keyText))) }),
+    ...(coversKey === undefined ? {} : { isInDeletedRange: (keyText) => coversKey(toBinaryKey(encodeUtf8(keyText))) }),
     get isSecret() {
       return [oldValue, newValue].some((value) => value !== null && isKubernetesSecret(decodeKeyText(key), value));
     },

@@ -109,7 +109,7 @@ function listKeyChanges(fields: MsgpackValue): readonly RequestedChange[] {
         key,
         value,
         ...buildBytesField(rawValue),
-        ...(op === 'delete-tree' ? { includesKey: hasPrefix } : {}),
+        ...(op === 'delete-tree' ? { isInDeletedRange: hasPrefix } : {}),
         ...(READ_VERB_PATTERN.test(op) ? { isRead: true } : {}),
       },
     ];

@@ -29,7 +29,7 @@ export interface KeyEvent {
   /** Set for a lock or unlock if the log does not show who held the lock, and so whether the operation succeeded. */
   readonly isLockUncertain?: boolean;
   /** Set only for a `delete-tree`: tests whether it may remove a key that no entry has named. */
-  readonly includesKey?: (key: string) => boolean;
+  readonly isInDeletedRange?: (key: string) => boolean;
   /** An assumption behind the change that the log cannot confirm, such as `its condition held`. */
   readonly assumption?: string;
 }
@@ -80,8 +80,8 @@ export class ConsulKeyStore {
     if (!this.#isConditionAssumed) return events;
     this.#isConditionAssumed = false;
     // The entry may have failed, so mark its writes as assumed and its deletes as unknown.
-    for (const { key, after, includesKey } of events)
-      if (includesKey === undefined) this.#store(key, after ? { ...after, isAssumed: true } : undefined);
+    for (const { key, after, isInDeletedRange } of events)
+      if (isInDeletedRange === undefined) this.#store(key, after ? { ...after, isAssumed: true } : undefined);
     return events.map((event) => ({ ...event, assumption: 'its condition held' }));
   }
 
@@ -216,8 +216,8 @@ export class ConsulKeyStore {
   #deleteTree(prefix: string): void {
     for (const [key] of this.#items.listByPrefix(prefix)) this.#delete(key);
     if (this.#isComplete) return;
-    const includesKey = this.#items.markPrefixDeleted(prefix);
-    this.#eventsByKey.set(`${prefix}*`, { key: prefix, before: undefined, after: null, includesKey });
+    const isInDeletedRange = this.#items.markPrefixDeleted(prefix);
+    this.#eventsByKey.set(`${prefix}*`, { key: prefix, before: undefined, after: null, isInDeletedRange });
   }
 
   #recordChange(event: KeyEvent): void {

@@ -57,11 +57,11 @@ export class ConsulReplay {
     this.#journal.commit();
     if (failure !== undefined) return { changes: [], refusal: failure };
     if (events.length > 0) return { changes: events.map((event) => this.#toForeignChange(event)) };
-    const refusal =
+    const noEffectReason =
       type === KV_TYPE && isMsgpackMap(fields)
         ? findOwnValue(NO_EFFECT_REASONS, getTextField(fields, 'Op'))
         : undefined;
-    return { changes: [], ...(refusal === undefined ? {} : { refusal }) };
+    return { changes: [], ...(noEffectReason === undefined ? {} : { refusal: noEffectReason }) };
   }
 
   /** Restores one row of a snapshot. */
@@ -102,6 +102,7 @@ export class ConsulReplay {
     const kvEntry = getMapField(request, 'DirEnt');
     if (kvEntry === undefined) return undefined;
     const session = this.#catalog.getSession(getTextField(kvEntry, 'Session'));
+    // Whether the session exists; undefined if the replay cannot know.
     const hasSession = session === undefined ? undefined : session !== null;
     const isSessionTracked = (id: string) => this.#catalog.getSession(id) !== undefined;
     return this.#keys.apply(op, kvEntry, { index: this.#currentIndex, hasSession, isSessionTracked });
@@ -150,7 +151,7 @@ export class ConsulReplay {
   }
 
   #toForeignChange(event: KeyEvent): ForeignChange {
-    const { key, before, after, includesKey, assumption } = event;
+    const { key, before, after, isInDeletedRange, assumption } = event;
     const lockHolder = after?.session ?? '';
     const session = this.#catalog.getSession(lockHolder);
     const conditionText = this.#hasCatalogCondition ? 'if its condition on the catalog held' : '';
@@ -168,7 +169,7 @@ export class ConsulReplay {
         return [before, after].some((item) => item != null && isSecretKeyValue(key, item.value));
       },
       describe,
-      ...(includesKey === undefined ? {} : { includesKey }),
+      ...(isInDeletedRange === undefined ? {} : { isInDeletedRange }),
     };
   }
 }
