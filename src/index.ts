@@ -16,6 +16,13 @@ export type {
   Registration,
   TransactionResult,
 } from './client/coordination/types.ts';
+export {
+  connect,
+  type MachineCaller,
+  type MachineCalls,
+  type MachineClient,
+  type MachineQueryOptions,
+} from './client/machine-client.ts';
 export type { WatchEvent } from './client/protocol/schema.ts';
 export type { WatchNotice, WatchOptions, WatchTarget } from './client/watch.ts';
 export { RaftError, type RaftErrorCode } from './lib/errors.ts';
@@ -23,7 +30,20 @@ export type { Logger } from './lib/logger.ts';
 export { Credentials } from './net/tls/credentials.ts';
 export { type ApplyFunction, type CreateServerOptions, createServer } from './node/create-server.ts';
 export { type HttpTransportOptions, httpPeer, httpTransport, localPeer } from './node/http-transport.ts';
+export type { LeaderTask } from './node/leadership.ts';
 export { LocalHub } from './node/local-hub.ts';
+export { type MachineNode, type RaftNode, startNode } from './node/start-node.ts';
+export type { StartNodeOptions } from './node/start-options.ts';
+export {
+  type CommandContext,
+  type CommandHandlers,
+  defineMachine,
+  type HandlerInput,
+  type InputSchema,
+  type MachineDefinition,
+  type QueryHandlers,
+  type SchemaResult,
+} from './raft/defined/definition.ts';
 export { KvMachine } from './raft/kv/kv-machine.ts';
 export { EchoMachine } from './raft/machine/echo-machine.ts';
 export {

@@ -43,7 +43,12 @@ export interface CallOptions {
   readonly timeoutMs?: number;
 }
 
-export interface QueryOptions extends CallOptions {
+export interface RequestCallOptions extends CallOptions {
+  /** The name of the machine that the request is for. If the cluster runs another, nothing is sent (`bad-request`). */
+  readonly machine?: string;
+}
+
+export interface QueryOptions extends RequestCallOptions {
   /** Default: `linearizable`. Stale reads go to the first server in the list that answers. */
   readonly consistency?: Consistency;
 }
@@ -69,7 +74,7 @@ export interface RaftClient extends Coordination {
    * - `session-expired`: the cluster no longer knows whether it was applied.
    * - `too-large`, `bad-request`: the command was rejected.
    */
-  command(command: Uint8Array | string, options?: CallOptions): Promise<CommandResult>;
+  command(command: Uint8Array | string, options?: RequestCallOptions): Promise<CommandResult>;
   /**
    * Sends many commands, which are applied in order, and yields the response to each. Commands that are available at
    * the same time share one request, which is much faster than calling `command` for each. They must not contain line

@@ -16,6 +16,8 @@ import { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
 import type { ExchangeResult } from '../net/http/exchange.ts';
 import { PATHS } from '../net/http/paths.ts';
 import { systemClock } from '../raft/clock.ts';
+import { encodeKvRequest } from '../raft/kv/protocol.ts';
+import { canMachinesMix, describeMachine, UNNAMED_MACHINE, WrongMachineError } from '../raft/machine/machine-name.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import { LEASE_LEVEL } from '../raft/model/level.ts';
 import type {
@@ -31,9 +33,10 @@ import { ClientSession, CommandAttempts, type SequenceReservation } from './clie
 import type { CallOptions, ClientOptions, Leader, QueryOptions, RaftClient } from './client-types.ts';
 import { batchCommands, type CommandBatch, type Commands, validateCommandLength } from './command-batches.ts';
 import { Coordinator } from './coordination/coordinator.ts';
-import type { KvCallOptions } from './coordination/kv-connection.ts';
+import { isOutage, type KvCallOptions } from './coordination/kv-connection.ts';
 import { type CallKind, Deadline, retryUntilDone } from './deadline.ts';
 import { type PostRequest, postToServer } from './http-request.ts';
+import { parseKvResponse } from './kv-response.ts';
 import {
   parseIndexResponse,
   parseTransferResponse,
@@ -118,6 +121,8 @@ class HttpClient extends Coordinator implements RaftClient {
   readonly #longPollAgents: HttpAgents;
   readonly #leaderWatchdog = new LeaderWatchdog((server) => this.#isLeaderReplaced(server));
   #session: ClientSession | undefined;
+  /** The state machine that the last survey has found. */
+  #machineName: string | undefined;
   /**
    * The highest applied index in the last survey, at which a new session opens. Cleared when the session expires,
    * because the next session must open after that expiry.
@@ -145,7 +150,7 @@ class HttpClient extends Coordinator implements RaftClient {
     this.#commandAttemptTimeoutMs = options.serverTimeoutMs ?? SESSION_ATTEMPT_TIMEOUT_MS;
   }
 
-  async command(bytesOrText: Uint8Array | string, options: CallOptions = {}): Promise<CommandResult> {
+  async command(bytesOrText: Uint8Array | string, options: KvCallOptions = {}): Promise<CommandResult> {
     const body = toBytes(bytesOrText);
     validateCommandLength(body);
     const attempts = new CommandAttempts(this.#commandAttemptTimeoutMs);
@@ -173,6 +178,7 @@ class HttpClient extends Coordinator implements RaftClient {
           ? chooseStaleReadServer(this.#servers, requireClientAccepted(await this.#surveyCluster(deadline)))
           : await this.#findWriteServer(deadline);
       if (server === undefined || deadline.isExpired) return undefined;
+      requireMachine(options.machine, this.#machineName);
       const timeoutMs = Math.min(READ_ATTEMPT_TIMEOUT_MS + delayMs, deadline.getRemainingMs());
       const path = `${PATHS.query}?consistency=${consistency}`;
       const request = { path, body: query, timeoutMs };
@@ -290,12 +296,12 @@ class HttpClient extends Coordinator implements RaftClient {
     commands: CommandPostRequest,
     classify: (server: string, exchange: ExchangeResult, count: number) => CommandOutcome<T>,
     attempts: CommandAttempts,
-    options: CallOptions,
+    options: KvCallOptions,
   ): Promise<T> {
     const deadline = this.#createDeadline(options);
     try {
       return await retryUntilDone('command', deadline, async () => {
-        const attempt = await this.#attemptCommands(commands, attempts, deadline);
+        const attempt = await this.#attemptCommands(commands, attempts, deadline, options);
         if (attempt === undefined) return undefined;
         return this.#classifyAndCacheServer(attempt.server, attempt.exchange, (server, exchange) =>
           attempts.recordOutcome(classify(server, exchange, commands.count), (session) =>
@@ -315,6 +321,7 @@ class HttpClient extends Coordinator implements RaftClient {
     { path, body, count }: CommandPostRequest,
     attempts: CommandAttempts,
     deadline: Deadline,
+    options: KvCallOptions,
   ): Promise<{ readonly server: string; readonly exchange: ExchangeResult } | undefined> {
     const server = await this.#findWriteServer(deadline).catch((error: unknown) => {
       // No server is up, but an earlier attempt was sent. A server may come back in time to report the outcome.
@@ -322,6 +329,8 @@ class HttpClient extends Coordinator implements RaftClient {
       throw error;
     });
     if (server === undefined) return undefined;
+    requireMachine(options.machine, this.#machineName);
+    if (options.startsLease === true && this.#machineName === UNNAMED_MACHINE) await this.#requireKvQueries(options);
     const reservation = await this.#reserveSequences(attempts, deadline, count);
     // There is no time left for a response. Not sending the command keeps its outcome certain.
     if (deadline.isExpired) return undefined;
@@ -333,6 +342,16 @@ class HttpClient extends Coordinator implements RaftClient {
       headers: buildSessionHeaders(reservation.getPlace()),
     };
     return { server, exchange: await this.#postIdempotent(server, request, deadline) };
+  }
+
+  /** An unnamed machine may be the key-value store or not. Unlike a command, a query finds that out without harm. */
+  async #requireKvQueries(options: CallOptions): Promise<void> {
+    try {
+      parseKvResponse(await this.query(encodeKvRequest({ op: 'get', key: 'key' }), options));
+    } catch (error) {
+      if (isOutage(error)) throw error;
+      throw createWrongMachineError('kv', UNNAMED_MACHINE);
+    }
   }
 
   async #reserveSequences(attempts: CommandAttempts, deadline: Deadline, count: number): Promise<SequenceReservation> {
@@ -385,6 +404,7 @@ class HttpClient extends Coordinator implements RaftClient {
     deadline.recordResponseCounts(counts);
     this.#memberUrls = findReportedMemberUrls(reports) ?? this.#memberUrls;
     this.#highestAppliedIndex = getHighestAppliedIndex(reports);
+    this.#machineName = findMachineName(reports) ?? this.#machineName;
     throwIfNotRetryable(reports, { nodeCount: counts.asked, isFirstContact });
     return reports;
   }
@@ -421,6 +441,26 @@ class HttpClient extends Coordinator implements RaftClient {
     ]);
     return serverReport.type === 'silent' && findLeaderReport(reports) !== undefined;
   }
+}
+
+/** Prefers a name to `UNNAMED_MACHINE`, which the other nodes of a cluster may report during an upgrade. */
+function findMachineName(reports: readonly ServerReport[]): string | undefined {
+  const names = reports.flatMap((report) => (report.type === 'status' ? report.status.machine : []));
+  return names.find((name) => name !== UNNAMED_MACHINE) ?? names[0];
+}
+
+function requireMachine(expected: string | undefined, actual: string | undefined): void {
+  if (expected === undefined || actual === undefined || canMachinesMix(expected, actual)) return;
+  // The echo machine returns the request, which the caller reports as a response of the wrong machine.
+  if (expected !== 'kv' || actual !== 'echo') throw createWrongMachineError(expected, actual);
+}
+
+function createWrongMachineError(expected: string, actual: string): RaftError {
+  return new WrongMachineError(
+    `This cluster runs ${describeMachine(actual)}, not ${describeMachine(expected)}. Nothing was sent.`,
+    ['Check the address. raft command and raft query reach any machine.'],
+    'bad-request',
+  );
 }
 
 /**

@@ -82,7 +82,7 @@ function classifyWriteResult<T>(
 }
 
 /** Classifies an error that a server returned for a command. Returns undefined if a retry would fail in the same way. */
-function classifyCommandError(server: string, error: RaftError): CommandOutcome<never> | undefined {
+export function classifyCommandError(server: string, error: RaftError): CommandOutcome<never> | undefined {
   if (NO_EFFECT_CODES.has(error.code)) return { type: 'again', error };
   switch (error.code) {
     case 'unexpected':

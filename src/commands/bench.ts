@@ -1,10 +1,10 @@
 import { BaseCommand, prose } from '../cli/base-command.ts';
 import { findCluster, withClient } from '../cli/cluster/find-cluster.ts';
 import { integerFlag, secondsFlag, serverFlags, sizeFlag } from '../cli/flags/flags.ts';
-import { createUsageError } from '../cli/flags/parse-values.ts';
 import { withPollingProgressBar } from '../cli/io/progress-bar.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import { BenchmarkProgress, describeLeaderLoss, renderBenchmarkResult } from '../cli/trials/benchmark-report.ts';
+import { createUsageError } from '../lib/errors.ts';
 import { COMMAND_BYTES_MAX } from '../lib/limits.ts';
 import { isLoopbackUrl } from '../lib/node-url.ts';
 import { LIMIT_MEASUREMENT_MS, measureSingleConnectionLimit, runBenchmark } from '../testing/bench/benchmark.ts';

@@ -4,7 +4,7 @@ import { BaseCommand, prose } from '../cli/base-command.ts';
 import { withClient } from '../cli/cluster/find-cluster.ts';
 import { ignoredOnceFlag } from '../cli/flags/deprecated-flags.ts';
 import { serverFlags, timeoutFlags } from '../cli/flags/flags.ts';
-import { createUsageError, STDIO_PATH } from '../cli/flags/parse-values.ts';
+import { STDIO_PATH } from '../cli/flags/parse-values.ts';
 import { withPollingProgressBar } from '../cli/io/progress-bar.ts';
 import { readFileOrStdin, readStandardInputLines } from '../cli/io/standard-input.ts';
 import { escapeMultilineIfTty } from '../cli/io/terminal.ts';
@@ -13,7 +13,7 @@ import { LineTracker } from '../cli/kv/line-tracker.ts';
 import type { RaftClient } from '../client/client-types.ts';
 import { findKvErrorMessage, throwIfKvError } from '../client/kv-response.ts';
 import { encodeUtf8, tryDecodeUtf8 } from '../lib/bytes.ts';
-import { toRaftError } from '../lib/errors.ts';
+import { createUsageError, toRaftError } from '../lib/errors.ts';
 import type { CommandResult } from '../raft/service.ts';
 
 export class SendCommand extends BaseCommand {

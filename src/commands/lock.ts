@@ -4,12 +4,12 @@ import { BaseCommand, prose } from '../cli/base-command.ts';
 import { buildClusterEnvironment, withClient } from '../cli/cluster/find-cluster.ts';
 import { toFailure } from '../cli/failure.ts';
 import { integerFlag, leaseTtlFlag, longDurationFlag, serverFlags, timeoutFlags } from '../cli/flags/flags.ts';
-import { createUsageError } from '../cli/flags/parse-values.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import { escapeLineIfTty } from '../cli/io/terminal.ts';
 import { type ExitStatus, runLocked } from '../cli/lock/run-locked.ts';
 import type { RaftClient } from '../client/client-types.ts';
 import type { Lock, LockOptions } from '../client/coordination/types.ts';
+import { createUsageError } from '../lib/errors.ts';
 import { LEASE_TTL_MS, LOCK_SLOTS_MAX } from '../lib/limits.ts';
 import { formatLockHolders, type LockState } from '../raft/model/lock.ts';
 

@@ -3,7 +3,7 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../cli/base-command.ts';
 import { recordingFileFlag } from '../cli/cluster/recording.ts';
 import { integerFlag, secondsFlag } from '../cli/flags/flags.ts';
-import { createUsageError, parseRange } from '../cli/flags/parse-values.ts';
+import { parseRange } from '../cli/flags/parse-values.ts';
 import { type LiveBar, withPollingProgressBar } from '../cli/io/progress-bar.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import { loadMachineModule } from '../cli/trials/load-machine.ts';
@@ -15,7 +15,7 @@ import {
   SeedProgress,
   VIOLATION_EXIT_CODE,
 } from '../cli/trials/simulation-report.ts';
-import { RaftError, toRaftError } from '../lib/errors.ts';
+import { createUsageError, RaftError, toRaftError } from '../lib/errors.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';
 
 const SEEDS_MAX = 1_000_000;

@@ -177,3 +177,11 @@ export function createOtherVersionError(problem: string): RaftError {
     suggestions: ['Start the node with the version that wrote its data, or with a newer one.'],
   });
 }
+
+export function createUsageError(message: string, suggestions: readonly string[] = []): RaftError {
+  return new RaftError('usage', message, { suggestions });
+}
+
+export function createInvalidValueError(expectation: string, text: string): RaftError {
+  return createUsageError(`Expected ${expectation}, not "${text}".`);
+}

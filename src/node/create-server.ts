@@ -4,6 +4,8 @@ import { RaftError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { computeStateBytesMax } from '../lib/state-limit.ts';
 import { systemClock } from '../raft/clock.ts';
+import { toStateMachine } from '../raft/create-machine.ts';
+import { describeMachine, isDefinedName, WrongMachineError } from '../raft/machine/machine-name.ts';
 import { type LogIndex, parseNodeId } from '../raft/model/brands.ts';
 import { createSystemProcessTable, readProcessUsage } from '../raft/processes.ts';
 import type { ServerOptions } from '../raft/runtime/server-options.ts';
@@ -12,6 +14,7 @@ import type { StateMachine } from '../raft/state-machine.ts';
 import { acquireLock } from '../raft/storage/lock.ts';
 import { DEFAULT_TIMING, type Timing } from '../raft/timing.ts';
 import { openDataDirectory, openDataDisk } from './data-directory.ts';
+import { readStartupSettings } from './startup-settings.ts';
 
 /**
  * Applies one committed command and returns the response (ApplyFunc in peterbourgon/raft). Calls never overlap, and
@@ -28,7 +31,7 @@ export interface CreateServerOptions {
   readonly dataDir: string;
   /** A function that applies commands, or a state machine that also answers queries. */
   readonly apply: ApplyFunction | StateMachine;
-  /** The id that all members share. Default: derived from the initial configuration. */
+  /** The id that all members share. Default: derived from the initial configuration. A later member needs it. */
   readonly clusterId?: string;
   readonly timing?: Timing;
   /** Default: nothing is logged. */
@@ -70,8 +73,10 @@ export function createServer(options: CreateServerOptions): Server {
       const disk = await openDataDisk(directory);
       const lock = await acquireLock(directory, createSystemProcessTable(), { id });
       try {
-        const directoryOptions = { disk, directory, id, name, clusterId, blankDirectory: 'initialize', lock } as const;
-        return await openDataDirectory(directoryOptions, members);
+        await refuseDefinedMachine(directory);
+        const findCluster = members === undefined && clusterId !== undefined ? async () => clusterId : undefined;
+        const directoryOptions = { disk, directory, id, name, clusterId, lock, findCluster };
+        return await openDataDirectory({ ...directoryOptions, blankDirectory: 'initialize' }, members);
       } catch (error) {
         await lock.release();
         throw error;
@@ -80,14 +85,13 @@ export function createServer(options: CreateServerOptions): Server {
   });
 }
 
-function toStateMachine(apply: ApplyFunction | StateMachine): StateMachine {
-  if (typeof apply !== 'function') return apply;
-  return {
-    apply,
-    query: () => {
-      throw new RaftError('machine-error', 'This state machine does not support queries.');
-    },
-  };
+async function refuseDefinedMachine(directory: string): Promise<void> {
+  // A server from `createServer` does not need the saved settings, so their damage must not stop it.
+  const { machine } = (await readStartupSettings(directory).catch(() => undefined)) ?? {};
+  if (machine === undefined || !isDefinedName(machine)) return;
+  throw new WrongMachineError(`${directory} has the data of ${describeMachine(machine)}, not of an unnamed machine.`, [
+    'Start it with startNode and that machine.',
+  ]);
 }
 
 /** Creates a server with the system clock, this process's resource usage and a random seed. */

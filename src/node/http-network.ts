@@ -4,7 +4,7 @@ import { fetchNodeIdentity } from '../client/node-identity.ts';
 import { NodeProbe } from '../client/node-probe.ts';
 import type { NodeProbeResult } from '../client/protocol/probe-result.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
-import { MEMBERS_MAX } from '../lib/limits.ts';
+import { MEMBERS_MAX, PEER_TIMEOUT_MS } from '../lib/limits.ts';
 import { IDENTITY_FORMAT_VERSION } from '../logfmt/identity.ts';
 import { HttpServer } from '../net/http/http-server.ts';
 import { HEADERS } from '../net/http/paths.ts';
@@ -13,9 +13,17 @@ import { isPlaintextForbidden, type TlsOptions } from '../net/http/tls-acceptor.
 import { isCertificateProblem } from '../net/http/tls-problem.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import { systemClock } from '../raft/clock.ts';
+import {
+  canMachinesMix,
+  describeMachine,
+  isBuiltInName,
+  suggestMachine,
+  UNNAMED_MACHINE,
+  WrongMachineError,
+} from '../raft/machine/machine-name.ts';
 import { type NodeId, parseNodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
-import type { Connection, IdentifiedNode, LocalIdentity, Network, NetworkNode } from '../raft/ports.ts';
+import type { Connection, IdentifiedNode, Network, NetworkNode } from '../raft/ports.ts';
 import type { Server } from '../raft/server.ts';
 import type { FaultyLinks } from '../raft/transport/faulty-links.ts';
 import { createFormat1PeerGuard } from '../raft/transport/format-1-peers.ts';
@@ -132,7 +140,7 @@ export class HttpNetwork implements Network {
     );
     const peerRoutes = createPeerRoutes(self.id, receive, format1PeerGuard);
     this.#httpServer.serve(
-      addOpenApiRoute([...peerRoutes, ...this.#buildClientRoutes(self)], this.#options.version),
+      addOpenApiRoute([...peerRoutes, ...this.#buildClientRoutes(node)], this.#options.version),
       {
         [HEADERS.clusterId]: clusterId,
         [HEADERS.nodeId]: self.id,
@@ -150,7 +158,7 @@ export class HttpNetwork implements Network {
       transport,
       forward: forwarder,
       setMembers: (members) => transport.setMembers(members),
-      identify: (address) => identifyPeer(address, credentials),
+      identify: (address) => identifyPeer(address, credentials).then((peer) => this.#requireOwnMachine(address, peer)),
       askUptime: async (id) => {
         const result = await this.#probePeer(id);
         return result?.type === 'report' ? result.report.stats.uptimeMs : undefined;
@@ -173,7 +181,7 @@ export class HttpNetwork implements Network {
     return isBlocked ? undefined : (url ?? undefined);
   }
 
-  #buildClientRoutes(self: LocalIdentity) {
+  #buildClientRoutes({ self, commands }: NetworkNode) {
     const { machine, version, tls } = this.#options;
     const { clusterId, incarnation } = self;
     return createClientRoutes({
@@ -181,9 +189,31 @@ export class HttpNetwork implements Network {
       probePeer: (id) => this.#probePeer(id),
       checkDisk: () => this.#raftServer.checkDisk(),
       getCertificateValidity: () => tls?.credentials.validity,
-      // `machine` names the state machine. A custom one has no name, and is reported as `embedded`.
-      node: { clusterId, incarnation, version, pid: process.pid, machine: machine ?? 'embedded' },
+      node: {
+        clusterId,
+        incarnation,
+        version,
+        pid: process.pid,
+        machine: machine ?? UNNAMED_MACHINE,
+        ...(commands && { commands }),
+      },
     });
+  }
+
+  /** Checks a future member's machine, and adds its commands. A built-in or unnamed machine leaves that to the hello. */
+  async #requireOwnMachine({ id, url = '' }: PeerAddress, peer: IdentifiedNode): Promise<IdentifiedNode> {
+    const { machine, tls } = this.#options;
+    if (machine === null || isBuiltInName(machine)) return peer;
+    this.#peerProbe ??= new NodeProbe(tls?.credentials);
+    const result = await this.#peerProbe.fetchReport(url, { timeoutMs: PEER_TIMEOUT_MS });
+    if (result.type !== 'report')
+      throw new RaftError('unreachable', `Node ${id} at ${url} does not report its status.`);
+    const { machine: peerMachine, commands } = result.report.status;
+    if (canMachinesMix(machine, peerMachine)) return { ...peer, commands };
+    throw new WrongMachineError(
+      `Node ${id} runs ${describeMachine(peerMachine)}, but the cluster runs ${describeMachine(machine)}. Nothing was changed.`,
+      suggestMachine(machine),
+    );
   }
 
   /** Fetches another member's status and statistics. Returns undefined if `idText` is not the id of another member. */

@@ -1,13 +1,14 @@
 import { createClient } from '../client/client.ts';
 import type { RaftClient } from '../client/client-types.ts';
 import { buildMembershipRequest, getStableMembership, planSetMember } from '../client/protocol/membership-plan.ts';
-import type { MemberStatus } from '../client/protocol/schema.ts';
+import type { MemberStatus, NodeStatus } from '../client/protocol/schema.ts';
 import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
 import type { Logger } from '../lib/logger.ts';
 import { sleep } from '../lib/sys/sleep.ts';
 import { formatTlsFlag, quoteShellArg } from '../lib/text/quote.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
+import { canMachinesMix, describeMachine, suggestMachine, WrongMachineError } from '../raft/machine/machine-name.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import type { MembershipRequest, MembershipResult } from '../raft/service.ts';
 
@@ -39,14 +40,21 @@ export interface JoinContext {
   hasStopped(): boolean;
 }
 
-/** Fetches the cluster id from the first member that reports one. Errors: `unreachable`, `unsupported`. */
-export async function fetchClusterId({ servers }: JoinOptions, credentials: Credentials | undefined): Promise<string> {
+/**
+ * Fetches the status of the first member that reports one. Errors: `unreachable`, `unsupported`, and `configuration`
+ * if the cluster does not run `machine`.
+ */
+export async function fetchClusterStatus(
+  servers: readonly string[],
+  machine: string,
+  credentials: Credentials | undefined,
+): Promise<NodeStatus> {
   const client = createClient({ servers, credentials, serverTimeoutMs: CLIENT_TIMEOUT_MS });
   const deadlineAtMs = performance.now() + CLIENT_TIMEOUT_MS;
   try {
     for (;;) {
       const reports = await client.statusAll();
-      for (const report of reports) if (report.type === 'status') return report.status.clusterId;
+      for (const report of reports) if (report.type === 'status') return requireMachine(report.status, machine);
       // A starting member responds, but does not report its cluster yet.
       const startingMember = reports.find((report) => report.type === 'no-status');
       // Retry until the deadline: the members may have been started at the same time as this node.
@@ -62,6 +70,14 @@ export async function fetchClusterId({ servers }: JoinOptions, credentials: Cred
   } finally {
     client.close();
   }
+}
+
+function requireMachine(status: NodeStatus, machine: string): NodeStatus {
+  if (canMachinesMix(status.machine, machine)) return status;
+  throw new WrongMachineError(
+    `The cluster runs ${describeMachine(status.machine)}, so a node with ${describeMachine(machine)} cannot join it.`,
+    suggestMachine(status.machine),
+  );
 }
 
 /**
@@ -249,7 +265,7 @@ class ClusterJoiner {
 /**
  * Error codes worth retrying: another change is in progress, the leader was lost during the request, or no member
  * responds because the whole cluster is starting. `unreachable` does not mean a wrong address here: a node with an
- * empty directory has already reached a member in `fetchClusterId`.
+ * empty directory has already reached a member in `fetchClusterStatus`.
  */
 const TRANSIENT_CODES: ReadonlySet<RaftErrorCode> = new Set([
   'change-in-progress',

@@ -1,6 +1,6 @@
 import { RaftError, toRaftError } from '../lib/errors.ts';
+import { type NodeOptions, openNode, type RunningNode } from './open-node.ts';
 import { replaceDamagedData } from './recovery/replace-damaged-data.ts';
-import { type NodeOptions, type RunningNode, startNode } from './start-node.ts';
 
 /** If the data is damaged again this soon after a recovery, the node stops: another copy would not help. */
 const RECOVERY_INTERVAL_MS_MIN = 600_000;
@@ -14,7 +14,7 @@ export interface RunNodeOptions {
 
 /**
  * Runs a node until it stops. If its data is damaged and the peers have a majority without it, moves the data aside
- * and copies everything from them. Returns the error that stopped the node (see `startNode`), or null if `signal`
+ * and copies everything from them. Returns the error that stopped the node (see `openNode`), or null if `signal`
  * did.
  */
 export async function runNode(options: NodeOptions, runOptions: RunNodeOptions): Promise<RaftError | null> {
@@ -36,7 +36,7 @@ async function runOnce(options: NodeOptions, { signal, onStarted }: RunNodeOptio
     if (signal.aborted) resolve(null);
     signal.addEventListener('abort', () => resolve(null), { once: true });
   });
-  const node = await startNode(options);
+  const node = await openNode(options);
   onStarted(node);
   const joinRejected = new Promise<RaftError>((resolve) => {
     node.joined.catch((error: unknown) => resolve(toRaftError(error)));

@@ -1,329 +1,174 @@
-import { readFileSync, watchFile } from 'node:fs';
-import { setTimeout as delay } from 'node:timers/promises';
+import { createClient } from '../client/client.ts';
+import type { RaftClient } from '../client/client-types.ts';
+import { createMachineCaller, type MachineCaller } from '../client/machine-client.ts';
 import { requirePresent } from '../lib/assert.ts';
-import type { RaftError } from '../lib/errors.ts';
-import { LINK_FAULTS_POLL_MS, NO_LINK_FAULTS, parseLinkFaults } from '../lib/link-faults.ts';
-import type { Logger } from '../lib/logger.ts';
-import { pluralize } from '../lib/text/pluralize.ts';
-import type { Credentials } from '../net/tls/credentials.ts';
-import type { Validity } from '../net/tls/validity.ts';
-import { systemClock } from '../raft/clock.ts';
-import { createBuiltInMachine } from '../raft/create-machine.ts';
-import type { NodeId } from '../raft/model/brands.ts';
-import type { PeerAddress } from '../raft/model/configuration.ts';
-import type { OpenedStore } from '../raft/ports.ts';
-import { createSystemProcessTable } from '../raft/processes.ts';
-import type { Server } from '../raft/server.ts';
-import type { MembershipRequest, ServiceStatus } from '../raft/service.ts';
-import type { Disk } from '../raft/storage/disk.ts';
-import { acquireLock, type HeldLock } from '../raft/storage/lock.ts';
-import { FaultyLinks } from '../raft/transport/faulty-links.ts';
-import { createSystemServer } from './create-server.ts';
-import { openDataDirectory, openDataDisk, readNodeIdentity } from './data-directory.ts';
-import { HttpNetwork } from './http-network.ts';
-import { fetchClusterId, joinCluster } from './join-cluster.ts';
-import { loadNodeTls } from './node-tls.ts';
-import { type StartupSettings, saveStartupSettings } from './startup-settings.ts';
-import { VERSION } from './version.ts';
+import { concatBytes } from '../lib/bytes.ts';
+import { createUsageError, getExitCode, RaftError } from '../lib/errors.ts';
+import { createSafeLogger, type Logger } from '../lib/logger.ts';
+import { Credentials } from '../net/tls/credentials.ts';
+import { getBuiltInType, type MachineType, toDefinedType } from '../raft/create-machine.ts';
+import type { MachineDefinition } from '../raft/defined/definition.ts';
+import { KvMachine } from '../raft/kv/kv-machine.ts';
+import { CUSTOM_MACHINE } from '../raft/machine/machine-name.ts';
+import { INDEX_ZERO } from '../raft/model/brands.ts';
+import type { ServiceStatus } from '../raft/service.ts';
+import type { StateMachine } from '../raft/state-machine.ts';
+import { Leadership, type LeaderTask } from './leadership.ts';
+import { LocalCaller } from './local-caller.ts';
+import type { NodeOptions, RunningNode } from './open-node.ts';
+import { runNode } from './run-node.ts';
+import { resolveStartOptions, type StartNodeOptions } from './start-options.ts';
 
-export interface NodeOptions extends StartupSettings {
-  /** The cluster id. If undefined, a new data directory derives it from `peers`. */
-  readonly clusterId: string | undefined;
-  readonly dataDir: string;
-  /** The initial configuration, including this node; undefined to read it from the data directory. */
-  readonly peers: readonly PeerAddress[] | undefined;
-  /** New addresses of members that moved while the whole cluster was down. */
-  readonly moved?: readonly PeerAddress[] | undefined;
-  /** What to do with an empty directory. Pass `refuse` if the node has run before: empty then means data loss. */
-  readonly blankDirectory?: 'initialize' | 'refuse';
-  /** Whether simple client requests use the fast path that bypasses `node:http`. Default: true. */
-  readonly quickHttp?: boolean;
-  /** The path of a local cluster's `network.json`, which lists simulated network faults. */
-  readonly networkFile?: string | undefined;
-  readonly logger: Logger;
-}
-
-export interface RunningNode {
-  readonly id: NodeId;
-  /** The base URL on which the node listens. */
+/** A node that runs in this process. */
+export interface RaftNode {
+  readonly id: string;
+  /** The base URL at which clients and other nodes reach this one. */
   readonly url: string;
-  /** Resolves when the node has stopped: with the error if it stopped by itself, or with null after `stop`. */
+  /** Whether this node believes that it leads. That can be out of date: see `whileLeader`. */
+  readonly isLeader: boolean;
+  /** A client of this node's cluster: for the key-value store, for commands as bytes, and for administration. */
+  readonly client: RaftClient;
+  /** Resolves when the node has stopped: with null after `stop`, or with the reason, such as `removed`. */
   readonly stopped: Promise<RaftError | null>;
-  /** Resolves once the node is a member. Rejects like `RaftService.changeConfiguration` if it is not admitted. */
-  readonly joined: Promise<void>;
-  stop(): Promise<void>;
-}
-
-const CERTIFICATE_CHECK_INTERVAL_MS = 5_000;
-/** A leader transfers leadership this long before its certificate expires, to finish in time. */
-const CERTIFICATE_EXPIRY_MARGIN_MS = 2 * CERTIFICATE_CHECK_INTERVAL_MS;
-
-const ADDRESS_POLL_MS = 500;
-
-/** How long a follower waits before it proposes moved members' addresses, in case the leader proposes them. */
-const LEADER_HEAD_START_MS = 3_000;
-
-const NO_LEADER_WARNING_MS = 15_000;
-
-/**
- * Starts one node: locks the data directory, listens, reads the log and takes part in the cluster. Errors:
- * `already-running`, `address-in-use`, `damaged`, `configuration`, `cannot-create`, `not-permitted`, `disk-full`,
- * `disk-failed`.
- */
-export async function startNode(options: NodeOptions): Promise<RunningNode> {
-  const { id, dataDir } = options;
-  const disk = await openDataDisk(dataDir);
-  const lock = await acquireLock(dataDir, createSystemProcessTable(), { id });
-  try {
-    return await startWithLock(options, disk, lock);
-  } catch (error) {
-    await lock.release();
-    throw error;
-  }
-}
-
-async function startWithLock(options: NodeOptions, disk: Disk, lock: HeldLock): Promise<RunningNode> {
-  const tls = loadNodeTls(options.tls, options);
-  let hadEntriesAtStartup = false;
-  const server = createNodeServer(options, disk, lock, {
-    credentials: tls?.credentials,
-    onStoreOpened: ({ recovered }) => {
-      hadEntriesAtStartup = recovered.lastIndex > 0;
-    },
-  });
-  const { machine, logger, networkFile } = options;
-  const movedUrls = toMovedUrlMap(options);
-  const faultyLinks = networkFile === undefined ? undefined : new FaultyLinks(systemClock);
-  const network = new HttpNetwork(server, {
-    ...options.listen,
-    dataDir: options.dataDir,
-    machine,
-    version: VERSION,
-    logger,
-    tls,
-    quickHttp: options.quickHttp,
-    faultyLinks,
-    moved: movedUrls,
-  });
-  if (faultyLinks !== undefined && networkFile !== undefined) watchLinkFaults(networkFile, faultyLinks, logger);
-  try {
-    if (options.peers !== undefined) server.setConfiguration(options.peers);
-    server.connect(network);
-    const url = await network.listen();
-    await lock.update({ url });
-    await server.start();
-    await saveStartupSettings(disk, toStartupSettings(options));
-    if (tls !== undefined) scheduleTransferBeforeExpiry(server, () => tls.credentials.validity, logger);
-    if (movedUrls.size > 0) void commitMovedAddresses(server, movedUrls, logger);
-    const joined = joinOrThrowStopReason(server, options, options.advertise ?? url, {
-      credentials: tls?.credentials,
-      hadEntriesAtStartup,
-    }).then(async () => {
-      // Save the settings without `join`, so that a restart does not request the original voting rights again.
-      if (options.join !== undefined)
-        await saveStartupSettings(disk, toStartupSettings({ ...options, join: undefined }));
-    });
-    // Avoid an unhandled rejection if the caller ignores `joined`. The node keeps running.
-    joined.catch(() => {});
-    return { id: options.id, url, stopped: server.stopped, joined, stop: () => server.stop() };
-  } catch (error) {
-    await network.close();
-    throw error;
-  }
-}
-
-function toMovedUrlMap({ moved = [] }: NodeOptions): ReadonlyMap<NodeId, string> {
-  return new Map(moved.flatMap(({ id, url }) => (url === undefined ? [] : [[id, url] as const])));
-}
-
-/** Extracts the options that are saved for the next start. */
-export function toStartupSettings(options: NodeOptions): StartupSettings {
-  const { id, name, machine, listen, advertise, join, tls, insecure, electionTimeoutMs, heartbeatMs } = options;
-  return { id, name, machine, listen, advertise, join, tls, insecure, electionTimeoutMs, heartbeatMs };
-}
-
-interface JoinStartupState {
-  readonly credentials: Credentials | undefined;
+  /** Throws `stopping` unless the node runs. */
+  status(): ServiceStatus;
   /**
-   * Whether the node had log entries at startup. Checking later would mislead: before the node requests to join, the
-   * leader may send it the log meant for an earlier node with the same id.
+   * Runs `task` each time this node becomes the leader, and aborts its signal when that ends. A task that throws runs
+   * again after a second. A leader that is paused or cut off learns of its successor late, so the tasks of two nodes
+   * can overlap: let a command decide whatever must happen once.
    */
-  readonly hadEntriesAtStartup: boolean;
+  whileLeader(task: LeaderTask): void;
+  /** Ends the tasks, waits for the calls in progress, hands over the leadership, and closes the data directory. */
+  stop(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** If the join fails because the server has stopped with an error, throws the server's error instead. */
-async function joinOrThrowStopReason(
-  server: Server,
-  options: NodeOptions,
-  url: string,
-  startState: JoinStartupState,
-): Promise<void> {
-  try {
-    await joinUnlessMember(server, options, url, startState);
-  } catch (error) {
-    throw (server.isRunning ? null : await server.stopped) ?? error;
-  }
-}
+/** A node that runs a machine from `defineMachine`. */
+export interface MachineNode<Commands, Queries> extends RaftNode, MachineCaller<Commands, Queries> {}
 
 /**
- * Joins the cluster, unless the node started with a log that names members. This keeps a removed node from rejoining
- * by itself. The exception is a node that is still a learner, which may have to request its promotion again.
+ * Starts a node as `raft node run` does: it bootstraps or joins a cluster, and replaces damaged data by itself.
+ * Resolves when it listens, and with `join` when it is a member. Errors: `usage`, `configuration`, `already-running`,
+ * `address-in-use`, `damaged`, `unreachable`, `unsupported`.
+ *
+ * @example
+ * ```ts
+ * const peers = ['127.0.0.1:7600', '127.0.0.1:7601', '127.0.0.1:7602'];
+ * await using node = await startNode({ machine: queue, dataDir: './data', listen: '127.0.0.1:7600', peers });
+ * const id = await node.commands.add('mail');
+ * ```
  */
-async function joinUnlessMember(
-  server: Server,
-  { join, dataDir, logger }: NodeOptions,
-  url: string,
-  { credentials, hadEntriesAtStartup }: JoinStartupState,
-): Promise<void> {
-  if (join === undefined) return;
-  const { members } = server.status();
-  const selfMember = members.find(({ id }) => id === server.id);
-  if (hadEntriesAtStartup && (selfMember === undefined ? members.length > 0 : selfMember.part !== 'learner')) return;
-  const identity = requirePresent(await readNodeIdentity(dataDir), 'the identity of a running node');
-  const context = {
-    dataDir,
-    incarnation: identity.incarnation,
+export function startNode<State, Commands, Queries>(
+  options: StartNodeOptions & { readonly machine: MachineDefinition<State, Commands, Queries> },
+): Promise<MachineNode<Commands, Queries>>;
+/**
+ * Starts a node with a plain state machine, or with the key-value store if there is none. A node that replaces damaged
+ * data needs a new machine, so pass a function unless the machine has `snapshot` and `restore`.
+ */
+export function startNode(
+  options: StartNodeOptions & { readonly machine?: StateMachine | (() => StateMachine) | undefined },
+): Promise<RaftNode>;
+export async function startNode(options: StartNodeOptions & { readonly machine?: unknown }): Promise<RaftNode> {
+  const type = toMachineType(options?.machine);
+  const settings = await resolveStartOptions(options ?? {}, type.name);
+  const logger = createSafeLogger(options.logger ?? STDERR_LOGGER);
+  const leadership = new Leadership(logger);
+  const nodeOptions: NodeOptions = {
+    ...settings,
     logger,
-    credentials,
-    hasBeenMember: () => server.status().members.length > 0,
-    wasMemberAtStartup: hadEntriesAtStartup && selfMember !== undefined,
-    hasStopped: () => !server.isRunning,
+    createMachine: type.create,
+    onRoleChange: (role, term) => leadership.setTerm(role === 'leader' ? term : undefined),
   };
-  await joinCluster(join, { id: server.id, url }, context);
+  const { getCurrent, ended, requestStop } = await launch(nodeOptions, leadership, options.keepDamaged === true);
+  const url = settings.advertise ?? getCurrent().url;
+  const caller = new LocalCaller(() => getCurrent().server);
+  const client = createClient({ servers: url, credentials: settings.tls && new Credentials(settings.tls.files) });
+  let drained: Promise<void> | undefined;
+  const drain = () => (drained ??= leadership.close().then(() => caller.drain()));
+  const stopped = ended.then(async (reason) => {
+    client.close();
+    caller.close();
+    await drain();
+    if (reason?.code === 'removed') logger.warn(`${reason.message} It has stopped.`);
+    else if (reason !== null) (options.onFailure ?? ((error) => reportFailure(error, logger)))(reason);
+    return reason;
+  });
+  const stop = async () => {
+    await drain();
+    requestStop();
+    await stopped;
+  };
+  return {
+    ...(type.definition && createMachineCaller(type.definition, caller)),
+    id: settings.id,
+    url,
+    get isLeader() {
+      return leadership.isLeader;
+    },
+    client,
+    stopped,
+    status: () => getCurrent().server.status(),
+    whileLeader: (task) => leadership.add(task),
+    stop,
+    [Symbol.asyncDispose]: stop,
+  };
 }
 
-function createNodeServer(
-  options: NodeOptions,
-  disk: Disk,
-  lock: HeldLock,
-  { credentials, onStoreOpened }: Pick<JoinStartupState, 'credentials'> & { onStoreOpened(store: OpenedStore): void },
-): Server {
-  const { id, name, clusterId, dataDir: directory, logger, blankDirectory = 'initialize' } = options;
-  const { electionTimeoutMs, heartbeatMs, join } = options;
-  const directoryOptions = {
-    disk,
-    directory,
-    id,
-    name,
-    clusterId,
-    blankDirectory,
-    lock,
-    findCluster: join && (() => fetchClusterId(join, credentials)),
-  };
-  return createSystemServer({
-    id,
-    name,
-    machine: createBuiltInMachine(options.machine),
-    logger,
-    timing: { electionTimeoutMsMin: electionTimeoutMs, electionTimeoutMsMax: 2 * electionTimeoutMs, heartbeatMs },
-    openStore: async (members) => {
-      const store = await openDataDirectory(directoryOptions, members);
-      onStoreOpened(store);
-      return store;
+/** Runs the node in the background, and waits until it has started and joined. */
+async function launch(options: NodeOptions, leadership: Leadership, keepsDamagedData: boolean) {
+  const stopController = new AbortController();
+  let current: RunningNode | undefined;
+  let onReady = (): void => {};
+  const ready = new Promise<undefined>((resolve) => {
+    onReady = () => resolve(undefined);
+  });
+  const ended = runNode(options, {
+    signal: stopController.signal,
+    keepsDamagedData,
+    onStarted: (node) => {
+      current = node;
+      node.joined.then(onReady, () => {});
+      void node.stopped.then(() => leadership.setTerm(undefined));
     },
   });
+  const failure = await Promise.race([ready, ended]);
+  if (failure instanceof RaftError) throw failure;
+  return { getCurrent: () => requirePresent(current, 'a node'), ended, requestStop: () => stopController.abort() };
 }
 
-/** Applies the simulated network faults in `file` (`network.json`), now and whenever it changes. */
-function watchLinkFaults(file: string, faultyLinks: FaultyLinks, logger: Logger): void {
-  let previousText = '';
-  const reload = (): void => {
-    const text = readFileOrEmpty(file);
-    if (text === previousText) return;
-    previousText = text;
-    const faults = text === '' ? NO_LINK_FAULTS : parseLinkFaults(text);
-    if (faults === undefined) {
-      logger.warn(`${file} is damaged, and was ignored`);
-      return;
-    }
-    faultyLinks.setFaults(faults);
-    const { cuts, delayMs } = faults;
-    const activeFaults = [
-      ...(cuts.length > 0 ? [`${pluralize(cuts.length, 'link is', 'links are')} cut`] : []),
-      ...(delayMs > 0 ? [`messages take ${delayMs} ms longer`] : []),
-    ];
-    logger.info(`for a test: ${activeFaults.length === 0 ? 'the network is whole again' : activeFaults.join(', ')}`);
+const STDERR_LOGGER: Logger = { info: () => {}, warn: (message) => process.emitWarning(message, 'RaftWarning') };
+
+function reportFailure({ code, message, suggestions }: RaftError, logger: Logger): void {
+  logger.warn([`The node has stopped. ${message}`, ...suggestions].join('\n  '));
+  process.exitCode = getExitCode(code);
+}
+
+function toMachineType(machine: unknown): MachineType {
+  if (machine === undefined) return getBuiltInType('kv');
+  if (typeof machine !== 'function' && typeof Object(machine).apply !== 'function') return toDefinedType(machine);
+  const first: StateMachine = typeof machine === 'function' && machine.length === 0 ? machine() : machine;
+  if (typeof first === 'function' || typeof first?.apply !== 'function' || typeof first.query !== 'function')
+    throw createUsageError('A plain machine is an object with apply() and query(), or a function that returns one.');
+  const createNext = typeof machine === 'function' ? () => machine() : createResetter(first);
+  let isFirst = true;
+  const create = () => {
+    const next = isFirst ? first : createNext();
+    isFirst = false;
+    return next;
   };
-  watchFile(file, { interval: LINK_FAULTS_POLL_MS, persistent: false }, reload);
-  reload();
+  return { name: first instanceof KvMachine ? 'kv' : CUSTOM_MACHINE, create };
 }
 
-function readFileOrEmpty(file: string): string {
-  try {
-    return readFileSync(file, 'utf8');
-  } catch {
-    return '';
-  }
-}
-
-/**
- * Starts a timer that transfers leadership shortly before this node's certificate expires: its peers would keep their
- * connections, but no client could open a new one. Transfers only once per certificate, because the peers'
- * certificates may be expiring too.
- */
-function scheduleTransferBeforeExpiry(server: Server, getValidity: () => Validity | undefined, logger: Logger): void {
-  let handledExpiryAtMs: number | undefined;
-  const timer = setInterval(() => {
-    const { endsMs } = getValidity() ?? {};
-    const expiresSoon =
-      endsMs !== undefined && endsMs < Date.now() + CERTIFICATE_EXPIRY_MARGIN_MS && endsMs !== handledExpiryAtMs;
-    if (!expiresSoon || !server.isRunning || server.status().role !== 'leader') return;
-    logger.warn('The certificate of this node expires, so it hands over the leadership.');
-    // If the transfer fails, the next check retries it.
-    server.transferLeadership(null).then(
-      () => {
-        handledExpiryAtMs = endsMs;
-      },
-      () => {},
-    );
-  }, CERTIFICATE_CHECK_INTERVAL_MS).unref();
-  void server.stopped.then(() => clearInterval(timer));
-}
-
-/** Commits the new addresses of moved members. Retries until that succeeds or the server stops. */
-async function commitMovedAddresses(
-  server: Server,
-  movedUrls: ReadonlyMap<NodeId, string>,
-  logger: Logger,
-): Promise<void> {
-  let leaderKnownForMs = 0;
-  let lastWarning = '';
-  const startedAtMs = performance.now();
-  const warnUnlessRepeated = (message: string) => {
-    if (message !== lastWarning) logger.warn(message);
-    lastWarning = message;
-  };
-  while (server.isRunning) {
-    const status = server.status();
-    const { role, leaderId, members, configuration } = status;
-    // Done once every moved member has its new address in the configuration.
-    if (members.every(({ id, url }) => (movedUrls.get(id) ?? url) === url)) return;
-    leaderKnownForMs = leaderId === null ? 0 : leaderKnownForMs + ADDRESS_POLL_MS;
-    const shouldPropose = role === 'leader' || leaderKnownForMs > LEADER_HEAD_START_MS;
-    if (shouldPropose && configuration.phase === 'stable') {
-      await server.changeConfiguration(buildAddressChange(status, movedUrls)).then(
-        ({ index }) => logger.info(`the new addresses are in the configuration (${index})`),
-        (error: unknown) => warnUnlessRepeated(`The new addresses are not in the configuration yet: ${String(error)}`),
-      );
-    } else if (leaderId === null && performance.now() - startedAtMs > NO_LEADER_WARNING_MS) {
-      warnUnlessRepeated('There is no leader yet. Start the other nodes; those that run 0.1.0 need the same --moved.');
-    }
-    await delay(ADDRESS_POLL_MS);
-  }
-}
-
-function buildAddressChange(
-  { members, configuration }: ServiceStatus,
-  movedUrls: ReadonlyMap<NodeId, string>,
-): MembershipRequest {
-  const listWithSuffrage = (suffrage: ServiceStatus['members'][number]['part']) =>
-    members
-      .filter((member) => member.part === suffrage)
-      .map(({ id, url }) => ({ id, url: movedUrls.get(id) ?? url ?? undefined }));
-  return {
-    voters: listWithSuffrage('voter'),
-    learners: listWithSuffrage('learner'),
-    expectIndex: configuration.index,
-    isForced: false,
+/** Returns a function that puts the machine back into the state that it has now. */
+function createResetter(machine: StateMachine): () => StateMachine {
+  const chunks = machine.restore && machine.snapshot?.();
+  const initialState = chunks && concatBytes(chunks instanceof Uint8Array ? [chunks] : [...chunks]);
+  return () => {
+    if (initialState === undefined)
+      throw new RaftError('configuration', 'The damaged data was moved aside, but the machine cannot be reset.', {
+        suggestions: ['Restart the process: the node then copies the data from the others.'],
+      });
+    machine.restore?.(initialState, INDEX_ZERO);
+    return machine;
   };
 }

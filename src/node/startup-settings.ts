@@ -14,7 +14,7 @@ export const STARTUP_FILE = 'startup.json';
 export interface StartupSettings {
   readonly id: NodeId;
   readonly name: string;
-  /** The state machine: one of `MACHINE_NAMES`. It never changes, because no other state machine could apply the log. */
+  /** The name of the state machine. It never changes, because no other state machine could apply the log. */
   readonly machine: string;
   readonly listen: { readonly host: string; readonly port: number };
   /** The node's base URL for the other nodes. Default: the address that it listens on. */

@@ -19,12 +19,31 @@ import type { ServiceStats } from './stats.ts';
 
 /** The key of the method that creates a `MachineService`. A symbol, because a user's machine may have its own `attach`. */
 export const ATTACH = Symbol('attach');
+export const MACHINE_NAME = Symbol('machine name');
+export const COMMAND_SET = Symbol('command set');
+
+/**
+ * The commands of a defined machine. The log records which of them are enabled, so that a service can be upgraded
+ * node by node: see `ClusterLevel`.
+ */
+export interface CommandSet {
+  /** The commands that this version of the machine has. They include all enabled ones. */
+  readonly names: readonly string[];
+  readonly enabled: ReadonlySet<string>;
+  /** Returns the name of a command that `correctCommand` has accepted. */
+  getName(command: Uint8Array): string;
+  /** Returns the command that enables the named ones. */
+  encodeEnablement(names: readonly string[]): Uint8Array;
+}
 
 /**
  * A state machine that ships with this package. Its commands can change between releases, so it follows the cluster's
  * feature level: a number in the log that selects the same rules on all nodes.
  */
 export interface BuiltInMachine extends StateMachine {
+  readonly [MACHINE_NAME]?: string;
+  /** Set for a defined machine. Its `snapshot` reads the live state, so applying must pause meanwhile. */
+  readonly [COMMAND_SET]?: CommandSet;
   /**
    * Applies a command by the rules of a feature level (see `LEVEL_MAX`). The level is -1 for entries of data format
    * 1. The rules of a level never change. `timeMs` is the timestamp of the command's entry.

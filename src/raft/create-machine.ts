@@ -1,10 +1,20 @@
-import { RaftError } from '../lib/errors.ts';
+import { getErrorMessage, RaftError } from '../lib/errors.ts';
 import type { BuiltInMachine } from './built-in-machine.ts';
+import { DefinedMachine } from './defined/defined-machine.ts';
+import { assertDefinition, type UntypedDefinition } from './defined/definition.ts';
 import { KvMachine } from './kv/kv-machine.ts';
 import { EchoMachine } from './machine/echo-machine.ts';
+import { MACHINE_NAMES } from './machine/machine-name.ts';
+import type { StateMachine } from './state-machine.ts';
 
-/** The built-in state machines, by the names that `--machine` accepts. The first is the default. */
-export const MACHINE_NAMES = ['kv', 'echo'] as const;
+/** A kind of state machine. A node creates a new one at each start, and a tool for each replay. */
+export interface MachineType {
+  /** One of `MACHINE_NAMES`, `CUSTOM_MACHINE`, or the name in `definition`. */
+  readonly name: string;
+  /** Set for a machine from `defineMachine`. */
+  readonly definition?: UntypedDefinition;
+  create(): BuiltInMachine;
+}
 
 /** Throws `usage` for an unknown name. */
 export function createBuiltInMachine(name: string): BuiltInMachine {
@@ -18,4 +28,34 @@ export function createBuiltInMachine(name: string): BuiltInMachine {
         suggestions: MACHINE_NAMES.map((machineName) => `--machine ${machineName}`),
       });
   }
+}
+
+export function getBuiltInType(name: string): MachineType {
+  return { name, create: () => createBuiltInMachine(name) };
+}
+
+/** Throws `usage` if the definition is invalid, or if its initial state is shared or cannot be stored. */
+export function toDefinedType(definition: unknown): MachineType {
+  assertDefinition(definition);
+  const create = () => new DefinedMachine(definition);
+  try {
+    const machine = create();
+    if (typeof machine.state !== 'object' || machine.state === null || machine.state === definition.state())
+      throw new Error('It must return a new object each time, which the commands change in place.');
+    Array.from(machine.snapshot());
+  } catch (error) {
+    const message = `state() of the machine "${definition.name}" is unusable: ${getErrorMessage(error)}`;
+    throw new RaftError('usage', message, { cause: error });
+  }
+  return { name: definition.name, definition, create };
+}
+
+export function toStateMachine(apply: StateMachine['apply'] | StateMachine): StateMachine {
+  if (typeof apply !== 'function') return apply;
+  return {
+    apply,
+    query: () => {
+      throw new RaftError('machine-error', 'This state machine does not support queries.');
+    },
+  };
 }

@@ -140,14 +140,17 @@ export interface LocalIdentity {
 export interface IdentifiedNode extends LocalIdentity {
   /** The highest feature level that the node supports: see `Hello.levelMax`. */
   readonly levelMax?: number;
+  readonly commands?: Hello['commands'];
 }
 
 /** The handshake header that a node sends with every message: its identity and progress. */
 export interface Hello extends LocalIdentity {
   /** The version of the data format. */
   readonly format: number;
-  /** The name of the built-in state machine; null for a custom one. */
+  /** The name of the state machine; null if it has none. */
   readonly machine: string | null;
+  /** The commands that the sender's version of a defined machine has. */
+  readonly commands?: readonly string[] | undefined;
   /** How many times the node has started with this data directory. */
   readonly startCount: number;
   /** A random id of this process start. It distinguishes two processes that run on copies of the same data. */
@@ -233,6 +236,7 @@ export interface NetworkNode {
   readonly name: string;
   /** The highest feature level that this version supports. */
   readonly levelMax: number;
+  readonly commands?: Hello['commands'];
   /** Returns the cluster's feature level. A node that does not support that level cannot take part. */
   level(): number;
   readonly startCount: number;

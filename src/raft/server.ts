@@ -77,8 +77,8 @@ export class Server implements RaftService {
 
   /**
    * Sets the initial members of the cluster, which must include this server. Call it before `start`. Without it, a
-   * server with an empty data directory waits until a cluster adds it as a member. Use `changeConfiguration` to change
-   * the members of a running cluster.
+   * server with an empty data directory needs the option `clusterId`, and waits until a member of that cluster adds it
+   * with `changeConfiguration`.
    */
   setConfiguration(members: readonly PeerAddress[]): void {
     if (this.#isStartedOrStopped) {
@@ -248,6 +248,7 @@ export class Server implements RaftService {
       self,
       name: this.#options.name,
       levelMax,
+      commands: machine.commandSet?.names,
       level: () => this.#runningServer?.level ?? snapshot?.info.level ?? 0,
       memory: peerMemory,
       startCount: recovered.startCount,

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { createServer, httpPeer, httpTransport, KvMachine } from '../../src/index.ts';
-import { startNode } from '../../src/node/start-node.ts';
+import { openNode } from '../../src/node/open-node.ts';
 import { readStartupSettings } from '../../src/node/startup-settings.ts';
 import { INDEX_ZERO, nodeId } from '../../src/raft/model/brands.ts';
 import { DEFAULT_TIMING } from '../../src/raft/timing.ts';
@@ -15,7 +15,7 @@ it('a node that joins gets the log and takes commands, and stops when it is remo
   const voters = [await httpPeer(url)];
   first.setConfiguration(voters);
   await first.start();
-  const second = await startNode({
+  const second = await openNode({
     id: nodeId('2'),
     name: 'second',
     dataDir: join(directory, '2'),

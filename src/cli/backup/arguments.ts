@@ -2,10 +2,12 @@
 
 import { existsSync } from 'node:fs';
 import * as Args from '@oclif/core/args';
+import { parseNodeUrls } from '../../client/addresses.ts';
+import { createUsageError } from '../../lib/errors.ts';
 import { getDefaultScheme } from '../../lib/node-url.ts';
 import { getTlsFilesFromEnv, type ServerFlags } from '../cluster/cluster-flags.ts';
 import { parseDurationMs } from '../flags/duration.ts';
-import { createUsageError, parseDirectory, parseNodeUrls } from '../flags/parse-values.ts';
+import { parseDirectory } from '../flags/parse-values.ts';
 
 export const backupArgument = {
   backup: Args.string({

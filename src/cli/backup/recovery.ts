@@ -4,6 +4,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { createUsageError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { readCluster } from '../../operate/local/cluster-file.ts';
@@ -11,7 +12,7 @@ import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded } from '../../operate/local/names.ts';
 import type { Survivor } from '../../operate/recovery/read-survivor.ts';
 import { planRecovery, type RecoveryPlan } from '../../operate/recovery/recovery-plan.ts';
-import { createUsageError, parseDirectory } from '../flags/parse-values.ts';
+import { parseDirectory } from '../flags/parse-values.ts';
 import { renderTable } from '../io/table.ts';
 import { renderDiffSummary } from '../log/diff-lines.ts';
 

@@ -3,14 +3,14 @@
 import { stat } from 'node:fs/promises';
 import * as Args from '@oclif/core/args';
 import { loadSnapshot } from '../../inspect/source/snapshot-file.ts';
-import { RaftError } from '../../lib/errors.ts';
+import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
 import { formatZonedTime } from '../../lib/sys/format-time.ts';
 import { createStreamReader, readSnapshot } from '../../logfmt/snapshot.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import { integerFlag } from '../flags/flags.ts';
-import { createUsageError, STDIO_PATH } from '../flags/parse-values.ts';
+import { STDIO_PATH } from '../flags/parse-values.ts';
 import { describeTimeFlags } from '../flags/time-flag.ts';
 import { requireRedirectedInput } from '../io/binary-streams.ts';
 import { streamStandardInput } from '../io/standard-input.ts';

@@ -1,13 +1,13 @@
 import { resolve } from 'node:path';
+import { parseNodeUrls } from '../../client/addresses.ts';
 import { createClient } from '../../client/client.ts';
 import type { RaftClient } from '../../client/client-types.ts';
-import { toRaftError } from '../../lib/errors.ts';
+import { createUsageError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { getDefaultScheme, type Scheme } from '../../lib/node-url.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
 import { type TargetCluster, toTargetCluster } from '../../operate/target-cluster.ts';
-import { createUsageError, parseNodeUrls } from '../flags/parse-values.ts';
 import { getServerEnvVar, getTlsFilesFromEnv, type ServerFlags } from './cluster-flags.ts';
 
 /** Finds the cluster by `--server`, `--dir`, `RAFT_SERVER` or the default directory. Errors: `no-such-file`. */

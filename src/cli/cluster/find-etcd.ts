@@ -1,14 +1,14 @@
 // Finds the cluster for commands that also work with etcd, honoring the flags and environment variables of `etcdctl`.
 
 import * as Flags from '@oclif/core/flags';
-import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { parseNodeUrls } from '../../client/addresses.ts';
+import { createUsageError, RaftError, toRaftError } from '../../lib/errors.ts';
 import { getDefaultScheme } from '../../lib/node-url.ts';
 import type { MemberTlsOptions } from '../../operate/etcd/member-client.ts';
 import { readCluster } from '../../operate/local/cluster-file.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import type { TargetCluster } from '../../operate/target-cluster.ts';
 import { serverFlags } from '../flags/flags.ts';
-import { createUsageError, parseNodeUrls } from '../flags/parse-values.ts';
 import { getServerEnvVar, getTlsFilesFromEnv, type ServerFlags } from './cluster-flags.ts';
 import { findCluster, loadCredentials, parseServerEnvVar } from './find-cluster.ts';
 

@@ -2,7 +2,7 @@
 // all nodes of a cluster at one point in time.
 
 import * as Flags from '@oclif/core/flags';
-import { RaftError } from '../../lib/errors.ts';
+import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { getLocalZone } from '../../lib/sys/time-zone.ts';
 import { formatDuration } from '../../lib/text/format.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
@@ -15,7 +15,7 @@ import { OverviewDecoder, OverviewEncoder } from '../../operate/recording/format
 import { renderRecordingPage } from '../../operate/recording/page/page.ts';
 import { buildPageData } from '../../operate/recording/page/page-data.ts';
 import { RecordingWriter } from '../../operate/recording/write-recording.ts';
-import { createUsageError, STDIO_PATH } from '../flags/parse-values.ts';
+import { STDIO_PATH } from '../flags/parse-values.ts';
 import { writeNewFile } from '../io/new-file.ts';
 
 /** A flag for a recording's file. Rejects `-`, because standard output carries the screen or the report. */

@@ -1,6 +1,6 @@
+import { createUsageError } from '../../lib/errors.ts';
 import { LEASE_TTL_MS_MAX } from '../../lib/limits.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../../lib/time.ts';
-import { createUsageError } from './parse-values.ts';
 
 /** Each unit as it can be written, and its length in milliseconds. */
 const UNITS: readonly (readonly [pattern: string, milliseconds: number])[] = [

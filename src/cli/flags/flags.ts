@@ -2,12 +2,14 @@
 
 import type { Command } from '@oclif/core/command';
 import * as Flags from '@oclif/core/flags';
+import { parseNodeUrls } from '../../client/addresses.ts';
+import { createUsageError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS, LEASE_TTL_MS_MIN } from '../../lib/limits.ts';
 import type { Scheme } from '../../lib/node-url.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import { getTlsFilesFromEnv } from '../cluster/cluster-flags.ts';
 import { parseLongDurationMs, parseShortDurationMs } from './duration.ts';
-import { createUsageError, parseDirectory, parseNodeUrls, parseTlsFiles, parseWholeNumber } from './parse-values.ts';
+import { parseDirectory, parseTlsFiles, parseWholeNumber } from './parse-values.ts';
 
 export const integerFlag = Flags.custom<number, { readonly min: number; readonly max: number }>({
   parse: async (text, _context, { min, max }) => parseWholeNumber(text, { min, max }),

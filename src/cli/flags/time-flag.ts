@@ -1,11 +1,11 @@
 // Parses the times that users type or paste from other logs, for flags such as `--since` and `--at`.
 
 import * as Flags from '@oclif/core/flags';
+import { createUsageError } from '../../lib/errors.ts';
 import { formatLocalTime, formatUtcTime, formatZonedTime } from '../../lib/sys/format-time.ts';
 import { getLocalZone } from '../../lib/sys/time-zone.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import { parseDurationMs } from './duration.ts';
-import { createUsageError } from './parse-values.ts';
 
 const ISO_DATE_PATTERN =
   /^(\d{4})([-/])(\d\d)\2(\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d+))?)?(?: ?(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?(?: [A-Z]{3,5})?))?)?$/;

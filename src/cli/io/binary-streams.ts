@@ -2,8 +2,8 @@ import { createWriteStream, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import { createUsageError } from '../../lib/errors.ts';
 import { createWriteError } from '../../lib/fs-errors.ts';
-import { createUsageError } from '../flags/parse-values.ts';
 
 /** Throws `usage` if standard output is a terminal. `suggestedCommand` should write to a file instead. */
 export function requireRedirectedOutput(dataLabel: string, suggestedCommand: string): void {

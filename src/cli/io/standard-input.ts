@@ -13,14 +13,14 @@ import {
   readSync,
 } from 'node:fs';
 import { concatBytes, EMPTY_BYTES, encodeUtf8, startsWith } from '../../lib/bytes.ts';
-import { RaftError } from '../../lib/errors.ts';
+import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { COMMAND_BYTES_MAX } from '../../lib/limits.ts';
 import { readLineBatches } from '../../lib/text/lines.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { detectEncoding } from '../../lib/text/text-encoding.ts';
 import { SAVE_AS_UTF8_SUGGESTION } from '../../raft/kv/normalize-command.ts';
-import { createUsageError, STDIO_PATH } from '../flags/parse-values.ts';
+import { STDIO_PATH } from '../flags/parse-values.ts';
 
 const CARRIAGE_RETURN = 0x0d;
 const LINE_FEED = 0x0a;

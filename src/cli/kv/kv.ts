@@ -2,7 +2,7 @@ import * as Args from '@oclif/core/args';
 import type { RaftClient } from '../../client/client-types.ts';
 import { createNotKvStoreError, parseKvResponse } from '../../client/kv-response.ts';
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
-import { RaftError } from '../../lib/errors.ts';
+import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { pluralizeNoun } from '../../lib/text/pluralize.ts';
 import { detectEncoding } from '../../lib/text/text-encoding.ts';
 import { getField } from '../../net/http/json.ts';
@@ -10,7 +10,7 @@ import { SAVE_AS_UTF8_SUGGESTION } from '../../raft/kv/normalize-command.ts';
 import { encodeKvRequest, type KvRequest, type KvResponse } from '../../raft/kv/protocol.ts';
 import { describeCondition, type Transaction } from '../../raft/model/transaction.ts';
 import type { Consistency } from '../../raft/service.ts';
-import { createUsageError, STDIO_PATH } from '../flags/parse-values.ts';
+import { STDIO_PATH } from '../flags/parse-values.ts';
 import { readStandardInput } from '../io/standard-input.ts';
 
 export const keyArgument = Args.string({ description: 'The key.', required: true, ignoreStdin: true });
@@ -20,7 +20,7 @@ export async function sendKvCommand<Command extends KvRequest>(
   client: RaftClient,
   command: Command,
 ): Promise<{ readonly response: KvResponse<Command['op']>; readonly index: number }> {
-  const { index, response: responseBytes } = await client.command(encodeKvRequest(command));
+  const { index, response: responseBytes } = await client.command(encodeKvRequest(command), { machine: 'kv' });
   return { response: parseKvResponse(responseBytes) as KvResponse<Command['op']>, index };
 }
 
@@ -44,7 +44,9 @@ export async function queryKv<Query extends KvRequest>(
   query: Query,
   consistency: Consistency,
 ): Promise<KvResponse<Query['op']>> {
-  return parseKvResponse(await client.query(encodeKvRequest(query), { consistency })) as KvResponse<Query['op']>;
+  return parseKvResponse(await client.query(encodeKvRequest(query), { consistency, machine: 'kv' })) as KvResponse<
+    Query['op']
+  >;
 }
 
 export async function readValueArgument(argument: string): Promise<string> {

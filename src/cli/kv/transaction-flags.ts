@@ -2,12 +2,13 @@
 
 import * as Flags from '@oclif/core/flags';
 import { encodeUtf8 } from '../../lib/bytes.ts';
+import { createUsageError } from '../../lib/errors.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
 import { decodeTextFile } from '../../lib/text/text-encoding.ts';
 import { tryParseJsonBytes } from '../../net/http/json.ts';
 import { parseTxn } from '../../raft/kv/txn-command.ts';
 import type { Condition, Transaction, Write } from '../../raft/model/transaction.ts';
-import { createUsageError, parseWholeNumber } from '../flags/parse-values.ts';
+import { parseWholeNumber } from '../flags/parse-values.ts';
 import { peekAtInput } from '../io/standard-input.ts';
 
 const REPEATABLE_FLAG_OPTIONS = { multiple: true, multipleNonGreedy: true } as const;

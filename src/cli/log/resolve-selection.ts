@@ -3,8 +3,8 @@ import { createLogSource } from '../../inspect/source/create-source.ts';
 import type { TimedIndexRange } from '../../inspect/source/foreign/log-times.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
+import { createUsageError } from '../../lib/errors.ts';
 import { formatZonedTime } from '../../lib/sys/format-time.ts';
-import { createUsageError } from '../flags/parse-values.ts';
 import { describeTimeFlags } from '../flags/time-flag.ts';
 import { withThroughputBar } from '../io/progress-bar.ts';
 

@@ -2,10 +2,10 @@
 
 import * as Flags from '@oclif/core/flags';
 import type { MatchCount, SelectionLabel, SelectionRequest } from '../../inspect/entry/selection.ts';
+import { createUsageError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
-import { createUsageError } from '../flags/parse-values.ts';
 import { createTimeFlag, parseTime } from '../flags/time-flag.ts';
 
 const UINT64_MAX = 2n ** 64n - 1n;

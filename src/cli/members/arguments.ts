@@ -1,16 +1,16 @@
 // Resolves the node names, ids and addresses that users pass to membership commands. A `ClusterView` combines the
 // status responses of all nodes; `view.known` lists every known node.
 
+import { parseMemberUrl } from '../../client/addresses.ts';
 import { type ClusterView, getNodeNameOrId, requireKnownNode } from '../../client/admin/cluster-view.ts';
 import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { fetchNodeIdentity } from '../../client/node-identity.ts';
 import type { Membership } from '../../client/protocol/membership-plan.ts';
-import { RaftError } from '../../lib/errors.ts';
+import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
 import { getDefaultScheme } from '../../lib/node-url.ts';
 import { type NodeId, nodeId, parseNodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
-import { createUsageError, parseMemberUrl } from '../flags/parse-values.ts';
 import { splitNodeNames } from '../node/arguments.ts';
 
 /** Resolves node arguments to ids, without duplicates. Throws `usage` for an unknown node. */

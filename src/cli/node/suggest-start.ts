@@ -2,10 +2,10 @@
 
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { toHostPort } from '../../client/addresses.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import { toHostPort } from '../flags/parse-values.ts';
+import { isLoopback } from '../../node/node-settings.ts';
 import { resolveCaDirectory } from './certificates.ts';
-import { isLoopback } from './options.ts';
 
 export interface UnstartedNode {
   readonly id: string;

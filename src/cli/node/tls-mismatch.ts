@@ -1,5 +1,5 @@
-import type { NodeOptions } from '../../node/start-node.ts';
-import { createUsageError } from '../flags/parse-values.ts';
+import { createUsageError } from '../../lib/errors.ts';
+import type { NodeOptions } from '../../node/open-node.ts';
 import { getNodeCertificatePath, isHttpsUrl, suggestCertificateCommands } from './suggest-start.ts';
 
 interface NodeStartInfo {

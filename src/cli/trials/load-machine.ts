@@ -3,12 +3,11 @@
 import { Console } from 'node:console';
 import { existsSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
-import { toRaftError } from '../../lib/errors.ts';
+import { createUsageError, toRaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { INDEX_ZERO } from '../../raft/model/brands.ts';
 import type { StateMachine } from '../../raft/state-machine.ts';
 import type { UserMachineModule } from '../../testing/sim/user-machine.ts';
-import { createUsageError } from '../flags/parse-values.ts';
 
 const EXPORTS_HINT = 'docs/TESTING.md describes the two exports, createMachine() and command(random).';
 

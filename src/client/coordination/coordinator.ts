@@ -152,7 +152,12 @@ export abstract class Coordinator implements Coordination {
     }
   }
 
-  async #send<Op extends KvRequest['op']>(op: Op, fields: object, options?: KvCallOptions): Promise<KvResponse<Op>> {
+  async #send<Op extends KvRequest['op']>(
+    op: Op,
+    fields: object,
+    callOptions?: KvCallOptions,
+  ): Promise<KvResponse<Op>> {
+    const options = { ...callOptions, machine: 'kv', startsLease: op === 'grant' || op === 'lock' };
     const request = encodeUtf8(JSON.stringify({ op, ...fields }));
     try {
       const response = QUERY_OPERATIONS.has(op)

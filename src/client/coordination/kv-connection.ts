@@ -7,6 +7,10 @@ export interface KvCallOptions {
   readonly timeoutMs?: number;
   /** For long polls: how long the node may delay its response, in milliseconds. */
   readonly delayMs?: number;
+  /** See `RequestCallOptions`. */
+  readonly machine?: string;
+  /** Whether the request starts a lease, which only the key-value store itself can renew and expire. */
+  readonly startsLease?: boolean;
 }
 
 /** Access to the key-value store of a real or simulated cluster. */

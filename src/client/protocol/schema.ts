@@ -28,6 +28,8 @@ export interface NodeStatus extends Json<ServiceStatus> {
   readonly pid: number;
   /** The name of the state machine. */
   readonly machine: string;
+  /** The commands that this node's version of a defined machine has. */
+  readonly commands?: readonly string[];
 }
 
 export type MemberStatus = Json<ServiceMember>;

@@ -1,8 +1,8 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { renderNetworkFaults } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { createUsageError } from '../../cli/flags/parse-values.ts';
 import { requiredNodesArgument, splitNodeNames } from '../../cli/node/arguments.ts';
+import { createUsageError } from '../../lib/errors.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { selectBlockedLinks, setLinkFaults } from '../../operate/local/link-faults.ts';
 

@@ -1,11 +1,11 @@
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { createUsageError } from '../../cli/flags/parse-values.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { requiredNodesArgument, splitNodeNames } from '../../cli/node/arguments.ts';
 import { changeMembers, type MembershipPlanner } from '../../client/admin/change-members.ts';
 import { getStableMembership, planRemoval } from '../../client/protocol/membership-plan.ts';
+import { createUsageError } from '../../lib/errors.ts';
 import { MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';

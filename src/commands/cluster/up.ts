@@ -27,7 +27,7 @@ import { NodeNameResolver } from '../../operate/local/node-names.ts';
 import { CLUSTER_DEFAULTS, prepareCluster } from '../../operate/local/prepare.ts';
 import { type ReadyCluster, waitForLeader } from '../../operate/local/readiness.ts';
 import { superviseCluster } from '../../operate/local/supervise.ts';
-import { MACHINE_NAMES } from '../../raft/create-machine.ts';
+import { MACHINE_NAMES } from '../../raft/machine/machine-name.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 

@@ -1,11 +1,11 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
-import { createUsageError } from '../../cli/flags/parse-values.ts';
 import { resolveMemberAddress, splitMemberArguments } from '../../cli/members/arguments.ts';
 import { MembershipCommand, membershipChangeFlags } from '../../cli/members/membership-command.ts';
 import { getNodeNameOrId } from '../../client/admin/cluster-view.ts';
 import { getStableMembership, planAddOrUpdateMember } from '../../client/protocol/membership-plan.ts';
+import { createUsageError } from '../../lib/errors.ts';
 
 export class ConfigAdd extends MembershipCommand {
   static override summary = 'Add running nodes to a cluster.';

@@ -5,10 +5,9 @@ import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { HELP_SUGGESTION } from '../../cli/failure.ts';
 import { ignoredOnceFlag } from '../../cli/flags/deprecated-flags.ts';
 import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
-import { createUsageError } from '../../cli/flags/parse-values.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { keyArgument, readValueArgument, requireStringField, sendKvCommand } from '../../cli/kv/kv.ts';
-import { RaftError } from '../../lib/errors.ts';
+import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { getField } from '../../net/http/json.ts';
 
 export class KvCas extends BaseCommand {

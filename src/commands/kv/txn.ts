@@ -4,10 +4,10 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { HELP_SUGGESTION } from '../../cli/failure.ts';
 import { leaseTtlFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
-import { createUsageError } from '../../cli/flags/parse-values.ts';
 import { isInputPiped, readFileOrStdin } from '../../cli/io/standard-input.ts';
 import { applyTransaction } from '../../cli/kv/kv.ts';
 import { parseTransactionInput, rejectUnreadTransaction, transactionFlags } from '../../cli/kv/transaction-flags.ts';
+import { createUsageError } from '../../lib/errors.ts';
 
 export class KvTxn extends BaseCommand {
   static override summary = 'Change several keys at once, if all conditions hold.';

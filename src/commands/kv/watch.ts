@@ -3,11 +3,11 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { integerFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
-import { createUsageError } from '../../cli/flags/parse-values.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import type { WatchEvent } from '../../client/protocol/schema.ts';
 import type { WatchNotice, WatchTarget } from '../../client/watch.ts';
 import { assertNever } from '../../lib/assert.ts';
+import { createUsageError } from '../../lib/errors.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
 import { formatJsonLine } from '../../lib/text/json-line.ts';
 

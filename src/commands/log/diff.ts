@@ -4,7 +4,6 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { votersFlag } from '../../cli/flags/deprecated-flags.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { createUsageError } from '../../cli/flags/parse-values.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { addLegacyDiffKeys, renderDiffEntry, renderDiffSummary } from '../../cli/log/diff-lines.ts';
 import { findLocalCluster, findLog } from '../../cli/log/find-log.ts';
@@ -16,7 +15,7 @@ import { throwIfDifferentClusters, throwIfDifferentPrograms } from '../../inspec
 import type { NamedLog } from '../../inspect/source/log-cursor.ts';
 import { createCombinedProgress } from '../../inspect/source/progress.ts';
 import { throwIfNotALog } from '../../inspect/source/require-log.ts';
-import { getExitCode, type RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
+import { createUsageError, getExitCode, type RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 

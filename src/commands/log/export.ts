@@ -1,7 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { createUsageError, STDIO_PATH } from '../../cli/flags/parse-values.ts';
+import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { requireRedirectedOutput } from '../../cli/io/binary-streams.ts';
 import { writeNewFile } from '../../cli/io/new-file.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
@@ -18,6 +18,7 @@ import type { LogLocation } from '../../inspect/source/locate.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
 import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { assertNever } from '../../lib/assert.ts';
+import { createUsageError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 

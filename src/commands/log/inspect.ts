@@ -1,7 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { createUsageError, STDIO_PATH } from '../../cli/flags/parse-values.ts';
+import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { parseSearchTimeMs } from '../../cli/flags/time-flag.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { canUseFullScreen } from '../../cli/io/terminal.ts';
@@ -17,6 +17,7 @@ import { MatchCount, Selector } from '../../inspect/entry/selection.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
 import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { tailLog } from '../../inspect/source/tail-log.ts';
+import { createUsageError } from '../../lib/errors.ts';
 
 export class LogInspect extends BaseCommand {
   static override summary = 'Browse the entries and the damage of a log.';

@@ -2,7 +2,6 @@ import { existsSync } from 'node:fs';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { createUsageError } from '../../cli/flags/parse-values.ts';
 import { describeTimeFlags } from '../../cli/flags/time-flag.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
@@ -17,7 +16,7 @@ import { readStateFileKeys } from '../../inspect/source/foreign/state-file.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
 import { throwIfNotALog } from '../../inspect/source/require-log.ts';
 import { toBytes, tryDecodeUtf8 } from '../../lib/bytes.ts';
-import { RaftError } from '../../lib/errors.ts';
+import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 
 export class LogState extends BaseCommand {

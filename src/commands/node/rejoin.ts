@@ -5,13 +5,14 @@ import type { ServerFlags } from '../../cli/cluster/cluster-flags.ts';
 import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { findCluster, loadCredentials } from '../../cli/cluster/find-cluster.ts';
 import { directoryFlag, serverFlags } from '../../cli/flags/flags.ts';
-import { createUsageError } from '../../cli/flags/parse-values.ts';
+import { createMachineFlag, loadMachine } from '../../cli/flags/machine-flag.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { suggestJoinCommand } from '../../cli/node/suggest-start.ts';
-import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { createUsageError, RaftError, toRaftError } from '../../lib/errors.ts';
 import { MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { readNodeIdentity } from '../../node/data-directory.ts';
+import { requireSavedMachine } from '../../node/node-settings.ts';
 import { moveDataAside } from '../../node/recovery/move-data-aside.ts';
 import { prepareRejoin, removeStoppedMember, requireCanRejoin } from '../../node/recovery/rejoin.ts';
 import { readStartupSettings } from '../../node/startup-settings.ts';
@@ -21,6 +22,7 @@ import { getLocalCertificatePath, isTlsNode } from '../../operate/local/cluster-
 import { startAndJoin } from '../../operate/local/join-node.ts';
 import { stopNodes } from '../../operate/local/stop-nodes.ts';
 import { toTargetCluster } from '../../operate/target-cluster.ts';
+import { isBuiltInName } from '../../raft/machine/machine-name.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
 import { readLiveLock } from '../../raft/storage/lock.ts';
@@ -45,6 +47,9 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
 
   static override flags = {
     'data-dir': directoryFlag({ description: "Directory of the node's data." }),
+    machine: createMachineFlag(
+      'With --data-dir: the file of your own state machine. Without it, start the node yourself afterwards.',
+    ),
     ...serverFlags,
   };
 
@@ -83,7 +88,10 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     this.printResult(document, () => renderClusterTable(document, new Map([[node.id, memberKind]]), 'part'));
   }
 
-  async #rejoinByDataDir(dataDir: string, flags: ServerFlags): Promise<void> {
+  async #rejoinByDataDir(
+    dataDir: string,
+    flags: ServerFlags & { readonly machine?: string | undefined },
+  ): Promise<void> {
     const cluster = await readCluster(dirname(resolve(dataDir))).catch(() => undefined);
     const localNode = cluster?.nodes.find((node) => node.dataDir === resolve(dataDir));
     if (cluster !== undefined && localNode !== undefined) {
@@ -91,12 +99,8 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
       return this.#rejoinLocalClusterNode(localNode.name, cluster.dir);
     }
     const startupSettings = await readStartupSettings(dataDir);
-    if (startupSettings === undefined) {
-      throw createUsageError(`${dataDir} has no data of a node that has run.`, [
-        'raft config remove ID   # on another node',
-        suggestJoinCommand(flags.server?.[0], dataDir),
-      ]);
-    }
+    if (startupSettings === undefined) throw await createNoSettingsError(dataDir, flags);
+    if (flags.machine !== undefined) requireSavedMachine((await loadMachine(flags.machine)).name, startupSettings);
     const peerUrls = flags.server === undefined ? await readInitialPeerUrls(dataDir, startupSettings.id) : [];
     const nodeCredentials = await loadCredentials(startupSettings.tls?.files);
     const clientCredentials = flags.tls === undefined ? nodeCredentials : await loadCredentials(flags.tls);
@@ -120,10 +124,29 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
       withProgress,
     });
     this.note(`The old data is in ${oldDataDir}.`);
+    if (flags.machine === undefined && !isBuiltInName(startupSettings.machine)) {
+      const message = 'Now start the node as before. It joins again, and copies the data from the others.';
+      return this.printResult({ oldDataDir }, () => message);
+    }
+    const machineFlags = flags.machine === undefined ? [] : ['--machine', flags.machine];
     // From here on `raft node run` handles signals. This command must not exit before the node has stopped.
     this.setSignalHandler(() => {});
-    await NodeRun.run(['--data-dir', dataDir], this.config);
+    await NodeRun.run(['--data-dir', dataDir, ...machineFlags], this.config);
   }
+}
+
+async function createNoSettingsError(dataDir: string, flags: ServerFlags): Promise<RaftError> {
+  const identity = await readNodeIdentity(dataDir);
+  if (identity === undefined)
+    return createUsageError(`${dataDir} has no data of a node that has run.`, [
+      'raft config remove ID   # on another node',
+      suggestJoinCommand(flags.server?.[0], dataDir),
+    ]);
+  return createUsageError(`${dataDir} has no saved settings, as with a server from createServer.`, [
+    `raft config remove ${identity.id}   # on another node`,
+    'Then start it with an empty data directory: startNode({ machine, dataDir, listen, join })',
+    `Or, for the key-value store: ${suggestJoinCommand(flags.server?.[0])}`,
+  ]);
 }
 
 /** Finds members from `--server` or the cluster directory, for a node that has no initial peers to contact. */

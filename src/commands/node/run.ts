@@ -3,6 +3,11 @@ import { resolve } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { createTlsFlag, directoryFlag, inferDefaultScheme, integerFlag } from '../../cli/flags/flags.ts';
+import { createMachineFlag, loadMachine } from '../../cli/flags/machine-flag.ts';
+import { getSignalExitCode } from '../../cli/io/signals.ts';
+import { notifySystemdReady } from '../../cli/node/notify-ready.ts';
+import { suggestRejoinCommand } from '../../cli/node/suggest-start.ts';
+import { checkTlsMismatch } from '../../cli/node/tls-mismatch.ts';
 import {
   type HostPort,
   parseHostPort,
@@ -10,12 +15,7 @@ import {
   parseNodeUrls,
   parsePeers,
   requireNodeId,
-} from '../../cli/flags/parse-values.ts';
-import { getSignalExitCode } from '../../cli/io/signals.ts';
-import { notifySystemdReady } from '../../cli/node/notify-ready.ts';
-import { resolveNodeSettings } from '../../cli/node/options.ts';
-import { suggestRejoinCommand } from '../../cli/node/suggest-start.ts';
-import { checkTlsMismatch } from '../../cli/node/tls-mismatch.ts';
+} from '../../client/addresses.ts';
 import { createSafeLogger, type Logger } from '../../lib/logger.ts';
 import { createLineLogger } from '../../lib/sys/line-logger.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
@@ -23,10 +23,10 @@ import type { IdentityPeer } from '../../logfmt/identity.ts';
 import { checkClusterId } from '../../node/cluster-id.ts';
 import { readNodeIdentity } from '../../node/data-directory.ts';
 import type { JoinOptions } from '../../node/join-cluster.ts';
-import type { NodeOptions } from '../../node/start-node.ts';
+import { resolveNodeSettings } from '../../node/node-settings.ts';
+import type { NodeOptions } from '../../node/open-node.ts';
 import { readStartupSettings } from '../../node/startup-settings.ts';
 import { rotateOutputIfFull } from '../../operate/local/output.ts';
-import { MACHINE_NAMES } from '../../raft/create-machine.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import { DEFAULT_TIMING } from '../../raft/timing.ts';
@@ -119,10 +119,9 @@ if the configuration is inconsistent.`;
         'Let other machines connect without TLS. They can read and change everything. Also for a node behind a proxy that terminates TLS.',
       exclusive: ['tls'],
     }),
-    machine: Flags.option({
-      options: MACHINE_NAMES,
-      description: 'State machine of a new node: kv, the key-value store (default), or echo, for tests.',
-    })(),
+    machine: createMachineFlag(
+      'State machine: kv, the key-value store (default); echo, for tests; or the file of your own, which every start needs.',
+    ),
     'cluster-id': Flags.custom<string>({
       description: 'Id of a new cluster. Default: derived from the members.',
       helpValue: 'ID',
@@ -165,8 +164,10 @@ if the configuration is inconsistent.`;
   async run(): Promise<void> {
     const { flags } = await this.parse(NodeRun);
     const dataDir = resolve(flags['data-dir']);
+    const machine = flags.machine === undefined ? undefined : await loadMachine(flags.machine);
     const flagSettings = {
       ...flags,
+      machine: machine?.name,
       join: flags.join === undefined ? undefined : { servers: flags.join, part: getJoinMode(flags) },
       tls:
         flags.tls === undefined
@@ -200,6 +201,7 @@ if the configuration is inconsistent.`;
       ...settings,
       dataDir,
       logger,
+      createMachine: machine?.create,
       clusterId: flags['cluster-id'],
       networkFile: flags['network-file'],
       quickHttp: !flags['no-quick-http'],

@@ -13,10 +13,11 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { HELP_SUGGESTION } from '../../cli/failure.ts';
 import { directoryFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
-import { createUsageError, parsePeers } from '../../cli/flags/parse-values.ts';
 import { suggestCertificateCommands, suggestStartCommand } from '../../cli/node/suggest-start.ts';
+import { parsePeers } from '../../client/addresses.ts';
 import { createClient } from '../../client/client.ts';
 import type { RaftClient } from '../../client/client-types.ts';
+import { createUsageError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import {

@@ -2,7 +2,7 @@ import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { directoryFlag, integerFlag } from '../../cli/flags/flags.ts';
-import { createUsageError, parseHosts, requireNodeId } from '../../cli/flags/parse-values.ts';
+import { parseHosts } from '../../cli/flags/parse-values.ts';
 import {
   DEFAULT_VALIDITY_DAYS,
   readLeafCertificates,
@@ -10,7 +10,8 @@ import {
   resolveCaDirectory,
   VALIDITY_DAYS_LIMITS,
 } from '../../cli/node/certificates.ts';
-import { RaftError } from '../../lib/errors.ts';
+import { requireNodeId } from '../../client/addresses.ts';
+import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { CertificateAuthority } from '../../net/tls/authority.ts';
 import { type Caller, CLIENT_ROLES } from '../../net/tls/roles.ts';
 import type { NodeId } from '../../raft/model/brands.ts';

@@ -6,6 +6,7 @@ import { concatBytes } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import type { BuiltInMachine } from '../../raft/built-in-machine.ts';
 import { KvHistory } from '../../raft/kv/kv-history.ts';
 import { KvMachine } from '../../raft/kv/kv-machine.ts';
 import { SessionMachine } from '../../raft/machine/session-machine.ts';
@@ -55,7 +56,7 @@ class ChangeCollector extends KvHistory {
 export class Replay {
   readonly #changeCollector = new ChangeCollector();
   readonly #kv = new KvMachine(this.#changeCollector);
-  readonly #sessionMachine = new SessionMachine(this.#kv);
+  readonly #sessionMachine: SessionMachine;
   readonly #reportedValues = new Map<string, string>();
   readonly #lockTracker: LockChangeTracker;
   readonly #shouldReportKey: (key: string) => boolean;
@@ -68,8 +69,10 @@ export class Replay {
 
   /**
    * With `key`, only that key and lock are reported. All keys are still kept, since a transaction can depend on any.
+   * With `machine`, that one is replayed instead of the key-value store, and there are no keys.
    */
-  constructor(snapshot?: Snapshot, key?: string) {
+  constructor(snapshot?: Snapshot, key?: string, machine?: BuiltInMachine) {
+    this.#sessionMachine = new SessionMachine(machine ?? this.#kv);
     this.#shouldReportKey = (name) => key === undefined || name === key;
     this.startIndex = BigInt(snapshot?.info.index ?? 0);
     this.startTerm = BigInt(snapshot?.info.term ?? 0);
@@ -87,8 +90,8 @@ export class Replay {
   }
 
   /** The state hash, as a node would compute it. */
-  get hash(): number {
-    return this.#kv.hash();
+  get hash(): number | undefined {
+    return this.#sessionMachine.hash();
   }
 
   serializeState(): Uint8Array {

@@ -11,7 +11,7 @@ import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
 import { NodeDisk } from '../../raft/storage/node-disk.ts';
 import { readLastMembers } from '../../raft/storage/scan-log.ts';
 import { readNodeIdentity } from '../data-directory.ts';
-import { type NodeOptions, toStartupSettings } from '../start-node.ts';
+import { type NodeOptions, toStartupSettings } from '../open-node.ts';
 import { prepareRejoin } from './rejoin.ts';
 
 /** How long to wait for the other nodes to elect a leader: they may be starting too. */

@@ -35,7 +35,7 @@ export interface ClientRoutesOptions {
   /** Checks whether the disk accepts writes, so that `GET /raft/stats` reports its current status. */
   checkDisk?(): Promise<void>;
   /** The fields of the node's status that `RaftService` does not know. */
-  readonly node: Pick<NodeStatus, 'clusterId' | 'incarnation' | 'version' | 'pid' | 'machine'>;
+  readonly node: Pick<NodeStatus, 'clusterId' | 'incarnation' | 'version' | 'pid' | 'machine' | 'commands'>;
   /** Returns the validity period of the node's certificate; undefined without TLS. */
   getCertificateValidity?(): Validity | undefined;
 }

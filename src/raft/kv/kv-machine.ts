@@ -5,7 +5,13 @@ import { hashText } from '../../lib/hash.ts';
 import { LIST_BYTES_MAX, LIST_LOCKS_MAX } from '../../lib/limits.ts';
 import { SortedKeys } from '../../lib/sorted-keys.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
-import { ATTACH, type BuiltInMachine, type MachineHost, type MachineService } from '../built-in-machine.ts';
+import {
+  ATTACH,
+  type BuiltInMachine,
+  MACHINE_NAME,
+  type MachineHost,
+  type MachineService,
+} from '../built-in-machine.ts';
 import type { LogIndex } from '../model/brands.ts';
 import type { Condition } from '../model/transaction.ts';
 import type { ChangeHistory } from '../state-machine.ts';
@@ -76,6 +82,7 @@ type KvQuery = Extract<KvCommand, { op: 'get' | 'list' }>;
  * ```
  */
 export class KvMachine implements BuiltInMachine {
+  readonly [MACHINE_NAME]?: string = 'kv';
   #items = new Map<string, StoredItem>();
   #sortedKeys = new SortedKeys();
   #leaseTable = new LeaseTable();

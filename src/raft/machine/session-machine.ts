@@ -1,12 +1,20 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { hashBytes, INITIAL_HASH } from '../../lib/hash.ts';
-import type { BuiltInMachine } from '../built-in-machine.ts';
+import { type BuiltInMachine, COMMAND_SET, type CommandSet, MACHINE_NAME } from '../built-in-machine.ts';
 import type { LogIndex, Term } from '../model/brands.ts';
 import { FORMAT_1_LEVEL, type Format1Place } from '../model/format-1.ts';
 import type { SessionPlace } from '../model/session-command.ts';
 import { ApplyError, diagnoseApplyException, diagnoseApplyResult } from './apply-error.ts';
 import { Format1Sessions } from './format-1-sessions.ts';
+import {
+  describeMachine,
+  findSnapshotMachine,
+  isDefinedName,
+  suggestMachine,
+  UNNAMED_MACHINE,
+  WrongMachineError,
+} from './machine-name.ts';
 import { decodeSessionSnapshot, encodeSessions } from './session-snapshot.ts';
 import {
   SESSION_LIMITS,
@@ -52,6 +60,16 @@ export class SessionMachine {
     return this.#machine.stateBytes;
   }
 
+  /** Set for a defined machine. */
+  get commandSet(): CommandSet | undefined {
+    return this.#machine[COMMAND_SET];
+  }
+
+  /** Whether the chunks of a snapshot are read from the live state: see `Applier.readLiveState`. */
+  get isSnapshotLive(): boolean {
+    return this.commandSet !== undefined;
+  }
+
   /** Whether a restorable snapshot can be taken now. */
   get canSnapshot(): boolean {
     return this.#format1Sessions === undefined && this.#supportsSnapshots;
@@ -94,7 +112,7 @@ export class SessionMachine {
     try {
       response = this.#machine.apply(index, command, level, timeMs);
     } catch (error) {
-      throw new ApplyError(index, diagnoseApplyException(error));
+      throw error instanceof WrongMachineError ? error : new ApplyError(index, diagnoseApplyException(error));
     }
     // A custom state machine may be plain JavaScript, so check the type.
     if (response instanceof Uint8Array) return response;
@@ -144,6 +162,12 @@ export class SessionMachine {
     return hash;
   }
 
+  /** Returns the chunks to hash if the snapshot is live. They exclude the sessions, like `hash`. */
+  listLiveChunks(): Iterable<Uint8Array> | undefined {
+    const snapshot = this.isSnapshotLive ? this.#machine.snapshot?.() : undefined;
+    return snapshot instanceof Uint8Array ? [snapshot] : snapshot;
+  }
+
   /** Takes a snapshot of the sessions and the state machine. Returns undefined unless `canSnapshot`. */
   snapshot(): Iterable<Uint8Array> | undefined {
     const machineSnapshot = this.canSnapshot ? this.#machine.snapshot?.() : undefined;
@@ -154,13 +178,26 @@ export class SessionMachine {
     );
   }
 
-  /** Throws a `RaftError` (`damaged`) if the snapshot is invalid. The state is then unchanged. */
+  /** Errors: `damaged`; `configuration` if the snapshot is of another machine. The state is then unchanged. */
   restore(snapshot: Uint8Array, index: LogIndex): void {
     const { tableState, machineSnapshot } = decodeSessionSnapshot(snapshot);
+    requireOwnSnapshot(this.#machine[MACHINE_NAME], machineSnapshot);
     this.#machine.restore?.(machineSnapshot, index);
     this.#table = new SessionTable(this.#limits, tableState);
     this.#format1Sessions = undefined;
   }
+}
+
+/** A user's machine may wrap the key-value store, so a snapshot of that suits every machine but a defined one. */
+function requireOwnSnapshot(machineName: string | undefined, machineSnapshot: Uint8Array): void {
+  const owner = findSnapshotMachine(machineSnapshot);
+  const names = [owner, machineName];
+  if (owner === machineName || !names.some((name) => name !== undefined && isDefinedName(name))) return;
+  const [ownerText, selfText] = names.map((name) => describeMachine(name ?? UNNAMED_MACHINE));
+  throw new WrongMachineError(
+    `The snapshot is of ${ownerText}, not of ${selfText}.`,
+    suggestMachine(owner ?? UNNAMED_MACHINE),
+  );
 }
 
 function* concatSnapshotParts(encodedSessions: Uint8Array, machineChunks: Iterable<Uint8Array>): Generator<Uint8Array> {

@@ -19,6 +19,9 @@ const APPLY_ENTRIES_MAX = 512;
 /** The bytes that an entry takes in the log in addition to its command. */
 const ENTRY_OVERHEAD_BYTES = 24;
 
+/** While the live state is read, other work gets a turn after this many bytes. */
+const SLICE_BYTES = 16 * 1024;
+
 export interface ApplierDeps {
   readonly store: LogStore;
   readonly snapshots: SnapshotStore;
@@ -65,6 +68,7 @@ export class Applier {
   #commitIndex: LogIndex;
   #isApplying = false;
   #isStopped = false;
+  #liveReaderCount = 0;
 
   constructor(
     { store, snapshots, machine, clock, stateHashes, startPosition }: ApplierDeps,
@@ -119,6 +123,34 @@ export class Applier {
     await this.#waitingReads.wait(limits, createTimeoutError, (readId) => this.#awaitedIndexes.set(readId, index));
   }
 
+  /**
+   * Passes on chunks that are read lazily from the machine's state. Applying pauses meanwhile, while heartbeats and
+   * replication go on. A small state is read before this returns. Errors: `stopping`, and those of `chunks`.
+   */
+  async readLiveState(chunks: Iterable<Uint8Array>, onChunk: (chunk: Uint8Array) => void): Promise<void> {
+    this.#liveReaderCount++;
+    try {
+      let sliceBytes = 0;
+      for (const chunk of chunks) {
+        onChunk(chunk);
+        sliceBytes += chunk.length;
+        if (sliceBytes < SLICE_BYTES) continue;
+        sliceBytes = 0;
+        await this.#yieldToEventLoop();
+        if (this.#isStopped) throw new RaftError('stopping', 'The node stopped while it read its state.');
+      }
+    } finally {
+      this.#liveReaderCount--;
+    }
+  }
+
+  /** Copies a live snapshot into memory, so that applying need not wait for a disk or a slow client. */
+  async copyLiveSnapshot(chunks: Iterable<Uint8Array>): Promise<readonly Uint8Array[]> {
+    const copy: Uint8Array[] = [];
+    await this.readLiveState(chunks, (chunk) => copy.push(chunk));
+    return copy;
+  }
+
   stop(): void {
     this.#isStopped = true;
     this.#waitingReads.stop(new RaftError('stopping', 'The node stopped before the read was answered.'));
@@ -161,7 +193,8 @@ export class Applier {
   #applyBatch(entries: readonly Entry[]): readonly Entry[] {
     let bytes = 0;
     for (const [appliedCount, entry] of entries.entries()) {
-      if (appliedCount === APPLY_ENTRIES_MAX || bytes > APPLY_BYTES_MAX) return entries.slice(appliedCount);
+      const isBatchFull = appliedCount === APPLY_ENTRIES_MAX || bytes > APPLY_BYTES_MAX;
+      if (isBatchFull || this.#liveReaderCount > 0) return entries.slice(appliedCount);
       this.#applyEntry(entry);
       bytes += entry.command.length;
     }
@@ -225,7 +258,7 @@ export class Applier {
       ...(nextLevel === undefined ? {} : { level: nextLevel }),
     };
     this.#appliedBytes += ENTRY_OVERHEAD_BYTES + entry.command.length;
-    this.#stateHashes.onEntryApplied(entry.index);
+    this.#stateHashes.onEntryApplied(entry.index, this);
   }
 
   #applyCommand({ index, term }: Entry, command: Uint8Array, level: number, timeMs?: number): ApplyResult {

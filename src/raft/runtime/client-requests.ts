@@ -47,7 +47,7 @@ export interface ClientRequestsDeps {
   readonly machine: SessionMachine;
   readonly pending: PendingRequests;
   readonly clock: Clock;
-  readonly clusterLevel: Pick<ClusterLevel, 'current' | 'supportsCommand' | 'requireSupport'>;
+  readonly clusterLevel: Pick<ClusterLevel, 'current' | 'enabledCommands' | 'supportsCommand' | 'requireSupport'>;
   readonly machineService: Pick<MachineService, 'needsScreening' | 'screen' | 'listReservedIds'>;
   readonly stateBytesMax: number;
 }
@@ -190,7 +190,8 @@ export class ClientRequests {
     const { position } = applier;
     const state = machine.snapshot();
     if (state === undefined) throw createSnapshotUnsupportedError();
-    return { info: { clusterId: self.clusterId, ...position }, state };
+    const info = { clusterId: self.clusterId, ...position };
+    return { info, state: machine.isSnapshotLive ? await applier.copyLiveSnapshot(state) : state };
   }
 
   /** Not retried after a leader change, because the next leader may be completing the same change. */

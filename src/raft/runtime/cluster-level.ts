@@ -1,11 +1,12 @@
 // The cluster's feature level is the version of the rules by which all nodes apply entries. A log entry raises it.
+// The commands of a defined machine are enabled in the same way, but one by one.
 
 import { createNotUpgradedError, RaftError } from '../../lib/errors.ts';
 import { isConfigurationCommitted } from '../core/configuration-log.ts';
 import { type CoreState, hasCommittedInOwnTerm } from '../core/state.ts';
 import type { SessionMachine } from '../machine/session-machine.ts';
 import type { LogIndex, NodeId } from '../model/brands.ts';
-import { listAllMembers, type Member } from '../model/configuration.ts';
+import { listAllMembers } from '../model/configuration.ts';
 import { encodePayload } from '../model/entry.ts';
 import type { Clock, Hello } from '../ports.ts';
 import type { RequestOptions, UpgradeResult } from '../service.ts';
@@ -28,8 +29,8 @@ export interface ClusterLevelDeps {
   readonly core: CoreState;
   readonly driver: Pick<CoreDriver, 'propose'>;
   readonly pending: Pick<PendingRequests, 'trackCommand'>;
-  readonly applier: Pick<Applier, 'level' | 'waitUntilApplied'>;
-  readonly machine: Pick<SessionMachine, 'neededLevel'>;
+  readonly applier: Pick<Applier, 'level' | 'lastApplied' | 'waitUntilApplied'>;
+  readonly machine: Pick<SessionMachine, 'neededLevel' | 'commandSet'>;
   readonly clock: Clock;
   /** The display name of this node. */
   readonly name: string;
@@ -37,9 +38,10 @@ export interface ClusterLevelDeps {
   readIndex(options: RequestOptions): Promise<LogIndex>;
 }
 
-/** A member's highest supported level and display name, and when it last reported them. */
+/** A member's highest supported level, commands and display name, and when it last reported them. */
 interface PeerVersion {
   readonly levelMax: number;
+  readonly commands: readonly string[] | undefined;
   readonly name: string | undefined;
   readonly lastHelloAtMs: number;
 }
@@ -55,6 +57,7 @@ export class ClusterLevel {
   /** Whether a member has reported an older version, which means that this is an upgrade and not a new cluster. */
   #hasSeenOlderVersion = false;
   #isRaising = false;
+  #isEnabling = false;
 
   constructor(deps: ClusterLevelDeps) {
     this.#deps = deps;
@@ -65,28 +68,38 @@ export class ClusterLevel {
     return this.#deps.applier.level;
   }
 
+  /** The commands of a defined machine that every member must have. */
+  get enabledCommands(): readonly string[] {
+    return [...(this.#deps.machine.commandSet?.enabled ?? [])];
+  }
+
   get #levelMax(): number {
     return this.#deps.core.options.levelMax;
   }
 
   /** Records the highest level that a member supports. Version 0.1.0 reports none, which means level 0. */
-  onHello({ id, levelMax = 0, name }: Hello): void {
-    this.#peerVersions.set(id, { levelMax, name, lastHelloAtMs: this.#deps.clock.nowMs() });
+  onHello({ id, levelMax = 0, name, commands }: Hello): void {
+    this.#peerVersions.set(id, { levelMax, name, commands, lastHelloAtMs: this.#deps.clock.nowMs() });
     if (levelMax < this.#levelMax) this.#hasSeenOlderVersion = true;
     void this.raiseIfNewCluster();
+    this.enableCommands();
   }
 
-  /** Whether the cluster is known to have the feature level that `command` needs. */
+  /** Whether the cluster is known to have the feature level that `command` needs, and to have enabled it. */
   supportsCommand(command: Uint8Array): boolean {
-    return this.#deps.machine.neededLevel(command) <= this.current;
+    const { machine } = this.#deps;
+    const { commandSet } = machine;
+    if (commandSet === undefined) return machine.neededLevel(command) <= this.current;
+    return commandSet.enabled.size === commandSet.names.length || commandSet.enabled.has(commandSet.getName(command));
   }
 
-  /** Throws `unsupported`, with upgrade advice, unless the cluster has the feature level that `command` needs. */
+  /** Throws `unsupported`, with upgrade advice, unless `supportsCommand` is true or about to be. */
   async requireSupport(command: Uint8Array, options: RequestOptions): Promise<void> {
     const { applier, machine, readIndex, clock } = this.#deps;
     const level = machine.neededLevel(command);
     // A node that has just started may not have applied the entry that raised the level.
     await applier.waitUntilApplied(await readIndex(options), toWaitLimits(options));
+    if (machine.commandSet !== undefined) return await this.#requireEnabled(machine.commandSet.getName(command));
     // In a new cluster, the leader is about to raise the level.
     await pollUntil(
       clock,
@@ -143,6 +156,51 @@ export class ClusterLevel {
     this.#isRaising = false;
   }
 
+  /**
+   * On the leader, enables the commands that all members have. The first commands of a cluster do not wait for a
+   * member that is down, because a majority must be enough to start.
+   */
+  enableCommands(): void {
+    const { core, applier, machine } = this.#deps;
+    const { commandSet } = machine;
+    if (commandSet === undefined || commandSet.enabled.size === commandSet.names.length || this.#isEnabling) return;
+    // Until a new leader has applied the entries of earlier terms, it does not know what is enabled.
+    if (core.role !== 'leader' || applier.lastApplied < core.termStartIndex || !isConfigurationCommitted(core)) return;
+    const names = commandSet.names.filter((name) => {
+      const { lacking, unresponsive } = this.#findLaggingMembers(({ commands }) => commands?.includes(name));
+      const isHeardEnough = unresponsive.length === 0 || commandSet.enabled.size === 0;
+      return !commandSet.enabled.has(name) && lacking.length === 0 && isHeardEnough;
+    });
+    if (names.length > 0) void this.#proposeEnablement(commandSet.encodeEnablement(names));
+  }
+
+  async #proposeEnablement(enablement: Uint8Array): Promise<void> {
+    const { core, driver, pending, clock } = this.#deps;
+    const command = encodePayload({ kind: 'command', timeMs: clock.wallMs(), command: enablement });
+    const limits = { timeoutMs: core.options.electionTimeoutMsMax, signal: undefined };
+    this.#isEnabling = true;
+    // Errors are ignored, because the next periodic call tries again.
+    await pending.trackCommand(limits, (proposalId) => driver.propose({ proposalId, command })).catch(() => {});
+    this.#isEnabling = false;
+  }
+
+  async #requireEnabled(name: string): Promise<void> {
+    const { machine, clock } = this.#deps;
+    const isEnabled = () => machine.commandSet?.enabled.has(name) === true;
+    const findLagging = () => this.#findLaggingMembers(({ commands }) => commands?.includes(name));
+    this.enableCommands();
+    // A node that has just been upgraded has yet to hear from its peers, and the leader from it.
+    await pollUntil(clock, () => isEnabled() || findLagging().lacking.length > 0, HELLO_TIMEOUT_MS);
+    if (isEnabled()) return;
+    const { lacking, unresponsive } = findLagging();
+    const reasons = [
+      ...(lacking.length === 0 ? [] : [`${lacking.join(', ')} must be upgraded first`]),
+      ...(unresponsive.length === 0 ? [] : [`${unresponsive.join(', ')} must run`]),
+    ];
+    const reason = reasons.join('; ') || 'the leader must hear from every member';
+    throw new RaftError('unsupported', `The command "${name}" is not enabled yet: ${reason}. Nothing was done.`);
+  }
+
   /** Proposes an entry that raises the level. Resolves when this node has applied it. */
   async #raise(level: number, limits: WaitLimits): Promise<void> {
     const { driver, pending, clock } = this.#deps;
@@ -151,20 +209,26 @@ export class ClusterLevel {
   }
 
   /** Returns an error that names the members that are too old for `level`, or not heard from since `heardSinceMs`. */
-  #findUpgradeBlocker(
-    level: number,
+  #findUpgradeBlocker(level: number, heardSinceMs?: number): RaftError | undefined {
+    const { lacking, unresponsive } = this.#findLaggingMembers(({ levelMax }) => levelMax >= level, heardSinceMs);
+    return lacking.length + unresponsive.length === 0 ? undefined : createNotUpgradedError(lacking, unresponsive);
+  }
+
+  /** Names the other members that run without a feature, and those that may not run at all. */
+  #findLaggingMembers(
+    hasFeature: (version: PeerVersion) => boolean | undefined,
     heardSinceMs = this.#deps.clock.nowMs() - HELLO_TIMEOUT_MS,
-  ): RaftError | undefined {
+  ): { readonly lacking: readonly string[]; readonly unresponsive: readonly string[] } {
     const { core } = this.#deps;
-    const otherMembers = listAllMembers(core.configuration).filter(({ id }) => id !== core.options.id);
-    const isRunning = ({ id }: Member) =>
-      (this.#peerVersions.get(id)?.lastHelloAtMs ?? Number.NEGATIVE_INFINITY) >= heardSinceMs;
-    const supportsLevel = ({ id }: Member) => (this.#peerVersions.get(id)?.levelMax ?? 0) >= level;
-    const getName = ({ id, url }: Member) => this.#peerVersions.get(id)?.name ?? url ?? id;
-    const namesToUpgrade = otherMembers.filter((member) => isRunning(member) && !supportsLevel(member)).map(getName);
-    const unresponsiveNames = otherMembers.filter((member) => !isRunning(member)).map(getName);
-    return namesToUpgrade.length + unresponsiveNames.length === 0
-      ? undefined
-      : createNotUpgradedError(namesToUpgrade, unresponsiveNames);
+    const lacking: string[] = [];
+    const unresponsive: string[] = [];
+    for (const { id, url } of listAllMembers(core.configuration)) {
+      if (id === core.options.id) continue;
+      const version = this.#peerVersions.get(id);
+      const name = version?.name ?? url ?? id;
+      if (version === undefined || version.lastHelloAtMs < heardSinceMs) unresponsive.push(name);
+      else if (hasFeature(version) !== true) lacking.push(name);
+    }
+    return { lacking, unresponsive };
   }
 }

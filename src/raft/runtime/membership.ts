@@ -6,7 +6,7 @@ import { throwIfWildcardUrl } from '../../lib/node-url.ts';
 import { hasReplacedDataDir } from '../core/abstention.ts';
 import type { CoreState } from '../core/state.ts';
 import { listAllMembers, type Member, type PeerAddress } from '../model/configuration.ts';
-import type { Connection, LocalIdentity, PeerMemory } from '../ports.ts';
+import type { Connection, IdentifiedNode, LocalIdentity, PeerMemory } from '../ports.ts';
 import type { MembershipRequest } from '../service.ts';
 import type { ClusterLevel } from './cluster-level.ts';
 
@@ -44,7 +44,7 @@ export async function identifyMembers(
     readonly connection: Connection;
     readonly self: LocalIdentity;
     readonly peerMemory: PeerMemory;
-    readonly clusterLevel: Pick<ClusterLevel, 'current'>;
+    readonly clusterLevel: Pick<ClusterLevel, 'current' | 'enabledCommands'>;
   },
 ): Promise<TargetMembers> {
   const currentMembers = new Map(
@@ -66,6 +66,7 @@ export async function identifyMembers(
       throw createEarlierClusterDataError(address);
     // The node must support the cluster's current feature level.
     if ((reportedIdentity.levelMax ?? 0) < context.clusterLevel.current) throw createVersionTooOldError(address);
+    requireEnabledCommands(address, reportedIdentity, context.clusterLevel.enabledCommands);
     return {
       id: address.id,
       url,
@@ -76,6 +77,16 @@ export async function identifyMembers(
     voters: await Promise.all(request.voters.map(identify)),
     learners: await Promise.all(request.learners.map(identify)),
   };
+}
+
+function requireEnabledCommands({ id, url }: PeerAddress, node: IdentifiedNode, enabled: readonly string[]): void {
+  const missingNames = enabled.filter((name) => node.commands?.includes(name) !== true);
+  if (missingNames.length === 0) return;
+  throw new RaftError(
+    'unsupported',
+    `Node ${id} at ${url} lacks a command that this cluster has enabled: ${missingNames.join(', ')}. Nothing was changed.`,
+    { suggestions: ['Upgrade that node, and add it again.'] },
+  );
 }
 
 function createEarlierClusterDataError({ id, url }: PeerAddress): RaftError {

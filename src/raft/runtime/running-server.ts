@@ -146,7 +146,10 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     const periodicTasks = [
       () => this.#logMaintenance.saveCommitHintIfChanged(),
       () => this.#snapshotter.checkSpace(),
-      () => this.clusterLevel.raiseIfNewCluster(),
+      () => {
+        this.clusterLevel.enableCommands();
+        return this.clusterLevel.raiseIfNewCluster();
+      },
       () => this.#logMaintenance.checkFiles(),
       () => this.machineService.maintain(),
     ];
@@ -244,6 +247,8 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
         options.logger.warn(OUTDATED_DATA_WARNING);
         return;
       case 'role':
+        options.onRoleChange?.(event.role, event.term);
+        return;
       case 'caughtUp':
         return;
       default:

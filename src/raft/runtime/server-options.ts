@@ -1,8 +1,9 @@
 import { MACHINE_STATE_BYTES_MAX } from '../../lib/limits.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { BuiltInMachine } from '../built-in-machine.ts';
+import type { Role } from '../core/effects.ts';
 import type { CoreLimits } from '../core/state.ts';
-import type { NodeId } from '../model/brands.ts';
+import type { NodeId, Term } from '../model/brands.ts';
 import type { PeerAddress } from '../model/configuration.ts';
 import type { Clock, OpenedStore } from '../ports.ts';
 import type { ProcessUsage } from '../stats.ts';
@@ -27,6 +28,8 @@ export interface ServerOptions {
   readonly stateBytesMax?: number;
   /** Overrides for the core's limits. Simulations use lower limits than production. */
   readonly coreLimits?: Partial<CoreLimits>;
+  /** Must not throw. It is not called when the server stops. */
+  readonly onRoleChange?: ((role: Role, term: Term) => void) | undefined;
   /**
    * Opens the storage when the server starts. `members` are the initial members; undefined if they are already stored
    * in the data directory, or if the node joins an existing cluster.

@@ -1,6 +1,7 @@
 // Decides whether to accept messages from another node, based on its hello (the handshake header sent with each
 // message). An `incarnation` identifies a node's data directory, and a `run` identifies one process started on it.
 
+import { canMachinesMix, UNNAMED_MACHINE } from '../machine/machine-name.ts';
 import type { Member } from '../model/configuration.ts';
 import type { Hello, RememberedPeer } from '../ports.ts';
 
@@ -61,8 +62,8 @@ export function decideAdmission(hello: Hello, context: AdmissionContext): Admiss
     return refuse('foreign', `${senderLabel} uses data format ${hello.format}, this node format ${selfHello.format}`);
   if ((hello.levelMax ?? 0) < clusterLevel)
     return refuse('foreign', `${senderLabel} runs a version of raft that is too old for this cluster`);
-  if (hello.machine !== selfHello.machine && hello.machine !== null && selfHello.machine !== null)
-    return refuse('foreign', `${senderLabel} runs the machine "${hello.machine}", this node "${selfHello.machine}"`);
+  if (!canMachinesMix(hello.machine ?? UNNAMED_MACHINE, selfHello.machine ?? UNNAMED_MACHINE))
+    return refuse('foreign', describeMachineDifference(hello, selfHello));
   if (hello.id === selfHello.id) return refuse('twin', `another process runs as ${senderLabel}`);
 
   // Check for older data before membership: a removed node may have been restarted on a copy from before its removal.
@@ -121,6 +122,11 @@ export function hasRejoined(
 function hasOlderData(hello: Hello, remembered: RememberedPeer): boolean {
   const { term, lastIndex } = hello.atStart ?? hello;
   return hello.startCount <= remembered.startCount || term < remembered.term || lastIndex < remembered.commitIndex;
+}
+
+export function describeMachineDifference({ id, machine }: Hello, self: Hello): string {
+  const selfText = self.machine === null ? 'an unnamed one' : `"${self.machine}"`;
+  return `node ${id} runs ${machine === null ? 'an unnamed machine' : `the machine "${machine}"`}, this node ${selfText}`;
 }
 
 function refuse(problem: AdmissionProblem, reason: string): Admission {

@@ -53,6 +53,7 @@ function isHello(value: { readonly [Key in keyof Hello]: unknown }): boolean {
     [format, startCount, value.term, levelMax].every((field) => isIntegerUpTo(field, Number.MAX_SAFE_INTEGER)) &&
     [value.lastIndex, value.commitIndex, value.memberAt ?? 0].every((index) => isIntegerUpTo(index, INDEX_MAX)) &&
     (atStart === undefined || ['term', 'lastIndex'].every((key) => Number.isInteger(getField(atStart, key)))) &&
+    (value.commands === undefined || Array.isArray(value.commands)) &&
     isOptionalClusterDescription(value.group) &&
     (value.comparison === undefined || isComparison(value.comparison)) &&
     Array.isArray(value.stateHashes) &&

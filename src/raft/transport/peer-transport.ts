@@ -23,6 +23,7 @@ import {
   type Admission,
   type AdmissionContext,
   decideAdmission,
+  describeMachineDifference,
   hasOtherIncarnation,
   hasRejoined,
   isDataLoss,
@@ -53,7 +54,7 @@ const NEW_ADDRESSES_GRACE_MS = 10_000;
 export interface PeerTransportOptions extends NetworkNode {
   /** The version of this node's data format, which peers must share. */
   readonly format: number;
-  /** The name of the built-in state machine; null for a custom one. */
+  /** The name of the state machine; null if it has none. */
   readonly machine: string | null;
   /** The id of this process, which changes with every start. */
   readonly run: string;
@@ -296,6 +297,10 @@ export class PeerTransport implements Transport {
     const commitIndex = logIndex(Math.max(hello.commitIndex, isSameDataDirectory ? remembered.commitIndex : 0));
     const highestTerm = term(Math.max(hello.term, isSameDataDirectory ? remembered.term : 0));
     memory.remember(hello.id, { ...hello, commitIndex, term: highestTerm });
+    if (hello.machine !== this.#options.machine) {
+      const difference = describeMachineDifference(hello, this.#getSelfHello());
+      this.#warnOnce(`The machines may differ: ${difference}. If they do, clients get wrong answers.`);
+    }
     if (!isNewProcess) return;
     memory.save();
     this.#addresses.forgetProbeResult(hello.run);

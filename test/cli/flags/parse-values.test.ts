@@ -1,14 +1,13 @@
 import { describe, expect, it } from 'vitest';
+import { parseHosts, parseWholeNumber } from '../../../src/cli/flags/parse-values.ts';
 import {
   parseHostPort,
-  parseHosts,
   parseMemberUrl,
   parseNodeUrl,
   parseNodeUrls,
   parsePeers,
-  parseWholeNumber,
   requireNodeId,
-} from '../../../src/cli/flags/parse-values.ts';
+} from '../../../src/client/addresses.ts';
 import { MEMBERS_MAX } from '../../../src/lib/limits.ts';
 
 const refused = { code: 'usage', message: expect.stringMatching(/\.$/) };

@@ -3,10 +3,10 @@ import { pathToFileURL } from 'node:url';
 import { createClient } from '@hey-api/openapi-ts';
 import { Validator } from '@seriousme/openapi-schema-validator';
 import { expect, it, onTestFinished } from 'vitest';
+import { openNode, type RunningNode } from '../../../src/node/open-node.ts';
 import { addOpenApiRoute, renderOpenApiDocument } from '../../../src/node/routes/openapi/document.ts';
 import { OPERATIONS } from '../../../src/node/routes/openapi/operations.ts';
 import { createClientRoutes } from '../../../src/node/routes/routes.ts';
-import { type RunningNode, startNode } from '../../../src/node/start-node.ts';
 import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { DEFAULT_TIMING } from '../../../src/raft/timing.ts';
@@ -46,7 +46,7 @@ it('the description has each request that a node serves, but for those between n
 /** Starts a node with a store: the only voter of a cluster, or a learner in that of another node. */
 async function startStore(id: string, leader?: RunningNode): Promise<RunningNode> {
   const [port = 0] = await findFreePorts(1);
-  const node = await startNode({
+  const node = await openNode({
     id: nodeId(id),
     name: `node${id}`,
     dataDir: temporaryDirectory(),

@@ -9,7 +9,7 @@ import { Replay } from '../../../src/inspect/replay/replay.ts';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { toRaftError } from '../../../src/lib/errors.ts';
 import { PATHS } from '../../../src/net/http/paths.ts';
-import { type RunningNode, startNode } from '../../../src/node/start-node.ts';
+import { openNode, type RunningNode } from '../../../src/node/open-node.ts';
 import { listBackup } from '../../../src/operate/backup/directory.ts';
 import type { BackupEvent } from '../../../src/operate/backup/events.ts';
 import { readEntriesFile, writeEntriesFile } from '../../../src/operate/backup/files.ts';
@@ -46,7 +46,7 @@ beforeEach(async () => {
 });
 
 async function start(dataDir = temporaryDirectory()): Promise<RunningNode> {
-  const node = await startNode({
+  const node = await openNode({
     id: nodeId('1'),
     name: 'node1',
     dataDir,

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
-import { createBuiltInMachine, MACHINE_NAMES } from '../../../src/raft/create-machine.ts';
+import { createBuiltInMachine } from '../../../src/raft/create-machine.ts';
+import { MACHINE_NAMES } from '../../../src/raft/machine/machine-name.ts';
 import { logIndex } from '../../../src/raft/model/brands.ts';
 import { stateOf } from '../../support/state-of.ts';
 

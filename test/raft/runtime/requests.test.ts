@@ -90,7 +90,7 @@ function follower(...answers: readonly LeaderAnswer[]) {
     self: { id: nodeId('1'), clusterId: 'cluster', incarnation: 'incarnation' },
     peerMemory: { recall: unused, remember: unused, retain: unused, save: unused },
     pending,
-    clusterLevel: { current: 0, supportsCommand: () => true, requireSupport: async () => {} },
+    clusterLevel: { current: 0, enabledCommands: [], supportsCommand: () => true, requireSupport: async () => {} },
     machineService: { needsScreening: () => false, screen: unused, listReservedIds: () => [] },
     stateBytesMax: 1,
   });

@@ -85,6 +85,7 @@ export const nodeStatus = object<NodeStatus>({
   lastApplied: integer,
   logTimeMs: optional(integer),
   machine: string,
+  commands: optional(array(string)),
   isOutdated: boolean,
   outdatedBy: optional(id),
   // The cluster's feature level, and the highest one that this node's release supports.

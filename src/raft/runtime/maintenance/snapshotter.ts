@@ -21,8 +21,8 @@ const PAUSE_MS_MAX = 50;
 export interface SnapshotterDeps {
   readonly core: CoreState;
   readonly driver: Pick<CoreDriver, 'enqueue'>;
-  readonly applier: Pick<Applier, 'appliedBytes' | 'position'>;
-  readonly machine: Pick<SessionMachine, 'canSnapshot' | 'snapshot' | 'stateBytes'>;
+  readonly applier: Pick<Applier, 'appliedBytes' | 'position' | 'copyLiveSnapshot'>;
+  readonly machine: Pick<SessionMachine, 'canSnapshot' | 'isSnapshotLive' | 'snapshot' | 'stateBytes'>;
   readonly snapshots: SnapshotStore;
   readonly freeSpace: Pick<FreeSpace, 'bytes' | 'measure'>;
   readonly clusterId: string;
@@ -109,14 +109,15 @@ export class Snapshotter {
     return this.#deps.applier.appliedBytes - this.#appliedBytesAtSnapshot;
   }
 
-  /** Saves a snapshot. The state is captured synchronously, before the first `await`. */
+  /** Saves a snapshot. No entry is applied between the call and the capture of the state. */
   async #takeSnapshot(isLowOnSpace: boolean): Promise<void> {
     const { core, applier, machine, clusterId, snapshots, freeSpace, clock, logger, driver } = this.#deps;
     const { position, appliedBytes } = applier;
     this.#isSaving = true;
     try {
-      const chunks = machine.snapshot();
-      if (chunks === undefined) return;
+      const state = machine.snapshot();
+      if (state === undefined) return;
+      const chunks = machine.isSnapshotLive ? await applier.copyLiveSnapshot(state) : state;
       const snapshot = { clusterId, ...position };
       const { bytes, coveredThrough } = await snapshots.save(snapshot, chunks, {
         // How many snapshots to retain. A callback, because a transfer of the previous one may start during the save.

@@ -1,3 +1,5 @@
+import { toRaftError } from '../../../lib/errors.ts';
+import { hashBytes, INITIAL_HASH } from '../../../lib/hash.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import type { SessionMachine } from '../../machine/session-machine.ts';
 import { INDEX_ZERO, type LogIndex, type NodeId } from '../../model/brands.ts';
@@ -5,6 +7,16 @@ import type { Hello, StateHash } from '../../ports.ts';
 import type { StateDifference } from '../../stats.ts';
 
 const HASH_INTERVAL_ENTRIES = 1_024;
+
+/** A live state is hashed at ever rarer indexes as it grows, so that it costs at most this many bytes per entry. */
+const HASHED_BYTES_PER_ENTRY = 16;
+
+type HashedMachine = Pick<SessionMachine, 'hash'> & Partial<Pick<SessionMachine, 'listLiveChunks'>>;
+
+/** See `Applier.readLiveState`. */
+interface LiveStateReader {
+  readLiveState(chunks: Iterable<Uint8Array>, onChunk: (chunk: Uint8Array) => void): Promise<void>;
+}
 
 const RETAINED_HASHES_MAX = 1_024;
 /** The number of recent hashes that a node sends to its peers, once a second. */
@@ -16,15 +28,17 @@ const SENT_HASHES_MAX = 32;
  * node, because the leader may be the one that is wrong.
  */
 export class StateHashes {
-  readonly #machine: Pick<SessionMachine, 'hash'>;
+  readonly #machine: HashedMachine;
   readonly #logger: Logger;
   readonly #localHashes = new Map<LogIndex, number>();
   readonly #lastHellos = new Map<NodeId, Hello>();
   readonly #lastMatchingIndexes = new Map<NodeId, LogIndex>();
   readonly #differences = new Map<NodeId, StateDifference>();
   #recentHashes: readonly StateHash[] = [];
+  /** A power of two, so that nodes with different intervals still have indexes in common. */
+  #intervalEntries = HASH_INTERVAL_ENTRIES;
 
-  constructor(machine: Pick<SessionMachine, 'hash'>, logger: Logger) {
+  constructor(machine: HashedMachine, logger: Logger) {
     this.#machine = machine;
     this.#logger = logger;
   }
@@ -37,9 +51,34 @@ export class StateHashes {
     return [...this.#differences.values()];
   }
 
-  onEntryApplied(index: LogIndex): void {
-    if (index % HASH_INTERVAL_ENTRIES !== 0) return;
-    const hash = this.#machine.hash();
+  onEntryApplied(index: LogIndex, reader?: LiveStateReader): void {
+    if (index % this.#intervalEntries !== 0) return;
+    const liveChunks = this.#machine.listLiveChunks?.();
+    if (liveChunks === undefined || reader === undefined) this.#record(index, this.#machine.hash());
+    else void this.#hashLiveState(index, liveChunks, reader);
+  }
+
+  async #hashLiveState(index: LogIndex, chunks: Iterable<Uint8Array>, reader: LiveStateReader): Promise<void> {
+    let hash = INITIAL_HASH;
+    let bytes = 0;
+    try {
+      await reader.readLiveState(chunks, (chunk) => {
+        hash = hashBytes(hash, chunk);
+        bytes += chunk.length;
+      });
+      this.#record(index, hash);
+      this.#intervalEntries = Math.max(
+        HASH_INTERVAL_ENTRIES,
+        2 ** Math.ceil(Math.log2(bytes / HASHED_BYTES_PER_ENTRY)),
+      );
+    } catch (error) {
+      const { code, message } = toRaftError(error);
+      if (code !== 'stopping') this.#logger.warn(`The state after entry ${index} cannot be saved: ${message}`);
+      this.#intervalEntries *= 2;
+    }
+  }
+
+  #record(index: LogIndex, hash: number | undefined): void {
     if (hash === undefined) return;
     this.#localHashes.set(index, hash);
     for (const oldestIndex of this.#localHashes.keys()) {

@@ -2,9 +2,9 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { parsePeers } from '../../../src/cli/flags/parse-values.ts';
-import { type NodeFlags, resolveNodeSettings } from '../../../src/cli/node/options.ts';
-import { nodeId } from '../../../src/raft/model/brands.ts';
+import { parsePeers } from '../../src/client/addresses.ts';
+import { type NodeFlags, resolveNodeSettings } from '../../src/node/node-settings.ts';
+import { nodeId } from '../../src/raft/model/brands.ts';
 
 const PEERS = parsePeers('1=http://127.0.0.1:7600,2=http://10.0.0.2:7600');
 const refused = expect.objectContaining({ code: 'usage' });

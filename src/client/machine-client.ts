@@ -1,0 +1,83 @@
+import {
+  assertDefinition,
+  type HandlerInput,
+  type MachineDefinition,
+  type UntypedDefinition,
+} from '../raft/defined/definition.ts';
+import { decodeResponse, encodeCall } from '../raft/defined/protocol.ts';
+import type { Consistency } from '../raft/service.ts';
+import { createClient } from './client.ts';
+import type { CallOptions, ClientOptions, RaftClient } from './client-types.ts';
+
+export interface MachineQueryOptions extends CallOptions {
+  /** Default: `linearizable`. A `stale` query needs no leader, and may miss recent commands. */
+  readonly consistency?: Consistency;
+}
+
+/** The commands or queries of a machine as a caller sees them: without the state, and asynchronous. */
+export type MachineCalls<Handlers, Options> = {
+  readonly [Name in keyof Handlers]: Handlers[Name] extends (...parameters: never) => infer Result
+    ? undefined extends HandlerInput<Handlers[Name]>
+      ? (input?: HandlerInput<Handlers[Name]>, options?: Options) => Promise<Result>
+      : (input: HandlerInput<Handlers[Name]>, options?: Options) => Promise<Result>
+    : never;
+};
+
+export interface MachineCaller<Commands, Queries> {
+  /**
+   * Each call reaches the leader, is retried until its timeout, and is applied at most once. Errors: `machine-error`
+   * if the command threw, `bad-request` if its input is invalid, `unsupported` if not every node has the command yet,
+   * and those of `RaftClient.command`.
+   */
+  readonly commands: MachineCalls<Commands, CallOptions>;
+  /** Each call sees all commands that had finished before it. */
+  readonly queries: MachineCalls<Queries, MachineQueryOptions>;
+}
+
+export interface MachineClient<Commands, Queries> extends MachineCaller<Commands, Queries> {
+  /** Closes all connections. */
+  close(): void;
+  [Symbol.dispose](): void;
+}
+
+/** What carries the calls: a client of a cluster, or a node in this process. */
+export type CallTransport = Pick<RaftClient, 'command' | 'query'>;
+
+/**
+ * Creates a typed client for a cluster that runs `machine`. It connects with the first call. Errors: `usage`.
+ *
+ * @example
+ * ```ts
+ * const { commands, queries, close } = connect(queue, { servers: ['127.0.0.1:7600', '127.0.0.1:7601'] });
+ * const id = await commands.add('mail');
+ * close();
+ * ```
+ */
+export function connect<State, Commands, Queries>(
+  machine: MachineDefinition<State, Commands, Queries>,
+  options: ClientOptions,
+): MachineClient<Commands, Queries>;
+export function connect(machine: unknown, options: ClientOptions): MachineClient<object, object> {
+  assertDefinition(machine);
+  const client = createClient(options);
+  const close = () => client.close();
+  return { ...createMachineCaller(machine, client), close, [Symbol.dispose]: close };
+}
+
+export function createMachineCaller(
+  { name: machine, commands, queries = {} }: Pick<UntypedDefinition, 'name' | 'commands' | 'queries'>,
+  transport: CallTransport,
+): MachineCaller<object, object> {
+  const createCalls = (handlers: object, send: (request: Uint8Array, options: object) => Promise<Uint8Array>) =>
+    Object.fromEntries(
+      Object.keys(handlers).map((name) => [
+        name,
+        async (input: unknown, options?: MachineQueryOptions) =>
+          decodeResponse(await send(encodeCall(machine, name, input), { ...Object(options), machine })),
+      ]),
+    );
+  return {
+    commands: createCalls(commands, async (request, options) => (await transport.command(request, options)).response),
+    queries: createCalls(queries, (request, options) => transport.query(request, options)),
+  };
+}

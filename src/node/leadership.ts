@@ -1,0 +1,76 @@
+import { getErrorMessage } from '../lib/errors.ts';
+import type { Logger } from '../lib/logger.ts';
+import { sleep } from '../lib/sys/sleep.ts';
+
+/** The pause before a task that has failed runs again. Without a retry, no node would do its work. */
+const RETRY_DELAY_MS = 1_000;
+
+/** How long a stopping node waits for its tasks to return after their signal. */
+const STOP_WAIT_MS = 5_000;
+
+/** `term` grows with each leadership, so another system can use it as a fencing token. */
+export type LeaderTask = (signal: AbortSignal, leadership: { readonly term: number }) => unknown;
+
+interface Tenure {
+  readonly term: number;
+  readonly controller: AbortController;
+}
+
+/** Runs tasks once for each term in which this node leads. */
+export class Leadership {
+  readonly #logger: Logger;
+  /** For each task, its latest run. The next waits for it, so that a task never overlaps itself in one process. */
+  readonly #runs = new Map<{ readonly task: LeaderTask }, Promise<void>>();
+  #tenure: Tenure | undefined;
+  #isClosed = false;
+
+  constructor(logger: Logger) {
+    this.#logger = logger;
+  }
+
+  get isLeader(): boolean {
+    return this.#tenure !== undefined;
+  }
+
+  add(task: LeaderTask): void {
+    const registration = { task };
+    this.#runs.set(registration, this.#tenure ? this.#run(task, this.#tenure, undefined) : Promise.resolve());
+  }
+
+  /** Records the term in which this node leads, or undefined if it does not. */
+  setTerm(term: number | undefined): void {
+    const previous = this.#tenure;
+    const tenure = term === undefined || this.#isClosed ? undefined : { term, controller: new AbortController() };
+    this.#tenure = tenure;
+    // The core reports its role in the middle of a step, where the user's listeners must not run.
+    queueMicrotask(() => previous?.controller.abort());
+    if (tenure === undefined) return;
+    for (const [registration, run] of this.#runs)
+      this.#runs.set(registration, this.#run(registration.task, tenure, run));
+  }
+
+  /** Aborts the tasks, and gives them time to finish their last commands. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.setTerm(undefined);
+    const finished = new AbortController();
+    void Promise.all(this.#runs.values()).then(() => finished.abort());
+    await sleep(STOP_WAIT_MS, finished.signal);
+    if (!finished.signal.aborted) this.#logger.warn('A task of whileLeader ignores its signal. The node stops anyway.');
+  }
+
+  async #run(task: LeaderTask, { term, controller }: Tenure, previousRun: Promise<void> | undefined): Promise<void> {
+    const { signal } = controller;
+    await previousRun;
+    while (this.#tenure?.controller === controller) {
+      try {
+        await task(signal, { term });
+        return;
+      } catch (error) {
+        if (signal.aborted) return;
+        this.#logger.warn(`A task of whileLeader failed, and will run again: ${getErrorMessage(error)}`);
+        await sleep(RETRY_DELAY_MS, signal);
+      }
+    }
+  }
+}

@@ -1,0 +1,124 @@
+import { ClientSession, CommandAttempts } from '../client/client-session.ts';
+import type { CallOptions, QueryOptions } from '../client/client-types.ts';
+import { Deadline, retryUntilDone } from '../client/deadline.ts';
+import type { CallTransport } from '../client/machine-client.ts';
+import { type CommandOutcome, classifyCommandError, classifyReadError } from '../client/response-outcome.ts';
+import { toBytes } from '../lib/bytes.ts';
+import { RaftError, toRaftError } from '../lib/errors.ts';
+import { CLIENT_TIMEOUT_MS, SESSION_ATTEMPT_TIMEOUT_MS } from '../lib/limits.ts';
+import { sleep } from '../lib/sys/sleep.ts';
+import type { Server } from '../raft/server.ts';
+import type { CommandResult } from '../raft/service.ts';
+
+/** Sends calls to the node in this process, with the session and the retries of a client, but without HTTP. */
+export class LocalCaller implements CallTransport {
+  /** Returns the node's current server. A node that replaces damaged data starts a new one. */
+  readonly #getServer: () => Server;
+  #session: ClientSession | undefined;
+  #pendingCount = 0;
+  /** Set once calls are refused. Aborted when the last one has finished. */
+  #idle: AbortController | undefined;
+  #isClosed = false;
+
+  constructor(getServer: () => Server) {
+    this.#getServer = getServer;
+  }
+
+  async command(command: Uint8Array | string, options: CallOptions = {}): Promise<CommandResult> {
+    const deadline = this.#startCall(options);
+    const attempts = new CommandAttempts(SESSION_ATTEMPT_TIMEOUT_MS);
+    const discardSession = (session: ClientSession) => {
+      if (this.#session === session) this.#session = undefined;
+    };
+    try {
+      return await retryUntilDone('command', deadline, async () =>
+        attempts.recordOutcome(await this.#attemptCommand(toBytes(command), attempts, deadline), discardSession),
+      );
+    } catch (error) {
+      throw attempts.toCallerError(error);
+    } finally {
+      attempts.release();
+      this.#finishCall();
+    }
+  }
+
+  async query(query: Uint8Array | string, options: QueryOptions = {}): Promise<Uint8Array> {
+    const { consistency = 'linearizable' } = options;
+    const deadline = this.#startCall(options);
+    try {
+      return await retryUntilDone<Uint8Array>('read', deadline, () =>
+        this.#requireServer()
+          .query(toBytes(query), consistency, toRequestOptions(deadline, deadline.getRemainingMs()))
+          .then(
+            (value) => ({ type: 'done', value }) as const,
+            (error: unknown) => classifyReadError(toRaftError(error)),
+          ),
+      );
+    } finally {
+      this.#finishCall();
+    }
+  }
+
+  /** Refuses new calls, and gives the others time to finish, so that stopping a node leaves no outcome unknown. */
+  async drain(): Promise<void> {
+    this.#idle ??= new AbortController();
+    if (this.#pendingCount > 0) await sleep(CLIENT_TIMEOUT_MS, this.#idle.signal);
+  }
+
+  /** Ends the retries of the remaining calls, because the node has stopped for good. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  #startCall({ timeoutMs = CLIENT_TIMEOUT_MS, signal }: CallOptions): Deadline {
+    if (this.#idle !== undefined) throw createStoppedError();
+    this.#pendingCount++;
+    return new Deadline(timeoutMs, signal);
+  }
+
+  #requireServer(): Server {
+    if (this.#isClosed) throw createStoppedError();
+    return this.#getServer();
+  }
+
+  #finishCall(): void {
+    if (--this.#pendingCount === 0) this.#idle?.abort();
+  }
+
+  async #attemptCommand(
+    command: Uint8Array,
+    attempts: CommandAttempts,
+    deadline: Deadline,
+  ): Promise<CommandOutcome<CommandResult>> {
+    const server = this.#requireServer();
+    let session = attempts.session ?? this.#session;
+    if (session === undefined) {
+      try {
+        // This node's applied index may be far behind, and a session that opens there would count as expired.
+        const index = await server.readIndex(toRequestOptions(deadline, deadline.getRemainingMs()));
+        this.#session ??= new ClientSession(index);
+        session = this.#session;
+      } catch (error) {
+        return classifyReadError(toRaftError(error));
+      }
+    }
+    const place = (await attempts.reserveSequences(session, deadline, 1)).getPlace();
+    const options = { ...toRequestOptions(deadline, attempts.startAttempt(deadline)), place };
+    try {
+      return { type: 'done', value: await server.command(command, options) };
+    } catch (error) {
+      const outcome = classifyCommandError('This node', toRaftError(error));
+      if (outcome === undefined) throw error;
+      return outcome;
+    }
+  }
+}
+
+function toRequestOptions({ signal }: Deadline, remainingMs: number) {
+  const timeoutMs = Math.ceil(remainingMs);
+  return signal === undefined ? { timeoutMs } : { timeoutMs, signal };
+}
+
+function createStoppedError(): RaftError {
+  return new RaftError('stopping', 'This node has stopped. The call had no effect.');
+}

@@ -1,0 +1,188 @@
+// Derives a node's settings from the flags of `raft node run` or the options of `startNode`, and from the settings
+// saved at its last start.
+
+import { existsSync } from 'node:fs';
+import { join as joinPath } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { type HostPort, toHostPort } from '../client/addresses.ts';
+import { createUsageError, RaftError } from '../lib/errors.ts';
+import { isWildcardUrl } from '../lib/node-url.ts';
+import {
+  describeMachine,
+  isBuiltInName,
+  MACHINE_NAMES,
+  suggestMachine,
+  WrongMachineError,
+} from '../raft/machine/machine-name.ts';
+import type { NodeId } from '../raft/model/brands.ts';
+import type { PeerAddress } from '../raft/model/configuration.ts';
+import { NODE_FILE } from '../raft/storage/layout.ts';
+import { DEFAULT_TIMING } from '../raft/timing.ts';
+import type { NodeOptions } from './open-node.ts';
+import type { StartupSettings } from './startup-settings.ts';
+
+/** The resolved settings of a node. `advertise`, the URL at which peers reach it, may still be undefined. */
+type NodeSettings = StartupSettings & Pick<NodeOptions, 'peers'>;
+
+/** The flags of `raft node run`. Each has been validated on its own, but not against the others. */
+export type NodeFlags = { readonly [Key in keyof NodeSettings]?: NodeSettings[Key] | undefined };
+
+/** Spells a setting for a message, as a flag or as an option. `name` is that of the flag. */
+export type SettingFormatter = (name: string, value?: string | number) => string;
+
+const formatFlag: SettingFormatter = (name, value) => (value === undefined ? `--${name}` : `--${name} ${value}`);
+
+/** Fills in missing flags from the node's last start, and validates them. Errors: `usage`, `configuration`. */
+export function resolveNodeSettings(
+  flags: NodeFlags,
+  savedSettings: StartupSettings | undefined,
+  dataDir: string,
+  format = formatFlag,
+): NodeSettings {
+  const id = flags.id ?? savedSettings?.id;
+  if (id === undefined)
+    throw createUsageError('A new node needs an id.', [`Add ${format('id', 1)}, or another number.`]);
+  const machine = flags.machine ?? getDefaultMachine(savedSettings);
+  requireSavedMachine(machine, savedSettings, format);
+  if (flags.join !== undefined && flags.peers !== undefined)
+    throw createUsageError(
+      `Give ${format('peers')} to start a new cluster, or ${format('join')} to join a running one, not both.`,
+    );
+  // The saved advertise address is no longer valid if the listen address has changed.
+  const hasListenChanged = flags.listen !== undefined && !isDeepStrictEqual(flags.listen, savedSettings?.listen);
+  const advertise = flags.advertise ?? (hasListenChanged ? undefined : savedSettings?.advertise);
+  const selfUrl = findSelfUrlInPeers(flags.peers, id, flags.advertise, format) ?? advertise;
+  const listen = flags.listen ?? savedSettings?.listen ?? deriveListenAddress(selfUrl, format);
+  const insecure = flags.insecure === true || (flags.tls === undefined && savedSettings?.insecure === true);
+  const tls = flags.tls ?? (insecure ? undefined : savedSettings?.tls);
+  if (tls === undefined && !insecure) requireLoopback(listen, format);
+  // Reject `http:` URLs only on the first start. Later the members come from the data directory, and the cluster may
+  // have migrated to TLS while a service definition still passes the old URLs.
+  const isFirstStart = !existsSync(joinPath(dataDir, NODE_FILE));
+  if (isFirstStart && flags.tls?.acceptsPlain === false) rejectPlaintextUrls(listFlagUrls(flags), format);
+  const settings = {
+    id,
+    name: flags.name ?? savedSettings?.name ?? `node-${id}`,
+    machine,
+    listen,
+    tls,
+    insecure,
+    ...resolveTiming(flags, savedSettings, format),
+  };
+  // A node that has not finished joining keeps trying, even if it was once started with `--peers`.
+  const join = flags.join ?? savedSettings?.join;
+  if (join !== undefined)
+    return {
+      ...settings,
+      join,
+      peers: undefined,
+      advertise: selfUrl ?? deriveAdvertiseUrl(listen, tls !== undefined, format),
+    };
+  const isSingleNode = isFirstStart && flags.peers === undefined;
+  const peers = isSingleNode
+    ? [{ id, url: selfUrl ?? deriveAdvertiseUrl(listen, tls !== undefined, format) }]
+    : flags.peers;
+  return { ...settings, join, peers, advertise: selfUrl };
+}
+
+/** A user's machine is never the default, because no tool loads code that a data directory names. */
+function getDefaultMachine(saved: StartupSettings | undefined): string {
+  return saved !== undefined && isBuiltInName(saved.machine) ? saved.machine : MACHINE_NAMES[0];
+}
+
+/** Throws `configuration` if the node has run with another machine. */
+export function requireSavedMachine(machine: string, saved: StartupSettings | undefined, format = formatFlag): void {
+  if (saved === undefined || machine === saved.machine) return;
+  if (format === formatFlag && isBuiltInName(machine) && isBuiltInName(saved.machine))
+    throw new RaftError(
+      'configuration',
+      `The log of this node was written for --machine ${saved.machine}, not ${machine}.`,
+      { suggestions: ['Omit --machine, or start a new node with another --data-dir.'] },
+    );
+  throw new WrongMachineError(
+    `The log of this node was written for ${describeMachine(saved.machine)}, not for ${describeMachine(machine)}.`,
+    format === formatFlag ? suggestMachine(saved.machine) : ['Pass that machine, or use another dataDir.'],
+  );
+}
+
+/** Throws `usage` for an `http:` URL. Call it if a certificate is given. */
+export function rejectPlaintextUrls(urls: readonly string[], format = formatFlag): void {
+  const plaintextUrl = urls.find((url) => url.startsWith('http:'));
+  if (plaintextUrl === undefined) return;
+  throw createUsageError(`${plaintextUrl} does not use TLS, but ${format('tls')} is given.`, [
+    `Use ${plaintextUrl.replace('http:', 'https:')}, or omit ${format('tls')}.`,
+  ]);
+}
+
+function listFlagUrls({ advertise, peers = [], join }: NodeFlags): readonly string[] {
+  return [advertise, ...peers.map(({ url }) => url), ...(join?.servers ?? [])].filter((url) => url !== undefined);
+}
+
+function resolveTiming(
+  flags: NodeFlags,
+  saved: StartupSettings | undefined,
+  format: SettingFormatter,
+): Pick<NodeSettings, 'electionTimeoutMs' | 'heartbeatMs'> {
+  const electionTimeoutMs = flags.electionTimeoutMs ?? saved?.electionTimeoutMs ?? DEFAULT_TIMING.electionTimeoutMsMin;
+  // A new election timeout discards the saved heartbeat interval, which may not fit it.
+  const savedHeartbeatMs = flags.electionTimeoutMs === undefined ? saved?.heartbeatMs : undefined;
+  const heartbeatMs = flags.heartbeatMs ?? savedHeartbeatMs ?? Math.max(1, Math.floor(electionTimeoutMs / 10));
+  if (heartbeatMs < electionTimeoutMs) return { electionTimeoutMs, heartbeatMs };
+  throw createUsageError(
+    `The heartbeat interval (${heartbeatMs} ms) must be shorter than the election timeout (${electionTimeoutMs} ms).`,
+    [`Use a tenth of it: ${format('heartbeat-ms', Math.max(1, Math.floor(electionTimeoutMs / 10)))}`],
+  );
+}
+
+/** Returns this node's address in `--peers`. Throws `usage` if the node is not listed, or `--advertise` differs. */
+function findSelfUrlInPeers(
+  peers: readonly PeerAddress[] | undefined,
+  id: NodeId,
+  advertise: string | undefined,
+  format: SettingFormatter,
+): string | undefined {
+  if (peers === undefined) return undefined;
+  const self = peers.find((peer) => peer.id === id);
+  if (self === undefined)
+    throw createUsageError(`${format('peers')} does not include this node (${id}).`, [
+      `Add it: ${id}=http://HOST:PORT`,
+    ]);
+  if (advertise !== undefined && advertise !== self.url)
+    throw createUsageError(
+      `${format('advertise')} is ${advertise}, but ${format('peers')} has this node at ${self.url}.`,
+    );
+  return self.url;
+}
+
+/** Throws `usage` unless the address is loopback: without TLS, whoever can connect has full access to the data. */
+function requireLoopback({ host, port }: HostPort, format: SettingFormatter): void {
+  if (isLoopback(host)) return;
+  throw createUsageError(`Other machines can connect to ${host}:${port}, so the node needs a certificate.`, [
+    `Add ${format('tls', 'FILE')}. To create certificates: raft tls init`,
+    `Or add ${format('insecure')}, if you trust everyone on this network.`,
+  ]);
+}
+
+export function isLoopback(host: string): boolean {
+  return /^(localhost|127(\.\d{1,3}){3}|::1)$/.test(host);
+}
+
+/** Derives the listen address from a loopback URL. Throws `usage` otherwise: remote access requires `--listen`. */
+function deriveListenAddress(url: string | undefined, format: SettingFormatter): HostPort {
+  if (url === undefined)
+    throw createUsageError('A new node needs an address.', [`Add ${format('listen', '127.0.0.1:7600')}`]);
+  const address = toHostPort(url);
+  if (isLoopback(address.host)) return address;
+  throw createUsageError(`To accept connections at ${url}, the node needs ${format('listen')}.`, [
+    `Add ${format('listen', `0.0.0.0:${address.port}`)}`,
+  ]);
+}
+
+function deriveAdvertiseUrl({ host, port }: HostPort, usesTls: boolean, format: SettingFormatter): string {
+  const scheme = usesTls ? 'https' : 'http';
+  const url = new URL(`${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`).origin;
+  if (port !== 0 && !isWildcardUrl(url)) return url;
+  throw createUsageError(`Other nodes cannot reach this node at ${host}:${port}.`, [
+    `Add the address that they should use: ${format('advertise', `${scheme}://HOST:PORT`)}`,
+  ]);
+}

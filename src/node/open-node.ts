@@ -1,0 +1,334 @@
+import { readFileSync, watchFile } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
+import { requirePresent } from '../lib/assert.ts';
+import type { RaftError } from '../lib/errors.ts';
+import { LINK_FAULTS_POLL_MS, NO_LINK_FAULTS, parseLinkFaults } from '../lib/link-faults.ts';
+import type { Logger } from '../lib/logger.ts';
+import { pluralize } from '../lib/text/pluralize.ts';
+import type { Credentials } from '../net/tls/credentials.ts';
+import type { Validity } from '../net/tls/validity.ts';
+import { systemClock } from '../raft/clock.ts';
+import { createBuiltInMachine, type MachineType } from '../raft/create-machine.ts';
+import type { NodeId } from '../raft/model/brands.ts';
+import type { PeerAddress } from '../raft/model/configuration.ts';
+import type { OpenedStore } from '../raft/ports.ts';
+import { createSystemProcessTable } from '../raft/processes.ts';
+import type { ServerOptions } from '../raft/runtime/server-options.ts';
+import type { Server } from '../raft/server.ts';
+import type { MembershipRequest, ServiceStatus } from '../raft/service.ts';
+import type { Disk } from '../raft/storage/disk.ts';
+import { acquireLock, type HeldLock } from '../raft/storage/lock.ts';
+import { FaultyLinks } from '../raft/transport/faulty-links.ts';
+import { createSystemServer } from './create-server.ts';
+import { openDataDirectory, openDataDisk, readNodeIdentity } from './data-directory.ts';
+import { HttpNetwork } from './http-network.ts';
+import { fetchClusterStatus, joinCluster } from './join-cluster.ts';
+import { loadNodeTls } from './node-tls.ts';
+import { type StartupSettings, saveStartupSettings } from './startup-settings.ts';
+import { VERSION } from './version.ts';
+
+export interface NodeOptions extends StartupSettings, Pick<ServerOptions, 'onRoleChange'> {
+  /** Creates the machine that `machine` names. Not needed for a built-in one. */
+  readonly createMachine?: MachineType['create'] | undefined;
+  /** The cluster id. If undefined, a new data directory derives it from `peers`. */
+  readonly clusterId: string | undefined;
+  readonly dataDir: string;
+  /** The initial configuration, including this node; undefined to read it from the data directory. */
+  readonly peers: readonly PeerAddress[] | undefined;
+  /** New addresses of members that moved while the whole cluster was down. */
+  readonly moved?: readonly PeerAddress[] | undefined;
+  /** What to do with an empty directory. Pass `refuse` if the node has run before: empty then means data loss. */
+  readonly blankDirectory?: 'initialize' | 'refuse';
+  /** Whether simple client requests use the fast path that bypasses `node:http`. Default: true. */
+  readonly quickHttp?: boolean;
+  /** The path of a local cluster's `network.json`, which lists simulated network faults. */
+  readonly networkFile?: string | undefined;
+  readonly logger: Logger;
+}
+
+export interface RunningNode {
+  readonly id: NodeId;
+  readonly server: Server;
+  /** The base URL on which the node listens. */
+  readonly url: string;
+  /** Resolves when the node has stopped: with the error if it stopped by itself, or with null after `stop`. */
+  readonly stopped: Promise<RaftError | null>;
+  /** Resolves once the node is a member. Rejects like `RaftService.changeConfiguration` if it is not admitted. */
+  readonly joined: Promise<void>;
+  stop(): Promise<void>;
+}
+
+const CERTIFICATE_CHECK_INTERVAL_MS = 5_000;
+/** A leader transfers leadership this long before its certificate expires, to finish in time. */
+const CERTIFICATE_EXPIRY_MARGIN_MS = 2 * CERTIFICATE_CHECK_INTERVAL_MS;
+
+const ADDRESS_POLL_MS = 500;
+
+/** How long a follower waits before it proposes moved members' addresses, in case the leader proposes them. */
+const LEADER_HEAD_START_MS = 3_000;
+
+const NO_LEADER_WARNING_MS = 15_000;
+
+/**
+ * Starts one node: locks the data directory, listens, reads the log and takes part in the cluster. Errors:
+ * `already-running`, `address-in-use`, `damaged`, `configuration`, `cannot-create`, `not-permitted`, `disk-full`,
+ * `disk-failed`.
+ */
+export async function openNode(options: NodeOptions): Promise<RunningNode> {
+  const { id, dataDir } = options;
+  const disk = await openDataDisk(dataDir);
+  const lock = await acquireLock(dataDir, createSystemProcessTable(), { id });
+  try {
+    return await startWithLock(options, disk, lock);
+  } catch (error) {
+    await lock.release();
+    throw error;
+  }
+}
+
+async function startWithLock(options: NodeOptions, disk: Disk, lock: HeldLock): Promise<RunningNode> {
+  const tls = loadNodeTls(options.tls, options);
+  let hadEntriesAtStartup = false;
+  const server = createNodeServer(options, disk, lock, {
+    credentials: tls?.credentials,
+    onStoreOpened: ({ recovered }) => {
+      hadEntriesAtStartup = recovered.lastIndex > 0;
+    },
+  });
+  const { machine, logger, networkFile } = options;
+  const movedUrls = toMovedUrlMap(options);
+  const faultyLinks = networkFile === undefined ? undefined : new FaultyLinks(systemClock);
+  const network = new HttpNetwork(server, {
+    ...options.listen,
+    dataDir: options.dataDir,
+    machine,
+    version: VERSION,
+    logger,
+    tls,
+    quickHttp: options.quickHttp,
+    faultyLinks,
+    moved: movedUrls,
+  });
+  if (faultyLinks !== undefined && networkFile !== undefined) watchLinkFaults(networkFile, faultyLinks, logger);
+  try {
+    if (options.peers !== undefined) server.setConfiguration(options.peers);
+    server.connect(network);
+    const url = await network.listen();
+    await lock.update({ url });
+    await server.start();
+    await saveStartupSettings(disk, toStartupSettings(options));
+    if (tls !== undefined) scheduleTransferBeforeExpiry(server, () => tls.credentials.validity, logger);
+    if (movedUrls.size > 0) void commitMovedAddresses(server, movedUrls, logger);
+    const joined = joinOrThrowStopReason(server, options, options.advertise ?? url, {
+      credentials: tls?.credentials,
+      hadEntriesAtStartup,
+    }).then(async () => {
+      // Save the settings without `join`, so that a restart does not request the original voting rights again.
+      if (options.join !== undefined)
+        await saveStartupSettings(disk, toStartupSettings({ ...options, join: undefined }));
+    });
+    // Avoid an unhandled rejection if the caller ignores `joined`. The node keeps running.
+    joined.catch(() => {});
+    return { id: options.id, server, url, stopped: server.stopped, joined, stop: () => server.stop() };
+  } catch (error) {
+    await network.close();
+    throw error;
+  }
+}
+
+function toMovedUrlMap({ moved = [] }: NodeOptions): ReadonlyMap<NodeId, string> {
+  return new Map(moved.flatMap(({ id, url }) => (url === undefined ? [] : [[id, url] as const])));
+}
+
+/** Extracts the options that are saved for the next start. */
+export function toStartupSettings(options: NodeOptions): StartupSettings {
+  const { id, name, machine, listen, advertise, join, tls, insecure, electionTimeoutMs, heartbeatMs } = options;
+  return { id, name, machine, listen, advertise, join, tls, insecure, electionTimeoutMs, heartbeatMs };
+}
+
+interface JoinStartupState {
+  readonly credentials: Credentials | undefined;
+  /**
+   * Whether the node had log entries at startup. Checking later would mislead: before the node requests to join, the
+   * leader may send it the log meant for an earlier node with the same id.
+   */
+  readonly hadEntriesAtStartup: boolean;
+}
+
+/** If the join fails because the server has stopped with an error, throws the server's error instead. */
+async function joinOrThrowStopReason(
+  server: Server,
+  options: NodeOptions,
+  url: string,
+  startState: JoinStartupState,
+): Promise<void> {
+  try {
+    await joinUnlessMember(server, options, url, startState);
+  } catch (error) {
+    throw (server.isRunning ? null : await server.stopped) ?? error;
+  }
+}
+
+/**
+ * Joins the cluster, unless the node started with a log that names members. This keeps a removed node from rejoining
+ * by itself. The exception is a node that is still a learner, which may have to request its promotion again.
+ */
+async function joinUnlessMember(
+  server: Server,
+  { join, dataDir, logger }: NodeOptions,
+  url: string,
+  { credentials, hadEntriesAtStartup }: JoinStartupState,
+): Promise<void> {
+  if (join === undefined) return;
+  const { members } = server.status();
+  const selfMember = members.find(({ id }) => id === server.id);
+  if (hadEntriesAtStartup && (selfMember === undefined ? members.length > 0 : selfMember.part !== 'learner')) return;
+  const identity = requirePresent(await readNodeIdentity(dataDir), 'the identity of a running node');
+  const context = {
+    dataDir,
+    incarnation: identity.incarnation,
+    logger,
+    credentials,
+    hasBeenMember: () => server.status().members.length > 0,
+    wasMemberAtStartup: hadEntriesAtStartup && selfMember !== undefined,
+    hasStopped: () => !server.isRunning,
+  };
+  await joinCluster(join, { id: server.id, url }, context);
+}
+
+function createNodeServer(
+  options: NodeOptions,
+  disk: Disk,
+  lock: HeldLock,
+  { credentials, onStoreOpened }: Pick<JoinStartupState, 'credentials'> & { onStoreOpened(store: OpenedStore): void },
+): Server {
+  const { id, name, clusterId, dataDir: directory, logger, blankDirectory = 'initialize' } = options;
+  const { electionTimeoutMs, heartbeatMs, join } = options;
+  const directoryOptions = {
+    disk,
+    directory,
+    id,
+    name,
+    clusterId,
+    blankDirectory,
+    lock,
+    findCluster: join && (async () => (await fetchClusterStatus(join.servers, options.machine, credentials)).clusterId),
+  };
+  return createSystemServer({
+    id,
+    name,
+    machine: options.createMachine?.() ?? createBuiltInMachine(options.machine),
+    onRoleChange: options.onRoleChange,
+    logger,
+    timing: { electionTimeoutMsMin: electionTimeoutMs, electionTimeoutMsMax: 2 * electionTimeoutMs, heartbeatMs },
+    openStore: async (members) => {
+      const store = await openDataDirectory(directoryOptions, members);
+      onStoreOpened(store);
+      return store;
+    },
+  });
+}
+
+/** Applies the simulated network faults in `file` (`network.json`), now and whenever it changes. */
+function watchLinkFaults(file: string, faultyLinks: FaultyLinks, logger: Logger): void {
+  let previousText = '';
+  const reload = (): void => {
+    const text = readFileOrEmpty(file);
+    if (text === previousText) return;
+    previousText = text;
+    const faults = text === '' ? NO_LINK_FAULTS : parseLinkFaults(text);
+    if (faults === undefined) {
+      logger.warn(`${file} is damaged, and was ignored`);
+      return;
+    }
+    faultyLinks.setFaults(faults);
+    const { cuts, delayMs } = faults;
+    const activeFaults = [
+      ...(cuts.length > 0 ? [`${pluralize(cuts.length, 'link is', 'links are')} cut`] : []),
+      ...(delayMs > 0 ? [`messages take ${delayMs} ms longer`] : []),
+    ];
+    logger.info(`for a test: ${activeFaults.length === 0 ? 'the network is whole again' : activeFaults.join(', ')}`);
+  };
+  watchFile(file, { interval: LINK_FAULTS_POLL_MS, persistent: false }, reload);
+  reload();
+}
+
+function readFileOrEmpty(file: string): string {
+  try {
+    return readFileSync(file, 'utf8');
+  } catch {
+    return '';
+  }
+}
+
+/**
+ * Starts a timer that transfers leadership shortly before this node's certificate expires: its peers would keep their
+ * connections, but no client could open a new one. Transfers only once per certificate, because the peers'
+ * certificates may be expiring too.
+ */
+function scheduleTransferBeforeExpiry(server: Server, getValidity: () => Validity | undefined, logger: Logger): void {
+  let handledExpiryAtMs: number | undefined;
+  const timer = setInterval(() => {
+    const { endsMs } = getValidity() ?? {};
+    const expiresSoon =
+      endsMs !== undefined && endsMs < Date.now() + CERTIFICATE_EXPIRY_MARGIN_MS && endsMs !== handledExpiryAtMs;
+    if (!expiresSoon || !server.isRunning || server.status().role !== 'leader') return;
+    logger.warn('The certificate of this node expires, so it hands over the leadership.');
+    // If the transfer fails, the next check retries it.
+    server.transferLeadership(null).then(
+      () => {
+        handledExpiryAtMs = endsMs;
+      },
+      () => {},
+    );
+  }, CERTIFICATE_CHECK_INTERVAL_MS).unref();
+  void server.stopped.then(() => clearInterval(timer));
+}
+
+/** Commits the new addresses of moved members. Retries until that succeeds or the server stops. */
+async function commitMovedAddresses(
+  server: Server,
+  movedUrls: ReadonlyMap<NodeId, string>,
+  logger: Logger,
+): Promise<void> {
+  let leaderKnownForMs = 0;
+  let lastWarning = '';
+  const startedAtMs = performance.now();
+  const warnUnlessRepeated = (message: string) => {
+    if (message !== lastWarning) logger.warn(message);
+    lastWarning = message;
+  };
+  while (server.isRunning) {
+    const status = server.status();
+    const { role, leaderId, members, configuration } = status;
+    // Done once every moved member has its new address in the configuration.
+    if (members.every(({ id, url }) => (movedUrls.get(id) ?? url) === url)) return;
+    leaderKnownForMs = leaderId === null ? 0 : leaderKnownForMs + ADDRESS_POLL_MS;
+    const shouldPropose = role === 'leader' || leaderKnownForMs > LEADER_HEAD_START_MS;
+    if (shouldPropose && configuration.phase === 'stable') {
+      await server.changeConfiguration(buildAddressChange(status, movedUrls)).then(
+        ({ index }) => logger.info(`the new addresses are in the configuration (${index})`),
+        (error: unknown) => warnUnlessRepeated(`The new addresses are not in the configuration yet: ${String(error)}`),
+      );
+    } else if (leaderId === null && performance.now() - startedAtMs > NO_LEADER_WARNING_MS) {
+      warnUnlessRepeated('There is no leader yet. Start the other nodes; those that run 0.1.0 need the same --moved.');
+    }
+    await delay(ADDRESS_POLL_MS);
+  }
+}
+
+function buildAddressChange(
+  { members, configuration }: ServiceStatus,
+  movedUrls: ReadonlyMap<NodeId, string>,
+): MembershipRequest {
+  const listWithSuffrage = (suffrage: ServiceStatus['members'][number]['part']) =>
+    members
+      .filter((member) => member.part === suffrage)
+      .map(({ id, url }) => ({ id, url: movedUrls.get(id) ?? url ?? undefined }));
+  return {
+    voters: listWithSuffrage('voter'),
+    learners: listWithSuffrage('learner'),
+    expectIndex: configuration.index,
+    isForced: false,
+  };
+}

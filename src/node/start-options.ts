@@ -1,0 +1,158 @@
+// The options of `startNode`, and their conversion to the settings that the flags of `raft node run` give.
+
+import { createServer } from 'node:net';
+import { resolve } from 'node:path';
+import {
+  type HostPort,
+  parseHostPort,
+  parseMemberUrl,
+  parseNodeUrls,
+  parsePeers,
+  requireNodeId,
+  toHostPort,
+} from '../client/addresses.ts';
+import { createUsageError, type RaftError } from '../lib/errors.ts';
+import { hashText, INITIAL_HASH } from '../lib/hash.ts';
+import type { Logger } from '../lib/logger.ts';
+import { type Scheme, splitAddresses } from '../lib/node-url.ts';
+import { Credentials } from '../net/tls/credentials.ts';
+import type { NodeId } from '../raft/model/brands.ts';
+import type { PeerAddress } from '../raft/model/configuration.ts';
+import { checkClusterId } from './cluster-id.ts';
+import { fetchClusterStatus } from './join-cluster.ts';
+import { type NodeFlags, resolveNodeSettings, type SettingFormatter } from './node-settings.ts';
+import type { NodeOptions } from './open-node.ts';
+import { readStartupSettings } from './startup-settings.ts';
+
+/** The data directory stores most options, so a restart needs only `dataDir` and the machine. */
+export interface StartNodeOptions {
+  /** The directory for the node's log and snapshots. It is created if it is missing. */
+  readonly dataDir: string;
+  /** `HOST:PORT`. Port 0 selects a free port, which the node then keeps. */
+  readonly listen?: string | undefined;
+  /** The address at which other nodes reach this one. Default: `listen`. */
+  readonly advertise?: string | undefined;
+  /**
+   * The addresses of all members of a new cluster, including this node, in the same order everywhere. Their ids count
+   * from 1, unless they are given as `ID=ADDRESS`. A string may list several with commas. Default: this node alone.
+   */
+  readonly peers?: string | readonly string[] | undefined;
+  /** Addresses of members of a running cluster, to join it. The node votes once it has copied the log. */
+  readonly join?: string | readonly string[] | undefined;
+  /** With `join`: copy the log, but do not vote. */
+  readonly learner?: boolean | undefined;
+  /** Default: the id in the certificate, or that of this address in `peers` or in the cluster, or a new one. */
+  readonly id?: number | string | undefined;
+  /** A display name. Default: `node-ID`. */
+  readonly name?: string | undefined;
+  /** The PEM files with this node's certificate (`raft tls issue --node ID`). Clients then need one too. */
+  readonly tls?: string | readonly string[] | undefined;
+  /** With `tls`: also serve connections without TLS, while a cluster is moved to TLS. */
+  readonly acceptPlain?: boolean | undefined;
+  /** Lets other hosts connect without TLS. They can read and change everything. */
+  readonly insecure?: boolean | undefined;
+  /** The id of a new cluster. Default: derived from `peers`. */
+  readonly clusterId?: string | undefined;
+  /** The minimum election timeout; the maximum is twice that. */
+  readonly electionTimeoutMs?: number | undefined;
+  /** Default: a tenth of the election timeout. */
+  readonly heartbeatMs?: number | undefined;
+  /** If the data is damaged, stop with `damaged`. By default, the node copies it again from the others. */
+  readonly keepDamaged?: boolean | undefined;
+  /** Default: warnings go to standard error. */
+  readonly logger?: Logger | undefined;
+  /** Called if the node stops by itself with an error. Default: logs it, and sets `process.exitCode`. */
+  readonly onFailure?: ((error: RaftError) => void) | undefined;
+}
+
+const formatOption: SettingFormatter = (flag, value) => {
+  const name = flag.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
+  return value === undefined ? `the option ${name}` : `${name}: ${typeof value === 'string' ? `'${value}'` : value}`;
+};
+
+/** The range of the ids that are derived from addresses. It lies above those that people choose. */
+const DERIVED_ID_MIN = 100_000_000;
+
+/** Errors: `usage`, `configuration`, and with `join` those of `fetchClusterStatus`. */
+export async function resolveStartOptions(
+  options: StartNodeOptions,
+  machine: string,
+): Promise<Omit<NodeOptions, 'logger'>> {
+  if (typeof options.dataDir !== 'string' || options.dataDir === '')
+    throw createUsageError('startNode needs a dataDir.');
+  const dataDir = resolve(options.dataDir);
+  const saved = await readStartupSettings(dataDir);
+  const files = toList(options.tls)?.map((file) => resolve(file));
+  const scheme = (files ?? saved?.tls) === undefined ? 'http' : 'https';
+  const servers = mapPresent(toList(options.join), (list) => parseNodeUrls(list.join(), scheme, parseMemberUrl));
+  const listen = mapPresent(options.listen, (text) => parseHostPort(String(text)));
+  const flags = {
+    machine,
+    name: options.name,
+    listen: listen?.port === 0 ? (saved?.listen ?? (await findFreePort(listen))) : listen,
+    advertise: mapPresent(options.advertise, (text) => parseMemberUrl(text, scheme)),
+    peers: mapPresent(toList(options.peers), (list) => parsePeerList(list, scheme)),
+    join: servers && { servers, part: options.learner === true ? ('learner' as const) : ('voter' as const) },
+    tls: files && { files, acceptsPlain: options.acceptPlain === true },
+    insecure: options.insecure,
+    electionTimeoutMs: requireMilliseconds('electionTimeoutMs', options.electionTimeoutMs),
+    heartbeatMs: requireMilliseconds('heartbeatMs', options.heartbeatMs),
+  };
+  const id =
+    mapPresent(options.id, (given) => requireNodeId(String(given))) ?? saved?.id ?? (await findId(flags, machine));
+  const settings = resolveNodeSettings({ ...flags, id }, saved, dataDir, formatOption);
+  return { ...settings, dataDir, clusterId: mapPresent(options.clusterId, checkClusterId) };
+}
+
+/** An empty string or list counts as absent, because it usually comes from an unset environment variable. */
+function toList(option: string | readonly string[] | undefined): readonly string[] | undefined {
+  const items = [option ?? []].flat().flatMap((text) => String(text).split(','));
+  const presentItems = items.map((text) => text.trim()).filter((text) => text !== '');
+  return presentItems.length === 0 ? undefined : presentItems;
+}
+
+function mapPresent<Input, Output>(option: Input | undefined, map: (option: Input) => Output): Output | undefined {
+  return option === undefined ? undefined : map(option);
+}
+
+function parsePeerList(list: readonly string[], scheme: Scheme): readonly PeerAddress[] {
+  const peers = splitAddresses(list.join()).map((text, position) =>
+    text.includes('=') ? text : `${position + 1}=${text}`,
+  );
+  return parsePeers(peers.join(), scheme);
+}
+
+function requireMilliseconds(name: string, value: number | undefined): number | undefined {
+  if (value === undefined || (Number.isInteger(value) && value > 0)) return value;
+  throw createUsageError(`${name} must be a positive whole number, not ${JSON.stringify(value)}.`);
+}
+
+/** Finds the id of a node that has no saved settings. A node that has lost its disk gets its former id again. */
+async function findId({ listen, advertise, peers, join, tls }: NodeFlags, machine: string): Promise<NodeId> {
+  const credentials = tls && new Credentials(tls.files);
+  const { caller } = credentials?.identity ?? {};
+  if (caller?.role === 'peer') return requireNodeId(caller.name);
+  const address = advertise === undefined ? listen : toHostPort(advertise);
+  if (address === undefined || (peers === undefined && join === undefined)) return requireNodeId('1');
+  const members = join === undefined ? peers : (await fetchClusterStatus(join.servers, machine, credentials)).members;
+  const { host, port } = address;
+  const self = members?.find(({ url }) => url && toHostPort(url).host === host && toHostPort(url).port === port);
+  if (self !== undefined) return requireNodeId(self.id);
+  // The next free number would be the same for two nodes that join at once.
+  if (join !== undefined)
+    return requireNodeId(String(DERIVED_ID_MIN + (hashText(INITIAL_HASH, `${host}:${port}`) % (9 * DERIVED_ID_MIN))));
+  throw createUsageError(`The option peers does not include this node (${host}:${port}).`, [
+    'Add it there, or set advertise to its address in peers. To add a node to a running cluster, use join instead.',
+  ]);
+}
+
+/** The port must be known before the node listens, because it is part of the node's first configuration. */
+function findFreePort({ host }: HostPort): Promise<HostPort> {
+  return new Promise((resolvePort, reject) => {
+    const server = createServer().once('error', reject);
+    server.listen(0, host, () => {
+      const { port } = Object(server.address());
+      server.close(() => resolvePort({ host, port }));
+    });
+  });
+}

@@ -1,0 +1,132 @@
+import { RaftError } from '../../lib/errors.ts';
+import { isRecord } from '../../lib/json.ts';
+import { COMMAND_NAMES_LENGTH_MAX } from '../../lib/limits.ts';
+import { isDefinedName } from '../machine/machine-name.ts';
+
+/** What a command may know besides the state and its input. It is the same on every node. */
+export interface CommandContext {
+  /** The index of the command's log entry. It is unique, and increases. */
+  readonly index: number;
+  /** The time in the entry, in milliseconds since the Unix epoch. It never decreases. Use it instead of `Date.now`. */
+  readonly now: number;
+}
+
+/** Synchronous, deterministic functions that change the state in place, by name. */
+export type CommandHandlers<State> = Readonly<
+  Record<string, (state: State, input: never, context: CommandContext) => unknown>
+>;
+
+/** Synchronous functions that only read the state, by name. */
+export type QueryHandlers<State> = Readonly<Record<string, (state: State, input: never) => unknown>>;
+
+/** The type of the input of a command or query; undefined if it takes none. */
+export type HandlerInput<Handler> = Handler extends (...parameters: infer Parameters) => unknown
+  ? Parameters extends [unknown?]
+    ? undefined
+    : [Parameters[1]] extends [never]
+      ? undefined
+      : Parameters[1]
+  : never;
+
+/** A schema of any library that implements Standard Schema (standardschema.dev), such as zod or valibot. */
+export interface InputSchema<Input = unknown> {
+  readonly '~standard': {
+    readonly validate: (value: unknown) => SchemaResult | Promise<SchemaResult>;
+    readonly types?: { readonly input: Input } | undefined;
+  };
+}
+
+export interface SchemaResult {
+  readonly issues?:
+    | readonly {
+        readonly message: string;
+        readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+      }[]
+    | undefined;
+}
+
+/** A state machine as `defineMachine` takes and returns it. */
+export interface MachineDefinition<State, Commands, Queries> {
+  /** Letters, digits, `-` and `_`. It is stored with the data, and can never change. */
+  readonly name: string;
+  /** Returns a new initial state. It may hold JSON values, `undefined`, `Map`, `Set`, `bigint`, `Date` and bytes. */
+  readonly state: () => State;
+  readonly commands: Commands;
+  readonly queries?: Queries;
+  /** Checks the input of a command before it enters the log. The command gets the input as it was sent. */
+  readonly schemas?: NoInfer<{ readonly [Name in keyof Commands]?: InputSchema<HandlerInput<Commands[Name]>> }>;
+  /** Returns a random input of a command, for `raft simulate` and `raft chaos`. `random` is like `Math.random`. */
+  readonly samples?: NoInfer<{
+    readonly [Name in keyof Commands]?: (random: () => number) => HandlerInput<Commands[Name]>;
+  }>;
+}
+
+/** A definition as the runtime sees it, without the user's types. */
+export interface UntypedDefinition {
+  readonly name: string;
+  readonly state: () => unknown;
+  readonly commands: Readonly<Record<string, (state: unknown, input: unknown, context: CommandContext) => unknown>>;
+  readonly queries?: Readonly<Record<string, (state: unknown, input: unknown) => unknown>>;
+  readonly schemas?: Readonly<Record<string, InputSchema>>;
+  readonly samples?: Readonly<Record<string, (random: () => number) => unknown>>;
+}
+
+const NAME_PATTERN = /^[A-Za-z][\w-]{0,63}$/;
+
+/**
+ * Defines a state machine for `startNode`, `connect` and `--machine FILE`. Throws `usage` if the definition is invalid.
+ *
+ * @example
+ * ```ts
+ * export default defineMachine({
+ *   name: 'queue',
+ *   state: () => ({ next: 1, jobs: new Map<number, string>() }),
+ *   commands: {
+ *     add(state, payload: string) {
+ *       state.jobs.set(state.next, payload);
+ *       return state.next++;
+ *     },
+ *   },
+ *   queries: { size: (state) => state.jobs.size },
+ * });
+ * ```
+ */
+export function defineMachine<
+  State,
+  Commands extends CommandHandlers<State>,
+  Queries extends QueryHandlers<State> = QueryHandlers<State>,
+>(definition: MachineDefinition<State, Commands, Queries>): MachineDefinition<State, Commands, Queries> {
+  assertDefinition(definition);
+  return definition;
+}
+
+/** Checks the shape and not a class: a file given to `--machine` imports its own copy of this package. */
+export function assertDefinition(definition: unknown): asserts definition is UntypedDefinition {
+  const problem = findProblem(definition);
+  if (problem !== undefined) throw new RaftError('usage', `The definition of the machine is invalid: ${problem}.`);
+}
+
+function findProblem(definition: unknown): string | undefined {
+  if (!isRecord(definition)) return 'it is not an object';
+  const { name, state, commands, queries = {}, schemas = {}, samples = {} } = definition;
+  if (typeof name !== 'string' || !NAME_PATTERN.test(name)) return describeInvalidName(name);
+  if (!isDefinedName(name)) return `the name "${name}" is reserved`;
+  if (typeof state !== 'function') return 'state must be a function that returns the initial state';
+  if (!isRecord(commands) || Object.keys(commands).length === 0) return 'it has no commands';
+  if (Object.keys(commands).join().length > COMMAND_NAMES_LENGTH_MAX)
+    return `the names of its commands have more than ${COMMAND_NAMES_LENGTH_MAX} characters in all`;
+  for (const [key, handler] of [...Object.entries(commands), ...Object.entries(Object(queries))]) {
+    if (!NAME_PATTERN.test(key)) return describeInvalidName(key);
+    if (typeof handler !== 'function') return `${key} is not a function`;
+    if (handler.constructor.name === 'AsyncFunction') return `${key} is async, but must return its result at once`;
+  }
+  for (const key of [...Object.keys(Object(schemas)), ...Object.keys(Object(samples))])
+    if (!Object.hasOwn(commands, key)) return `it has a schema or sample for ${key}, which is not a command`;
+  for (const [key, schema] of Object.entries(Object(schemas)))
+    if (typeof Object(schema)['~standard']?.validate !== 'function') return `schemas.${key} is not a Standard Schema`;
+  return undefined;
+}
+
+function describeInvalidName(name: unknown): string {
+  return `the name ${JSON.stringify(name)} must begin with a letter, and have at most 64 letters, digits, - and _`;
+}

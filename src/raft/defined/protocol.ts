@@ -1,0 +1,71 @@
+// The requests and responses of a defined machine. A request is one line of text, such as `queue.add "mail"`. A
+// response is JSON, with the same `ok` and `error` as that of the key-value store.
+
+import { decodeUtf8, encodeUtf8 } from '../../lib/bytes.ts';
+import { getErrorMessage, RaftError } from '../../lib/errors.ts';
+import { formatValue, parseValue } from './value-json.ts';
+
+/** A command or query. */
+export interface Call {
+  /** Undefined if a user has typed the call without it. A command in the log always has it. */
+  readonly machineName: string | undefined;
+  readonly name: string;
+  /** The input as JSON; undefined if there is none. */
+  readonly inputText: string | undefined;
+}
+
+/** The entry by which a leader enables commands: `queue:enable add take`. */
+export interface Enablement {
+  readonly machineName: string;
+  readonly names: readonly string[];
+}
+
+const CALL_PATTERN = /^\s*(?:([\w-]+)\.)?([\w-]+)(?:\s+(\S.*)?)?$/s;
+const ENABLEMENT_PATTERN = /^([\w-]+):enable ([\w -]+)$/;
+
+/** Throws `bad-request` if the input cannot be encoded. */
+export function encodeCall(machineName: string, name: string, input: unknown): Uint8Array {
+  return encodeUtf8(input === undefined ? `${machineName}.${name}` : `${machineName}.${name} ${formatValue(input)}`);
+}
+
+export function parseCall(text: string): Call | undefined {
+  const [, machineName, name, inputText] = CALL_PATTERN.exec(text) ?? [];
+  return name === undefined ? undefined : { machineName, name, inputText };
+}
+
+/** Throws `bad-request` if the input is invalid. */
+export function parseInput({ inputText }: Call): unknown {
+  return inputText === undefined ? undefined : parseValue(inputText);
+}
+
+export function encodeEnablement({ machineName, names }: Enablement): Uint8Array {
+  return encodeUtf8(`${machineName}:enable ${names.join(' ')}`);
+}
+
+export function parseEnablement(text: string): Enablement | undefined {
+  const [, machineName, names] = ENABLEMENT_PATTERN.exec(text) ?? [];
+  return machineName === undefined || names === undefined ? undefined : { machineName, names: names.split(' ') };
+}
+
+/** Throws `bad-request` if the result cannot be encoded. */
+export function encodeResult(result: unknown): Uint8Array {
+  return encodeUtf8(result === undefined ? '{"ok":true}' : `{"ok":true,"result":${formatValue(result)}}`);
+}
+
+export function encodeThrown(thrown: unknown): Uint8Array {
+  const { name, code } = Object(thrown);
+  const error = {
+    message: getErrorMessage(thrown),
+    name: typeof name === 'string' ? name : undefined,
+    code: typeof code === 'string' ? code : undefined,
+  };
+  return encodeUtf8(JSON.stringify({ ok: false, error }));
+}
+
+/** Returns the result, or throws `machine-error`. Its `cause` has the message, name and code of what was thrown. */
+export function decodeResponse(response: Uint8Array): unknown {
+  const { ok, result, error } = Object(parseValue(decodeUtf8(response)));
+  if (ok === true) return result;
+  const cause = Object.assign(new Error(), error);
+  throw new RaftError('machine-error', cause.message, { cause });
+}

@@ -1,0 +1,185 @@
+// The state of a defined machine in a snapshot: a flat list of tokens, in which each container is followed by its
+// items. Unlike nested JSON, it can be written in slices, has no limit of depth, and keeps an object that is reachable
+// by two paths as one object. See "Defined machines" in docs/FORMAT.md.
+
+import { Buffer } from 'node:buffer';
+import { RaftError } from '../../lib/errors.ts';
+import { classifyObject, formatSpecialNumber, isJsonNumber, type ObjectKind } from './value-json.ts';
+
+/** A JSON value that stands for itself, or a tag with an argument, such as `["map",2]`. */
+export type Token = string | number | boolean | null | readonly [tag: string, argument?: string | number | null];
+
+/** An empty slot of an array, as in `new Array(3)`. Methods such as `forEach` tell it from `undefined`. */
+const HOLE = Symbol('hole');
+
+/** A `Map` has at most 2^24 entries, and a state may have more objects than that. */
+const IDS_PER_MAP = 2 ** 23;
+
+/** Reads the state lazily, so it must not change meanwhile. Throws `bad-request` if a value cannot be stored. */
+export function* generateTokens(state: unknown): Generator<Token, void> {
+  const ids = new ObjectIds();
+  const stack: Iterator<unknown>[] = [[state].values()];
+  for (let items = stack.at(-1); items !== undefined; items = stack.at(-1)) {
+    const { done, value } = items.next();
+    if (done === true) stack.pop();
+    else if (typeof value === 'string' || typeof value === 'boolean' || value === null) yield value;
+    else if (typeof value === 'number') yield isJsonNumber(value) ? value : ['number', formatSpecialNumber(value)];
+    else if (typeof value === 'bigint') yield ['bigint', String(value)];
+    else if (value === undefined) yield ['undefined'];
+    else if (value === HOLE) yield ['hole'];
+    else {
+      const id = ids.findOrAdd(value);
+      yield id === undefined ? openObject(value, classifyObject(value), stack) : ['ref', id];
+    }
+  }
+}
+
+/** Numbers the objects in the order of their first appearance, from 0. */
+class ObjectIds {
+  readonly #maps: Map<unknown, number>[] = [];
+  #count = 0;
+
+  /** Returns undefined if the object is new. */
+  findOrAdd(object: unknown): number | undefined {
+    for (const map of this.#maps) {
+      const id = map.get(object);
+      if (id !== undefined) return id;
+    }
+    if (this.#count % IDS_PER_MAP === 0) this.#maps.push(new Map());
+    this.#maps.at(-1)?.set(object, this.#count++);
+    return undefined;
+  }
+}
+
+/** Returns the token of an object, and pushes the items of a container on `stack`. */
+function openObject(value: object, kind: ObjectKind, stack: Iterator<unknown>[]): Token {
+  switch (kind) {
+    case 'date':
+      return [kind, (value as Date).toJSON()];
+    case 'bytes':
+    case 'buffer':
+      return [kind, Buffer.from(value as Uint8Array).toString('base64')];
+    case 'array':
+      stack.push(generateSlots(value as unknown[]));
+      return [kind, (value as unknown[]).length];
+    case 'set':
+      stack.push((value as Set<unknown>).values());
+      return [kind, (value as Set<unknown>).size];
+    case 'map':
+      stack.push(generateKeysAndValues(value as Map<unknown, unknown>));
+      return [kind, (value as Map<unknown, unknown>).size];
+    case 'object':
+    case 'dictionary': {
+      const keys = Object.keys(value);
+      stack.push(generateProperties(value, keys));
+      return [kind, keys.length];
+    }
+  }
+}
+
+function* generateSlots(array: readonly unknown[]): Generator<unknown> {
+  for (let position = 0; position < array.length; position++) yield position in array ? array[position] : HOLE;
+}
+
+function* generateKeysAndValues(map: ReadonlyMap<unknown, unknown>): Generator<unknown> {
+  for (const [key, value] of map) {
+    yield key;
+    yield value;
+  }
+}
+
+function* generateProperties(object: object, keys: readonly string[]): Generator<unknown> {
+  for (const key of keys) {
+    yield key;
+    yield Reflect.get(object, key);
+  }
+}
+
+/** A container that still lacks items. The key and the value of a pair count as one item each. */
+interface OpenContainer {
+  missingCount: number;
+  add(item: unknown): void;
+}
+
+/** Throws `damaged` unless the tokens are exactly one value. */
+export function buildState(tokens: Iterable<Token>): unknown {
+  const root: unknown[] = [];
+  const objects: unknown[] = [];
+  const stack: OpenContainer[] = [{ missingCount: 1, add: (state) => root.push(state) }];
+  for (const token of tokens) {
+    const parent = stack.at(-1);
+    if (parent === undefined) throw createDamagedStateError('it continues after its end');
+    if (--parent.missingCount === 0) stack.pop();
+    parent.add(typeof token === 'object' && token !== null ? buildValue(token, objects, stack) : token);
+  }
+  if (stack.length > 0) throw createDamagedStateError('it is incomplete');
+  return root[0];
+}
+
+function buildValue([tag, argument]: Extract<Token, object>, objects: unknown[], stack: OpenContainer[]): unknown {
+  const register = (object: object, missingCount = 0, add: OpenContainer['add'] = () => {}) => {
+    objects.push(object);
+    if (missingCount > 0) stack.push({ missingCount, add });
+    return object;
+  };
+  switch (tag) {
+    case 'number':
+      return Number(argument);
+    case 'bigint':
+      return BigInt(String(argument));
+    case 'undefined':
+      return undefined;
+    case 'hole':
+      return HOLE;
+    case 'ref':
+      return objects[Number(argument)];
+    case 'date':
+      return register(new Date(argument ?? Number.NaN));
+    case 'bytes':
+      return register(Uint8Array.from(Buffer.from(String(argument), 'base64')));
+    case 'buffer':
+      return register(Buffer.from(String(argument), 'base64'));
+    case 'array': {
+      const array: unknown[] = [];
+      return register(array, Number(argument), (item) => (item === HOLE ? array.length++ : array.push(item)));
+    }
+    case 'set': {
+      const set = new Set();
+      return register(set, Number(argument), (item) => set.add(item));
+    }
+    case 'map': {
+      const map = new Map();
+      const addToMap = pairUp((key, value) => map.set(key, value));
+      return register(map, 2 * Number(argument), addToMap);
+    }
+    case 'object':
+    case 'dictionary': {
+      const object = tag === 'object' ? {} : Object.create(null);
+      const addToObject = pairUp((key, value) => setOwnProperty(object, String(key), value));
+      return register(object, 2 * Number(argument), addToObject);
+    }
+    default:
+      throw createDamagedStateError(`it has the unknown tag "${tag}"`);
+  }
+}
+
+/** Returns a function that takes keys and values in turn. */
+function pairUp(addPair: (key: unknown, value: unknown) => void): OpenContainer['add'] {
+  let key: unknown;
+  let hasKey = false;
+  return (item) => {
+    if (hasKey) addPair(key, item);
+    key = item;
+    hasKey = !hasKey;
+  };
+}
+
+function setOwnProperty(object: Record<string, unknown>, key: string, value: unknown): void {
+  // An assignment to `__proto__` would change the prototype instead.
+  if (key !== '__proto__') object[key] = value;
+  else Object.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true });
+}
+
+export function createDamagedStateError(reason: string): RaftError {
+  return new RaftError('damaged', `The state in the snapshot is damaged: ${reason}.`);
+}

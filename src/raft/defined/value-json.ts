@@ -1,0 +1,152 @@
+// The inputs and results of a defined machine as JSON. A value that JSON lacks is an object with one key, such as
+// `{"$bigint":"1"}`. Commands are stored in this form: see "Defined machines" in docs/FORMAT.md.
+
+import { Buffer } from 'node:buffer';
+import { types } from 'node:util';
+import { RaftError } from '../../lib/errors.ts';
+
+/** Limits the nesting, so that no input can overflow the stack on one node and not on another. Also stops cycles. */
+const DEPTH_MAX = 100;
+
+/** Throws `bad-request` if the value cannot be encoded. */
+export function formatValue(value: unknown): string {
+  return JSON.stringify(toTaggedJson(value));
+}
+
+/** Throws `bad-request` if the text is not an encoded value. */
+export function parseValue(text: string): unknown {
+  try {
+    return fromTaggedJson(JSON.parse(text), 0);
+  } catch (error) {
+    if (error instanceof RaftError) throw error;
+    throw new RaftError('bad-request', 'The input is not valid JSON, or has an invalid $ value.', {
+      suggestions: [`Text needs double quotes, such as '"mail"' in a shell.`],
+      cause: error,
+    });
+  }
+}
+
+/** Converts a value to one that `JSON.stringify` encodes without loss. Throws `bad-request` if there is none. */
+export function toTaggedJson(value: unknown, depth = 0): unknown {
+  if (typeof value === 'string' || typeof value === 'boolean' || value === null) return value;
+  if (typeof value === 'number') return isJsonNumber(value) ? value : { $number: formatSpecialNumber(value) };
+  if (typeof value === 'bigint') return { $bigint: String(value) };
+  if (value === undefined) return { $undefined: true };
+  if (depth === DEPTH_MAX) throw createTooDeepError();
+  const convert = (item: unknown) => toTaggedJson(item, depth + 1);
+  const convertPair = ([key, item]: readonly [unknown, unknown]) => [convert(key), convert(item)];
+  switch (classifyObject(value)) {
+    case 'array':
+      return Array.from(value as unknown[], convert);
+    case 'map':
+      return { $map: Array.from(value as Map<unknown, unknown>, convertPair) };
+    case 'set':
+      return { $set: Array.from(value as Set<unknown>, convert) };
+    case 'date':
+      return { $date: (value as Date).toJSON() };
+    case 'bytes':
+    case 'buffer':
+      return { $bytes: Buffer.from(value as Uint8Array).toString('base64') };
+    case 'object':
+    case 'dictionary': {
+      const pairs = Object.entries(value).map(convertPair);
+      // The user's own `{ $set: … }` must not be read back as a `Set`.
+      return findTag(value) === undefined ? Object.fromEntries(pairs) : { $object: pairs };
+    }
+  }
+}
+
+const TAGS = ['$number', '$bigint', '$undefined', '$map', '$set', '$date', '$bytes', '$object'] as const;
+
+function findTag(object: object): (typeof TAGS)[number] | undefined {
+  const keys = Object.keys(object);
+  return keys.length === 1 ? TAGS.find((tag) => tag === keys[0]) : undefined;
+}
+
+function fromTaggedJson(json: unknown, depth: number): unknown {
+  if (typeof json !== 'object' || json === null) return json;
+  // A response and a tag each add a level.
+  if (depth > DEPTH_MAX + 1) throw createTooDeepError();
+  const convert = (item: unknown) => fromTaggedJson(item, depth + 1);
+  const convertPair = ([key, item]: readonly [unknown, unknown]) => [convert(key), convert(item)] as const;
+  if (Array.isArray(json)) return json.map(convert);
+  // Content of the wrong type throws a `TypeError`, which `parseValue` reports.
+  const [content] = Object.values(json);
+  switch (findTag(json)) {
+    case '$number':
+      return Number(content);
+    case '$bigint':
+      return BigInt(content);
+    case '$undefined':
+      return undefined;
+    case '$map':
+      return new Map(content.map(convertPair));
+    case '$set':
+      return new Set(content.map(convert));
+    case '$date':
+      return parseDate(content);
+    case '$bytes':
+      return Buffer.from(content.trim(), 'base64');
+    case '$object':
+      return Object.fromEntries(content.map(convertPair));
+    case undefined:
+      return Object.fromEntries(Object.entries(json).map(convertPair));
+  }
+}
+
+/** Accepts only the form of `Date.toJSON`. Other forms depend on a node's time zone or version. */
+function parseDate(text: string | null): Date {
+  const date = new Date(text ?? Number.NaN);
+  if (date.toJSON() === text) return date;
+  throw new RaftError('bad-request', 'A $date must have the form 2030-01-31T12:00:00.000Z.');
+}
+
+export type ObjectKind = 'object' | 'dictionary' | 'array' | 'map' | 'set' | 'date' | 'bytes' | 'buffer';
+
+/** A subclass is not listed: it would lose its methods when it is decoded. */
+const KINDS_BY_PROTOTYPE = new Map<unknown, ObjectKind>([
+  [Object.prototype, 'object'],
+  [null, 'dictionary'],
+  [Array.prototype, 'array'],
+  [Map.prototype, 'map'],
+  [Set.prototype, 'set'],
+  [Date.prototype, 'date'],
+  [Uint8Array.prototype, 'bytes'],
+  [Buffer.prototype, 'buffer'],
+]);
+
+/** Some test runners (Jest) run code in another realm, in which the standard classes are other objects. */
+const KINDS_BY_CLASS_NAME = new Map<unknown, readonly [ObjectKind, (value: object) => boolean]>([
+  ['Object', ['object', (value) => Object.getPrototypeOf(Object.getPrototypeOf(value)) === null]],
+  ['Array', ['array', Array.isArray]],
+  ['Map', ['map', types.isMap]],
+  ['Set', ['set', types.isSet]],
+  ['Date', ['date', types.isDate]],
+  ['Uint8Array', ['bytes', types.isUint8Array]],
+]);
+
+/** Throws `bad-request` for a function, a symbol, or an instance of a class that cannot be encoded. */
+export function classifyObject(value: NonNullable<unknown>): ObjectKind {
+  const prototype = Object.getPrototypeOf(value);
+  const kind = KINDS_BY_PROTOTYPE.get(prototype);
+  if (kind !== undefined) return kind;
+  const className = prototype.constructor?.name;
+  const [namedKind, isGenuine] = KINDS_BY_CLASS_NAME.get(className) ?? [];
+  if (namedKind !== undefined && isGenuine?.(value) === true) return namedKind;
+  throw new RaftError(
+    'bad-request',
+    `A value of type ${className} cannot be stored. Use JSON values, undefined, Map, Set, bigint, Date or bytes.`,
+  );
+}
+
+export function isJsonNumber(value: number): boolean {
+  return Number.isFinite(value) && !Object.is(value, -0);
+}
+
+export function formatSpecialNumber(value: number): string {
+  return Object.is(value, -0) ? '-0' : String(value);
+}
+
+function createTooDeepError(): RaftError {
+  return new RaftError('bad-request', `A value is nested more than ${DEPTH_MAX} levels deep, or contains itself.`);
+}

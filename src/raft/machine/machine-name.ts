@@ -1,0 +1,60 @@
+// The names of state machines. They keep one machine from joining the cluster of another, or from loading its data.
+
+import { decodeUtf8 } from '../../lib/bytes.ts';
+import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
+
+/** The built-in state machines, by the names that `--machine` accepts. The first is the default. */
+export const MACHINE_NAMES = ['kv', 'echo'] as const;
+
+/** The name in the status of a server from `createServer`, which may run any state machine. Its hello has null. */
+export const UNNAMED_MACHINE = 'embedded';
+
+/** The name of a plain `StateMachine` under `startNode`: it has no name of its own, but is not a built-in one. */
+export const CUSTOM_MACHINE = 'custom';
+
+const RESERVED_NAMES: readonly string[] = [...MACHINE_NAMES, UNNAMED_MACHINE, CUSTOM_MACHINE];
+
+/** The first bytes of a snapshot's state: `["raft-kv",` or `["raft-machine",VERSION,"NAME",`. */
+const SNAPSHOT_START = /^\["raft-(?:(kv)"|machine",\d+,"([\w-]+)")/;
+const SNAPSHOT_START_BYTES = 128;
+
+export function isBuiltInName(name: string): boolean {
+  return MACHINE_NAMES.some((builtIn) => builtIn === name);
+}
+
+/** Whether `name` is that of a machine from `defineMachine`. */
+export function isDefinedName(name: string): boolean {
+  return !RESERVED_NAMES.includes(name);
+}
+
+/** Whether nodes with these machines may be in one cluster. An unnamed machine may be any but a defined one. */
+export function canMachinesMix(one: string, other: string): boolean {
+  if (one === other) return true;
+  return [one, other].includes(UNNAMED_MACHINE) && !isDefinedName(one) && !isDefinedName(other);
+}
+
+/** Returns the name of the machine that wrote this state of a snapshot; undefined if the state does not tell. */
+export function findSnapshotMachine(machineSnapshot: Uint8Array): string | undefined {
+  const [, builtInName, definedName] =
+    SNAPSHOT_START.exec(decodeUtf8(machineSnapshot.subarray(0, SNAPSHOT_START_BYTES))) ?? [];
+  return builtInName ?? definedName;
+}
+
+/** Returns a noun phrase for messages, such as `the machine "queue"`. */
+export function describeMachine(name: string): string {
+  if (name === 'kv') return 'the key-value store ("kv")';
+  return name === UNNAMED_MACHINE ? 'an unnamed machine' : `the machine "${name}"`;
+}
+
+/** Returns the suggestions for starting a node with the machine `name`. */
+export function suggestMachine(name: string): readonly string[] {
+  if (isBuiltInName(name)) return [`Use --machine ${name}.`];
+  return ['Start the node in the program that has this machine (startNode), or add --machine FILE.'];
+}
+
+/** The code and the data, or two nodes, are of different machines or versions of one. No data is damaged. */
+export class WrongMachineError extends RaftError {
+  constructor(message: string, suggestions: readonly string[] = [], code: RaftErrorCode = 'configuration') {
+    super(code, message, { suggestions });
+  }
+}

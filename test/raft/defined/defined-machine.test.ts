@@ -1,0 +1,100 @@
+import { describe, expect, it } from 'vitest';
+import { defineMachine, type InputSchema, KvMachine, logIndex } from '../../../src/index.ts';
+import { concatBytes, decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
+import { toDefinedType } from '../../../src/raft/create-machine.ts';
+import { decodeResponse } from '../../../src/raft/defined/protocol.ts';
+import { SessionMachine } from '../../../src/raft/machine/session-machine.ts';
+import queue, { queueWithClear } from '../../support/queue-machine.ts';
+
+function start(definition: unknown) {
+  const machine = new SessionMachine(toDefinedType(definition).create());
+  const apply = (text: string, timeMs = 0) => decodeResponse(machine.apply(logIndex(7), encodeUtf8(text), 0, timeMs));
+  const correct = (text: string) => decodeUtf8(machine.correctCommand(encodeUtf8(text), true));
+  return { machine, apply, correct };
+}
+
+const takeSnapshot = (machine: SessionMachine) => concatBytes([...(machine.snapshot() ?? [])]);
+const failure = (code: string, message: string) =>
+  expect.objectContaining({ code, message: expect.stringContaining(message) });
+
+describe('a command', () => {
+  it('that throws rejects its caller with the message, name and code', () => {
+    const cause = expect.objectContaining({ name: 'RangeError', code: 'NO_JOB' });
+    expect(() => start(queue).apply('queue.remove 4')).toThrow(
+      expect.objectContaining({ code: 'machine-error', message: 'There is no job 4', cause }),
+    );
+  });
+
+  it('that overflows the stack stops the node, because another node may have more', () => {
+    const recurse = (): number => recurse() + 1;
+    const { apply } = start({ name: 'm', state: () => ({}), commands: { recurse } });
+    expect(() => apply('m.recurse')).toThrow('so the node stopped');
+  });
+
+  it('never sees the time go back, also after a snapshot', () => {
+    const [first, second] = [start(queue), start(queue)];
+    first.apply('queue.stamp', 900);
+    second.machine.restore(takeSnapshot(first.machine), logIndex(7));
+    for (const { apply } of [first, second]) expect(apply('queue.stamp', 100)).toEqual({ index: 7, now: 900 });
+  });
+
+  it('gets the name of its machine before it enters the log', () => {
+    expect(start(queue).correct(' add  "mail"\r')).toBe('queue.add "mail"');
+  });
+
+  it.each([
+    ['{"op":"lock","name":"x"}', 'bad-request', 'the machine "queue", but the command is for the key-value store'],
+    ['shop.add "x"', 'bad-request', 'the machine "queue", but the command is for the machine "shop"'],
+    ['queue:enable clear', 'bad-request', 'is not NAME or NAME JSON'],
+    ['add mail', 'bad-request', 'not valid JSON'],
+    ['constructor', 'unsupported', 'has no command "constructor"'],
+  ])('%s does not enter the log', (text, code, message) => {
+    expect(() => start(queue).correct(text)).toThrow(failure(code, message));
+  });
+
+  it('is checked by its schema', () => {
+    const issues = [{ message: 'Too short', path: [{ key: 'to' }] }];
+    const add: InputSchema<string> = { '~standard': { validate: (value) => (value === '' ? { issues } : {}) } };
+    const { correct } = start(defineMachine({ ...queue, schemas: { add } }));
+    expect(correct('add "x"')).toBe('queue.add "x"');
+    expect(() => correct('add ""')).toThrow(failure('bad-request', 'The input of add is invalid: to: Too short.'));
+  });
+});
+
+describe('data of another machine or version', () => {
+  it('is refused with both names, and not as damage', () => {
+    const [kv, own] = [new SessionMachine(new KvMachine()), start(queue)];
+    const restore = (into: SessionMachine, from: SessionMachine) => () => into.restore(takeSnapshot(from), logIndex(1));
+    const other = start({ ...queue, name: 'shop' });
+    expect(restore(kv, own.machine)).toThrow(failure('configuration', '"queue", not of the key-value store'));
+    expect(restore(own.machine, kv)).toThrow(failure('configuration', '("kv"), not of the machine "queue"'));
+    expect(restore(other.machine, own.machine)).toThrow(failure('configuration', '"queue", not of the machine "shop"'));
+    expect(() => other.apply('queue:enable add')).toThrow(
+      failure('configuration', '"queue", not of the machine "shop"'),
+    );
+    expect(() => own.apply('put a b')).toThrow(failure('configuration', 'Entry 7 is of another machine'));
+  });
+
+  it('stops a node that lacks an enabled command, in the log or in a snapshot', () => {
+    const [older, newer] = [start(queue), start(queueWithClear)];
+    const lacksClear = failure('configuration', 'lacks a command that the log has enabled: clear');
+    newer.apply('queue:enable add clear');
+    expect(() => older.apply('queue:enable add clear')).toThrow(lacksClear);
+    expect(() => older.machine.restore(takeSnapshot(newer.machine), logIndex(7))).toThrow(lacksClear);
+  });
+});
+
+const sharedState = {};
+
+it.each([
+  [{ name: 'kv' }, 'is reserved'],
+  [{ name: 'my queue' }, 'must begin with a letter'],
+  [{ state: {} }, 'state must be a function'],
+  [{ state: () => sharedState }, 'a new object each time'],
+  [{ state: () => ({ pattern: /a/ }) }, 'type RegExp cannot be stored'],
+  [{ commands: { async add() {} } }, 'add is async'],
+  [{ schemas: { ad: {} } }, 'not a command'],
+  [{ schemas: { add: {} } }, 'not a Standard Schema'],
+])('refuses a definition with %o', (change, message) => {
+  expect(() => toDefinedType({ ...queue, ...change })).toThrow(failure('usage', message));
+});
